@@ -16,12 +16,14 @@
 namespace quorate {
 
 // This build's. The table is in feature_level.cc.
-inline constexpr uint32_t kFeatureLevelKnown = 9;
+inline constexpr uint32_t kFeatureLevelKnown = 10;
 // What builds know that do not say what they know.
 inline constexpr uint32_t kFeatureLevelBase = 4;
 // From here on a drain is refused where it is applied, if the other nodes have no room. The command
 // is an old one: those who apply it ask what all of them know.
 inline constexpr uint32_t kDrainsJudgedFrom = 9;
+// From here on changes of the cluster state say who proposed them, and on which state.
+inline constexpr uint32_t kDescentFrom = 10;
 
 // The lowest level that can apply it.
 [[nodiscard]] uint32_t FeatureLevelOf(const internal::v1::Command& command);
