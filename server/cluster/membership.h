@@ -77,6 +77,10 @@ class Membership : public EnvelopeReceiver, public ReplicaListener, public ViewL
   void Init(bool force, MonotonicTime deadline, Callback<InitAnswer> done) {
     founding_.Init(force, deadline, std::move(done));
   }
+  // Any thread. Null where the meta group is not led.
+  [[nodiscard]] std::shared_ptr<const StewardLook> NewestLook() const {
+    return steward_.NewestLook();
+  }
   // Any thread.
   void OnSettled(GroupId group, uint64_t placement_epoch,
                  const std::vector<ReplicaId>& voters) override {

@@ -131,11 +131,11 @@ NodeSights Steward::Sights(const ClusterView& view) const {
 
 void Steward::HoldUp(std::vector<HeldUpPartition> held_up) {
   held_up_.Set(static_cast<int64_t>(held_up.size()));
-  if (held_up == looked_.held_up) {
+  if (held_up == *looked_.held_up) {
     return;
   }
   std::set<std::pair<std::string_view, uint32_t>> known;
-  for (const HeldUpPartition& before : looked_.held_up) {
+  for (const HeldUpPartition& before : *looked_.held_up) {
     known.emplace(before.keyspace, before.partition);
   }
   size_t logged = 0;
@@ -147,7 +147,7 @@ void Steward::HoldUp(std::vector<HeldUpPartition> held_up) {
     }
   }
   LogInfo("reconciler/waits", {{"partitions", held_up.size()}});
-  looked_.held_up = std::move(held_up);
+  looked_.held_up = std::make_shared<const std::vector<HeldUpPartition>>(std::move(held_up));
 }
 
 void Steward::Reconcile() {
@@ -156,19 +156,28 @@ void Steward::Reconcile() {
     // Whoever leads tells it.
     looked_ = {};
     held_up_.Set(0);
-    return;
-  }
-  if (steps_pending_ > 0) {
+    Publish(nullptr);
     return;
   }
   NodeSights sights = Sights(*view);
-  if (nothing_to_do_ && view == looked_.view && sights == looked_.sights) {
-    return;
+  const bool same = nothing_to_do_ && view == looked_.view && sights == looked_.sights;
+  if (steps_pending_ == 0 && !same) {
+    LookAt(view, sights);
   }
+  Publish(std::make_shared<const StewardLook>(StewardLook{
+      .view = std::move(view), .sights = std::move(sights), .held_up = looked_.held_up}));
+}
+
+void Steward::Publish(std::shared_ptr<const StewardLook> look) {
+  const MutexLock lock(&mutex_);
+  newest_.swap(look);  // the one before is destroyed outside of the lock
+}
+
+void Steward::LookAt(std::shared_ptr<const ClusterView> view, const NodeSights& sights) {
   Outlook outlook = LookAhead(view->state(), sights);
   HoldUp(std::move(outlook.held_up));
   looked_.view = std::move(view);
-  looked_.sights = std::move(sights);
+  looked_.sights = sights;
   nothing_to_do_ = outlook.steps.empty();
   for (internal::v1::ClusterCommand& step : outlook.steps) {
     ++steps_pending_;

@@ -18,9 +18,19 @@
 #include "server/cluster/state/reconciler.h"
 #include "server/replication/replica_host.h"
 #include "server/runtime/metrics.h"
+#include "server/runtime/mutex.h"
 #include "server/runtime/runtime.h"
 
 namespace quorate {
+
+// How the cluster looks from where the meta group is led. Constant; any thread.
+struct StewardLook {
+  std::shared_ptr<const ClusterView> view;  // never null
+  // Of all nodes of the view, with their disks and the sizes of their replicas.
+  NodeSights sights;
+  // Never null.
+  std::shared_ptr<const std::vector<HeldUpPartition>> held_up;
+};
 
 // It works on the node that leads the meta group. Everywhere else it tells that one what it must
 // know: which moves are through, and which replicas are damaged. Both are told again while they are
@@ -63,6 +73,12 @@ class Steward {
   void OnHeartbeat(const internal::v1::Envelope& envelope);
   void Reconcile();
 
+  // Any thread. About a heartbeat old. Null where the meta group is not led, and before the first.
+  [[nodiscard]] std::shared_ptr<const StewardLook> NewestLook() const {
+    const MutexLock lock(&mutex_);
+    return newest_;
+  }
+
  private:
   // What another node said last of damaged replicas, and when.
   struct Damage {
@@ -79,10 +95,13 @@ class Steward {
   struct Look {
     std::shared_ptr<const ClusterView> view;
     NodeSights sights;
-    std::vector<HeldUpPartition> held_up;
+    std::shared_ptr<const std::vector<HeldUpPartition>> held_up =
+        std::make_shared<const std::vector<HeldUpPartition>>();
   };
 
   [[nodiscard]] NodeSights Sights(const ClusterView& view) const;
+  void LookAt(std::shared_ptr<const ClusterView> view, const NodeSights& sights);
+  void Publish(std::shared_ptr<const StewardLook> look);
   // Told when it changes.
   void HoldUp(std::vector<HeldUpPartition> held_up);
 
@@ -102,6 +121,8 @@ class Steward {
   Look looked_;
   bool nothing_to_do_ = false;
   Gauge& held_up_;
+  mutable Mutex mutex_;
+  std::shared_ptr<const StewardLook> newest_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace quorate

@@ -100,6 +100,7 @@ TEST_F(StewardTest, WhatIsHeldUpIsTold) {
   EXPECT_TRUE(node_->host.proposed.empty());
   const auto held_up = [this] { return node_->runtime.metrics->Sum("quorate_partitions_held_up"); };
   EXPECT_EQ(held_up(), 1);
+  EXPECT_EQ(steward_->NewestLook()->held_up->size(), 1u);
   // It would be begun now.
   liveness_->Heard(NodeId(2), /*epoch=*/5, /*ready=*/true);
   liveness_->Heard(NodeId(3), /*epoch=*/5, /*ready=*/true);
@@ -109,6 +110,7 @@ TEST_F(StewardTest, WhatIsHeldUpIsTold) {
   node_->host.leaders[kMetaGroup] = NodeId(3);
   steward_->Reconcile();
   EXPECT_EQ(held_up(), 0) << "whoever leads tells it";
+  EXPECT_EQ(steward_->NewestLook(), nullptr);
 }
 
 }  // namespace

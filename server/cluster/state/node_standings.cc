@@ -22,6 +22,15 @@ NodeStandings::NodeStandings(const internal::v1::ClusterState& state, const Node
   }
 }
 
+std::optional<uint64_t> NodeStandings::BytesOf(const kv::v1::ReplicaRef& replica) const {
+  const ReplicaBytes* const sizes = SightOf(replica).sizes.get();
+  if (sizes == nullptr) {
+    return std::nullopt;
+  }
+  const auto found = sizes->find(replica.incarnation());
+  return found == sizes->end() ? std::nullopt : std::optional(found->second);
+}
+
 size_t NodeStandings::CountFreeFor(
     const google::protobuf::RepeatedPtrField<kv::v1::ReplicaRef>& replicas) const {
   const auto is_free = [&replicas](const auto& node) {

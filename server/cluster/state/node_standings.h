@@ -5,6 +5,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <memory>
+#include <optional>
 #include <set>
 
 #include "absl/container/flat_hash_map.h"
@@ -12,6 +14,19 @@
 #include "raft/types.h"
 
 namespace quorate {
+
+// What replicas take of their node's disk, roughly, by incarnation.
+using ReplicaBytes = absl::flat_hash_map<uint64_t, uint64_t>;
+
+// What a node said last of the volume of its data.
+struct DiskSight {
+  uint64_t total_bytes = 0;  // 0: unknown
+  uint64_t free_bytes = 0;
+  // A store has failed, and takes no writes until the node's next start.
+  bool failed = false;
+
+  friend bool operator==(const DiskSight&, const DiskSight&) = default;
+};
 
 // How a node looks from here. A hint: a step taken on a wrong one is slow, never unsafe.
 struct NodeSight {
@@ -24,6 +39,9 @@ struct NodeSight {
   std::set<uint64_t> silent{};
   // It has said so lately, of all its replicas: those not in `damaged` are sound.
   bool reported = false;
+  DiskSight disk{};
+  // Some seconds old. Null: it has not told.
+  std::shared_ptr<const ReplicaBytes> sizes{};
 
   friend bool operator==(const NodeSight&, const NodeSight&) = default;
 };
@@ -46,6 +64,9 @@ class NodeStandings {
   [[nodiscard]] bool IsRemoved(const kv::v1::ReplicaRef& replica) const {
     return Of(NodeId(replica.node_id())).removed;
   }
+
+  // Nothing: its node has not told.
+  [[nodiscard]] std::optional<uint64_t> BytesOf(const kv::v1::ReplicaRef& replica) const;
 
   // How many nodes could take a replica now, beside these ones.
   [[nodiscard]] size_t CountFreeFor(
