@@ -1,7 +1,7 @@
 """Snippets that the rules must find, and their innocent neighbours that they must not."""
 
-from tidy_rules import (banned, circles, classes, composition, exceptions, layering, lengths, pointers, protos, reach,
-                        rooms, text, unity)
+from tidy_rules import (banned, circles, classes, composition, exceptions, layering, lengths, pointers, protos,
+                        purposes, reach, rooms, text, together, unity)
 
 _BODY = "  x();\n"
 
@@ -95,6 +95,13 @@ CASES = (
     (protos, "proto/a.proto", "// Why.\nenum A {\n  NONE = 0;\n}", "NONE needs"),
     (protos, "proto/a.proto", "// Why.\nservice S {\n  rpc Get(A) returns (B);\n}", "Get needs"),
     (protos, "proto/a.proto", "// Why.\nmessage A {\n  bytes k = 1;  // Of one key.\n}", None),
+    (purposes, "raft/a.h", "// Of all.\n\nclass B final : public C {\n};", "say above B"),
+    (purposes, "server/a.h", "\ntemplate <class T>\nclass [[nodiscard]] B {\n};", "say above B"),
+    (purposes, "raft/a_b.h", "\nclass AB {\n};", "say above AB"),
+    (purposes, "raft/a_b.h", "// Why.\n\nclass AB {\n};\nclass C;\nenum class D {\n};", None),
+    (purposes, "raft/a.h", "\n// Why.\ntemplate <class T>\nclass B {\n};", None),
+    (purposes, "raft/testing/a.h", "class B {\n};", None),
+    (purposes, "raft/a.cc", "class B {\n};", None),
     (rooms, "README.md", _TABLE + "x", "in the table but not"),
     (text, "raft/a.h", "#ifndef A_H\n#define A_H\n#endif\n", "header-guard"),
     (text, "raft/a.h", "#ifndef RAFT_A_H_\n#define RAFT_A_H_\n#endif\n", None),
@@ -173,6 +180,24 @@ def _reach_failures():
             yield f"reach: {includes!r} and {used!r}: got {found}"
 
 
+def _together_failures():
+    """A tree that is right, and each way to break it."""
+    right = {
+        together.PRESETS: '{"configurePresets": [{"name": "a", "hidden": true, "cacheVariables": '
+                          '{"QUORATE_TOGETHER": "10"}}, {"name": "b", "inherits": "a"}]}',
+        together.TARGETS: "function(quorate_binary name)\n  quorate_together(sources ${name} ${ARG_SOURCES})\n"
+                          "  add_executable(${name} ${sources})\nendfunction()\n",
+        together.BUILDERS[0]: 'run(["cmake", "--preset", "b"])',
+        together.BUILDERS[1]: '# cmake -S .\ncmake --preset "${preset}"\ncmake --build --preset b'}
+    for old, new in (("", ""), ('"10"', '"1"'), ('"inherits": "a"', '"inherits": []'),
+                     ('"inherits": "a"', '"inherits": "a", "cacheVariables": {"QUORATE_TOGETHER": null}'),
+                     ("${name} ${sources}", "${name} ${ARG_SOURCES}"), ('"--preset", "b"', '"-B", "build"'),
+                     ('"b"])', '"b", "-DQUORATE_TOGETHER=1"])'), ("# cmake", "cmake")):
+        found = together.check({path: content.replace(old, new) for path, content in right.items()})
+        if len(found) != (old != new):
+            yield f"together: {new!r} for {old!r}: got {found}"
+
+
 def _failures():
     for module, path, content, wanted in CASES:
         found = module.check(_with_company(path, content))
@@ -187,6 +212,7 @@ def _failures():
     yield from _class_failures()
     yield from _reach_failures()
     yield from _circle_failures()
+    yield from _together_failures()
     missing_row = rooms.check({"README.md": _TABLE, "raft/a.h": "", "proto/a.proto": ""})
     if len(missing_row) != 1 or "proto/" not in missing_row[0]:
         yield f"rooms: exactly the missing row must be found, got {missing_row}"
@@ -200,5 +226,5 @@ def run():
     failures = list(_failures())
     for failure in failures:
         print(failure)
-    print(f"tidy self-test: {len(CASES) + 26} cases, {len(failures)} failed")
+    print(f"tidy self-test: {len(CASES) + 34} cases, {len(failures)} failed")
     return 1 if failures else 0
