@@ -177,6 +177,27 @@ TransferLeaderResult Client::TransferLeader(const std::string& address, const Pa
   });
 }
 
+ListTasksResult Client::ListTasks(const AdminOptions& options) {
+  return Wait<ListTasksResult>([&](Handler<ListTasksResult> handler) {
+    parts_->core->ListTasks(options, std::move(handler));
+  });
+}
+
+ExplainPartitionResult Client::ExplainPartition(const std::string& keyspace, uint32_t partition,
+                                                const AdminOptions& options) {
+  return Wait<ExplainPartitionResult>([&](Handler<ExplainPartitionResult> handler) {
+    parts_->core->ExplainPartition(keyspace, partition, options, std::move(handler));
+  });
+}
+
+RecoverClusterResult Client::RecoverCluster(const std::string& address,
+                                            const ClusterRecovery& recovery,
+                                            const AdminOptions& options) {
+  return Wait<RecoverClusterResult>([&](Handler<RecoverClusterResult> handler) {
+    parts_->core->RecoverCluster(address, recovery, options, std::move(handler));
+  });
+}
+
 void Client::NodeStatusAsync(const std::string& address, const AdminOptions& options,
                              Handler<NodeStatusResult> handler) {
   parts_->core->GetNodeStatus(address, options, std::move(handler));

@@ -89,6 +89,9 @@ class ClientCore {
                  Handler<DrainNodeResult> handler);
 
   void RemoveNode(uint64_t node_id, const AdminOptions& options, Handler<DrainNodeResult> handler);
+  void ListTasks(const AdminOptions& options, Handler<ListTasksResult> handler);
+  void ExplainPartition(const std::string& keyspace, uint32_t partition,
+                        const AdminOptions& options, Handler<ExplainPartitionResult> handler);
 
   // At one node; see DirectCall.
   void TransferLeader(const std::string& address, const PartitionMove& to,
@@ -105,6 +108,8 @@ class ClientCore {
                        const AdminOptions& options, Handler<RepairStatusResult> handler);
   void ListConflicts(const std::string& address, const std::string& keyspace,
                      const AdminOptions& options, Handler<ListConflictsResult> handler);
+  void RecoverCluster(const std::string& address, const ClusterRecovery& recovery,
+                      const AdminOptions& options, Handler<RecoverClusterResult> handler);
 
  private:
   [[nodiscard]] MonotonicTime DeadlineAfter(std::chrono::nanoseconds timeout) const;

@@ -1,4 +1,5 @@
 // ClientCore: what looks after clusters, keyspaces and nodes.
+#include <string_view>
 #include <utility>
 
 #include "client/src/alter_call.h"
@@ -7,9 +8,14 @@
 #include "client/src/convert.h"
 #include "client/src/direct_call.h"
 #include "client/src/operation.h"
+#include "fmt/format.h"
+#include "proto/error_detail.h"
 
 namespace quorate::client {
 namespace {
+
+constexpr std::string_view kAskedAsMetaLeader =
+    "the node that was asked as the meta group's leader";
 
 template <class Result, class Request, class Response>
 void ChangePartition(std::shared_ptr<CoreParts> parts, MonotonicTime deadline, Request request,
@@ -28,6 +34,18 @@ void ChangePartition(std::shared_ptr<CoreParts> parts, MonotonicTime deadline, R
         result.changed = response.changed();
         handler(std::move(result));
       });
+}
+
+// gRPC's own answer to a call that a node does not have names no cause, and leaves open whether
+// anything was done.
+void TellEarlierVersion(std::string_view node, std::string_view call, Result* result) {
+  if (result->status.code() != absl::StatusCode::kUnimplemented || DetailOf(result->status)) {
+    return;
+  }
+  result->outcome = Outcome::kNotDone;
+  result->reason = Reason::kNotAvailableYet;
+  result->status = absl::UnimplementedError(
+      fmt::format("{} runs an earlier version, which cannot {}: upgrade it", node, call));
 }
 
 }  // namespace
@@ -173,7 +191,85 @@ void ClientCore::ChangeNode(kv::v1::DrainNodeRequest request, const AdminOptions
                                   .from_node = move.from_node(),
                                   .to_node = move.to_node()});
         }
+        for (const kv::v1::PartitionName& name : response.last_copies()) {
+          result.last_copies.push_back(
+              {.keyspace = name.keyspace(), .partition = name.partition()});
+        }
+        result.last_copies_total = response.last_copies_total();
         handler(std::move(result));
+      });
+}
+
+void ClientCore::ListTasks(const AdminOptions& options, Handler<ListTasksResult> handler) {
+  OperationSpec spec;
+  spec.scope = Scope::kMeta;
+  spec.deadline = DeadlineAfter(options.timeout);
+  StartCall<kv::v1::ListTasksRequest, kv::v1::ListTasksResponse>(
+      parts_, std::move(spec), {}, &Transport::ListTasks,
+      [handler = std::move(handler)](const Ended& ended,
+                                     const kv::v1::ListTasksResponse& response) mutable {
+        auto result = ResultOf<ListTasksResult>(ended);
+        TellEarlierVersion(kAskedAsMetaLeader, "list tasks", &result);
+        for (const kv::v1::Task& task : response.tasks()) {
+          result.tasks.push_back(TaskOf(task));
+        }
+        result.left_out = response.left_out();
+        handler(std::move(result));
+      });
+}
+
+void ClientCore::ExplainPartition(const std::string& keyspace, uint32_t partition,
+                                  const AdminOptions& options,
+                                  Handler<ExplainPartitionResult> handler) {
+  kv::v1::ExplainPartitionRequest request;
+  request.set_keyspace(keyspace);
+  request.set_partition(partition);
+  OperationSpec spec;
+  spec.scope = Scope::kMeta;
+  spec.deadline = DeadlineAfter(options.timeout);
+  StartCall<kv::v1::ExplainPartitionRequest, kv::v1::ExplainPartitionResponse>(
+      parts_, std::move(spec), std::move(request), &Transport::ExplainPartition,
+      [handler = std::move(handler)](const Ended& ended,
+                                     const kv::v1::ExplainPartitionResponse& response) mutable {
+        auto result = ResultOf<ExplainPartitionResult>(ended);
+        TellEarlierVersion(kAskedAsMetaLeader, "explain a partition", &result);
+        result.partition = PartitionOf(response.placement());
+        for (const kv::v1::NodeExplanation& node : response.nodes()) {
+          result.nodes.push_back({.node_id = node.node_id(),
+                                  .zone = node.zone(),
+                                  .role = node.role(),
+                                  .why = node.why()});
+        }
+        result.outlook = response.outlook();
+        handler(std::move(result));
+      });
+}
+
+void ClientCore::RecoverCluster(const std::string& address, const ClusterRecovery& recovery,
+                                const AdminOptions& options,
+                                Handler<RecoverClusterResult> handler) {
+  using Response = kv::v1::RecoverClusterResponse;
+  kv::v1::RecoverClusterRequest request;
+  request.set_node_id(recovery.node_id);
+  request.set_line(recovery.line);
+  request.set_accept_loss(recovery.accept_loss);
+  request.set_dry_run(options.dry_run);
+  StartDirect<kv::v1::RecoverClusterRequest, Response, RecoverClusterResult>(
+      parts_,
+      {.address = address,
+       .request = std::move(request),
+       .method = &Transport::RecoverCluster,
+       .write = !options.dry_run,
+       .deadline = DeadlineAfter(options.timeout)},
+      [address, handler = std::move(handler)](RecoverClusterResult result) mutable {
+        TellEarlierVersion("the node at " + address, "recover a cluster", &result);
+        handler(std::move(result));
+      },
+      [](const Response& response, RecoverClusterResult& result) {
+        result.line = response.line();
+        result.changed = response.changed();
+        result.missing_nodes.assign(response.missing_nodes().begin(),
+                                    response.missing_nodes().end());
       });
 }
 

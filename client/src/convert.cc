@@ -26,6 +26,7 @@ static_assert(static_cast<int>(ServedBy::kReplica) == kv::v1::SERVED_BY_REPLICA)
 static_assert(static_cast<int>(QuorumSize::kAll) == kv::v1::QUORUM_SIZE_ALL);
 static_assert(static_cast<int>(OnPartition::kSloppy) == kv::v1::ON_PARTITION_SLOPPY);
 static_assert(static_cast<int>(Conflict::kSiblings) == kv::v1::CONFLICT_SIBLINGS);
+static_assert(static_cast<int>(TaskKind::kHeldUp) == kv::v1::TASK_KIND_HELD_UP);
 
 std::optional<LogPosition> PositionOf(const kv::v1::ConsistencyReceipt& receipt) {
   if (receipt.group_id() == 0) {
@@ -163,7 +164,8 @@ NodeStatus NodeStatusOf(const kv::v1::GetNodeStatusResponse& status) {
     out.peers.push_back({.node_id = peer.node_id(),
                          .alive = peer.alive(),
                          .last_heard_ms = peer.last_heard_ms(),
-                         .epoch = peer.epoch()});
+                         .epoch = peer.epoch(),
+                         .other_history = peer.other_history()});
   }
   out.uptime_ms = status.uptime_ms();
   out.requests_total = status.requests_total();
@@ -175,6 +177,8 @@ NodeStatus NodeStatusOf(const kv::v1::GetNodeStatusResponse& status) {
   out.meta_leader = status.meta_leader();
   out.hints = status.hints();
   out.hints_uncounted = status.hints_uncounted();
+  out.line = status.line();
+  out.leads_meta = status.leads_meta();
   for (const auto& replica : status.differing()) {
     out.differing.push_back({.keyspace = replica.keyspace(),
                              .partition = replica.partition(),
@@ -208,6 +212,21 @@ LostValue LostValueOf(const kv::v1::LostValue& lost) {
           .deleted = lost.deleted(),
           .kept_version = VersionOf(lost.kept_version()).value_or(Version{}),
           .age = std::chrono::milliseconds(lost.age_ms())};
+}
+
+Task TaskOf(const kv::v1::Task& task) {
+  return {.kind = EnumOf(task.kind(), TaskKind::kHeldUp),
+          .keyspace = task.keyspace(),
+          .partition = task.has_partition() ? std::optional(task.partition()) : std::nullopt,
+          .from_nodes = {task.from_nodes().begin(), task.from_nodes().end()},
+          .to_nodes = {task.to_nodes().begin(), task.to_nodes().end()},
+          .done = task.done(),
+          .left = task.left(),
+          .unit = task.unit(),
+          .age = std::chrono::milliseconds(task.age_ms()),
+          .idle = std::chrono::milliseconds(task.idle_ms()),
+          .waits_for = task.waits_for(),
+          .stuck = task.stuck()};
 }
 
 ReplicaStatus ReplicaOf(const kv::v1::ReplicaStatus& replica) {

@@ -28,6 +28,7 @@ Partition PartitionOf(const kv::v1::PartitionPlacement& placement);
 ReplicaStatus ReplicaOf(const kv::v1::ReplicaStatus& replica);
 RepairProgress ProgressOf(const kv::v1::RepairProgress& progress);
 LostValue LostValueOf(const kv::v1::LostValue& lost);
+Task TaskOf(const kv::v1::Task& task);
 
 void ToWire(const RequestId& id, kv::v1::RequestId* wire);
 void ToWire(const Condition& condition, kv::v1::Condition* wire);

@@ -198,6 +198,31 @@ class Impl final : public GrpcTransport {
           return node.admin->AsyncListConflicts(context, request, queue);
         });
   }
+  void ListTasks(const std::string& address, const kv::v1::ListTasksRequest& request,
+                 MonotonicTime deadline, Done<kv::v1::ListTasksResponse> done) override {
+    Unary<kv::v1::ListTasksResponse>(
+        address, deadline, std::move(done),
+        [request](GrpcNode& node, grpc::ClientContext* context, grpc::CompletionQueue* queue) {
+          return node.admin->AsyncListTasks(context, request, queue);
+        });
+  }
+  void ExplainPartition(const std::string& address, const kv::v1::ExplainPartitionRequest& request,
+                        MonotonicTime deadline,
+                        Done<kv::v1::ExplainPartitionResponse> done) override {
+    Unary<kv::v1::ExplainPartitionResponse>(
+        address, deadline, std::move(done),
+        [request](GrpcNode& node, grpc::ClientContext* context, grpc::CompletionQueue* queue) {
+          return node.admin->AsyncExplainPartition(context, request, queue);
+        });
+  }
+  void RecoverCluster(const std::string& address, const kv::v1::RecoverClusterRequest& request,
+                      MonotonicTime deadline, Done<kv::v1::RecoverClusterResponse> done) override {
+    Unary<kv::v1::RecoverClusterResponse>(
+        address, deadline, std::move(done),
+        [request](GrpcNode& node, grpc::ClientContext* context, grpc::CompletionQueue* queue) {
+          return node.admin->AsyncRecoverCluster(context, request, queue);
+        });
+  }
 
   void Shutdown() override;
 

@@ -144,6 +144,19 @@ class TestTransport final : public Transport {
                      MonotonicTime deadline, Done<kv::v1::ListConflictsResponse> done) override {
     Answer({}, address, request, deadline, std::move(done));
   }
+  void ListTasks(const std::string& address, const kv::v1::ListTasksRequest& request,
+                 MonotonicTime deadline, Done<kv::v1::ListTasksResponse> done) override {
+    Answer({}, address, request, deadline, std::move(done));
+  }
+  void ExplainPartition(const std::string& address, const kv::v1::ExplainPartitionRequest& request,
+                        MonotonicTime deadline,
+                        Done<kv::v1::ExplainPartitionResponse> done) override {
+    Answer({}, address, request, deadline, std::move(done));
+  }
+  void RecoverCluster(const std::string& address, const kv::v1::RecoverClusterRequest& request,
+                      MonotonicTime deadline, Done<kv::v1::RecoverClusterResponse> done) override {
+    Answer({}, address, request, deadline, std::move(done));
+  }
 
  private:
   template <class Request, class Response>

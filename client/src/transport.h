@@ -78,6 +78,15 @@ class Transport {
   virtual void ListConflicts(const std::string& address,
                              const kv::v1::ListConflictsRequest& request, MonotonicTime deadline,
                              Done<kv::v1::ListConflictsResponse> done) = 0;
+  virtual void ListTasks(const std::string& address, const kv::v1::ListTasksRequest& request,
+                         MonotonicTime deadline, Done<kv::v1::ListTasksResponse> done) = 0;
+  virtual void ExplainPartition(const std::string& address,
+                                const kv::v1::ExplainPartitionRequest& request,
+                                MonotonicTime deadline,
+                                Done<kv::v1::ExplainPartitionResponse> done) = 0;
+  virtual void RecoverCluster(const std::string& address,
+                              const kv::v1::RecoverClusterRequest& request, MonotonicTime deadline,
+                              Done<kv::v1::RecoverClusterResponse> done) = 0;
 };
 
 }  // namespace quorate::client

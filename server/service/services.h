@@ -96,6 +96,14 @@ class AdminService {
   virtual void ListConflicts(const CallContext& context,
                              const kv::v1::ListConflictsRequest& request,
                              Reply<kv::v1::ListConflictsResponse> reply) = 0;
+  virtual void ListTasks(const CallContext& context, const kv::v1::ListTasksRequest& request,
+                         Reply<kv::v1::ListTasksResponse> reply) = 0;
+  virtual void ExplainPartition(const CallContext& context,
+                                const kv::v1::ExplainPartitionRequest& request,
+                                Reply<kv::v1::ExplainPartitionResponse> reply) = 0;
+  virtual void RecoverCluster(const CallContext& context,
+                              const kv::v1::RecoverClusterRequest& request,
+                              Reply<kv::v1::RecoverClusterResponse> reply) = 0;
 };
 
 }  // namespace quorate

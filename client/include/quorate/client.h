@@ -93,6 +93,19 @@ class Client {
                                                     const PartitionMove& to,
                                                     const AdminOptions& options = {});
 
+  // The next three answer kNotAvailableYet where the node is of a version without them. What is
+  // under way in the cluster or waits, as the leader of the meta group sees it.
+  [[nodiscard]] ListTasksResult ListTasks(const AdminOptions& options = {});
+  // Why each replica of a partition is where it is, and why no other node has one.
+  [[nodiscard]] ExplainPartitionResult ExplainPartition(const std::string& keyspace,
+                                                        uint32_t partition,
+                                                        const AdminOptions& options = {});
+  // For a meta group that lost the majority of its voters for good: makes the node at `address` the
+  // only one. Refused while the group has a leader. Sent once, as Init; repeats are harmless.
+  [[nodiscard]] RecoverClusterResult RecoverCluster(const std::string& address,
+                                                    const ClusterRecovery& recovery,
+                                                    const AdminOptions& options = {});
+
   // The next five ask one node and are sent once, as Init. Node status: what it says of itself.
   void NodeStatusAsync(const std::string& address, const AdminOptions& options,
                        Handler<NodeStatusResult> handler);

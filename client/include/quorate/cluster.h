@@ -134,6 +134,8 @@ struct PeerView {
   bool alive = false;          // heard from lately
   uint64_t last_heard_ms = 0;  // how long ago; 0: never
   uint64_t epoch = 0;          // of the cluster state it last announced
+  // Its cluster state is of another history, so neither node takes the other's; it is not `alive`.
+  bool other_history = false;
 };
 
 // A replica of a raft partition whose data is not what the others have as of one log entry.
@@ -165,6 +167,8 @@ struct NodeStatus {
   uint64_t hints = 0;            // writes that it keeps for owners that could not be reached
   bool hints_uncounted = false;  // it has not looked through them yet since its start
   std::vector<DifferingReplica> differing;  // found in partitions that it leads
+  uint64_t line = 0;        // how often its cluster state was recovered (Client::RecoverCluster)
+  bool leads_meta = false;  // it leads the meta group, and that can make changes
 };
 
 // kOwner: of a quorum keyspace, where nobody leads.
@@ -260,10 +264,19 @@ struct TransferLeaderResult : Result {
   uint64_t leader_node = 0;
 };
 
+struct PartitionName {
+  std::string keyspace;
+  uint32_t partition = 0;
+};
+
 struct DrainNodeResult : Result {
   Node node;
   bool changed = false;              // false: it was so already
   std::vector<PartitionMove> moves;  // replicas that wait to be moved away
+  // RemoveNode: partitions of which no other node that is left has a replica; the first 1,000, and
+  // how many there are. A meta leader of an earlier version names none.
+  std::vector<PartitionName> last_copies{};
+  uint64_t last_copies_total = 0;
 };
 
 // One owned partition of a quorum keyspace beside another owner's copy of it.
@@ -307,6 +320,67 @@ struct ListConflictsResult : Result {
 struct ListReplicasResult : Result {
   uint64_t node_id = 0;
   std::vector<ReplicaStatus> replicas;
+};
+
+enum class TaskKind : uint8_t {
+  kUnspecified,   // one that this version does not know
+  kMove,          // a replica goes to another node, or is added
+  kRebuild,       // a damaged replica is built anew on its node
+  kDrain,         // a node is emptied
+  kPolicyChange,  // a keyspace's policy changes
+  kPurge,         // marks of deletions in a quorum keyspace are removed
+  kHeldUp,        // a partition has to be mended, and no move can begin
+};
+
+// One long change of the cluster. Times count from when the node that leads the meta group now
+// first saw it.
+struct Task {
+  TaskKind kind = TaskKind::kUnspecified;
+  std::string keyspace{};               // empty: of none, or of the meta group
+  std::optional<uint32_t> partition{};  // nothing: it is not about one partition
+  std::vector<uint64_t> from_nodes{};   // that lose replicas by it
+  std::vector<uint64_t> to_nodes{};     // that get some
+  uint64_t done = 0;                    // in `unit`
+  uint64_t left = 0;                    // in `unit`
+  std::string unit{};  // "bytes", "replicas" or "nodes"; empty: how far it is cannot be told
+  std::chrono::milliseconds age{0};
+  std::chrono::milliseconds idle{0};  // since it last got further
+  std::string waits_for{};            // for people, with what helps
+  // It will not end unless a node returns or an operator acts, or has not got further for long.
+  bool stuck = false;
+};
+
+struct ListTasksResult : Result {
+  std::vector<Task> tasks;  // those that are stuck first; at most 1,000
+  uint64_t left_out = 0;    // so many more there are
+};
+
+// What one node is to a partition.
+struct NodeExplanation {
+  uint64_t node_id = 0;
+  std::string zone;
+  std::string role;  // "holds", "comes", "leaves" or "none"
+  std::string why;   // for people
+};
+
+struct ExplainPartitionResult : Result {
+  Partition partition;
+  std::vector<NodeExplanation> nodes;  // those with a replica first
+  std::string outlook;                 // for people: what happens next, or what it waits for
+};
+
+// A cluster whose state goes on from what one node holds.
+struct ClusterRecovery {
+  uint64_t node_id = 0;      // the node that is asked; another one refuses
+  uint64_t line = 0;         // NodeStatus::line as found there: by it a repeat is told
+  bool accept_loss = false;  // changes that it has not seen are lost; true but in a dry run
+};
+
+struct RecoverClusterResult : Result {
+  uint64_t line = 0;     // that it is on now, or would be
+  bool changed = false;  // false: it was recovered at this node already
+  // Not removed, and either not heard by that node or with a state of another history.
+  std::vector<uint64_t> missing_nodes;
 };
 
 }  // namespace quorate::client

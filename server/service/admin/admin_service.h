@@ -75,6 +75,12 @@ class NodeAdminService final : public AdminService {
                        Reply<kv::v1::GetRepairStatusResponse> reply) override;
   void ListConflicts(const CallContext& call, const kv::v1::ListConflictsRequest& request,
                      Reply<kv::v1::ListConflictsResponse> reply) override;
+  void ListTasks(const CallContext& call, const kv::v1::ListTasksRequest& request,
+                 Reply<kv::v1::ListTasksResponse> reply) override;
+  void ExplainPartition(const CallContext& call, const kv::v1::ExplainPartitionRequest& request,
+                        Reply<kv::v1::ExplainPartitionResponse> reply) override;
+  void RecoverCluster(const CallContext& call, const kv::v1::RecoverClusterRequest& request,
+                      Reply<kv::v1::RecoverClusterResponse> reply) override;
 
  private:
   using View = std::shared_ptr<const ClusterView>;

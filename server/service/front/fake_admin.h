@@ -44,6 +44,12 @@ class FakeAdmin : public AdminService {
                        Reply<kv::v1::GetRepairStatusResponse>) override {}
   void ListConflicts(const Call&, const kv::v1::ListConflictsRequest&,
                      Reply<kv::v1::ListConflictsResponse>) override {}
+  void ListTasks(const Call&, const kv::v1::ListTasksRequest&,
+                 Reply<kv::v1::ListTasksResponse>) override {}
+  void ExplainPartition(const Call&, const kv::v1::ExplainPartitionRequest&,
+                        Reply<kv::v1::ExplainPartitionResponse>) override {}
+  void RecoverCluster(const Call&, const kv::v1::RecoverClusterRequest&,
+                      Reply<kv::v1::RecoverClusterResponse>) override {}
 };
 
 }  // namespace quorate

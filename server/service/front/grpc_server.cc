@@ -191,6 +191,10 @@ class GrpcServerImpl final : public GrpcServer {
   GrpcUnaryMethod<kv::v1::GetRepairStatusRequest, kv::v1::GetRepairStatusResponse>
       get_repair_status_;
   GrpcUnaryMethod<kv::v1::ListConflictsRequest, kv::v1::ListConflictsResponse> list_conflicts_;
+  GrpcUnaryMethod<kv::v1::ListTasksRequest, kv::v1::ListTasksResponse> list_tasks_;
+  GrpcUnaryMethod<kv::v1::ExplainPartitionRequest, kv::v1::ExplainPartitionResponse>
+      explain_partition_;
+  GrpcUnaryMethod<kv::v1::RecoverClusterRequest, kv::v1::RecoverClusterResponse> recover_cluster_;
   GrpcUnaryMethod<health::HealthCheckRequest, health::HealthCheckResponse> check_;
 
   GrpcCallEnvironment environment_{};
@@ -386,8 +390,12 @@ void GrpcServerImpl::BindAdmin() {
   bind(&run_repair_, &GrpcService::RequestRunRepair, &AdminService::RunRepair);
   bind(&get_repair_status_, &GrpcService::RequestGetRepairStatus, &AdminService::GetRepairStatus);
   bind(&list_conflicts_, &GrpcService::RequestListConflicts, &AdminService::ListConflicts);
+  bind(&list_tasks_, &GrpcService::RequestListTasks, &AdminService::ListTasks);
+  bind(&explain_partition_, &GrpcService::RequestExplainPartition, &AdminService::ExplainPartition);
+  bind(&recover_cluster_, &GrpcService::RequestRecoverCluster, &AdminService::RecoverCluster);
   get_cluster_state_.writes = get_node_status_.writes = list_replicas_.writes =
-      get_repair_status_.writes = list_conflicts_.writes = false;
+      get_repair_status_.writes = list_conflicts_.writes = list_tasks_.writes =
+          explain_partition_.writes = false;
 }
 
 void GrpcServerImpl::BindHealth() {

@@ -255,4 +255,25 @@ void SimTransport::ListConflicts(const std::string& address,
        &AdminService::ListConflicts);
 }
 
+void SimTransport::ListTasks(const std::string& address, const kv::v1::ListTasksRequest& request,
+                             MonotonicTime deadline, client::Done<kv::v1::ListTasksResponse> done) {
+  Call(address, request, deadline, std::move(done), &SimServer::admin, &AdminService::ListTasks);
+}
+
+void SimTransport::ExplainPartition(const std::string& address,
+                                    const kv::v1::ExplainPartitionRequest& request,
+                                    MonotonicTime deadline,
+                                    client::Done<kv::v1::ExplainPartitionResponse> done) {
+  Call(address, request, deadline, std::move(done), &SimServer::admin,
+       &AdminService::ExplainPartition);
+}
+
+void SimTransport::RecoverCluster(const std::string& address,
+                                  const kv::v1::RecoverClusterRequest& request,
+                                  MonotonicTime deadline,
+                                  client::Done<kv::v1::RecoverClusterResponse> done) {
+  Call(address, request, deadline, std::move(done), &SimServer::admin,
+       &AdminService::RecoverCluster);
+}
+
 }  // namespace quorate::sim

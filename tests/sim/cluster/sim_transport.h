@@ -96,6 +96,14 @@ class SimTransport final : public client::Transport {
   void ListConflicts(const std::string& address, const kv::v1::ListConflictsRequest& request,
                      MonotonicTime deadline,
                      client::Done<kv::v1::ListConflictsResponse> done) override;
+  void ListTasks(const std::string& address, const kv::v1::ListTasksRequest& request,
+                 MonotonicTime deadline, client::Done<kv::v1::ListTasksResponse> done) override;
+  void ExplainPartition(const std::string& address, const kv::v1::ExplainPartitionRequest& request,
+                        MonotonicTime deadline,
+                        client::Done<kv::v1::ExplainPartitionResponse> done) override;
+  void RecoverCluster(const std::string& address, const kv::v1::RecoverClusterRequest& request,
+                      MonotonicTime deadline,
+                      client::Done<kv::v1::RecoverClusterResponse> done) override;
 
   // Answers of nodes that had no room for the request.
   [[nodiscard]] uint64_t refused_as_full() const { return refused_as_full_; }
