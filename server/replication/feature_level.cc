@@ -21,6 +21,9 @@ bool IsOfTheBase(const kv::v1::KeyspacePolicy& policy) {
 }  // namespace
 
 uint32_t FeatureLevelOf(const ClusterCommand& command) {
+  if (command.origin() != 0 || command.has_begin_line()) {
+    return kDescentFrom;
+  }
   switch (command.change_case()) {
     case ClusterCommand::kAlterKeyspace:
     case ClusterCommand::kAdvanceAlter:

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/cluster/state/descent.h"
 #include "server/cluster/state/state_lookup.h"
 
 namespace quorate {
@@ -174,6 +175,7 @@ std::optional<ClusterDelta> DeltaOf(const ClusterCommand& command, const Cluster
   }
   delta.set_from_epoch(after.epoch() - 1);
   *delta.mutable_head() = HeadOf(after);
+  delta.mutable_head()->mutable_descent()->DeleteSubrange(0, std::max(after.descent_size() - 1, 0));
   return delta;
 }
 
@@ -184,7 +186,11 @@ bool ApplyDelta(ClusterState* state, const ClusterDelta& delta) {
   ClusterState changed = delta.head();
   changed.mutable_nodes()->Swap(state->mutable_nodes());
   changed.mutable_keyspaces()->Swap(state->mutable_keyspaces());
+  changed.mutable_descent()->Swap(state->mutable_descent());
   state->Swap(&changed);
+  for (const internal::v1::Stretch& stretch : delta.head().descent()) {
+    AddStretch(stretch, state);
+  }
   for (const NodeRecord& node : delta.nodes()) {
     ChangeNode(node, state);
   }

@@ -11,7 +11,9 @@
 #include "proto/error_detail.h"
 #include "server/cluster/state/cluster_state_moves.h"
 #include "server/cluster/state/cluster_state_policy.h"
+#include "server/cluster/state/descent.h"
 #include "server/cluster/state/keyspace_policy.h"
+#include "server/cluster/state/new_line.h"
 #include "server/cluster/state/state_lookup.h"
 #include "server/replication/feature_level.h"
 
@@ -228,15 +230,7 @@ absl::Status ApplyDropKeyspace(ClusterState* state, const internal::v1::DropKeys
   return absl::OkStatus();
 }
 
-}  // namespace
-
-absl::Status ApplyClusterCommand(ClusterState* state, const ClusterCommand& command) {
-  if (command.change_case() == ClusterCommand::kInit) {
-    return ApplyInit(state, command.init());
-  }
-  if (state->epoch() == 0) {
-    return NotDone(kv::v1::REASON_NOT_INITIALISED, "the cluster is not initialised yet");
-  }
+absl::Status ApplyChange(ClusterState* state, const ClusterCommand& command) {
   switch (command.change_case()) {
     case ClusterCommand::kUpsertNode:
       return ApplyUpsertNode(state, command.upsert_node().node());
@@ -266,6 +260,38 @@ absl::Status ApplyClusterCommand(ClusterState* state, const ClusterCommand& comm
       return NotDone(kv::v1::REASON_NOT_AVAILABLE_YET,
                      "a change of the cluster state that this version does not know");
   }
+}
+
+}  // namespace
+
+absl::Status ApplyClusterCommand(ClusterState* state, const ClusterCommand& command) {
+  if (command.change_case() == ClusterCommand::kInit) {
+    return ApplyInit(state, command.init());
+  }
+  if (command.change_case() == ClusterCommand::kBeginLine) {
+    return ApplyBeginLine(state, command.begin_line());
+  }
+  if (state->epoch() == 0) {
+    return NotDone(kv::v1::REASON_NOT_INITIALISED, "the cluster is not initialised yet");
+  }
+  if (command.has_seen() && IsOutsideDescent(command.seen(), *state)) {
+    return NotDone(
+        kv::v1::REASON_CORRUPT,
+        fmt::format(
+            "the meta group is at epoch {} and has lost epoch {}, which its nodes hold: "
+            "its data went back in time. `kvctl cluster recover` goes on from what they hold",
+            state->epoch(), command.seen().epoch()));
+  }
+  internal::v1::Stretch stretch;
+  stretch.set_first_epoch(state->epoch() + 1);
+  stretch.set_origin(command.origin());
+  stretch.set_next_incarnation(state->next_incarnation());
+  absl::Status status = ApplyChange(state, command);
+  if (state->epoch() == stretch.first_epoch() && command.origin() != 0 &&
+      command.origin() != MarkOf(*state).origin()) {
+    AddStretch(stretch, state);
+  }
+  return status;
 }
 
 uint32_t FeatureLevelIn(const ClusterState& state) {

@@ -27,6 +27,9 @@ inline constexpr size_t kIdBytes = 16;
 // A CreateKeyspace planned on another epoch than the state's is refused as ABORTED: plan again. If
 // the keyspace is there already, an equal policy is OK and another one KEYSPACE_EXISTS, whatever
 // the epoch.
+//
+// A command whose proposer went by a state that this one does not come from is refused as CORRUPT:
+// the meta group has lost changes (descent.h).
 [[nodiscard]] absl::Status ApplyClusterCommand(internal::v1::ClusterState* state,
                                                const internal::v1::ClusterCommand& command);
 

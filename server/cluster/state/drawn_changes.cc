@@ -43,6 +43,7 @@ ClusterCommand DrawnChanges::Next() {
   ClusterCommand command;
   while (state_.epoch() == before) {  // a node that starts again always changes it
     command = Draw();
+    command.set_origin(1 + before / 7);  // leaders come and go
     (void)ApplyClusterCommand(&state_, command);
   }
   return command;

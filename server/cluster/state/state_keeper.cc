@@ -2,11 +2,20 @@
 
 #include <utility>
 
+#include "server/cluster/state/descent.h"
 #include "server/runtime/log.h"
 
 namespace quorate {
+namespace {
 
 using internal::v1::ClusterDelta;
+
+// What is refused of a stretch is of all that follows in it. Without one it is that state alone.
+std::pair<uint64_t, uint64_t> RefusalKeyOf(const internal::v1::StateMark& mark) {
+  return {mark.origin() == 0 ? mark.epoch() : mark.first_epoch(), mark.origin()};
+}
+
+}  // namespace
 
 void StateKeeper::Start(std::shared_ptr<const SharedState> stored, ViewListener* adopter) {
   newest_ = std::move(stored);
@@ -34,9 +43,7 @@ void StateKeeper::OfferChanges(std::vector<ClusterDelta> deltas) {
   control_->Post([this, deltas = std::move(deltas)]() mutable { TakeChanges(std::move(deltas)); });
 }
 
-bool StateKeeper::IsNews(uint64_t epoch) const {
-  return !stopped_ && epoch > (newest_ == nullptr ? 0 : newest_->epoch());
-}
+bool StateKeeper::IsNews(uint64_t epoch) const { return !stopped_ && epoch > newest_epoch(); }
 
 void StateKeeper::TakeChanges(std::vector<ClusterDelta> deltas) {
   std::erase_if(deltas, [this](const auto& delta) { return !IsNews(delta.head().epoch()); });
@@ -46,17 +53,40 @@ void StateKeeper::TakeChanges(std::vector<ClusterDelta> deltas) {
   auto after = newest_ == nullptr ? nullptr : SharedState::After(*newest_, deltas);
   if (after == nullptr) {
     needs_all_ = true;
-    LogWarning("state_keeper/changes_do_not_fit",
-               {{"epoch", newest_ == nullptr ? 0 : newest_->epoch()},
-                {"from", deltas.front().from_epoch()},
-                {"to", deltas.back().head().epoch()}});
+    LogWarning("state_keeper/changes_do_not_fit", {{"epoch", newest_epoch()},
+                                                   {"from", deltas.front().from_epoch()},
+                                                   {"to", deltas.back().head().epoch()}});
     return;
   }
   Take(std::move(after), deltas);
 }
 
+absl::Status StateKeeper::RefusalOf(const internal::v1::StateMark& mark) const {
+  const auto found = refusals_.find(RefusalKeyOf(mark));
+  return found == refusals_.end() ? absl::OkStatus() : found->second;
+}
+
+void StateKeeper::Refuse(const internal::v1::StateMark& mark, const absl::Status& why) {
+  if (RefusalOf(mark).ok()) {
+    LogError("state_keeper/refused", {{"epoch", mark.epoch()}, {"why", why.ToString()}});
+    if (refusals_.size() == kRefusalsMax) {
+      refusals_.erase(refusals_.begin());
+    }
+  }
+  refusals_[RefusalKeyOf(mark)] = why;
+}
+
 void StateKeeper::Take(std::shared_ptr<const SharedState> state,
                        const std::vector<ClusterDelta>& deltas) {
+  needs_all_ = false;
+  const internal::v1::StateMark mark = MarkOf(state->get());
+  if (newest_ != nullptr) {
+    if (const absl::Status may = MayFollow(newest_->get(), state->get(), self_); !may.ok()) {
+      Refuse(mark, may);
+      return;
+    }
+  }
+  refusals_.erase(RefusalKeyOf(mark));
   if (deltas.empty()) {
     recent_.Clear();
   }
@@ -64,7 +94,6 @@ void StateKeeper::Take(std::shared_ptr<const SharedState> state,
     recent_.Add(delta.from_epoch(), delta.head().epoch(), delta.SerializeAsString(),
                 state->bytes());
   }
-  needs_all_ = false;
   newest_ = std::move(state);
   newest_waits_ = true;
   if (!writing_) {

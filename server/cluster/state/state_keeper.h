@@ -3,10 +3,13 @@
 #define SERVER_CLUSTER_STATE_STATE_KEEPER_H_
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "internal/v1/cluster_state.pb.h"
 #include "raft/types.h"
 #include "server/cluster/state/cluster_view.h"
@@ -37,7 +40,8 @@ class StateKeeper {
   // Nobody is told of anything any more.
   void Stop() { stopped_ = true; }
 
-  // Any thread. Ignored unless newer than all before.
+  // Any thread. Ignored unless newer than all before; refused unless this node may follow it
+  // (descent.h).
   void Offer(internal::v1::ClusterState state);
   // Any thread. As above. `deltas`, with their sums, led there from the state before it; none:
   // nobody can tell what changed.
@@ -49,12 +53,19 @@ class StateKeeper {
 
   // The last changes that were offered did not go on from what is here: only a whole state will do.
   [[nodiscard]] bool needs_all() const { return needs_all_; }
+  // Why a state of the same stretch as the marked one was refused; OK: none of the last ones was.
+  [[nodiscard]] absl::Status RefusalOf(const internal::v1::StateMark& mark) const;
+  // Of the newest state here, which may not be durable yet; 0: there is none.
+  [[nodiscard]] uint64_t newest_epoch() const { return newest_ == nullptr ? 0 : newest_->epoch(); }
   // See RecentChanges::Between.
   [[nodiscard]] std::vector<std::string> ChangesBetween(uint64_t known, uint64_t until) const {
     return recent_.Between(known, until);
   }
 
  private:
+  static constexpr size_t kRefusalsMax = 16;
+
+  void Refuse(const internal::v1::StateMark& mark, const absl::Status& why);
   [[nodiscard]] bool IsNews(uint64_t epoch) const;
   void Take(std::shared_ptr<const SharedState> state,
             const std::vector<internal::v1::ClusterDelta>& deltas);
@@ -70,6 +81,7 @@ class StateKeeper {
   std::shared_ptr<const SharedState> newest_;
   RecentChanges recent_;  // up to newest_
   bool needs_all_ = false;
+  std::map<std::pair<uint64_t, uint64_t>, absl::Status> refusals_;
   bool writing_ = false;
   bool newest_waits_ = false;  // to be written
 };

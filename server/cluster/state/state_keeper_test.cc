@@ -7,6 +7,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "server/cluster/state/cluster_delta.h"
+#include "server/cluster/state/descent.h"
 #include "server/runtime/testing/manual_loops.h"
 #include "server/storage/log_store.h"
 #include "server/storage/test_folder.h"
@@ -127,6 +128,20 @@ TEST_F(StateKeeperTest, ChangesAreHandedOnUntilAWholeStateCame) {
   Run();
   EXPECT_THAT(keeper_->ChangesBetween(5, 6), IsEmpty());
   EXPECT_THAT(keeper_->ChangesBetween(5, 8), IsEmpty());
+}
+
+TEST_F(StateKeeperTest, AStateOfAnotherHistoryIsNeitherStoredNorAdopted) {
+  Offer(5);
+  internal::v1::ClusterState other = StateOf(9);
+  other.add_descent()->set_first_epoch(5);
+  other.mutable_descent(0)->set_origin(77);
+  keeper_->Offer(other);
+  Run();
+  EXPECT_THAT(adopted_, ElementsAre(5));
+  EXPECT_FALSE(keeper_->RefusalOf(MarkOf(other)).ok());
+  Offer(6);
+  Run();
+  EXPECT_THAT(adopted_, ElementsAre(5, 6)) << "its epoch hides no news";
 }
 
 TEST_F(StateKeeperTest, AfterAStopNobodyIsTold) {
