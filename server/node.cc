@@ -250,10 +250,15 @@ void Node::ComposeReplicas() {
                                     .writer = parts.writer.get(),
                                     .mail = parts.messenger.get(),
                                     .cluster = parts.meta.get()});
-  parts.readiness = std::make_unique<Readiness>(
-      Readiness::Parts{.clock = runtime_.clock, .host = parts.host.get(), .view = &parts.view});
-  parts.meta_link =
-      std::make_unique<MetaLink>(parts.host.get(), parts.messenger.get(), &parts.view);
+  parts.meta_link = std::make_unique<MetaLink>(MetaLink::Parts{.clock = runtime_.clock,
+                                                               .host = parts.host.get(),
+                                                               .messenger = parts.messenger.get(),
+                                                               .view = &parts.view},
+                                               options_.membership);
+  parts.readiness = std::make_unique<Readiness>(Readiness::Parts{.clock = runtime_.clock,
+                                                                 .host = parts.host.get(),
+                                                                 .view = &parts.view,
+                                                                 .meta = parts.meta_link.get()});
 }
 
 void Node::ComposeServices() {

@@ -38,8 +38,12 @@ void Doorkeeper::OnRequest(const internal::v1::Envelope& envelope, const Cluster
     const internal::v1::NodeRecord* known = FindNodeByDisk(view->state(), record.disk_id());
     if (known != nullptr && SameAnnouncement(*known, record)) {
       LetIn(envelope, NodeId(known->node().node_id()));
-    } else {
+    } else if (known != nullptr || envelope.from_node() == 0) {
       Propose(envelope);
+    } else {
+      // It was let in by a change that is lost, or not adopted here yet. It has an id for ever, and
+      // would never go by a second one.
+      LogDebug("membership/member_unknown", {{"node_id", envelope.from_node()}});
     }
     return;
   }
@@ -70,13 +74,12 @@ void Doorkeeper::Propose(const internal::v1::Envelope& envelope) {
   *command.mutable_upsert_node()->mutable_node() = envelope.join_request().node();
   // The state knows a node by its disk, and gives the id itself.
   command.mutable_upsert_node()->mutable_node()->mutable_node()->clear_node_id();
-  parts_.host->ProposeCluster(
-      std::move(command), clock_->Now() + kNodeProposalTimeout,
-      [this, disk_id](const absl::Status& status) {
-        if (!status.ok()) {  // else answered when the state is adopted
-          control_->Post([this, disk_id, status] { OnRefused(disk_id, status); });
-        }
-      });
+  parts_.meta->Propose(std::move(command), clock_->Now() + kNodeProposalTimeout,
+                       [this, disk_id](const absl::Status& status) {
+                         if (!status.ok()) {  // else answered when the state is adopted
+                           control_->Post([this, disk_id, status] { OnRefused(disk_id, status); });
+                         }
+                       });
 }
 
 void Doorkeeper::OnRefused(const std::string& disk_id, const absl::Status& status) {

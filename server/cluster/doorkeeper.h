@@ -13,7 +13,6 @@
 #include "server/cluster/own_node.h"
 #include "server/cluster/peer_messenger.h"
 #include "server/cluster/state/cluster_view.h"
-#include "server/replication/replica_host.h"
 #include "server/runtime/runtime.h"
 
 namespace quorate {
@@ -35,7 +34,6 @@ class Doorkeeper {
     const OwnNode* own;
     PeerMessenger* messenger;
     const AddressBook* addresses;
-    ReplicaHost* host;
     const MetaLink* meta;
   };
 

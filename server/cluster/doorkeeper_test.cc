@@ -38,7 +38,6 @@ class DoorkeeperTest : public ::testing::Test {
                          {.own = node_.own.get(),
                           .messenger = &node_.messenger,
                           .addresses = &node_.addresses,
-                          .host = &node_.host,
                           .meta = &node_.meta}};
 };
 
@@ -59,6 +58,14 @@ TEST_F(DoorkeeperTest, ANodeIsToldItsIdOnceTheStateHasIt) {
   node_.Publish(/*epoch=*/6, /*nodes=*/3);
   doorkeeper_.OnView(*node_.view.Get());
   EXPECT_EQ(Answer().node_id(), 3u);
+}
+
+TEST_F(DoorkeeperTest, AMemberThatTheStateHasLostGetsNoSecondId) {
+  node_.host.leaders[kMetaGroup] = NodeId(2);
+  internal::v1::Envelope member = Request();
+  member.set_from_node(3);
+  Ask(member);
+  EXPECT_TRUE(node_.host.proposed.empty());
 }
 
 TEST_F(DoorkeeperTest, WhoBelongsToAnotherClusterIsRefusedByName) {

@@ -29,10 +29,13 @@ void Joining::Announce(const ClusterView& view, const std::set<std::string>& add
   redirected_ = false;
   const internal::v1::NodeRecord* known = view.node(parts_.own->id());
   const internal::v1::NodeRecord own = parts_.own->Announcement();
-  if (known != nullptr && SameAnnouncement(*known, own)) {
+  const bool leads = parts_.meta->IsLedHere();
+  // A leader also tells what is known, until that went through: so a meta group that went back in
+  // time is found out now, and not when it is needed.
+  if (known != nullptr && SameAnnouncement(*known, own) && (!leads || parts_.meta->IsProven())) {
     return;
   }
-  if (!parts_.meta->IsLedHere()) {
+  if (!leads) {
     Ask(addresses);
     return;
   }
@@ -42,7 +45,7 @@ void Joining::Announce(const ClusterView& view, const std::set<std::string>& add
   announcing_ = true;
   internal::v1::ClusterCommand command;
   *command.mutable_upsert_node()->mutable_node() = own;
-  parts_.host->ProposeCluster(
+  parts_.meta->Propose(
       std::move(command), clock_->Now() + kNodeProposalTimeout, [this](const absl::Status& status) {
         if (IsFinalRefusal(status)) {
           LogError("membership/announcement_refused", {{"why", std::string(status.message())}});

@@ -10,7 +10,6 @@
 #include "server/cluster/own_node.h"
 #include "server/cluster/peer_messenger.h"
 #include "server/cluster/state/cluster_view.h"
-#include "server/replication/replica_host.h"
 #include "server/runtime/runtime.h"
 
 namespace quorate {
@@ -26,7 +25,6 @@ class Joining {
   struct Parts {
     const OwnNode* own;
     PeerMessenger* messenger;
-    ReplicaHost* host;
     const MetaLink* meta;
   };
 

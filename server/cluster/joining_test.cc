@@ -17,10 +17,7 @@ class JoiningTest : public ::testing::Test {
 
   fakes::TestNode node_{0};
   Joining joining_{node_.runtime,
-                   {.own = node_.own.get(),
-                    .messenger = &node_.messenger,
-                    .host = &node_.host,
-                    .meta = &node_.meta}};
+                   {.own = node_.own.get(), .messenger = &node_.messenger, .meta = &node_.meta}};
 };
 
 TEST_F(JoiningTest, OneRedirectIsFollowedInATurn) {

@@ -24,13 +24,10 @@ Membership::Membership(const Runtime& runtime, const Parts& parts, const Members
           runtime,
           {.own = &own_, .messenger = parts.messenger, .host = parts.host, .view = parts.view},
           options.join, options.timing),
-      joining_(
-          runtime,
-          {.own = &own_, .messenger = parts.messenger, .host = parts.host, .meta = parts.meta}),
+      joining_(runtime, {.own = &own_, .messenger = parts.messenger, .meta = parts.meta}),
       doorkeeper_(runtime, {.own = &own_,
                             .messenger = parts.messenger,
                             .addresses = parts.addresses,
-                            .host = parts.host,
                             .meta = parts.meta}),
       news_(runtime,
             {.own = &own_,
@@ -50,7 +47,12 @@ Membership::Membership(const Runtime& runtime, const Parts& parts, const Members
       steward_(
           runtime,
           {.host = parts.host, .view = parts.view, .liveness = parts.liveness, .meta = parts.meta},
-          options.timing) {}
+          options.timing),
+      recovery_(runtime, {.own = &own_,
+                          .host = parts.host,
+                          .view = parts.view,
+                          .meta = parts.meta,
+                          .keeper = parts.keeper}) {}
 
 void Membership::Start(internal::v1::ClusterState cached, ViewListener* listener) {
   listener_ = listener;
@@ -60,6 +62,7 @@ void Membership::Start(internal::v1::ClusterState cached, ViewListener* listener
   // Without a state nobody says which replicas are no longer wanted, so none is touched.
   if (own_.IsMember() && stored != nullptr) {
     const auto view = std::make_shared<const ClusterView>(stored, own_.id());
+    parts_.meta->Start(*view);
     // Before the replicas, since nobody asks this node yet: the meta group's replica may bring a
     // newer state as soon as it runs, and that must not be turned back.
     parts_.view->Set(view);
@@ -84,6 +87,7 @@ void Membership::StopOnLoop() {
   doorkeeper_.Stop();
   quiet_talk_.Stop();
   steward_.Stop();
+  recovery_.Stop();
 }
 
 void Membership::Tick() {
@@ -98,6 +102,7 @@ void Membership::Tick() {
     if (view != nullptr) {
       start_questions_.Ask(*view);
       joining_.Announce(*view, addresses);
+      recovery_.BeginLine(*view);
     }
     news_.SendHeartbeats(view.get(), addresses);
     if (view == nullptr) {
@@ -162,7 +167,11 @@ void Membership::Dispatch(const Envelope& envelope) {
 }
 
 void Membership::OnHeartbeat(const Envelope& envelope, const ClusterView* view) {
-  parts_.meta->OnHeartbeat(envelope);
+  const internal::v1::NodeHeartbeat& heartbeat = envelope.heartbeat();
+  internal::v1::StateMark mark = heartbeat.mark();
+  mark.set_epoch(heartbeat.epoch());  // all that earlier versions tell
+  // First: the others ask it whether the sender is of this node's history.
+  parts_.meta->OnHeartbeat(envelope, parts_.keeper->RefusalOf(mark));
   steward_.OnHeartbeat(envelope);
   quiet_talk_.OnHeartbeat(envelope);
   news_.OnHeartbeat(envelope, view);

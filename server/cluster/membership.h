@@ -18,6 +18,7 @@
 #include "server/cluster/liveness.h"
 #include "server/cluster/membership_options.h"
 #include "server/cluster/meta_link.h"
+#include "server/cluster/meta_recovery.h"
 #include "server/cluster/own_node.h"
 #include "server/cluster/peer_messenger.h"
 #include "server/cluster/quiet_talk.h"
@@ -81,6 +82,11 @@ class Membership : public EnvelopeReceiver, public ReplicaListener, public ViewL
   [[nodiscard]] std::shared_ptr<const StewardLook> NewestLook() const {
     return steward_.NewestLook();
   }
+  // Any thread. Answers by the deadline.
+  void Recover(const kv::v1::RecoverClusterRequest& request, MonotonicTime deadline,
+               Callback<kv::v1::RecoverClusterResponse> done) {
+    recovery_.Recover(request, deadline, std::move(done));
+  }
   // Any thread.
   void OnSettled(GroupId group, uint64_t placement_epoch,
                  const std::vector<ReplicaId>& voters) override {
@@ -120,6 +126,7 @@ class Membership : public EnvelopeReceiver, public ReplicaListener, public ViewL
   QuietTalk quiet_talk_;
   StartQuestions start_questions_;
   Steward steward_;
+  MetaRecovery recovery_;
 };
 
 }  // namespace quorate

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "fmt/format.h"
+#include "server/cluster/meta_link.h"
 #include "server/cluster/state/replica_specs.h"
 
 namespace quorate {
@@ -45,7 +46,8 @@ NodeReadiness Readiness::Get() const {
          .fix = "wipe its data folder and start it: it joins as a new node"});
     return readiness;
   }
-  for (const auto& cause : {WaitingFor(**view), LostContact()}) {
+  const auto estranged = parts_.meta == nullptr ? std::nullopt : parts_.meta->Estrangement();
+  for (const auto& cause : {estranged, WaitingFor(**view), LostContact()}) {
     if (cause) {
       readiness.causes.push_back(*cause);
     }

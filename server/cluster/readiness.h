@@ -12,11 +12,13 @@
 
 namespace quorate {
 
-// Ready means: a member with a cluster state, a sound store, not stopping, since its start each of
-// its replicas has once known a leader, and it has not lost contact to its cluster. That each had a
-// leader is a latch: an election later on, or a new keyspace, makes no node unready; requests for
-// such a partition say NO_LEADER themselves. Contact is lost when most of its replicas have known
-// no leader for kContactLostAfter. Any thread.
+class MetaLink;
+
+// Ready means: a member with the cluster's state, a sound store, not stopping, since its start each
+// of its replicas has once known a leader, and it has not lost contact to its cluster. That each
+// had a leader is a latch: an election later on, or a new keyspace, makes no node unready; requests
+// for such a partition say NO_LEADER themselves. Contact is lost when most of its replicas have
+// known no leader for kContactLostAfter. Any thread.
 class Readiness {
  public:
   // Ten elections' time: whoever is still without leaders then has no majority in reach.
@@ -29,6 +31,7 @@ class Readiness {
     const Clock* clock;
     const ReplicaHost* host;
     const PublishedView* view;
+    const MetaLink* meta = nullptr;  // null: nobody is heard
   };
 
   explicit Readiness(const Parts& parts) : parts_(parts) {}

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "server/cluster/state/cluster_state.h"
+#include "server/cluster/state/descent.h"
 #include "server/runtime/log.h"
 
 namespace quorate {
@@ -20,7 +21,9 @@ void StateNews::SendHeartbeats(const ClusterView* view, std::set<std::string> ad
   heartbeat->set_epoch(EpochOf(view));
   heartbeat->set_ready(parts_.readiness->Get().ready());
   heartbeat->set_meta_leader(parts_.meta->leader().value());
+  heartbeat->set_leads_meta(parts_.meta->CanChange());
   if (view != nullptr) {
+    *heartbeat->mutable_mark() = MarkOf(view->state());
     for (const internal::v1::NodeRecord& record : view->state().nodes()) {
       const NodeId node_id(record.node().node_id());
       if (node_id != parts_.own->id()) {
@@ -58,7 +61,18 @@ bool StateNews::IsAskedFor(const internal::v1::Envelope& heartbeat, const Cluste
 
 void StateNews::OnHeartbeat(const internal::v1::Envelope& envelope, const ClusterView* view) {
   const internal::v1::NodeHeartbeat& heartbeat = envelope.heartbeat();
-  parts_.liveness->Heard(NodeId(envelope.from_node()), heartbeat.epoch(), heartbeat.ready());
+  const NodeId sender(envelope.from_node());
+  if (parts_.meta->IsOfOtherHistory(sender)) {
+    // Not alive: it follows no state from here, so nothing is to be placed on it or wait for it.
+    // A later line may come to be one that this node can follow.
+    if (view != nullptr && heartbeat.mark().line() > view->state().line() &&
+        clock_->Now() >= next_try_) {
+      next_try_ = clock_->Now() + kTryAgainAfter;
+      PullFrom(envelope, view);
+    }
+    return;
+  }
+  parts_.liveness->Heard(sender, heartbeat.epoch(), heartbeat.ready());
   if (heartbeat.epoch() > EpochOf(view) && !IsAskedFor(envelope, view)) {
     PullFrom(envelope, view);
   }

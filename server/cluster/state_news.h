@@ -56,6 +56,8 @@ class StateNews {
   void OnPullResponse(const internal::v1::Envelope& envelope) const;
 
  private:
+  static constexpr Duration kTryAgainAfter = std::chrono::seconds(30);
+
   // Of all that tell of the same news one is asked, and when a heartbeat's time has passed without
   // an answer somebody else: the whole state may be large, and that one out of reach.
   [[nodiscard]] bool IsAskedFor(const internal::v1::Envelope& heartbeat, const ClusterView* view);
@@ -70,6 +72,7 @@ class StateNews {
     uint64_t node = 0;
     MonotonicTime at;
   } asked_;
+  MonotonicTime next_try_{};  // for a state that was refused
 };
 
 }  // namespace quorate

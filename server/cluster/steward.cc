@@ -58,12 +58,12 @@ void Steward::FinishMove(const internal::v1::MembershipSettled& settled) {
   command.mutable_finish_move()->set_group_id(settled.group_id());
   command.mutable_finish_move()->set_placement_epoch(settled.placement_epoch());
   *command.mutable_finish_move()->mutable_voters() = settled.voters();
-  parts_.host->ProposeCluster(std::move(command), clock_->Now() + kMoveProposalTimeout,
-                              [this, group = settled.group_id()](const absl::Status& status) {
-                                LogInfo("membership/move_finished",
-                                        {{"group", group}, {"status", status.ToString()}});
-                                control_->Post([this, group] { finishing_.erase(group); });
-                              });
+  parts_.meta->Propose(std::move(command), clock_->Now() + kMoveProposalTimeout,
+                       [this, group = settled.group_id()](const absl::Status& status) {
+                         LogInfo("membership/move_finished",
+                                 {{"group", group}, {"status", status.ToString()}});
+                         control_->Post([this, group] { finishing_.erase(group); });
+                       });
 }
 
 void Steward::ReportDamage() const {
@@ -182,12 +182,12 @@ void Steward::LookAt(std::shared_ptr<const ClusterView> view, const NodeSights& 
   for (internal::v1::ClusterCommand& step : outlook.steps) {
     ++steps_pending_;
     const std::string what = step.ShortDebugString();
-    parts_.host->ProposeCluster(std::move(step), clock_->Now() + kMoveProposalTimeout,
-                                [this, what](const absl::Status& status) {
-                                  LogInfo("reconciler/step",
-                                          {{"what", what}, {"status", status.ToString()}});
-                                  control_->Post([this] { --steps_pending_; });
-                                });
+    parts_.meta->Propose(std::move(step), clock_->Now() + kMoveProposalTimeout,
+                         [this, what](const absl::Status& status) {
+                           LogInfo("reconciler/step",
+                                   {{"what", what}, {"status", status.ToString()}});
+                           control_->Post([this] { --steps_pending_; });
+                         });
   }
 }
 

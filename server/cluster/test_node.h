@@ -117,7 +117,7 @@ struct TestNode {
   PeerMessenger messenger{&network, &addresses, &log};
   FakeReplicaHost host;
   PublishedView view;
-  MetaLink meta{&host, &messenger, &view};
+  MetaLink meta{{.clock = &time, .host = &host, .messenger = &messenger, .view = &view}, {}};
   std::unique_ptr<StateKeeper> keeper;
   std::unique_ptr<OwnNode> own;
 };

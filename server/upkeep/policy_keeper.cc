@@ -185,7 +185,7 @@ void PolicyKeeper::Advance(const ClusterView& view, const kv::v1::Keyspace& keys
   internal::v1::ClusterCommand command;
   command.mutable_advance_alter()->set_keyspace_id(keyspace.keyspace_id());
   command.mutable_advance_alter()->set_policy_epoch(keyspace.policy_epoch());
-  parts_.host->ProposeCluster(
+  parts_.meta->Propose(
       std::move(command), parts_.clock->Now() + kProposalTimeout,
       [this, name = keyspace.name(), epoch = keyspace.policy_epoch()](const absl::Status& status) {
         LogInfo("policy/advanced",

@@ -165,12 +165,12 @@ void PurgeKeeper::Lead(const ClusterView& view, const kv::v1::Keyspace& keyspace
   command.mutable_begin_purge()->set_keyspace_id(keyspace.keyspace_id());
   command.mutable_begin_purge()->set_policy_epoch(keyspace.policy_epoch());
   command.mutable_begin_purge()->set_floor(floor);
-  parts_.host->ProposeCluster(std::move(command), parts_.clock->Now() + kPurgeBeginTimeout,
-                              [this, name = keyspace.name()](const absl::Status& status) {
-                                LogInfo("purge/begun",
-                                        {{"keyspace", name}, {"status", status.ToString()}});
-                                parts_.control->Post([this] { proposing_ = false; });
-                              });
+  parts_.meta->Propose(std::move(command), parts_.clock->Now() + kPurgeBeginTimeout,
+                       [this, name = keyspace.name()](const absl::Status& status) {
+                         LogInfo("purge/begun",
+                                 {{"keyspace", name}, {"status", status.ToString()}});
+                         parts_.control->Post([this] { proposing_ = false; });
+                       });
 }
 
 // What is still on its way from before the floor was in force finds no mark to stop it afterwards.

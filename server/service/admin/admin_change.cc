@@ -48,7 +48,7 @@ void AdminChanges::Run(const std::shared_ptr<AdminChange>& change) const {
                  true);
     return;
   }
-  context_->host->ProposeCluster(
+  meta_->Propose(
       *std::move(*planned), change->deadline, [this, change](const absl::Status& status) {
         const MonotonicTime next_look = context_->clock->Now() + kChangeLookInterval;
         if (status.ok()) {

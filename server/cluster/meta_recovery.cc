@@ -1,0 +1,221 @@
+#include "server/cluster/meta_recovery.h"
+
+#include <algorithm>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "fmt/format.h"
+#include "proto/error_detail.h"
+#include "server/cluster/state/new_line.h"
+#include "server/cluster/state/state_lookup.h"
+#include "server/runtime/log.h"
+
+namespace quorate {
+namespace {
+
+constexpr Duration kRecoveryPollInterval = std::chrono::milliseconds(20);
+constexpr Duration kBeginLineTimeout = std::chrono::seconds(5);
+
+absl::Status StopsBeforeRecovery(kv::v1::Outcome outcome) {
+  return MakeError(kv::v1::REASON_SHUTTING_DOWN, outcome, "the node is stopping");
+}
+
+// The line began with this node's replica, which has not been moved or built anew since.
+bool BeganHere(const ClusterView& view) {
+  const kv::v1::ReplicaRef* const voter = ReplicaOn(view.self(), view.state().meta_replicas());
+  return voter != nullptr && !voter->joined();
+}
+
+}  // namespace
+
+void MetaRecovery::Recover(const kv::v1::RecoverClusterRequest& request, MonotonicTime deadline,
+                           Callback<Response> done) {
+  const auto call = std::make_shared<Call>(Call{
+      .request = request, .began = clock_->Now(), .deadline = deadline, .done = std::move(done)});
+  if (!control_->Post([this, call] { Add(std::move(*call)); })) {
+    call->done(StopsBeforeRecovery(kv::v1::OUTCOME_NOT_DONE));
+  }
+}
+
+void MetaRecovery::Add(Call call) {
+  if (stopped_) {
+    call.done(StopsBeforeRecovery(kv::v1::OUTCOME_NOT_DONE));
+  } else if (calls_.size() >= kCallsMax) {
+    call.done(MakeError(kv::v1::REASON_QUEUE_FULL, kv::v1::OUTCOME_NOT_DONE,
+                        "too many recoveries wait already"));
+  } else {
+    calls_.push_back(std::move(call));
+    if (calls_.size() == 1) {
+      Poll();
+    }
+  }
+}
+
+void MetaRecovery::Stop() {
+  stopped_ = true;
+  for (Call& call : std::exchange(calls_, {})) {
+    call.done(
+        StopsBeforeRecovery(call.line == 0 ? kv::v1::OUTCOME_NOT_DONE : kv::v1::OUTCOME_UNKNOWN));
+  }
+}
+
+void MetaRecovery::Poll() {
+  for (auto call = calls_.begin(); call != calls_.end();) {
+    if (Answer answer = Advance(&*call)) {
+      call->done(*std::move(answer));
+      call = calls_.erase(call);
+    } else {
+      ++call;
+    }
+  }
+  if (!calls_.empty()) {
+    control_->PostAt(clock_->Now() + kRecoveryPollInterval, [this] { Poll(); });
+  }
+}
+
+MetaRecovery::Answer MetaRecovery::Advance(Call* call) {
+  const auto view = parts_.view->Get();
+  if (view == nullptr) {
+    return parts_.view->Served().status();
+  }
+  if (NodeId(call->request.node_id()) != view->self()) {
+    return InvalidField("node_id", fmt::format("this is node {}, not {}", view->self().value(),
+                                               call->request.node_id()));
+  }
+  const uint64_t line = view->state().line();
+  const bool decided = line > call->request.line() && BeganHere(*view);
+  if (decided && !IsLineToBegin(view->state())) {
+    return ResponseOf(*view, line, /*changed=*/call->line != 0);
+  }
+  if (!decided && call->line == 0) {
+    return Decide(*view, call);
+  }
+  if (clock_->Now() + kRecoveryPollInterval >= call->deadline) {
+    return MakeError(kv::v1::REASON_DEADLINE, kv::v1::OUTCOME_UNKNOWN,
+                     "the recovery has begun and goes on, but took longer than the deadline");
+  }
+  BeginLine(*view);
+  return std::nullopt;
+}
+
+MetaRecovery::Answer MetaRecovery::Decide(const ClusterView& view, Call* call) {
+  if (absl::Status refusal = Refusal(view, *call); !refusal.ok()) {
+    return refusal;
+  }
+  const std::string waits_for = WaitsFor(view);
+  if (clock_->Now() + kRecoveryPollInterval >= call->deadline) {
+    return MakeError(kv::v1::REASON_DEADLINE, kv::v1::OUTCOME_NOT_DONE,
+                     waits_for.empty() ? "no time was left" : waits_for);
+  }
+  if (!waits_for.empty()) {
+    return std::nullopt;
+  }
+  NewLine wanted{
+      .voter = view.self(), .line = view.state().line(), .origin = parts_.meta->origin()};
+  for (const auto& [node, peer] : parts_.meta->peers().All(view)) {
+    wanted.line = std::max(wanted.line, peer.line);
+  }
+  ++wanted.line;
+  auto first = FirstOfLine(view.state(), wanted);
+  if (!first.ok()) {
+    return InvalidField("line", std::string(first.status().message()));
+  }
+  if (call->request.dry_run()) {
+    return ResponseOf(view, wanted.line, /*changed=*/true);
+  }
+  LogWarning("meta_recovery/new_line", {{"line", wanted.line}, {"from_epoch", view.epoch()}});
+  call->line = wanted.line;
+  parts_.keeper->Offer(*std::move(first));
+  return std::nullopt;
+}
+
+absl::Status MetaRecovery::Refusal(const ClusterView& view, const Call& call) const {
+  if (!call.request.accept_loss() && !call.request.dry_run()) {
+    return InvalidField("accept_loss",
+                        "must be true: changes that this node has not seen are lost for good");
+  }
+  if (view.state().line() != call.request.line()) {
+    return InvalidField("line", fmt::format("the cluster state here is on line {}, not {}: it was "
+                                            "recovered at another node meanwhile",
+                                            view.state().line(), call.request.line()));
+  }
+  const internal::v1::NodeRecord* const own = view.node(view.self());
+  if (own == nullptr || own->node().removed()) {
+    return InvalidField("node_id", "this node was removed: choose another one");
+  }
+  // The others would drop all that it sends.
+  if (own->boot() > parts_.own->identity().boot) {
+    return InvalidField("node_id", "this node's data folder is an old copy: choose another one");
+  }
+  if (const absl::Status store = parts_.host->StoreHealth(); !store.ok()) {
+    return InvalidField("node_id", "this node's store has failed: choose another one");
+  }
+  const auto led_by = [](NodeId node) {
+    return InvalidField("node_id",
+                        fmt::format("the meta group is not lost: node {} leads it", node.value()));
+  };
+  for (const auto& [node, peer] : parts_.meta->peers().All(view)) {
+    if (!peer.tells_descent) {
+      return MakeError(
+          kv::v1::REASON_NOT_AVAILABLE_YET, kv::v1::OUTCOME_NOT_DONE,
+          fmt::format("node {} runs an earlier version: upgrade or stop it first", node.value()));
+    }
+    if (peer.kinship != PeerStates::Kinship::kOther && peer.led > call.began) {
+      return led_by(node);
+    }
+  }
+  return parts_.meta->CanChange() ? led_by(view.self()) : absl::OkStatus();
+}
+
+std::string MetaRecovery::WaitsFor(const ClusterView& view) const {
+  if (!parts_.meta->peers().HadTimeToSpeak()) {
+    return "this node has only just started, and listens for the others first";
+  }
+  if (parts_.keeper->newest_epoch() != view.epoch()) {
+    return "this node is still storing a newer cluster state";
+  }
+  for (const auto& [node, peer] : parts_.meta->peers().All(view)) {
+    if (peer.kinship == PeerStates::Kinship::kAhead) {
+      return fmt::format("node {} holds a newer cluster state, which this one has not got yet",
+                         node.value());
+    }
+    if (peer.kinship == PeerStates::Kinship::kOurs && peer.led) {
+      return fmt::format("node {} led the meta group a moment ago", node.value());
+    }
+  }
+  return "";
+}
+
+MetaRecovery::Response MetaRecovery::ResponseOf(const ClusterView& view, uint64_t line,
+                                                bool changed) const {
+  Response response;
+  response.set_line(line);
+  response.set_changed(changed);
+  for (const internal::v1::NodeRecord& record : view.state().nodes()) {
+    const NodeId node(record.node().node_id());
+    const auto peer = parts_.meta->peers().Of(node, view);
+    if (node != view.self() && !record.node().removed() &&
+        (!peer || peer->kinship == PeerStates::Kinship::kOther)) {
+      response.add_missing_nodes(node.value());
+    }
+  }
+  return response;
+}
+
+void MetaRecovery::BeginLine(const ClusterView& view) {
+  if (proposing_ || !IsLineToBegin(view.state()) || !parts_.meta->IsLedHere()) {
+    return;
+  }
+  proposing_ = true;
+  internal::v1::ClusterCommand command;
+  *command.mutable_begin_line()->mutable_state() = view.state();
+  // Not by MetaLink, which lets nothing through until this is done.
+  parts_.host->ProposeCluster(std::move(command), clock_->Now() + kBeginLineTimeout,
+                              [this](const absl::Status& status) {
+                                LogInfo("meta_recovery/begun", {{"status", status.ToString()}});
+                                control_->Post([this] { proposing_ = false; });
+                              });
+}
+
+}  // namespace quorate
