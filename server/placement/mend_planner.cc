@@ -12,6 +12,7 @@
 #include "server/placement/node_loads.h"
 #include "server/placement/replica_placer.h"
 #include "server/placement/spread_check.h"
+#include "server/placement/takers.h"
 #include "server/placement/zone_tree.h"
 
 namespace quorate {
@@ -42,6 +43,20 @@ std::vector<bool> Taking(const std::vector<FleetNode>& nodes, const NodeList& st
   return takes;
 }
 
+std::vector<NodeRoom> RoomsOf(const std::vector<FleetNode>& nodes, const NodeList& staying) {
+  std::vector<NodeRoom> rooms(staying.size());
+  for (const FleetNode& each : nodes) {
+    if (each.use != NodeUse::kLeaves) {
+      rooms[*staying.IndexOf(each.node.node_id)] = each.room;
+    }
+  }
+  return rooms;
+}
+
+int64_t BytesOf(const PlacedKeyspace& keyspace, uint32_t partition) {
+  return keyspace.bytes.empty() ? 0 : keyspace.bytes[partition];
+}
+
 // Replicas of one partition that are to get a place.
 struct OpenPartition {
   uint32_t partition = 0;
@@ -57,9 +72,10 @@ class MendDraft {
             const std::vector<const PlacedKeyspace*>& keyspaces)
       : nodes_(Staying(nodes)),
         takes_(Taking(nodes, nodes_)),
+        takers_(takes_, RoomsOf(nodes, nodes_)),
         tree_(nodes_.nodes()),
         keyspaces_(keyspaces),
-        spread_(nodes_.nodes(), tree_, takes_) {}
+        spread_(nodes_.nodes(), tree_, takes_, &takers_) {}
 
   MendPlan Plan() {
     for (const PlacedKeyspace* keyspace : keyspaces_) {
@@ -91,7 +107,7 @@ class MendDraft {
         at.from.resize(keyspace.replicas - std::min<size_t>(keyspace.replicas, owners.size()));
         std::copy_if(owners.begin(), owners.end(), std::back_inserter(at.from),
                      [this](NodeId owner) { return !nodes_.IndexOf(owner).has_value(); });
-      } else if (spread_.CanBeBetter(staying)) {
+      } else if (spread_.CanBeBetter(staying, BytesOf(keyspace, i))) {
         open.push_back({.partition = i, .staying = staying});
       }
     }
@@ -108,14 +124,15 @@ class MendDraft {
     loads_->BeginKeyspace(std::move(own));
     ReplicaPlacer placer(tree_, takes_, &*loads_, &work_left_);
     for (OpenPartition& at : open) {
+      const int64_t bytes = BytesOf(keyspace, at.partition);
       if (at.from.empty()) {
-        if (const auto moved = spread_.ToExchange(at.staying, &*loads_)) {
+        if (const auto moved = spread_.ToExchange(at.staying, bytes, &*loads_)) {
           at.from.push_back(nodes_.IdOf(*moved));
           std::erase(at.staying, *moved);
           loads_->Remove(*moved);
         }
       }
-      placer.Complete(at.staying, at.from.size(), [] { return 0; });
+      placer.Complete(at.staying, at.from.size(), takers_.Of(bytes), [] { return 0; });
     }
     placer.Balance();
     for (size_t i = 0; i < open.size(); ++i) {
@@ -170,19 +187,36 @@ class MendDraft {
     if (placed < open.from.size()) {
       plan_.unplaced.push_back({.keyspace_id = keyspace.keyspace_id,
                                 .partition = open.partition,
-                                .why = WhyUnplaced(completed.owners.size())});
+                                .why = WhyUnplaced(completed)});
     }
   }
 
-  [[nodiscard]] std::string WhyUnplaced(size_t owners) const {
+  [[nodiscard]] std::string WhyUnplaced(const CompletedPartition& completed) const {
+    const std::vector<NodeIndex>& owners = completed.owners;
+    // Any other one that takes replicas would have got it, had it room.
+    size_t full = 0;
+    NodeId first;
+    for (NodeIndex node = 0; node < takes_.size(); ++node) {
+      if (takes_[node] && std::find(owners.begin(), owners.end(), node) == owners.end()) {
+        first = full++ == 0 ? nodes_.IdOf(node) : first;
+      }
+    }
+    if (full > 0) {
+      return fmt::format(
+          "no node has room for a replica of it: the disk of node {}{} would be more than {} % "
+          "full. Make room there, or start another node",
+          first.value(), full == 1 ? "" : fmt::format(" and of {} more", full - 1),
+          kDiskPercentMax);
+    }
     return fmt::format(
         "it has or gets replicas on {} nodes, and no other one takes any: of {} nodes that are to "
         "stay {} can take replicas. Start another node, or bring back one that is away",
-        owners, nodes_.size(), std::count(takes_.begin(), takes_.end(), true));
+        owners.size(), nodes_.size(), std::count(takes_.begin(), takes_.end(), true));
   }
 
   const NodeList nodes_;  // those that stay; what lies on others shall go
   const std::vector<bool> takes_;
+  TakersBySize takers_;
   const ZoneTree tree_;
   const std::vector<const PlacedKeyspace*>& keyspaces_;
   SpreadCheck spread_;

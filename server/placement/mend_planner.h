@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "server/placement/node_room.h"
 #include "server/placement/placement_node.h"
 #include "server/placement/planner.h"
 
@@ -13,13 +14,14 @@ namespace quorate {
 
 enum class NodeUse : uint8_t {
   kTakes,   // keeps what it has, and may get replicas
-  kKeeps,   // keeps what it has, gets none (away for long, disk full)
+  kKeeps,   // keeps what it has, gets none (away for long, a store failed)
   kLeaves,  // what it has shall go (drained, removed)
 };
 
 struct FleetNode {
   PlacementNode node{};
   NodeUse use = NodeUse::kTakes;
+  NodeRoom room{};  // beside what it has, and what is on its way there
 };
 
 enum class MoveReason : uint8_t {
@@ -53,9 +55,13 @@ struct MendPlan {
 // lacks and loses nothing, but would be less uneven with one of its replicas elsewhere, gets that
 // exchange; replicas on nodes that only keep theirs stay.
 //
+// Only nodes with room for the replica count as places. Each mend is held against that room alone:
+// what is only planned takes none, or a move that cannot begin would keep it from one that can. So
+// whoever begins several to one node adds them up, and leaves the rest to the next plan.
+//
 // So it may be carried out in any order, in parts, and planned anew at any time: while the nodes
-// stay as they are no replica moves twice, and it ends with an empty plan. Pure, and the order of
-// `nodes` and `keyspaces` does not matter. Cheap where nothing is to be done.
+// and their rooms stay as they are no replica moves twice, and it ends with an empty plan. Pure,
+// and the order of `nodes` and `keyspaces` does not matter. Cheap where nothing is to be done.
 [[nodiscard]] MendPlan PlanMends(const std::vector<FleetNode>& nodes,
                                  const std::vector<PlacedKeyspace>& keyspaces);
 

@@ -43,6 +43,51 @@ TEST(MendPlannerTest, WhatLeavesGoesToTheZoneThatIsMissed) {
   EXPECT_THAT(plan.mends, ElementsAre(MendOf(0, 3, 6, MoveReason::kLeaves)));
 }
 
+TEST(MendPlannerTest, EachReplicaGoesWhereThereIsRoomForItsSize) {
+  std::vector<FleetNode> nodes = {FleetNodeIn(1, "a"), FleetNodeIn(2, "b", NodeUse::kLeaves),
+                                  FleetNodeIn(3, "b"), FleetNodeIn(4, "a")};
+  nodes[2].room = {.bytes = 10, .last_resort_bytes = 30};
+  nodes[3].room = {.bytes = 20};
+  PlacedKeyspace keyspace = Lying(2, std::vector(4, OwnersOn({1, 2})));
+  keyspace.bytes = {10, 20, 30, 31};
+  const MendPlan plan = PlanMends(nodes, {keyspace});
+  EXPECT_THAT(plan.mends, ElementsAre(MendOf(0, 2, 3, MoveReason::kLeaves),
+                                      MendOf(1, 2, 4, MoveReason::kLeaves),
+                                      MendOf(2, 2, 3, MoveReason::kLeaves)));
+  ASSERT_THAT(plan.unplaced, SizeIs(1));
+  EXPECT_THAT(plan.unplaced[0].why,
+              HasSubstr("the disk of node 3 and of 1 more would be more than 80 % full"));
+}
+
+TEST(MendPlannerTest, NoDiskIsFilledForTheSakeOfZones) {
+  std::vector<FleetNode> nodes = {FleetNodeIn(1, "a"), FleetNodeIn(2, "a"), FleetNodeIn(3, "b")};
+  nodes[1].room = {.bytes = -1};  // what it has may leave all the same
+  nodes[2].room = {.bytes = 10, .last_resort_bytes = 30};
+  PlacedKeyspace keyspace = Lying(2, std::vector(2, OwnersOn({1, 2})));
+  keyspace.bytes = {11, 10};
+  const MendPlan plan = PlanMends(nodes, {keyspace});
+  ASSERT_THAT(plan.mends, SizeIs(1));
+  EXPECT_EQ(plan.mends[0].move.partition, 1u);
+  EXPECT_THAT(plan.unplaced, IsEmpty());
+}
+
+TEST(MendPlannerTest, ANewKeyspaceGoesToFullNodesOnlyAsFarAsOthersAreTooFew) {
+  std::vector<PlacementNode> nodes;
+  for (uint64_t id = 1; id <= 4; ++id) {
+    nodes.push_back(FleetNodeIn(id, id <= 2 ? "a" : "b").node);
+  }
+  for (const uint32_t replicas : {2, 3}) {
+    const auto plan =
+        PlanKeyspace(nodes, {}, {.keyspace_id = 1, .partitions = 8, .replicas = replicas},
+                     {NodeId(3), NodeId(4)});
+    ASSERT_TRUE(plan.ok()) << plan.status();
+    for (const PartitionOwners& owners : plan->partitions) {
+      EXPECT_THAT(owners, SizeIs(replicas));
+      EXPECT_THAT(owners, testing::IsSupersetOf(OwnersOn({1, 2})));
+    }
+  }
+}
+
 // The others stay where they are, those on nodes that are away too.
 TEST(MendPlannerTest, ReplicasOfNodesThatAreAwayCountWhereTheyStand) {
   const std::vector<FleetNode> nodes = {FleetNodeIn(1, "a"), FleetNodeIn(2, "b", NodeUse::kKeeps),

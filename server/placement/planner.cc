@@ -77,15 +77,19 @@ Existing Count(const NodeList& nodes, const std::vector<PartitionOwners>& existi
 }
 
 std::vector<std::vector<NodeIndex>> PlaceAll(const NodeList& nodes, const KeyspaceToPlace& keyspace,
-                                             NodeLoads* loads) {
+                                             const std::set<NodeId>& full, NodeLoads* loads) {
   const ZoneTree tree(nodes.nodes());
   const std::vector<bool> takes(nodes.size(), true);
+  Takers takers{.at_all = takes};
+  for (const PlacementNode& node : nodes.nodes()) {
+    takers.with_room.push_back(!full.contains(node.node_id));
+  }
   uint64_t work_left = kPlanWorkMax;
   ReplicaPlacer placer(tree, takes, loads, &work_left);
   const Ring ring(nodes.nodes());
   for (uint32_t partition = 0; partition < keyspace.partitions; ++partition) {
     Ring::Walk walk(ring, PreferenceStart(keyspace.keyspace_id, partition, keyspace.partitions));
-    placer.Complete({}, keyspace.replicas, [&] { return *nodes.IndexOf(walk.Next()); });
+    placer.Complete({}, keyspace.replicas, takers, [&] { return *nodes.IndexOf(walk.Next()); });
   }
   placer.Balance();
   std::vector<std::vector<NodeIndex>> partitions;
@@ -95,16 +99,25 @@ std::vector<std::vector<NodeIndex>> PlaceAll(const NodeList& nodes, const Keyspa
   return partitions;
 }
 
+// Where the full ones are not needed they have no share either.
+std::vector<PlacementNode> Needed(const std::vector<PlacementNode>& nodes,
+                                  const std::set<NodeId>& full, uint32_t replicas) {
+  std::vector<PlacementNode> with_room = nodes;
+  std::erase_if(with_room, [&full](const auto& node) { return full.contains(node.node_id); });
+  return with_room.size() >= replicas ? with_room : nodes;
+}
+
 }  // namespace
 
 absl::StatusOr<KeyspacePlan> PlanKeyspace(const std::vector<PlacementNode>& nodes,
                                           const std::vector<PartitionOwners>& existing,
-                                          const KeyspaceToPlace& keyspace) {
+                                          const KeyspaceToPlace& keyspace,
+                                          const std::set<NodeId>& full) {
   if (absl::Status status = CheckKeyspace(nodes.size(), keyspace.partitions, keyspace.replicas);
       !status.ok()) {
     return status;
   }
-  const NodeList list(nodes);
+  const NodeList list(Needed(nodes, full, keyspace.replicas));
   if (absl::Status status = CheckNodes(list.nodes()); !status.ok()) {
     return status;
   }
@@ -115,7 +128,7 @@ absl::StatusOr<KeyspacePlan> PlanKeyspace(const std::vector<PlacementNode>& node
   const std::vector<LoadBounds> own =
       ComputeLoadBounds(list.nodes(), {{keyspace.replicas, keyspace.partitions}});
   loads.BeginKeyspace({.bounds = own, .replicas = std::vector<uint64_t>(list.size())});
-  std::vector<std::vector<NodeIndex>> partitions = PlaceAll(list, keyspace, &loads);
+  std::vector<std::vector<NodeIndex>> partitions = PlaceAll(list, keyspace, full, &loads);
   LeaderBalance leaders(own, loads.bounds(), std::move(there.leads), &partitions);
   leaders.Balance();
 

@@ -3,6 +3,7 @@
 #define SERVER_PLACEMENT_PLANNER_H_
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -36,20 +37,22 @@ struct KeyspacePlan {
 // bounds over all keyspaces; the least full node; the ring's preference. Leaders are then spread in
 // the same order: the keyspace's own first.
 // `existing` are the partitions of all other keyspaces, which stay where they are; owners that are
-// not in `nodes` are ignored.
+// not in `nodes` are ignored. Those of `nodes` that are `full` get replicas only as far as the
+// others are too few, whatever zones say.
 //
 // Pure and deterministic: the order of `nodes` and `existing` does not matter. Errors:
 //   kFailedPrecondition  fewer nodes than replicas; says how many are there and what to do
 //   kInvalidArgument     partitions is no power of two, replicas is zero, a node appears twice
 [[nodiscard]] absl::StatusOr<KeyspacePlan> PlanKeyspace(
     const std::vector<PlacementNode>& nodes, const std::vector<PartitionOwners>& existing,
-    const KeyspaceToPlace& keyspace);
+    const KeyspaceToPlace& keyspace, const std::set<NodeId>& full = {});
 
 // A keyspace as it lies.
 struct PlacedKeyspace {
   uint64_t keyspace_id = 0;
   uint32_t replicas = 0;                    // wanted of each partition
   std::vector<PartitionOwners> partitions;  // a power of two
+  std::vector<int64_t> bytes{};             // of one replica of each of them; none: all are empty
 };
 
 // One replica has to be copied.

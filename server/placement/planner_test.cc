@@ -167,12 +167,13 @@ TEST(ReplicaPlacerTest, RelievesANodeThroughAnother) {
   loads.BeginKeyspace(none);
   const ZoneTree tree(EqualNodes(4));
   uint64_t work_left = 1000;
-  std::vector<bool> takes = {true, false, false, true};
+  Takers takers{.with_room = {true, false, false, true}, .at_all = {true, true, true, true}};
+  std::vector<bool>& takes = takers.with_room;
   ReplicaPlacer placer(tree, takes, &loads, &work_left);
-  placer.Complete({}, 2, [] { return 0; });
-  placer.Complete({}, 2, [] { return 0; });
+  placer.Complete({}, 2, takers, [] { return 0; });
+  placer.Complete({}, 2, takers, [] { return 0; });
   takes = {false, true, true, false};
-  placer.Complete({}, 2, [] { return 0; });
+  placer.Complete({}, 2, takers, [] { return 0; });
   ASSERT_EQ(loads.load(0), 2u);
   takes = {true, true, true, true};
   placer.Balance();

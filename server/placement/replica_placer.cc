@@ -37,17 +37,22 @@ NodeIndex BestPlace(const ZoneUse& use, const std::vector<bool>& takes, const No
   return best;
 }
 
-void ReplicaPlacer::Complete(std::vector<NodeIndex> staying, size_t count,
+void ReplicaPlacer::Complete(std::vector<NodeIndex> staying, size_t count, const Takers& takers,
                              const Preference& preference) {
   const auto partition = static_cast<uint32_t>(partitions_.size());
   CompletedPartition& at = partitions_.emplace_back();
   at.staying = staying.size();
+  at.takers = &takers;
   at.owners = std::move(staying);
   for (const NodeIndex node : at.owners) {
     use_.Add(node);
   }
   for (; count > 0; --count) {
-    const NodeIndex node = BestPlace(use_, takes_, &loads_, preference());
+    const NodeIndex preferred = preference();
+    NodeIndex node = BestPlace(use_, takers.with_room, &loads_, preferred);
+    if (node == takes_.size()) {
+      node = BestPlace(use_, takers.at_all, &loads_, preferred);
+    }
     if (node == takes_.size()) {
       break;
     }
@@ -67,7 +72,9 @@ bool ReplicaPlacer::IsAllowed(const Exchange& exchange) const {
   const CompletedPartition& at = partitions_[exchange.partition];
   const std::vector<NodeIndex>& owners = at.owners;
   const auto placed = owners.begin() + static_cast<ptrdiff_t>(at.staying);
-  if (!takes_[exchange.to] || IsAmong(owners, exchange.to) ||
+  const std::vector<bool>& as_good =
+      at.takers->with_room[exchange.from] ? at.takers->with_room : at.takers->at_all;
+  if (!as_good[exchange.to] || IsAmong(owners, exchange.to) ||
       std::find(placed, owners.end(), exchange.from) == owners.end()) {
     return false;
   }

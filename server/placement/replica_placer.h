@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "server/placement/node_loads.h"
+#include "server/placement/takers.h"
 #include "server/placement/zone_tree.h"
 #include "server/placement/zone_use.h"
 
@@ -16,6 +17,7 @@ namespace quorate {
 struct CompletedPartition {
   std::vector<NodeIndex> owners{};
   size_t staying = 0;
+  const Takers* takers = nullptr;  // never null
 };
 
 // Both planners are made of it: a new keyspace is one that lacks all of its replicas. Each
@@ -46,8 +48,9 @@ class ReplicaPlacer {
   // Each call names the node that would be taken among equally good ones.
   using Preference = std::function<NodeIndex()>;
   // Up to `count` more replicas of a partition, fewer if there are no nodes for them. `staying` are
-  // counted in the loads already.
-  void Complete(std::vector<NodeIndex> staying, size_t count, const Preference& preference);
+  // counted in the loads already. `takers` are among `takes`, and outlive this.
+  void Complete(std::vector<NodeIndex> staying, size_t count, const Takers& takers,
+                const Preference& preference);
   // Exchanges newly placed replicas until no node can be brought nearer to its bounds.
   void Balance();
 

@@ -23,8 +23,8 @@ std::vector<PlacementNode> Only(const std::vector<PlacementNode>& nodes,
 }  // namespace
 
 SpreadCheck::SpreadCheck(const std::vector<PlacementNode>& nodes, const ZoneTree& tree,
-                         const std::vector<bool>& takes)
-    : tree_(tree), takes_(takes), taking_tree_(Only(nodes, takes)), use_(tree) {
+                         const std::vector<bool>& takes, TakersBySize* takers)
+    : tree_(tree), takes_(takes), takers_(*takers), taking_tree_(Only(nodes, takes)), use_(tree) {
   NodeIndex taking = 0;
   for (const bool taken : takes) {
     place_among_taking_.push_back(taking);
@@ -45,7 +45,7 @@ bool SpreadCheck::IsBest(const std::vector<NodeIndex>& owners, const ZoneTree& t
   });
 }
 
-bool SpreadCheck::CanBeBetter(const std::vector<NodeIndex>& owners) {
+bool SpreadCheck::CanBeBetter(const std::vector<NodeIndex>& owners, int64_t replica_bytes) {
   if (tree_.height() == 1 || IsBest(owners, tree_, &best_)) {
     return false;
   }
@@ -54,25 +54,29 @@ bool SpreadCheck::CanBeBetter(const std::vector<NodeIndex>& owners) {
     for (const NodeIndex node : owners) {
       places.push_back(place_among_taking_[node]);
     }
-    return !IsBest(places, taking_tree_, &best_of_taking_);
+    if (IsBest(places, taking_tree_, &best_of_taking_)) {
+      return false;
+    }
   }
+  const std::vector<bool>& with_room = takers_.Of(replica_bytes).with_room;
   std::vector<uint32_t> zones;
   for (const NodeIndex node : owners) {
-    zones.push_back(2 * tree_.Above(node, 1) + uint32_t{takes_[node]});
+    zones.push_back(4 * tree_.Above(node, 1) + 2 * uint32_t{takes_[node]} +
+                    uint32_t{with_room[node]});
   }
   std::sort(zones.begin(), zones.end());
-  if (settled_.contains(zones)) {
-    return false;
+  zones.push_back(takers_.ClassOf(replica_bytes));
+  if (const auto known = can_be_better_.find(zones); known != can_be_better_.end()) {
+    return known->second;
   }
-  const bool can = ToExchange(owners, nullptr).has_value();
-  if (!can) {
-    settled_.insert(std::move(zones));
-  }
+  const bool can = ToExchange(owners, replica_bytes, nullptr).has_value();
+  can_be_better_.emplace(std::move(zones), can);
   return can;
 }
 
 std::optional<NodeIndex> SpreadCheck::ToExchange(const std::vector<NodeIndex>& owners,
-                                                 const NodeLoads* loads) {
+                                                 int64_t replica_bytes, const NodeLoads* loads) {
+  const std::vector<bool>& with_room = takers_.Of(replica_bytes).with_room;
   std::optional<NodeIndex> best;
   std::vector<int32_t> best_change;
   for (const NodeIndex node : owners) {
@@ -83,7 +87,8 @@ std::optional<NodeIndex> SpreadCheck::ToExchange(const std::vector<NodeIndex>& o
       continue;
     }
     use_.Remove(from);
-    const NodeIndex to = BestPlace(use_, takes_, nullptr, 0);  // at worst `from` itself
+    const NodeIndex place = BestPlace(use_, with_room, nullptr, 0);
+    const NodeIndex to = place == with_room.size() ? from : place;
     std::vector<int32_t> change = use_.Difference(from, to);
     const bool betters = use_.Compare(to, from) < 0;
     use_.Add(from);

@@ -5,11 +5,11 @@
 #include <cstdint>
 #include <map>
 #include <optional>
-#include <set>
 #include <vector>
 
 #include "server/placement/node_loads.h"
 #include "server/placement/spread_rule.h"
+#include "server/placement/takers.h"
 #include "server/placement/zone_tree.h"
 #include "server/placement/zone_use.h"
 
@@ -20,14 +20,14 @@ namespace quorate {
 class SpreadCheck {
  public:
   // `tree` is that of `nodes`. `takes`, by node: whether it may get replicas. Those of the others
-  // stay.
+  // stay. No replica goes to a last resort of `takers` for the sake of zones.
   SpreadCheck(const std::vector<PlacementNode>& nodes, const ZoneTree& tree,
-              const std::vector<bool>& takes);
+              const std::vector<bool>& takes, TakersBySize* takers);
 
   // Whether an exchange of one replica leaves the partition less uneven. Where none does it is as
   // even as it can be at all with those that stay: the unevenness is M-natural-convex
   // (replica_placer.h), and for such functions a local minimum is a global one.
-  [[nodiscard]] bool CanBeBetter(const std::vector<NodeIndex>& owners);
+  [[nodiscard]] bool CanBeBetter(const std::vector<NodeIndex>& owners, int64_t replica_bytes);
 
   // The replica to exchange so that the partition gets the best that one exchange can give; among
   // equal ones that on the fullest node. Where each exchange is such a one, their number is the
@@ -35,7 +35,7 @@ class SpreadCheck {
   // descent algorithms for M-convex function minimization and related problems", 2021). Nothing:
   // no exchange betters it.
   [[nodiscard]] std::optional<NodeIndex> ToExchange(const std::vector<NodeIndex>& owners,
-                                                    const NodeLoads* loads);
+                                                    int64_t replica_bytes, const NodeLoads* loads);
 
  private:
   // The best spreads of so many replicas over the nodes of a tree.
@@ -52,15 +52,15 @@ class SpreadCheck {
 
   const ZoneTree& tree_;
   const std::vector<bool>& takes_;
+  TakersBySize& takers_;
   // The nodes that take replicas, alone, and where each of all nodes is among them.
   std::vector<NodeIndex> place_among_taking_;
   const ZoneTree taking_tree_;
   ZoneUse use_;
   BestSpreads best_;
   BestSpreads best_of_taking_;
-  // What was found to be as good as it can be though it is no best spread. By the replicas' zones,
-  // which is all that it depends on.
-  std::set<std::vector<uint32_t>> settled_;
+  // Of what is no best spread. By the replicas' zones and size, which is all that it depends on.
+  std::map<std::vector<uint32_t>, bool> can_be_better_;
 };
 
 }  // namespace quorate

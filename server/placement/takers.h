@@ -1,0 +1,41 @@
+// Which nodes may get a replica of a certain size.
+#ifndef SERVER_PLACEMENT_TAKERS_H_
+#define SERVER_PLACEMENT_TAKERS_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <vector>
+
+#include "server/placement/node_room.h"
+
+namespace quorate {
+
+// Both by node.
+struct Takers {
+  std::vector<bool> with_room{};
+  std::vector<bool> at_all{};  // those, and the last resorts
+};
+
+// There are many more partitions than nodes, and so most sizes have the same takers. Used by one
+// call of a planner; one thread.
+class TakersBySize {
+ public:
+  // Both by node. `takes`: whether it may get replicas, were there room.
+  TakersBySize(std::vector<bool> takes, std::vector<NodeRoom> rooms);
+
+  // Lives as long as this does.
+  [[nodiscard]] const Takers& Of(int64_t replica_bytes);
+  // Sizes with the same number have the same takers.
+  [[nodiscard]] uint32_t ClassOf(int64_t replica_bytes) const;
+
+ private:
+  const std::vector<bool> takes_;
+  const std::vector<NodeRoom> rooms_;
+  std::vector<int64_t> limits_;  // of all rooms, ascending
+  std::map<uint32_t, Takers> by_class_;
+};
+
+}  // namespace quorate
+
+#endif  // SERVER_PLACEMENT_TAKERS_H_
