@@ -1,4 +1,4 @@
-// Which nodes were heard from lately.
+// Which nodes were heard from lately, and what they said of their disks.
 #ifndef SERVER_CLUSTER_LIVENESS_H_
 #define SERVER_CLUSTER_LIVENESS_H_
 
@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "raft/types.h"
+#include "server/cluster/state/disk_sight.h"
 #include "server/runtime/mutex.h"
 #include "server/runtime/runtime.h"
 
@@ -57,12 +58,25 @@ class Liveness {
     return known == known_.end() || now - known->second <= dead_after_;
   }
 
+  // Of this node too.
+  void SetDisk(NodeId node_id, const DiskSight& disk) {
+    const MutexLock lock(&mutex_);
+    disks_[node_id] = disk;
+  }
+  // As last told, however long ago.
+  [[nodiscard]] DiskSight DiskOf(NodeId node_id) const {
+    const MutexLock lock(&mutex_);
+    const auto found = disks_.find(node_id);
+    return found == disks_.end() ? DiskSight() : found->second;
+  }
+
  private:
   const Clock* const clock_;
   const Duration dead_after_;
   mutable Mutex mutex_;
   std::map<NodeId, Peer> peers_ ABSL_GUARDED_BY(mutex_);
   std::map<NodeId, MonotonicTime> known_ ABSL_GUARDED_BY(mutex_);
+  std::map<NodeId, DiskSight> disks_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace quorate

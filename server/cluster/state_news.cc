@@ -22,6 +22,10 @@ void StateNews::SendHeartbeats(const ClusterView* view, std::set<std::string> ad
   heartbeat->set_ready(parts_.readiness->Get().ready());
   heartbeat->set_meta_leader(parts_.meta->leader().value());
   heartbeat->set_leads_meta(parts_.meta->CanChange());
+  const DiskSight disk = parts_.liveness->DiskOf(parts_.own->id());
+  heartbeat->mutable_disk()->set_total_bytes(disk.total_bytes);
+  heartbeat->mutable_disk()->set_free_bytes(disk.free_bytes);
+  heartbeat->mutable_disk()->set_failed(disk.failed);
   if (view != nullptr) {
     *heartbeat->mutable_mark() = MarkOf(view->state());
     for (const internal::v1::NodeRecord& record : view->state().nodes()) {

@@ -1,5 +1,6 @@
 #include "server/cluster/steward.h"
 
+#include <algorithm>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -13,6 +14,18 @@ namespace {
 constexpr Duration kMoveProposalTimeout = std::chrono::seconds(2);
 // Of what is held up, so many that are new to it are told one by one.
 constexpr size_t kHeldUpLogged = 20;
+// Between two looks for which nothing has changed but the figures of disks.
+constexpr Duration kLookForRoomEvery = std::chrono::seconds(5);
+
+// Without what changes with every heartbeat.
+NodeSights WithoutFigures(NodeSights sights) {
+  for (auto& [node, sight] : sights) {
+    sight.disk = {.failed = sight.disk.failed};
+    sight.sizes = nullptr;
+    sight.arrived.clear();
+  }
+  return sights;
+}
 
 // Replicas here that are not known to be damaged are sound. Not where a store failed: they take no
 // part in their groups until the next start, though the node is heard as ever.
@@ -54,6 +67,10 @@ void Steward::FinishMove(const internal::v1::MembershipSettled& settled) {
       !finishing_.insert(settled.group_id()).second) {
     return;
   }
+  if (const auto look = NewestLook(); look != nullptr) {
+    sizes_.Arrives(*placement, NodeStandings(view->state(), look->sights).BytesOf(*placement),
+                   clock_->Now());
+  }
   internal::v1::ClusterCommand command;
   command.mutable_finish_move()->set_group_id(settled.group_id());
   command.mutable_finish_move()->set_placement_epoch(settled.placement_epoch());
@@ -66,7 +83,7 @@ void Steward::FinishMove(const internal::v1::MembershipSettled& settled) {
                        });
 }
 
-void Steward::ReportDamage() const {
+void Steward::ReportDamage() {
   internal::v1::Envelope envelope;
   internal::v1::DamageReport& report = *envelope.mutable_damage_report();
   // Before the list: a replica that is found damaged in between is in it then, and not taken for
@@ -77,6 +94,13 @@ void Steward::ReportDamage() const {
     if (silent) {
       report.add_silent(replica.value());
     }
+  }
+  const NodeId leader = parts_.meta->leader();
+  const auto sizes = parts_.gauge == nullptr ? nullptr : parts_.gauge->sizes();
+  if (sizes != nullptr && (sizes != sizes_told_ || leader != sizes_told_to_)) {
+    *report.mutable_sizes() = SizesToTell(*sizes);
+    sizes_told_ = sizes;
+    sizes_told_to_ = leader;
   }
   parts_.meta->Tell(std::move(envelope));
 }
@@ -90,6 +114,9 @@ void Steward::OnDamageReport(const internal::v1::Envelope& envelope) {
         .complete = report.complete(),
         .boot = envelope.boot(),
         .heard = clock_->Now()};
+    if (report.has_sizes()) {
+      sizes_.Told(NodeId(envelope.from_node()), report.sizes());
+    }
   }
 }
 
@@ -100,7 +127,7 @@ void Steward::OnHeartbeat(const internal::v1::Envelope& envelope) {
   }
 }
 
-NodeSights Steward::Sights(const ClusterView& view) const {
+NodeSights Steward::Sights(const ClusterView& view) {
   const MonotonicTime now = clock_->Now();
   NodeSights sights;
   for (const internal::v1::NodeRecord& record : view.state().nodes()) {
@@ -110,7 +137,8 @@ NodeSights Steward::Sights(const ClusterView& view) const {
     const bool self = node_id == view.self();
     const bool removed = record.node().removed();
     sights[node_id] = {.alive = !removed && (self || parts_.liveness->IsAlive(node_id)),
-                       .gone = removed || (!self && now - last > timing_.gone_after)};
+                       .gone = removed || (!self && now - last > timing_.gone_after),
+                       .disk = parts_.liveness->DiskOf(node_id)};
     if (const auto damage = damage_.find(node_id);
         damage != damage_.end() && now - damage->second.heard <= timing_.dead_after) {
       sights[node_id].damaged = damage->second.incarnations;
@@ -126,7 +154,32 @@ NodeSights Steward::Sights(const ClusterView& view) const {
       sights[view.self()].silent.insert(replica.value());
     }
   }
+  sizes_.AddTo(now, &sights);
+  if (parts_.gauge != nullptr) {
+    sights[view.self()].sizes = parts_.gauge->sizes();
+  }
   return sights;
+}
+
+// Who has just begun to lead knows all disks and no sizes, and would take each replica for empty.
+bool Steward::AwaitsSizes(const ClusterView& view, const NodeSights& sights) const {
+  return clock_->Now() - *led_since_ < timing_.dead_after && !view.state().keyspaces().empty() &&
+         std::any_of(
+             sights.begin(), sights.end(),
+             [](const auto& each) {
+               const NodeSight& sight = each.second;
+               return sight.alive && sight.disk.total_bytes > 0 && sight.sizes == nullptr;
+             });
+}
+
+// Less room makes no work. More does only where it was short, and then that can wait a little.
+bool Steward::WouldFindTheSame(const ClusterView* view, const NodeSights& sights) const {
+  if (!nothing_to_do_ || view != looked_.view.get()) {
+    return false;
+  }
+  return looked_.disks_are_tight && clock_->Now() - looked_.at >= kLookForRoomEvery
+             ? sights == looked_.sights
+             : WithoutFigures(sights) == WithoutFigures(looked_.sights);
 }
 
 void Steward::HoldUp(std::vector<HeldUpPartition> held_up) {
@@ -157,11 +210,14 @@ void Steward::Reconcile() {
     looked_ = {};
     held_up_.Set(0);
     Publish(nullptr);
+    if (std::exchange(led_since_, std::nullopt).has_value()) {
+      sizes_ = {};
+    }
     return;
   }
+  led_since_ = led_since_.value_or(clock_->Now());
   NodeSights sights = Sights(*view);
-  const bool same = nothing_to_do_ && view == looked_.view && sights == looked_.sights;
-  if (steps_pending_ == 0 && !same) {
+  if (steps_pending_ == 0 && !AwaitsSizes(*view, sights) && !WouldFindTheSame(view.get(), sights)) {
     LookAt(view, sights);
   }
   Publish(std::make_shared<const StewardLook>(StewardLook{
@@ -178,6 +234,9 @@ void Steward::LookAt(std::shared_ptr<const ClusterView> view, const NodeSights& 
   HoldUp(std::move(outlook.held_up));
   looked_.view = std::move(view);
   looked_.sights = sights;
+  looked_.at = clock_->Now();
+  looked_.disks_are_tight = outlook.disks_are_tight;
+  looks_.Add(1);
   nothing_to_do_ = outlook.steps.empty();
   for (internal::v1::ClusterCommand& step : outlook.steps) {
     ++steps_pending_;

@@ -5,12 +5,15 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <vector>
 
 #include "internal/v1/cluster_state.pb.h"
 #include "internal/v1/peer.pb.h"
 #include "raft/types.h"
+#include "server/cluster/disk_gauge.h"
+#include "server/cluster/known_sizes.h"
 #include "server/cluster/liveness.h"
 #include "server/cluster/membership_options.h"
 #include "server/cluster/meta_link.h"
@@ -33,8 +36,8 @@ struct StewardLook {
 };
 
 // It works on the node that leads the meta group. Everywhere else it tells that one what it must
-// know: which moves are through, and which replicas are damaged. Both are told again while they are
-// so; nothing need be remembered when the leader changes.
+// know: which moves are through, which replicas are damaged, and how large all are. That is told
+// again and again; nothing need be remembered when the leader changes.
 //
 // Owned by Membership. Control loop, but for what says otherwise.
 class Steward {
@@ -45,6 +48,7 @@ class Steward {
     const PublishedView* view;
     const Liveness* liveness;
     const MetaLink* meta;
+    const DiskGauge* gauge = nullptr;  // null: sizes are not told
   };
 
   Steward(const Runtime& runtime, const Parts& parts, const MembershipTiming& timing)
@@ -56,7 +60,10 @@ class Steward {
         held_up_(runtime.metrics->GetGauge(
             {.name = "quorate_partitions_held_up",
              .help = "Partitions whose replicas cannot be mended now; told by the node that leads "
-                     "the meta group, 0 elsewhere."})) {}
+                     "the meta group, 0 elsewhere."})),
+        looks_(runtime.metrics->GetCounter(
+            {.name = "quorate_reconciler_looks_total",
+             .help = "Looks at all partitions, for what has to move; at rest there are none."})) {}
 
   // What is under way ends by itself.
   void Stop() { stopped_ = true; }
@@ -67,7 +74,7 @@ class Steward {
   void FinishMove(const internal::v1::MembershipSettled& settled);
 
   // About as often as heartbeats are sent.
-  void ReportDamage() const;
+  void ReportDamage();
   void OnDamageReport(const internal::v1::Envelope& envelope);
   // What an earlier life said of its replicas says nothing of what this one found.
   void OnHeartbeat(const internal::v1::Envelope& envelope);
@@ -95,11 +102,15 @@ class Steward {
   struct Look {
     std::shared_ptr<const ClusterView> view;
     NodeSights sights;
+    MonotonicTime at;
+    bool disks_are_tight = false;
     std::shared_ptr<const std::vector<HeldUpPartition>> held_up =
         std::make_shared<const std::vector<HeldUpPartition>>();
   };
 
-  [[nodiscard]] NodeSights Sights(const ClusterView& view) const;
+  [[nodiscard]] NodeSights Sights(const ClusterView& view);
+  [[nodiscard]] bool AwaitsSizes(const ClusterView& view, const NodeSights& sights) const;
+  [[nodiscard]] bool WouldFindTheSame(const ClusterView* view, const NodeSights& sights) const;
   void LookAt(std::shared_ptr<const ClusterView> view, const NodeSights& sights);
   void Publish(std::shared_ptr<const StewardLook> look);
   // Told when it changes.
@@ -112,6 +123,11 @@ class Steward {
   const MonotonicTime started_;
   bool stopped_ = false;
   std::map<NodeId, Damage> damage_;
+  KnownSizes sizes_;
+  // This node's, as last told, and to whom.
+  std::shared_ptr<const ReplicaBytes> sizes_told_;
+  NodeId sizes_told_to_;
+  std::optional<MonotonicTime> led_since_;
   // Groups whose move is being finished.
   std::set<uint64_t> finishing_;
   // Steps of the reconciler that are proposed. The next ones wait for them: they would be the same.
@@ -121,6 +137,7 @@ class Steward {
   Look looked_;
   bool nothing_to_do_ = false;
   Gauge& held_up_;
+  Counter& looks_;
   mutable Mutex mutex_;
   std::shared_ptr<const StewardLook> newest_ ABSL_GUARDED_BY(mutex_);
 };

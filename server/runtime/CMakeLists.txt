@@ -1,7 +1,7 @@
 quorate_library(quorate_runtime
   SOURCES burst.cc call_time.cc clock.cc event_loop.cc free_port.cc lent_thread.cc metrics.cc
           process_figures.cc process_memory.cc random.cc step_pump.cc
-  ALONE log.cc production_runtime.cc  # the client library's users link neither spdlog nor RocksDB
+  ALONE log.cc production_runtime.cc volume.cc  # the client library's users link neither spdlog nor RocksDB
   DEPENDS absl::flat_hash_map absl::btree absl::any_invocable absl::inlined_vector absl::status
           absl::statusor RocksDB::rocksdb-shared fmt::fmt spdlog::spdlog Threads::Threads)
 
@@ -11,7 +11,7 @@ quorate_test(runtime_test
   SOURCES burst_test.cc byte_rate_test.cc call_time_test.cc clock_test.cc event_loop_test.cc fair_share_test.cc
           lent_thread_test.cc log_test.cc metrics_test.cc process_figures_test.cc
           process_memory_test.cc production_runtime_test.cc random_test.cc step_pump_test.cc
-          timer_table_test.cc testing/manual_loops_test.cc
+          timer_table_test.cc volume_test.cc testing/manual_loops_test.cc
   DEPENDS quorate_runtime quorate_runtime_testing)
 
 # Apart, because of what it costs to compile: for the gRPC adapters only.

@@ -21,13 +21,14 @@ using kv::v1::Keyspace;
 using kv::v1::PartitionPlacement;
 using kv::v1::ReplicaRef;
 
-PlacedKeyspace AsPlaced(const Keyspace& keyspace) {
+PlacedKeyspace AsPlaced(const Keyspace& keyspace, const DiskRooms& rooms) {
   PlacedKeyspace placed{.keyspace_id = keyspace.keyspace_id(),
                         .replicas = keyspace.policy().replicas(),
                         .partitions = {}};
   placed.partitions.reserve(static_cast<size_t>(keyspace.partitions_size()));
   for (const PartitionPlacement& placement : keyspace.partitions()) {
     placed.partitions.push_back(OwnersInTheEnd(placement));
+    placed.bytes.push_back(rooms.BytesOf(placement.group_id()));
   }
   return placed;
 }
@@ -93,7 +94,7 @@ class Mender {
     if (leaving != nullptr) {
       begin.add_leaving(leaving->incarnation());
       // One that is lost gives nothing.
-      if (nodes_.SightOf(*leaving).alive) {
+      if (nodes_.SightOf(*leaving).IsThere()) {
         busy.emplace(leaving->node_id());
       }
     }
@@ -134,7 +135,7 @@ class Mender {
 
   void Spread(const ReplicaMove& move) {
     const ReplicaRef* const leaving = ReplicaOn(move.from, mending_.placement->replicas());
-    if (nodes_.SightOf(*leaving).alive) {
+    if (nodes_.SightOf(*leaving).IsThere()) {
       Try(leaving, {move.to});
     }
     mending_.rank = 2;
@@ -179,7 +180,7 @@ class Mender {
           return nodes_.IsFit(*a) < nodes_.IsFit(*b);
         });
     const NodeId there = *std::max_element(to.begin(), to.end(), [this](NodeId a, NodeId b) {
-      return nodes_.SightOf(a).alive < nodes_.SightOf(b).alive;
+      return nodes_.SightOf(a).IsThere() < nodes_.SightOf(b).IsThere();
     });
     Try(first, {there});
     mending_.rank = nodes_.IsFit(*first) ? 1 : 0;
@@ -189,10 +190,23 @@ class Mender {
   Mending mending_;
 };
 
+// A further sentence, or none: such a node looks as if it could take replicas.
+std::string WhoHasFailed(const std::vector<FleetNode>& fleet, const NodeSights& sights) {
+  std::vector<NodeId> failed;
+  for (const FleetNode& each : fleet) {
+    if (each.use == NodeUse::kKeeps && sights.contains(each.node.node_id) &&
+        sights.at(each.node.node_id).disk.failed) {
+      failed.push_back(each.node.node_id);
+    }
+  }
+  return failed.empty() ? "" : ". A disk has failed on " + NamesOf(failed);
+}
+
 // A node that is silent takes replicas like others, or its restart would spread them badly; one
 // that `keeps` gets none.
 template <class Keeps>
-MendPlan PlanFor(const ClusterState& state, const NodeSights& sights, const Keeps& keeps) {
+MendPlan PlanFor(const ClusterState& state, const NodeSights& sights, const DiskRooms& rooms,
+                 const Keeps& keeps) {
   static const NodeSight unseen;
   std::vector<FleetNode> fleet;
   for (const internal::v1::NodeRecord& record : state.nodes()) {
@@ -204,13 +218,19 @@ MendPlan PlanFor(const ClusterState& state, const NodeSights& sights, const Keep
     fleet.push_back({.node = {.node_id = node_id, .zone = node.zone(), .weight = node.weight()},
                      .use = leaves  ? NodeUse::kLeaves
                             : takes ? NodeUse::kTakes
-                                    : NodeUse::kKeeps});
+                                    : NodeUse::kKeeps,
+                     .room = rooms.RoomOn(node_id)});
   }
   std::vector<PlacedKeyspace> keyspaces;
   for (const Keyspace& keyspace : state.keyspaces()) {
-    keyspaces.push_back(AsPlaced(keyspace));
+    keyspaces.push_back(AsPlaced(keyspace, rooms));
   }
-  return PlanMends(fleet, keyspaces);
+  MendPlan plan = PlanMends(fleet, keyspaces);
+  const std::string failed = WhoHasFailed(fleet, sights);
+  for (Unplaced& unplaced : plan.unplaced) {
+    unplaced.why += failed;
+  }
+  return plan;
 }
 
 }  // namespace
@@ -226,7 +246,8 @@ PartitionOwners OwnersInTheEnd(const PartitionPlacement& placement) {
 
 absl::StatusOr<std::vector<ReplicaMove>> PlanMoves(const ClusterState& state,
                                                    const NodeSights& sights) {
-  const MendPlan plan = PlanFor(state, sights, [](const NodeSight& sight) { return !sight.alive; });
+  const MendPlan plan = PlanFor(state, sights, DiskRooms(state, sights),
+                                [](const NodeSight& sight) { return !sight.IsThere(); });
   if (!plan.unplaced.empty()) {
     return absl::FailedPreconditionError(plan.unplaced.front().why);
   }
@@ -244,9 +265,10 @@ size_t AddedAtOnce(size_t has, size_t places, size_t wanted) {
   return places > 0 && after % 2 == 0 && after < wanted ? places - 1 : places;
 }
 
-std::vector<Mending> MendingsOf(const ClusterState& state, const NodeSights& sights) {
+std::vector<Mending> MendingsOf(const ClusterState& state, const NodeSights& sights,
+                                const DiskRooms& rooms) {
   const Needs needs =
-      NeedsIn(PlanFor(state, sights, [](const NodeSight& sight) { return sight.gone; }));
+      NeedsIn(PlanFor(state, sights, rooms, [](const NodeSight& sight) { return sight.IsLost(); }));
   const NodeStandings nodes(state, sights);
   std::map<uint64_t, const Keyspace*> keyspaces;
   for (const Keyspace& keyspace : state.keyspaces()) {

@@ -11,6 +11,7 @@
 
 #include "absl/status/statusor.h"
 #include "internal/v1/cluster_state.pb.h"
+#include "server/cluster/state/disk_rooms.h"
 #include "server/cluster/state/node_standings.h"
 #include "server/placement/planner.h"
 
@@ -43,9 +44,14 @@ struct Mending {
 [[nodiscard]] size_t AddedAtOnce(size_t has, size_t places, size_t wanted);
 
 // Of all partitions that need something, the most urgent first. None begins that cannot end, so a
-// partition that has to wait is in nobody's way. The pointers live as long as `state`.
+// partition that has to wait is in nobody's way. Each alone fits into `rooms`. The pointers live as
+// long as `state`.
 [[nodiscard]] std::vector<Mending> MendingsOf(const internal::v1::ClusterState& state,
-                                              const NodeSights& sights);
+                                              const NodeSights& sights, const DiskRooms& rooms);
+[[nodiscard]] inline std::vector<Mending> MendingsOf(const internal::v1::ClusterState& state,
+                                                     const NodeSights& sights) {
+  return MendingsOf(state, sights, DiskRooms(state, sights));
+}
 
 }  // namespace quorate
 

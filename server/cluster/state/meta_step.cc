@@ -22,14 +22,16 @@ struct Wish {
   size_t wanted = 0;
 };
 
-Wish WishFor(const ClusterState& state, const Replicas& voters, const NodeStandings& standings) {
+Wish WishFor(const ClusterState& state, const Replicas& voters, const NodeStandings& standings,
+             const DiskRooms& rooms) {
   Wish wish;
+  wish.nodes.full = rooms.FullNodes();
   size_t staying = 0;
   for (const internal::v1::NodeRecord& record : state.nodes()) {
     const kv::v1::Node& node = record.node();
     const NodeId node_id(node.node_id());
     const PlacementNode placed{.node_id = node_id, .zone = node.zone(), .weight = node.weight()};
-    const bool alive = standings.SightOf(node_id).alive;
+    const bool alive = standings.SightOf(node_id).IsThere();
     const bool leaves = node.drained() || node.removed();
     staying += leaves ? 0 : 1;
     if (ReplicaOn(node_id, voters) != nullptr) {
@@ -73,11 +75,12 @@ std::optional<BeginMove> Due(const PartitionPlacement& meta, const Replicas& vot
 
 }  // namespace
 
-std::optional<BeginMove> MetaStep(const ClusterState& state, const NodeSights& sights) {
+std::optional<BeginMove> MetaStep(const ClusterState& state, const NodeSights& sights,
+                                  const DiskRooms& rooms) {
   const PartitionPlacement meta = *PlacementOf(state, kMetaGroup.value());
   const NodeStandings nodes(state, sights);
   if (meta.coming().empty()) {
-    const Wish wish = WishFor(state, meta.replicas(), nodes);
+    const Wish wish = WishFor(state, meta.replicas(), nodes, rooms);
     return Due(meta, meta.replicas(), NextMetaChange(wish.nodes, wish.wanted), nodes);
   }
   const ReplicaRef* const newcomer = Retractable(meta);
@@ -85,7 +88,7 @@ std::optional<BeginMove> MetaStep(const ClusterState& state, const NodeSights& s
     return std::nullopt;
   }
   // Only that one may leave now, for another one, or for none where there are enough without it.
-  Wish wish = WishFor(state, meta.coming(), nodes);
+  Wish wish = WishFor(state, meta.coming(), nodes, rooms);
   const NodeId lost(newcomer->node_id());
   std::erase_if(wish.nodes.leaving, [lost](const auto& node) { return node.node_id != lost; });
   const MetaChange change = wish.nodes.voters.size() >= wish.wanted

@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "internal/v1/cluster_state.pb.h"
+#include "server/cluster/state/disk_rooms.h"
 #include "server/cluster/state/node_standings.h"
 
 namespace quorate {
@@ -13,9 +14,14 @@ namespace quorate {
 //
 // The group gets 3 voters from three nodes on, 5 from five on, spread over zones as evenly as the
 // live nodes permit, none on a drained node for longer than it takes to find another one
-// (meta_voters.h). One that is lost while it comes gives way once its node is drained.
+// (meta_voters.h). One that is lost while it comes gives way once its node is drained. A node
+// with a full disk gets a voter only where no other one is left, and one with a failed store none.
 [[nodiscard]] std::optional<internal::v1::BeginMove> MetaStep(
-    const internal::v1::ClusterState& state, const NodeSights& sights);
+    const internal::v1::ClusterState& state, const NodeSights& sights, const DiskRooms& rooms);
+[[nodiscard]] inline std::optional<internal::v1::BeginMove> MetaStep(
+    const internal::v1::ClusterState& state, const NodeSights& sights) {
+  return MetaStep(state, sights, DiskRooms(state, sights));
+}
 
 }  // namespace quorate
 

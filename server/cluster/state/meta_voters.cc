@@ -67,6 +67,7 @@ class Choice {
  public:
   explicit Choice(const MetaNodes& nodes)
       : silent_(nodes.silent),
+        full_(nodes.full),
         voters_(SortedById(nodes.voters)),
         leaving_(SortedById(nodes.leaving)),
         candidates_(SortedById(nodes.candidates)),
@@ -74,10 +75,12 @@ class Choice {
 
   // The best candidate votes.
   void Come() {
+    const auto order = [this](const PlacementNode& node) {
+      return std::pair(full_.contains(node.node_id), Unevenness(With(voters_, node), levels_));
+    };
     size_t best = 0;
     for (size_t i = 1; i < candidates_.size(); ++i) {
-      if (Unevenness(With(voters_, candidates_[i]), levels_) <
-          Unevenness(With(voters_, candidates_[best]), levels_)) {
+      if (order(candidates_[i]) < order(candidates_[best])) {
         best = i;
       }
     }
@@ -107,7 +110,7 @@ class Choice {
     for (size_t i = voters_.size(); i-- > 0;) {
       for (const PlacementNode& candidate : candidates_) {
         std::vector<size_t> other = Unevenness(With(Without(voters_, i), candidate), levels_);
-        if (other < best) {
+        if (other < best && !full_.contains(candidate.node_id)) {
           best = std::move(other);
           change_ = {.comes = {candidate.node_id}, .leaves = {voters_[i].node_id}};
         }
@@ -137,6 +140,7 @@ class Choice {
   }
 
   const std::set<NodeId>& silent_;
+  const std::set<NodeId>& full_;
   Nodes voters_;
   Nodes leaving_;
   Nodes candidates_;

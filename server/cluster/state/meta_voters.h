@@ -21,6 +21,7 @@ struct MetaNodes {
   std::vector<PlacementNode> leaving{};  // vote, on nodes that are to be emptied
   std::vector<PlacementNode> candidates{};
   std::set<NodeId> silent{};  // of those that vote
+  std::set<NodeId> full{};    // candidates that come only where no other one is left
 };
 
 struct MetaChange {

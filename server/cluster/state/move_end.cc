@@ -74,7 +74,7 @@ std::string WhyTooFewOwners(const Keyspace& keyspace, const PartitionPlacement& 
     left += nodes.IsRemoved(owner) ? 0 : 1;
     readable += nodes.IsFit(owner) ? 1 : 0;
     // A damaged one refuses whoever asks.
-    refusing += nodes.SightOf(owner).alive ? 1 : 0;
+    refusing += nodes.SightOf(owner).IsThere() ? 1 : 0;
   }
   const FormerOwnersNeeded needed = FormerOwnersNeededBy(keyspace, moving, left);
   if (readable >= needed.to_read && refusing >= needed.to_refuse) {
@@ -125,6 +125,12 @@ std::string WhyMoveCannotEnd(const Keyspace* keyspace, const PartitionPlacement&
   const std::vector<NodeId> lost = NodesWithout(moving.coming(), [&](const ReplicaRef& replica) {
     return nodes.IsFit(replica) || IsIn(replica, moving.replicas());
   });
+  if (!lost.empty() && nodes.SightOf(lost.front()).disk.failed) {
+    return fmt::format(
+        "a replica is to come to node {}, whose disk has failed: see to that and restart the "
+        "node, or drain it (kvctl node drain)",
+        lost.front().value());
+  }
   if (!lost.empty()) {
     return fmt::format(
         "a replica is to come to {}, which is not there whole: bring it back, or "

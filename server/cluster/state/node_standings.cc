@@ -31,15 +31,31 @@ std::optional<uint64_t> NodeStandings::BytesOf(const kv::v1::ReplicaRef& replica
   return found == sizes->end() ? std::nullopt : std::optional(found->second);
 }
 
-size_t NodeStandings::CountFreeFor(
+uint64_t NodeStandings::BytesOf(const kv::v1::PartitionPlacement& placement) const {
+  uint64_t bytes = 0;
+  for (const auto* replicas : {&placement.replicas(), &placement.coming()}) {
+    for (const kv::v1::ReplicaRef& replica : *replicas) {
+      const auto& arrived = SightOf(replica).arrived;
+      const auto lately = arrived.find(replica.incarnation());
+      bytes = std::max(
+          {bytes, BytesOf(replica).value_or(0), lately == arrived.end() ? 0 : lately->second});
+    }
+  }
+  return bytes;
+}
+
+std::set<NodeId> NodeStandings::FreeFor(
     const google::protobuf::RepeatedPtrField<kv::v1::ReplicaRef>& replicas) const {
-  const auto is_free = [&replicas](const auto& node) {
-    return node.second.sight->alive && !node.second.drained &&
-           std::none_of(replicas.begin(), replicas.end(), [&node](const auto& replica) {
-             return replica.node_id() == node.first.value();
-           });
-  };
-  return static_cast<size_t>(std::count_if(nodes_.begin(), nodes_.end(), is_free));
+  std::set<NodeId> free;
+  for (const auto& [node, standing] : nodes_) {
+    if (standing.sight->IsThere() && !standing.drained) {
+      free.insert(node);
+    }
+  }
+  for (const kv::v1::ReplicaRef& replica : replicas) {
+    free.erase(NodeId(replica.node_id()));
+  }
+  return free;
 }
 
 const NodeStandings::Standing& NodeStandings::Of(NodeId node) const {

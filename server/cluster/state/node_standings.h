@@ -12,21 +12,12 @@
 #include "absl/container/flat_hash_map.h"
 #include "internal/v1/cluster_state.pb.h"
 #include "raft/types.h"
+#include "server/cluster/state/disk_sight.h"
 
 namespace quorate {
 
 // What replicas take of their node's disk, roughly, by incarnation.
 using ReplicaBytes = absl::flat_hash_map<uint64_t, uint64_t>;
-
-// What a node said last of the volume of its data.
-struct DiskSight {
-  uint64_t total_bytes = 0;  // 0: unknown
-  uint64_t free_bytes = 0;
-  // A store has failed, and takes no writes until the node's next start.
-  bool failed = false;
-
-  friend bool operator==(const DiskSight&, const DiskSight&) = default;
-};
 
 // How a node looks from here. A hint: a step taken on a wrong one is slow, never unsafe.
 struct NodeSight {
@@ -42,6 +33,13 @@ struct NodeSight {
   DiskSight disk{};
   // Some seconds old. Null: it has not told.
   std::shared_ptr<const ReplicaBytes> sizes{};
+  // What came there so lately that `disk` and `sizes` may not show it yet, and how large it is.
+  std::map<uint64_t /*incarnation*/, uint64_t> arrived{};
+
+  // Its replicas can take part in their groups: with a failed store a node is only heard.
+  [[nodiscard]] bool IsThere() const { return alive && !disk.failed; }
+  // Nothing should go there, or wait for it.
+  [[nodiscard]] bool IsLost() const { return gone || disk.failed; }
 
   friend bool operator==(const NodeSight&, const NodeSight&) = default;
 };
@@ -68,8 +66,11 @@ class NodeStandings {
   // Nothing: its node has not told.
   [[nodiscard]] std::optional<uint64_t> BytesOf(const kv::v1::ReplicaRef& replica) const;
 
-  // How many nodes could take a replica now, beside these ones.
-  [[nodiscard]] size_t CountFreeFor(
+  // Of one of its replicas: the largest that any is known to be.
+  [[nodiscard]] uint64_t BytesOf(const kv::v1::PartitionPlacement& placement) const;
+
+  // The nodes that could take a replica now, had they room, beside these ones.
+  [[nodiscard]] std::set<NodeId> FreeFor(
       const google::protobuf::RepeatedPtrField<kv::v1::ReplicaRef>& replicas) const;
 
   [[nodiscard]] bool IsDamaged(const kv::v1::ReplicaRef& replica) const {
@@ -77,7 +78,7 @@ class NodeStandings {
   }
   // As far as is known.
   [[nodiscard]] bool IsFit(const kv::v1::ReplicaRef& replica) const {
-    return SightOf(replica).alive && !IsDamaged(replica);
+    return SightOf(replica).IsThere() && !IsDamaged(replica);
   }
   // Its node has looked, and found all of it.
   [[nodiscard]] bool IsSound(const kv::v1::ReplicaRef& replica) const {
@@ -85,7 +86,7 @@ class NodeStandings {
   }
   // Takes part in its group, though some value may be damaged.
   [[nodiscard]] bool Votes(const kv::v1::ReplicaRef& replica) const {
-    return SightOf(replica).alive && !SightOf(replica).silent.contains(replica.incarnation());
+    return SightOf(replica).IsThere() && !SightOf(replica).silent.contains(replica.incarnation());
   }
 
  private:

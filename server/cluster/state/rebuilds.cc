@@ -27,7 +27,7 @@ struct Patient {
 Patient PatientOf(const Replicas& replicas, const ReplicaRef* only, const NodeStandings& nodes) {
   Patient patient;
   for (const ReplicaRef& replica : replicas) {
-    if (!nodes.SightOf(replica).alive) {
+    if (!nodes.SightOf(replica).IsThere()) {
       continue;
     }
     const bool votes = nodes.SightOf(replica).reported && nodes.Votes(replica);
@@ -47,7 +47,7 @@ Patient PatientOf(const Replicas& replicas, const ReplicaRef* only, const NodeSt
 }  // namespace
 
 Rebuild RebuildOf(const kv::v1::Keyspace* keyspace, const PartitionPlacement& placement,
-                  const NodeStandings& nodes) {
+                  const NodeStandings& nodes, const DiskRooms& rooms) {
   // While another move is open only who comes by it may give way.
   const ReplicaRef* const only = Retractable(placement);
   const bool open = placement.coming_size() > 0;
@@ -73,6 +73,12 @@ Rebuild RebuildOf(const kv::v1::Keyspace* keyspace, const PartitionPlacement& pl
     why =
         "the others that are there make no majority with a sound one among them: bring back "
         "those that are away";
+  }
+  if (why.empty() &&
+      !rooms.FitsBesideItself(NodeId(patient.replica->node_id()), placement.group_id())) {
+    why =
+        "its disk is too full for a second one beside it. Make room there, or move it to another "
+        "node (kvctl partition move)";
   }
   if (why.empty()) {
     return {.begin = std::move(begin)};

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "internal/v1/cluster_state.pb.h"
+#include "server/cluster/state/disk_rooms.h"
 #include "server/cluster/state/node_standings.h"
 
 namespace quorate {
@@ -17,17 +18,17 @@ struct Rebuild {
   std::string why_not{};
 };
 
-// A new replica takes the damaged one's place on its node, if that is alive and not drained. One of
-// a group at a time, silent ones first. A Raft group does so only while the others that are alive
-// and vote are a majority and one of them is sound, to lead and to be copied: what is there of a
-// group without is the last that there is. In a quorum keyspace only while there are enough sound
-// owners to fetch everything from. A new one that is damaged before it votes is built anew in its
-// turn.
+// A new replica takes the damaged one's place on its node, if that is there, has room and is not
+// drained. One of a group at a time, silent ones first. A Raft group does so only while the others
+// that are alive and vote are a majority and one of them is sound, to lead and to be copied: what
+// is there of a group without is the last that there is. In a quorum keyspace only while there are
+// enough sound owners to fetch everything from. A new one that is damaged before it votes is built
+// anew in its turn.
 //
 // `keyspace` is null for the meta group.
 [[nodiscard]] Rebuild RebuildOf(const kv::v1::Keyspace* keyspace,
                                 const kv::v1::PartitionPlacement& placement,
-                                const NodeStandings& nodes);
+                                const NodeStandings& nodes, const DiskRooms& rooms);
 
 }  // namespace quorate
 

@@ -3,10 +3,12 @@
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "fmt/format.h"
 #include "server/cluster/state/cluster_state_moves.h"
+#include "server/cluster/state/disk_rooms.h"
 #include "server/cluster/state/mendings.h"
 #include "server/cluster/state/meta_step.h"
 #include "server/cluster/state/move_end.h"
@@ -39,10 +41,10 @@ std::vector<ReplicaRef> AllOnlyIn(const Replicas& a, const Replicas& b) {
 int WorstOf(const std::vector<ReplicaRef>& replicas, const NodeStandings& nodes) {
   int worst = 3;
   for (const ReplicaRef& replica : replicas) {
-    const int there = !nodes.SightOf(replica).alive ? 0
-                      : !nodes.Votes(replica)       ? 1
-                      : !nodes.IsFit(replica)       ? 2
-                                                    : 3;
+    const int there = !nodes.SightOf(replica).IsThere() ? 0
+                      : !nodes.Votes(replica)           ? 1
+                      : !nodes.IsFit(replica)           ? 2
+                                                        : 3;
     worst = std::min(worst, there);
   }
   return worst;
@@ -53,18 +55,18 @@ int WorstOf(const std::vector<ReplicaRef>& replicas, const NodeStandings& nodes)
 //
 // `keyspace` is null for the meta group.
 bool ShouldTurnBack(const Keyspace* keyspace, const PartitionPlacement& move,
-                    const NodeStandings& nodes) {
+                    const NodeStandings& nodes, const DiskRooms& rooms) {
   const std::vector<ReplicaRef> coming = AllOnlyIn(move.coming(), move.replicas());
   const std::vector<ReplicaRef> leaving = AllOnlyIn(move.replicas(), move.coming());
   const auto lost = [&](const ReplicaRef& replica) {
-    return nodes.SightOf(replica).gone || nodes.IsDamaged(replica);
+    return nodes.SightOf(replica).IsLost() || nodes.IsDamaged(replica);
   };
   const auto fit = [&](const ReplicaRef& replica) { return nodes.IsFit(replica); };
   const auto drained = [&](const ReplicaRef& replica) { return nodes.IsDrained(replica); };
   if (Rebuilt(move) != nullptr) {
     return false;
   }
-  const auto gone = [&](const ReplicaRef& replica) { return nodes.SightOf(replica).gone; };
+  const auto gone = [&](const ReplicaRef& replica) { return nodes.SightOf(replica).IsLost(); };
   const auto has_no_majority = [&gone](const Replicas& replicas) {
     return 2 * std::count_if(replicas.begin(), replicas.end(), gone) >= replicas.size();
   };
@@ -79,7 +81,13 @@ bool ShouldTurnBack(const Keyspace* keyspace, const PartitionPlacement& move,
   // Who has copied it by now would go, too, and may have all that there is beside the replica that
   // a recovered partition went on from. So it goes back only where another move could begin then.
   if (leaving.empty() && keyspace != nullptr) {
-    const size_t places = std::min(coming.size(), nodes.CountFreeFor(move.replicas()));
+    std::set<NodeId> free = nodes.FreeFor(move.replicas());
+    // Those that are coming have their room.
+    std::erase_if(free, [&](NodeId node) {
+      return rooms.FitOn(node, move.group_id()) == DiskFit::kNone &&
+             ReplicaOn(node, move.coming()) == nullptr;
+    });
+    const size_t places = std::min(coming.size(), free.size());
     if (AddedAtOnce(static_cast<size_t>(move.replicas_size()), places,
                     keyspace->policy().replicas()) == 0) {
       return false;
@@ -101,9 +109,10 @@ class Look {
       : state_(state),
         sights_(sights),
         nodes_(state, sights),
+        rooms_(state, sights),
         meta_(*PlacementOf(state, kMetaGroup.value())),
-        meta_step_(MetaStep(state, sights)),
-        mendings_(MendingsOf(state, sights)) {
+        meta_step_(MetaStep(state, sights, rooms_)),
+        mendings_(MendingsOf(state, sights, rooms_)) {
     for (const Mending& mending : mendings_) {
       if (mending.rank == 2 && mending.begin) {
         exchanges_[mending.placement->group_id()] = &mending;
@@ -120,7 +129,7 @@ class Look {
     AddRebuilds();
     AddMetaStep();
     AddMendings();
-    Outlook outlook;
+    Outlook outlook{.disks_are_tight = rooms_.IsTight()};
     for (auto& [group, held_up] : held_up_) {
       if (!steps_.Touches(group)) {
         outlook.held_up.push_back(std::move(held_up));
@@ -152,7 +161,7 @@ class Look {
   }
 
   void AddOpen(const Keyspace* keyspace, const PartitionPlacement& move) {
-    if (ShouldTurnBack(keyspace, move, nodes_)) {
+    if (ShouldTurnBack(keyspace, move, nodes_, rooms_)) {
       steps_.Cancel(move);
     }
     std::string why = WhyMoveCannotEnd(keyspace, move, nodes_);
@@ -181,7 +190,7 @@ class Look {
       if (keyspace == nullptr && meta_step_) {
         return;
       }
-      Rebuild rebuild = RebuildOf(keyspace, placement, nodes_);
+      Rebuild rebuild = RebuildOf(keyspace, placement, nodes_, rooms_);
       if (rebuild.begin) {
         const NodeId node(rebuild.begin->to_nodes(0));
         if (!nodes_.SightOf(node).silent.contains(rebuild.begin->leaving(0)) &&
@@ -221,12 +230,13 @@ class Look {
   const ClusterState& state_;
   const NodeSights& sights_;
   const NodeStandings nodes_;
+  const DiskRooms rooms_;
   const PartitionPlacement meta_;
   std::optional<internal::v1::BeginMove> meta_step_;
   std::vector<Mending> mendings_;
   // Of groups that can be spread better now.
   std::map<uint64_t /*group*/, const Mending*> exchanges_;
-  StepList steps_;
+  StepList steps_{rooms_};
   std::map<uint64_t /*group*/, HeldUpPartition> held_up_;
 };
 

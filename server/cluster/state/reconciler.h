@@ -25,6 +25,8 @@ struct Outlook {
   // The next changes to propose; none: nothing to do, or nothing can be done now.
   std::vector<internal::v1::ClusterCommand> steps{};
   std::vector<HeldUpPartition> held_up{};  // as the state lists them, each once
+  // With other figures of disks there might be more to do. False: only with other changes.
+  bool disks_are_tight = false;
 };
 
 // All that it goes by is in the state, so whoever leads the meta group next goes on where this one
@@ -37,7 +39,9 @@ struct Outlook {
 //   emptied, and what is badly spread over zones is spread better (mendings.h).
 //
 // What cannot be done holds up nothing else: no move begins that cannot end (move_end.h), and one
-// that cannot go on any more counts for no node's share of moves.
+// that cannot go on any more counts for no node's share of moves. None begins that a disk has no
+// room for (disk_rooms.h); one that is open goes on however full the disk gets, so figures that
+// waver turn nothing back.
 [[nodiscard]] Outlook LookAhead(const internal::v1::ClusterState& state, const NodeSights& sights);
 
 // A part of it.

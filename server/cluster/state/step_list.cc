@@ -51,9 +51,21 @@ bool StepList::HasRoom(const std::set<NodeId>& nodes) const {
   });
 }
 
+bool StepList::StillFits(const internal::v1::BeginMove& begin, NodeId node) const {
+  const DiskFit planned = planned_by_.FitOn(node, begin.group_id());
+  // Only a rebuild is planned without.
+  return planned == DiskFit::kNone ? rooms_.FitsBesideItself(node, begin.group_id())
+                                   : rooms_.FitOn(node, begin.group_id()) == planned;
+}
+
 void StepList::BeginWithRoom(internal::v1::BeginMove begin, const std::set<NodeId>& nodes) {
-  if (!HasRoom(nodes) || Touches(begin.group_id())) {
+  const auto fits = [&](uint64_t node) { return StillFits(begin, NodeId(node)); };
+  if (!HasRoom(nodes) || Touches(begin.group_id()) ||
+      !std::all_of(begin.to_nodes().begin(), begin.to_nodes().end(), fits)) {
     return;
+  }
+  for (const uint64_t node : begin.to_nodes()) {
+    rooms_.Take(NodeId(node), begin.group_id());
   }
   for (const NodeId node : nodes) {
     ++moves_[node];

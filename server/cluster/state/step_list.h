@@ -10,6 +10,7 @@
 
 #include "internal/v1/cluster_state.pb.h"
 #include "raft/types.h"
+#include "server/cluster/state/disk_rooms.h"
 
 namespace quorate {
 
@@ -17,9 +18,13 @@ namespace quorate {
 inline constexpr uint32_t kMovesPerNodeMax = 2;
 
 // At most one change for each group, and no node has more moves than it may. Moves that cannot go
-// on are not counted: they cost nothing, and might never end.
+// on are not counted: they cost nothing, and might never end. What begins fits on its disks
+// together.
 class StepList {
  public:
+  // `rooms`, which the steps were planned by, outlives it.
+  explicit StepList(const DiskRooms& rooms) : planned_by_(rooms) {}
+
   // An open move that gets along.
   void CountOpen(const kv::v1::PartitionPlacement& move);
 
@@ -30,12 +35,17 @@ class StepList {
   void BeginAtOnce(internal::v1::BeginMove begin);
   // None of these nodes, which give or take a replica, has enough to do.
   [[nodiscard]] bool HasRoom(const std::set<NodeId>& nodes) const;
-  // Unless there is no room, or something else happens to the group: then it is left for later.
+  // Unless there is no room, steps before it have taken what it needs of a disk, or something else
+  // happens to the group: then it is left for later.
   void BeginWithRoom(internal::v1::BeginMove begin, const std::set<NodeId>& nodes);
 
   [[nodiscard]] std::vector<internal::v1::ClusterCommand> Take() { return std::move(steps_); }
 
  private:
+  [[nodiscard]] bool StillFits(const internal::v1::BeginMove& begin, NodeId node) const;
+
+  const DiskRooms& planned_by_;
+  DiskRooms rooms_ = planned_by_;  // with the steps so far
   std::map<NodeId, uint32_t> moves_;
   std::set<uint64_t> touched_;
   std::vector<internal::v1::ClusterCommand> steps_;

@@ -3,10 +3,12 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <set>
 #include <utility>
 #include <vector>
 
 #include "proto/error_detail.h"
+#include "server/cluster/state/disk_rooms.h"
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/cluster/state/mendings.h"
 #include "server/placement/planner.h"
@@ -40,6 +42,9 @@ std::vector<PlacementNode> NodesFor(const ClusterView& view, const Liveness& liv
     }
     const NodeId node_id(node.node_id());
     all.push_back({.node_id = node_id, .zone = node.zone(), .weight = node.weight()});
+    if (liveness.DiskOf(node_id).failed) {
+      continue;
+    }
     // One that just joined too, though its first heartbeat is still to come.
     if (liveness.SeemsAlive(node_id)) {
       live.push_back(all.back());
@@ -50,6 +55,17 @@ std::vector<PlacementNode> NodesFor(const ClusterView& view, const Liveness& liv
   }
   const bool one_restarts = restarting == 1 && live.size() + 1 == all.size();
   return live.size() < policy.replicas() || (one_restarts && MayMissOne(policy)) ? all : live;
+}
+
+// Only these nodes count for whether any has room. Without what is on its way to them: only who
+// leads the meta group knows sizes.
+std::set<NodeId> FullAmong(const std::vector<PlacementNode>& nodes, const ClusterView& view,
+                           const Liveness& liveness) {
+  NodeSights sights;
+  for (const PlacementNode& node : nodes) {
+    sights[node.node_id].disk = liveness.DiskOf(node.node_id);
+  }
+  return DiskRooms(view.state(), sights).FullNodes();
 }
 
 std::vector<PartitionOwners> OwnersOfAll(const ClusterView& view) {
@@ -73,10 +89,16 @@ absl::StatusOr<kv::v1::Keyspace> PlanNewKeyspace(const ClusterView& view, const 
   if (absl::Status status = CheckEnoughNodes(policy, nodes_there); !status.ok()) {
     return status;
   }
-  const auto plan = PlanKeyspace(NodesFor(view, liveness, policy, now), OwnersOfAll(view),
+  const std::vector<PlacementNode> nodes = NodesFor(view, liveness, policy, now);
+  const std::set<NodeId> full = FullAmong(nodes, view, liveness);
+  for (const NodeId node : full) {
+    LogInfo("plan_keyspace/disk_full", {{"keyspace", name}, {"node", node.value()}});
+  }
+  const auto plan = PlanKeyspace(nodes, OwnersOfAll(view),
                                  {.keyspace_id = view.state().next_keyspace_id(),
                                   .partitions = policy.partitions(),
-                                  .replicas = policy.replicas()});
+                                  .replicas = policy.replicas()},
+                                 full);
   if (!plan.ok()) {
     return MakeError(kv::v1::REASON_INTERNAL_FAULT, kv::v1::OUTCOME_NOT_DONE,
                      "the planner failed: " + std::string(plan.status().message()));

@@ -1,5 +1,5 @@
 quorate_library(quorate_fleet
-  SOURCES fleet.cc fleet_history.cc fleet_judge.cc zone_oracle.cc
+  SOURCES fleet.cc fleet_disks.cc fleet_history.cc fleet_judge.cc move_count.cc zone_oracle.cc
   DEPENDS quorate_cluster_state quorate_runtime fmt::fmt)
 
 quorate_binary(fleet_soak SOURCES fleet_soak.cc DEPENDS quorate_fleet)

@@ -6,6 +6,7 @@
 #include "fmt/format.h"
 #include "server/cluster/state/cluster_state.h"
 #include "server/cluster/state/cluster_state_moves.h"
+#include "server/cluster/state/disk_rooms.h"
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/cluster/state/mendings.h"
 #include "server/cluster/state/state_lookup.h"
@@ -74,7 +75,8 @@ bool Fleet::Create(const kv::v1::KeyspacePolicy& policy) {
   const auto plan = PlanKeyspace(nodes, existing,
                                  {.keyspace_id = state_.next_keyspace_id(),
                                   .partitions = policy.partitions(),
-                                  .replicas = policy.replicas()});
+                                  .replicas = policy.replicas()},
+                                 DiskRooms(state_, Sights()).FullNodes());
   if (!plan.ok()) {
     return false;
   }
@@ -176,10 +178,31 @@ bool Fleet::Recover(uint64_t group_id) {
   return true;
 }
 
+bool Fleet::SetVolume(NodeId node_id, int64_t total, int64_t others) {
+  if (FindNode(state_, node_id) == nullptr || total <= 0) {
+    return false;
+  }
+  disks_.SetVolume(node_id, total, others);
+  MeasureDisks();
+  return true;
+}
+
+void Fleet::SetData(uint64_t keyspace_id, int64_t bytes) {
+  disks_.SetData(keyspace_id, bytes);
+  MeasureDisks();
+}
+
 // ---- What it does.
 
 absl::Status Fleet::Apply(const ClusterCommand& command) {
+  uint64_t incarnation = state_.next_incarnation();
   absl::Status status = ApplyClusterCommand(&state_, command);
+  for (; command.has_begin_move() && incarnation < state_.next_incarnation(); ++incarnation) {
+    disks_.BeginsEmpty(incarnation);
+  }
+  if (command.has_create_keyspace()) {
+    MeasureDisks();
+  }
   if (!command.has_init() && !command.has_create_keyspace()) {
     return status;
   }
@@ -201,12 +224,14 @@ bool Fleet::GroupsGoOn(GroupsGo go) {
         (go == GroupsGo::kEven && !even) || (go == GroupsGo::kOdd && even) || !CanEnd(group)) {
       continue;
     }
+    disks_.Copied(group.keyspace, group.placement);
     if (IsOfRaft(group)) {
       Voters coming = IncarnationsOf(group.placement.coming());
       any |= coming != voters_[group.placement.group_id()];
       voters_[group.placement.group_id()] = std::move(coming);
     }
     if (go != GroupsGo::kUntold) {
+      disks_.Finished(group.keyspace, group.placement);
       through.push_back(std::move(group));
     }
   }
@@ -235,13 +260,14 @@ void Fleet::NodesReport() {
 // ---- How it is.
 
 NodeSights Fleet::Sights() const {
-  NodeSights sights;
+  NodeSights sights = disks_.measured();
   for (const internal::v1::NodeRecord& record : state_.nodes()) {
     const NodeId node_id(record.node().node_id());
     NodeSight& sight = sights[node_id];
-    sight.alive = IsUp(node_id);
+    sight.disk.failed = nodes_.at(node_id).life == NodeLife::kFailed;
+    sight.alive = IsUp(node_id) || (sight.disk.failed && !record.node().removed());
     sight.gone = record.node().removed() || nodes_.at(node_id).life == NodeLife::kGone;
-    sight.reported = sight.alive && nodes_.at(node_id).reported;
+    sight.reported = IsUp(node_id) && nodes_.at(node_id).reported;
   }
   for (const FleetGroup& group : Groups()) {
     for (const ReplicaRef& replica : There(group)) {

@@ -30,6 +30,7 @@
 #include "internal/v1/cluster_state.pb.h"
 #include "raft/types.h"
 #include "server/cluster/state/reconciler.h"
+#include "server/cluster/state/testing/fleet_disks.h"
 
 namespace quorate::fakes {
 
@@ -37,6 +38,7 @@ enum class NodeLife : uint8_t {
   kUp,
   kSilent,  // for seconds, as when it restarts
   kGone,    // for longer than anybody waits
+  kFailed,  // it is heard, but a store has failed: its replicas take no part
 };
 
 // Which groups get on with their moves.
@@ -74,6 +76,9 @@ class Fleet {
   bool CancelMove(size_t which);
   // A person lets a Raft partition that has no majority go on from one of its replicas.
   bool Recover(uint64_t group_id);
+  // See FleetDisks. Both are measured at once.
+  bool SetVolume(NodeId node_id, int64_t total, int64_t others);
+  void SetData(uint64_t keyspace_id, int64_t bytes);
 
   // ---- What it does.
 
@@ -82,10 +87,12 @@ class Fleet {
   bool GroupsGoOn(GroupsGo go);
   // Nodes that are up have looked at what they hold.
   void NodesReport();
+  void MeasureDisks() { disks_.Measure(state_); }
 
   // ---- How it is.
 
   [[nodiscard]] const internal::v1::ClusterState& state() const { return state_; }
+  [[nodiscard]] const FleetDisks& disks() const { return disks_; }
   [[nodiscard]] NodeSights Sights() const;
   [[nodiscard]] bool IsUp(NodeId node_id) const;
   // The meta group first. Pointers live until the state changes.
@@ -122,6 +129,7 @@ class Fleet {
   std::map<NodeId, Node> nodes_;
   std::map<uint64_t /*group*/, Voters> voters_;  // of Raft groups, by their logs
   std::map<uint64_t /*incarnation*/, bool /*silent*/> damaged_;
+  FleetDisks disks_;
 };
 
 }  // namespace quorate::fakes

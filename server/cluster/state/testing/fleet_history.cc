@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <optional>
 #include <sstream>
 #include <utility>
 
@@ -17,6 +18,7 @@ namespace {
 
 constexpr int kNodesMax = 12;
 constexpr int kNodesInTheEnd = 7;
+constexpr int64_t kMebibyte = 1 << 20;
 
 GroupsGo GroupsGoOf(const std::string& word) {
   static const std::map<std::string, GroupsGo> words = {{"even", GroupsGo::kEven},
@@ -30,7 +32,7 @@ GroupsGo GroupsGoOf(const std::string& word) {
 // One history, while it is played.
 class Player {
  public:
-  explicit Player(const std::set<Fault>& known) : known_(known) {}
+  Player(const std::set<Fault>& known, MoveTally* tally) : known_(known), tally_(tally) {}
 
   void Line(const std::string& line) {
     std::istringstream words(line);
@@ -48,10 +50,11 @@ class Player {
     } else if (what == "run") {
       int rounds = 0;
       std::string go;
-      words >> rounds >> go;
+      std::string unmeasured;
+      words >> rounds >> go >> unmeasured;
       for (; rounds > 0 && !IsOver(); --rounds) {
         moved_.clear();
-        Round(GroupsGoOf(go));
+        Round(GroupsGoOf(go), /*measured=*/unmeasured.empty());
       }
     } else if (what == "late") {
       late_ = NextSteps(fleet_.state(), fleet_.Sights());
@@ -65,9 +68,10 @@ class Player {
       return;
     }
     ApplyLate();
+    const NodeSights sights = fleet_.Sights();
     for (const internal::v1::NodeRecord& record : fleet_.state().nodes()) {
       const NodeId node_id(record.node().node_id());
-      if (!fleet_.IsUp(node_id)) {
+      if (!sights.at(node_id).alive) {
         fleet_.SetLife(node_id, NodeLife::kGone);
       }
     }
@@ -120,12 +124,19 @@ class Player {
   void Happen(const std::string& what, std::istringstream* words) {
     uint64_t number = 0;
     size_t which = 0;
-    *words >> number >> which;
+    int64_t others = 0;
+    *words >> number >> which >> others;
     const NodeId node_id(number);
     if (what == "silent" || what == "gone" || what == "up") {
       fleet_.SetLife(node_id, what == "silent" ? NodeLife::kSilent
                               : what == "gone" ? NodeLife::kGone
                                                : NodeLife::kUp);
+    } else if (what == "fail") {
+      fleet_.SetLife(node_id, NodeLife::kFailed);
+    } else if (what == "disk") {
+      fleet_.SetVolume(node_id, static_cast<int64_t>(which) * kMebibyte, others * kMebibyte);
+    } else if (what == "data") {
+      fleet_.SetData(number, static_cast<int64_t>(which) * kMebibyte);
     } else if (what == "drain" || what == "undrain") {
       fleet_.Drain(node_id, what == "drain");
     } else if (what == "remove") {
@@ -145,17 +156,28 @@ class Player {
   }
 
   // False: nothing has changed.
-  bool Round(GroupsGo go) {
+  bool Round(GroupsGo go, bool measured = true) {
     ++rounds_;
     const uint64_t epoch = fleet_.state().epoch();
+    const bool tight = AreDisksTight(fleet_);
     if (late_.empty()) {
       for (const ClusterCommand& step : NextSteps(fleet_.state(), fleet_.Sights())) {
+        if (count_) {
+          count_->Count(step, fleet_);
+        }
         Add(ApplyAndJudge(step, &moved_, &fleet_));
       }
+    }
+    if (tight) {
+      moved_.clear();
+      were_tight_ = true;
     }
     ApplyLate();
     const bool moved = fleet_.GroupsGoOn(go);
     fleet_.NodesReport();
+    if (measured) {
+      fleet_.MeasureDisks();
+    }
     return moved || fleet_.state().epoch() != epoch;
   }
 
@@ -164,7 +186,10 @@ class Player {
       return;
     }
     fleet_.NodesReport();
+    fleet_.MeasureDisks();
     moved_.clear();
+    count_.emplace(fleet_);
+    were_tight_ = false;
     int replicas = 0;
     for (const FleetGroup& group : fleet_.Groups()) {
       replicas += group.placement.replicas_size();
@@ -178,6 +203,18 @@ class Player {
       Add({{Fault::kRestless, "it does not end"}});
     } else if (!IsOver()) {
       Add(JudgeRest(fleet_));
+      JudgeCopies(count_->Sum(fleet_));
+    }
+  }
+
+  void JudgeCopies(const Copies& copies) {
+    if (!were_tight_ && 4 * copies.made > 5 * copies.fewest) {
+      Add({{Fault::kTooManyMoves, fmt::format("{}, and {} would do", copies.made, copies.fewest)}});
+    }
+    if (tally_ != nullptr) {
+      Copies& sum = were_tight_ ? tally_->with_tight_disks : tally_->with_room;
+      sum.made += copies.made;
+      sum.fewest += copies.fewest;
     }
   }
 
@@ -193,9 +230,13 @@ class Player {
   }
 
   const std::set<Fault>& known_;
+  MoveTally* const tally_;  // may be null
   Fleet fleet_;
   std::vector<ClusterCommand> late_;
-  std::set<uint64_t> moved_;  // while the fleet comes to rest
+  // While the fleet comes to rest.
+  std::set<uint64_t> moved_;
+  std::optional<MoveCount> count_;
+  bool were_tight_ = false;
   int rounds_ = 0;
   Findings findings_;
 };
@@ -241,7 +282,7 @@ std::vector<std::string> Simpler(const std::string& line) {
 // Draws the lines of one history.
 class Draw {
  public:
-  explicit Draw(uint64_t seed) : random_(seed) {}
+  explicit Draw(uint64_t seed) : random_(seed), has_disks_(seed % 2 == 0) {}
 
   FleetHistory All() {
     depth_ = Below(4);
@@ -256,6 +297,9 @@ class Draw {
     }
     for (uint64_t changes = 2 + Below(14); changes > 0; --changes) {
       Change();
+      if (has_disks_ && Below(3) == 0) {
+        ChangeOfDisks();
+      }
       if (Below(3) != 0) {
         Run();
       }
@@ -276,9 +320,44 @@ class Draw {
     }
     Add(fmt::format("node {} {}", zone.empty() ? "-" : zone, has_weights_ ? 1 + Below(4) : 1));
     ++nodes_;
+    if (has_disks_ && Below(8) != 0) {
+      AddDisk(nodes_);
+    }
+  }
+
+  void AddDisk(uint64_t node) {
+    const uint64_t total = 1000 * (1 + Below(4));
+    const uint64_t others_percent = Below(2) == 0 ? 0 : 50 + Below(45);
+    Add(fmt::format("disk {} {} {}", node, total, total * others_percent / 100));
+  }
+
+  void AddData(uint64_t keyspace) {
+    constexpr uint64_t kMebibytes[] = {0, 4, 30, 60, 120, 300};
+    Add(fmt::format("data {} {}", keyspace, kMebibytes[Below(std::size(kMebibytes))]));
+  }
+
+  void ChangeOfDisks() {
+    switch (Below(4)) {
+      case 0:
+        return AddDisk(AnyNode());
+      case 1:
+        return AddData(1 + Below(keyspaces_));
+      case 2:
+        return Add(fmt::format("fail {}", AnyNode()));
+      default:
+        return Add(fmt::format("drain {}", AnyNode()));
+    }
   }
 
   void AddKeyspace() {
+    AddEmptyKeyspace();
+    ++keyspaces_;
+    if (has_disks_) {
+      AddData(keyspaces_);
+    }
+  }
+
+  void AddEmptyKeyspace() {
     const uint64_t partitions = 1u << Below(5);
     if (Below(3) != 0) {
       const uint64_t kind = Below(8);
@@ -325,9 +404,14 @@ class Draw {
   void Run() {
     constexpr const char* kWays[] = {"all", "all", "all", "even", "odd", "untold", "none"};
     Add(fmt::format("run {} {}", Below(4) == 0 ? 9 : 1 + Below(2), kWays[Below(std::size(kWays))]));
+    if (has_disks_ && Below(2) == 0) {
+      lines_.back() += " unmeasured";
+    }
   }
 
   SeededRandom random_;
+  const bool has_disks_;
+  uint64_t keyspaces_ = 0;
   uint64_t depth_ = 0;
   uint64_t regions_ = 1;
   bool has_weights_ = false;
@@ -337,8 +421,8 @@ class Draw {
 
 }  // namespace
 
-Findings Play(const FleetHistory& history, const std::set<Fault>& known) {
-  Player player(known);
+Findings Play(const FleetHistory& history, const std::set<Fault>& known, MoveTally* tally) {
+  Player player(known, tally);
   for (const std::string& line : history) {
     if (!player.IsOver()) {
       player.Line(line);

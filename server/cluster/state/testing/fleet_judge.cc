@@ -55,7 +55,8 @@ class Places {
  public:
   using Nodes = ZoneOracle::Nodes;
 
-  explicit Places(const Fleet& fleet) : fleet_(fleet), zones_(fleet.state()) {
+  explicit Places(const Fleet& fleet)
+      : fleet_(fleet), zones_(fleet.state()), disks_(fleet.disks().Uses(fleet.state())) {
     const NodeSights sights = fleet.Sights();
     for (const internal::v1::NodeRecord& record : fleet.state().nodes()) {
       const NodeId node_id(record.node().node_id());
@@ -63,7 +64,7 @@ class Places {
         drained_ |= ZoneOracle::Of(node_id);
       } else if (fleet.IsUp(node_id)) {
         taking_ |= ZoneOracle::Of(node_id);
-      } else if (!sights.at(node_id).gone) {
+      } else if (!sights.at(node_id).gone && !sights.at(node_id).disk.failed) {
         silent_ |= ZoneOracle::Of(node_id);
       }
     }
@@ -73,6 +74,33 @@ class Places {
   [[nodiscard]] Nodes taking() const { return taking_; }    // up, and not drained
   [[nodiscard]] Nodes silent() const { return silent_; }    // for seconds, and not drained
   [[nodiscard]] Nodes drained() const { return drained_; }  // or removed
+
+  // Null: it tells nothing of its disk.
+  [[nodiscard]] const DiskUse* DiskOf(NodeId node) const {
+    return disks_.contains(node) ? &disks_.at(node) : nullptr;
+  }
+  [[nodiscard]] int64_t BytesOf(const FleetGroup& group) const {
+    return fleet_.disks().BytesOf(group.keyspace, group.placement);
+  }
+  // Of all nodes, those that have room for so much, however old the measurement.
+  [[nodiscard]] Nodes WithRoom(int64_t bytes) const {
+    Nodes nodes = ~Nodes{0};
+    for (const auto& [node, disk] : disks_) {
+      nodes &= 5 * (disk.used_at_worst + bytes) <= 4 * disk.total ? nodes : ~ZoneOracle::Of(node);
+    }
+    return nodes;
+  }
+  [[nodiscard]] Nodes WithRoomFor(const FleetGroup& group) const {
+    return WithRoom(BytesOf(group));
+  }
+  // Those that have to take a replica of it where no other one does.
+  [[nodiscard]] Nodes AtWorstFor(const FleetGroup& group) const {
+    return BytesOf(group) == 0 ? taking_ : taking_ & WithRoomFor(group);
+  }
+  // Where its replicas may be for the sake of zones: those with room, and where they are.
+  [[nodiscard]] Nodes Betters(const FleetGroup& group) const {
+    return taking_ & (WithRoomFor(group) | Of(group.placement.replicas()));
+  }
 
   [[nodiscard]] static Nodes Of(const Replicas& replicas) {
     Nodes nodes = 0;
@@ -93,6 +121,7 @@ class Places {
  private:
   const Fleet& fleet_;
   ZoneOracle zones_;
+  std::map<NodeId, DiskUse> disks_;
   Nodes taking_ = 0;
   Nodes silent_ = 0;
   Nodes drained_ = 0;
@@ -113,13 +142,37 @@ bool IsWellPlaced(const Places& places, const FleetGroup& group) {
       group.keyspace == nullptr ? now : static_cast<int>(group.keyspace->policy().replicas());
   for (const ZoneOracle::Nodes free : {places.taking(), places.taking() | places.silent()}) {
     for (const int size : {now, in_the_end}) {
-      if (places.zones().Best(stay | newcomers, free, size) ==
-          places.zones().Best(stay, free, size)) {
+      const ZoneOracle::Nodes with_room = (free & places.WithRoomFor(group)) | newcomers;
+      const int possible = std::min(size, ZoneOracle::Count(stay | with_room));
+      if (places.zones().Best(stay | newcomers, free, possible) <=
+          places.zones().Best(stay, with_room, possible)) {
         return true;
       }
     }
   }
   return false;
+}
+
+// With the replica that comes there now. Beyond the bound only what is empty or leaves its node a
+// guest on the volume, and only where no other node is known to have room.
+bool FillsDisk(const Places& places, const FleetGroup& group, NodeId node, bool rebuilt) {
+  const DiskUse* const disk = places.DiskOf(node);
+  if (disk == nullptr || 5 * disk->used <= 4 * disk->total) {
+    return false;
+  }
+  const bool empty = places.BytesOf(group) == 0;
+  if (rebuilt) {
+    return !empty && disk->used > disk->total;
+  }
+  const ZoneOracle::Nodes others = places.taking() & places.WithRoomFor(group) &
+                                   ~Places::Of(group.placement.replicas()) &
+                                   ~Places::Of(group.placement.coming());
+  for (uint64_t other = 1; others >> other != 0; ++other) {
+    if ((others & ZoneOracle::Of(NodeId(other))) != 0 && places.DiskOf(NodeId(other)) != nullptr) {
+      return true;
+    }
+  }
+  return !empty && (100 * disk->own > disk->total || disk->used > disk->total);
 }
 
 void JudgeBegun(const internal::v1::BeginMove& begin, std::set<uint64_t>* moved, const Fleet& fleet,
@@ -145,6 +198,11 @@ void JudgeBegun(const internal::v1::BeginMove& begin, std::set<uint64_t>* moved,
     }
   }
   const Places places(fleet);
+  for (const uint64_t node : begin.to_nodes()) {
+    if (FillsDisk(places, group, NodeId(node), rebuilt)) {
+      findings->push_back({Fault::kFillsDisk, Describe(group)});
+    }
+  }
   if (begin.to_nodes_size() > 0 && !rebuilt && !IsWellPlaced(places, group)) {
     findings->push_back({Fault::kPlacedBadly, Describe(group)});
   }
@@ -168,7 +226,7 @@ bool MayWait(const Fleet& fleet, const Places& places, const FleetGroup& group) 
     return false;
   }
   const ZoneOracle::Nodes nodes = Places::Of(placement.replicas()) | Places::Of(placement.coming());
-  const bool anybody_free = (places.taking() & ~nodes) != 0;
+  const bool anybody_free = (places.AtWorstFor(group) & ~nodes) != 0;
   return std::none_of(
       placement.coming().begin(), placement.coming().end(), [&](const ReplicaRef& replica) {
         const NodeId node_id(replica.node_id());
@@ -201,19 +259,19 @@ void JudgeMeta(const Fleet& fleet, const Places& places, Findings* findings) {
         {Fault::kMetaVoters, fmt::format("{}, {} wanted", Describe(group), wanted)});
   } else if (!drained &&
              places.zones().Of(nodes) > places.zones().Best(nodes & ~places.Whole(voters),
-                                                            places.taking(), voters.size())) {
+                                                            places.Betters(group), voters.size())) {
     findings->push_back({Fault::kMetaBadlySpread, Describe(group)});
   }
 }
 
 // One that could be built anew: the others can do without it, and there is somebody to copy.
-bool AnyCurable(const Fleet& fleet, const FleetGroup& group) {
+bool AnyCurable(const Fleet& fleet, const Places& places, const FleetGroup& group) {
   const Replicas& replicas = group.placement.replicas();
   return replicas.size() > 2 &&
          std::any_of(replicas.begin(), replicas.end(), [&](const ReplicaRef& replica) {
            const NodeId node_id(replica.node_id());
            return fleet.IsUp(node_id) && !fleet.IsWhole(replica) &&
-                  !FindNode(fleet.state(), node_id)->node().drained() &&
+                  (places.AtWorstFor(group) & ZoneOracle::Of(node_id)) != 0 &&
                   fleet.CanDoWithout(group, replica);
          });
 }
@@ -232,12 +290,12 @@ void JudgePartition(const Fleet& fleet, const Places& places, const FleetGroup& 
   }
   const Replicas& replicas = group.placement.replicas();
   const ZoneOracle::Nodes nodes = Places::Of(replicas);
-  const ZoneOracle::Nodes free = places.taking() & ~nodes;
+  const ZoneOracle::Nodes free = places.AtWorstFor(group) & ~nodes;
   const auto wanted = static_cast<int>(group.keyspace->policy().replicas());
   // Two voters tolerate no more than one does.
   int possible = std::min(wanted, replicas.size() + ZoneOracle::Count(free));
   possible -= possible < wanted && possible % 2 == 0 ? 1 : 0;
-  if (AnyCurable(fleet, group)) {
+  if (AnyCurable(fleet, places, group)) {
     found(Fault::kLeftDamaged);
   }
   if (replicas.size() < possible) {
@@ -247,7 +305,8 @@ void JudgePartition(const Fleet& fleet, const Places& places, const FleetGroup& 
       found(Fault::kLeftOnDrained);
     }
   } else if (places.zones().Of(nodes) > places.zones().Best(nodes & ~places.Whole(replicas),
-                                                            places.taking(), replicas.size())) {
+                                                            places.Betters(group),
+                                                            replicas.size())) {
     found(Fault::kBadlySpread);
   }
 }
@@ -296,6 +355,8 @@ std::string NameOf(Fault fault) {
       {Fault::kMetaBadlySpread, "meta group badly spread"},
       {Fault::kRefused, "refused"},
       {Fault::kRestless, "restless"},
+      {Fault::kFillsDisk, "fills a disk"},
+      {Fault::kTooManyMoves, "too many moves"},
       {Fault::kUneven, "uneven"},
   };
   return names.at(fault);
@@ -329,6 +390,17 @@ Findings ApplyAndJudge(const ClusterCommand& step, std::set<uint64_t>* moved, Fl
   return findings;
 }
 
+bool AreDisksTight(const Fleet& fleet) {
+  int64_t largest = 0;
+  for (const kv::v1::Keyspace& keyspace : fleet.state().keyspaces()) {
+    for (const PartitionPlacement& placement : keyspace.partitions()) {
+      largest = std::max(largest, fleet.disks().BytesOf(&keyspace, placement));
+    }
+  }
+  const Places places(fleet);
+  return ((places.taking() | places.silent()) & ~places.WithRoom(largest)) != 0;
+}
+
 Findings JudgeRest(const Fleet& fleet) {
   Findings findings;
   const Places places(fleet);
@@ -342,6 +414,9 @@ Findings JudgeRest(const Fleet& fleet) {
 }
 
 Findings JudgeNewKeyspace(const Fleet& fleet) {
+  if (const Places places(fleet); (places.taking() & ~places.WithRoom(0)) != 0) {
+    return {};
+  }
   const auto& keyspaces = fleet.state().keyspaces();
   const auto youngest = std::max_element(
       keyspaces.begin(), keyspaces.end(),

@@ -25,6 +25,8 @@ enum class Fault : uint8_t {
   kMetaBadlySpread,  // and an exchange would do better
   kRefused,          // a step that the state refuses, or that changes nothing
   kRestless,         // it does not end
+  kFillsDisk,        // a move began that leaves its disk beyond the bound
+  kTooManyMoves,     // more than 1.25 times the fewest, on the way to rest
   kUneven,           // a new keyspace is outside its bounds
 };
 
@@ -42,11 +44,15 @@ using Findings = std::vector<Finding>;
 [[nodiscard]] Findings ApplyAndJudge(const internal::v1::ClusterCommand& step,
                                      std::set<uint64_t>* moved, Fleet* fleet);
 
+// Some node that takes replicas may have no room for some of them. Then one may go to a worse zone
+// first, and move again when room was made.
+[[nodiscard]] bool AreDisksTight(const Fleet& fleet);
+
 // Nothing changes any more.
 [[nodiscard]] Findings JudgeRest(const Fleet& fleet);
 
-// The youngest keyspace, just created. Only where all nodes stand in one zone: there it is plain
-// how much each should hold.
+// The youngest keyspace, just created. Only where all nodes stand in one zone and have room: there
+// it is plain how much each should hold.
 [[nodiscard]] Findings JudgeNewKeyspace(const Fleet& fleet);
 
 }  // namespace quorate::fakes

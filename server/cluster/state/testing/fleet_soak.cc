@@ -31,9 +31,10 @@ int PlayFile(const std::string& path) {
 
 int PlaySeeds(uint64_t first, uint64_t last) {
   std::map<Fault, int> failed;
+  MoveTally tally;
   for (uint64_t seed = first; seed <= last; ++seed) {
     const FleetHistory history = DrawHistory(seed);
-    const Findings findings = Play(history);
+    const Findings findings = Play(history, {}, &tally);
     if (findings.empty() || ++failed[findings.back().fault] > kShownOfEach) {
       continue;
     }
@@ -50,6 +51,9 @@ int PlaySeeds(uint64_t first, uint64_t last) {
     std::cout << NameOf(fault) << ": " << times << "\n";
     all += times;
   }
+  std::cout << "replicas copied with room: " << tally.with_room.made << ", fewest "
+            << tally.with_room.fewest << "; with tight disks: " << tally.with_tight_disks.made
+            << ", fewest " << tally.with_tight_disks.fewest << "\n";
   std::cout << last - first + 1 << " fleets, " << all << " failed\n";
   return all == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }

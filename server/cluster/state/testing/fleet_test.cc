@@ -47,15 +47,19 @@ std::set<std::string> FaultsIn(const std::string& history) {
 }
 
 TEST(FleetTest, WhatCanBeRepairedIsAndNothingMovesTwice) {
+  MoveTally tally;
   for (uint64_t seed = 1; seed <= kFleets; ++seed) {
     const FleetHistory history = DrawHistory(seed);
-    const Findings findings = Play(history);
+    const Findings findings = Play(history, {}, &tally);
     if (findings.empty()) {
       continue;
     }
     const FleetHistory small = Shrink(history, findings.back().fault);
     FAIL() << "seed " << seed << "\n" << TextOf(small) << Listed(Play(small));
   }
+  // Where there is room each way to rest is held to this alone.
+  EXPECT_GT(tally.with_tight_disks.fewest, 0) << "disks are drawn too large to matter";
+  EXPECT_LE(4 * tally.with_tight_disks.made, 5 * tally.with_tight_disks.fewest);
 }
 
 // Each of them showed a fault once, by chance.

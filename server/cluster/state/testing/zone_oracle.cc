@@ -57,12 +57,11 @@ ZoneOracle::Unevenness ZoneOracle::Best(Nodes stay, Nodes free, int size) const 
     return Of(stay);
   }
   Unevenness best;
-  // All subsets of `free`, one after the other.
-  for (Nodes some = free; some != 0; some = (some - 1) & free) {
-    if (Count(some) != missing) {
-      continue;
-    }
-    Unevenness found = Of(stay | some);
+  // The lowest of those that come, and then the rest from above it.
+  for (Nodes above = free; Count(above) >= missing;) {
+    const Nodes lowest = above & ~(above - 1);
+    above &= ~lowest;
+    Unevenness found = Best(stay | lowest, above, Count(stay) + missing);
     if (best.empty() || found < best) {
       best = std::move(found);
     }

@@ -1,0 +1,20 @@
+// What a node said last of the volume of its data.
+#ifndef SERVER_CLUSTER_STATE_DISK_SIGHT_H_
+#define SERVER_CLUSTER_STATE_DISK_SIGHT_H_
+
+#include <cstdint>
+
+namespace quorate {
+
+struct DiskSight {
+  uint64_t total_bytes = 0;  // 0: unknown
+  uint64_t free_bytes = 0;
+  // A store has failed, and takes no writes until the node's next start.
+  bool failed = false;
+
+  friend bool operator==(const DiskSight&, const DiskSight&) = default;
+};
+
+}  // namespace quorate
+
+#endif  // SERVER_CLUSTER_STATE_DISK_SIGHT_H_
