@@ -203,11 +203,17 @@ std::optional<size_t> OwnerRound::TakeNext() {
 }
 
 bool OwnerRound::MustWait(size_t index) const {
-  // Where this node is the only owner nobody else can look at its clock.
-  return question_.self_last && voices_[index].owner.node == partition_.self &&
-         voices_.size() > 1 &&
-         std::none_of(voices_.begin(), voices_.end(),
-                      [](const OwnerVoice& voice) { return voice.answer.has_value(); });
+  if (!question_.self_last || voices_[index].owner.node != partition_.self ||
+      std::any_of(voices_.begin(), voices_.end(),
+                  [](const OwnerVoice& voice) { return voice.answer.has_value(); })) {
+    return false;
+  }
+  // Where one answer is enough, and nobody is left who could look at this node's clock, it goes on
+  // alone. Who has refused the stamp has looked.
+  return std::any_of(voices_.begin(), voices_.end(), [this](const OwnerVoice& voice) {
+    return voice.owner.node != partition_.self &&
+           (question_.needed > 1 || voice.out || (IsReached(voice.owner) && !voice.unfit));
+  });
 }
 
 void OwnerRound::Ask(size_t index) {

@@ -69,7 +69,7 @@ class OwnerRound : public std::enable_shared_from_this<OwnerRound> {
     bool ask_all = false;
     // A merge that owners probably have: they are asked for it before it is sent.
     bool likely_there = false;
-    // Ask this node only when another has answered.
+    // Ask this node only when another has answered, or when none can and its own answer is enough.
     bool self_last = false;
     MonotonicTime deadline;
     // Whether these suffice. Looked at after each answer, one at a time.

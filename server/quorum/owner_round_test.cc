@@ -1,0 +1,59 @@
+#include "server/quorum/owner_round.h"
+
+#include <chrono>
+
+#include "gtest/gtest.h"
+#include "server/quorum/coordinator_fixture.h"
+
+namespace quorate::testing {
+namespace {
+
+// One answer is enough, and no other node has taken a stamp of the coordinator's clock yet.
+class LoneOwnerTest : public CoordinatorTest {
+ protected:
+  LoneOwnerTest() { partition_.write_quorum = 1; }
+
+  void Lose(uint64_t node) {
+    OwnerOn(node).silent = true;
+    OwnerOn(node).alive = false;
+  }
+};
+
+TEST_F(LoneOwnerTest, TakesWritesAtOnceWhereNobodyIsLeftToLookAtItsClock) {
+  Lose(2);
+  Lose(3);
+  const MonotonicTime begun = time_.Now();
+  const auto written = Write("v1");
+  ASSERT_TRUE(written.ok()) << written.status();
+  EXPECT_EQ(ValueOn(1), "v1");
+  EXPECT_LT(time_.Now() - begun, std::chrono::milliseconds(10));
+}
+
+TEST_F(LoneOwnerTest, WaitsForOthersUntilTheyAreMissed) {
+  OwnerOn(2).silent = OwnerOn(3).silent = true;
+  EXPECT_FALSE(Write("v1").ok());
+  EXPECT_EQ(ValueOn(1), "");
+  loop_.PostAt(time_.Now() + std::chrono::seconds(1), [this] {
+    Lose(2);
+    Lose(3);
+  });
+  EXPECT_TRUE(Write("v2", std::chrono::seconds(3)).ok());
+}
+
+TEST_F(LoneOwnerTest, WaitsForNoOwnerThatCannotServe) {
+  Lose(2);
+  OwnerOn(3).refuses = true;
+  EXPECT_TRUE(Write("v1").ok());
+}
+
+// Method: the owner that has refused the stamp is missed afterwards.
+TEST_F(LoneOwnerTest, StoresNothingThatAnotherOwnerHasRefusedForItsClock) {
+  Lose(2);
+  OwnerOn(3).clock_ahead = -std::chrono::microseconds(std::chrono::hours(1)).count();
+  loop_.PostAt(time_.Now() + std::chrono::milliseconds(10), [this] { Lose(3); });
+  EXPECT_FALSE(Write("v1").ok());
+  EXPECT_EQ(ValueOn(1), "");
+}
+
+}  // namespace
+}  // namespace quorate::testing
