@@ -30,6 +30,7 @@ KnownKeyspaces::Entry EntryFrom(const kv::v1::Keyspace& keyspace, uint64_t as_of
   entry.rule = keyspace.policy().routing() == kv::v1::ROUTING_WHOLE ? RoutingRule::kWhole
                                                                     : RoutingRule::kTag;
   entry.quorum = keyspace.policy().replication() == kv::v1::REPLICATION_QUORUM;
+  entry.sloppy = keyspace.policy().on_partition() == kv::v1::ON_PARTITION_SLOPPY;
   entry.read = PolicyOf(keyspace.policy()).read;
   entry.policy_epoch = keyspace.policy_epoch();
   entry.partitions.reserve(static_cast<size_t>(keyspace.partitions_size()));

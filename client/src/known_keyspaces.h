@@ -43,6 +43,7 @@ class KnownKeyspaces {
     uint64_t as_of = 0;
     RoutingRule rule = RoutingRule::kTag;
     bool quorum = false;
+    bool sloppy = false;
     ReadMode read = ReadMode::kDefault;
     uint64_t policy_epoch = 0;
     // None: there was no such keyspace.

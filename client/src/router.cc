@@ -64,6 +64,7 @@ Router::Lookup Router::FindKey(const std::string& keyspace, std::string_view key
   route->cluster = cluster_;
   route->nodes = partition.nodes;
   route->quorum = entry.quorum;
+  route->sloppy = entry.sloppy;
   route->read = entry.read;
   route->leader_only = !entry.quorum;
   route->outdated = entry.IsOutdated(epoch_);
@@ -161,6 +162,9 @@ std::optional<Target> Router::Pick(const Route& route, const Tried& tried, Monot
       later = target;
     }
   }
+  if (auto other = route.sloppy ? PickOther(route, tried, now, once) : std::nullopt) {
+    return other;
+  }
   // One that was silent when it was asked last may cost an attempt's whole time again. So those
   // that answer are asked first, and it only where they say that it leads, or where there are none.
   if (doubtful && (!live_left || (knows_leader && doubtful->node_id == order.front()))) {
@@ -168,6 +172,20 @@ std::optional<Target> Router::Pick(const Route& route, const Tried& tried, Monot
   }
   // With a live node left, the next round asks it again rather than waits for one that is silent.
   return all_suspect ? suspect : std::nullopt;
+}
+
+std::optional<Target> Router::PickOther(const Route& route, const Tried& tried, MonotonicTime now,
+                                        bool once) const {
+  for (size_t i = 0; i < undrained_.size(); ++i) {
+    // Each partition begins at another one, so that no node gets all that lost owners had.
+    const uint64_t node_id = undrained_[(i + route.group) % undrained_.size()];
+    const std::string& address = addresses_.at(node_id);
+    if (std::find(route.nodes.begin(), route.nodes.end(), node_id) == route.nodes.end() &&
+        !Contains(tried, address) && !Suspect(address, now, once) && !Doubtful(address, now)) {
+      return Target{.node_id = node_id, .address = address};
+    }
+  }
+  return std::nullopt;
 }
 
 std::optional<Target> Router::PickAny(const Tried& tried, MonotonicTime now, uint64_t turn) const {
@@ -215,8 +233,12 @@ absl::Status Router::Install(const kv::v1::GetClusterStateResponse& state,
     cluster_ = ClusterNumber(cluster_id_);
     epoch_ = state.epoch();
     addresses_.clear();
+    undrained_.clear();
     for (const auto& node : state.nodes()) {
       addresses_[node.node_id()] = node.address();
+      if (!node.drained()) {
+        undrained_.push_back(node.node_id());
+      }
     }
   }
   for (const auto& hint : state.leaders()) {

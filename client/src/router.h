@@ -42,6 +42,8 @@ struct Route {
   bool leader_only = true;
   // A quorum keyspace's: its writes are not remembered, so none can be repeated safely.
   bool quorum = false;
+  // A sloppy keyspace's: where none of `nodes` is left to ask, any other node serves it.
+  bool sloppy = false;
   // The keyspace's default.
   ReadMode read = ReadMode::kDefault;
   // Of the routing key.
@@ -80,8 +82,9 @@ class Router {
   // The meta group, asked at any node.
   [[nodiscard]] Lookup FindMeta(Route* route) const;
 
-  // The best node not yet tried: the known leader, then replicas in order, those that were silent
-  // only when there are no others. Nothing: the round is over. `once`: there is no second attempt.
+  // The best node not yet tried: the known leader, then replicas in order, in sloppy keyspaces then
+  // other nodes; those that were silent only when there are no others. Nothing: the round is over.
+  // `once`: there is no second attempt.
   [[nodiscard]] std::optional<Target> Pick(const Route& route, const Tried& tried,
                                            MonotonicTime now, bool once = false) const;
   // The same for requests that any node answers, before anything is known too. Starts at another
@@ -147,6 +150,10 @@ class Router {
   [[nodiscard]] const std::string* AddressOf(uint64_t node_id) const
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void AllNodes(Route* route) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  // A node that owns nothing of the route's partition, is not drained, and has not been silent.
+  [[nodiscard]] std::optional<Target> PickOther(const Route& route, const Tried& tried,
+                                                MonotonicTime now, bool once) const
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const std::vector<std::string> endpoints_;
 
@@ -155,6 +162,7 @@ class Router {
   uint64_t cluster_ ABSL_GUARDED_BY(mutex_) = 0;  // RequestHeader.cluster
   uint64_t epoch_ ABSL_GUARDED_BY(mutex_) = 0;
   std::map<uint64_t, std::string> addresses_ ABSL_GUARDED_BY(mutex_);
+  std::vector<uint64_t> undrained_ ABSL_GUARDED_BY(mutex_);
   KnownKeyspaces keyspaces_ ABSL_GUARDED_BY(mutex_);
   std::map<uint64_t, uint64_t> leaders_ ABSL_GUARDED_BY(mutex_);
   std::map<std::string, Suspicion> suspicions_ ABSL_GUARDED_BY(mutex_);

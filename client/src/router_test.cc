@@ -79,6 +79,31 @@ TEST_F(RouterTest, RoutesByPartitionWithTheEpochs) {
   EXPECT_EQ(router_.FindKey("others", "k", &unknown), Router::Lookup::kNoKeyspace);
 }
 
+TEST_F(RouterTest, InSloppyKeyspacesOtherNodesAreAskedWhereNoOwnerAnswers) {
+  kv::v1::GetClusterStateResponse state = State(4);
+  for (uint64_t id = 4; id <= 5; ++id) {
+    auto* node = state.add_nodes();
+    node->set_node_id(id);
+    node->set_address("n" + std::to_string(id));
+    node->set_drained(id == 4);
+  }
+  kv::v1::KeyspacePolicy* const policy = state.mutable_keyspaces(0)->mutable_policy();
+  policy->set_replication(kv::v1::REPLICATION_QUORUM);
+  ASSERT_TRUE(router_.Install(state).ok());
+  EXPECT_EQ(PickAt(RouteOf(0), {"n1", "n2", "n3"}), "none") << "strict: nobody else could serve";
+  state.set_epoch(5);
+  policy->set_on_partition(kv::v1::ON_PARTITION_SLOPPY);
+  ASSERT_TRUE(router_.Install(state).ok());
+  const Route route = RouteOf(0);
+  EXPECT_EQ(PickAt(route, {"n1", "n2"}), "n3");
+  EXPECT_EQ(PickAt(route, {"n1", "n2", "n3"}), "n5");
+  EXPECT_EQ(PickAt(route, {"n1", "n2", "n3", "n5"}), "none") << "node 4 is drained";
+  for (const char* owner : {"n1", "n2", "n3"}) {
+    router_.NoteNoAnswer(owner, kNow, kNow);
+  }
+  EXPECT_EQ(PickAt(route), "n5") << "a write that goes to a silent owner is lost";
+}
+
 TEST_F(RouterTest, PrefersTheLeaderThatAnswersTaught) {
   const Route route = RouteOf(0);
   kv::v1::NodeRef leader;

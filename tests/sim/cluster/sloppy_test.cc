@@ -129,6 +129,18 @@ TEST_F(SloppyTest, ScansShowWhatStandInsKeep) {
   EXPECT_EQ(page.entries[0].value, "v1");
 }
 
+TEST_F(SloppyTest, ClientsAreServedByOtherNodesWhereAllOwnersAreLost) {
+  Put("v1");
+  for (const uint32_t machine : owners_) {
+    cluster_.Crash(machine, CrashKind::kProcess);
+  }
+  scheduler_.RunFor(seconds(5));
+  EXPECT_THAT(Put("v2").receipt.stand_ins, SizeIs(2));
+  const auto read = Read(kSloppy, "k");
+  ASSERT_TRUE(read.ok()) << read.status;
+  EXPECT_EQ(read.value, "v2");
+}
+
 // Only the hint knows of the write when the owners come back.
 TEST_F(SloppyTest, hint_survives_restart) {
   Crash(owners_[0]);
