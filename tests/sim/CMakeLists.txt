@@ -24,3 +24,6 @@ set_tests_properties(sim_freshness PROPERTIES LABELS sim RUN_SERIAL TRUE TIMEOUT
 add_test(NAME sim_slow COMMAND ${PROJECT_SOURCE_DIR}/tools/simulate --binary $<TARGET_FILE:cluster_sim>
   --workload slow --seeds 1..5 --shrink-minutes 1)
 set_tests_properties(sim_slow PROPERTIES LABELS sim RUN_SERIAL TRUE TIMEOUT 900)
+add_test(NAME sim_rivals COMMAND ${PROJECT_SOURCE_DIR}/tools/simulate --binary $<TARGET_FILE:cluster_sim>
+  --workload rivals --seeds 1..8 --demand --shrink-minutes 1)
+set_tests_properties(sim_rivals PROPERTIES LABELS sim RUN_SERIAL TRUE TIMEOUT 900)

@@ -30,6 +30,13 @@ DEMANDED = """
     fault_corrupt fault_lie-sync starts_refused nodes_replaced disks_repaired damage_quarantined
     """.split()
 
+# The same of runs for one workload that is in no mixture.
+DEMANDED_OF = {"rivals": """
+    rivals_drain_at_once rivals_undrain_at_once rivals_move_at_once rivals_cancel_at_once rivals_create_at_once
+    rivals_drop_at_once rivals_alter_at_once rivals_drain_lost rivals_move_lost rivals_create_lost
+    rivals_unknown rivals_joined reads_ok writes_ok crashes partitions elections
+    """.split()}
+
 
 # An event that comes in k of so many seeds is missed by as many others with a chance of e^-k.
 SEEDS_WITH_EACH = 10
@@ -70,13 +77,13 @@ class Sums:
         seeds = sorted((self.seeds_with.get(name, 0), name) for name in demanded)
         return [each for at, each in enumerate(seeds) if at < RAREST or each[0] < SEEDS_WITH_EACH]
 
-    def lines(self):
+    def lines(self, demanded=None):
         """For people."""
         yield f"{self.seeds} seeds, {self.virtual_seconds / 3600:.2f} virtual hours"
         for name in sorted(self.counts):
             yield f"  {name:<28} {self.counts[name]:>14} in {self.seeds_with[name]:>5} seeds"
         yield ("rarest of what must be seen: "
-               + ", ".join(f"{name} in {seeds}" for seeds, name in self.rarest()))
+               + ", ".join(f"{name} in {seeds}" for seeds, name in self.rarest(demanded)))
         if self.found:
             yield "found:"
         for name, seeds in sorted(self.found.items()):

@@ -41,6 +41,15 @@ bool SimCluster::CanSpareOne() const {
   if (newest == nullptr || newest->state().meta_replicas_size() < kVotersMin) {
     return false;
   }
+  // Who looks after a damaged node knows it by what the cluster state says of it.
+  for (uint32_t late = founders_ + 1; late <= size(); ++late) {
+    const auto& nodes = newest->state().nodes();
+    if (std::none_of(nodes.begin(), nodes.end(), [late](const auto& record) {
+          return record.node().address() == AddressOf(late);
+        })) {
+      return false;
+    }
+  }
   const auto& keyspaces = newest->state().keyspaces();
   return std::all_of(keyspaces.begin(), keyspaces.end(), [](const kv::v1::Keyspace& keyspace) {
     const auto& partitions = keyspace.partitions();

@@ -55,6 +55,13 @@ Knobs DrawKnobs(uint64_t seed, SeededRandom random) {
   return knobs;
 }
 
+// Null: the workloads of the run are drawn, or all are named.
+const WorkloadKind* GuestOf(const PlanOptions& options) {
+  const WorkloadKind* const alone =
+      options.workloads.size() == 1 ? FindWorkload(options.workloads.front()) : nullptr;
+  return alone != nullptr && !alone->instead_of.empty() ? alone : nullptr;
+}
+
 // Two to four that share the clients' time by weight, and those that have their own pace.
 std::vector<Operation> DrawOperations(const PlanOptions& options, const Knobs& knobs,
                                       SimScheduler* streams) {
@@ -62,13 +69,17 @@ std::vector<Operation> DrawOperations(const PlanOptions& options, const Knobs& k
   WorkloadMix mix{.length = seconds(knobs.seconds),
                   .timeout_max = Chance(random, 0.3) ? seconds(1) : seconds(3),
                   .nodes = static_cast<uint32_t>(knobs.nodes),
+                  .late_nodes = static_cast<uint32_t>(knobs.late_nodes),
                   .partitions = static_cast<uint32_t>(knobs.partitions)};
+  const WorkloadKind* const guest = GuestOf(options);
+  const bool drawn = options.workloads.empty() || guest != nullptr;
   std::vector<std::pair<const WorkloadKind*, uint64_t>> sharing;
   std::vector<const WorkloadKind*> chosen;
   for (const WorkloadKind& kind : WorkloadKinds()) {
     const bool named = std::find(options.workloads.begin(), options.workloads.end(), kind.name) !=
                        options.workloads.end();
-    if ((options.workloads.empty() && kind.share > 0) || named) {
+    if (named ||
+        (drawn && kind.share > 0 && (guest == nullptr || guest->instead_of != kind.name))) {
       chosen.push_back(&kind);
     }
   }
@@ -82,7 +93,7 @@ std::vector<Operation> DrawOperations(const PlanOptions& options, const Knobs& k
     total += weight;
   }
   const size_t wanted = 2 + UniformBelow(random, 3);
-  while (options.workloads.empty() && sharing.size() > wanted) {
+  while (drawn && sharing.size() > wanted) {
     const auto out = sharing.begin() + static_cast<ptrdiff_t>(UniformBelow(random, sharing.size()));
     total -= out->second;
     sharing.erase(out);
@@ -98,7 +109,7 @@ std::vector<Operation> DrawOperations(const PlanOptions& options, const Knobs& k
     draw(*kind, kGap * total / weight);
   }
   for (const WorkloadKind* kind : chosen) {
-    const bool comes = !options.workloads.empty() || Chance(random, kind->share);
+    const bool comes = !drawn || kind == guest || Chance(random, kind->share);
     if (kind->gap > Duration(0) && comes) {
       draw(*kind, kind->gap);
     }

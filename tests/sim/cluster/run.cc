@@ -57,6 +57,11 @@ class Runner {
         cluster_.SawJointLeader(observer_.joint_leader());
       }
       trace_.AfterEvent();
+      for (const auto& [name, workload] : workloads_) {
+        if (workload != nullptr) {
+          workload->AfterEvent();
+        }
+      }
     });
   }
 
@@ -108,6 +113,8 @@ class Runner {
   bool SetUp() {
     const Knobs& knobs = plan_.knobs;
     ReplicaHost::Options& replication = cluster_.replication();
+    cluster_.SetFounders(
+        static_cast<uint32_t>(knobs.nodes - std::min(knobs.late_nodes, knobs.nodes - 1)));
     cluster_.SetFront(options_.front);
     cluster_.SetRepair(knobs.repair != 0);
     if (knobs.log_keep_bytes > 0) {
@@ -135,7 +142,7 @@ class Runner {
       replication.heartbeat_interval = replication.election_timeout_min / 6;
     }
     client::Policy policy;
-    policy.replicas = knobs.nodes >= 3 ? 3 : 1;
+    policy.replicas = cluster_.founders() >= 3 ? 3 : 1;
     policy.partitions = static_cast<uint32_t>(knobs.partitions);
     if (knobs.buffered != 0) {
       policy.durability = client::Durability::kBuffered;

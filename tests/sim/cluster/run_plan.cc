@@ -20,6 +20,7 @@ struct KnobName {
 constexpr std::array kKnobNames = {
     KnobName{"seed", &Knobs::seed, 0, UINT64_MAX},
     KnobName{"nodes", &Knobs::nodes, 1, 9},
+    KnobName{"late_nodes", &Knobs::late_nodes, 0, 6},
     KnobName{"partitions", &Knobs::partitions, 1, 64},
     KnobName{"seconds", &Knobs::seconds, 1, 86'400},
     KnobName{"lease", &Knobs::lease, 0, 1},

@@ -32,6 +32,9 @@ struct Knobs {
   // Of all that is not in the plan: delays, losses, what a disk keeps.
   uint64_t seed = 1;
   uint64_t nodes = 3;
+  // Of these, the last ones are not there when the cluster is founded: they join when something
+  // starts them, after the faults at the latest.
+  uint64_t late_nodes = 0;
   uint64_t partitions = 4;
   // Until everything is healed.
   uint64_t seconds = 60;

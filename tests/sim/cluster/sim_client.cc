@@ -38,7 +38,7 @@ SimClient::~SimClient() {
 
 absl::Status FoundCluster(SimScheduler* scheduler, SimCluster* cluster, SimClient* admin,
                           const std::string& keyspace, const client::Policy& policy) {
-  for (uint32_t node = 1; node <= cluster->size(); ++node) {
+  for (uint32_t node = 1; node <= cluster->founders(); ++node) {
     if (absl::Status started = cluster->Start(node); !started.ok()) {
       return started;
     }
@@ -55,7 +55,7 @@ absl::Status FoundCluster(SimScheduler* scheduler, SimCluster* cluster, SimClien
     return outcome;
   }
   const auto all_ready = [&] {
-    for (uint32_t node = 1; node <= cluster->size(); ++node) {
+    for (uint32_t node = 1; node <= cluster->founders(); ++node) {
       if (!cluster->node(node)->readiness().ready()) {
         return false;
       }

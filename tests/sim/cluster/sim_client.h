@@ -34,8 +34,8 @@ class SimClient {
   client::ClientCore core_;
 };
 
-// Starts all nodes, initialises a cluster at node 1, waits until all have joined and are ready, and
-// creates the keyspace. For the beginning of a run, before any fault.
+// Starts the founders, initialises a cluster at node 1, waits until all have joined and are ready,
+// and creates the keyspace. For the beginning of a run, before any fault.
 absl::Status FoundCluster(SimScheduler* scheduler, SimCluster* cluster, SimClient* admin,
                           const std::string& keyspace, const client::Policy& policy);
 

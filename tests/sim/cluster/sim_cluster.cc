@@ -11,7 +11,7 @@
 namespace quorate::sim {
 
 SimCluster::SimCluster(SimScheduler* scheduler, SimNetwork* network, uint32_t nodes)
-    : scheduler_(scheduler), network_(network) {
+    : scheduler_(scheduler), network_(network), founders_(nodes) {
   for (uint32_t node = 1; node <= nodes; ++node) {
     SimRuntimeOptions options;
     options.node = node;
@@ -58,6 +58,7 @@ absl::Status SimCluster::Start(uint32_t node) {
   options.peer_address = AddressOf(node);
   options.http_address = AddressOf(node);
   options.join = Addresses();
+  options.join.resize(founders_);
   options.version = "simulated";
   options.repair = repair_;
   options.purge = purge_;

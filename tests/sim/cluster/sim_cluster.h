@@ -73,8 +73,8 @@ struct DiskDamage {
   std::vector<uint32_t> others{};
 };
 
-// Nodes 1..N, each on a machine of its own, all in each other's --join. Owned by the test; one
-// thread, all calls from outside the nodes' tasks.
+// Nodes 1..N, each on a machine of its own, the founders in everybody's --join. Owned by the test;
+// one thread, all calls from outside the nodes' tasks.
 class SimCluster {
  public:
   SimCluster(SimScheduler* scheduler, SimNetwork* network, uint32_t nodes);
@@ -110,6 +110,9 @@ class SimCluster {
   void LieAboutLogSyncs();
 
   [[nodiscard]] uint32_t size() const { return static_cast<uint32_t>(machines_.size()); }
+  // So many of the first machines found the cluster; by default all. Set before any is started.
+  [[nodiscard]] uint32_t founders() const { return founders_; }
+  void SetFounders(uint32_t founders) { founders_ = founders; }
   [[nodiscard]] bool IsRunning(uint32_t node) const { return At(node).node != nullptr; }
   // Null while it is down.
   [[nodiscard]] Node* node(uint32_t node) { return At(node).node.get(); }
@@ -195,6 +198,7 @@ class SimCluster {
   SimScheduler* const scheduler_;
   SimNetwork* const network_;
   std::vector<Machine> machines_;
+  uint32_t founders_;
   // Nodes that were given a failing fsync in their present life.
   std::set<uint32_t> failing_syncs_;
   // And those whose disk is full.

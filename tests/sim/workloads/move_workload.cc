@@ -279,7 +279,8 @@ void MoveWorkload::Look() {
           Note(result.state);
           bool drained = false;
           for (const client::Node& node : Present(result.state)) {
-            if (!node.drained) {
+            // Where it has drained nobody the drains are those of other workloads.
+            if (!node.drained || drains_ == 0) {
               continue;
             }
             drained = true;

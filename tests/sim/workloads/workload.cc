@@ -17,6 +17,7 @@
 #include "tests/sim/workloads/pair_workload.h"
 #include "tests/sim/workloads/quorum_workload.h"
 #include "tests/sim/workloads/register_workload.h"
+#include "tests/sim/workloads/rivals_workload.h"
 #include "tests/sim/workloads/set_workload.h"
 #include "tests/sim/workloads/siblings_workload.h"
 #include "tests/sim/workloads/slow_workload.h"
@@ -173,6 +174,15 @@ const std::vector<WorkloadKind>& WorkloadKinds() {
        0,
        {"crash", "pause"},
        kKnobsOfLoad},
+      // Four founders have room for one drain, and with the fifth node for two.
+      {"rivals",
+       milliseconds(900),
+       DrawRivals,
+       MakeWorkload<RivalsWorkload>,
+       0,
+       {},
+       {{"nodes", 5}, {"late_nodes", 1}},
+       "operator"},
   };
   return kinds;
 }

@@ -30,6 +30,7 @@ struct WorkloadMix {
   Duration gap = std::chrono::milliseconds(20);
   Duration timeout_max = std::chrono::seconds(3);
   uint32_t nodes = 3;
+  uint32_t late_nodes = 0;
   uint32_t partitions = 4;
 };
 
@@ -69,6 +70,8 @@ class Workload {
 
   // Begins one operation, or passes it over. An error: there is no such operation.
   virtual absl::Status Begin(const Operation& operation) = 0;
+  // After each event of the simulation, from outside the nodes' tasks.
+  virtual void AfterEvent() {}
   // No call is under way.
   [[nodiscard]] virtual bool Idle() const = 0;
   // Faults have ended: nothing new is begun, and calls under way end by their deadlines.
@@ -150,6 +153,9 @@ struct WorkloadKind {
   // (none: all may come), and knobs.
   std::vector<std::string> faults{};
   std::vector<std::pair<std::string, uint64_t>> knobs{};
+  // Named alone, it takes the place of this one among those that are drawn. Empty: it is alone
+  // then.
+  std::string_view instead_of{};
 };
 
 template <class Kind>
