@@ -25,6 +25,7 @@
 #include "server/runtime/log.h"
 #include "server/runtime/run_and_wait.h"
 #include "server/service/admin/admin_service.h"
+#include "server/service/admin/task_keeper.h"
 #include "server/service/key_value_service.h"
 #include "server/service/service_context.h"
 #include "server/storage/data_store.h"
@@ -83,6 +84,7 @@ struct Node::Parts {
   std::unique_ptr<PolicyKeeper> policies;
   std::unique_ptr<PurgeKeeper> purges;
   std::unique_ptr<DataCheckKeeper> data_checks;
+  std::unique_ptr<TaskKeeper> tasks;
   std::unique_ptr<NodeKeyValueService> key_value;
   std::unique_ptr<NodeAdminService> admin;
   std::unique_ptr<NodeMetrics> metrics;
@@ -134,6 +136,7 @@ absl::Status Node::Start() {
     parts.policies->Start();
     parts.purges->Start();
     parts.data_checks->Start();
+    parts.tasks->Start();
   });
   parts.started = true;
   return absl::OkStatus();
@@ -264,6 +267,11 @@ void Node::ComposeReplicas() {
 void Node::ComposeServices() {
   Parts& parts = *parts_;
   parts.key_value = std::make_unique<NodeKeyValueService>(&parts.context);
+  parts.tasks = std::make_unique<TaskKeeper>(TaskKeeper::Parts{.clock = runtime_.clock,
+                                                               .control = runtime_.workers[0],
+                                                               .membership = parts.membership.get(),
+                                                               .policies = parts.policies.get(),
+                                                               .metrics = runtime_.metrics.get()});
   parts.admin = std::make_unique<NodeAdminService>(
       NodeAdminService::Parts{.context = &parts.context,
                               .membership = parts.membership.get(),
@@ -276,6 +284,7 @@ void Node::ComposeServices() {
                               .policies = parts.policies.get(),
                               .data_checks = parts.data_checks.get(),
                               .conflicts = parts.conflicts.get(),
+                              .tasks = parts.tasks.get(),
                               .version = options_.version,
                               .started = runtime_.clock->Now(),
                               .metrics = runtime_.metrics.get()});

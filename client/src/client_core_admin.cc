@@ -227,6 +227,7 @@ void ClientCore::ExplainPartition(const std::string& keyspace, uint32_t partitio
   OperationSpec spec;
   spec.scope = Scope::kMeta;
   spec.deadline = DeadlineAfter(options.timeout);
+  spec.takes_not_found = true;
   StartCall<kv::v1::ExplainPartitionRequest, kv::v1::ExplainPartitionResponse>(
       parts_, std::move(spec), std::move(request), &Transport::ExplainPartition,
       [handler = std::move(handler)](const Ended& ended,

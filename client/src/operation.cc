@@ -321,7 +321,8 @@ void Operation::OnFailure(const Target& target, const absl::Status& status) {
   if (end.code == absl::StatusCode::kDeadlineExceeded) {
     ++timeouts_;
   }
-  if (spec_.planned && end.reason == kv::v1::REASON_STALE_EPOCH) {
+  if ((spec_.planned && end.reason == kv::v1::REASON_STALE_EPOCH) ||
+      (spec_.takes_not_found && end.reason == kv::v1::REASON_KEYSPACE_NOT_FOUND)) {
     EndRefused(status, false);
     return;
   }

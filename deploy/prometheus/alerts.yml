@@ -50,7 +50,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} partitions have replicas that should move or be made anew, and cannot"
-          action: "msg=reconciler/held_up in the log of the node that leads the meta group (kvctl status names it) says what each waits for and what helps."
+          action: "kvctl tasks says what each waits for and what helps."
+      - alert: QuorateTaskStuck
+        expr: max by (job, kind) (quorate_tasks_stuck{kind!="held-up"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} long changes of the cluster ({{ $labels.kind }}) do not get further"
+          action: "kvctl tasks says what each waits for and what helps: mostly a node that is to be brought back, drained or removed."
       - alert: QuorateReplicasQuarantined
         expr: quorate_quarantined_replicas > 0
         labels: {severity: critical}

@@ -58,6 +58,9 @@ class PolicyKeeper : public EnvelopeReceiver {
   // Any thread; `done` comes on the control loop. What the change waits for, as far as this node,
   // the leader of the meta group, has heard.
   void ListWaiting(uint64_t keyspace_id, absl::AnyInvocable<void(std::set<NodeId> nodes)> done);
+  // The same at once, of a keyspace of `view`.
+  [[nodiscard]] std::set<NodeId> Waiting(const ClusterView& view,
+                                         const kv::v1::Keyspace& keyspace) const;
 
  private:
   // This node's part in one step of one keyspace's change.
@@ -81,8 +84,6 @@ class PolicyKeeper : public EnvelopeReceiver {
   void OnAsked(uint64_t keyspace_id, uint64_t policy_epoch, bool ok);
   void Hear(NodeId from_node, const internal::v1::PolicyReport& report);
   void Advance(const ClusterView& view, const kv::v1::Keyspace& keyspace);
-  [[nodiscard]] std::set<NodeId> Waiting(const ClusterView& view,
-                                         const kv::v1::Keyspace& keyspace) const;
 
   const Parts parts_;
   std::map<uint64_t /*keyspace*/, Step> steps_;

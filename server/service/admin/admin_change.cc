@@ -7,6 +7,7 @@
 #include "proto/error_detail.h"
 #include "server/cluster/state/cluster_state.h"
 #include "server/service/routing.h"
+#include "server/service/validate.h"
 
 namespace quorate {
 namespace {
@@ -20,6 +21,21 @@ bool LeavesNothing(const absl::StatusOr<std::optional<internal::v1::ClusterComma
 }
 
 }  // namespace
+
+absl::StatusOr<kv::v1::PartitionPlacement> RequirePartition(const ClusterView& view,
+                                                            const std::string& keyspace_name,
+                                                            uint32_t partition) {
+  const auto keyspace = RequireKeyspace(view, keyspace_name);
+  if (!keyspace.ok()) {
+    return keyspace.status();
+  }
+  if (partition >= static_cast<uint32_t>((*keyspace)->partitions_size())) {
+    return InvalidField("partition",
+                        fmt::format("keyspace {} has partitions 0 to {}, not {}", keyspace_name,
+                                    (*keyspace)->partitions_size() - 1, partition));
+  }
+  return (*keyspace)->partitions(static_cast<int>(partition));
+}
 
 void AdminChanges::Run(const std::shared_ptr<AdminChange>& change) const {
   const auto view = ViewOfLeader();
@@ -42,6 +58,14 @@ void AdminChanges::Run(const std::shared_ptr<AdminChange>& change) const {
     return;
   }
   if (change->dry_run) {
+    // Nothing is proposed that would show it: a node may take itself for the leader long after the
+    // other voters are gone.
+    if (!meta_->CanChange()) {
+      change->done(MakeError(kv::v1::REASON_NO_LEADER, kv::v1::OUTCOME_NOT_DONE,
+                             "the meta group has no leader that can make changes"),
+                   false);
+      return;
+    }
     internal::v1::ClusterState state = (*view)->state();
     absl::Status tried = ApplyClusterCommand(&state, **planned);
     change->done(tried.ok() ? absl::StatusOr<internal::v1::ClusterState>(std::move(state)) : tried,

@@ -2,9 +2,11 @@
 #ifndef SERVER_SERVICE_ADMIN_ADMIN_CHANGE_H_
 #define SERVER_SERVICE_ADMIN_ADMIN_CHANGE_H_
 
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
+#include <string>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
@@ -18,6 +20,10 @@ namespace quorate {
 
 // What an answer needs to reach its asker in time.
 inline constexpr Duration kChangeAnswerMargin = std::chrono::milliseconds(50);
+
+// KEYSPACE_NOT_FOUND, or INVALID_FIELD where the keyspace has fewer partitions.
+[[nodiscard]] absl::StatusOr<kv::v1::PartitionPlacement> RequirePartition(
+    const ClusterView& view, const std::string& keyspace_name, uint32_t partition);
 
 struct AdminChange {
   // What to propose so that the state is as asked for; nothing: it is.
@@ -44,10 +50,10 @@ class AdminChanges {
   void Run(const std::shared_ptr<AdminChange>& change) const;
   // The same error with the address of the meta group's leader, where it names one by its id.
   [[nodiscard]] absl::Status WithLeader(const absl::Status& status) const;
-
- private:
   // The view, on the node that leads the meta group; NOT_LEADER with its address elsewhere.
   [[nodiscard]] absl::StatusOr<View> ViewOfLeader() const;
+
+ private:
   // It was made: answers when this node's view shows it.
   void AwaitShown(const std::shared_ptr<AdminChange>& change) const;
 

@@ -303,5 +303,25 @@ TEST_F(AdminChangeTest, ADroppedKeyspaceIsGoneAlsoWhenAnotherOneHasItsName) {
   EXPECT_EQ(node_.host.proposed.size(), 1u);
 }
 
+TEST_F(AdminChangeTest, ADryRunPromisesNothingThatTheMetaGroupCannotDo) {
+  ClusterState state = State();
+  state.set_epoch(state.epoch() + 1);
+  state.clear_meta_replicas();
+  for (uint64_t id = 1; id <= 3; ++id) {
+    kv::v1::ReplicaRef& voter = *state.add_meta_replicas();
+    voter.set_node_id(id);
+    voter.set_incarnation(id);
+  }
+  node_.Publish(std::move(state));
+  PublishOrders(1);
+  kv::v1::RecoverPartitionRequest request;
+  request.set_keyspace(kOrders);
+  request.set_from_node(2);
+  request.set_incarnation(100);
+  request.set_dry_run(true);
+  const auto answer = Call(&NodeAdminService::RecoverPartition, request, [] {});
+  EXPECT_EQ(ReasonOf(answer.status()), kv::v1::REASON_NO_LEADER) << answer.status();
+}
+
 }  // namespace
 }  // namespace quorate

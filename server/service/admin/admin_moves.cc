@@ -12,6 +12,7 @@
 #include "server/cluster/state/state_lookup.h"
 #include "server/service/admin/admin_change.h"
 #include "server/service/admin/admin_service.h"
+#include "server/service/admin/last_copies.h"
 #include "server/service/authorize.h"
 #include "server/service/routing.h"
 #include "server/service/validate.h"
@@ -24,21 +25,6 @@ using internal::v1::ClusterState;
 using kv::v1::PartitionPlacement;
 using kv::v1::ReplicaRef;
 using Replicas = google::protobuf::RepeatedPtrField<ReplicaRef>;
-
-absl::StatusOr<PartitionPlacement> RequirePartition(const ClusterView& view,
-                                                    const std::string& keyspace_name,
-                                                    uint32_t partition) {
-  const auto keyspace = RequireKeyspace(view, keyspace_name);
-  if (!keyspace.ok()) {
-    return keyspace.status();
-  }
-  if (partition >= static_cast<uint32_t>((*keyspace)->partitions_size())) {
-    return InvalidField("partition",
-                        fmt::format("keyspace {} has partitions 0 to {}, not {}", keyspace_name,
-                                    (*keyspace)->partitions_size() - 1, partition));
-  }
-  return (*keyspace)->partitions(static_cast<int>(partition));
-}
 
 // Nothing: the placement is as asked for.
 absl::StatusOr<std::optional<ClusterCommand>> PlanMove(const ClusterState& state,
@@ -295,6 +281,9 @@ void NodeAdminService::DrainNode(const CallContext& call, const kv::v1::DrainNod
     *response.mutable_node() = FindNode(*state, NodeId(request.node_id()))->node();
     response.set_changed(changed);
     AddPlannedMoves(*state, *sights, NodeId(request.node_id()), &response);
+    if (request.remove()) {
+      AddLastCopies(*state, NodeId(request.node_id()), &response);
+    }
     reply(std::move(response));
   };
   changes_.Run(change);

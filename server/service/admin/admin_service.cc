@@ -50,8 +50,8 @@ uint64_t MillisOf(Duration duration) {
       std::chrono::duration_cast<std::chrono::milliseconds>(duration).count());
 }
 
-void AddPeers(const ClusterView& view, const Liveness& liveness, MonotonicTime now,
-              kv::v1::GetNodeStatusResponse* response) {
+void AddPeers(const ClusterView& view, const Liveness& liveness, const MetaLink& meta,
+              MonotonicTime now, kv::v1::GetNodeStatusResponse* response) {
   for (const internal::v1::NodeRecord& record : view.state().nodes()) {
     const NodeId node_id(record.node().node_id());
     if (node_id == view.self()) {
@@ -60,6 +60,7 @@ void AddPeers(const ClusterView& view, const Liveness& liveness, MonotonicTime n
     kv::v1::PeerView* peer = response->add_peers();
     peer->set_node_id(node_id.value());
     peer->set_alive(liveness.IsAlive(node_id));
+    peer->set_other_history(meta.IsOfOtherHistory(node_id));
     if (const auto heard = liveness.Of(node_id)) {
       // At least 1: 0 says "never".
       peer->set_last_heard_ms(std::max<uint64_t>(1, MillisOf(now - heard->last_heard)));
@@ -148,6 +149,7 @@ void NodeAdminService::GetNodeStatus(const CallContext& call,
   response.set_not_ready_reason(readiness.Reason());
   response.set_uptime_ms(MillisOf(now - parts_.started));
   response.set_meta_leader(parts_.meta->leader().value());
+  response.set_leads_meta(parts_.meta->CanChange());
   const auto sum = [this](const char* name) {
     return static_cast<uint64_t>(parts_.metrics->Sum(name));
   };
@@ -166,12 +168,13 @@ void NodeAdminService::GetNodeStatus(const CallContext& call,
   const View view = context_->view->Get();
   if (view != nullptr) {
     response.set_epoch(view->epoch());
+    response.set_line(view->state().line());
     AddDiffering(*parts_.data_checks, *view, &response);
     const std::vector<ReplicaSpec> specs = SpecsOf(view->state(), self.node_id);
     response.set_replicas(static_cast<uint32_t>(
         std::count_if(specs.begin(), specs.end(),
                       [](const ReplicaSpec& spec) { return !IsHintOwner(spec.self); })));
-    AddPeers(*view, *parts_.liveness, now, &response);
+    AddPeers(*view, *parts_.liveness, *parts_.meta, now, &response);
   }
   reply(std::move(response));
 }

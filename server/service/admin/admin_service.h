@@ -15,6 +15,7 @@
 #include "server/quorum/conflict_ledger.h"
 #include "server/runtime/metrics.h"
 #include "server/service/admin/admin_change.h"
+#include "server/service/admin/task_keeper.h"
 #include "server/service/service_context.h"
 #include "server/service/services.h"
 #include "server/upkeep/data_check_keeper.h"
@@ -40,6 +41,7 @@ class NodeAdminService final : public AdminService {
     PolicyKeeper* policies;
     const DataCheckKeeper* data_checks;
     const ConflictLedger* conflicts;
+    TaskKeeper* tasks;
     std::string version;
     MonotonicTime started;
     const MetricsRegistry* metrics;

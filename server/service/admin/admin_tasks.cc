@@ -1,28 +1,72 @@
 // The admin API: what is under way, why replicas are where they are, recovery of the cluster state.
+#include <utility>
+
 #include "proto/error_detail.h"
 #include "server/service/admin/admin_service.h"
+#include "server/service/admin/explain_partition.h"
+#include "server/service/authorize.h"
+#include "server/service/routing.h"
+#include "server/service/validate.h"
 
 namespace quorate {
+namespace {
 
-void NodeAdminService::ListTasks(const CallContext& /*call*/,
+absl::Status NoLookYet() {
+  return MakeError(kv::v1::REASON_NO_LEADER, kv::v1::OUTCOME_NOT_DONE,
+                   "the meta group has no leader that has looked at the cluster");
+}
+
+}  // namespace
+
+void NodeAdminService::ListTasks(const CallContext& call,
                                  const kv::v1::ListTasksRequest& /*request*/,
                                  Reply<kv::v1::ListTasksResponse> reply) {
-  reply(MakeError(kv::v1::REASON_NOT_AVAILABLE_YET, kv::v1::OUTCOME_NOT_DONE,
-                  "this version does not answer ListTasks"));
+  absl::Status status = Authorize(call, Action::kSeeCluster, "");
+  if (status.ok()) {
+    status = changes_.ViewOfLeader().status();
+  }
+  if (!status.ok()) {
+    reply(std::move(status));
+    return;
+  }
+  // A timer of calls, since that comes also where the node stops.
+  context_->control->PostAt(context_->clock->Now(), [this, reply = std::move(reply)]() mutable {
+    if (auto tasks = parts_.tasks->List()) {
+      reply(*std::move(tasks));
+    } else {
+      reply(NoLookYet());
+    }
+  });
 }
 
-void NodeAdminService::ExplainPartition(const CallContext& /*call*/,
-                                        const kv::v1::ExplainPartitionRequest& /*request*/,
+void NodeAdminService::ExplainPartition(const CallContext& call,
+                                        const kv::v1::ExplainPartitionRequest& request,
                                         Reply<kv::v1::ExplainPartitionResponse> reply) {
-  reply(MakeError(kv::v1::REASON_NOT_AVAILABLE_YET, kv::v1::OUTCOME_NOT_DONE,
-                  "this version does not answer ExplainPartition"));
+  absl::Status status = Authorize(call, Action::kSeeCluster, request.keyspace());
+  const auto view = status.ok() ? changes_.ViewOfLeader() : absl::StatusOr<View>(std::move(status));
+  const auto placement = view.ok()
+                             ? RequirePartition(**view, request.keyspace(), request.partition())
+                             : absl::StatusOr<kv::v1::PartitionPlacement>(view.status());
+  const auto look = parts_.membership->NewestLook();
+  if (!placement.ok() || look == nullptr) {
+    reply(placement.ok() ? NoLookYet() : placement.status());
+    return;
+  }
+  // The newest state, though the look may be of the one before: who has just moved a replica sees
+  // that.
+  reply(ExplainPlacement((*view)->state(), look->sights, *look->held_up,
+                         (*view)->group(placement->group_id())));
 }
 
-void NodeAdminService::RecoverCluster(const CallContext& /*call*/,
-                                      const kv::v1::RecoverClusterRequest& /*request*/,
+void NodeAdminService::RecoverCluster(const CallContext& call,
+                                      const kv::v1::RecoverClusterRequest& request,
                                       Reply<kv::v1::RecoverClusterResponse> reply) {
-  reply(MakeError(kv::v1::REASON_NOT_AVAILABLE_YET, kv::v1::OUTCOME_NOT_DONE,
-                  "this version does not answer RecoverCluster"));
+  if (absl::Status status = Authorize(call, Action::kChangeCluster, ""); !status.ok()) {
+    reply(std::move(status));
+    return;
+  }
+  parts_.membership->Recover(
+      request, DeadlineOf(call, 0, context_->clock->Now()) - kChangeAnswerMargin, std::move(reply));
 }
 
 }  // namespace quorate

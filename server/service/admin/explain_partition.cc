@@ -1,0 +1,278 @@
+#include "server/service/admin/explain_partition.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "fmt/format.h"
+#include "server/cluster/state/cluster_state_moves.h"
+#include "server/cluster/state/mendings.h"
+#include "server/cluster/state/move_end.h"
+#include "server/placement/load_bounds.h"
+#include "server/placement/node_list.h"
+#include "server/placement/zone_tree.h"
+#include "server/placement/zone_use.h"
+
+namespace quorate {
+namespace {
+
+// Those among which the planner chooses.
+std::vector<PlacementNode> UndrainedNodes(const internal::v1::ClusterState& state) {
+  std::vector<PlacementNode> nodes;
+  for (const internal::v1::NodeRecord& record : state.nodes()) {
+    if (const kv::v1::Node& node = record.node(); !node.drained()) {
+      nodes.push_back(
+          {.node_id = NodeId(node.node_id()), .zone = node.zone(), .weight = node.weight()});
+    }
+  }
+  return nodes;
+}
+
+Mending MendingOf(const internal::v1::ClusterState& state, const NodeSights& sights,
+                  const kv::v1::PartitionPlacement& placement) {
+  for (Mending& mending : MendingsOf(state, sights)) {
+    if (mending.placement->group_id() == placement.group_id()) {
+      return std::move(mending);
+    }
+  }
+  return {};
+}
+
+std::string OriginOf(const kv::v1::ReplicaRef& replica) {
+  if (replica.recovered_from() != 0) {
+    return "the partition went on from this replica alone (kvctl partition recover)";
+  }
+  return replica.joined() ? "it came by a move or was built anew, by hand or by the planner"
+                          : "the planner chose it when the keyspace was created";
+}
+
+class Explainer {
+ public:
+  Explainer(const internal::v1::ClusterState& state, const NodeSights& sights,
+            const GroupPlace& place)
+      : state_(state),
+        keyspace_(*place.keyspace),
+        placement_(*place.placement),
+        standings_(state, sights),
+        nodes_(UndrainedNodes(state)),
+        tree_(nodes_.nodes()),
+        next_(MendingOf(state, sights, placement_)),
+        owners_(OwnersInTheEnd(next_.begin ? AsBegun(&keyspace_, placement_, *next_.begin)
+                                           : placement_)) {
+    CountLoads();
+  }
+
+  kv::v1::ExplainPartitionResponse Explain(const std::string& held_up) const {
+    kv::v1::ExplainPartitionResponse response;
+    *response.mutable_placement() = placement_;
+    for (const bool with_one : {true, false}) {
+      for (const internal::v1::NodeRecord& record : state_.nodes()) {
+        const kv::v1::Node& node = record.node();
+        const NodeId id(node.node_id());
+        const bool has = ReplicaOn(id, placement_.replicas()) != nullptr ||
+                         ReplicaOn(id, placement_.coming()) != nullptr;
+        if (has == with_one && (has || !node.removed())) {
+          Add(node, response.add_nodes());
+        }
+      }
+    }
+    response.set_outlook(OutlookWith(held_up));
+    return response;
+  }
+
+ private:
+  void CountLoads() {
+    loads_.resize(nodes_.size());
+    for (const kv::v1::PartitionPlacement& placement : keyspace_.partitions()) {
+      for (const NodeId owner : OwnersInTheEnd(placement)) {
+        if (const auto index = nodes_.IndexOf(owner)) {
+          ++loads_[*index];
+        }
+      }
+    }
+    if (nodes_.size() > 0) {
+      bounds_ = ComputeLoadBounds(nodes_.nodes(),
+                                  {{std::min(keyspace_.policy().replicas(), nodes_.size()),
+                                    static_cast<uint64_t>(keyspace_.partitions_size())}});
+    }
+  }
+
+  [[nodiscard]] bool WillOwn(NodeId node) const {
+    return std::find(owners_.begin(), owners_.end(), node) != owners_.end();
+  }
+
+  void Add(const kv::v1::Node& node, kv::v1::NodeExplanation* told) const {
+    const NodeId id(node.node_id());
+    const kv::v1::ReplicaRef* const now = ReplicaOn(id, placement_.replicas());
+    const kv::v1::ReplicaRef* const then =
+        placement_.coming().empty() ? now : ReplicaOn(id, placement_.coming());
+    told->set_node_id(node.node_id());
+    told->set_zone(node.zone());
+    if (now == nullptr && then == nullptr) {
+      told->set_role("none");
+      told->set_why(WhyNone(node));
+    } else if (then == nullptr) {
+      told->set_role("leaves");
+      told->set_why(IsTurnedBack(placement_)
+                        ? "the move that brought it was turned back" + Standing(*now)
+                        : OriginOf(*now) + "; an open move takes it away" + Standing(*now));
+    } else if (now == nullptr) {
+      told->set_role("comes");
+      told->set_why((IsTurnedBack(placement_) ? "the move that took it away was turned back"
+                                              : "an open move brings it") +
+                    Standing(*then) + Company(id));
+    } else {
+      told->set_role("holds");
+      told->set_why(OriginOf(*now) + Standing(*now) + Fate(*now, *then) + Company(id));
+    }
+  }
+
+  [[nodiscard]] std::string Standing(const kv::v1::ReplicaRef& replica) const {
+    if (standings_.IsRemoved(replica)) {
+      return "; the node was removed";
+    }
+    return fmt::format("{}{}{}", standings_.IsDrained(replica) ? "; the node is drained" : "",
+                       standings_.SightOf(replica).alive ? "" : "; the node does not answer",
+                       standings_.IsDamaged(replica) ? "; it is damaged" : "");
+  }
+
+  [[nodiscard]] std::string Fate(const kv::v1::ReplicaRef& now,
+                                 const kv::v1::ReplicaRef& then) const {
+    if (now.incarnation() != then.incarnation()) {
+      return "; it is being built anew";
+    }
+    if (standings_.IsDrained(now)) {
+      return "; it is to leave";
+    }
+    if (!WillOwn(NodeId(now.node_id()))) {
+      return "; it is to leave, for a better spread over zones";
+    }
+    return standings_.SightOf(now).alive ? "" : "; silence alone moves no replica";
+  }
+
+  // Nothing where all nodes stand in one zone.
+  [[nodiscard]] std::string Company(NodeId node) const {
+    const auto index = nodes_.IndexOf(node);
+    const auto elsewhere = [&](const PlacementNode& other) {
+      return other.zone != nodes_.nodes()[*index].zone;
+    };
+    if (!index || std::none_of(nodes_.nodes().begin(), nodes_.nodes().end(), elsewhere)) {
+      return "";
+    }
+    std::vector<NodeId> others;
+    for (const NodeId owner : OwnersInTheEnd(placement_)) {
+      const auto at = nodes_.IndexOf(owner);
+      if (at && owner != node && !elsewhere(nodes_.nodes()[*at])) {
+        others.push_back(owner);
+      }
+    }
+    return others.empty() ? "; the only one in its zone"
+                          : fmt::format("; it shares its zone with {}", NamesOf(others));
+  }
+
+  [[nodiscard]] std::string WhyNone(const kv::v1::Node& node) const {
+    const NodeId id(node.node_id());
+    const NodeSight& sight = standings_.SightOf(id);
+    if (node.drained()) {
+      return "it is drained, and gets no replicas";
+    }
+    if (WillOwn(id)) {
+      return "the planner has chosen it for the next move";
+    }
+    if (sight.gone) {
+      return "it has been silent for long, and gets no replicas until it is back";
+    }
+    const NodeIndex index = *nodes_.IndexOf(id);
+    return fmt::format("{}{}; it has {} replicas of the keyspace, its bounds are {} to {}",
+                       sight.alive ? "" : "it does not answer; ", ByZones(index), loads_[index],
+                       bounds_[index].least, bounds_[index].most);
+  }
+
+  // What it would do to the spread in the place of each of the owners.
+  [[nodiscard]] std::string ByZones(NodeIndex candidate) const {
+    ZoneUse use(tree_);
+    std::vector<NodeIndex> staying;
+    for (const NodeId owner : owners_) {
+      if (const auto index = nodes_.IndexOf(owner)) {
+        staying.push_back(*index);
+        use.Add(*index);
+      }
+    }
+    if (staying.size() < keyspace_.policy().replicas()) {
+      return "the partition needs another place, and no move to this node is planned now";
+    }
+    std::vector<NodeId> worse;
+    std::vector<NodeId> equal;
+    for (const NodeIndex owner : staying) {
+      use.Remove(owner);
+      const auto order = use.Compare(candidate, owner);
+      if (order <= 0) {
+        (order < 0 ? worse : equal).push_back(nodes_.IdOf(owner));
+      }
+      use.Add(owner);
+    }
+    if (!worse.empty()) {
+      return fmt::format("by zones better than {}, but no such move can begin now", NamesOf(worse));
+    }
+    if (equal.empty()) {
+      return "zones: in the place of any replica it would spread the partition worse";
+    }
+    return fmt::format("by zones as good as {}, and no replica moves for load alone",
+                       NamesOf(equal));
+  }
+
+  [[nodiscard]] std::string OutlookWith(const std::string& held_up) const {
+    if (!placement_.coming().empty()) {
+      const std::string why = WhyMoveCannotEnd(&keyspace_, placement_, standings_);
+      return why.empty() ? "a move is under way" : "its open move cannot end: " + why;
+    }
+    if (next_.begin) {
+      std::vector<NodeId> to;
+      for (const uint64_t node : next_.begin->to_nodes()) {
+        to.emplace_back(node);
+      }
+      return fmt::format("a move to {} begins when it is its turn", NamesOf(to));
+    }
+    if (const std::string& why = next_.why_not.empty() ? held_up : next_.why_not; !why.empty()) {
+      return "it is held up: " + why;
+    }
+    const auto& replicas = placement_.replicas();
+    if (std::any_of(replicas.begin(), replicas.end(), [this](const kv::v1::ReplicaRef& replica) {
+          return standings_.IsDamaged(replica);
+        })) {
+      return "a damaged replica is to be built anew";
+    }
+    return "no move is planned";
+  }
+
+  const internal::v1::ClusterState& state_;
+  const kv::v1::Keyspace& keyspace_;
+  const kv::v1::PartitionPlacement& placement_;
+  const NodeStandings standings_;
+  const NodeList nodes_;
+  const ZoneTree tree_;
+  const Mending next_;
+  // Once an open move and the next one are through.
+  const PartitionOwners owners_;
+  // Of the keyspace, as `nodes_`.
+  std::vector<uint64_t> loads_;
+  std::vector<LoadBounds> bounds_;
+};
+
+}  // namespace
+
+kv::v1::ExplainPartitionResponse ExplainPlacement(const internal::v1::ClusterState& state,
+                                                  const NodeSights& sights,
+                                                  const std::vector<HeldUpPartition>& held_up,
+                                                  const GroupPlace& place) {
+  const auto found =
+      std::find_if(held_up.begin(), held_up.end(), [&place](const HeldUpPartition& each) {
+        return each.partition == place.placement->partition() &&
+               each.keyspace == place.keyspace->name();
+      });
+  return Explainer(state, sights, place).Explain(found == held_up.end() ? "" : found->why);
+}
+
+}  // namespace quorate

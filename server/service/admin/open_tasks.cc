@@ -1,0 +1,277 @@
+#include "server/service/admin/open_tasks.h"
+
+#include <algorithm>
+#include <iterator>
+#include <optional>
+#include <utility>
+
+#include "fmt/format.h"
+#include "server/cluster/state/cluster_state_moves.h"
+#include "server/cluster/state/cluster_state_policy.h"
+#include "server/cluster/state/mendings.h"
+#include "server/cluster/state/move_end.h"
+#include "server/cluster/state/step_list.h"
+
+namespace quorate {
+namespace {
+
+using internal::v1::ClusterState;
+using kv::v1::Keyspace;
+using kv::v1::PartitionPlacement;
+using kv::v1::ReplicaRef;
+using Replicas = google::protobuf::RepeatedPtrField<ReplicaRef>;
+
+std::vector<const ReplicaRef*> ReplicasBeyond(const Replicas& a, const Replicas& b) {
+  std::vector<const ReplicaRef*> beyond;
+  for (const ReplicaRef& replica : a) {
+    if (std::none_of(b.begin(), b.end(), [&replica](const ReplicaRef& other) {
+          return other.incarnation() == replica.incarnation();
+        })) {
+      beyond.push_back(&replica);
+    }
+  }
+  return beyond;
+}
+
+// Each drained node once, also where it is on both sides of a move.
+template <class Call>
+void ForDrainedOf(const PartitionPlacement& placement, const NodeStandings& nodes,
+                  const Call& call) {
+  for (const ReplicaRef& replica : placement.replicas()) {
+    if (nodes.IsDrained(replica)) {
+      call(NodeId(replica.node_id()));
+    }
+  }
+  for (const ReplicaRef& replica : placement.coming()) {
+    const NodeId node(replica.node_id());
+    if (nodes.IsDrained(replica) && ReplicaOn(node, placement.replicas()) == nullptr) {
+      call(node);
+    }
+  }
+}
+
+void SurveyHeldUp(const Keyspace* keyspace, const PartitionPlacement& placement,
+                  const HeldUpPartition& held_up, const NodeStandings& nodes, TaskSurvey* survey) {
+  ForDrainedOf(placement, nodes, [&](NodeId node) {
+    TaskSurvey::Drain& drain = survey->drains[node];
+    if (++drain.held_up == 1) {
+      drain.first_why = fmt::format(
+          "{}: {}",
+          keyspace == nullptr ? "the cluster state"
+                              : fmt::format("{}/{}", keyspace->name(), placement.partition()),
+          held_up.why);
+    }
+  });
+  if (!placement.coming().empty() && !WhyMoveCannotEnd(keyspace, placement, nodes).empty()) {
+    return;
+  }
+  if (survey->held_up.size() < kHeldUpTasksMax) {
+    survey->held_up.push_back({.group_id = placement.group_id(), .partition = held_up});
+  } else {
+    ++survey->held_up_more;
+  }
+}
+
+// Those of drains are told by their drain.
+void SurveyQueued(const ClusterState& state, const NodeSights& sights, const NodeStandings& nodes,
+                  TaskSurvey* survey) {
+  for (const Mending& mending : MendingsOf(state, sights)) {
+    bool drains = false;
+    ForDrainedOf(*mending.placement, nodes, [&drains](NodeId /*node*/) { drains = true; });
+    if (mending.begin && !drains) {
+      survey->queued[mending.keyspace->keyspace_id()] +=
+          static_cast<uint64_t>(mending.begin->to_nodes_size());
+    }
+  }
+}
+
+// Each one that comes is to get as much as the largest of those has that are there.
+void TellBytes(const PartitionPlacement& move, const std::vector<const ReplicaRef*>& coming,
+               const NodeStandings& nodes, OpenTask* open) {
+  std::optional<uint64_t> whole;
+  for (const ReplicaRef& replica : move.replicas()) {
+    whole = std::max(whole, nodes.BytesOf(replica));
+  }
+  const auto tells = [&nodes](const ReplicaRef* replica) {
+    return nodes.SightOf(*replica).sizes != nullptr;
+  };
+  if (!whole || coming.empty() || !std::all_of(coming.begin(), coming.end(), tells)) {
+    return;
+  }
+  open->task.set_unit("bytes");
+  for (const ReplicaRef* replica : coming) {
+    const uint64_t there = nodes.BytesOf(*replica).value_or(0);
+    open->mark += there;
+    open->task.set_done(open->task.done() + std::min(there, *whole));
+    open->task.set_left(open->task.left() + *whole - std::min(there, *whole));
+  }
+}
+
+// `keyspace` is null for the meta group.
+OpenTask TaskOfMove(const Keyspace* keyspace, const PartitionPlacement& move,
+                    const NodeStandings& nodes) {
+  OpenTask open{.subject = move.group_id(), .round = move.epoch()};
+  kv::v1::Task& task = open.task;
+  task.set_kind(Rebuilt(move) != nullptr ? kv::v1::TASK_KIND_REBUILD : kv::v1::TASK_KIND_MOVE);
+  if (keyspace != nullptr) {
+    task.set_keyspace(keyspace->name());
+    task.set_partition(move.partition());
+  }
+  for (const ReplicaRef* replica : ReplicasBeyond(move.replicas(), move.coming())) {
+    task.add_from_nodes(replica->node_id());
+  }
+  const std::vector<const ReplicaRef*> coming = ReplicasBeyond(move.coming(), move.replicas());
+  std::vector<NodeId> to;
+  for (const ReplicaRef* replica : coming) {
+    task.add_to_nodes(replica->node_id());
+    to.emplace_back(replica->node_id());
+  }
+  task.set_waits_for(WhyMoveCannotEnd(keyspace, move, nodes));
+  task.set_stuck(!task.waits_for().empty());
+  if (!IsTurnedBack(move)) {
+    TellBytes(move, coming, nodes, &open);
+  }
+  if (!task.stuck()) {
+    task.set_waits_for(IsTurnedBack(move)
+                           ? "it was turned back: its replicas go back to as they were"
+                       : to.empty() ? "the replicas that stay have to agree"
+                                    : fmt::format("{} must catch up", NamesOf(to)));
+  }
+  return open;
+}
+
+OpenTask TaskOfDrain(NodeId node, const TaskSurvey::Drain& drain) {
+  OpenTask open{.subject = node.value(), .made_of_moves = true};
+  open.task.set_kind(kv::v1::TASK_KIND_DRAIN);
+  open.task.add_from_nodes(node.value());
+  open.task.set_left(drain.replicas);
+  open.task.set_unit("replicas");
+  open.task.set_stuck(drain.held_up > 0);
+  open.task.set_waits_for(
+      drain.held_up > 0
+          ? fmt::format("{} of its replicas cannot leave; {}", drain.held_up, drain.first_why)
+          : fmt::format("its replicas leave, {} at a time for each node", kMovesPerNodeMax));
+  return open;
+}
+
+OpenTask TaskOfQueue(const Keyspace& keyspace, uint64_t replicas) {
+  // No move has round 0: placements begin with epoch 1.
+  OpenTask open{.subject = keyspace.keyspace_id(), .made_of_moves = true};
+  open.task.set_kind(kv::v1::TASK_KIND_MOVE);
+  open.task.set_keyspace(keyspace.name());
+  open.task.set_left(replicas);
+  open.task.set_unit("replicas");
+  open.task.set_waits_for(
+      fmt::format("replicas that are missing or badly spread wait for their turn: a node gives or "
+                  "takes {} at a time",
+                  kMovesPerNodeMax));
+  return open;
+}
+
+// `done` and `left` are of the present step.
+OpenTask TaskOfChange(const ClusterState& state, const Keyspace& keyspace,
+                      const std::set<NodeId>& awaited, const NodeStandings& nodes) {
+  const bool second = keyspace.change().catching_up();
+  // Each step raises the policy's epoch.
+  OpenTask open{.subject = keyspace.keyspace_id(),
+                .round = keyspace.policy_epoch() - (second ? 1 : 0)};
+  kv::v1::Task& task = open.task;
+  task.set_kind(IsPurge(keyspace) ? kv::v1::TASK_KIND_PURGE : kv::v1::TASK_KIND_POLICY_CHANGE);
+  task.set_keyspace(keyspace.name());
+  const uint64_t all = std::max(NodesOfChange(state, keyspace).size(), awaited.size());
+  task.set_unit("nodes");
+  task.set_left(awaited.size());
+  task.set_done(all - awaited.size());
+  open.mark = task.done() + (second ? all + 1 : 0);
+  std::vector<NodeId> silent;
+  std::copy_if(awaited.begin(), awaited.end(), std::back_inserter(silent),
+               [&nodes](NodeId node) { return !nodes.SightOf(node).alive; });
+  task.set_stuck(!silent.empty());
+  const std::string what =
+      task.stuck()
+          ? fmt::format("no word from {}: bring it back, or give it up (kvctl node remove)",
+                        NamesOf(silent))
+      : awaited.empty() ? "all nodes are through"
+                        : fmt::format("{} must {}", NamesOf({awaited.begin(), awaited.end()}),
+                                      second ? "catch up" : "take it over");
+  task.set_waits_for(fmt::format("step {} of 2: {}", second ? 2 : 1, what));
+  return open;
+}
+
+OpenTask TaskOfHeldUp(const TaskSurvey::HeldUp& held_up) {
+  OpenTask open{.subject = held_up.group_id};
+  open.task.set_kind(kv::v1::TASK_KIND_HELD_UP);
+  if (!held_up.partition.keyspace.empty()) {
+    open.task.set_keyspace(held_up.partition.keyspace);
+    open.task.set_partition(held_up.partition.partition);
+  }
+  open.task.set_waits_for(held_up.partition.why);
+  open.task.set_stuck(true);
+  return open;
+}
+
+}  // namespace
+
+TaskSurvey SurveyTasks(const ClusterView& view, const NodeSights& sights,
+                       const std::vector<HeldUpPartition>& held_up) {
+  const ClusterState& state = view.state();
+  const NodeStandings nodes(state, sights);
+  TaskSurvey survey;
+  const auto count = [&survey](NodeId node) { ++survey.drains[node].replicas; };
+  const PartitionPlacement meta = *PlacementOf(state, kMetaGroup.value());
+  ForDrainedOf(meta, nodes, count);
+  for (const Keyspace& keyspace : state.keyspaces()) {
+    for (const PartitionPlacement& placement : keyspace.partitions()) {
+      ForDrainedOf(placement, nodes, count);
+      if (!placement.coming().empty()) {
+        survey.moves.push_back({.keyspace = &keyspace, .placement = &placement});
+      }
+    }
+  }
+  for (const HeldUpPartition& each : held_up) {
+    // It may have been found on an earlier state, with other keyspaces.
+    const Keyspace* const keyspace = view.keyspace(each.keyspace);
+    const auto partition = static_cast<int>(each.partition);
+    if (each.keyspace.empty()) {
+      SurveyHeldUp(nullptr, meta, each, nodes, &survey);
+    } else if (keyspace != nullptr && partition < keyspace->partitions_size()) {
+      SurveyHeldUp(keyspace, keyspace->partitions(partition), each, nodes, &survey);
+    }
+  }
+  // Nothing waits for its turn while no move is open.
+  if (!survey.moves.empty()) {
+    SurveyQueued(state, sights, nodes, &survey);
+  }
+  return survey;
+}
+
+std::vector<OpenTask> OpenTasks(const ClusterView& view, const NodeSights& sights,
+                                const TaskSurvey& survey, const AwaitedNodes& awaited) {
+  const ClusterState& state = view.state();
+  const NodeStandings nodes(state, sights);
+  std::vector<OpenTask> tasks;
+  for (const auto& [node, drain] : survey.drains) {
+    tasks.push_back(TaskOfDrain(node, drain));
+  }
+  for (const Keyspace& keyspace : state.keyspaces()) {
+    if (keyspace.has_change()) {
+      tasks.push_back(TaskOfChange(state, keyspace, awaited(keyspace), nodes));
+    }
+    if (const auto queued = survey.queued.find(keyspace.keyspace_id());
+        queued != survey.queued.end()) {
+      tasks.push_back(TaskOfQueue(keyspace, queued->second));
+    }
+  }
+  if (!state.meta_coming().empty()) {
+    tasks.push_back(TaskOfMove(nullptr, *PlacementOf(state, kMetaGroup.value()), nodes));
+  }
+  for (const GroupPlace& move : survey.moves) {
+    tasks.push_back(TaskOfMove(move.keyspace, *move.placement, nodes));
+  }
+  for (const TaskSurvey::HeldUp& held_up : survey.held_up) {
+    tasks.push_back(TaskOfHeldUp(held_up));
+  }
+  return tasks;
+}
+
+}  // namespace quorate

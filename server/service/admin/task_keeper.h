@@ -1,0 +1,62 @@
+// Watches the cluster's long changes, so that what is stuck shows when nobody asks, too.
+#ifndef SERVER_SERVICE_ADMIN_TASK_KEEPER_H_
+#define SERVER_SERVICE_ADMIN_TASK_KEEPER_H_
+
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "kv/v1/admin.pb.h"
+#include "server/cluster/membership.h"
+#include "server/runtime/metrics.h"
+#include "server/runtime/runtime.h"
+#include "server/service/admin/open_tasks.h"
+#include "server/service/admin/task_ledger.h"
+#include "server/upkeep/policy_keeper.h"
+
+namespace quorate {
+
+// It works on the node that leads the meta group, from what the steward saw last, and changes
+// nothing. Times begin anew with each leader.
+//
+// Owned by the node. Control loop.
+class TaskKeeper {
+ public:
+  // All outlive it.
+  struct Parts {
+    const Clock* clock = nullptr;
+    Executor* control = nullptr;
+    const Membership* membership = nullptr;
+    const PolicyKeeper* policies = nullptr;
+    MetricsRegistry* metrics = nullptr;
+  };
+
+  explicit TaskKeeper(const Parts& parts);
+
+  // Goes on for as long as the loop runs.
+  void Start();
+  // Nothing: the meta group is not led here, or only just.
+  [[nodiscard]] std::optional<kv::v1::ListTasksResponse> List();
+
+ private:
+  struct Figures {
+    kv::v1::TaskKind kind;
+    Gauge* open;
+    Gauge* stuck;
+  };
+
+  // Sets the metrics. Nothing: as List.
+  std::optional<std::vector<kv::v1::Task>> Look();
+  void Tell(const std::vector<kv::v1::Task>& tasks);
+
+  const Parts parts_;
+  std::vector<Figures> figures_;
+  // What `survey_` is of, and points into.
+  std::shared_ptr<const StewardLook> surveyed_;
+  TaskSurvey survey_;
+  TaskLedger ledger_;
+};
+
+}  // namespace quorate
+
+#endif  // SERVER_SERVICE_ADMIN_TASK_KEEPER_H_
