@@ -34,6 +34,7 @@ COMMANDS = {
     "keyspace drop": ["keyspace", "drop", "t", "--dry-run"],
     "partition list": ["partition", "list", "t", "--checksum"],
     "partition describe": ["partition", "describe", "t", "0"],
+    "partition explain": ["partition", "explain", "t", "0"],
     "locate": ["locate", "t", "a,\"b\"\n{tag}"],
     "put": ["put", "t", "k", "v"],
     "get": ["get", "t", "a,\"b\"\n{tag}"],
@@ -47,10 +48,10 @@ COMMANDS = {
 # Print one text whatever the format; help prints JSON where JSON is asked for.
 TEXTS = {"man": ["man"], "completion": ["completion", "bash"], "help": ["help", "put"]}
 # Tested where what they need is: demo_test.py, data_test.py, move_test.py,
-# policy_test.py, repair_test.py.
+# policy_test.py, repair_test.py, tasks_test.py, cluster_recover_test.py.
 ELSEWHERE = {"demo", "batch", "partition move", "partition recover",
              "partition transfer-leader", "node drain", "node remove", "repair run", "repair status",
-             "conflicts"}
+             "conflicts", "tasks", "cluster recover"}
 # One object a line under json, too.
 STREAMS = {"scan", "export"}
 # Values of any bytes: a cell may hold a tab or a line end under plain, table and raw.

@@ -71,6 +71,7 @@ void AddClusterCommands(CLI::App& app, CommandLine& line) {
       ->expected(0, 1);
   status->add_option("--count", line.status.count, "with --watch: end after so many times")
       ->type_name("N");
+  Command(app, line, "tasks", "What is under way, how far, and what it waits for", RunTasks);
   OfflineCommand(app, line, "version", "This program's version", RunVersion);
   CLI::App* node = Noun(app, "node", "The cluster's nodes");
   Command(*node, line, "list", "All nodes, and whether they serve", RunNodeList);
@@ -84,8 +85,17 @@ void AddClusterCommands(CLI::App& app, CommandLine& line) {
   CLI::App* remove = Command(*node, line, "remove", "Gives a node up that is lost for good",
                              [&flags](Context& context) { return RunNodeRemove(context, flags); });
   remove->add_option("NODE", flags.node)->required();
-  remove->add_flag("--yes", flags.yes, "do not ask for the number to be typed");
-  remove->add_flag("--dry-run", flags.dry_run, "only say what would be made anew elsewhere");
+  remove->add_flag("--yes", flags.yes, "do not ask for the number, even for last copies");
+  remove->add_flag("--dry-run", flags.dry_run, "only say what would be lost, and made anew");
+  ClusterRecoverFlags& lost = line.cluster_recover;
+  CLI::App* recover =
+      Command(*Noun(app, "cluster", "The cluster as a whole"), line, "recover",
+              "Goes on from one node, when most meta voters are lost",
+              [&lost](Context& context) { return RunClusterRecover(context, lost); });
+  recover->add_option("--node", lost.node, "whose cluster state; else the newest")
+      ->type_name("NODE");
+  recover->add_flag("--accept-loss", lost.accept_loss, "lose changes that it has not seen");
+  recover->add_flag("--dry-run", lost.dry_run, "only say what would be done");
 }
 
 void AddContextCommands(CLI::App& app, CommandLine& line) {
@@ -152,14 +162,17 @@ void AddPartitionCommands(CLI::App& app, CommandLine& line) {
               [&flags](Context& context) { return RunPartitionList(context, flags); });
   CLI::App* describe = Command(*partition, line, "describe", "One partition: votes and moves",
                                [&flags](Context& c) { return RunPartitionDescribe(c, flags); });
+  CLI::App* explain = Command(*partition, line, "explain", "Why its replicas are where they are",
+                              [&flags](Context& c) { return RunPartitionExplain(c, flags); });
   CLI::App* locate = Command(app, line, "locate", "Which partition and nodes hold a key",
                              [&flags](Context& context) { return RunLocate(context, flags); });
-  for (CLI::App* command : {list, describe, locate}) {
+  for (CLI::App* command : {list, describe, explain, locate}) {
     command->add_option("KEYSPACE", flags.keyspace)->required();
   }
   list->add_flag("--checksum", flags.checksum, "read and sum up all data of each replica");
   list->add_option("--node", flags.node, "only those with a replica there")->type_name("NODE");
   describe->add_option("PARTITION", flags.partition)->required();
+  explain->add_option("PARTITION", flags.partition)->required();
   locate->add_option("KEY", flags.key)->required();
   AddMoveCommands(*partition, line);
 }

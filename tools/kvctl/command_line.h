@@ -26,6 +26,7 @@ struct CommandLine {
   std::string unread;  // settings: ResolveSettings takes them from the words
   InitFlags init;
   StatusFlags status;
+  ClusterRecoverFlags cluster_recover;
   ContextFlags context;
   KeyspaceFlags keyspace;
   PartitionFlags partition;

@@ -23,6 +23,14 @@ struct StatusFlags {
 int RunStatus(Context& context, const StatusFlags& flags);
 int RunVersion(Context& context);
 int RunNodeList(Context& context);
+int RunTasks(Context& context);
+
+struct ClusterRecoverFlags {
+  uint64_t node = 0;  // 0: that of the newest state
+  bool accept_loss = false;
+  bool dry_run = false;
+};
+int RunClusterRecover(Context& context, const ClusterRecoverFlags& flags);
 
 // On the file of contexts.
 struct ContextFlags {
@@ -65,11 +73,12 @@ struct PartitionFlags {
   bool checksum = false;
   uint64_t node = 0;       // only partitions with a replica there; 0: all
   std::string key;         // locate
-  uint32_t partition = 0;  // describe
+  uint32_t partition = 0;  // describe, explain
 };
 int RunPartitionList(Context& context, const PartitionFlags& flags);
 int RunLocate(Context& context, const PartitionFlags& flags);
 int RunPartitionDescribe(Context& context, const PartitionFlags& flags);
+int RunPartitionExplain(Context& context, const PartitionFlags& flags);
 
 struct RepairFlags {
   std::string keyspace;  // empty: all quorum keyspaces

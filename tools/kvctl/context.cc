@@ -8,6 +8,7 @@
 
 #include "fmt/format.h"
 #include "nlohmann/json.hpp"
+#include "tools/kvctl/prose.h"
 #include "tools/kvctl/receipt_text.h"
 
 namespace quorate::kvctl {
@@ -104,6 +105,14 @@ void Context::Print(const Table& table, const Json& json, std::string_view list)
 void Context::Write(std::string_view bytes) { std::fwrite(bytes.data(), 1, bytes.size(), stdout); }
 
 void Context::WriteLine(const Json& json) { Write(Dump(json, -1) + "\n"); }
+
+void Context::Remark(std::string_view text) {
+  if (format() == Format::kTable) {
+    Write(Wrapped(text));
+  } else if (!json()) {
+    fmt::print(stderr, "{}", Wrapped(text));
+  }
+}
 
 int Context::Fail(std::string_view command, const client::Result& result) {
   const ErrorReport report = ReportOf(command, result);

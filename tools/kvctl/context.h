@@ -38,6 +38,9 @@ class Context {
   void Write(std::string_view bytes);
   // One line, of a stream of JSON.
   void WriteLine(const nlohmann::ordered_json& json);
+  // Sentences for people beside an answer: below a table, on standard error where the answer is for
+  // a pipe, and not at all beside JSON, which has fields for them.
+  void Remark(std::string_view text);
 
   // Reports a failed call and returns its exit code. `receipt`: also how it was served, where it
   // was, as when the key is absent.

@@ -13,6 +13,13 @@ void AddClusterExamples(ExampleTable* table) {
   (*table)["status"] = {{"kvctl status", "the nodes and keyspaces"},
                         {"kvctl status --watch", "the same every two seconds, with rates"},
                         {"kvctl status --output json | jq .nodes", "the same for a program"}};
+  (*table)["tasks"] = {
+      {"kvctl tasks", "moves, drains, policy changes and repairs; what is stuck first"},
+      {"kvctl tasks --output json | jq '.tasks[] | select(.stuck)'", "what needs somebody"}};
+  (*table)["cluster recover"] = {{"kvctl cluster recover --dry-run",
+                                  "which node has the newest cluster state, and who is missing"},
+                                 {"kvctl cluster recover --accept-loss",
+                                  "goes on from that one; changes that it has not seen are lost"}};
   (*table)["version"] = {{"kvctl version", "which kvctl this is"}};
   (*table)["node list"] = {{"kvctl node list", "one line a node"}};
   (*table)["completion"] = {
@@ -42,7 +49,7 @@ void AddKeyspaceExamples(ExampleTable* table) {
       {"kvctl node drain 3 --wait", "then node 3 can be stopped for good"},
       {"kvctl node drain 3 --undo", "lets it have replicas again; none come back by themselves"}};
   (*table)["node remove"] = {
-      {"kvctl node remove 3 --dry-run", "which replicas would be made anew, and where"},
+      {"kvctl node remove 3 --dry-run", "what would be lost, and what made anew where"},
       {"kvctl node remove 3", "its disk is gone; asks for the number to be typed"}};
   (*table)["keyspace create"] = {
       {"kvctl keyspace create orders --replication raft --replicas 3",
@@ -70,6 +77,8 @@ void AddKeyspaceExamples(ExampleTable* table) {
       {"kvctl partition list orders --checksum", "compares the replicas' data"}};
   (*table)["partition describe"] = {
       {"kvctl partition describe orders 3", "its replicas, their votes, and where a move goes"}};
+  (*table)["partition explain"] = {
+      {"kvctl partition explain orders 3", "why these nodes hold it, and the others do not"}};
   (*table)["partition move"] = {
       {"kvctl partition move orders 3 --from 1 --to 4 --wait", "node 4 holds it instead of node 1"},
       {"kvctl partition move orders 3 --cancel", "goes back to where it was"}};

@@ -15,6 +15,7 @@
 #include "tools/kvctl/commands.h"
 #include "tools/kvctl/node_answers.h"
 #include "tools/kvctl/partition_answers.h"
+#include "tools/kvctl/prose.h"
 
 namespace quorate::kvctl {
 namespace {
@@ -121,18 +122,46 @@ void PrintMoves(Context& context, uint64_t node, const client::DrainNodeResult& 
   if (result.moves.empty()) {
     table.Add({fmt::to_string(node), drained, "", "", ""});
   }
+  Json last_copies = Json::array();
+  for (const client::PartitionName& name : result.last_copies) {
+    last_copies.push_back({{"keyspace", name.keyspace}, {"partition", name.partition}});
+  }
   context.Print(table, {{"node", node},
                         {"drained", result.node.drained},
                         {"removed", result.node.removed},
                         {"changed", changed},
-                        {"moves", std::move(moves)}});
+                        {"moves", std::move(moves)},
+                        {"last_copies", std::move(last_copies)},
+                        {"last_copies_total", result.last_copies_total}});
 }
 
-// What was typed, or nothing when there is nobody to ask.
-bool IsConfirmed(uint64_t node) {
-  if (isatty(STDIN_FILENO) == 0) {
-    return false;
+// Nodes of a lower feature level name no last copies.
+constexpr uint32_t kLastCopiesNamedFrom = 10;
+constexpr size_t kLastCopiesShown = 50;
+
+// What the removal would lose, as its dry run tells; empty: nothing.
+std::string LossText(Context& context, client::Client* client,
+                     const client::DrainNodeResult& planned) {
+  std::vector<std::string> names;
+  for (const client::PartitionName& name : planned.last_copies) {
+    names.push_back(fmt::format("{}/{}", name.keyspace, name.partition));
   }
+  if (!names.empty()) {
+    return fmt::format("node {} has the LAST COPY of {} partitions, whose data goes with it: {}",
+                       planned.node.id, planned.last_copies_total,
+                       FirstOf(names, kLastCopiesShown, planned.last_copies_total));
+  }
+  const auto state = client->GetClusterState(context.admin_options());
+  for (const client::Node& node : state.state.nodes) {
+    if (node.id == MetaLeader(state.state) && node.feature_level < kLastCopiesNamedFrom) {
+      return "the meta leader runs an earlier version, which does not name last copies: see that "
+             "kvctl status tells of no partition without a replica";
+    }
+  }
+  return "";
+}
+
+bool IsConfirmed(uint64_t node) {
   fmt::print(stderr,
              "This gives node {} up: what no other node has is lost, and it cannot come back. Type "
              "its number to go on: ",
@@ -247,19 +276,32 @@ int RunNodeDrain(Context& context, const DrainFlags& flags) {
 }
 
 int RunNodeRemove(Context& context, const DrainFlags& flags) {
-  if (!flags.yes && !flags.dry_run && !IsConfirmed(flags.node)) {
-    return context.FailUsage("node remove",
-                             "not confirmed; nothing was removed (--yes goes on without asking)");
-  }
   client::Client* client = context.Connect("node remove");
   if (client == nullptr) {
     return kExitUsage;
   }
   client::AdminOptions options = context.admin_options();
-  options.dry_run = flags.dry_run;
-  const auto result = client->RemoveNode(flags.node, options);
+  options.dry_run = true;
+  auto result = client->RemoveNode(flags.node, options);
+  const std::string loss = result.ok() && result.changed ? LossText(context, client, result) : "";
+  const bool asks = !flags.yes && !flags.dry_run;
+  const bool can_ask = isatty(STDIN_FILENO) != 0;
+  // Beside JSON it is in the answer, or in the error.
+  if (!loss.empty() && (!context.json() || (asks && can_ask))) {
+    fmt::print(stderr, "{}", Wrapped(loss));
+  }
+  // Nobody is asked about what would be refused.
+  if (asks && (!can_ask || (result.ok() && !IsConfirmed(flags.node)))) {
+    return context.FailUsage(
+        "node remove",
+        fmt::format("not confirmed; nothing was removed (--yes goes on without asking){}",
+                    context.json() && !loss.empty() ? "; " + loss : ""));
+  }
+  if (result.ok() && !flags.dry_run) {
+    result = client->RemoveNode(flags.node, context.admin_options());
+  }
   if (!result.ok()) {
-    return context.Fail("node remove", result);
+    return FailAtMetaLeader(context, "node remove", result);
   }
   PrintMoves(context, flags.node, result, result.changed && !flags.dry_run);
   return kExitDone;

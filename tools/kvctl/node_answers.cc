@@ -1,7 +1,6 @@
 #include "tools/kvctl/node_answers.h"
 
 #include <algorithm>
-#include <array>
 #include <optional>
 #include <set>
 #include <utility>
@@ -10,6 +9,7 @@
 #include "fmt/format.h"
 #include "nlohmann/json.hpp"
 #include "tools/kvctl/ask_all.h"
+#include "tools/kvctl/prose.h"
 
 namespace quorate::kvctl {
 namespace {
@@ -19,31 +19,8 @@ using Json = nlohmann::ordered_json;
 // A node that answers nothing must not keep the others' answers from being shown.
 constexpr std::chrono::seconds kStatusTimeoutMax(2);
 
-std::string Uptime(uint64_t milliseconds) {
-  const uint64_t seconds = milliseconds / 1000;
-  if (seconds < 60) {
-    return fmt::format("{}s", seconds);
-  }
-  if (seconds < 3600) {
-    return fmt::format("{}m{:02}s", seconds / 60, seconds % 60);
-  }
-  return fmt::format("{}h{:02}m", seconds / 3600, seconds / 60 % 60);
-}
-
-// "12.3 MiB"; "-" for 0, which a node says that does not know.
-std::string Bytes(uint64_t bytes) {
-  static constexpr std::array<const char*, 5> kUnits = {"B", "KiB", "MiB", "GiB", "TiB"};
-  auto number = static_cast<double>(bytes);
-  size_t unit = 0;
-  while (number >= 1024 && unit + 1 < kUnits.size()) {
-    number /= 1024;
-    ++unit;
-  }
-  if (bytes == 0) {
-    return "-";
-  }
-  return fmt::format("{:.{}f} {}", number, unit == 0 ? 0 : 1, kUnits[unit]);
-}
+// "-" for 0, which a node says that does not know.
+std::string Bytes(uint64_t bytes) { return bytes == 0 ? "-" : BytesText(bytes); }
 
 // In requests a second.
 struct Rates {
@@ -92,6 +69,16 @@ void RefuseStranger(uint64_t node_id, client::NodeStatusResult* answer) {
       absl::UnavailableError(fmt::format("node {} answers at this address", answer->node.node_id));
 }
 
+std::vector<uint64_t> PeersOfOtherHistory(const client::NodeStatus& status) {
+  std::vector<uint64_t> peers;
+  for (const client::PeerView& peer : status.peers) {
+    if (peer.other_history) {
+      peers.push_back(peer.node_id);
+    }
+  }
+  return peers;
+}
+
 Json NodeJson(const client::Node& node, const client::NodeStatusResult& answer) {
   const client::NodeStatus& status = answer.node;
   return {{"id", node.id},
@@ -117,7 +104,10 @@ Json NodeJson(const client::Node& node, const client::NodeStatusResult& answer) 
           {"errors_total", status.errors_total},
           {"memory_bytes", status.memory_bytes},
           {"disk_bytes", status.disk_bytes},
-          {"hints", status.hints}};
+          {"hints", status.hints},
+          {"line", status.line},
+          {"leads_meta", status.leads_meta},
+          {"other_history", PeersOfOtherHistory(status)}};
 }
 
 // Ids of those that know less than others do; empty: all know the same.
@@ -135,7 +125,8 @@ std::string NodesBehind(const std::vector<client::Node>& nodes) {
   return behind;
 }
 
-// Partitions that have no replica on a node that answers, or fewer than they should.
+// Partitions that have no replica on a node that answers, no majority there, or fewer than they
+// should.
 std::string PartitionsShort(const NodeAnswers& answers) {
   constexpr size_t kNamed = 5;
   std::set<uint64_t> answering;
@@ -147,11 +138,16 @@ std::string PartitionsShort(const NodeAnswers& answers) {
   size_t some = 0;
   size_t none = 0;
   std::string names;
+  std::vector<std::string> leaderless;
   for (const auto& keyspace : answers.state.keyspaces) {
     for (const auto& partition : keyspace.partitions) {
       const auto there = std::count_if(
           partition.replicas.begin(), partition.replicas.end(),
           [&answering](const auto& replica) { return answering.contains(replica.node_id); });
+      if (there > 0 && keyspace.policy.replication == client::Replication::kRaft &&
+          2 * static_cast<size_t>(there) <= partition.replicas.size()) {
+        leaderless.push_back(fmt::format("{}/{}", keyspace.name, partition.partition));
+      }
       if (there > 0) {
         some += static_cast<size_t>(there) < keyspace.policy.replicas ? 1 : 0;
       } else if (++none <= kNamed) {
@@ -163,6 +159,12 @@ std::string PartitionsShort(const NodeAnswers& answers) {
   if (none > 0) {
     notes += fmt::format("\nNO REPLICA LEFT of {} partitions on nodes that answer: {}{}", none,
                          names, none > kNamed ? ", ..." : "");
+  }
+  if (!leaderless.empty()) {
+    notes += "\n" + Wrapped(fmt::format(
+                        "NO MAJORITY, and so no leader, of {} partitions on nodes that answer: {}",
+                        leaderless.size(), FirstOf(leaderless, kNamed, leaderless.size())));
+    notes.pop_back();
   }
   if (some > 0) {
     notes += fmt::format(
@@ -216,6 +218,12 @@ const client::NodeStatus* NodeAnswers::StatusOf(uint64_t node_id) const {
   return nullptr;
 }
 
+client::AdminOptions OptionsForEachNode(const Context& context) {
+  client::AdminOptions options = context.admin_options();
+  options.timeout = std::min<std::chrono::nanoseconds>(options.timeout, kStatusTimeoutMax);
+  return options;
+}
+
 bool AskNodes(Context& context, std::string_view command, NodeAnswers* answers, int* code) {
   client::Client* client = context.Connect(command);
   if (client == nullptr) {
@@ -228,8 +236,7 @@ bool AskNodes(Context& context, std::string_view command, NodeAnswers* answers, 
     return false;
   }
   answers->state = std::move(state.state);
-  client::AdminOptions options = context.admin_options();
-  options.timeout = std::min<std::chrono::nanoseconds>(options.timeout, kStatusTimeoutMax);
+  const client::AdminOptions options = OptionsForEachNode(context);
   const auto& nodes = answers->state.nodes;
   answers->statuses = AskAll<client::NodeStatusResult>(nodes.size(), [&](size_t i, auto handler) {
     if (nodes[i].removed) {
@@ -247,6 +254,17 @@ bool AskNodes(Context& context, std::string_view command, NodeAnswers* answers, 
     RefuseStranger(nodes[i].id, &answers->statuses[i]);
   }
   return true;
+}
+
+int FailAtMetaLeader(Context& context, std::string_view command, client::Result result) {
+  if (result.reason == client::Reason::kCannotServe) {
+    result.status = absl::Status(
+        result.status.code(),
+        fmt::format(
+            "{}; where the meta group has lost its majority for good, see kvctl cluster recover",
+            std::string(result.status.message())));
+  }
+  return context.Fail(command, result);
 }
 
 uint64_t MetaLeader(const client::ClusterState& state) {
@@ -291,7 +309,7 @@ Table NodeTable(const NodeAnswers& answers, const NodeAnswers* before) {
     add(fmt::to_string(status.replicas));
     row.insert(row.end(), {node.zone, fmt::to_string(node.weight)});
     add(fmt::to_string(status.epoch));
-    add(Uptime(status.uptime_ms));
+    add(DurationText(status.uptime_ms));
     add(status.version);
     if (before != nullptr) {
       const auto rates = RatesOf(node.id, answers, before);

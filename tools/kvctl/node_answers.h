@@ -23,8 +23,15 @@ struct NodeAnswers {
   [[nodiscard]] const client::NodeStatus* StatusOf(uint64_t node_id) const;
 };
 
+// For a question to all nodes, of which some may be silent.
+client::AdminOptions OptionsForEachNode(const Context& context);
+
 // The cluster's state and each node's own word. False: reported, the exit code is in *code.
 bool AskNodes(Context& context, std::string_view command, NodeAnswers* answers, int* code);
+
+// Context::Fail for a call that the leader of the meta group answers: says what helps where there
+// is none.
+int FailAtMetaLeader(Context& context, std::string_view command, client::Result result);
 
 // The node that leads the meta group, 0: none known.
 uint64_t MetaLeader(const client::ClusterState& state);

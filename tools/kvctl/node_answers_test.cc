@@ -38,6 +38,17 @@ TEST(NodeAnswersTest, StatusTellsPartitionsThatLackReplicas) {
   EXPECT_THAT(HealthLine(answers), HasSubstr("1 partitions have fewer replicas"));
 }
 
+TEST(NodeAnswersTest, StatusTellsRaftPartitionsWithoutAMajority) {
+  NodeAnswers answers = OneNode();
+  client::KeyspaceInfo& orders = answers.state.keyspaces.emplace_back();
+  orders.name = "orders";
+  orders.policy = {.replication = client::Replication::kQuorum, .replicas = 3};
+  orders.partitions.emplace_back().replicas = {{.node_id = 7}, {.node_id = 8}, {.node_id = 9}};
+  EXPECT_THAT(HealthLine(answers), Not(HasSubstr("NO MAJORITY")));
+  orders.policy.replication = client::Replication::kRaft;
+  EXPECT_THAT(HealthLine(answers), HasSubstr("NO MAJORITY, and so no leader, of 1 partitions"));
+}
+
 TEST(NodeAnswersTest, ANodeMayGoOnceOthersHaveAllItKeptForThem) {
   NodeAnswers answers = OneNode();
   answers.state.meta.replicas.push_back({.node_id = 7});

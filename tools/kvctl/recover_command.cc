@@ -8,7 +8,9 @@
 
 #include "fmt/format.h"
 #include "nlohmann/json.hpp"
+#include "tools/kvctl/cluster_survivor.h"
 #include "tools/kvctl/commands.h"
+#include "tools/kvctl/node_answers.h"
 #include "tools/kvctl/partition_answers.h"
 #include "tools/kvctl/policy_text.h"
 
@@ -170,25 +172,25 @@ int RunPartitionRecover(Context& context, const MoveFlags& flags) {
         "writes that only the other replicas have are lost for good: --dry-run says from which "
         "replica the partition would go on, --accept-loss does it");
   }
+  NodeAnswers nodes;
+  if (int code = kExitDone; !AskNodes(context, kCommand, &nodes, &code)) {
+    return code;
+  }
   client::Client* client = context.Connect(kCommand);
-  if (client == nullptr) {
-    return kExitUsage;
-  }
-  const auto state = client->GetClusterState(context.admin_options());
-  if (!state.ok()) {
-    return context.Fail(kCommand, state);
-  }
-  const client::Partition* partition = FindPartition(state.state, flags.keyspace, flags.partition);
+  const client::Partition* partition = FindPartition(nodes.state, flags.keyspace, flags.partition);
   if (partition == nullptr) {
     return context.FailAs(
         kCommand, kExitNotFound, "KEYSPACE_NOT_FOUND",
         fmt::format("no partition {} of a keyspace {}", flags.partition, flags.keyspace));
   }
   const ReplicaAnswers answers =
-      AskReplicas(context, client, state.state.nodes, flags.keyspace, /*checksum=*/false);
+      AskReplicas(context, client, nodes.state.nodes, flags.keyspace, /*checksum=*/false);
   const std::vector<Candidate> candidates = CandidatesOf(*partition, answers);
   if (const std::string why = WhyNot(*partition, candidates, flags); !why.empty()) {
     return context.FailAs(kCommand, kExitRefused, "NOT_LOST", why);
+  }
+  if (const std::string why = WhyNoMetaMajority(nodes); !why.empty()) {
+    return context.FailAs(kCommand, kExitCannotServe, "cannot-serve", why);
   }
   const Candidate* survivor = BestOf(*partition, candidates, flags.from);
   if (survivor == nullptr) {
@@ -199,7 +201,7 @@ int RunPartitionRecover(Context& context, const MoveFlags& flags) {
                                       "answer",
                                       flags.from));
   }
-  if (const std::string why = WhyNotReadable(context, client, state.state, flags, *survivor);
+  if (const std::string why = WhyNotReadable(context, client, nodes.state, flags, *survivor);
       !why.empty()) {
     return context.FailAs(kCommand, kExitCannotServe, "NO_REPLICA", why);
   }
@@ -212,7 +214,7 @@ int RunPartitionRecover(Context& context, const MoveFlags& flags) {
                                                 .accept_loss = flags.accept_loss},
                                                options);
   if (!result.ok()) {
-    return context.Fail(kCommand, result);
+    return FailAtMetaLeader(context, kCommand, result);
   }
   PrintRecovery(context, flags, candidates, *survivor, result);
   return kExitDone;

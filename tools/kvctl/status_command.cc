@@ -10,6 +10,7 @@
 #include "fmt/chrono.h"
 #include "fmt/format.h"
 #include "nlohmann/json.hpp"
+#include "tools/kvctl/cluster_survivor.h"
 #include "tools/kvctl/commands.h"
 #include "tools/kvctl/duration.h"
 #include "tools/kvctl/node_answers.h"
@@ -38,10 +39,11 @@ Json StatusJson(const NodeAnswers& answers, const NodeAnswers* before) {
 std::string StatusText(const Context& context, const NodeAnswers& answers,
                        const NodeAnswers* before) {
   const uint64_t leader = MetaLeader(answers.state);
-  return fmt::format("cluster {}, epoch {}, meta leader {}\n{}\n\n{}\n{}", answers.state.cluster_id,
-                     answers.state.epoch, leader == 0 ? "unknown" : fmt::to_string(leader),
-                     HealthLine(answers), NodeTable(answers, before).Aligned(context.colour()),
-                     KeyspaceTable(answers.state.keyspaces).Aligned(false));
+  return fmt::format(
+      "cluster {}, epoch {}, meta leader {}\n{}\n{}\n{}\n{}", answers.state.cluster_id,
+      answers.state.epoch, leader == 0 ? "unknown" : fmt::to_string(leader), HealthLine(answers),
+      ClusterStateNotes(answers), NodeTable(answers, before).Aligned(context.colour()),
+      KeyspaceTable(answers.state.keyspaces).Aligned(false));
 }
 
 std::string Now() { return fmt::format("{:%Y-%m-%dT%H:%M:%SZ}", fmt::gmtime(std::time(nullptr))); }

@@ -1,0 +1,100 @@
+"""Two of three nodes are lost with their disks; the cluster goes on from the third, and grows again."""
+
+import json
+import unittest
+
+from cluster import CANNOT_SERVE, DONE, PATIENCE_S, REFUSED, USAGE, ClusterTest, Result, wait_until
+
+PARTITIONS = 4
+RECORDS = {f"k{i}": f"v{i}" for i in range(100)}
+
+
+class ClusterRecoverTest(ClusterTest):
+
+    def setUp(self) -> None:
+        self.cluster = self.new_cluster(3)
+        self.cluster.start_and_init()
+        self.left = self.cluster.nodes
+        wait_until(lambda: len(self.cluster.status()["meta_nodes"]) == 3, PATIENCE_S, "three voters")
+        self.cluster.create_keyspace("t", "--partitions", str(PARTITIONS))
+        lines = "".join(json.dumps({"key": key, "value": value}) + "\n" for key, value in RECORDS.items())
+        self.assert_code(DONE, self.cluster.kvctl_again("import", "t", "-", stdin=lines.encode()))
+        wait_until(self.is_whole, PATIENCE_S, "all replicas have all")
+
+    def once(self, *words: str, output: str = "json") -> Result:
+        return self.cluster.kvctl(*words, endpoints=self.left, output=output)
+
+    def kvctl(self, *words: str, output: str = "json") -> Result:
+        result = self.cluster.kvctl_again(*words, endpoints=self.left, output=output)
+        self.assert_code(DONE, result)
+        return result
+
+    def is_whole(self) -> bool:
+        return all(len(each["replicas"]) == 3 and each["leader_node"]
+                   and len({replica["applied_index"] for replica in each["replicas"]}) == 1
+                   for each in self.kvctl("partition", "list", "t").json()["partitions"])
+
+    def export(self) -> dict[str, str]:
+        lines = self.kvctl("export", "t", output="jsonl").output.splitlines()
+        return {each["key"]: each["value"] for each in map(json.loads, lines)}
+
+    def goes_on_from(self, index: int) -> None:
+        refused = self.once("cluster", "recover", "--accept-loss")
+        self.assert_code(REFUSED, refused)
+        self.assertIn("majority", refused.errors)
+        survivor = self.cluster.nodes[index]
+        ids = {node["address"]: node["id"] for node in self.cluster.status()["nodes"]}
+        lost = sorted(number for address, number in ids.items() if address != survivor.address)
+        for node in self.cluster.nodes:
+            if node is not survivor:
+                node.kill()
+        self.left = [survivor]
+
+        def is_planned() -> bool:
+            result = self.once("cluster", "recover", "--dry-run")
+            return result.code == DONE and result.json()["missing_nodes"] == lost
+
+        wait_until(is_planned, PATIENCE_S, "the dry run finds both missing")
+        wait_until(lambda: self.once("partition", "recover", "t", "0", "--dry-run").code != REFUSED, PATIENCE_S,
+                   "the partition has no leader")
+        useless = self.once("partition", "recover", "t", "0", "--dry-run")
+        self.assert_code(CANNOT_SERVE, useless)
+        self.assertIn("kvctl cluster recover", useless.errors)
+        self.assertIn("cannot be changed", self.kvctl("status", output="table").output)
+        self.assert_code(USAGE, self.once("cluster", "recover"))
+        text = self.kvctl("cluster", "recover", "--dry-run", output="table").output
+        print(text, flush=True)
+        self.assertLessEqual(max(map(len, text.splitlines())), 80)
+        self.assertEqual({node["line"] for node in self.kvctl("status").json()["nodes"]}, {0})
+
+        done = self.kvctl("cluster", "recover", "--accept-loss").json()
+        self.assertEqual((done["from_node"], done["changed"]), (ids[survivor.address], True))
+        self.assertGreater(done["line"], 0)
+        for number in lost:
+            self.assertEqual(self.kvctl("node", "remove", str(number), "--yes").json()["last_copies"], [])
+        self.assert_code(REFUSED, self.once("cluster", "recover", "--accept-loss"))
+        for partition in range(PARTITIONS):
+            self.kvctl("partition", "recover", "t", str(partition), "--accept-loss")
+        self.assertEqual(self.export(), RECORDS)
+
+        for name in ("new-1", "new-2"):
+            node = self.cluster.add_node(name)
+            node.join = [survivor.peer_address]
+            node.start()
+            node.wait_ready()
+            self.left.append(node)
+        wait_until(lambda: self.is_whole() and len(self.kvctl("status").json()["meta_nodes"]) == 3
+                   and not self.kvctl("tasks").json()["tasks"], PATIENCE_S, "three replicas and voters again")
+        self.left.pop(0).kill()
+        self.kvctl("put", "t", "k0", "later")
+        self.assertEqual(self.export(), {**RECORDS, "k0": "later"})
+
+    def test_from_the_node_that_led(self) -> None:
+        self.goes_on_from(0)
+
+    def test_from_a_node_that_followed(self) -> None:
+        self.goes_on_from(2)
+
+
+if __name__ == "__main__":
+    unittest.main()
