@@ -9,6 +9,7 @@
 #include "server/storage/byte_codec.h"
 #include "server/storage/envelope.h"
 #include "server/storage/key_format.h"
+#include "server/storage/state_row.h"
 
 namespace quorate {
 namespace {
@@ -92,8 +93,14 @@ void ApplyBatch::CloseRecords() {
 }
 
 void ApplyBatch::PutClusterState(ReplicaId replica, std::string_view state) {
-  batch_->Put(RecordKey(replica, RecordKind::kMeta, kClusterStateName),
-              SealRecord(replica, std::string(state)));
+  for (const auto& [name, content] : StateRecordsOf(state)) {
+    const std::string key = RecordKey(replica, RecordKind::kMeta, name);
+    if (content) {
+      batch_->Put(key, SealRecord(replica, std::string(*content)));
+    } else {
+      batch_->Delete(key);
+    }
+  }
 }
 
 void ApplyBatch::Clear() {

@@ -51,7 +51,7 @@ class ApplyBatch {
   // one that is deleted never comes back.
   uint64_t PutRequestRow(ReplicaId replica, const internal::v1::RequestRow& row);
   void DeleteRequestRecord(ReplicaId replica, uint64_t record);
-  // The cluster state as the meta group's replica has applied it.
+  // The cluster state as the meta group's replica has applied it: a text of state_row.h.
   void PutClusterState(ReplicaId replica, std::string_view state);
 
   void Clear();

@@ -14,6 +14,7 @@
 #include "server/storage/key_format.h"
 #include "server/storage/rocks.h"
 #include "server/storage/rocks_figures.h"
+#include "server/storage/state_row.h"
 
 namespace quorate {
 namespace {
@@ -467,19 +468,23 @@ absl::StatusOr<std::vector<StoredRequestRow>> DataStore::LoadRequestRows(Replica
 }
 
 absl::StatusOr<std::string> DataStore::LoadClusterState(ReplicaId replica) const {
-  auto bytes = GetRecord(RecordKey(replica, RecordKind::kMeta, kClusterStateName));
-  if (!bytes.ok()) {
-    return bytes.status();
-  }
-  if (!bytes->has_value()) {
-    return std::string();
-  }
-  std::string_view content = **bytes;
-  if (!CheckAndStripChecksum(&content, replica.value())) {
+  auto text =
+      ReadStateText([&](const std::string& name) -> absl::StatusOr<std::optional<std::string>> {
+        auto bytes = GetRecord(RecordKey(replica, RecordKind::kMeta, name));
+        if (!bytes.ok() || !bytes->has_value()) {
+          return bytes;
+        }
+        std::string_view content = **bytes;
+        if (!CheckAndStripChecksum(&content, replica.value())) {
+          return absl::DataLossError(fmt::format("damaged record of the cluster state: {}", name));
+        }
+        return std::string(content);
+      });
+  if (absl::IsDataLoss(text.status())) {
     return absl::DataLossError(
-        fmt::format("replica {}: damaged record of the cluster state", replica.value()));
+        fmt::format("replica {}: {}", replica.value(), std::string(text.status().message())));
   }
-  return std::string(content);
+  return text;
 }
 
 absl::StatusOr<std::vector<ReplicaId>> DataStore::ListReplicas() const {

@@ -156,7 +156,7 @@ class DataStore {
   // In the order of their log index; those before `from` (ReplicaMeta.requests_from) are forgotten.
   [[nodiscard]] absl::StatusOr<std::vector<StoredRequestRow>> LoadRequestRows(
       ReplicaId replica, uint64_t from = 0) const;
-  // Empty: none stored.
+  // A text of state_row.h; empty: none stored. Not while the replica applies.
   [[nodiscard]] absl::StatusOr<std::string> LoadClusterState(ReplicaId replica) const;
 
   // Incarnations that have any record here, ascending; for removing those that no placement names.

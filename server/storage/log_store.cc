@@ -15,6 +15,7 @@
 #include "server/storage/manifest_mark.h"
 #include "server/storage/rocks.h"
 #include "server/storage/rocks_figures.h"
+#include "server/storage/state_row.h"
 
 namespace quorate {
 namespace {
@@ -388,6 +389,19 @@ absl::Status LogStore::PutNodeRecord(std::string_view name, std::string_view byt
   }
   durable_batch_ = number;
   return absl::OkStatus();
+}
+
+absl::Status LogStore::WriteNodeRecords(const std::vector<StateRecord>& records) {
+  rocksdb::WriteBatch batch;
+  for (const auto& [name, content] : records) {
+    if (content) {
+      batch.Put(NodeRecordKey(name), SealNodeRecord(name, *content));
+    } else {
+      batch.Delete(NodeRecordKey(name));
+    }
+  }
+  MutexLock lock(&write_mutex_);
+  return Write(batch, /*sync=*/true);
 }
 
 absl::StatusOr<std::optional<std::string>> LogStore::GetNodeRecord(std::string_view name) const {

@@ -36,6 +36,7 @@ namespace quorate {
 class ManifestMark;
 
 struct LogHead;
+struct StateRecord;
 
 struct LogGroupInfo {
   GroupId group;
@@ -113,6 +114,8 @@ class LogStore {
   // what they are. With it the number of the last batch becomes no less than `batch_at_least`.
   absl::Status PutNodeRecord(std::string_view name, std::string_view bytes,
                              uint64_t batch_at_least = 0);
+  // All of them or none.
+  absl::Status WriteNodeRecords(const std::vector<StateRecord>& records);
   [[nodiscard]] absl::StatusOr<std::optional<std::string>> GetNodeRecord(
       std::string_view name) const;
 

@@ -4,13 +4,14 @@
 
 #include "server/storage/byte_codec.h"
 #include "server/storage/log_store.h"
+#include "server/storage/rocks.h"
+#include "server/storage/state_row.h"
 
 namespace quorate {
 namespace {
 
 constexpr uint64_t kIdentityFormat = 1;
 constexpr std::string_view kIdentityName = "identity";
-constexpr std::string_view kClusterName = "cluster";
 constexpr uint64_t kRolledBackFormat = 1;
 constexpr std::string_view kRolledBackName = "rolled_back";
 constexpr uint64_t kMachineFormat = 1;
@@ -136,15 +137,20 @@ absl::Status NodeRecords::SaveMachine(const MachineRecord& machine) {
 }
 
 absl::StatusOr<std::string> NodeRecords::LoadClusterCache() const {
-  auto stored = store_->GetNodeRecord(kClusterName);
-  if (!stored.ok()) {
-    return stored.status();
+  bool advised = false;  // the store's own errors are
+  auto text = ReadStateText([&](const std::string& name) {
+    auto record = store_->GetNodeRecord(name);
+    advised = !record.ok();
+    return record;
+  });
+  if (!text.ok() && !advised) {
+    return AdviseIfDamaged(text.status());
   }
-  return stored->value_or("");
+  return text;
 }
 
 absl::Status NodeRecords::SaveClusterCache(std::string_view state) {
-  return store_->PutNodeRecord(kClusterName, state);
+  return store_->WriteNodeRecords(StateRecordsOf(state));
 }
 
 }  // namespace quorate

@@ -76,7 +76,7 @@ class NodeRecords {
   absl::Status SaveMachine(const MachineRecord& machine);
 
   // The last cluster state this node has seen, encoded, so that a restarted node knows its peers.
-  // Empty: none.
+  // Texts of state_row.h; empty: none.
   [[nodiscard]] absl::StatusOr<std::string> LoadClusterCache() const;
   absl::Status SaveClusterCache(std::string_view state);
 
