@@ -61,6 +61,10 @@ void OwnerStream::OnView(std::shared_ptr<const ClusterView> view) {
 OwnerStream::SharedTask OwnerStream::TaskOf(const ClusterView& view,
                                             const kv::v1::Keyspace& keyspace,
                                             const kv::v1::PartitionPlacement& placement) {
+  // Each change of the state asks this of all partitions, and few of them move.
+  if (placement.coming().empty()) {
+    return nullptr;
+  }
   auto task = std::make_shared<Task>();
   for (const kv::v1::ReplicaRef& replica : placement.coming()) {
     task->coming.emplace_back(replica.incarnation());

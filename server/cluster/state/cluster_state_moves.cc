@@ -30,14 +30,9 @@ struct KeyspacePlace {
 
 // Nulls: not there. Not for the meta group.
 KeyspacePlace FindGroup(ClusterState* state, uint64_t group_id) {
-  for (kv::v1::Keyspace& keyspace : *state->mutable_keyspaces()) {
-    for (PartitionPlacement& placement : *keyspace.mutable_partitions()) {
-      if (placement.group_id() == group_id) {
-        return {.keyspace = &keyspace, .placement = &placement};
-      }
-    }
-  }
-  return {};
+  const GroupPlace place = FindGroupPlace(*state, group_id);
+  return {.keyspace = const_cast<kv::v1::Keyspace*>(place.keyspace),
+          .placement = const_cast<PartitionPlacement*>(place.placement)};
 }
 
 // Owners of a quorum partition come one at a time.
@@ -73,14 +68,8 @@ void StorePlacement(ClusterState* state, PartitionPlacement placement) {
 }
 
 uint32_t ReplicasWanted(const ClusterState& state, uint64_t group_id) {
-  for (const kv::v1::Keyspace& keyspace : state.keyspaces()) {
-    for (const PartitionPlacement& placement : keyspace.partitions()) {
-      if (placement.group_id() == group_id) {
-        return keyspace.policy().replicas();
-      }
-    }
-  }
-  return 0;
+  const kv::v1::Keyspace* const keyspace = FindGroupPlace(state, group_id).keyspace;
+  return keyspace == nullptr ? 0 : keyspace->policy().replicas();
 }
 
 absl::Status NoSuchGroup(uint64_t group_id) {
