@@ -17,6 +17,8 @@ quorate_library(quorate_node SOURCES node.cc node_metrics.cc
           RocksDB::rocksdb-shared fmt::fmt)
 quorate_test(node_metrics_test ONE_THREAD SOURCES node_metrics_test.cc
   DEPENDS quorate_node quorate_runtime_testing)
+quorate_test(state_scale_test ONE_THREAD SOURCES state_scale_test.cc
+  DEPENDS quorate_admin quorate_storage quorate_runtime_testing RocksDB::rocksdb-shared)
 
 quorate_library(quorate_node_options SOURCES node_options.cc node_options_config.cc node_options_values.cc
   DEPENDS quorate_runtime absl::statusor fmt::fmt)

@@ -15,6 +15,7 @@
 #include "server/cluster/state/cluster_view.h"
 #include "server/cluster/state/meta_group.h"
 #include "server/cluster/state/state_keeper.h"
+#include "server/cluster/state/stored_state.h"
 #include "server/exchange/page_exchange.h"
 #include "server/exchange/read_index_exchange.h"
 #include "server/exchange/replica_reader.h"
@@ -52,6 +53,7 @@ struct Node::Parts {
   NodeIdentity identity;  // as of this start
   ReplicaHost::Options replication;
   internal::v1::ClusterState cached;
+  StoredState stored;  // where that was read from
 
   // What serves calls goes by it, and by `calls`, which has it in the place of the clock and of the
   // control loop's timers: a stop ends them all.
@@ -177,11 +179,14 @@ absl::Status Node::LoadRecords() {
   if (!cached.ok()) {
     return cached.status();
   }
-  if (!parts.cached.ParseFromString(*cached)) {
-    return absl::DataLossError(fmt::format(
-        "the cluster state stored in {} cannot be read: wipe the folder and let the node join anew",
-        options_.data_dir));
+  const auto stored = StoredState::Read(*cached, &parts.cached);
+  if (!stored.ok()) {
+    return absl::DataLossError(
+        fmt::format("the cluster state stored in {} cannot be read ({}): wipe the folder and let "
+                    "the node join anew",
+                    options_.data_dir, std::string(stored.status().message())));
   }
+  parts.stored = *stored;
   if (parts.cached.format() > kClusterStateFormat) {
     return absl::FailedPreconditionError(
         fmt::format("the cluster state stored in {} has format {}, this version knows {}: start a "
@@ -245,7 +250,7 @@ void Node::Compose() {
 
 void Node::ComposeReplicas() {
   Parts& parts = *parts_;
-  parts.state_keeper = std::make_unique<StateKeeper>(runtime_, parts.records.get());
+  parts.state_keeper = std::make_unique<StateKeeper>(runtime_, parts.records.get(), parts.stored);
   parts.meta = std::make_unique<MetaGroup>(parts.state_keeper.get());
   parts.host = ReplicaHost::Create(runtime_, parts.replication,
                                    {.data = parts.data.get(),

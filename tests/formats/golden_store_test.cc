@@ -1,10 +1,11 @@
-// Method: opens a copy of a folder that an earlier build wrote (tests/formats/v1, v2). Oracle: all
-// that golden_content.h says is there, byte for byte. A failure means that data of users would be
-// lost or refused: give the format a new number and keep reading the old one.
+// Method: opens a copy of a folder that an earlier build wrote (tests/formats/v1, v2, v3). Oracle:
+// all that golden_content.h says is there, byte for byte. A failure means that data of users would
+// be lost or refused: give the format a new number and keep reading the old one.
 #include <gtest/gtest.h>
 
 #include <filesystem>
 
+#include "server/cluster/state/stored_state.h"
 #include "server/storage/data_store.h"
 #include "server/storage/log_store.h"
 #include "server/storage/test_folder.h"
@@ -19,6 +20,16 @@ class GoldenStoreTest : public testing::TestWithParam<std::string> {
     std::filesystem::copy(std::string(QUORATE_GOLDEN_FOLDER) + "/" + GetParam(), folder_.Sub("old"),
                           std::filesystem::copy_options::recursive);
   }
+  static void ExpectClusterState(const std::string& text) {
+    if (GetParam() < "v3") {
+      EXPECT_EQ(text, kClusterState);
+      return;
+    }
+    internal::v1::ClusterState state;
+    ASSERT_TRUE(StoredState::Read(text, &state).ok());
+    EXPECT_EQ(state.SerializeAsString(), Encoded<internal::v1::ClusterState>(kStateAfterRow));
+  }
+
   TestFolder folder_;
 };
 
@@ -47,7 +58,7 @@ TEST_P(GoldenStoreTest, LogOpens) {
   }
   const NodeRecords records(store->get());
   EXPECT_EQ(records.LoadIdentity().value(), Identity());
-  EXPECT_EQ(records.LoadClusterCache().value(), kClusterState);
+  ExpectClusterState(records.LoadClusterCache().value());
 }
 
 TEST_P(GoldenStoreTest, DataOpens) {
@@ -66,10 +77,10 @@ TEST_P(GoldenStoreTest, DataOpens) {
   ASSERT_EQ(rows.size(), 1u);
   EXPECT_EQ(rows[0].row.request_id().sequence(), 6u);
   EXPECT_EQ(rows[0].row.result().version(), kVersion.ToBytes());
-  EXPECT_EQ((*store)->LoadClusterState(kReplica).value(), kClusterState);
+  ExpectClusterState((*store)->LoadClusterState(kReplica).value());
 }
 
-INSTANTIATE_TEST_SUITE_P(Formats, GoldenStoreTest, testing::Values("v1", "v2"),
+INSTANTIATE_TEST_SUITE_P(Formats, GoldenStoreTest, testing::Values("v1", "v2", "v3"),
                          [](const auto& format) { return format.param; });
 
 }  // namespace

@@ -6,9 +6,11 @@
 #include <cstdio>
 #include <filesystem>
 
+#include "internal/v1/cluster_state.pb.h"
 #include "raft/check.h"
 #include "server/storage/data_store.h"
 #include "server/storage/log_store.h"
+#include "server/storage/state_row.h"
 #include "tests/formats/golden_content.h"
 
 namespace quorate::golden {
@@ -21,6 +23,15 @@ StoreOptions Options(const std::string& path) {
   // Nothing of the machine goes into the tree.
   options.adjust = [](rocksdb::Options& rocks) { rocks.db_host_id.clear(); };
   return options;
+}
+
+std::vector<std::string> RowTexts() {
+  StateRow row;
+  std::vector<std::string> texts = {row.Begin(Encoded<internal::v1::ClusterState>(kRowBase))};
+  for (const char* const delta : kRowDeltas) {
+    texts.push_back(row.Append({Encoded<internal::v1::ClusterDelta>(delta)}));
+  }
+  return texts;
 }
 
 void WriteLog(const std::string& path) {
@@ -36,7 +47,9 @@ void WriteLog(const std::string& path) {
       {{.group = kGroup, .hard_state = kHardState, .entries = {entries[1], entries[2]}}}));
   NodeRecords records(store.get());
   Must(records.SaveIdentity(Identity()));
-  Must(records.SaveClusterCache(kClusterState));
+  for (const std::string& text : RowTexts()) {
+    Must(records.SaveClusterCache(text));
+  }
 }
 
 void WriteData(const std::string& path) {
@@ -58,7 +71,9 @@ void WriteData(const std::string& path) {
   row.mutable_result()->set_version(kVersion.ToBytes());
   row.set_index(1);
   batch.PutRequestRow(kReplica, row);
-  batch.PutClusterState(kReplica, kClusterState);
+  for (const std::string& text : RowTexts()) {
+    batch.PutClusterState(kReplica, text);
+  }
   Must(store->Apply(batch));
 }
 

@@ -204,8 +204,11 @@ bool ApplyDelta(ClusterState* state, const ClusterDelta& delta) {
   for (const Keyspace& keyspace : delta.keyspaces()) {
     ChangeKeyspace(keyspace, state);
   }
-  std::sort(keyspaces->begin(), keyspaces->end(),
-            [](const Keyspace& a, const Keyspace& b) { return a.name() < b.name(); });
+  // A start applies thousands of deltas, and hardly one of them adds a keyspace.
+  const auto by_name = [](const Keyspace& a, const Keyspace& b) { return a.name() < b.name(); };
+  if (!std::is_sorted(keyspaces->begin(), keyspaces->end(), by_name)) {
+    std::sort(keyspaces->begin(), keyspaces->end(), by_name);
+  }
   return true;
 }
 

@@ -19,14 +19,13 @@ absl::Status MetaGroup::ApplyCluster(const internal::v1::ClusterCommand& command
   const uint64_t before = state_.epoch();
   absl::Status status = ApplyClusterCommand(&state_, command);
   if (state_.epoch() != before) {
-    state_.SerializeToString(new_state);
     // Not stored here yet, but committed: no crash takes it back.
-    OfferChange(command);
+    *new_state = stored_.Write(state_, OfferChange(command));
   }
   return status;
 }
 
-void MetaGroup::OfferChange(const internal::v1::ClusterCommand& command) {
+std::vector<std::string> MetaGroup::OfferChange(const internal::v1::ClusterCommand& command) {
   std::vector<internal::v1::ClusterDelta> deltas;
   std::shared_ptr<const SharedState> after;
   if (auto delta = DeltaOf(command, state_); delta && shared_ != nullptr) {
@@ -39,16 +38,25 @@ void MetaGroup::OfferChange(const internal::v1::ClusterCommand& command) {
     after = std::make_shared<const SharedState>(state_);
   }
   shared_ = std::move(after);
+  std::vector<std::string> encoded;
+  if (!deltas.empty()) {
+    encoded.push_back(deltas.front().SerializeAsString());
+  }
   keeper_->Offer(shared_, std::move(deltas));
+  return encoded;
 }
 
 void MetaGroup::RestoreCluster(const std::string& state) {
   internal::v1::ClusterState restored;
-  damaged_ = !restored.ParseFromString(state) || restored.format() > kClusterStateFormat;
+  const auto stored = StoredState::Read(state, &restored);
+  damaged_ = !stored.ok() || restored.format() > kClusterStateFormat;
   if (damaged_) {
-    LogError("meta_group/damaged", {{"bytes", state.size()}, {"format", restored.format()}});
+    LogError("meta_group/damaged", {{"bytes", state.size()},
+                                    {"format", restored.format()},
+                                    {"read", stored.status().ToString()}});
     return;
   }
+  stored_ = *stored;
   state_ = std::move(restored);
   shared_ = nullptr;
   if (state_.epoch() != 0) {

@@ -4,15 +4,19 @@
 
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "internal/v1/cluster_state.pb.h"
 #include "server/cluster/state/shared_state.h"
 #include "server/cluster/state/state_keeper.h"
+#include "server/cluster/state/stored_state.h"
 #include "server/replication/cluster_applier.h"
 
 namespace quorate {
 
+// What it gives to be stored, and is restored from, are texts of StoredState.
+//
 // Owned by the node, given to its ReplicaHost. Called on the apply loop only.
 class MetaGroup final : public ClusterApplier {
  public:
@@ -25,12 +29,14 @@ class MetaGroup final : public ClusterApplier {
 
  private:
   // What the keeper gets has its own memory, of which only what the command changed is new.
-  void OfferChange(const internal::v1::ClusterCommand& command);
+  // Returns the delta, encoded, if there is one.
+  std::vector<std::string> OfferChange(const internal::v1::ClusterCommand& command);
 
   StateKeeper* const keeper_;
   internal::v1::ClusterState state_;
   // As `state_`; null before there is one.
   std::shared_ptr<const SharedState> shared_;
+  StoredState stored_;  // in the replica's data
   // The stored state could not be read: nothing can be applied to it.
   bool damaged_ = false;
 };

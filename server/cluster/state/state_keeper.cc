@@ -19,6 +19,7 @@ std::pair<uint64_t, uint64_t> RefusalKeyOf(const internal::v1::StateMark& mark) 
 
 void StateKeeper::Start(std::shared_ptr<const SharedState> stored, ViewListener* adopter) {
   newest_ = std::move(stored);
+  written_epoch_ = newest_epoch();
   adopter_ = adopter;
 }
 
@@ -105,8 +106,10 @@ void StateKeeper::Write() {
   writing_ = true;
   newest_waits_ = false;
   auto view = std::make_shared<const ClusterView>(newest_, self_);
-  disk_->Post([this, view = std::move(view)]() mutable {
-    const absl::Status saved = records_->SaveClusterCache(view->state().SerializeAsString());
+  auto deltas = recent_.Between(std::exchange(written_epoch_, view->epoch()), view->epoch());
+  disk_->Post([this, view = std::move(view), deltas = std::move(deltas)]() mutable {
+    // Behind a write that failed the store takes none, so no row is left with a gap.
+    const absl::Status saved = records_->SaveClusterCache(stored_.Write(view->state(), deltas));
     control_->Post([this, view = std::move(view), saved]() mutable {
       writing_ = false;
       if (!saved.ok()) {

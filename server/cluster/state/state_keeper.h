@@ -15,6 +15,7 @@
 #include "server/cluster/state/cluster_view.h"
 #include "server/cluster/state/recent_changes.h"
 #include "server/cluster/state/shared_state.h"
+#include "server/cluster/state/stored_state.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/node_records.h"
 
@@ -25,11 +26,16 @@ namespace quorate {
 // would remove that replica with the data it had acknowledged.
 //
 // Disk writes run on the log writer's loop, one at a time; of several states that arrive meanwhile
-// the newest is taken. Owned by the node. Control loop, but for what says otherwise.
+// the newest is taken, and what led there is written (stored_state.h). Owned by the node. Control
+// loop, but for what says otherwise.
 class StateKeeper {
  public:
-  StateKeeper(const Runtime& runtime, NodeRecords* records)
-      : control_(runtime.workers[0]), disk_(runtime.log_writer), records_(records) {}
+  // `stored`: as it was read from `records`. Without it the first state is written whole.
+  StateKeeper(const Runtime& runtime, NodeRecords* records, StoredState stored = {})
+      : control_(runtime.workers[0]),
+        disk_(runtime.log_writer),
+        records_(records),
+        stored_(stored) {}
 
   // Once, before the first Offer; the caller's thread. `stored` is the state that is stored
   // already; null: none. `adopter` is told of each later one that is durable. One that could not be
@@ -75,6 +81,9 @@ class StateKeeper {
   Executor* const control_;
   Executor* const disk_;
   NodeRecords* const records_;
+  StoredState stored_;  // the log writer's loop
+  // Of the state that was last given to the disk.
+  uint64_t written_epoch_ = 0;
   ViewListener* adopter_ = nullptr;
   bool stopped_ = false;
   NodeId self_;

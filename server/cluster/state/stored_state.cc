@@ -1,0 +1,62 @@
+#include "server/cluster/state/stored_state.h"
+
+#include <algorithm>
+
+#include "fmt/format.h"
+#include "server/cluster/state/cluster_delta.h"
+#include "server/cluster/state/cluster_state.h"
+
+namespace quorate {
+namespace {
+
+bool ParseStored(std::string_view bytes, google::protobuf::Message* message) {
+  return message->ParseFromArray(bytes.data(), static_cast<int>(bytes.size()));
+}
+
+}  // namespace
+
+absl::StatusOr<StoredState> StoredState::Read(std::string_view text,
+                                              internal::v1::ClusterState* state) {
+  std::vector<std::string_view> parts;
+  const auto row = StateRow::Of(text, &parts);
+  if (!ParseStored(row ? parts.front() : text, state)) {
+    return absl::DataLossError("it is no cluster state");
+  }
+  StoredState stored;
+  if (!row) {
+    return stored;
+  }
+  stored.row_ = *row;
+  stored.room_ = parts.front().size();
+  // Their sums are not looked at: another version of the program may encode a state differently.
+  internal::v1::ClusterDelta delta;
+  for (size_t number = 1; number < parts.size(); ++number) {
+    if (!ParseStored(parts[number], &delta) || !ApplyDelta(state, delta)) {
+      return absl::DataLossError(fmt::format("change {} of {} does not go on from epoch {}", number,
+                                             parts.size() - 1, state->epoch()));
+    }
+    stored.room_ -= std::min(stored.room_, parts[number].size() + kRecordWeight);
+  }
+  return stored;
+}
+
+std::string StoredState::Write(const internal::v1::ClusterState& state,
+                               const std::vector<std::string>& deltas) {
+  if (FeatureLevelIn(state) < kDeltasFrom) {
+    room_ = 0;
+    return state.SerializeAsString();
+  }
+  size_t weight = 0;
+  for (const std::string& delta : deltas) {
+    weight += delta.size() + kRecordWeight;
+  }
+  if (!deltas.empty() && weight <= room_) {
+    room_ -= weight;
+    return row_.Append(deltas);
+  }
+  const std::string base = state.SerializeAsString();
+  room_ = base.size();
+  return row_.Begin(base);
+}
+
+}  // namespace quorate
