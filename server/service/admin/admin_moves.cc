@@ -223,6 +223,7 @@ NodeSights NodeAdminService::SightsOf(const ClusterView& view) const {
   for (const internal::v1::NodeRecord& record : view.state().nodes()) {
     const NodeId node_id(record.node().node_id());
     sights[node_id].alive = parts_.liveness->SeemsAlive(node_id);
+    sights[node_id].disk = parts_.liveness->DiskOf(node_id);
   }
   return sights;
 }

@@ -8,6 +8,7 @@
 
 #include "fmt/format.h"
 #include "server/cluster/state/cluster_state_moves.h"
+#include "server/cluster/state/disk_rooms.h"
 #include "server/cluster/state/mendings.h"
 #include "server/cluster/state/move_end.h"
 #include "server/placement/load_bounds.h"
@@ -56,6 +57,7 @@ class Explainer {
         keyspace_(*place.keyspace),
         placement_(*place.placement),
         standings_(state, sights),
+        rooms_(state, sights),
         nodes_(UndrainedNodes(state)),
         tree_(nodes_.nodes()),
         next_(MendingOf(state, sights, placement_)),
@@ -133,9 +135,11 @@ class Explainer {
     if (standings_.IsRemoved(replica)) {
       return "; the node was removed";
     }
-    return fmt::format("{}{}{}", standings_.IsDrained(replica) ? "; the node is drained" : "",
-                       standings_.SightOf(replica).alive ? "" : "; the node does not answer",
-                       standings_.IsDamaged(replica) ? "; it is damaged" : "");
+    return fmt::format(
+        "{}{}{}{}", standings_.IsDrained(replica) ? "; the node is drained" : "",
+        standings_.SightOf(replica).alive ? "" : "; the node does not answer",
+        standings_.SightOf(replica).disk.failed ? "; the node's store has failed" : "",
+        standings_.IsDamaged(replica) ? "; it is damaged" : "");
   }
 
   [[nodiscard]] std::string Fate(const kv::v1::ReplicaRef& now,
@@ -183,6 +187,14 @@ class Explainer {
     }
     if (sight.gone) {
       return "it has been silent for long, and gets no replicas until it is back";
+    }
+    if (sight.disk.failed) {
+      return "its store has failed, and it gets no replicas until it is started again";
+    }
+    if (const DiskFit fit = rooms_.FitOn(id, placement_.group_id()); fit != DiskFit::kRoom) {
+      return fmt::format("disk: it would be more than {} % full with this replica{}",
+                         kDiskPercentMax,
+                         fit == DiskFit::kNone ? "" : ", so it is a last resort only");
     }
     const NodeIndex index = *nodes_.IndexOf(id);
     return fmt::format("{}{}; it has {} replicas of the keyspace, its bounds are {} to {}",
@@ -251,6 +263,7 @@ class Explainer {
   const kv::v1::Keyspace& keyspace_;
   const kv::v1::PartitionPlacement& placement_;
   const NodeStandings standings_;
+  const DiskRooms rooms_;
   const NodeList nodes_;
   const ZoneTree tree_;
   const Mending next_;

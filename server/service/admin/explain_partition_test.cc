@@ -75,6 +75,15 @@ TEST_F(ExplainPartitionTest, TellsWhyNodesGetNone) {
   EXPECT_THAT(Of(7), HasSubstr("it has 0 replicas of the keyspace, its bounds are 0 to 1"));
 }
 
+TEST_F(ExplainPartitionTest, TellsDisksThatTakeNone) {
+  AddKeyspace("orders", {{1, 2, 3}});
+  Sight(1).disk = {.total_bytes = 1'000'000'000, .free_bytes = 900'000'000};
+  Sight(4).disk = {.total_bytes = 1'000'000'000, .free_bytes = 100'000'000};
+  EXPECT_THAT(Of(4), HasSubstr("more than 80 % full"));
+  Sight(4).disk.failed = true;
+  EXPECT_THAT(Of(4), HasSubstr("store has failed"));
+}
+
 TEST_F(ExplainPartitionTest, TellsWhatHoldsItUp) {
   AddNode(5, "b");
   AddKeyspace("orders", {{1, 2, 3}});

@@ -185,7 +185,7 @@ OpenTask TaskOfChange(const ClusterState& state, const Keyspace& keyspace,
   open.mark = task.done() + (second ? all + 1 : 0);
   std::vector<NodeId> silent;
   std::copy_if(awaited.begin(), awaited.end(), std::back_inserter(silent),
-               [&nodes](NodeId node) { return !nodes.SightOf(node).alive; });
+               [&nodes](NodeId node) { return !nodes.SightOf(node).IsThere(); });
   task.set_stuck(!silent.empty());
   const std::string what =
       task.stuck()
