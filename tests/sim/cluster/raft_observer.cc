@@ -213,7 +213,10 @@ void RaftObserver::OnNewLife(const ReplicaSpec& spec, const raft::RaftNode& repl
   if (group->invariants == nullptr) {
     raft::Configuration configuration;
     for (const auto& [member, node] : spec.members) {
-      configuration.voters.push_back(member);
+      // A move may have begun before the first replica of the group was started.
+      if (spec.owner || !std::binary_search(spec.joined.begin(), spec.joined.end(), member)) {
+        configuration.voters.push_back(member);
+      }
     }
     std::sort(configuration.voters.begin(), configuration.voters.end());
     group->invariants =
