@@ -143,7 +143,8 @@ bool Group::MustStayAwake() const {
   if (!IsLeader()) {
     return false;
   }
-  if (writes_.size() > 0 || reads_.size() > 0 || office_.IsHandingOver() || spec_.moving) {
+  if (writes_.size() > 0 || reads_.size() > 0 || office_.IsHandingOver() || spec_.moving ||
+      HasStrayed(spec_, node_.configuration())) {
     return true;
   }
   // Leadership is to go back where it is wanted; see Office::Return.

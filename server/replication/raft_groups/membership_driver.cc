@@ -13,11 +13,21 @@ constexpr Duration kTellInterval = std::chrono::seconds(1);
 
 }  // namespace
 
+bool HasStrayed(const ReplicaSpec& spec, const raft::Configuration& configuration) {
+  // A higher epoch: it is the spec that is behind.
+  return !spec.moving && !spec.target_voters.empty() &&
+         configuration.epoch <= spec.placement_epoch &&
+         (configuration.voters != spec.target_voters || !configuration.learners.empty() ||
+          !configuration.outgoing.empty());
+}
+
 bool MembershipDriver::Drive(const ReplicaSpec& spec, raft::RaftNode* node, MonotonicTime now) {
   const bool leads = node->role() == raft::Role::kLeader;
   // Who was the only voter, and is to be it again, may lead no more because the others are silent.
   const bool alone = spec.target_voters == std::vector<ReplicaId>{spec.self};
-  if (!spec.moving || spec.target_voters.empty() || !(leads || alone)) {
+  const bool drives =
+      spec.moving ? leads || alone : leads && HasStrayed(spec, node->configuration());
+  if (!drives || spec.target_voters.empty()) {
     return false;
   }
   const raft::RaftStatus status = node->Status();
@@ -31,7 +41,7 @@ bool MembershipDriver::Drive(const ReplicaSpec& spec, raft::RaftNode* node, Mono
     }
     return false;
   }
-  const bool settled = leads && status.configuration.outgoing.empty() &&
+  const bool settled = spec.moving && leads && status.configuration.outgoing.empty() &&
                        status.configuration.epoch == spec.placement_epoch &&
                        status.configuration_index <= status.commit;
   if (!settled || (told_ && now - *told_ < kTellInterval)) {

@@ -10,6 +10,10 @@
 
 namespace quorate {
 
+// No move is open, and yet the group is not as its placement says: the cluster state was recovered
+// without a move that the group had made. Its leader takes it back.
+[[nodiscard]] bool HasStrayed(const ReplicaSpec& spec, const raft::Configuration& configuration);
+
 // Looks at the wish and at the log anew each time, so it goes on wherever an earlier leader, or an
 // earlier life of this one, was interrupted.
 //
