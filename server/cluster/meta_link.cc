@@ -1,6 +1,7 @@
 #include "server/cluster/meta_link.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "fmt/format.h"
@@ -134,22 +135,22 @@ void MetaLink::Propose(internal::v1::ClusterCommand command, MonotonicTime deadl
                         });
 }
 
+bool MetaLink::HearsMajority(const ClusterView& view) const {
+  const auto is_heard = [this, &view](const kv::v1::ReplicaRef& voter) {
+    const NodeId node(voter.node_id());
+    return node == view.self() || peers_.Of(node, view).has_value();
+  };
+  const auto most_of = [&is_heard](const auto& voters) {
+    return 2 * std::count_if(voters.begin(), voters.end(), is_heard) > voters.size();
+  };
+  return most_of(view.state().meta_replicas()) || most_of(view.state().meta_coming());
+}
+
 bool MetaLink::CanChange() const {
   const auto view = view_->Get();
-  if (view == nullptr || !IsLedHere() || proof_ == Proof::kWentBack) {
-    return false;
-  }
   // A quiet leader does not notice by itself that its followers are gone.
-  const auto has_majority = [this, &view](const auto& voters) {
-    return 2 * std::count_if(voters.begin(), voters.end(),
-                             [&](const kv::v1::ReplicaRef& voter) {
-                               const NodeId node(voter.node_id());
-                               return node == view->self() || peers_.Of(node, *view).has_value();
-                             }) >
-           voters.size();
-  };
-  return HeldBackBy(*view).empty() &&
-         (has_majority(view->state().meta_replicas()) || has_majority(view->state().meta_coming()));
+  return view != nullptr && IsLedHere() && proof_ != Proof::kWentBack && HearsMajority(*view) &&
+         HeldBackBy(*view).empty();
 }
 
 std::optional<NodeReadiness::Cause> MetaLink::Estrangement() const {
@@ -157,25 +158,31 @@ std::optional<NodeReadiness::Cause> MetaLink::Estrangement() const {
   if (view == nullptr) {
     return std::nullopt;
   }
-  const std::string recover =
-      "`kvctl cluster recover --node ID` goes on from the state of the node that you trust";
-  for (const auto& [node, peer] : peers_.All(*view)) {
-    if (peer.kinship != Kinship::kOther || !Contradicts(node, peer, *view)) {
-      continue;
-    }
-    if (peer.line > view->state().line()) {
+  const std::map<NodeId, PeerStates::Peer> peers = peers_.All(*view);
+  const bool ours_is_led =
+      IsLedHere() || std::any_of(peers.begin(), peers.end(), [](const auto& each) {
+        return each.second.kinship != Kinship::kOther && each.second.led;
+      });
+  for (const auto& [node, peer] : peers) {
+    const bool other = peer.kinship == Kinship::kOther;
+    if (peer.line > view->state().line() && other) {
       return NodeReadiness::Cause{
           .what = std::string(peer.refusal.message()),
           .fix =
-              "nothing was deleted here: save what you need, wipe the data folder and start the "
-              "node, which joins as a new one; or " +
-              recover};
+              "nothing was deleted here. `kvctl cluster recover --node ID` goes on from this "
+              "node's state instead; wipe its folder only once its partitions are whole without "
+              "it"};
     }
-    return NodeReadiness::Cause{
-        .what = fmt::format("node {} holds a cluster state of another history: this node's data "
-                            "folder, or that one's, went back in time",
-                            node.value()),
-        .fix = recover};
+    if (peer.line == view->state().line() &&
+        (Contradicts(node, peer, *view) || (other && peer.led && !ours_is_led))) {
+      return NodeReadiness::Cause{
+          .what = fmt::format("node {} holds a cluster state of another history: this node's data "
+                              "folder, or that one's, went back in time",
+                              node.value()),
+          .fix =
+              "`kvctl cluster recover --node ID` goes on from the state of the node that you "
+              "trust"};
+    }
   }
   if (proof_ == Proof::kWentBack && IsLedHere()) {
     return NodeReadiness::Cause{

@@ -61,6 +61,8 @@ class MetaLink {
                absl::AnyInvocable<void(absl::Status)> done) const;
   // This node leads, hears a majority of the voters, and nothing keeps it from making changes.
   [[nodiscard]] bool CanChange() const;
+  // Of the meta group's voters, this node counted.
+  [[nodiscard]] bool HearsMajority(const ClusterView& view) const;
   // The last change that was judged here, in this life, found the meta group no older than what
   // this node holds. One that changes nothing tells that, too.
   [[nodiscard]] bool IsProven() const { return proof_ == Proof::kSound; }

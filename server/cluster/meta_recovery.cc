@@ -56,7 +56,7 @@ void MetaRecovery::Stop() {
   stopped_ = true;
   for (Call& call : std::exchange(calls_, {})) {
     call.done(
-        StopsBeforeRecovery(call.line == 0 ? kv::v1::OUTCOME_NOT_DONE : kv::v1::OUTCOME_UNKNOWN));
+        StopsBeforeRecovery(call.epoch == 0 ? kv::v1::OUTCOME_NOT_DONE : kv::v1::OUTCOME_UNKNOWN));
   }
 }
 
@@ -86,9 +86,11 @@ MetaRecovery::Answer MetaRecovery::Advance(Call* call) {
   const uint64_t line = view->state().line();
   const bool decided = line > call->request.line() && BeganHere(*view);
   if (decided && !IsLineToBegin(view->state())) {
-    return ResponseOf(*view, line, /*changed=*/call->line != 0);
+    return ResponseOf(*view, line, /*changed=*/call->epoch != 0);
   }
-  if (!decided && call->line == 0) {
+  // Also where another state reached the keeper first, and it refused the offer.
+  if (!decided && (call->epoch == 0 || parts_.keeper->newest_epoch() != call->epoch)) {
+    call->epoch = 0;
     return Decide(*view, call);
   }
   if (clock_->Now() + kRecoveryPollInterval >= call->deadline) {
@@ -103,7 +105,7 @@ MetaRecovery::Answer MetaRecovery::Decide(const ClusterView& view, Call* call) {
   if (absl::Status refusal = Refusal(view, *call); !refusal.ok()) {
     return refusal;
   }
-  const std::string waits_for = WaitsFor(view);
+  const std::string waits_for = WaitsFor(view, *call);
   if (clock_->Now() + kRecoveryPollInterval >= call->deadline) {
     return MakeError(kv::v1::REASON_DEADLINE, kv::v1::OUTCOME_NOT_DONE,
                      waits_for.empty() ? "no time was left" : waits_for);
@@ -125,7 +127,7 @@ MetaRecovery::Answer MetaRecovery::Decide(const ClusterView& view, Call* call) {
     return ResponseOf(view, wanted.line, /*changed=*/true);
   }
   LogWarning("meta_recovery/new_line", {{"line", wanted.line}, {"from_epoch", view.epoch()}});
-  call->line = wanted.line;
+  call->epoch = first->epoch();
   parts_.keeper->Offer(*std::move(first));
   return std::nullopt;
 }
@@ -168,9 +170,12 @@ absl::Status MetaRecovery::Refusal(const ClusterView& view, const Call& call) co
   return parts_.meta->CanChange() ? led_by(view.self()) : absl::OkStatus();
 }
 
-std::string MetaRecovery::WaitsFor(const ClusterView& view) const {
+std::string MetaRecovery::WaitsFor(const ClusterView& view, const Call& call) const {
   if (!parts_.meta->peers().HadTimeToSpeak()) {
     return "this node has only just started, and listens for the others first";
+  }
+  if (parts_.meta->HearsMajority(view) && !parts_.meta->peers().HadTimeSince(call.began)) {
+    return "a majority of the meta group's voters is alive, and may be electing a leader";
   }
   if (parts_.keeper->newest_epoch() != view.epoch()) {
     return "this node is still storing a newer cluster state";

@@ -58,7 +58,7 @@ class MetaRecovery {
     MonotonicTime deadline;
     Callback<Response> done;
     // Of the state that it has offered to the keeper; 0: nothing is done yet.
-    uint64_t line = 0;
+    uint64_t epoch = 0;
   };
   // Nothing: it is to be looked at again.
   using Answer = std::optional<absl::StatusOr<Response>>;
@@ -69,7 +69,7 @@ class MetaRecovery {
   [[nodiscard]] Answer Decide(const ClusterView& view, Call* call);
   [[nodiscard]] absl::Status Refusal(const ClusterView& view, const Call& call) const;
   // Empty: for nothing.
-  [[nodiscard]] std::string WaitsFor(const ClusterView& view) const;
+  [[nodiscard]] std::string WaitsFor(const ClusterView& view, const Call& call) const;
   [[nodiscard]] Response ResponseOf(const ClusterView& view, uint64_t line, bool changed) const;
 
   Clock* const clock_;

@@ -47,7 +47,10 @@ class PeerStates {
   // Each node of the stored state was heard, or has had the time for it.
   [[nodiscard]] bool HaveSpoken() const;
   // The same of any node, known here or not.
-  [[nodiscard]] bool HadTimeToSpeak() const { return clock_->Now() - started_ > dead_after_; }
+  [[nodiscard]] bool HadTimeToSpeak() const { return HadTimeSince(started_); }
+  [[nodiscard]] bool HadTimeSince(MonotonicTime since) const {
+    return clock_->Now() - since > dead_after_;
+  }
   // Those that were heard lately.
   [[nodiscard]] std::map<NodeId, Peer> All(const ClusterView& view) const;
   [[nodiscard]] std::optional<Peer> Of(NodeId node, const ClusterView& view) const;

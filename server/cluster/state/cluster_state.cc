@@ -271,9 +271,7 @@ absl::Status ApplyClusterCommand(ClusterState* state, const ClusterCommand& comm
   if (command.change_case() == ClusterCommand::kBeginLine) {
     return ApplyBeginLine(state, command.begin_line());
   }
-  if (state->epoch() == 0) {
-    return NotDone(kv::v1::REASON_NOT_INITIALISED, "the cluster is not initialised yet");
-  }
+  // Before the next: a replica that went back to before its line began has no state at all.
   if (command.has_seen() && IsOutsideDescent(command.seen(), *state)) {
     return NotDone(
         kv::v1::REASON_CORRUPT,
@@ -281,6 +279,9 @@ absl::Status ApplyClusterCommand(ClusterState* state, const ClusterCommand& comm
             "the meta group is at epoch {} and has lost epoch {}, which its nodes hold: "
             "its data went back in time. `kvctl cluster recover` goes on from what they hold",
             state->epoch(), command.seen().epoch()));
+  }
+  if (state->epoch() == 0) {
+    return NotDone(kv::v1::REASON_NOT_INITIALISED, "the cluster is not initialised yet");
   }
   internal::v1::Stretch stretch;
   stretch.set_first_epoch(state->epoch() + 1);

@@ -72,6 +72,7 @@ std::map<uint64_t, std::string> ReplicaNamesOn(NodeId node, const ClusterState& 
   return names;
 }
 
+// Whoever holds a state that the recovered one comes from passes all of it.
 absl::Status MayFollowRecovery(const ClusterState& held, const ClusterState& offered, NodeId self) {
   const auto refusal = [&offered](const std::string& what) {
     return absl::FailedPreconditionError(
@@ -80,7 +81,7 @@ absl::Status MayFollowRecovery(const ClusterState& held, const ClusterState& off
   };
   const internal::v1::NodeRecord* const was = FindNode(held, self);
   const internal::v1::NodeRecord* const is = FindNode(offered, self);
-  if (was == nullptr || is == nullptr || was->disk_id() != is->disk_id()) {
+  if (is == nullptr || (was != nullptr && was->disk_id() != is->disk_id())) {
     return refusal("let this node in");
   }
   const uint64_t apart = FirstIncarnationApart(held, offered);
@@ -89,14 +90,16 @@ absl::Status MayFollowRecovery(const ClusterState& held, const ClusterState& off
   if (const auto given = has.lower_bound(apart); given != has.end()) {
     return refusal(fmt::format("gave this node {}", given->second));
   }
-  // It would begin empty, under a name in which it has voted and acknowledged.
+  // It would begin empty, under a name in which it has voted and acknowledged. Who has followed
+  // another recovery since the histories parted may have lived in both, and cannot tell any more.
+  const bool knows_its_past = held.next_incarnation() - apart < kIncarnationsLeap;
   for (const auto& [incarnation, name] : ReplicaNamesOn(self, offered)) {
-    if (incarnation < apart && !has.contains(incarnation)) {
-      return refusal(fmt::format("took {} from this node", name));
+    if ((incarnation < apart || !knows_its_past) && !has.contains(incarnation)) {
+      return refusal(fmt::format("took, or may have taken, {} from this node", name));
     }
   }
   // The same of all its replicas, which it has deleted.
-  if (was->node().removed() && !is->node().removed()) {
+  if (was != nullptr && was->node().removed() && !is->node().removed()) {
     return refusal("removed this node");
   }
   return absl::OkStatus();
@@ -139,14 +142,11 @@ void AddStretch(const Stretch& stretch, ClusterState* state) {
 }
 
 absl::Status MayFollow(const ClusterState& held, const ClusterState& offered, NodeId self) {
-  const bool outside = IsOutsideDescent(MarkOf(held), offered);
   if (offered.line() > held.line()) {
-    // What descends passes there too, but for a state so old that nobody can tell.
-    const bool descends =
-        !outside && (!HasForgottenStretches(offered) || StretchesUpTo(held.epoch(), offered) > 0);
-    return descends ? absl::OkStatus() : MayFollowRecovery(held, offered, self);
+    return MayFollowRecovery(held, offered, self);
   }
-  if (outside || offered.line() < held.line() || GivesIdsAgain(held, offered)) {
+  if (IsOutsideDescent(MarkOf(held), offered) || offered.line() < held.line() ||
+      GivesIdsAgain(held, offered)) {
     return absl::FailedPreconditionError(
         fmt::format("the cluster state of epoch {} does not come from that of epoch {}, which this "
                     "node holds: one of them was made on a data folder that went back in time",

@@ -17,6 +17,8 @@ namespace quorate {
 
 // A state keeps its last ones: some 20 KB.
 inline constexpr int kStretchesMax = 1024;
+// A recovery leaves out so many incarnations: more than a line ever gives.
+inline constexpr uint64_t kIncarnationsLeap = 10'000'000'000;
 
 [[nodiscard]] internal::v1::StateMark MarkOf(const internal::v1::ClusterState& state);
 

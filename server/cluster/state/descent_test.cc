@@ -167,6 +167,8 @@ TEST(DescentTest, AMetaGroupThatLostWhatItsProposerHoldsChangesNothing) {
   EXPECT_THAT(std::string(ApplyClusterCommand(&copy.state, command).message()),
               HasSubstr("kvctl cluster recover"));
   EXPECT_EQ(copy.state.SerializeAsString(), before.SerializeAsString());
+  ClusterState none;
+  EXPECT_TRUE(absl::IsDataLoss(ApplyClusterCommand(&none, command))) << "it has lost all";
   EXPECT_EQ(FeatureLevelOf(command), kDescentFrom) << "others would make another state of it";
 }
 
@@ -194,13 +196,28 @@ TEST(NewLineTest, WhoWouldDeleteWhatLostChangesGaveItRefuses) {
 TEST(NewLineTest, WhoWouldBeginEmptyWhatLostChangesTookRefuses) {
   const History base = History().Create("dropped", 2);
   const History line = base.Recovered(1, 1);
-  EXPECT_THAT(History(base).Drop("dropped").Refusal(2, line), HasSubstr("took partition 0"));
+  EXPECT_THAT(History(base).Drop("dropped").Refusal(2, line), HasSubstr("taken, partition 0"));
   ClusterCommand remove;
   remove.mutable_set_node_state()->set_node_id(2);
   remove.mutable_set_node_state()->set_drained(true);
   remove.mutable_set_node_state()->set_removed(true);
   EXPECT_THAT(History(base).Do(remove).Refusal(2, line), HasSubstr("removed this node"));
   EXPECT_THAT(History(base).Boot(4).Refusal(4, line), HasSubstr("let this node in"));
+}
+
+TEST(NewLineTest, WhoFollowedAnotherRecoveryBeginsNoReplicaOfTheOldLine) {
+  const History base;
+  const History created = History(base).Create("dropped", 2);
+  const History first = base.Recovered(1, 1);
+  ASSERT_EQ(History(created).Drop("dropped").Refusal(2, first), "");
+  EXPECT_THAT(first.Refusal(2, created.Recovered(3, 2)), HasSubstr("partition 0 of dropped"));
+}
+
+TEST(NewLineTest, AKeyspaceThatEarlierVersionsMadeIsNotDeletedEither) {
+  History copy = History().By(0);
+  copy.state.clear_descent();
+  const History real = History(copy).Create("real", 2);
+  EXPECT_THAT(real.Refusal(2, copy.Boot(1).Boot(1).Recovered(1, 1)), HasSubstr("of real"));
 }
 
 TEST(NewLineTest, OfTwoRecoveriesToOneLineNeitherIsFollowedUntilAThird) {

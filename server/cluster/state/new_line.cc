@@ -19,7 +19,6 @@ constexpr uint64_t kNodesLeap = 1'000;
 constexpr uint64_t kKeyspacesLeap = 100'000;
 constexpr uint64_t kErasLeap = 100'000;
 constexpr uint64_t kGroupsLeap = 1'000'000'000;
-constexpr uint64_t kIncarnationsLeap = 10'000'000'000;
 constexpr uint64_t kPlacementEpochsLeap = 1'000'000;
 
 void LeapAhead(uint64_t leaps, ClusterState* state) {
