@@ -2,12 +2,16 @@
 
 #include <utility>
 
+#include <utility>
+#include <vector>
+
 namespace quorate {
 
 bool QuietWatch::OnHeartbeat(NodeId node, uint64_t boot, const QuietDigest& led,
                              MonotonicTime now) {
   Peer& peer = peers_[node];
   peer.last_heard = now;
+  peer.silent = false;
   if (peer.boot != boot) {
     // Its replicas have forgotten what they led, and who leads them.
     if (peer.boot != 0) {
@@ -30,6 +34,21 @@ void QuietWatch::Tick(MonotonicTime now) {
     const auto [peer, first] = peers_.try_emplace(node, Peer{.last_heard = now});
     if (now - peer->second.last_heard > silence_max_) {
       host_->SuspectLeadersOn(node);
+    }
+  }
+  size_t silent = 0;
+  std::vector<NodeId> fell_silent;
+  for (auto& [node, peer] : peers_) {
+    if (now - peer.last_heard > silence_max_) {
+      ++silent;
+      if (!std::exchange(peer.silent, true)) {
+        fell_silent.push_back(node);
+      }
+    }
+  }
+  if (silent >= 2) {
+    for (const NodeId node : fell_silent) {
+      host_->WakeQuietWith(node);
     }
   }
 }

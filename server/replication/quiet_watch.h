@@ -20,6 +20,9 @@ namespace quorate {
 //     are woken. Once is not enough: groups go quiet and wake on the two nodes one after the other.
 // All of it is asked again and again as long as it is so: no single message must arrive.
 //
+// A quiet leader hears nothing of its followers either. It is woken when it may have lost its
+// majority, which takes two silent nodes; else it would pass for a leader until it is asked.
+//
 // Owned by what hears heartbeats; its loop only.
 class QuietWatch {
  public:
@@ -36,6 +39,7 @@ class QuietWatch {
     MonotonicTime last_heard;
     uint64_t boot = 0;
     bool differed = false;  // in its last heartbeat
+    bool silent = false;    // as the last tick found it
   };
 
   ReplicaHost* const host_;
