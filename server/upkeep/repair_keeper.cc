@@ -185,9 +185,11 @@ void RepairKeeper::Judge(const Begun& begun, const RepairSweep::Result& result, 
   const bool made_equal = sound && (result.equal || begun.hurried);
   pair->wanted = !result.equal || asked_since || !sound;
   pair->hurried = pair->hurried || (begun.hurried && !made_equal);
+  // Equal under a placement of the past is worth nothing to a policy's change, which must not wait
+  // a whole interval for the next comparison.
   pair->next_look = clock_->Now() + (asked_since    ? Duration(0)
-                                     : result.equal ? options_.interval
-                                                    : options_.again_after);
+                                     : pair->wanted ? options_.again_after
+                                                    : options_.interval);
   if (result.equal) {
     pair->equal_since = clock_->Now();
     // What came later may have been missing at the looks after the one that its part was equal in.
