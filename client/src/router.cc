@@ -17,6 +17,8 @@ constexpr Duration kSuspicionFirst = std::chrono::seconds(1);
 constexpr Duration kDoubt = std::chrono::seconds(5);
 constexpr Duration kSuspicionOfTheCareful = std::chrono::seconds(30);
 constexpr int kSuspicionFactorMax = 2;
+// Nodes that a round asks beside as many as a sloppy partition has owners.
+constexpr size_t kOthersMax = 3;
 // Of so many reads that may go anywhere one goes to the next nearest.
 constexpr uint64_t kReadsPerLookAround = 32;
 // What a new round trip weighs against the earlier ones.
@@ -141,6 +143,7 @@ std::optional<Target> Router::Pick(const Route& route, const Tried& tried, Monot
   std::optional<Target> suspect;
   bool all_suspect = true;
   bool live_left = false;
+  bool none_answers = true;
   for (const uint64_t node_id : order) {
     const std::string* address = AddressOf(node_id);
     if (address == nullptr) {
@@ -150,6 +153,7 @@ std::optional<Target> Router::Pick(const Route& route, const Tried& tried, Monot
     all_suspect = all_suspect && is_suspect;
     const bool is_doubtful = Doubtful(*address, now);
     live_left = live_left || !is_doubtful;
+    none_answers = none_answers && (is_suspect || is_doubtful);
     if (Contains(tried, *address)) {
       continue;
     }
@@ -162,7 +166,9 @@ std::optional<Target> Router::Pick(const Route& route, const Tried& tried, Monot
       later = target;
     }
   }
-  if (auto other = route.sloppy ? PickOther(route, tried, now, once) : std::nullopt) {
+  // An owner that answers asks stand-ins itself, and its refusal holds.
+  if (auto other =
+          route.sloppy && none_answers ? PickOther(route, tried, now, once) : std::nullopt) {
     return other;
   }
   // One that was silent when it was asked last may cost an attempt's whole time again. So those
@@ -176,7 +182,7 @@ std::optional<Target> Router::Pick(const Route& route, const Tried& tried, Monot
 
 std::optional<Target> Router::PickOther(const Route& route, const Tried& tried, MonotonicTime now,
                                         bool once) const {
-  for (size_t i = 0; i < undrained_.size(); ++i) {
+  for (size_t i = 0; i < undrained_.size() && tried.size() < route.nodes.size() + kOthersMax; ++i) {
     // Each partition begins at another one, so that no node gets all that lost owners had.
     const uint64_t node_id = undrained_[(i + route.group) % undrained_.size()];
     const std::string& address = addresses_.at(node_id);

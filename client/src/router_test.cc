@@ -90,18 +90,19 @@ TEST_F(RouterTest, InSloppyKeyspacesOtherNodesAreAskedWhereNoOwnerAnswers) {
   kv::v1::KeyspacePolicy* const policy = state.mutable_keyspaces(0)->mutable_policy();
   policy->set_replication(kv::v1::REPLICATION_QUORUM);
   ASSERT_TRUE(router_.Install(state).ok());
-  EXPECT_EQ(PickAt(RouteOf(0), {"n1", "n2", "n3"}), "none") << "strict: nobody else could serve";
+  EXPECT_FALSE(RouteOf(0).sloppy);
   state.set_epoch(5);
   policy->set_on_partition(kv::v1::ON_PARTITION_SLOPPY);
   ASSERT_TRUE(router_.Install(state).ok());
   const Route route = RouteOf(0);
   EXPECT_EQ(PickAt(route, {"n1", "n2"}), "n3");
-  EXPECT_EQ(PickAt(route, {"n1", "n2", "n3"}), "n5");
-  EXPECT_EQ(PickAt(route, {"n1", "n2", "n3", "n5"}), "none") << "node 4 is drained";
+  EXPECT_EQ(PickAt(route, {"n1", "n2", "n3"}), "none") << "they have answered";
   for (const char* owner : {"n1", "n2", "n3"}) {
     router_.NoteNoAnswer(owner, kNow, kNow);
   }
   EXPECT_EQ(PickAt(route), "n5") << "a write that goes to a silent owner is lost";
+  EXPECT_EQ(PickAt(route, {"n1", "n2", "n3", "n5"}), "none") << "node 4 is drained";
+  EXPECT_EQ(PickAt(route, {"n1", "n2", "n3", "a", "b", "c"}), "none") << "three others were asked";
 }
 
 TEST_F(RouterTest, PrefersTheLeaderThatAnswersTaught) {

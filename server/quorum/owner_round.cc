@@ -68,7 +68,13 @@ void OwnerRound::Begin() {
       QuorumPartition::CountLeast(partition_.owners, [this](const QuorumPartition::Owner& owner) {
         return IsReached(owner);
       }) < question_.needed;
-  if (too_few) {
+  // Where no other owner can look at this node's clock, those who stand in do.
+  const bool unwatched =
+      partition_.sloppy && question_.self_last &&
+      std::none_of(partition_.owners.begin(), partition_.owners.end(), [this](const auto& owner) {
+        return owner.node != partition_.self && IsReached(owner);
+      });
+  if (too_few || unwatched) {
     const MutexLock lock(&mutex_);
     AddStandIns();
   }
@@ -307,6 +313,11 @@ void OwnerRound::OnAnswer(size_t index, absl::StatusOr<OwnerAnswer> answer) {
     again = Note(index, std::move(answer));
     asks_[index].open = again.has_value();
     served = voices_[index].answer.has_value();
+    if (question_.needed == 1 && question_.request.has_merge()) {
+      for (OwnerVoice& voice : voices_) {
+        voice.missed = !voice.answer && !IsReached(voice.owner);
+      }
+    }
     enough = served && question_.enough(voices_);
     hopeless = !enough && IsHopeless();
   }

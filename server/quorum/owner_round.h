@@ -31,6 +31,8 @@ struct OwnerVoice {
   bool out = false;
   // It is there, but cannot serve: it is damaged, or still being started.
   bool unfit = false;
+  // Of a write that needs one answer: it has given none, and its node is not heard from.
+  bool missed = false;
   // Not an owner, but a node that stands in for the one at this position (sloppy keyspaces).
   std::optional<size_t> stands_in_for{};
   // It and the owner that it stands in for have both answered: they count as one.

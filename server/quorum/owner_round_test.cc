@@ -1,6 +1,7 @@
 #include "server/quorum/owner_round.h"
 
 #include <chrono>
+#include <vector>
 
 #include "gtest/gtest.h"
 #include "server/quorum/coordinator_fixture.h"
@@ -38,6 +39,28 @@ TEST_F(LoneOwnerTest, WaitsForOthersUntilTheyAreMissed) {
     Lose(3);
   });
   EXPECT_TRUE(Write("v2", std::chrono::seconds(3)).ok());
+}
+
+TEST_F(LoneOwnerTest, WritesAboveWhatItHasOfAFasterClock) {
+  ASSERT_TRUE(Write("v1").ok());
+  time_.RunFor(std::chrono::seconds(1));
+  Lose(2);
+  Lose(3);
+  const WallMicros ahead = time_.WallNow() + 60'000'000;
+  OwnerOn(1).values["k"].set_version(Version::Make(1, StampFromMicros(ahead), 9).ToBytes());
+  const auto written = Write("v2");
+  ASSERT_TRUE(written.ok()) << written.status();
+  EXPECT_EQ(ValueOn(1), "v2");
+}
+
+TEST_F(LoneOwnerTest, StoresNothingThatThoseWhoStandInRefuseForItsClock) {
+  partition_.sloppy = true;
+  context_.stand_ins = [](const QuorumPartition&) { return std::vector{NodeId(4), NodeId(5)}; };
+  Lose(2);
+  Lose(3);
+  OwnerOn(4).clock_ahead = OwnerOn(5).clock_ahead = -60'000'000;
+  EXPECT_FALSE(Write("v1").ok());
+  EXPECT_EQ(ValueOn(1), "");
 }
 
 TEST_F(LoneOwnerTest, WaitsForNoOwnerThatCannotServe) {

@@ -61,7 +61,8 @@ WriteVerdict JudgeWrite(const OwnerVoices& voices, const Version& version, size_
     });
   };
   const size_t may_take = QuorumPartition::CountLeast(voices, [&](const OwnerVoice& voice) {
-    return !voice.stands_in_for && !has_newer(voice) && !stand_in_has_newer(voice);
+    // A lone owner that has something newer would wait for the lost ones until the deadline.
+    return !voice.stands_in_for && !voice.missed && !has_newer(voice) && !stand_in_has_newer(voice);
   });
   if (newer_counts || may_take >= write_quorum) {
     return WriteVerdict::kWait;
