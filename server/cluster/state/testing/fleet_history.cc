@@ -188,7 +188,7 @@ class Player {
     fleet_.NodesReport();
     fleet_.MeasureDisks();
     moved_.clear();
-    count_.emplace(fleet_);
+    count_.emplace();
     were_tight_ = false;
     int replicas = 0;
     for (const FleetGroup& group : fleet_.Groups()) {

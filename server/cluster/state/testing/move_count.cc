@@ -1,7 +1,5 @@
 #include "server/cluster/state/testing/move_count.h"
 
-#include <algorithm>
-
 namespace quorate::fakes {
 namespace {
 
@@ -13,6 +11,10 @@ NodeBits BitsOf(const google::protobuf::RepeatedPtrField<kv::v1::ReplicaRef>& re
     nodes |= ZoneOracle::Of(NodeId(replica.node_id()));
   }
   return nodes;
+}
+
+NodeBits BitsInTheEnd(const kv::v1::PartitionPlacement& placement) {
+  return BitsOf(placement.coming().empty() ? placement.replicas() : placement.coming());
 }
 
 // To something as good as `now`, from some of `may_stay` and others of `free`.
@@ -31,24 +33,18 @@ int FewestCopiesTo(NodeBits now, const ZoneOracle& zones, NodeBits may_stay, Nod
 
 }  // namespace
 
-MoveCount::MoveCount(const Fleet& fleet) {
-  for (const kv::v1::Keyspace& keyspace : fleet.state().keyspaces()) {
-    for (const kv::v1::PartitionPlacement& placement : keyspace.partitions()) {
-      partitions_[placement.group_id()].at_first =
-          BitsOf(placement.replicas()) | BitsOf(placement.coming());
-    }
-  }
-}
-
 void MoveCount::Count(const internal::v1::ClusterCommand& step, const Fleet& fleet) {
-  const auto partition = partitions_.find(step.begin_move().group_id());
-  if (partition == partitions_.end()) {
+  const FleetGroup group = fleet.GroupOf(step.begin_move().group_id());
+  if (group.keyspace == nullptr) {
     return;
   }
-  const kv::v1::PartitionPlacement placement = fleet.GroupOf(partition->first).placement;
+  const kv::v1::PartitionPlacement& placement = group.placement;
+  Partition& partition =
+      partitions_.try_emplace(placement.group_id(), Partition{.at_first = BitsInTheEnd(placement)})
+          .first->second;
   const NodeBits there = BitsOf(placement.replicas()) | BitsOf(placement.coming());
   for (const uint64_t node : step.begin_move().to_nodes()) {
-    partition->second.copies += (there & ZoneOracle::Of(NodeId(node))) == 0 ? 1 : 0;
+    partition.copies += (there & ZoneOracle::Of(NodeId(node))) == 0 ? 1 : 0;
   }
 }
 
@@ -66,9 +62,7 @@ Copies MoveCount::Sum(const Fleet& fleet) const {
     if (partition.copies == 0) {
       continue;
     }
-    const kv::v1::PartitionPlacement placement = fleet.GroupOf(group).placement;
-    const NodeBits now =
-        BitsOf(placement.coming().empty() ? placement.replicas() : placement.coming());
+    const NodeBits now = BitsInTheEnd(fleet.GroupOf(group).placement);
     sum.made += partition.copies;
     sum.fewest += FewestCopiesTo(now, zones, partition.at_first & (~drained | now),
                                  taking & ~partition.at_first);

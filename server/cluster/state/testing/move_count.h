@@ -17,11 +17,10 @@ struct Copies {
 };
 
 // Of partitions, from one node to another: what is built anew in its place is no move. Made when
-// nothing happens to the fleet any more. One thread.
+// nothing happens to the fleet any more; moves that are open then were planned for another fleet,
+// and count as they end. One thread.
 class MoveCount {
  public:
-  explicit MoveCount(const Fleet& fleet);
-
   // Before it is applied.
   void Count(const internal::v1::ClusterCommand& step, const Fleet& fleet);
   // At rest. The fewest that give each partition as many replicas, as well spread and on no more
@@ -30,7 +29,7 @@ class MoveCount {
 
  private:
   struct Partition {
-    ZoneOracle::Nodes at_first = 0;  // both sides of an open move
+    ZoneOracle::Nodes at_first = 0;  // before its first step
     int copies = 0;
   };
 
