@@ -421,7 +421,10 @@ void Node::ComposePolicies() {
 
 void Node::ComposeMembership() {
   Parts& parts = *parts_;
-  MembershipOptions options{.announced = {}, .join = options_.join, .timing = options_.membership};
+  MembershipOptions options{.announced = {},
+                            .join = options_.join,
+                            .timing = options_.membership,
+                            .data_dir = options_.data_dir};
   options.announced.set_address(options_.client_address);
   options.announced.set_peer_address(options_.peer_address);
   options.announced.set_http_address(options_.http_address);
@@ -438,7 +441,8 @@ void Node::ComposeMembership() {
                                                      .view = &parts.view,
                                                      .liveness = parts.liveness.get(),
                                                      .meta = parts.meta_link.get(),
-                                                     .readiness = parts.readiness.get()},
+                                                     .readiness = parts.readiness.get(),
+                                                     .data = parts.data.get()},
                                    options, parts.identity);
 }
 

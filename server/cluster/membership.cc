@@ -5,10 +5,23 @@
 #include "server/cluster/state/cluster_state.h"
 #include "server/cluster/state/replica_specs.h"
 #include "server/runtime/log.h"
+#include "server/storage/data_store.h"
 
 namespace quorate {
 
 using internal::v1::Envelope;
+
+namespace {
+
+DiskGauge::Disk DiskOf(const DataStore* data, const std::string& folder) {
+  if (data == nullptr) {
+    return {};
+  }
+  return {.folder = folder,
+          .bytes_of = [data](ReplicaId replica) { return data->ApproximateBytes(replica); }};
+}
+
+}  // namespace
 
 Membership::Membership(const Runtime& runtime, const Parts& parts, const MembershipOptions& options,
                        const NodeIdentity& identity)
@@ -29,6 +42,8 @@ Membership::Membership(const Runtime& runtime, const Parts& parts, const Members
                             .messenger = parts.messenger,
                             .addresses = parts.addresses,
                             .meta = parts.meta}),
+      gauge_(runtime, {.host = parts.host, .view = parts.view, .liveness = parts.liveness},
+             DiskOf(parts.data, options.data_dir)),
       news_(runtime,
             {.own = &own_,
              .messenger = parts.messenger,
@@ -44,10 +59,13 @@ Membership::Membership(const Runtime& runtime, const Parts& parts, const Members
                         .messenger = parts.messenger,
                         .addresses = parts.addresses,
                         .host = parts.host}),
-      steward_(
-          runtime,
-          {.host = parts.host, .view = parts.view, .liveness = parts.liveness, .meta = parts.meta},
-          options.timing),
+      steward_(runtime,
+               {.host = parts.host,
+                .view = parts.view,
+                .liveness = parts.liveness,
+                .meta = parts.meta,
+                .gauge = &gauge_},
+               options.timing),
       recovery_(runtime, {.own = &own_,
                           .host = parts.host,
                           .view = parts.view,
@@ -104,6 +122,7 @@ void Membership::Tick() {
       joining_.Announce(*view, addresses);
       recovery_.BeginLine(*view);
     }
+    gauge_.Tick();
     news_.SendHeartbeats(view.get(), addresses);
     if (view == nullptr) {
       news_.PullFromAll(addresses);
@@ -172,6 +191,7 @@ void Membership::OnHeartbeat(const Envelope& envelope, const ClusterView* view) 
   mark.set_epoch(heartbeat.epoch());  // all that earlier versions tell
   // First: the others ask it whether the sender is of this node's history.
   parts_.meta->OnHeartbeat(envelope, parts_.keeper->RefusalOf(mark));
+  gauge_.OnHeartbeat(envelope);
   steward_.OnHeartbeat(envelope);
   quiet_talk_.OnHeartbeat(envelope);
   news_.OnHeartbeat(envelope, view);

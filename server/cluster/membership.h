@@ -12,6 +12,7 @@
 #include "internal/v1/cluster_state.pb.h"
 #include "internal/v1/peer.pb.h"
 #include "server/cluster/address_book.h"
+#include "server/cluster/disk_gauge.h"
 #include "server/cluster/doorkeeper.h"
 #include "server/cluster/founding.h"
 #include "server/cluster/joining.h"
@@ -41,6 +42,7 @@ struct MembershipOptions {
   kv::v1::Node announced;
   std::vector<std::string> join;
   MembershipTiming timing;
+  std::string data_dir{};
 };
 
 // A node that belongs to no cluster asks the addresses of --join to let it in, and takes init. A
@@ -62,6 +64,7 @@ class Membership : public EnvelopeReceiver, public ReplicaListener, public ViewL
     Liveness* liveness;
     MetaLink* meta;
     const Readiness* readiness;
+    const DataStore* data = nullptr;  // null: the disk is not measured
   };
 
   Membership(const Runtime& runtime, const Parts& parts, const MembershipOptions& options,
@@ -122,6 +125,7 @@ class Membership : public EnvelopeReceiver, public ReplicaListener, public ViewL
   Founding founding_;
   Joining joining_;
   Doorkeeper doorkeeper_;
+  DiskGauge gauge_;
   StateNews news_;
   QuietTalk quiet_talk_;
   StartQuestions start_questions_;
