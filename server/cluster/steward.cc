@@ -16,6 +16,10 @@ constexpr Duration kMoveProposalTimeout = std::chrono::seconds(2);
 constexpr size_t kHeldUpLogged = 20;
 // Between two looks for which nothing has changed but the figures of disks.
 constexpr Duration kLookForRoomEvery = std::chrono::seconds(5);
+// Nodes tell sizes at once to a new leader; where that is lost, again within this.
+constexpr Duration kSizesAwaited = std::chrono::seconds(12);
+// After its end of office. Who leads again soon is not told anew: others may not have noticed.
+constexpr Duration kSizesKept = std::chrono::seconds(30);
 
 // Without what changes with every heartbeat.
 NodeSights WithoutFigures(NodeSights sights) {
@@ -163,7 +167,7 @@ NodeSights Steward::Sights(const ClusterView& view) {
 
 // Who has just begun to lead knows all disks and no sizes, and would take each replica for empty.
 bool Steward::AwaitsSizes(const ClusterView& view, const NodeSights& sights) const {
-  return clock_->Now() - *led_since_ < timing_.dead_after && !view.state().keyspaces().empty() &&
+  return clock_->Now() - *led_since_ < kSizesAwaited && !view.state().keyspaces().empty() &&
          std::any_of(
              sights.begin(), sights.end(),
              [](const auto& each) {
@@ -210,15 +214,21 @@ void Steward::Reconcile() {
     looked_ = {};
     held_up_.Set(0);
     Publish(nullptr);
-    if (std::exchange(led_since_, std::nullopt).has_value()) {
+    led_since_.reset();
+    if (led_until_ && clock_->Now() - *led_until_ > kSizesKept) {
+      led_until_.reset();
       sizes_ = {};
     }
     return;
   }
   led_since_ = led_since_.value_or(clock_->Now());
+  led_until_ = clock_->Now();
   NodeSights sights = Sights(*view);
   if (steps_pending_ == 0 && !AwaitsSizes(*view, sights) && !WouldFindTheSame(view.get(), sights)) {
     LookAt(view, sights);
+  }
+  if (looked_.view == nullptr) {
+    return;  // that nothing is held up would be a guess
   }
   Publish(std::make_shared<const StewardLook>(StewardLook{
       .view = std::move(view), .sights = std::move(sights), .held_up = looked_.held_up}));

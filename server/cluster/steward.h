@@ -128,6 +128,7 @@ class Steward {
   std::shared_ptr<const ReplicaBytes> sizes_told_;
   NodeId sizes_told_to_;
   std::optional<MonotonicTime> led_since_;
+  std::optional<MonotonicTime> led_until_;
   // Groups whose move is being finished.
   std::set<uint64_t> finishing_;
   // Steps of the reconciler that are proposed. The next ones wait for them: they would be the same.

@@ -147,10 +147,23 @@ TEST_F(StewardDisksTest, WhatWaitsForRoomIsLookedAtSeldomAndBeginsOnceThereIsSom
 TEST_F(StewardDisksTest, ANewLeaderWaitsForSizesButNotForLong) {
   Start(/*self=*/1);
   Drain();
-  Beat(6, /*used=*/790);
+  Beat(24, /*used=*/790);
+  EXPECT_EQ(steward_->NewestLook(), nullptr);
   EXPECT_TRUE(node_->host.proposed.empty());
   Beat(1, /*used=*/790);
   EXPECT_EQ(node_->host.proposed.size(), 2u);
+}
+
+TEST_F(StewardDisksTest, WhoLeadsAgainSoonStillKnowsTheSizes) {
+  Start(/*self=*/1);
+  TellSizes();
+  Drain();
+  Beat(1, /*used=*/790);
+  node_->host.leaders[kMetaGroup] = NodeId(2);
+  Beat(2, /*used=*/790);
+  node_->host.leaders[kMetaGroup] = NodeId(1);
+  Beat(30, /*used=*/790);
+  EXPECT_TRUE(node_->host.proposed.empty());
 }
 
 TEST_F(StewardDisksTest, WhatHasJustArrivedKeepsItsRoomUntilItIsMeasured) {

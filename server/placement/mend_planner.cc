@@ -132,7 +132,8 @@ class MendDraft {
           loads_->Remove(*moved);
         }
       }
-      placer.Complete(at.staying, at.from.size(), takers_.Of(bytes), [] { return 0; });
+      placer.Complete(at.staying, at.from.size(),
+                      takers_.Of(bytes, keyspace.in_need.contains(at.partition)), [] { return 0; });
     }
     placer.Balance();
     for (size_t i = 0; i < open.size(); ++i) {

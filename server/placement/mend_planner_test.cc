@@ -3,6 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
+
 #include "server/placement/planner_oracle.h"
 
 namespace quorate {
@@ -71,19 +73,20 @@ TEST(MendPlannerTest, NoDiskIsFilledForTheSakeOfZones) {
   EXPECT_THAT(plan.unplaced, IsEmpty());
 }
 
-TEST(MendPlannerTest, ANewKeyspaceGoesToFullNodesOnlyAsFarAsOthersAreTooFew) {
+TEST(MendPlannerTest, ANewKeyspaceGoesToFullNodesOnlyForTheSakeOfZones) {
   std::vector<PlacementNode> nodes;
-  for (uint64_t id = 1; id <= 4; ++id) {
-    nodes.push_back(FleetNodeIn(id, id <= 2 ? "a" : "b").node);
+  for (const char* const zone : {"a", "a", "a", "b", "b", "c"}) {
+    nodes.push_back(FleetNodeIn(nodes.size() + 1, zone).node);
   }
   for (const uint32_t replicas : {2, 3}) {
     const auto plan =
         PlanKeyspace(nodes, {}, {.keyspace_id = 1, .partitions = 8, .replicas = replicas},
-                     {NodeId(3), NodeId(4)});
+                     {NodeId(3), NodeId(5), NodeId(6)});
     ASSERT_TRUE(plan.ok()) << plan.status();
     for (const PartitionOwners& owners : plan->partitions) {
-      EXPECT_THAT(owners, SizeIs(replicas));
-      EXPECT_THAT(owners, testing::IsSupersetOf(OwnersOn({1, 2})));
+      EXPECT_THAT(owners, testing::Contains(NodeId(4)));
+      EXPECT_THAT(owners, testing::Not(testing::Contains(NodeId(3))));
+      EXPECT_EQ(std::count(owners.begin(), owners.end(), NodeId(6)), replicas == 3 ? 1 : 0);
     }
   }
 }

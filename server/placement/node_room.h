@@ -22,11 +22,13 @@ enum class DiskFit : uint8_t {
 struct NodeRoom {
   int64_t bytes = std::numeric_limits<int64_t>::max();
   int64_t last_resort_bytes = -1;
+  // The same as a last resort for a partition that is in need: it has fewer copies than it should.
+  int64_t in_need_bytes = -1;
 
-  [[nodiscard]] DiskFit FitOf(int64_t replica_bytes) const {
-    return replica_bytes <= bytes               ? DiskFit::kRoom
-           : replica_bytes <= last_resort_bytes ? DiskFit::kLastResort
-                                                : DiskFit::kNone;
+  [[nodiscard]] DiskFit FitOf(int64_t replica_bytes, bool in_need = false) const {
+    const bool at_all =
+        replica_bytes <= last_resort_bytes || (in_need && replica_bytes <= in_need_bytes);
+    return replica_bytes <= bytes ? DiskFit::kRoom : at_all ? DiskFit::kLastResort : DiskFit::kNone;
   }
 };
 

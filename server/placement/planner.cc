@@ -80,7 +80,7 @@ std::vector<std::vector<NodeIndex>> PlaceAll(const NodeList& nodes, const Keyspa
                                              const std::set<NodeId>& full, NodeLoads* loads) {
   const ZoneTree tree(nodes.nodes());
   const std::vector<bool> takes(nodes.size(), true);
-  Takers takers{.at_all = takes};
+  Takers takers{.at_all = takes, .zones_first = !full.empty()};
   for (const PlacementNode& node : nodes.nodes()) {
     takers.with_room.push_back(!full.contains(node.node_id));
   }
@@ -102,9 +102,26 @@ std::vector<std::vector<NodeIndex>> PlaceAll(const NodeList& nodes, const Keyspa
 // Where the full ones are not needed they have no share either.
 std::vector<PlacementNode> Needed(const std::vector<PlacementNode>& nodes,
                                   const std::set<NodeId>& full, uint32_t replicas) {
+  if (full.empty()) {
+    return nodes;
+  }
+  const std::vector<bool> all(nodes.size(), true);
+  std::vector<bool> has_room;
+  for (const PlacementNode& node : nodes) {
+    has_room.push_back(!full.contains(node.node_id));
+  }
+  const ZoneTree tree(nodes);
+  ZoneUse use(tree);
+  for (; replicas > 0; --replicas) {
+    const NodeIndex best = BestPlace(use, has_room, nullptr, 0);
+    if (best == nodes.size() || use.Compare(BestPlace(use, all, nullptr, 0), best) < 0) {
+      return nodes;
+    }
+    use.Add(best);
+  }
   std::vector<PlacementNode> with_room = nodes;
   std::erase_if(with_room, [&full](const auto& node) { return full.contains(node.node_id); });
-  return with_room.size() >= replicas ? with_room : nodes;
+  return with_room;
 }
 
 }  // namespace

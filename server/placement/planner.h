@@ -38,7 +38,7 @@ struct KeyspacePlan {
 // the same order: the keyspace's own first.
 // `existing` are the partitions of all other keyspaces, which stay where they are; owners that are
 // not in `nodes` are ignored. Those of `nodes` that are `full` get replicas only as far as the
-// others are too few, whatever zones say.
+// others are too few, or would spread a partition less well over zones.
 //
 // Pure and deterministic: the order of `nodes` and `existing` does not matter. Errors:
 //   kFailedPrecondition  fewer nodes than replicas; says how many are there and what to do
@@ -53,6 +53,7 @@ struct PlacedKeyspace {
   uint32_t replicas = 0;                    // wanted of each partition
   std::vector<PartitionOwners> partitions;  // a power of two
   std::vector<int64_t> bytes{};             // of one replica of each of them; none: all are empty
+  std::set<uint32_t> in_need{};             // partitions; see NodeRoom
 };
 
 // One replica has to be copied.

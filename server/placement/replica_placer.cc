@@ -50,8 +50,9 @@ void ReplicaPlacer::Complete(std::vector<NodeIndex> staying, size_t count, const
   for (; count > 0; --count) {
     const NodeIndex preferred = preference();
     NodeIndex node = BestPlace(use_, takers.with_room, &loads_, preferred);
-    if (node == takes_.size()) {
-      node = BestPlace(use_, takers.at_all, &loads_, preferred);
+    if (const bool none = node == takes_.size(); none || takers.zones_first) {
+      const NodeIndex other = BestPlace(use_, takers.at_all, &loads_, preferred);
+      node = none || use_.Compare(other, node) < 0 ? other : node;
     }
     if (node == takes_.size()) {
       break;

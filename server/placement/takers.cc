@@ -10,6 +10,7 @@ TakersBySize::TakersBySize(std::vector<bool> takes, std::vector<NodeRoom> rooms)
   for (const NodeRoom& room : rooms_) {
     limits_.push_back(room.bytes);
     limits_.push_back(room.last_resort_bytes);
+    limits_.push_back(room.in_need_bytes);
   }
   std::sort(limits_.begin(), limits_.end());
 }
@@ -19,10 +20,10 @@ uint32_t TakersBySize::ClassOf(int64_t replica_bytes) const {
                                limits_.begin());
 }
 
-const Takers& TakersBySize::Of(int64_t replica_bytes) {
-  const auto [at, is_new] = by_class_.try_emplace(ClassOf(replica_bytes));
+const Takers& TakersBySize::Of(int64_t replica_bytes, bool in_need) {
+  const auto [at, is_new] = by_class_.try_emplace(std::pair(ClassOf(replica_bytes), in_need));
   for (size_t node = 0; is_new && node < rooms_.size(); ++node) {
-    const DiskFit fit = takes_[node] ? rooms_[node].FitOf(replica_bytes) : DiskFit::kNone;
+    const DiskFit fit = takes_[node] ? rooms_[node].FitOf(replica_bytes, in_need) : DiskFit::kNone;
     at->second.with_room.push_back(fit == DiskFit::kRoom);
     at->second.at_all.push_back(fit != DiskFit::kNone);
   }

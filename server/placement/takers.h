@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <utility>
 #include <vector>
 
 #include "server/placement/node_room.h"
@@ -15,6 +16,8 @@ namespace quorate {
 struct Takers {
   std::vector<bool> with_room{};
   std::vector<bool> at_all{};  // those, and the last resorts
+  // A last resort is taken also where it is better for the spread over zones than all with room.
+  bool zones_first = false;
 };
 
 // There are many more partitions than nodes, and so most sizes have the same takers. Used by one
@@ -25,7 +28,7 @@ class TakersBySize {
   TakersBySize(std::vector<bool> takes, std::vector<NodeRoom> rooms);
 
   // Lives as long as this does.
-  [[nodiscard]] const Takers& Of(int64_t replica_bytes);
+  [[nodiscard]] const Takers& Of(int64_t replica_bytes, bool in_need = false);
   // Sizes with the same number have the same takers.
   [[nodiscard]] uint32_t ClassOf(int64_t replica_bytes) const;
 
@@ -33,7 +36,7 @@ class TakersBySize {
   const std::vector<bool> takes_;
   const std::vector<NodeRoom> rooms_;
   std::vector<int64_t> limits_;  // of all rooms, ascending
-  std::map<uint32_t, Takers> by_class_;
+  std::map<std::pair<uint32_t, bool /*in need*/>, Takers> by_class_;
 };
 
 }  // namespace quorate

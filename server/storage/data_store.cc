@@ -520,15 +520,6 @@ absl::Status DataStore::Flush() {
   return StatusFromRocks(db_->Flush(rocksdb::FlushOptions()), "flush the data store");
 }
 
-// Not what is in memory: RocksDB guesses that from the heights of a skip list, which are drawn.
-uint64_t DataStore::ApproximateBytes(ReplicaId replica) const {
-  const std::string begin = ReplicaBegin(replica);
-  const std::string end = ReplicaEnd(replica);
-  const rocksdb::Range range(begin, end);
-  uint64_t bytes = 0;
-  return db_->GetApproximateSizes(&range, 1, &bytes).ok() ? bytes : 0;
-}
-
 uint64_t DataStore::RocksProperty(const std::string& property) const {
   return ReadRocksProperty(db_.get(), property);
 }

@@ -182,7 +182,8 @@ class DataStore {
   [[nodiscard]] raft::LogIndex FlushedIndex(ReplicaId replica) const {
     return raft::LogIndex(marks_->Get(replica));
   }
-  // What the replica takes in sorted files, to a block. May read their indexes: background loop.
+  // What the replica takes in sorted files, to a block, or in a snapshot that is arriving. May read
+  // from the disk: background loop.
   [[nodiscard]] uint64_t ApproximateBytes(ReplicaId replica) const;
   // One of rocks_figures.h's.
   [[nodiscard]] uint64_t RocksProperty(const std::string& property) const;

@@ -2,9 +2,12 @@
 #include <fmt/format.h>
 #include <rocksdb/env.h>
 
+#include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "server/storage/data_store.h"
+#include "server/storage/key_format.h"
 #include "server/storage/replica_snapshot.h"
 #include "server/storage/rocks.h"
 #include "server/storage/staged_snapshot.h"
@@ -71,6 +74,28 @@ absl::StatusOr<std::unique_ptr<StagedSnapshot>> DataStore::StageSnapshot(Replica
     return status;
   }
   return staged;
+}
+
+// Not what is in memory: RocksDB guesses that from the heights of a skip list, which are drawn.
+uint64_t DataStore::ApproximateBytes(ReplicaId replica) const {
+  const std::string begin = ReplicaBegin(replica);
+  const std::string end = ReplicaEnd(replica);
+  const rocksdb::Range range(begin, end);
+  uint64_t bytes = 0;
+  (void)db_->GetApproximateSizes(&range, 1, &bytes);
+  const std::string folder = StageFolder(options_);
+  std::vector<std::string> names;
+  if (staged_ == 0 || !EnvOf(options_)->GetChildren(folder, &names).ok()) {
+    return bytes;
+  }
+  for (const std::string& name : names) {
+    uint64_t staged = 0;
+    if (name.starts_with(fmt::format("{}-", replica.value())) &&
+        EnvOf(options_)->GetFileSize(fmt::format("{}/{}", folder, name), &staged).ok()) {
+      bytes = std::max(bytes, staged);  // it will take the place of what is there
+    }
+  }
+  return bytes;
 }
 
 absl::Status DataStore::InstallSnapshot(StagedSnapshot& snapshot) {

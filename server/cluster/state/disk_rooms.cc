@@ -21,6 +21,16 @@ bool IsNamedIn(const google::protobuf::RepeatedPtrField<kv::v1::ReplicaRef>& rep
   });
 }
 
+bool LacksCopies(const kv::v1::Keyspace& keyspace, const kv::v1::PartitionPlacement& placement,
+                 const NodeStandings& nodes) {
+  const auto& replicas = placement.replicas();
+  return placement.coming().empty() &&
+         (static_cast<uint32_t>(replicas.size()) < keyspace.policy().replicas() ||
+          std::any_of(replicas.begin(), replicas.end(), [&nodes](const auto& replica) {
+            return nodes.IsDrained(replica) && nodes.SightOf(replica).IsLost();
+          }));
+}
+
 }  // namespace
 
 DiskRooms::DiskRooms(const internal::v1::ClusterState& state, const NodeSights& sights) {
@@ -46,6 +56,9 @@ DiskRooms::DiskRooms(const internal::v1::ClusterState& state, const NodeSights& 
   for (const kv::v1::Keyspace& keyspace : state.keyspaces()) {
     for (const kv::v1::PartitionPlacement& placement : keyspace.partitions()) {
       Count(placement, nodes);
+      if (LacksCopies(keyspace, placement, nodes)) {
+        in_need_.insert(placement.group_id());
+      }
     }
   }
   any_has_room_ = std::any_of(disks_.begin(), disks_.end(), [&nodes](const auto& disk) {
@@ -105,7 +118,9 @@ NodeRoom DiskRooms::RoomOn(NodeId node) const {
   const int64_t as_guest = std::min(disk.total * kGuestPercentMax / 100 - disk.own, disk.free / 2);
   const int64_t last_resort = std::max(kEmptyReplicaBytes, as_guest);
   return {.bytes = any_has_room_ ? BelowBound(disk) : std::max(BelowBound(disk), last_resort),
-          .last_resort_bytes = last_resort};
+          .last_resort_bytes = last_resort,
+          .in_need_bytes = std::min(
+              disk.free / 2, disk.total * kDiskPercentInNeedMax / 100 - (disk.total - disk.free))};
 }
 
 bool DiskRooms::FitsBesideItself(NodeId node, uint64_t group_id) const {

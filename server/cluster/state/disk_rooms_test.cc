@@ -76,6 +76,7 @@ TEST_F(DiskRoomsTest, WhatBeginsAndWhatIsOnItsWayFitTogether) {
   EXPECT_THAT(Step(), IsEmpty());
   EXPECT_THAT(HeldUp(state_, sights_),
               AllOf(SizeIs(1), Each(Field(&HeldUpPartition::why, HasSubstr("disk of node 4")))));
+  EXPECT_TRUE(LookAhead(state_, sights_).disks_are_tight);
   Use(4, 680);
   Step();
   EXPECT_THAT(Moving(), SizeIs(2)) << "80 % exactly";
@@ -100,7 +101,22 @@ TEST_F(DiskRoomsTest, WhatFitsNowhereIsInNobodysWay) {
   Step();
   EXPECT_THAT(Moving(), testing::ElementsAre(6, 7));
   EXPECT_THAT(HeldUp(state_, sights_), SizeIs(6));
-  EXPECT_TRUE(LookAhead(state_, sights_).disks_are_tight);
+}
+
+TEST_F(DiskRoomsTest, WhatIsLostMayFillADiskFurtherButNotUp) {
+  DrainWith({30, 30}, 850);
+  EXPECT_THAT(Step(), IsEmpty());
+  Lose(3);
+  Step();
+  Step();
+  EXPECT_THAT(Moving(), SizeIs(1));
+}
+
+TEST_F(DiskRoomsTest, AFullDiskThatHoldsNothingBackIsNoReasonToLookAgain) {
+  Grow(3);
+  Use(1, 0);
+  Use(2, 900);
+  EXPECT_FALSE(LookAhead(state_, sights_).disks_are_tight);
 }
 
 TEST_F(DiskRoomsTest, WhatIsNotKnownStandsInNobodysWay) {

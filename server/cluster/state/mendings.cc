@@ -29,6 +29,9 @@ PlacedKeyspace AsPlaced(const Keyspace& keyspace, const DiskRooms& rooms) {
   for (const PartitionPlacement& placement : keyspace.partitions()) {
     placed.partitions.push_back(OwnersInTheEnd(placement));
     placed.bytes.push_back(rooms.BytesOf(placement.group_id()));
+    if (rooms.IsInNeed(placement.group_id())) {
+      placed.in_need.insert(static_cast<uint32_t>(placed.partitions.size() - 1));
+    }
   }
   return placed;
 }

@@ -19,12 +19,15 @@ using Replicas = google::protobuf::RepeatedPtrField<ReplicaRef>;
 struct Patient {
   const ReplicaRef* replica = nullptr;  // null: none
   bool votes = false;
+  bool fits = false;  // on its disk
   int others_voting = 0;
   int sound = 0;
 };
 
-// `only`: no other one may leave; null: any may.
-Patient PatientOf(const Replicas& replicas, const ReplicaRef* only, const NodeStandings& nodes) {
+// `only`: no other one may leave; null: any may. One without room is in no other's way.
+template <class Fits>
+Patient PatientOf(const Replicas& replicas, const ReplicaRef* only, const NodeStandings& nodes,
+                  const Fits& fits) {
   Patient patient;
   for (const ReplicaRef& replica : replicas) {
     if (!nodes.SightOf(replica).IsThere()) {
@@ -35,7 +38,9 @@ Patient PatientOf(const Replicas& replicas, const ReplicaRef* only, const NodeSt
     patient.sound += nodes.IsSound(replica) ? 1 : 0;
     const bool may_leave = only == nullptr || only->incarnation() == replica.incarnation();
     if (nodes.IsDamaged(replica) && may_leave && !nodes.IsDrained(replica) &&
-        (patient.replica == nullptr || patient.votes)) {
+        (patient.replica == nullptr ||
+         (fits(replica) == patient.fits ? patient.votes : !patient.fits))) {
+      patient.fits = fits(replica);
       patient.replica = &replica;
       patient.votes = votes;
     }
@@ -55,7 +60,9 @@ Rebuild RebuildOf(const kv::v1::Keyspace* keyspace, const PartitionPlacement& pl
     return {};
   }
   const Replicas& replicas = open ? placement.coming() : placement.replicas();
-  const Patient patient = PatientOf(replicas, only, nodes);
+  const Patient patient = PatientOf(replicas, only, nodes, [&](const ReplicaRef& replica) {
+    return rooms.FitsBesideItself(NodeId(replica.node_id()), placement.group_id());
+  });
   if (patient.replica == nullptr) {
     return {};
   }
@@ -74,8 +81,7 @@ Rebuild RebuildOf(const kv::v1::Keyspace* keyspace, const PartitionPlacement& pl
         "the others that are there make no majority with a sound one among them: bring back "
         "those that are away";
   }
-  if (why.empty() &&
-      !rooms.FitsBesideItself(NodeId(patient.replica->node_id()), placement.group_id())) {
+  if (why.empty() && !patient.fits) {
     why =
         "its disk is too full for a second one beside it. Make room there, or move it to another "
         "node (kvctl partition move)";

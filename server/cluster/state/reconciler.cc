@@ -105,11 +105,12 @@ bool ShouldTurnBack(const Keyspace* keyspace, const PartitionPlacement& move,
 // One look, gathered.
 class Look {
  public:
-  Look(const ClusterState& state, const NodeSights& sights)
+  // All three outlive it.
+  Look(const ClusterState& state, const NodeSights& sights, const DiskRooms& rooms)
       : state_(state),
         sights_(sights),
         nodes_(state, sights),
-        rooms_(state, sights),
+        rooms_(rooms),
         meta_(*PlacementOf(state, kMetaGroup.value())),
         meta_step_(MetaStep(state, sights, rooms_)),
         mendings_(MendingsOf(state, sights, rooms_)) {
@@ -129,7 +130,7 @@ class Look {
     AddRebuilds();
     AddMetaStep();
     AddMendings();
-    Outlook outlook{.disks_are_tight = rooms_.IsTight()};
+    Outlook outlook;
     for (auto& [group, held_up] : held_up_) {
       if (!steps_.Touches(group)) {
         outlook.held_up.push_back(std::move(held_up));
@@ -230,7 +231,7 @@ class Look {
   const ClusterState& state_;
   const NodeSights& sights_;
   const NodeStandings nodes_;
-  const DiskRooms rooms_;
+  const DiskRooms& rooms_;
   const PartitionPlacement meta_;
   std::optional<internal::v1::BeginMove> meta_step_;
   std::vector<Mending> mendings_;
@@ -243,7 +244,13 @@ class Look {
 }  // namespace
 
 Outlook LookAhead(const ClusterState& state, const NodeSights& sights) {
-  return Look(state, sights).Take();
+  const DiskRooms rooms(state, sights);
+  Outlook outlook = Look(state, sights, rooms).Take();
+  if (outlook.steps.empty() && rooms.IsTight()) {
+    const DiskRooms boundless(state, {});
+    outlook.disks_are_tight = !Look(state, sights, boundless).Take().steps.empty();
+  }
+  return outlook;
 }
 
 }  // namespace quorate

@@ -25,7 +25,7 @@ struct Outlook {
   // The next changes to propose; none: nothing to do, or nothing can be done now.
   std::vector<internal::v1::ClusterCommand> steps{};
   std::vector<HeldUpPartition> held_up{};  // as the state lists them, each once
-  // With other figures of disks there might be more to do. False: only with other changes.
+  // There are no steps, and with more room on disks there would be.
   bool disks_are_tight = false;
 };
 

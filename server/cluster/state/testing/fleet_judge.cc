@@ -154,7 +154,8 @@ bool IsWellPlaced(const Places& places, const FleetGroup& group) {
 }
 
 // With the replica that comes there now. Beyond the bound only what is empty or leaves its node a
-// guest on the volume, and only where no other node is known to have room.
+// guest on the volume, or up to 90 % what has too few copies; and only where no other node is known
+// to have room.
 bool FillsDisk(const Places& places, const FleetGroup& group, NodeId node, bool rebuilt) {
   const DiskUse* const disk = places.DiskOf(node);
   if (disk == nullptr || 5 * disk->used <= 4 * disk->total) {
@@ -171,6 +172,13 @@ bool FillsDisk(const Places& places, const FleetGroup& group, NodeId node, bool 
     if ((others & ZoneOracle::Of(NodeId(other))) != 0 && places.DiskOf(NodeId(other)) != nullptr) {
       return true;
     }
+  }
+  const Replicas& had = group.placement.replicas();
+  const bool in_need =
+      !empty && (had.size() < static_cast<int>(group.keyspace->policy().replicas()) ||
+                 (Places::Of(had) & places.drained() & ~places.Whole(had)) != 0);
+  if (in_need && 10 * disk->used <= 9 * disk->total) {
+    return false;
   }
   return !empty && (100 * disk->own > disk->total || disk->used > disk->total);
 }

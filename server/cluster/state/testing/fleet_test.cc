@@ -73,6 +73,11 @@ TEST(FleetTest, HistoriesThatFailedOnce) {
       << "one place is free, and two replicas leave, one of which was only just coming";
   EXPECT_THAT(FaultsIn("node -\nnode -\nnode -\nnode -\ngone 4\nrun 1 all\nnode d"), IsEmpty())
       << "one more voter of the meta group could come, and two are missing";
+  EXPECT_THAT(FaultsIn(five + "raft 1 5\ndisk 1 1000 990\ndata 1 120\nsilence 1 1\nsilence 5 1"),
+              IsEmpty())
+      << "of two damaged replicas the first has no room to be built anew";
+  EXPECT_THAT(FaultsIn(five + "raft 1 3\ndrain 3\nrun 1 even\nsilent 2"), IsEmpty())
+      << "a copy in the place of a newcomer that is lost is none too many";
 }
 
 TEST(FleetTest, AHistoryIsItsText) {
