@@ -52,6 +52,7 @@ ClusterCommand Announcement(uint64_t node, uint64_t boot, uint32_t level) {
   record->mutable_node()->set_zone(fmt::format("eu/z{}", node % 3));
   record->mutable_node()->set_weight(1);
   record->mutable_node()->set_feature_level(level);
+  command.set_origin(level == kByDeltas ? 0x9e3779b97f4a7c15 : 0);
   if (command.has_init()) {
     command.mutable_init()->set_cluster_id(std::string(kIdBytes, 'C'));
     command.mutable_init()->set_meta_incarnation(1);

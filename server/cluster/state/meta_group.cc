@@ -37,12 +37,12 @@ std::vector<std::string> MetaGroup::OfferChange(const internal::v1::ClusterComma
     deltas.clear();
     after = std::make_shared<const SharedState>(state_);
   }
-  shared_ = std::move(after);
+  const auto before = std::exchange(shared_, std::move(after));
   std::vector<std::string> encoded;
   if (!deltas.empty()) {
     encoded.push_back(deltas.front().SerializeAsString());
   }
-  keeper_->Offer(shared_, std::move(deltas));
+  keeper_->Offer(shared_, std::move(deltas), before == nullptr ? 0 : before->sum());
   return encoded;
 }
 

@@ -31,10 +31,14 @@ void StateKeeper::Offer(internal::v1::ClusterState state) {
   });
 }
 
-void StateKeeper::Offer(std::shared_ptr<const SharedState> state,
-                        std::vector<ClusterDelta> deltas) {
-  control_->Post([this, state = std::move(state), deltas = std::move(deltas)]() mutable {
+void StateKeeper::Offer(std::shared_ptr<const SharedState> state, std::vector<ClusterDelta> deltas,
+                        uint64_t from_sum) {
+  control_->Post([this, state = std::move(state), deltas = std::move(deltas), from_sum]() mutable {
     if (IsNews(state->epoch())) {
+      // Stored behind another state of that epoch they would make one that never was.
+      if (newest_ == nullptr || newest_->sum() != from_sum) {
+        deltas.clear();
+      }
       Take(std::move(state), deltas);
     }
   });

@@ -49,10 +49,10 @@ class StateKeeper {
   // Any thread. Ignored unless newer than all before; refused unless this node may follow it
   // (descent.h).
   void Offer(internal::v1::ClusterState state);
-  // Any thread. As above. `deltas`, with their sums, led there from the state before it; none:
-  // nobody can tell what changed.
+  // Any thread. As above. `deltas`, with their sums, led there from the state whose sum is
+  // `from_sum`; none: nobody can tell what changed.
   void Offer(std::shared_ptr<const SharedState> state,
-             std::vector<internal::v1::ClusterDelta> deltas);
+             std::vector<internal::v1::ClusterDelta> deltas, uint64_t from_sum = 0);
   // Any thread. Changes in a row, the last ones with their sums; those that are known already are
   // passed over. Where the rest does not go on from the newest state here, none of them is taken.
   void OfferChanges(std::vector<internal::v1::ClusterDelta> deltas);

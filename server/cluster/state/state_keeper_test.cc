@@ -144,6 +144,17 @@ TEST_F(StateKeeperTest, AStateOfAnotherHistoryIsNeitherStoredNorAdopted) {
   EXPECT_THAT(adopted_, ElementsAre(5, 6)) << "its epoch hides no news";
 }
 
+TEST_F(StateKeeperTest, ChangesFromAnotherStateOfTheSameEpochAreNotKept) {
+  const uint64_t sum = SharedState(StateOf(4)).sum();
+  keeper_->Offer(std::make_shared<const SharedState>(StateOf(5)), {DeltaTo(5)}, sum);
+  Run();
+  EXPECT_EQ(keeper_->ChangesBetween(4, 5).size(), 1u);
+  keeper_->Offer(std::make_shared<const SharedState>(StateOf(6)), {DeltaTo(6)}, sum);
+  Run();
+  EXPECT_THAT(adopted_, ElementsAre(5, 6));
+  EXPECT_THAT(keeper_->ChangesBetween(5, 6), IsEmpty());
+}
+
 TEST_F(StateKeeperTest, AfterAStopNobodyIsTold) {
   disk_.Pause();
   Offer(5);

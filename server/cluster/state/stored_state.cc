@@ -42,7 +42,9 @@ absl::StatusOr<StoredState> StoredState::Read(std::string_view text,
 
 std::string StoredState::Write(const internal::v1::ClusterState& state,
                                const std::vector<std::string>& deltas) {
-  if (FeatureLevelIn(state) < kDeltasFrom) {
+  // Before the first signed change an earlier version may still be started here, and would pass
+  // over the commands that it cannot apply to a row. At signed ones it stops.
+  if (FeatureLevelIn(state) < kDeltasFrom || state.descent().empty()) {
     room_ = 0;
     return state.SerializeAsString();
   }
