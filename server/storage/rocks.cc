@@ -240,8 +240,9 @@ absl::Status CheckFormatText(std::string_view text, std::string_view kind, int n
     std::from_chars(text.data() + space + 1, text.data() + text.size(), format);
   }
   if (format < 1 || text.substr(0, space) != kind) {
-    return absl::DataLossError(fmt::format(
-        "{} is no {} store of Quorate: its format record is damaged or foreign", path, kind));
+    return absl::DataLossError(
+        fmt::format("{} is no {} store of Quorate: its format record is damaged or foreign. {}",
+                    path, kind, kDamagedStoreAdvice));
   }
   if (format > newest) {
     return absl::FailedPreconditionError(
