@@ -281,6 +281,7 @@ void Node::ComposeServices() {
       NodeAdminService::Parts{.context = &parts.context,
                               .membership = parts.membership.get(),
                               .meta = parts.meta_link.get(),
+                              .applied_epoch = &parts.meta->applied_epoch(),
                               .messenger = parts.messenger.get(),
                               .liveness = parts.liveness.get(),
                               .readiness = parts.readiness.get(),

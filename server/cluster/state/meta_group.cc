@@ -18,6 +18,7 @@ absl::Status MetaGroup::ApplyCluster(const internal::v1::ClusterCommand& command
   }
   const uint64_t before = state_.epoch();
   absl::Status status = ApplyClusterCommand(&state_, command);
+  applied_epoch_ = state_.epoch();
   if (state_.epoch() != before) {
     // Not stored here yet, but committed: no crash takes it back.
     *new_state = stored_.Write(state_, OfferChange(command));
@@ -58,6 +59,7 @@ void MetaGroup::RestoreCluster(const std::string& state) {
   }
   stored_ = *stored;
   state_ = std::move(restored);
+  applied_epoch_ = state_.epoch();
   shared_ = nullptr;
   if (state_.epoch() != 0) {
     shared_ = std::make_shared<const SharedState>(state_);

@@ -2,6 +2,8 @@
 #ifndef SERVER_CLUSTER_STATE_META_GROUP_H_
 #define SERVER_CLUSTER_STATE_META_GROUP_H_
 
+#include <atomic>
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <vector>
@@ -27,6 +29,9 @@ class MetaGroup final : public ClusterApplier {
                             std::string* new_state) override;
   void RestoreCluster(const std::string& state) override;
 
+  // Of the state here, which views show only once it is durable. Any thread.
+  [[nodiscard]] const std::atomic<uint64_t>& applied_epoch() const { return applied_epoch_; }
+
  private:
   // What the keeper gets has its own memory, of which only what the command changed is new.
   // Returns the delta, encoded, if there is one.
@@ -39,6 +44,7 @@ class MetaGroup final : public ClusterApplier {
   StoredState stored_;  // in the replica's data
   // The stored state could not be read: nothing can be applied to it.
   bool damaged_ = false;
+  std::atomic<uint64_t> applied_epoch_ = 0;
 };
 
 }  // namespace quorate

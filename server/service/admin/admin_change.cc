@@ -6,6 +6,7 @@
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "server/cluster/state/cluster_state.h"
+#include "server/cluster/state/state_lookup.h"
 #include "server/service/routing.h"
 #include "server/service/validate.h"
 
@@ -49,7 +50,13 @@ void AdminChanges::Run(const std::shared_ptr<AdminChange>& change) const {
     return;
   }
   if (!planned->has_value()) {
-    change->done((*view)->state(), false);
+    // No proposal will find out whether the view is old: a leader that was deposed a moment ago
+    // would say "done" of a drain that somebody has taken back since.
+    if (change->dry_run || change->caught_up) {
+      change->done((*view)->state(), false);
+    } else {
+      CatchUp(change);
+    }
     return;
   }
   // A node of an earlier version would refuse it when applied, and have another state from then on.
@@ -91,6 +98,34 @@ void AdminChanges::Run(const std::shared_ptr<AdminChange>& change) const {
       });
 }
 
+void AdminChanges::CatchUp(const std::shared_ptr<AdminChange>& change) const {
+  context_->host->Get(kMetaGroup, /*key=*/"", {.deadline = change->deadline},
+                      [this, change](const absl::StatusOr<ReadAnswer>& read) {
+                        if (!read.ok()) {
+                          change->done(WithLeader(read.status()), false);
+                          return;
+                        }
+                        context_->control->Post([this, change, epoch = applied_epoch_->load()] {
+                          AwaitEpoch(epoch, change);
+                        });
+                      });
+}
+
+void AdminChanges::AwaitEpoch(uint64_t epoch, const std::shared_ptr<AdminChange>& change) const {
+  const MonotonicTime now = context_->clock->Now();
+  if (context_->view->Get()->epoch() >= epoch) {
+    change->caught_up = true;
+    Run(change);
+  } else if (now >= change->deadline) {
+    change->done(MakeError(kv::v1::REASON_DEADLINE, kv::v1::OUTCOME_NOT_DONE,
+                           "this node has not stored the newest cluster state yet"),
+                 false);
+  } else {
+    context_->control->PostAt(now + kChangeLookInterval,
+                              [this, epoch, change] { AwaitEpoch(epoch, change); });
+  }
+}
+
 void AdminChanges::AwaitShown(const std::shared_ptr<AdminChange>& change) const {
   // Whoever leads by now, and while the node stops, too: ViewOfLeader would say "not done" then, of
   // what is done.
@@ -117,13 +152,14 @@ absl::StatusOr<AdminChanges::View> AdminChanges::ViewOfLeader() const {
   if (!view.ok()) {
     return view.status();
   }
-  const NodeId leader = meta_->leader();
-  if (leader == (*view)->self() && !leader.IsZero()) {
+  if (meta_->IsLedHere()) {
     return *std::move(view);
   }
+  const NodeId leader = meta_->leader();
   kv::v1::ErrorDetail detail;
   detail.set_outcome(kv::v1::OUTCOME_NOT_DONE);
-  if (leader.IsZero()) {
+  // What a former leader that is cut off has heard last is that it leads itself.
+  if (leader.IsZero() || leader == (*view)->self()) {
     detail.set_reason(kv::v1::REASON_NO_LEADER);
     return MakeError(detail, "the meta group has no leader that this node knows of");
   }

@@ -2,6 +2,7 @@
 #ifndef SERVER_SERVICE_ADMIN_ADMIN_CHANGE_H_
 #define SERVER_SERVICE_ADMIN_ADMIN_CHANGE_H_
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -33,6 +34,8 @@ struct AdminChange {
   std::function<bool(const ClusterView&)> shows;
   bool dry_run = false;
   MonotonicTime deadline;
+  // This node's view is known to hold all that was changed before the call.
+  bool caught_up = false;
   // `state` is as asked for, or in a dry run as it would be.
   absl::AnyInvocable<void(absl::StatusOr<internal::v1::ClusterState> state, bool changed)> done;
 };
@@ -43,8 +46,10 @@ class AdminChanges {
  public:
   using View = std::shared_ptr<const ClusterView>;
 
-  AdminChanges(const ServiceContext* context, const MetaLink* meta)
-      : context_(context), meta_(meta) {}
+  // `applied_epoch`: of the state that the meta group's replica here has applied.
+  AdminChanges(const ServiceContext* context, const MetaLink* meta,
+               const std::atomic<uint64_t>* applied_epoch)
+      : context_(context), meta_(meta), applied_epoch_(applied_epoch) {}
 
   // Plans anew where the state was another one by the time it was proposed.
   void Run(const std::shared_ptr<AdminChange>& change) const;
@@ -54,11 +59,15 @@ class AdminChanges {
   [[nodiscard]] absl::StatusOr<View> ViewOfLeader() const;
 
  private:
+  // Runs it again once the group has confirmed this leader, and its view has caught up.
+  void CatchUp(const std::shared_ptr<AdminChange>& change) const;
+  void AwaitEpoch(uint64_t epoch, const std::shared_ptr<AdminChange>& change) const;
   // It was made: answers when this node's view shows it.
   void AwaitShown(const std::shared_ptr<AdminChange>& change) const;
 
   const ServiceContext* const context_;
   const MetaLink* const meta_;
+  const std::atomic<uint64_t>* const applied_epoch_;
 };
 
 }  // namespace quorate

@@ -1,5 +1,6 @@
 // Changes of the cluster state at node 1, which leads the meta group, over a host that answers as
 // the test says.
+#include <atomic>
 #include <chrono>
 #include <initializer_list>
 #include <optional>
@@ -46,6 +47,7 @@ class AdminChangeTest : public ::testing::Test {
     NodeAdminService::Parts parts{};
     parts.context = &context_;
     parts.meta = &node_.meta;
+    parts.applied_epoch = &applied_epoch_;
     parts.messenger = &node_.messenger;
     parts.liveness = &liveness_;
     return parts;
@@ -129,6 +131,7 @@ class AdminChangeTest : public ::testing::Test {
 
   fakes::TestNode node_{1};
   ServiceContext context_;
+  std::atomic<uint64_t> applied_epoch_ = 0;
   Liveness liveness_{&node_.time, seconds(3)};
   NodeAdminService service_{PartsOfService()};
 };
@@ -144,6 +147,25 @@ TEST_F(AdminChangeTest, WhatWasMadeIsToldAsDoneWhileTheNodeStops) {
   ASSERT_TRUE(drained.ok()) << drained.status();
   EXPECT_TRUE(drained->changed());
   EXPECT_TRUE(drained->node().drained());
+}
+
+TEST_F(AdminChangeTest, ThatNothingIsToDoIsNotToldFromAnOldView) {
+  ClusterState state = State();
+  state.set_epoch(state.epoch() + 1);
+  state.mutable_nodes(1)->mutable_node()->set_drained(true);
+  node_.Publish(state);
+  EXPECT_TRUE(Drain([] {}).ok());
+  node_.host.errors.push_back(
+      MakeError(kv::v1::REASON_NO_LEADER, kv::v1::OUTCOME_NOT_DONE, "deposed"));
+  EXPECT_EQ(ReasonOf(Drain([] {}).status()), kv::v1::REASON_NO_LEADER);
+  // The drain was taken back, and the view does not show that yet.
+  state.set_epoch(state.epoch() + 1);
+  state.mutable_nodes(1)->mutable_node()->set_drained(false);
+  applied_epoch_ = state.epoch();
+  EXPECT_EQ(OutcomeOf(Drain([] {}).status()), kv::v1::OUTCOME_NOT_DONE);
+  EXPECT_TRUE(node_.host.proposed.empty());
+  EXPECT_FALSE(Drain([&] { node_.Publish(state); }).ok());
+  EXPECT_EQ(node_.host.proposed.size(), 1u) << "it was planned anew";
 }
 
 TEST_F(AdminChangeTest, WhatWasMadeAndIsNotSeenIsUnknown) {

@@ -33,6 +33,7 @@ class NodeAdminService final : public AdminService {
     const ServiceContext* context;
     Membership* membership;
     const MetaLink* meta;
+    const std::atomic<uint64_t>* applied_epoch;  // MetaGroup's
     const PeerMessenger* messenger;
     const Liveness* liveness;
     const Readiness* readiness;
@@ -95,7 +96,7 @@ class NodeAdminService final : public AdminService {
 
   const Parts parts_;
   const ServiceContext* const context_;
-  AdminChanges changes_{context_, parts_.meta};
+  AdminChanges changes_{context_, parts_.meta, parts_.applied_epoch};
 };
 
 }  // namespace quorate
