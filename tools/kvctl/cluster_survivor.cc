@@ -100,7 +100,9 @@ std::string ClusterStateNotes(const NodeAnswers& answers) {
 }
 
 Survivor ChooseSurvivor(const NodeAnswers& answers, uint64_t wished) {
-  if (const uint64_t leader = NodeThatLeadsMeta(answers); leader != 0) {
+  // Between histories a leader may be of the wrong one: the named node judges that itself.
+  if (const uint64_t leader = NodeThatLeadsMeta(answers);
+      leader != 0 && RefusedBy(answers).empty()) {
     return {.code = kExitRefused,
             .reason = "NOT_LOST",
             .why_not = fmt::format("node {} leads the meta group: it has a majority", leader)};

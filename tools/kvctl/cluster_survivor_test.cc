@@ -58,6 +58,7 @@ TEST_F(ClusterSurvivorTest, NothingIsGivenUpWhileTheMetaGroupHasAMajority) {
 
 TEST_F(ClusterSurvivorTest, BetweenHistoriesTheOperatorChooses) {
   Node(1).epoch = 99;
+  Node(1).leads_meta = true;
   Node(2).peers.push_back({.node_id = 1, .other_history = true});
   EXPECT_EQ(Chosen().node_id, 0);
   EXPECT_THAT(Chosen().why_not, HasSubstr("node 1 holds line 0, epoch 99"));

@@ -109,7 +109,7 @@ constexpr int kSilentLooks = 100;
 
 // Where a node's replicas go.
 void PrintMoves(Context& context, uint64_t node, const client::DrainNodeResult& result,
-                bool changed) {
+                bool changed, bool last_copies_told = true) {
   Table table({"node", "drained", "keyspace", "partition", "to"});
   Json moves = Json::array();
   const std::string drained = result.node.drained ? "yes" : "no";
@@ -126,39 +126,40 @@ void PrintMoves(Context& context, uint64_t node, const client::DrainNodeResult& 
   for (const client::PartitionName& name : result.last_copies) {
     last_copies.push_back({{"keyspace", name.keyspace}, {"partition", name.partition}});
   }
-  context.Print(table, {{"node", node},
-                        {"drained", result.node.drained},
-                        {"removed", result.node.removed},
-                        {"changed", changed},
-                        {"moves", std::move(moves)},
-                        {"last_copies", std::move(last_copies)},
-                        {"last_copies_total", result.last_copies_total}});
+  context.Print(
+      table, {{"node", node},
+              {"drained", result.node.drained},
+              {"removed", result.node.removed},
+              {"changed", changed},
+              {"moves", std::move(moves)},
+              {"last_copies", last_copies_told ? std::move(last_copies) : Json()},
+              {"last_copies_total", last_copies_told ? Json(result.last_copies_total) : Json()}});
 }
 
 // Nodes of a lower feature level name no last copies.
 constexpr uint32_t kLastCopiesNamedFrom = 10;
 constexpr size_t kLastCopiesShown = 50;
 
-// What the removal would lose, as its dry run tells; empty: nothing.
-std::string LossText(Context& context, client::Client* client,
-                     const client::DrainNodeResult& planned) {
+// What the removal loses; empty: nothing, or nothing that is told.
+std::string LossText(const client::DrainNodeResult& result) {
+  if (!result.ok() || !result.changed || result.last_copies.empty()) {
+    return "";
+  }
   std::vector<std::string> names;
-  for (const client::PartitionName& name : planned.last_copies) {
+  for (const client::PartitionName& name : result.last_copies) {
     names.push_back(fmt::format("{}/{}", name.keyspace, name.partition));
   }
-  if (!names.empty()) {
-    return fmt::format("node {} has the LAST COPY of {} partitions, whose data goes with it: {}",
-                       planned.node.id, planned.last_copies_total,
-                       FirstOf(names, kLastCopiesShown, planned.last_copies_total));
-  }
+  return fmt::format("node {} has the LAST COPY of {} partitions, whose data goes with it: {}",
+                     result.node.id, result.last_copies_total,
+                     FirstOf(names, kLastCopiesShown, result.last_copies_total));
+}
+
+bool MetaLeaderNamesLastCopies(Context& context, client::Client* client) {
   const auto state = client->GetClusterState(context.admin_options());
-  for (const client::Node& node : state.state.nodes) {
-    if (node.id == MetaLeader(state.state) && node.feature_level < kLastCopiesNamedFrom) {
-      return "the meta leader runs an earlier version, which does not name last copies: see that "
-             "kvctl status tells of no partition without a replica";
-    }
-  }
-  return "";
+  return std::none_of(
+      state.state.nodes.begin(), state.state.nodes.end(), [&state](const client::Node& node) {
+        return node.id == MetaLeader(state.state) && node.feature_level < kLastCopiesNamedFrom;
+      });
 }
 
 bool IsConfirmed(uint64_t node) {
@@ -283,7 +284,13 @@ int RunNodeRemove(Context& context, const DrainFlags& flags) {
   client::AdminOptions options = context.admin_options();
   options.dry_run = true;
   auto result = client->RemoveNode(flags.node, options);
-  const std::string loss = result.ok() && result.changed ? LossText(context, client, result) : "";
+  const std::string loss = LossText(result);
+  const bool told = !result.ok() || !loss.empty() || MetaLeaderNamesLastCopies(context, client);
+  if (!told) {
+    fmt::print(stderr, "{}",
+               Wrapped("the meta leader runs an earlier version, which does not name last copies: "
+                       "see that kvctl status tells of no partition without a replica"));
+  }
   const bool asks = !flags.yes && !flags.dry_run;
   const bool can_ask = isatty(STDIN_FILENO) != 0;
   // Beside JSON it is in the answer, or in the error.
@@ -299,11 +306,16 @@ int RunNodeRemove(Context& context, const DrainFlags& flags) {
   }
   if (result.ok() && !flags.dry_run) {
     result = client->RemoveNode(flags.node, context.admin_options());
+    // Another node may have been removed while the question stood.
+    if (const std::string lost = LossText(result);
+        !lost.empty() && lost != loss && !context.json()) {
+      fmt::print(stderr, "{}", Wrapped(lost));
+    }
   }
   if (!result.ok()) {
     return FailAtMetaLeader(context, "node remove", result);
   }
-  PrintMoves(context, flags.node, result, result.changed && !flags.dry_run);
+  PrintMoves(context, flags.node, result, result.changed && !flags.dry_run, told);
   return kExitDone;
 }
 

@@ -64,10 +64,10 @@ std::string ExplanationText(const client::ExplainPartitionResult& result) {
     table.Add({fmt::to_string(node.node_id), node.role, Cut(Printable(node.zone), kZoneWidth)});
     reasons += Wrapped(fmt::format("node {}: {}", node.node_id, Printable(node.why)));
   }
-  return fmt::format("{}\n{}\n{}{}", table.Aligned(), reasons,
-                     Wrapped("next: " + Printable(result.outlook)),
-                     Wrapped("The planner chooses by zones, then by bounds, then the least full "
-                             "node, and in a new keyspace last by the order of the ring."));
+  return fmt::format(
+      "{}\n{}\n{}{}", table.Aligned(), reasons, Wrapped("next: " + Printable(result.outlook)),
+      Wrapped("Among nodes whose disks have room the planner chooses by zones, then by bounds, "
+              "then the least full node, and in a new keyspace last by the order of the ring."));
 }
 
 }  // namespace

@@ -219,7 +219,9 @@ void NodeAdminService::RunPartitionChange(const CallContext& call, const Request
 }
 
 NodeSights NodeAdminService::SightsOf(const ClusterView& view) const {
-  NodeSights sights;
+  // Sizes and damage as the steward knows them; who lives, and the disks, as of now.
+  const auto look = parts_.membership == nullptr ? nullptr : parts_.membership->NewestLook();
+  NodeSights sights = look == nullptr ? NodeSights() : look->sights;
   for (const internal::v1::NodeRecord& record : view.state().nodes()) {
     const NodeId node_id(record.node().node_id());
     sights[node_id].alive = parts_.liveness->SeemsAlive(node_id);
@@ -283,7 +285,7 @@ void NodeAdminService::DrainNode(const CallContext& call, const kv::v1::DrainNod
     response.set_changed(changed);
     AddPlannedMoves(*state, *sights, NodeId(request.node_id()), &response);
     if (request.remove()) {
-      AddLastCopies(*state, NodeId(request.node_id()), &response);
+      AddLastCopies(*state, *sights, NodeId(request.node_id()), &response);
     }
     reply(std::move(response));
   };

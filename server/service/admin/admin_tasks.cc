@@ -3,7 +3,6 @@
 
 #include "proto/error_detail.h"
 #include "server/service/admin/admin_service.h"
-#include "server/service/admin/explain_partition.h"
 #include "server/service/authorize.h"
 #include "server/service/routing.h"
 #include "server/service/validate.h"
@@ -47,15 +46,23 @@ void NodeAdminService::ExplainPartition(const CallContext& call,
   const auto placement = view.ok()
                              ? RequirePartition(**view, request.keyspace(), request.partition())
                              : absl::StatusOr<kv::v1::PartitionPlacement>(view.status());
-  const auto look = parts_.membership->NewestLook();
-  if (!placement.ok() || look == nullptr) {
-    reply(placement.ok() ? NoLookYet() : placement.status());
+  if (!placement.ok()) {
+    reply(placement.status());
     return;
   }
-  // The newest state, though the look may be of the one before: who has just moved a replica sees
-  // that.
-  reply(ExplainPlacement((*view)->state(), look->sights, *look->held_up,
-                         (*view)->group(placement->group_id())));
+  const MonotonicTime now = context_->clock->Now();
+  context_->control->PostAt(
+      now, [this, asked_on = *view, group_id = placement->group_id(),
+            deadline = DeadlineOf(call, 0, now), reply = std::move(reply)]() mutable {
+        if (context_->clock->Now() >= deadline) {
+          reply(MakeError(kv::v1::REASON_DEADLINE, kv::v1::OUTCOME_NOT_DONE,
+                          "the deadline passed before it was this question's turn"));
+        } else if (auto explained = parts_.tasks->Explain(asked_on, group_id)) {
+          reply(*std::move(explained));
+        } else {
+          reply(NoLookYet());
+        }
+      });
 }
 
 void NodeAdminService::RecoverCluster(const CallContext& call,

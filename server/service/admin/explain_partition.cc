@@ -4,7 +4,6 @@
 #include <cstdint>
 #include <optional>
 #include <string>
-#include <utility>
 
 #include "fmt/format.h"
 #include "server/cluster/state/cluster_state_moves.h"
@@ -31,11 +30,11 @@ std::vector<PlacementNode> UndrainedNodes(const internal::v1::ClusterState& stat
   return nodes;
 }
 
-Mending MendingOf(const internal::v1::ClusterState& state, const NodeSights& sights,
+Mending MendingOf(const std::vector<Mending>& mendings,
                   const kv::v1::PartitionPlacement& placement) {
-  for (Mending& mending : MendingsOf(state, sights)) {
+  for (const Mending& mending : mendings) {
     if (mending.placement->group_id() == placement.group_id()) {
-      return std::move(mending);
+      return mending;
     }
   }
   return {};
@@ -52,7 +51,7 @@ std::string OriginOf(const kv::v1::ReplicaRef& replica) {
 class Explainer {
  public:
   Explainer(const internal::v1::ClusterState& state, const NodeSights& sights,
-            const GroupPlace& place)
+            const std::vector<Mending>& mendings, const GroupPlace& place)
       : state_(state),
         keyspace_(*place.keyspace),
         placement_(*place.placement),
@@ -60,7 +59,7 @@ class Explainer {
         rooms_(state, sights),
         nodes_(UndrainedNodes(state)),
         tree_(nodes_.nodes()),
-        next_(MendingOf(state, sights, placement_)),
+        next_(MendingOf(mendings, placement_)),
         owners_(OwnersInTheEnd(next_.begin ? AsBegun(&keyspace_, placement_, *next_.begin)
                                            : placement_)) {
     CountLoads();
@@ -278,6 +277,7 @@ class Explainer {
 
 kv::v1::ExplainPartitionResponse ExplainPlacement(const internal::v1::ClusterState& state,
                                                   const NodeSights& sights,
+                                                  const std::vector<Mending>& mendings,
                                                   const std::vector<HeldUpPartition>& held_up,
                                                   const GroupPlace& place) {
   const auto found =
@@ -285,7 +285,8 @@ kv::v1::ExplainPartitionResponse ExplainPlacement(const internal::v1::ClusterSta
         return each.partition == place.placement->partition() &&
                each.keyspace == place.keyspace->name();
       });
-  return Explainer(state, sights, place).Explain(found == held_up.end() ? "" : found->why);
+  return Explainer(state, sights, mendings, place)
+      .Explain(found == held_up.end() ? "" : found->why);
 }
 
 }  // namespace quorate

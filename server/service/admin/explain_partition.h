@@ -6,6 +6,7 @@
 
 #include "internal/v1/cluster_state.pb.h"
 #include "kv/v1/admin.pb.h"
+#include "server/cluster/state/mendings.h"
 #include "server/cluster/state/node_standings.h"
 #include "server/cluster/state/reconciler.h"
 #include "server/cluster/state/state_lookup.h"
@@ -15,12 +16,13 @@ namespace quorate {
 // The state does not record why a node was chosen, and the loads of then are gone. So of the past
 // only that is said which the state tells (since the beginning, by a move, by a recovery), and the
 // rest is why it stays so or does not: what happens next is asked of the planner itself, and zones
-// are compared as it compares them. That costs one plan of all partitions.
+// are compared as it compares them.
 //
-// `place` points into `state`.
+// `mendings` are MendingsOf the state; they and `place` point into it.
 [[nodiscard]] kv::v1::ExplainPartitionResponse ExplainPlacement(
     const internal::v1::ClusterState& state, const NodeSights& sights,
-    const std::vector<HeldUpPartition>& held_up, const GroupPlace& place);
+    const std::vector<Mending>& mendings, const std::vector<HeldUpPartition>& held_up,
+    const GroupPlace& place);
 
 }  // namespace quorate
 

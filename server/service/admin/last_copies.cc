@@ -9,7 +9,7 @@
 
 namespace quorate {
 
-void AddLastCopies(const internal::v1::ClusterState& state, NodeId node,
+void AddLastCopies(const internal::v1::ClusterState& state, const NodeSights& sights, NodeId node,
                    kv::v1::DrainNodeResponse* response) {
   std::set<uint64_t> given_up = {node.value()};
   for (const internal::v1::NodeRecord& record : state.nodes()) {
@@ -17,15 +17,18 @@ void AddLastCopies(const internal::v1::ClusterState& state, NodeId node,
       given_up.insert(record.node().node_id());
     }
   }
-  const auto is_left = [&given_up](const kv::v1::ReplicaRef& replica) {
-    return !given_up.contains(replica.node_id());
-  };
+  const NodeStandings nodes(state, sights);
   for (const kv::v1::Keyspace& keyspace : state.keyspaces()) {
     for (const kv::v1::PartitionPlacement& placement : keyspace.partitions()) {
       const bool has_one = ReplicaOn(node, placement.replicas()) != nullptr ||
                            ReplicaOn(node, placement.coming()) != nullptr;
       // Turning a move back exchanges its two sides.
       const auto& copies = IsTurnedBack(placement) ? placement.coming() : placement.replicas();
+      const kv::v1::ReplicaRef* const rebuilt = has_one ? Rebuilt(placement) : nullptr;
+      const auto is_left = [&](const kv::v1::ReplicaRef& replica) {
+        return !given_up.contains(replica.node_id()) && !nodes.IsDamaged(replica) &&
+               (rebuilt == nullptr || rebuilt->node_id() != replica.node_id());
+      };
       if (!has_one || std::any_of(copies.begin(), copies.end(), is_left)) {
         continue;
       }

@@ -5,14 +5,16 @@
 #include "internal/v1/cluster_state.pb.h"
 #include "kv/v1/admin.pb.h"
 #include "raft/types.h"
+#include "server/cluster/state/node_standings.h"
 
 namespace quorate {
 
 inline constexpr int kLastCopiesNamedMax = 1000;
 
 // Names the partitions that have a replica on `node` and on no other one that is not removed. One
-// that is only coming by a move is no copy yet: nothing in the state says how much it has.
-void AddLastCopies(const internal::v1::ClusterState& state, NodeId node,
+// that is only coming by a move is no copy yet: nothing in the state says how much it has. Nor is
+// one that is damaged, or being built anew.
+void AddLastCopies(const internal::v1::ClusterState& state, const NodeSights& sights, NodeId node,
                    kv::v1::DrainNodeResponse* response);
 
 }  // namespace quorate

@@ -13,7 +13,7 @@ class LastCopiesTest : public MovingTest {
  protected:
   std::vector<std::string> LostWith(uint64_t node) {
     response_.Clear();
-    AddLastCopies(state_, NodeId(node), &response_);
+    AddLastCopies(state_, sights_, NodeId(node), &response_);
     std::vector<std::string> names;
     for (const kv::v1::PartitionName& name : response_.last_copies()) {
       names.push_back(fmt::format("{}/{}", name.keyspace(), name.partition()));
@@ -43,6 +43,14 @@ TEST_F(LastCopiesTest, AReplicaThatOnlyComesIsNoCopy) {
   Cancel(0);
   EXPECT_THAT(LostWith(2), ::testing::ElementsAre("single/0"));
   EXPECT_THAT(LostWith(3), ::testing::IsEmpty());
+}
+
+TEST_F(LastCopiesTest, AReplicaThatIsDamagedOrBuiltAnewIsNoCopy) {
+  Begin(3, 1);
+  Sight(1).damaged = {Partitions()[0].replicas(0).incarnation()};
+  EXPECT_THAT(LostWith(3), ::testing::IsEmpty());
+  Move(0, 2, 2);
+  EXPECT_THAT(LostWith(3), ::testing::ElementsAre("orders/0"));
 }
 
 TEST_F(LastCopiesTest, OfManyTheFirstAreNamedAndAllAreCounted) {

@@ -6,6 +6,8 @@
 #include <cstdint>
 #include <utility>
 
+#include "server/service/admin/explain_partition.h"
+
 namespace quorate {
 namespace {
 
@@ -40,6 +42,7 @@ TaskKeeper::TaskKeeper(const Parts& parts) : parts_(parts) {
 }
 
 void TaskKeeper::Start() {
+  plan_ = {};
   Look();
   parts_.control->PostAt(parts_.clock->Now() + kTaskLookInterval, [this] { Start(); });
 }
@@ -56,6 +59,19 @@ std::optional<kv::v1::ListTasksResponse> TaskKeeper::List() {
   }
   response.set_left_out(tasks->size() - listed + survey_.held_up_more);
   return response;
+}
+
+std::optional<kv::v1::ExplainPartitionResponse> TaskKeeper::Explain(
+    const std::shared_ptr<const ClusterView>& view, uint64_t group_id) {
+  const std::shared_ptr<const StewardLook> look = parts_.membership->NewestLook();
+  if (look == nullptr) {
+    return std::nullopt;
+  }
+  if (plan_.view != view || plan_.look != look) {
+    plan_ = {.view = view, .look = look, .mendings = MendingsOf(view->state(), look->sights)};
+  }
+  return ExplainPlacement(view->state(), look->sights, plan_.mendings, *look->held_up,
+                          view->group(group_id));
 }
 
 std::optional<std::vector<kv::v1::Task>> TaskKeeper::Look() {

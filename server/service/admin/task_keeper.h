@@ -2,12 +2,14 @@
 #ifndef SERVER_SERVICE_ADMIN_TASK_KEEPER_H_
 #define SERVER_SERVICE_ADMIN_TASK_KEEPER_H_
 
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <vector>
 
 #include "kv/v1/admin.pb.h"
 #include "server/cluster/membership.h"
+#include "server/cluster/state/mendings.h"
 #include "server/runtime/metrics.h"
 #include "server/runtime/runtime.h"
 #include "server/service/admin/open_tasks.h"
@@ -37,12 +39,22 @@ class TaskKeeper {
   void Start();
   // Nothing: the meta group is not led here, or only just.
   [[nodiscard]] std::optional<kv::v1::ListTasksResponse> List();
+  // Of a group of `view`, which may be newer than the steward's: who has just moved a replica sees
+  // that. All who ask during one look share one plan. Nothing: as List.
+  [[nodiscard]] std::optional<kv::v1::ExplainPartitionResponse> Explain(
+      const std::shared_ptr<const ClusterView>& view, uint64_t group_id);
 
  private:
   struct Figures {
     kv::v1::TaskKind kind;
     Gauge* open;
     Gauge* stuck;
+  };
+
+  struct Plan {
+    std::shared_ptr<const ClusterView> view{};  // `mendings` point into it
+    std::shared_ptr<const StewardLook> look{};
+    std::vector<Mending> mendings{};
   };
 
   // Sets the metrics. Nothing: as List.
@@ -55,6 +67,7 @@ class TaskKeeper {
   std::shared_ptr<const StewardLook> surveyed_;
   TaskSurvey survey_;
   TaskLedger ledger_;
+  Plan plan_;
 };
 
 }  // namespace quorate
