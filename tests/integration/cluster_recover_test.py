@@ -34,6 +34,10 @@ class ClusterRecoverTest(ClusterTest):
                    and len({replica["applied_index"] for replica in each["replicas"]}) == 1
                    for each in self.kvctl("partition", "list", "t").json()["partitions"])
 
+    def quiet_at(self, index: int) -> float:
+        lines = self.cluster.nodes[index].get("/metrics")[1].splitlines()
+        return sum(float(line.split()[1]) for line in lines if line.startswith("quorate_quiet_replicas "))
+
     def export(self) -> dict[str, str]:
         lines = self.kvctl("export", "t", output="jsonl").output.splitlines()
         return {each["key"]: each["value"] for each in map(json.loads, lines)}
@@ -42,6 +46,7 @@ class ClusterRecoverTest(ClusterTest):
         refused = self.once("cluster", "recover", "--accept-loss")
         self.assert_code(REFUSED, refused)
         self.assertIn("majority", refused.errors)
+        wait_until(lambda: self.quiet_at(index) >= PARTITIONS, PATIENCE_S, "leaders are idle, and notice no loss")
         survivor = self.cluster.nodes[index]
         ids = {node["address"]: node["id"] for node in self.cluster.status()["nodes"]}
         lost = sorted(number for address, number in ids.items() if address != survivor.address)

@@ -1,5 +1,6 @@
 // partition recover: a partition that lost its majority for good goes on from one replica.
 #include <algorithm>
+#include <chrono>
 #include <iterator>
 #include <string>
 #include <string_view>
@@ -8,6 +9,7 @@
 
 #include "fmt/format.h"
 #include "nlohmann/json.hpp"
+#include "server/placement/routing_key.h"
 #include "tools/kvctl/cluster_survivor.h"
 #include "tools/kvctl/commands.h"
 #include "tools/kvctl/node_answers.h"
@@ -105,6 +107,44 @@ std::string WhyNot(const client::Partition& partition, const std::vector<Candida
   return "";
 }
 
+// Some key of the partition; hashes are even, so one of the first few thousand is.
+std::string SomeKeyOf(uint32_t partition, uint32_t partitions) {
+  constexpr uint32_t kTriesMax = 1'000'000;
+  uint32_t number = 0;
+  while (number < kTriesMax &&
+         PartitionOfKey(fmt::to_string(number), RoutingRule::kWhole, partitions) != partition) {
+    ++number;
+  }
+  return fmt::to_string(number);
+}
+
+// A leader that nobody asks anything does not notice that its followers are gone, and would stand
+// in the way for ever. A read makes it look: it answers, or steps down.
+ReplicaAnswers AskReplicasAwake(Context& context, client::Client* client,
+                                const client::ClusterState& state, const std::string& keyspace,
+                                const client::Partition& partition) {
+  constexpr int kReadsMax = 5;
+  constexpr std::chrono::seconds kReadTimeout(2);
+  const auto partitions = static_cast<uint32_t>(FindKeyspace(state, keyspace)->partitions.size());
+  for (int reads = 0;; ++reads) {
+    ReplicaAnswers answers =
+        AskReplicas(context, client, state.nodes, keyspace, /*checksum=*/false);
+    const std::vector<Candidate> candidates = CandidatesOf(partition, answers);
+    const auto sound =
+        static_cast<size_t>(std::count_if(candidates.begin(), candidates.end(), IsSound));
+    if (reads == kReadsMax || 2 * sound > candidates.size() ||
+        std::none_of(candidates.begin(), candidates.end(), Leads)) {
+      return answers;
+    }
+    const client::GetResult read = client->UncheckedKeyspace(keyspace).Get(
+        SomeKeyOf(partition.partition, partitions),
+        {.timeout = kReadTimeout, .read = client::ReadMode::kLinearizable});
+    if (read.ok() || read.reason == client::Reason::kKeyNotFound) {
+      return answers;
+    }
+  }
+}
+
 // The others go as soon as it is chosen, so it is read from end to end before. Empty: it was.
 std::string WhyNotReadable(Context& context, client::Client* client,
                            const client::ClusterState& state, const MoveFlags& flags,
@@ -184,7 +224,7 @@ int RunPartitionRecover(Context& context, const MoveFlags& flags) {
         fmt::format("no partition {} of a keyspace {}", flags.partition, flags.keyspace));
   }
   const ReplicaAnswers answers =
-      AskReplicas(context, client, nodes.state.nodes, flags.keyspace, /*checksum=*/false);
+      AskReplicasAwake(context, client, nodes.state, flags.keyspace, *partition);
   const std::vector<Candidate> candidates = CandidatesOf(*partition, answers);
   if (const std::string why = WhyNot(*partition, candidates, flags); !why.empty()) {
     return context.FailAs(kCommand, kExitRefused, "NOT_LOST", why);
