@@ -198,6 +198,8 @@ void Operation::Step() {
       OnKeyspaceUnknown();
       return;
   }
+  // Who said that too few can be reached has counted those that could stand in.
+  route_.sloppy = route_.sloppy && too_few_owners_.ok();
   const auto target = spec_.scope == Scope::kAnyNode
                           ? parts_->router->PickAny(tried_, now, turn_)
                           : parts_->router->Pick(route_, tried_, now, !spec_.repeatable);

@@ -143,7 +143,6 @@ std::optional<Target> Router::Pick(const Route& route, const Tried& tried, Monot
   std::optional<Target> suspect;
   bool all_suspect = true;
   bool live_left = false;
-  bool none_answers = true;
   for (const uint64_t node_id : order) {
     const std::string* address = AddressOf(node_id);
     if (address == nullptr) {
@@ -153,7 +152,6 @@ std::optional<Target> Router::Pick(const Route& route, const Tried& tried, Monot
     all_suspect = all_suspect && is_suspect;
     const bool is_doubtful = Doubtful(*address, now);
     live_left = live_left || !is_doubtful;
-    none_answers = none_answers && (is_suspect || is_doubtful);
     if (Contains(tried, *address)) {
       continue;
     }
@@ -166,9 +164,7 @@ std::optional<Target> Router::Pick(const Route& route, const Tried& tried, Monot
       later = target;
     }
   }
-  // An owner that answers asks stand-ins itself, and its refusal holds.
-  if (auto other =
-          route.sloppy && none_answers ? PickOther(route, tried, now, once) : std::nullopt) {
+  if (auto other = route.sloppy ? PickOther(route, tried, now, once) : std::nullopt) {
     return other;
   }
   // One that was silent when it was asked last may cost an attempt's whole time again. So those

@@ -96,7 +96,7 @@ TEST_F(RouterTest, InSloppyKeyspacesOtherNodesAreAskedWhereNoOwnerAnswers) {
   ASSERT_TRUE(router_.Install(state).ok());
   const Route route = RouteOf(0);
   EXPECT_EQ(PickAt(route, {"n1", "n2"}), "n3");
-  EXPECT_EQ(PickAt(route, {"n1", "n2", "n3"}), "none") << "they have answered";
+  EXPECT_EQ(PickAt(route, {"n1", "n2", "n3"}), "n5") << "they refused the connection, say";
   for (const char* owner : {"n1", "n2", "n3"}) {
     router_.NoteNoAnswer(owner, kNow, kNow);
   }

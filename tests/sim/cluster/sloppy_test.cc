@@ -141,6 +141,18 @@ TEST_F(SloppyTest, ClientsAreServedByOtherNodesWhereAllOwnersAreLost) {
   EXPECT_EQ(read.value, "v2");
 }
 
+TEST_F(SloppyTest, TheRefusalOfAnOwnerThatIsAloneIsNotMadeUnknownByAskingSilentNodes) {
+  Put("v1");
+  for (const uint32_t machine : others_) {
+    network_.Isolate(SimCluster::AddressOf(machine));
+  }
+  cluster_.Crash(owners_[0], CrashKind::kProcess);
+  cluster_.Crash(owners_[1], CrashKind::kProcess);
+  scheduler_.RunFor(seconds(5));
+  const auto refused = Write(kSloppy, "k", "v2");
+  EXPECT_EQ(refused.outcome, client::Outcome::kNotDone) << refused.status;
+}
+
 // Only the hint knows of the write when the owners come back.
 TEST_F(SloppyTest, hint_survives_restart) {
   Crash(owners_[0]);
