@@ -1,8 +1,6 @@
 #include "server/replication/quiet_watch.h"
 
 #include <utility>
-
-#include <utility>
 #include <vector>
 
 namespace quorate {

@@ -24,79 +24,79 @@ using Json = nlohmann::ordered_json;
 constexpr std::string_view kCommand = "partition recover";
 
 // A replica of the partition, and what its node says of it; null: no answer, or of another one.
-struct Candidate {
+struct Contender {
   client::ReplicaRef ref;
   const client::ReplicaStatus* status = nullptr;
 };
 
-std::vector<Candidate> CandidatesOf(const client::Partition& partition,
+std::vector<Contender> ContendersOf(const client::Partition& partition,
                                     const ReplicaAnswers& answers) {
-  std::vector<Candidate> candidates;
+  std::vector<Contender> contenders;
   for (const client::ReplicaRef& ref : AllReplicas(partition)) {
     const client::ReplicaStatus* status = StatusOf(answers, ref.node_id, partition.group_id);
     const bool is_this = status != nullptr && status->incarnation == ref.incarnation;
-    candidates.push_back({.ref = ref, .status = is_this ? status : nullptr});
+    contenders.push_back({.ref = ref, .status = is_this ? status : nullptr});
   }
-  return candidates;
+  return contenders;
 }
 
-bool IsSound(const Candidate& candidate) {
-  return candidate.status != nullptr && candidate.status->fault.empty();
+bool IsSound(const Contender& contender) {
+  return contender.status != nullptr && contender.status->fault.empty();
 }
 
 // Its node was started, and asks in vain what the others remember of it.
-bool IsHeld(const Candidate& candidate) {
-  return IsSound(candidate) && candidate.status->role == client::ReplicaRole::kUnspecified;
+bool IsHeld(const Contender& contender) {
+  return IsSound(contender) && contender.status->role == client::ReplicaRole::kUnspecified;
 }
 
-bool Leads(const Candidate& candidate) {
-  return IsSound(candidate) && candidate.status->role == client::ReplicaRole::kLeader;
+bool Leads(const Contender& contender) {
+  return IsSound(contender) && contender.status->role == client::ReplicaRole::kLeader;
 }
 
 // The more of what was committed its log holds, the better; of equals, one that lost nothing. One
 // that was still to come by a move may have learned a part of it only: it must be named, as `from`.
-const Candidate* BestOf(const client::Partition& partition,
-                        const std::vector<Candidate>& candidates, uint64_t from) {
-  const auto rank = [](const Candidate& candidate) {
-    return std::tuple(candidate.status->last_term, candidate.status->last_index,
-                      !candidate.status->returning, !IsHeld(candidate));
+const Contender* BestOf(const client::Partition& partition,
+                        const std::vector<Contender>& contenders, uint64_t from) {
+  const auto rank = [](const Contender& contender) {
+    return std::tuple(contender.status->last_term, contender.status->last_index,
+                      !contender.status->returning, !IsHeld(contender));
   };
-  const Candidate* best = nullptr;
-  for (const Candidate& candidate : candidates) {
+  const Contender* best = nullptr;
+  for (const Contender& contender : contenders) {
     const bool eligible =
-        from == 0 ? HasReplica(partition.replicas, candidate.ref) : candidate.ref.node_id == from;
-    if (IsSound(candidate) && eligible && candidate.status->last_index > 0 &&
-        (best == nullptr || rank(candidate) > rank(*best))) {
-      best = &candidate;
+        from == 0 ? HasReplica(partition.replicas, contender.ref) : contender.ref.node_id == from;
+    if (IsSound(contender) && eligible && contender.status->last_index > 0 &&
+        (best == nullptr || rank(contender) > rank(*best))) {
+      best = &contender;
     }
   }
   return best;
 }
 
-std::string StateOf(const Candidate& candidate) {
-  if (candidate.status == nullptr) {
+std::string StateOf(const Contender& contender) {
+  if (contender.status == nullptr) {
     return "unreachable";
   }
-  if (!candidate.status->fault.empty()) {
-    return "damaged: " + candidate.status->fault;
+  if (!contender.status->fault.empty()) {
+    return "damaged: " + contender.status->fault;
   }
-  if (IsHeld(candidate)) {
+  if (IsHeld(contender)) {
     return "held";
   }
-  return candidate.status->returning ? "returning" : "sound";
+  return contender.status->returning ? "returning" : "sound";
 }
 
 // Why nothing should be given up; empty: nothing speaks against it.
-std::string WhyNot(const client::Partition& partition, const std::vector<Candidate>& candidates,
+std::string WhyNot(const client::Partition& partition, const std::vector<Contender>& contenders,
                    const MoveFlags& flags) {
-  const auto leader = std::find_if(candidates.begin(), candidates.end(), Leads);
-  if (leader != candidates.end()) {
+  const auto leader = std::find_if(contenders.begin(), contenders.end(), Leads);
+  if (leader != contenders.end()) {
     return fmt::format("node {} leads the partition: it has a majority", leader->ref.node_id);
   }
   const auto whole =
-      std::count_if(candidates.begin(), candidates.end(), [&partition](const Candidate& candidate) {
-        return IsSound(candidate) && !IsHeld(candidate) && !candidate.status->returning &&
-               HasReplica(partition.replicas, candidate.ref);
+      std::count_if(contenders.begin(), contenders.end(), [&partition](const Contender& contender) {
+        return IsSound(contender) && !IsHeld(contender) && !contender.status->returning &&
+               HasReplica(partition.replicas, contender.ref);
       });
   if (static_cast<size_t>(whole) > partition.replicas.size() / 2 && flags.from == 0) {
     return fmt::format(
@@ -129,11 +129,11 @@ ReplicaAnswers AskReplicasAwake(Context& context, client::Client* client,
   for (int reads = 0;; ++reads) {
     ReplicaAnswers answers =
         AskReplicas(context, client, state.nodes, keyspace, /*checksum=*/false);
-    const std::vector<Candidate> candidates = CandidatesOf(partition, answers);
+    const std::vector<Contender> contenders = ContendersOf(partition, answers);
     const auto sound =
-        static_cast<size_t>(std::count_if(candidates.begin(), candidates.end(), IsSound));
-    if (reads == kReadsMax || 2 * sound > candidates.size() ||
-        std::none_of(candidates.begin(), candidates.end(), Leads)) {
+        static_cast<size_t>(std::count_if(contenders.begin(), contenders.end(), IsSound));
+    if (reads == kReadsMax || 2 * sound > contenders.size() ||
+        std::none_of(contenders.begin(), contenders.end(), Leads)) {
       return answers;
     }
     const client::GetResult read = client->UncheckedKeyspace(keyspace).Get(
@@ -148,7 +148,7 @@ ReplicaAnswers AskReplicasAwake(Context& context, client::Client* client,
 // The others go as soon as it is chosen, so it is read from end to end before. Empty: it was.
 std::string WhyNotReadable(Context& context, client::Client* client,
                            const client::ClusterState& state, const MoveFlags& flags,
-                           const Candidate& survivor) {
+                           const Contender& survivor) {
   const uint64_t node_id = survivor.ref.node_id;
   std::vector<client::Node> nodes;
   std::copy_if(state.nodes.begin(), state.nodes.end(), std::back_inserter(nodes),
@@ -169,24 +169,24 @@ std::string WhyNotReadable(Context& context, client::Client* client,
 }
 
 void PrintRecovery(Context& context, const MoveFlags& flags,
-                   const std::vector<Candidate>& candidates, const Candidate& survivor,
+                   const std::vector<Contender>& contenders, const Contender& survivor,
                    const client::RecoverPartitionResult& result) {
   const std::string state = !result.changed ? "was recovered before"
                             : flags.dry_run ? "would be recovered"
                                             : "recovered";
   Table table({"node", "incarnation", "was", "log ends at", "term", "becomes"});
   Json replicas = Json::array();
-  for (const Candidate& candidate : candidates) {
-    const bool survives = candidate.ref.incarnation == survivor.ref.incarnation;
+  for (const Contender& contender : contenders) {
+    const bool survives = contender.ref.incarnation == survivor.ref.incarnation;
     const std::string becomes = survives ? "the only one" : "removed";
     const client::ReplicaStatus none;
-    const client::ReplicaStatus& status = candidate.status != nullptr ? *candidate.status : none;
-    table.Add({fmt::to_string(candidate.ref.node_id), fmt::to_string(candidate.ref.incarnation),
-               StateOf(candidate), fmt::to_string(status.last_index),
+    const client::ReplicaStatus& status = contender.status != nullptr ? *contender.status : none;
+    table.Add({fmt::to_string(contender.ref.node_id), fmt::to_string(contender.ref.incarnation),
+               StateOf(contender), fmt::to_string(status.last_index),
                fmt::to_string(status.last_term), becomes});
-    replicas.push_back({{"node", candidate.ref.node_id},
-                        {"incarnation", candidate.ref.incarnation},
-                        {"was", StateOf(candidate)},
+    replicas.push_back({{"node", contender.ref.node_id},
+                        {"incarnation", contender.ref.incarnation},
+                        {"was", StateOf(contender)},
                         {"last_index", status.last_index},
                         {"last_term", status.last_term},
                         {"survives", survives}});
@@ -225,14 +225,14 @@ int RunPartitionRecover(Context& context, const MoveFlags& flags) {
   }
   const ReplicaAnswers answers =
       AskReplicasAwake(context, client, nodes.state, flags.keyspace, *partition);
-  const std::vector<Candidate> candidates = CandidatesOf(*partition, answers);
-  if (const std::string why = WhyNot(*partition, candidates, flags); !why.empty()) {
+  const std::vector<Contender> contenders = ContendersOf(*partition, answers);
+  if (const std::string why = WhyNot(*partition, contenders, flags); !why.empty()) {
     return context.FailAs(kCommand, kExitRefused, "NOT_LOST", why);
   }
   if (const std::string why = WhyNoMetaMajority(nodes); !why.empty()) {
     return context.FailAs(kCommand, kExitCannotServe, "cannot-serve", why);
   }
-  const Candidate* survivor = BestOf(*partition, candidates, flags.from);
+  const Contender* survivor = BestOf(*partition, contenders, flags.from);
   if (survivor == nullptr) {
     return context.FailAs(
         kCommand, kExitCannotServe, "NO_REPLICA",
@@ -256,7 +256,7 @@ int RunPartitionRecover(Context& context, const MoveFlags& flags) {
   if (!result.ok()) {
     return FailAtMetaLeader(context, kCommand, result);
   }
-  PrintRecovery(context, flags, candidates, *survivor, result);
+  PrintRecovery(context, flags, contenders, *survivor, result);
   return kExitDone;
 }
 
