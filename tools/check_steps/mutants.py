@@ -5,7 +5,7 @@ Usage: mutants.py BUILD JOBS
 Whether tests notice it is asked by tools/mutants, which takes an hour; here a mutant that no longer fits the
 code is found in the commit that moved the code. Patched files are compiled without output, with the
 arguments of the files that they stand for. Those of one target are compiled together, since the headers are most
-of the work; where that fails, each is compiled alone. What compiled is remembered in build/mutants/compiled/
+of the work; where that fails, each half is by itself. What compiled is remembered in build/mutants/compiled/
 under a hash of all that was read.
 """
 
@@ -114,7 +114,8 @@ class Compiler:
                 return []
         if len(parts) == 1:
             return [(parts[0].name, f"does not compile:\n{done.stderr[:3000]}")]
-        return [each for part in parts for each in self.compile([part])]
+        half = len(parts) // 2
+        return self.compile(parts[:half]) + self.compile(parts[half:])
 
 
 def not_shown_dead(mutants, table):
