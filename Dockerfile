@@ -7,7 +7,10 @@
 #   deploy/container/stage build/release DIR && docker build --build-context build=DIR/.. …
 # where DIR is named stage (tools/container-test does so).
 
-FROM debian:bookworm-slim AS build
+# bookworm or trixie. Binaries that are built already need the release that they were built on.
+ARG DEBIAN=bookworm
+
+FROM debian:${DEBIAN}-slim AS build
 WORKDIR /src
 # Before the sources, so that a change of them does not install the packages again.
 COPY tools/setup tools/setup
@@ -17,7 +20,7 @@ RUN cmake --preset release \
  && cmake --build --preset release --target kvd kvctl \
  && deploy/container/stage build/release /stage
 
-FROM debian:bookworm-slim
+FROM debian:${DEBIAN}-slim
 LABEL org.opencontainers.image.title="quorate" \
       org.opencontainers.image.description="A node of a Quorate cluster (kvd), and kvctl"
 

@@ -1,17 +1,37 @@
-# Every library comes from a Debian 12 package; tools/setup holds the list.
+# Every library comes from a package of Debian 12 or 13; tools/setup holds the list. Only those are
+# looked for that what is built needs.
 # Protobuf goes first, in module mode: Debian ships no protobuf-config, and
 # gRPC's own package file needs the targets that the module defines.
 find_package(Threads REQUIRED)
 find_package(Protobuf REQUIRED)
 find_package(absl CONFIG REQUIRED)
+include(QuorateRe2)
 find_package(gRPC CONFIG REQUIRED)
-find_package(RocksDB CONFIG REQUIRED)
-find_package(spdlog CONFIG REQUIRED)
 find_package(fmt CONFIG REQUIRED)
-find_package(GTest REQUIRED)
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash)
-pkg_check_modules(JEMALLOC REQUIRED IMPORTED_TARGET jemalloc)
-find_package(CLI11 CONFIG REQUIRED)
-find_package(nlohmann_json CONFIG REQUIRED)
-pkg_check_modules(HTTPLIB REQUIRED IMPORTED_TARGET cpp-httplib)
+
+if(QUORATE_WITH_NODE)
+  find_package(RocksDB CONFIG REQUIRED)
+  find_package(spdlog CONFIG REQUIRED)
+elseif("${QUORATE_BUILD}" STREQUAL "")
+  # A project that says nothing may link quorate::testing, which is built only if it does.
+  find_package(RocksDB CONFIG QUIET)
+  find_package(spdlog CONFIG QUIET)
+  if(RocksDB_FOUND AND spdlog_FOUND)
+    set(QUORATE_WITH_NODE ON)
+  else()
+    message(STATUS "Quorate: the client alone; quorate::testing needs RocksDB and spdlog")
+  endif()
+endif()
+
+if(QUORATE_WITH_PROGRAMS)
+  pkg_check_modules(JEMALLOC REQUIRED IMPORTED_TARGET jemalloc)
+  find_package(CLI11 CONFIG REQUIRED)
+  find_package(nlohmann_json CONFIG REQUIRED)
+  pkg_check_modules(HTTPLIB REQUIRED IMPORTED_TARGET cpp-httplib)
+endif()
+
+if(QUORATE_WITH_TESTS)
+  find_package(GTest REQUIRED)
+endif()

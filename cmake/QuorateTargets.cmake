@@ -1,13 +1,30 @@
 # Three functions make every target of the tree, so that warnings, sanitizers
 # and test discovery are set in one place.
 function(quorate_compile_options target)
+  target_include_directories(${target} PUBLIC ${PROJECT_SOURCE_DIR})
+  if(NOT PROJECT_IS_TOP_LEVEL)
+    # The warnings that another project has chosen, as errors perhaps, are about its own code.
+    target_compile_options(${target} PRIVATE -w -fno-omit-frame-pointer)
+    return()
+  endif()
   target_compile_options(${target} PRIVATE
-    -Wall -Wextra -Wpedantic -Werror -Wshadow -Wnon-virtual-dtor
+    -Wall -Wextra -Wpedantic $<$<BOOL:${QUORATE_WERROR}>:-Werror> -Wshadow -Wnon-virtual-dtor
     -Woverloaded-virtual -Wimplicit-fallthrough -fno-omit-frame-pointer)
   if(CMAKE_CXX_COMPILER_ID MATCHES "Clang")
     target_compile_options(${target} PRIVATE -Wthread-safety)
+  elseif(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+    # GCC means more by these than Clang does: fields that designated initializers leave at their
+    # defaults, arguments named as members, and anonymous namespaces of sources compiled together.
+    target_compile_options(${target} PRIVATE
+      -Wno-missing-field-initializers -Wno-shadow -Wno-subobject-linkage)
   endif()
-  target_include_directories(${target} PUBLIC ${PROJECT_SOURCE_DIR})
+endfunction()
+
+# Without the tests, a library is built only if something that was asked for links it.
+function(quorate_on_demand target)
+  if(NOT QUORATE_WITH_TESTS)
+    set_target_properties(${target} PROPERTIES EXCLUDE_FROM_ALL ON)
+  endif()
 endfunction()
 
 # A misspelt keyword must not pass in silence.
@@ -20,7 +37,7 @@ endfunction()
 # Sets `out` to files that include the given sources, several each: most of a compiler's work is in headers
 # that all of them read. CMake's own unity builds name sources by their whole path, so that no compiler cache
 # helps another checkout.
-set(QUORATE_TOGETHER 1 CACHE STRING "So many sources of a target are compiled as one")
+set(QUORATE_TOGETHER 10 CACHE STRING "So many sources of a target are compiled as one")
 set(QUORATE_ALONE "" CACHE STRING "But alone those whose paths begin with one of these: what you edit")
 function(quorate_together out name)
   set(sources ${ARGN})
@@ -62,6 +79,7 @@ function(quorate_library name)
     quorate_together(sources ${name} ${ARG_SOURCES})
     add_library(${name} STATIC ${sources} ${ARG_ALONE})
     quorate_compile_options(${name})
+    quorate_on_demand(${name})
     target_link_libraries(${name} PUBLIC ${ARG_DEPENDS})
   else()
     add_library(${name} INTERFACE)
@@ -90,13 +108,17 @@ function(quorate_add_to_tests label)
   add_dependencies(tests-${label} ${ARGN})
 endfunction()
 
-# quorate_test(NAME [ONE_THREAD] [LABELS l] [TIMEOUT seconds] SOURCES a_test.cc… DEPENDS lib…)
+# quorate_test(NAME [ONE_THREAD] [LABELS l] [TIMEOUT seconds] SOURCES a_test.cc… DEPENDS lib…
+#              [DEFINES NAME=value…])
 # LABELS says in which step of tools/check the tests run: unit (the default), sim, sim-fast (sim, and
 # under the sanitizers too), integration. One only: gtest_discover_tests drops all but the first of
 # a list. TIMEOUT is for one test case. ONE_THREAD: all of it runs on one thread, so that the thread
 # sanitizer has nothing to look at and its build leaves the test out.
 function(quorate_test name)
-  cmake_parse_arguments(ARG "ONE_THREAD" "LABELS;TIMEOUT" "SOURCES;DEPENDS" ${ARGN})
+  if(NOT QUORATE_WITH_TESTS)
+    return()
+  endif()
+  cmake_parse_arguments(ARG "ONE_THREAD" "LABELS;TIMEOUT" "SOURCES;DEPENDS;DEFINES" ${ARGN})
   quorate_refuse_unknown(${name} ${ARG_UNPARSED_ARGUMENTS})
   if(NOT ARG_LABELS)
     set(ARG_LABELS unit)
@@ -112,6 +134,7 @@ function(quorate_test name)
   quorate_compile_options(${name})
   quorate_link_sanitizer_options(${name})
   target_link_libraries(${name} PRIVATE ${ARG_DEPENDS} GTest::gmock_main)
+  target_compile_definitions(${name} PRIVATE ${ARG_DEFINES})
   if(ARG_ONE_THREAD AND QUORATE_SANITIZE STREQUAL "thread")
     set_target_properties(${name} PROPERTIES EXCLUDE_FROM_ALL ON)
     return()
@@ -196,6 +219,10 @@ function(quorate_proto name)
     list(APPEND sources ${files})
   endforeach()
   add_library(${name} STATIC ${sources})
+  quorate_on_demand(${name})
+  if(NOT PROJECT_IS_TOP_LEVEL)
+    target_compile_options(${name} PRIVATE -w)
+  endif()
   # protoc gives things in different files the same names.
   set_target_properties(${name} PROPERTIES UNITY_BUILD OFF)
   target_include_directories(${name} SYSTEM PUBLIC ${out})

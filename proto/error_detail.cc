@@ -33,6 +33,7 @@ absl::StatusCode CodeOf(kv::v1::Reason reason) {
     case kv::v1::REASON_NOT_A_NUMBER:
     case kv::v1::REASON_NUMBER_OVERFLOW:
     case kv::v1::REASON_NEEDS_RAFT:
+    case kv::v1::REASON_CHANGES_GONE:
       return absl::StatusCode::kFailedPrecondition;
     case kv::v1::REASON_NOT_LEADER:
     case kv::v1::REASON_NO_LEADER:

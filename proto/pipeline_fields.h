@@ -16,6 +16,8 @@ template <class Request>
     return operation->mutable_put();
   } else if constexpr (std::is_same_v<Request, kv::v1::DeleteRequest>) {
     return operation->mutable_delete_();
+  } else if constexpr (std::is_same_v<Request, kv::v1::TouchRequest>) {
+    return operation->mutable_touch();
   } else {
     static_assert(std::is_same_v<Request, kv::v1::IncrementRequest>);
     return operation->mutable_increment();
@@ -30,6 +32,8 @@ template <class Response>
     return answer->mutable_put();
   } else if constexpr (std::is_same_v<Response, kv::v1::DeleteResponse>) {
     return answer->mutable_delete_();
+  } else if constexpr (std::is_same_v<Response, kv::v1::TouchResponse>) {
+    return answer->mutable_touch();
   } else {
     static_assert(std::is_same_v<Response, kv::v1::IncrementResponse>);
     return answer->mutable_increment();

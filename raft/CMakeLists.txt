@@ -60,6 +60,5 @@ quorate_test(raft_test ONE_THREAD
     succession_test.cc
     wait_clock_test.cc
     withdrawal_test.cc
-  DEPENDS quorate_raft_testing)
-target_compile_definitions(raft_test
-  PRIVATE QUORATE_RAFT_SCENARIOS="${PROJECT_SOURCE_DIR}/tests/scenarios/raft")
+  DEPENDS quorate_raft_testing
+  DEFINES QUORATE_RAFT_SCENARIOS="${PROJECT_SOURCE_DIR}/tests/scenarios/raft")

@@ -446,6 +446,14 @@ void Invariants::OnSend(const Message& message, const LogStorage& disk, const Ha
   }
 }
 
+void Invariants::OnSendWithinStep(const ReplicaView& sender) {
+  const LogIndex commit = LogOf(sender).commit();
+  if (commit > LastCommitted() && sender.node->core().configurations().latest_index() > commit &&
+      !IsUntold(sender)) {
+    CheckReplica(sender);
+  }
+}
+
 // A vote may leave long after it was given, when a slow disk wrote it together with what came
 // later: then the voter's log may hold what the candidate, who leads by now, has written in that
 // term, and what leaders of later terms have.

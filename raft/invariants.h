@@ -75,6 +75,9 @@ class Invariants {
   // `message` leaves its sender, whose disk this is; `durable` is what of its hard state outlives a
   // loss of power.
   void OnSend(const Message& message, const LogStorage& disk, const HardState& durable);
+  // `sender` sends in the middle of a step, and may be gone before the next Check. A change of
+  // membership that it sends may rest on a commit of this step, which nobody else was told of.
+  void OnSendWithinStep(const ReplicaView& sender);
   // `entry` is applied by `replica`.
   void OnApply(ReplicaId replica, const Entry& entry);
   // A snapshot takes the place of `replica`'s state.

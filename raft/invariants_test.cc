@@ -231,6 +231,23 @@ TEST_F(InvariantsTest, one_change) {
   EXPECT_THAT(Broken(), Contains("one_change"));
 }
 
+TEST_F(InvariantsTest, ACommitCountsThoughWhoSawItDiesWhileItSendsTheNextChange) {
+  std::vector<Entry> changes;
+  for (const Configuration& to : {Voters({1, 2}), Voters({1, 2, 3})}) {
+    changes.push_back({.term = Term(1),
+                       .index = LogIndex(changes.size() + 1),
+                       .kind = EntryKind::kConfig,
+                       .payload = std::make_shared<const std::string>(EncodeConfiguration(to))});
+  }
+  HardState first_committed = InTerm(1);
+  first_committed.commit = LogIndex(1);
+  const Lone one(1, Voters({1}), first_committed, changes);
+  const Lone two(2, Voters({1}), InTerm(1), changes);
+  invariants_.OnSendWithinStep(one.View());
+  Check({one.Down(), two.View()});
+  EXPECT_THAT(Broken(), IsEmpty());
+}
+
 TEST_F(InvariantsTest, config_from_log) {
   const Lone one(1, Voters({1, 2}));
   Check({one.View()});

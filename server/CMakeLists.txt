@@ -1,6 +1,10 @@
 add_subdirectory(runtime)
-add_subdirectory(storage)
 add_subdirectory(placement)
+# The client library needs those two only.
+if(NOT QUORATE_WITH_NODE)
+  return()
+endif()
+add_subdirectory(storage)
 add_subdirectory(cluster/state)
 add_subdirectory(cluster/state/testing)
 add_subdirectory(cluster)
@@ -8,27 +12,31 @@ add_subdirectory(exchange)
 add_subdirectory(quorum)
 add_subdirectory(upkeep)
 add_subdirectory(replication)
+add_subdirectory(watch)
 add_subdirectory(service)
+add_subdirectory(service/passing)
 add_subdirectory(service/admin)
 add_subdirectory(service/front)
 
 quorate_library(quorate_node SOURCES node.cc node_metrics.cc
-  DEPENDS quorate_admin quorate_upkeep quorate_replication quorate_storage quorate_runtime
+  DEPENDS quorate_admin quorate_passing quorate_upkeep quorate_replication quorate_storage quorate_runtime
           RocksDB::rocksdb-shared fmt::fmt)
 quorate_test(node_metrics_test ONE_THREAD SOURCES node_metrics_test.cc
   DEPENDS quorate_node quorate_runtime_testing)
 quorate_test(state_scale_test ONE_THREAD SOURCES state_scale_test.cc
   DEPENDS quorate_admin quorate_storage quorate_runtime_testing RocksDB::rocksdb-shared)
 
+if(NOT QUORATE_WITH_PROGRAMS)
+  return()
+endif()
 quorate_library(quorate_node_options SOURCES node_options.cc node_options_config.cc node_options_values.cc
   DEPENDS quorate_runtime absl::statusor fmt::fmt)
-quorate_test(node_options_test ONE_THREAD SOURCES node_options_test.cc DEPENDS quorate_node_options)
-target_compile_definitions(node_options_test PRIVATE
-  QUORATE_SAMPLE_CONFIG="${PROJECT_SOURCE_DIR}/deploy/kvd.toml")
+quorate_test(node_options_test ONE_THREAD SOURCES node_options_test.cc DEPENDS quorate_node_options
+  DEFINES QUORATE_SAMPLE_CONFIG="${PROJECT_SOURCE_DIR}/deploy/kvd.toml")
 
 quorate_binary(kvd SOURCES main.cc
   DEPENDS quorate_node quorate_node_options quorate_peer_transport_grpc quorate_service_grpc
-          quorate_service_http absl::synchronization)
+          quorate_service_http quorate_service_http_data absl::synchronization)
 target_compile_definitions(kvd PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")
 # What one thread allocates another frees, in batches, which the C library's allocator is slow at: a
 # write took a fifth more processor time. The sanitizers bring an allocator of their own.

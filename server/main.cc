@@ -27,7 +27,9 @@
 #include "server/runtime/process_figures.h"
 #include "server/runtime/process_memory.h"
 #include "server/runtime/production_runtime.h"
+#include "server/service/admission.h"
 #include "server/service/front/grpc_server.h"
+#include "server/service/front/http_data_server.h"
 #include "server/service/front/http_ready_check.h"
 #include "server/service/front/http_server.h"
 
@@ -96,12 +98,23 @@ size_t NetworkBytes(size_t memory_limit) {
   return memory_limit == 0 ? kMost : std::clamp(memory_limit / 8, kLeast, kMost);
 }
 
-void BoundClientPort(const KvdOptions& options, GrpcServerOptions* port) {
-  const size_t memory = options.memory_limit_bytes.value_or(AvailableMemoryBytes() / 100 * 70);
-  port->limits = AdmissionLimits::For(memory);
+size_t MemoryLimit(const KvdOptions& options) {
+  return options.memory_limit_bytes.value_or(AvailableMemoryBytes() / 100 * 70);
+}
+
+// Its connections are a part of all that clients may have.
+HttpConnectionLimits HttpDataLimits(const KvdOptions& options, size_t connections_max) {
+  HttpConnectionLimits limits;
+  limits.connections_max = std::clamp<size_t>(connections_max / 4, 1, limits.connections_max);
+  limits.client_timeout = options.slow_reader_timeout;
+  return limits;
+}
+
+void BoundClientPort(const KvdOptions& options, size_t connections_max, GrpcServerOptions* port) {
+  const size_t memory = port->admission->limits().memory_bytes_max;
   port->memory_bytes = ResidentBytes;
   port->network_bytes_max = NetworkBytes(memory);
-  port->connections_max = ConnectionsThatFilesAllow(options.connections_max);
+  port->connections_max = connections_max;
   port->slow_reader_timeout = options.slow_reader_timeout;
   LogInfo("kvd/bounds", {{"memory_limit_bytes", memory},
                          {"network_bytes_max", port->network_bytes_max},
@@ -114,7 +127,7 @@ int Refuse(int code, const absl::Status& status) {
   return code;
 }
 
-NodeOptions ToNodeOptions(const KvdOptions& options) {
+NodeOptions ToNodeOptions(const KvdOptions& options, Admission* admission) {
   NodeOptions node;
   node.data_dir = options.data_dir;
   node.client_address = options.advertise;
@@ -130,6 +143,7 @@ NodeOptions ToNodeOptions(const KvdOptions& options) {
   node.replication.log_bytes_max = options.log_bytes_max;
   node.replication.snapshot_bytes_per_second = options.snapshot_bytes_per_second;
   node.replication.snapshots_max = options.snapshots_max;
+  node.admission = admission;
   node.version = QUORATE_VERSION;
   return node;
 }
@@ -139,6 +153,8 @@ class Process {
  public:
   explicit Process(const KvdOptions& options)
       : options_(options),
+        connections_max_(ConnectionsThatFilesAllow(options.connections_max)),
+        admission_(AdmissionLimits::For(MemoryLimit(options))),
         runtime_({.workers = options.workers}),
         process_metrics_(AddProcessMetrics(*runtime_.runtime().metrics)),
         grpc_(options.grpc_threads, "grpc") {}
@@ -159,17 +175,21 @@ class Process {
   void Stop();
 
  private:
+  absl::Status ListenForHttpData();
   [[nodiscard]] GrpcServerOptions ClientPortOptions();
   void FollowReadiness();
   void HandOver();
 
   const KvdOptions options_;
+  size_t connections_max_;  // of the client port
+  Admission admission_;     // for requests by whichever way they come
   ProductionRuntime runtime_;
   const std::vector<std::shared_ptr<void>> process_metrics_;
   GrpcCompletionLoop grpc_;  // for clients and peers
   std::unique_ptr<GrpcPeerTransport> peers_;
   std::unique_ptr<Node> node_;
   std::unique_ptr<GrpcServer> clients_;
+  std::unique_ptr<HttpDataServer> http_data_;  // null: off
   std::unique_ptr<HttpServer> http_;
   std::thread http_thread_;
   std::optional<std::string> readiness_told_;
@@ -196,8 +216,11 @@ absl::Status Process::Start() {
     return http.status();
   }
   http_ = *std::move(http);
+  if (absl::Status status = ListenForHttpData(); !status.ok()) {
+    return status;
+  }
 
-  node_ = std::make_unique<Node>(runtime_.runtime(), ToNodeOptions(options_));
+  node_ = std::make_unique<Node>(runtime_.runtime(), ToNodeOptions(options_, &admission_));
   if (absl::Status status = node_->Start(); !status.ok()) {
     return status;
   }
@@ -209,7 +232,27 @@ absl::Status Process::Start() {
     return clients.status();
   }
   clients_ = *std::move(clients);
+  if (http_data_) {
+    http_data_->Start(node_->key_value_service(), node_->watch_service(), &admission_,
+                      clients_->request_metrics());
+  }
   http_thread_ = std::thread([this] { http_->Serve(); });
+  return absl::OkStatus();
+}
+
+absl::Status Process::ListenForHttpData() {
+  if (options_.http_data.empty()) {
+    return absl::OkStatus();
+  }
+  const HttpConnectionLimits limits = HttpDataLimits(options_, connections_max_);
+  auto server = HttpDataServer::Listen(options_.http_data, limits, runtime_.runtime().clock);
+  if (!server.ok()) {
+    return server.status();
+  }
+  http_data_ = *std::move(server);
+  connections_max_ = std::max<size_t>(connections_max_ - limits.connections_max, 1);
+  LogInfo("kvd/http_data",
+          {{"listen", options_.http_data}, {"connections_max", limits.connections_max}});
   return absl::OkStatus();
 }
 
@@ -221,7 +264,9 @@ GrpcServerOptions Process::ClientPortOptions() {
     const auto view = node->cluster_view();
     return view != nullptr && view->keyspace(name) != nullptr;
   };
-  BoundClientPort(options_, &options);
+  options.admission = &admission_;
+  options.watches = node_->watch_service();
+  BoundClientPort(options_, connections_max_, &options);
   options.return_memory = [background = runtime_.runtime().background] {
     background->Post(ReturnFreeMemory);
   };
@@ -270,15 +315,29 @@ void Process::HandOver() {
 
 void Process::Stop() {
   clients_->SetServing(false);
+  // They never end by themselves, and their clients go on elsewhere meanwhile.
+  clients_->EndWatches();
+  if (http_data_) {
+    http_data_->EndWatches();
+  }
   HandOver();
   http_->Stop();
   http_thread_.join();
   // The node ends what is open after its grace, and those answers leave while the port still
   // drains.
   auto drained = std::async(std::launch::async, [this] { clients_->Drain(kDrainTime); });
-  drained.wait_for(kGraceTime);
+  auto http_drained = std::async(std::launch::async, [this] {
+    if (http_data_) {
+      http_data_->Drain(kDrainTime);
+    }
+  });
+  const auto grace_ends = std::chrono::steady_clock::now() + kGraceTime;
+  drained.wait_until(grace_ends);
+  http_drained.wait_until(grace_ends);
   node_->Stop();
   drained.get();
+  http_drained.get();
+  http_data_.reset();
   clients_.reset();
 }
 

@@ -27,8 +27,12 @@
 #include "server/runtime/run_and_wait.h"
 #include "server/service/admin/admin_service.h"
 #include "server/service/admin/task_keeper.h"
+#include "server/service/admission.h"
 #include "server/service/key_value_service.h"
+#include "server/service/passing/any_node_service.h"
+#include "server/service/passing/request_exchange.h"
 #include "server/service/service_context.h"
+#include "server/service/watch_service.h"
 #include "server/storage/data_store.h"
 #include "server/storage/log_store.h"
 #include "server/storage/log_writer.h"
@@ -36,6 +40,7 @@
 #include "server/upkeep/data_check_keeper.h"
 #include "server/upkeep/owner_stream.h"
 #include "server/upkeep/policy_keeper.h"
+#include "server/watch/watches.h"
 
 namespace quorate {
 namespace {
@@ -53,7 +58,8 @@ struct Node::Parts {
   NodeIdentity identity;  // as of this start
   ReplicaHost::Options replication;
   internal::v1::ClusterState cached;
-  StoredState stored;  // where that was read from
+  StoredState stored;                        // where that was read from
+  std::unique_ptr<Admission> own_admission;  // where the options name none
 
   // What serves calls goes by it, and by `calls`, which has it in the place of the clock and of the
   // control loop's timers: a stop ends them all.
@@ -67,6 +73,7 @@ struct Node::Parts {
   ServiceContext context;
   std::unique_ptr<MetaGroup> meta;
   std::unique_ptr<ConflictLedger> conflicts;
+  std::unique_ptr<ChangeFeed> feed;
   std::unique_ptr<ReplicaHost> host;
   std::unique_ptr<MetaLink> meta_link;
   std::unique_ptr<Readiness> readiness;
@@ -87,7 +94,14 @@ struct Node::Parts {
   std::unique_ptr<PurgeKeeper> purges;
   std::unique_ptr<DataCheckKeeper> data_checks;
   std::unique_ptr<TaskKeeper> tasks;
-  std::unique_ptr<NodeKeyValueService> key_value;
+  // What the node serves itself: for clients' threads, and for its own.
+  std::unique_ptr<NodeKeyValueService> served_here;
+  ServiceContext context_of_loops;
+  std::unique_ptr<NodeKeyValueService> served_on_loops;
+  std::unique_ptr<RequestExchange> requests;
+  std::unique_ptr<AnyNodeService> key_value;
+  std::unique_ptr<Watches> watches;
+  std::unique_ptr<NodeWatchService> watch;
   std::unique_ptr<NodeAdminService> admin;
   std::unique_ptr<NodeMetrics> metrics;
   std::atomic<bool> started = false;  // readiness is asked from any thread, at any time
@@ -99,8 +113,10 @@ Node::Node(const Runtime& runtime, NodeOptions options)
 
 Node::~Node() {
   if (parts_->started && !parts_->stopped) {
+    parts_->view.Stop();
     parts_->messenger->Stop();
     // Ends what is under way while those who asked for it are still there.
+    parts_->watches->Stop();
     parts_->host->Stop();
   }
 }
@@ -131,6 +147,8 @@ absl::Status Node::Start() {
                           .policies = parts.policies.get(),
                           .purges = parts.purges.get(),
                           .checks = parts.data_checks.get(),
+                          .changes = parts.watches->receiver(),
+                          .requests = parts.requests.get(),
                           .control = parts.membership.get()});
   runtime_.workers[0]->Post([&parts] {
     parts.repair->Start();
@@ -245,6 +263,8 @@ void Node::Compose() {
   ComposeContext();
   ComposeCoordinator();
   ComposeKeepers();
+  ComposeKeyValue();
+  ComposeWatches();
   ComposeServices();
 }
 
@@ -252,12 +272,15 @@ void Node::ComposeReplicas() {
   Parts& parts = *parts_;
   parts.state_keeper = std::make_unique<StateKeeper>(runtime_, parts.records.get(), parts.stored);
   parts.meta = std::make_unique<MetaGroup>(parts.state_keeper.get());
+  parts.feed = std::make_unique<ChangeFeed>(options_.watches.feed_bytes_each,
+                                            options_.watches.feed_bytes_max);
   parts.host = ReplicaHost::Create(runtime_, parts.replication,
                                    {.data = parts.data.get(),
                                     .log = parts.log.get(),
                                     .writer = parts.writer.get(),
                                     .mail = parts.messenger.get(),
-                                    .cluster = parts.meta.get()});
+                                    .cluster = parts.meta.get(),
+                                    .changes = parts.feed.get()});
   parts.meta_link = std::make_unique<MetaLink>(MetaLink::Parts{.clock = runtime_.clock,
                                                                .host = parts.host.get(),
                                                                .messenger = parts.messenger.get(),
@@ -269,9 +292,53 @@ void Node::ComposeReplicas() {
                                                                  .meta = parts.meta_link.get()});
 }
 
+void Node::ComposeKeyValue() {
+  Parts& parts = *parts_;
+  parts.served_here = std::make_unique<NodeKeyValueService>(&parts.context);
+  parts.context_of_loops = parts.context;
+  parts.context_of_loops.reads_in_place = false;
+  parts.served_on_loops = std::make_unique<NodeKeyValueService>(&parts.context_of_loops);
+  Admission* admission = options_.admission;
+  if (admission == nullptr) {
+    parts.own_admission = std::make_unique<Admission>(AdmissionLimits());
+    admission = parts.own_admission.get();
+  }
+  parts.requests = std::make_unique<RequestExchange>(
+      RequestExchange::Parts{.clock = parts.context.clock,
+                             .control = parts.context.control,
+                             .messenger = parts.messenger.get(),
+                             .addresses = parts.addresses.get(),
+                             .liveness = parts.liveness.get(),
+                             .view = &parts.view,
+                             .here = parts.served_on_loops.get(),
+                             .admission = admission,
+                             .metrics = runtime_.metrics.get(),
+                             .nonce = parts.identity.nonce,
+                             .silence_max = options_.membership.dead_after / 2});
+  parts.key_value = std::make_unique<AnyNodeService>(
+      parts.served_here.get(), PassingContext::Parts{.clock = parts.context.clock,
+                                                     .control = parts.context.control,
+                                                     .view = &parts.view,
+                                                     .line = parts.requests.get()});
+}
+
+void Node::ComposeWatches() {
+  Parts& parts = *parts_;
+  parts.watches = std::make_unique<Watches>(runtime_,
+                                            Watches::Parts{.feed = parts.feed.get(),
+                                                           .data = parts.data.get(),
+                                                           .host = parts.host.get(),
+                                                           .reader = parts.replica_reader.get(),
+                                                           .messenger = parts.messenger.get(),
+                                                           .view = &parts.view,
+                                                           .liveness = parts.liveness.get(),
+                                                           .nonce = parts.identity.nonce},
+                                            options_.watches);
+  parts.watch = std::make_unique<NodeWatchService>(&parts.context, parts.watches.get());
+}
+
 void Node::ComposeServices() {
   Parts& parts = *parts_;
-  parts.key_value = std::make_unique<NodeKeyValueService>(&parts.context);
   parts.tasks = std::make_unique<TaskKeeper>(TaskKeeper::Parts{.clock = runtime_.clock,
                                                                .control = runtime_.workers[0],
                                                                .membership = parts.membership.get(),
@@ -459,6 +526,7 @@ void Node::Stop() {
   parts.stopped = true;
   parts.view.Stop();
   parts.messenger->Stop();
+  parts.watches->Stop();
   RunAndWait(runtime_.workers[0], [&parts] { parts.membership->StopOnLoop(); });
   parts.host->Stop();
   // Calls that wait for other nodes, or for a moment to ask them again.
@@ -476,6 +544,8 @@ void Node::Stop() {
 }
 
 KeyValueService* Node::key_value_service() { return parts_->key_value.get(); }
+
+WatchService* Node::watch_service() { return parts_->watch.get(); }
 
 AdminService* Node::admin_service() { return parts_->admin.get(); }
 

@@ -24,6 +24,7 @@
 #include "server/upkeep/hint_keeper.h"
 #include "server/upkeep/purge_keeper.h"
 #include "server/upkeep/repair_keeper.h"
+#include "server/watch/watch_limits.h"
 
 namespace rocksdb {
 struct Options;
@@ -31,6 +32,7 @@ struct Options;
 
 namespace quorate {
 
+class Admission;
 class ClusterView;
 class LogWriter;
 
@@ -70,6 +72,11 @@ struct NodeOptions {
   PurgeOptions purge;
   // How replicas of raft partitions are compared.
   DataCheckOptions data_checks;
+  // What watches may take of the node.
+  WatchLimits watches;
+  // The bounds of the node's front door, which hold for what other nodes pass on too; outlives the
+  // node. Null: that has bounds of its own.
+  Admission* admission = nullptr;
   // The program's version, as told by GetNodeStatus.
   std::string version;
 };
@@ -100,6 +107,7 @@ class Node {
 
   // Live as long as the node; only after Start.
   [[nodiscard]] KeyValueService* key_value_service();
+  [[nodiscard]] WatchService* watch_service();
   [[nodiscard]] AdminService* admin_service();
 
   [[nodiscard]] NodeReadiness readiness() const;
@@ -127,6 +135,8 @@ class Node {
   void ComposeCoordinator();
   void ComposeKeepers();
   void ComposePolicies();
+  void ComposeKeyValue();
+  void ComposeWatches();
   void ComposeServices();
   void ComposeContext();
   void ComposeMetrics();

@@ -61,6 +61,7 @@ NodeMetrics::Summary NodeMetrics::Look() const {
   Summary all;
   all.pending_write_bytes = host.pending_write_bytes;
   all.replicas = host.replicas.size();
+  const MonotonicTime now = runtime_.clock->Now();
   for (const ReplicaFigures& replica : host.replicas) {
     size_t& role = replica.quarantined                              ? all.quarantined
                    : replica.role == kv::v1::REPLICA_ROLE_LEADER    ? all.leaders
@@ -71,6 +72,9 @@ NodeMetrics::Summary NodeMetrics::Look() const {
     all.returning += replica.returning ? 1 : 0;
     all.quiet += replica.quiet ? 1 : 0;
     all.leaderless += replica.leader_node.IsZero() ? 1 : 0;
+    if (replica.role == kv::v1::REPLICA_ROLE_LEADER && replica.due_at < now) {
+      all.expiry_lag_max = std::max(all.expiry_lag_max, now - replica.due_at);
+    }
     all.term_max = std::max(all.term_max, replica.term);
     all.apply_lag_max = std::max(all.apply_lag_max, replica.apply_lag);
     all.apply_lag_sum += replica.apply_lag;
@@ -198,6 +202,9 @@ void NodeMetrics::AddLags() {
   add("follower_lag_entries", "Entries that the slowest follower of a group led here lacks.",
       &Summary::follower_lag_max, nullptr);
   add("log_bytes", "Size of a group's log.", &Summary::log_bytes_max, &Summary::log_bytes_sum);
+  AddSum("quorate_expiry_lag_seconds",
+         "For how long the oldest record of a partition led here is due and not removed.",
+         [](const Summary& all) { return SecondsOf(all.expiry_lag_max); });
   const std::vector<std::string> labels = {"keyspace", "partition"};
   Add({.name = "quorate_raft_group_apply_lag_entries",
        .help = "Apply lag of the worst groups here, of 1000 entries or more.",

@@ -66,6 +66,7 @@ class NodeMetrics {
     size_t starting = 0;
     size_t leaderless = 0;
     size_t quiet = 0;
+    Duration expiry_lag_max{};
     uint64_t term_max = 0;
     uint64_t apply_lag_max = 0;
     uint64_t apply_lag_sum = 0;

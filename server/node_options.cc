@@ -74,6 +74,10 @@ std::vector<OptionSpec> AddressOptions() {
        [](const auto& value, auto* options) { return SetAddress(value, &options->listen); }},
       {"http", "HOST:PORT", "127.0.0.1:7401", "Where /healthz, /readyz and /metrics are served.",
        [](const auto& value, auto* options) { return SetAddress(value, &options->http); }},
+      {"http-data", "HOST:PORT", "off", "Where keys are read and written by plain HTTP.",
+       [](const auto& value, auto* options) {
+         return value == "off" ? Problem() : SetAddress(value, &options->http_data);
+       }},
       {"peer-listen", "HOST:PORT", "127.0.0.1:7402", "Where other nodes are served.",
        [](const auto& value, auto* options) { return SetAddress(value, &options->peer_listen); }},
       {"advertise", "HOST:PORT", "as --listen", "Where clients reach this node.",
@@ -300,10 +304,13 @@ absl::Status CheckTogether(KvdOptions* options) {
         "--data-dir is missing: name the folder that is to hold this node's data, such "
         "as --data-dir /var/lib/quorate");
   }
-  const std::vector<std::pair<std::string, std::string>> listens = {
+  std::vector<std::pair<std::string, std::string>> listens = {
       {"--listen", options->listen},
       {"--http", options->http},
       {"--peer-listen", options->peer_listen}};
+  if (!options->http_data.empty()) {
+    listens.emplace_back("--http-data", options->http_data);
+  }
   for (size_t i = 0; i < listens.size(); ++i) {
     const auto& [flag, address] = listens[i];
     if (!options->insecure && !IsLoopback(address)) {

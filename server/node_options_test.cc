@@ -42,6 +42,15 @@ TEST(NodeOptionsTest, DefaultsServeThisMachineOnly) {
   EXPECT_FALSE(options.insecure);
 }
 
+TEST(NodeOptionsTest, HttpForDataIsOffUntilItIsGivenAPortOfItsOwn) {
+  const std::string config = "http-data = \"127.0.0.1:9\"";
+  EXPECT_EQ(Parse({})->options.http_data, "");
+  EXPECT_EQ(Parse({}, config)->options.http_data, "127.0.0.1:9");
+  EXPECT_EQ(Parse({"--http-data", "off"}, config)->options.http_data, "");
+  EXPECT_THAT(ErrorOf({"--http-data", "127.0.0.1:7401"}), HasSubstr("a port of its own"));
+  EXPECT_THAT(ErrorOf({"--http-data", "0.0.0.0:9"}), HasSubstr("--insecure"));
+}
+
 TEST(NodeOptionsTest, TakesValuesInBothForms) {
   const auto parsed = Parse({"--listen=127.0.0.1:1",
                              "--peer-listen",

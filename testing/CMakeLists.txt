@@ -4,4 +4,6 @@ quorate_library(quorate_local_node
   DEPENDS quorate_node quorate_service_grpc quorate_client)
 target_compile_definitions(quorate_local_node PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")
 
-quorate_test(local_node_test SOURCES first_api_test.cc local_node_test.cc DEPENDS quorate_local_node)
+quorate_test(local_node_test
+  SOURCES first_api_test.cc local_node_expiry_test.cc local_node_lock_test.cc local_node_test.cc local_node_watch_test.cc
+  DEPENDS quorate_local_node)

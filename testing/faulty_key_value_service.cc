@@ -62,6 +62,11 @@ void FaultyKeyValueService::Increment(const CallContext& context,
   Forward(&KeyValueService::Increment, true, context, request, std::move(reply));
 }
 
+void FaultyKeyValueService::Touch(const CallContext& context, const kv::v1::TouchRequest& request,
+                                  Reply<kv::v1::TouchResponse> reply) {
+  Forward(&KeyValueService::Touch, true, context, request, std::move(reply));
+}
+
 void FaultyKeyValueService::Batch(const CallContext& context, const kv::v1::BatchRequest& request,
                                   Reply<kv::v1::BatchResponse> reply) {
   const bool write =

@@ -5,17 +5,27 @@
 
 #include <array>
 #include <chrono>
+#include <filesystem>
+#include <functional>
 #include <future>
 #include <memory>
 #include <optional>
+#include <sstream>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 
 #include "quorate/client.h"
 #include "quorate/explain.h"
 #include "quorate/session.h"
 #include "quorate/testing/local_node.h"
+
+// Names that programs have taken.
+struct Task {};
+struct TaskKind {};
+struct Future {};
+struct Scanner {};
 
 // Not inside the library's namespaces, as users are not.
 namespace {
@@ -96,6 +106,83 @@ TEST(FirstApiValuesTest, NumbersAndNamesOfReasonsStay) {
     EXPECT_EQ(static_cast<int>(reason), number++) << name;
     EXPECT_EQ(ReasonName(reason), std::string_view(name));
   }
+}
+
+// What programs had to write for themselves.
+namespace own {
+std::ostream& operator<<(std::ostream& out, const Version& /*version*/) { return out << "mine"; }
+template <class Enum, class = std::enable_if_t<std::is_enum_v<Enum>>>
+std::ostream& operator<<(std::ostream& out, Enum value) {
+  return out << static_cast<int>(value);
+}
+std::string Line() {
+  std::ostringstream out;
+  out << Version() << Outcome::kUnknown;
+  return out.str();
+}
+}  // namespace own
+
+// Without a default: one more enumerator is a warning, and for many an error.
+bool MayPass(Reason reason) {
+  switch (reason) {
+    case Reason::kUnreachable:
+    case Reason::kDeadline:
+    case Reason::kCannotServe:
+    case Reason::kOverloaded:
+      return true;
+    case Reason::kNone:
+    case Reason::kInvalidArgument:
+    case Reason::kKeyNotFound:
+    case Reason::kKeyspaceNotFound:
+    case Reason::kKeyspaceExists:
+    case Reason::kConditionFalse:
+    case Reason::kNotANumber:
+    case Reason::kNumberOverflow:
+    case Reason::kNotInitialised:
+    case Reason::kNotAvailableYet:
+    case Reason::kRefused:
+    case Reason::kRequestIdExpired:
+    case Reason::kCorrupt:
+    case Reason::kNotAuthorised:
+    case Reason::kInternal:
+    case Reason::kCancelled:
+      break;
+  }
+  return false;
+}
+
+TEST(FirstApiValuesTest, OwnOperatorsNamesSwitchesAndBindingsStay) {
+  EXPECT_EQ(own::Line(), "mine2");
+  static_assert(std::is_empty_v<Task> && std::is_empty_v<TaskKind> && std::is_empty_v<Future> &&
+                std::is_empty_v<Scanner>);
+  const auto [status, outcome, reason, attempts] =
+      Result{absl::OkStatus(), Outcome::kNotDone, Reason::kDeadline, 2};
+  EXPECT_TRUE(status.ok() && outcome == Outcome::kNotDone && MayPass(reason) && attempts == 2);
+}
+
+TEST_F(FirstApiTest, WhatConvertsToAStringIsAKeyAndCallsCanBeHandedOn) {
+  EXPECT_TRUE(orders_->Put(std::filesystem::path("a") / "b", {"value", 1}).ok());
+  EXPECT_TRUE(orders_->Put({'k'}, {}).ok());
+  EXPECT_EQ(std::async(&Keyspace::Get, *orders_, "a/b", ReadOptions()).get().value, "v");
+  const std::function<WriteResult(const Keyspace&, const std::string&, const WriteOptions&)> erase =
+      &Keyspace::Delete;
+  EXPECT_TRUE(erase(*orders_, "k", {}).existed);
+  EXPECT_EQ(orders_->Increment("n", {}).value, 0);
+}
+
+TEST_F(FirstApiTest, PointersToMembersSpellOutTheirTypes) {
+  GetResult (Keyspace::*get)(const std::string&, const ReadOptions&) const = &Keyspace::Get;
+  WriteResult (Keyspace::*put)(const std::string&, const std::string&, const WriteOptions&) const =
+      &Keyspace::Put;
+  BatchOperations& (BatchOperations::*add)(std::string, std::string, const Condition&) =
+      &BatchOperations::Put;
+  absl::StatusOr<Keyspace> (Client::*open)(const std::string&, const ReadOptions&) =
+      &Client::OpenKeyspace;
+  const Keyspace orders = (client().*open)("orders", {}).value();
+  EXPECT_TRUE((orders.*put)("a", "1", {}).ok());
+  BatchOperations operations;
+  EXPECT_TRUE(orders.Batch((operations.*add)("b", "2", {})).ok());
+  EXPECT_EQ((orders.*get)("a", {}).value + (orders.*get)("b", {}).value, "12");
 }
 
 TEST_F(FirstApiTest, ReadsAndWritesOfOneKey) {

@@ -79,8 +79,8 @@ absl::Status Life::Start(const std::string& data_dir, const std::string& endpoin
   }
   key_value = std::make_unique<FaultyKeyValueService>(node->key_value_service(), faults,
                                                       seams.clock, &holder);
-  auto started =
-      GrpcServer::Start({.listen = endpoint}, seams.clock, key_value.get(), node->admin_service());
+  auto started = GrpcServer::Start({.listen = endpoint, .watches = node->watch_service()},
+                                   seams.clock, key_value.get(), node->admin_service());
   if (!started.ok()) {
     return started.status();
   }

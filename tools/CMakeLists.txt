@@ -1,4 +1,5 @@
-
 add_subdirectory(man)
 add_subdirectory(kvctl)
-add_subdirectory(kvbench)
+if(QUORATE_WITH_TESTS)
+  add_subdirectory(kvbench)
+endif()

@@ -1,10 +1,13 @@
 #include "client/src/alter_call.h"
 
 #include <algorithm>
+#include <chrono>
+#include <optional>
 #include <utility>
 
 #include "client/src/call.h"
 #include "client/src/convert.h"
+#include "client/src/write_terms.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 
@@ -80,6 +83,19 @@ class StateCall final : public std::enable_shared_from_this<StateCall> {
   int strangers_ = 0;
 };
 
+using KnobOfTime = std::optional<std::chrono::milliseconds>;
+
+// Nodes that do not know the knob refuse a policy that names it, so it is left out where it is off
+// and shall be off. Else it is named, since to a node an unset one is whichever there is.
+KnobOfTime WhereNeeded(KnobOfTime wanted, KnobOfTime Policy::* knob, const KeyspaceInfo& keyspace) {
+  constexpr std::chrono::milliseconds kOff{0};
+  const KnobOfTime coming = (keyspace.change ? keyspace.change->to : keyspace.policy).*knob;
+  if (keyspace.policy.*knob || coming || (keyspace.change && keyspace.change->from.*knob)) {
+    return wanted.value_or(coming.value_or(kOff));
+  }
+  return wanted == kOff ? std::nullopt : wanted;
+}
+
 }  // namespace
 
 void ReadClusterState(std::shared_ptr<CoreParts> parts, const std::string& keyspace,
@@ -89,6 +105,10 @@ void ReadClusterState(std::shared_ptr<CoreParts> parts, const std::string& keysp
 
 void SendAlteration(std::shared_ptr<CoreParts> parts, const Alteration& alteration,
                     Handler<AlterKeyspaceResult> handler) {
+  if (auto status = CheckPolicyTimes(alteration.policy); !status.ok()) {
+    handler(Refused<AlterKeyspaceResult>(status));
+    return;
+  }
   kv::v1::AlterKeyspaceRequest request;
   request.set_name(alteration.name);
   ToWire(alteration.policy, request.mutable_policy());
@@ -138,11 +158,14 @@ void AlterCall::OnState(const ClusterStateResult& read) {
     return;
   }
   from_ = found->change ? found->change->from : found->policy;
+  PolicyKnobs knobs = spec_.knobs;
+  knobs.ttl = WhereNeeded(knobs.ttl, &Policy::ttl, *found);
+  knobs.changes = WhereNeeded(knobs.changes, &Policy::changes, *found);
   // Turned on what the keyspace is becoming: on what it was, a knob that changes nothing there
   // would take the change under way back.
   SendAlteration(parts_,
                  {.name = spec_.name,
-                  .policy = Altered(found->change ? found->change->to : found->policy, spec_.knobs),
+                  .policy = Altered(found->change ? found->change->to : found->policy, knobs),
                   .policy_epoch = found->policy_epoch,
                   .dry_run = spec_.dry_run,
                   .deadline = spec_.deadline},

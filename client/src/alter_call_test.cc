@@ -3,6 +3,7 @@
 #include <google/protobuf/descriptor.h>
 #include <google/protobuf/message.h>
 
+#include <chrono>
 #include <map>
 #include <optional>
 #include <set>
@@ -35,6 +36,9 @@ KeyspacePolicy AllTurned() {
       case FieldDescriptor::CPPTYPE_UINT32:
         reflection->SetUInt32(&policy, field, static_cast<uint32_t>(1000 + i));
         break;
+      case FieldDescriptor::CPPTYPE_UINT64:
+        reflection->SetUInt64(&policy, field, static_cast<uint64_t>(1000 + i));
+        break;
       case FieldDescriptor::CPPTYPE_BOOL:
         reflection->SetBool(&policy, field, true);
         break;
@@ -56,6 +60,8 @@ std::set<std::string> Differing(const KeyspacePolicy& a, const KeyspacePolicy& b
       reflection->SetEnumValue(&mixed, field, reflection->GetEnumValue(b, field));
     } else if (field->cpp_type() == FieldDescriptor::CPPTYPE_BOOL) {
       reflection->SetBool(&mixed, field, reflection->GetBool(b, field));
+    } else if (field->cpp_type() == FieldDescriptor::CPPTYPE_UINT64) {
+      reflection->SetUInt64(&mixed, field, reflection->GetUInt64(b, field));
     } else {
       reflection->SetUInt32(&mixed, field, reflection->GetUInt32(b, field));
     }
@@ -132,7 +138,9 @@ TEST_F(AlterCallTest, WhatIsNotNamedStaysWhicheverKnobIs) {
       {"atomic", {.atomic = false}},
       {"staleness_bound_ms", {.staleness_bound_ms = 700}},
       {"on_partition", {.on_partition = OnPartition::kStrict}},
-      {"conflict", {.conflict = Conflict::kLww}}};
+      {"conflict", {.conflict = Conflict::kLww}},
+      {"ttl_ms", {.ttl = std::chrono::seconds(7)}},
+      {"changes_ms", {.changes = std::chrono::seconds(8)}}};
   for (int i = 0; i < KeyspacePolicy::descriptor()->field_count(); ++i) {
     const std::string name = KeyspacePolicy::descriptor()->field(i)->name();
     ASSERT_TRUE(knobs.contains(name)) << name;
@@ -144,6 +152,20 @@ TEST_F(AlterCallTest, WhatIsNotNamedStaysWhicheverKnobIs) {
     EXPECT_EQ(Differing(AllTurned(), sent_.back().policy()), expected) << name;
     EXPECT_EQ(sent_.back().policy_epoch(), 5u);
   }
+}
+
+// Oracle: nodes that know no ttl refuse a policy that has the field, and no keyspace of theirs has
+// a ttl.
+TEST_F(AlterCallTest, ATtlIsSentOnlyWhereThereIsOneOrShallBe) {
+  EXPECT_TRUE(Alter({.ttl = kNeverExpires}).ok());
+  EXPECT_TRUE(sent_.back().policy().has_ttl_ms());
+  EXPECT_EQ(sent_.back().policy().ttl_ms(), 0u);
+  state_.mutable_keyspaces(0)->mutable_policy()->clear_ttl_ms();
+  EXPECT_TRUE(Alter({.atomic = false}).ok());
+  EXPECT_FALSE(sent_.back().policy().has_ttl_ms());
+  EXPECT_TRUE(Alter({.ttl = kNeverExpires}).ok());
+  EXPECT_FALSE(sent_.back().policy().has_ttl_ms());
+  EXPECT_EQ(Alter({.ttl = std::chrono::seconds(-1)}).reason, Reason::kInvalidArgument);
 }
 
 TEST_F(AlterCallTest, ABoundStaysWhereTheModeIsNamedAgain) {

@@ -5,13 +5,16 @@
 #include "client/src/batch_share.h"
 #include "client/src/call.h"
 #include "client/src/convert.h"
+#include "client/src/feature_mark.h"
+#include "client/src/node_error.h"
+#include "client/src/write_terms.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
-#include "proto/result_status.h"
 
 namespace quorate::client {
 namespace {
 
+// A check counts: it is judged in the log, and its answer remembered.
 bool Writes(const BatchOperations& operations) {
   return std::any_of(operations.all().begin(), operations.all().end(), [](const auto& operation) {
     return operation.kind != BatchOperation::Kind::kGet;
@@ -19,31 +22,16 @@ bool Writes(const BatchOperations& operations) {
 }
 
 // It could not be done, whatever the others of its atomic batch.
-bool IsCulprit(const BatchOperationResult& result) {
+bool IsCulprit(BatchOperation::Kind kind, const BatchOperationResult& result) {
   const kv::v1::Reason reason = ReasonOf(result.status);
   return reason == kv::v1::REASON_CONDITION_FALSE || reason == kv::v1::REASON_NOT_A_NUMBER ||
-         reason == kv::v1::REASON_NUMBER_OVERFLOW;
+         reason == kv::v1::REASON_NUMBER_OVERFLOW ||
+         (reason == kv::v1::REASON_KEY_NOT_FOUND && kind != BatchOperation::Kind::kGet);
 }
 
-// The whole's outcome from the operations'.
-void Summarise(BatchResult* result) {
-  const BatchOperationResult* worst = nullptr;
-  for (const BatchOperationResult& each : result->operations) {
-    result->attempts = std::max(result->attempts, each.attempts);
-    const bool matters = !each.ok() && each.reason != Reason::kKeyNotFound;
-    if (matters && (worst == nullptr ||
-                    (each.outcome == Outcome::kUnknown && worst->outcome != Outcome::kUnknown))) {
-      worst = &each;
-    }
-  }
-  if (worst != nullptr) {
-    result->status = worst->status;
-    result->outcome = worst->outcome;
-    result->reason = worst->reason;
-  }
-}
-
-BatchResult AtomicResultOf(const Ended& ended, size_t count, kv::v1::BatchResponse response) {
+BatchResult AtomicResultOf(const Ended& ended, const std::vector<BatchOperation::Kind>& kinds,
+                           kv::v1::BatchResponse response) {
+  const size_t count = kinds.size();
   Result whole;
   whole.status = ended.status;
   whole.outcome = ended.outcome;
@@ -63,17 +51,18 @@ BatchResult AtomicResultOf(const Ended& ended, size_t count, kv::v1::BatchRespon
   for (size_t i = 0; i < count; ++i) {
     kv::v1::BatchResult& from = *response.mutable_results(static_cast<int>(i));
     BatchOperationResult& to = result.operations[i];
-    to.status = StatusIn(from);
+    to.status = StatusOfAnswer(from);
     if (!to.status.ok()) {
       to.outcome = Outcome::kNotDone;
       to.reason = PublicReason(to.status);
     }
     Fill(std::move(from), &to);
   }
-  Summarise(&result);
+  Summarise(kinds, &result);
   // Of all that were not applied, the one that could not be says why.
-  for (const BatchOperationResult& each : result.operations) {
-    if (IsCulprit(each)) {
+  for (size_t i = 0; i < count; ++i) {
+    const BatchOperationResult& each = result.operations[i];
+    if (IsCulprit(kinds[i], each)) {
       result.status = each.status;
       result.reason = each.reason;
       break;
@@ -84,13 +73,47 @@ BatchResult AtomicResultOf(const Ended& ended, size_t count, kv::v1::BatchRespon
 
 }  // namespace
 
+std::vector<BatchOperation::Kind> KindsOf(const BatchOperations& operations) {
+  std::vector<BatchOperation::Kind> kinds;
+  kinds.reserve(operations.all().size());
+  for (const BatchOperation& operation : operations.all()) {
+    kinds.push_back(operation.kind);
+  }
+  return kinds;
+}
+
+void Summarise(const std::vector<BatchOperation::Kind>& kinds, BatchResult* result) {
+  const BatchOperationResult* worst = nullptr;
+  for (size_t i = 0; i < kinds.size(); ++i) {
+    const BatchOperationResult& each = result->operations[i];
+    result->attempts = std::max(result->attempts, each.attempts);
+    const bool matters = !each.ok() && !(each.absent() && kinds[i] == BatchOperation::Kind::kGet);
+    if (matters && (worst == nullptr ||
+                    (each.outcome == Outcome::kUnknown && worst->outcome != Outcome::kUnknown))) {
+      worst = &each;
+    }
+  }
+  if (worst != nullptr) {
+    result->status = worst->status;
+    result->outcome = worst->outcome;
+    result->reason = worst->reason;
+  }
+}
+
+bool FitsOneRequest(const BatchOperations& operations) {
+  return operations.all().size() <= kBatchOperationsMax && operations.bytes() <= kBatchBytesMax;
+}
+
 absl::Status CheckBatch(const BatchOperations& operations, const BatchOptions& options) {
   const size_t count = operations.all().size();
-  if (count == 0 || count > kBatchOperationsMax) {
+  if (count == 0) {
+    return InvalidField("operations", "must be at least 1, are 0");
+  }
+  if (options.atomic && count > kBatchOperationsMax) {
     return InvalidField("operations",
                         fmt::format("must be 1 to {}, are {}", kBatchOperationsMax, count));
   }
-  if (operations.bytes() > kBatchBytesMax) {
+  if (options.atomic && operations.bytes() > kBatchBytesMax) {
     return InvalidField("operations",
                         fmt::format("have {} bytes of keys and values, at most {} fit",
                                     operations.bytes(), kBatchBytesMax));
@@ -105,8 +128,23 @@ absl::Status CheckBatch(const BatchOperations& operations, const BatchOptions& o
       return InvalidField(field("key"), fmt::format("must have 1 to {} bytes, has {}", kKeyBytesMax,
                                                     operation.key.size()));
     }
-    if (operation.condition.if_absent && operation.condition.if_version) {
-      return InvalidField(field("condition"), "if_absent and if_version exclude each other");
+    const size_t value_bytes_max = operation.kind == BatchOperation::Kind::kPut
+                                       ? kValueBytesMax
+                                       : kBatchBytesMax - operation.key.size();
+    if (operation.value.size() > value_bytes_max) {
+      return InvalidField(field("value"),
+                          fmt::format("has {} bytes; no keyspace takes more than {}",
+                                      operation.value.size(), value_bytes_max));
+    }
+    if (operation.kind == BatchOperation::Kind::kCheck && !options.atomic) {
+      return InvalidField(field("kind"), "a check is for atomic batches");
+    }
+    const OperationTerms terms{.kind = operation.kind,
+                               .value_bytes = operation.value.size(),
+                               .ttl = operation.ttl,
+                               .position = i};
+    if (auto status = CheckTerms(terms, operation.condition); !status.ok()) {
+      return status;
     }
   }
   return absl::OkStatus();
@@ -144,9 +182,9 @@ void StartAtomicBatch(std::shared_ptr<CoreParts> parts, const std::string& keysp
   }
   StartCall<kv::v1::BatchRequest, kv::v1::BatchResponse>(
       std::move(parts), std::move(spec), std::move(request), &Transport::Batch,
-      [count = operations.all().size(), handler = std::move(handler)](
+      [kinds = KindsOf(operations), handler = std::move(handler)](
           const Ended& ended, kv::v1::BatchResponse response) mutable {
-        handler(AtomicResultOf(ended, count, std::move(response)));
+        handler(AtomicResultOf(ended, kinds, std::move(response)));
       });
 }
 
@@ -184,7 +222,7 @@ void BatchCall::Start() {
     OperationSpec of_share = spec;
     of_share.routing = operation(of_group.front()).key;
     for (size_t position : of_group) {
-      of_share.bytes += operation(position).key.size() + operation(position).value.size();
+      of_share.bytes += operation(position).bytes();
     }
     of_share.write = of_share.named = std::any_of(
         of_group.begin(), of_group.end(),
@@ -260,10 +298,14 @@ void BatchCall::Send(std::vector<Part> parts) {
   if (common.request_id) {
     ToWire(*common.request_id, header->mutable_request_id());
   }
+  const Novelty novelty = MarkNovelty(&request);
   const std::string address = parts.front().target.address;
   parts_->transport->Batch(address, request, deadline,
-                           [self = shared_from_this(), parts = std::move(parts)](
-                               absl::StatusOr<kv::v1::BatchResponse> answer) {
+                           [self = shared_from_this(), parts = std::move(parts),
+                            novelty](absl::StatusOr<kv::v1::BatchResponse> answer) {
+                             if (!answer.ok()) {
+                               answer = WithUpgradeAdvice(novelty, answer.status());
+                             }
                              self->OnAnswer(parts, std::move(answer));
                            });
 }
@@ -301,7 +343,7 @@ void BatchCall::OnShareEnd() {
       return;
     }
   }
-  Summarise(&result_);
+  Summarise(KindsOf(operations_), &result_);
   handler_(std::move(result_));
 }
 

@@ -20,6 +20,13 @@ class BatchShare;
 // OK, or why no server would take it.
 absl::Status CheckBatch(const BatchOperations& operations, const BatchOptions& options);
 
+[[nodiscard]] bool FitsOneRequest(const BatchOperations& operations);
+
+[[nodiscard]] std::vector<BatchOperation::Kind> KindsOf(const BatchOperations& operations);
+
+// The whole's outcome from the operations', which are of these kinds.
+void Summarise(const std::vector<BatchOperation::Kind>& kinds, BatchResult* result);
+
 // A result in which every operation ended like this, without any request.
 BatchResult RefusedBatch(size_t operations, const Result& why);
 

@@ -489,7 +489,10 @@ TEST_F(BatchCallTest, AtomicUnknownIsUnknownForEveryOperation) {
 
 TEST_F(BatchCallTest, WhatCannotFitIsRefusedWithoutARequest) {
   EXPECT_EQ(Run(BatchOperations()).reason, Reason::kInvalidArgument);
-  EXPECT_EQ(Run(BatchOperations().Put("k", std::string(kBatchBytesMax, 'x'))).reason,
+  EXPECT_EQ(
+      Run(BatchOperations().Put("k", std::string(kBatchBytesMax, 'x')), {.atomic = true}).reason,
+      Reason::kInvalidArgument);
+  EXPECT_EQ(Run(BatchOperations().Get("a").Put("k", std::string(kValueBytesMax + 1, 'x'))).reason,
             Reason::kInvalidArgument);
   EXPECT_EQ(Run(BatchOperations().Get("")).operations[0].reason, Reason::kInvalidArgument);
   EXPECT_TRUE(transport_.batches.empty());

@@ -6,8 +6,8 @@
 #include <string_view>
 
 #include "client/src/convert.h"
+#include "client/src/node_error.h"
 #include "proto/error_detail.h"
-#include "proto/result_status.h"
 
 namespace quorate::client {
 
@@ -25,6 +25,8 @@ void Fill(kv::v1::BatchResult&& from, BatchOperationResult* to) {
   }
   to->receipt = ReceiptOf(from.receipt());
   to->current_version = VersionOf(from.error().current_version());
+  to->current_value = CurrentValueOf(from.error());
+  to->ttl = TtlOf(from.ttl_ms());
 }
 
 BatchShare::BatchShare(std::shared_ptr<CoreParts> parts, OperationSpec spec,
@@ -92,7 +94,7 @@ void BatchShare::EndOvertakenReads(const absl::Status& status) {
 }
 
 bool BatchShare::Take(Item& item, kv::v1::BatchResult& result, absl::Status* refusal) {
-  absl::Status status = StatusIn(result);
+  absl::Status status = StatusOfAnswer(result);
   BatchOperationResult& to = call_->result(item.position);
   if (status.ok()) {
     Fill(std::move(result), &to);
@@ -147,7 +149,7 @@ void BatchShare::OnResults(const Target& target,
   }
   left_ = std::move(left);
   if (ReasonOf(failure) == kv::v1::REASON_ANSWER_TOO_LARGE) {
-    // Each answer holds at least one value, so this ends.
+    // Each request reads, or touches, at least one value, so this ends.
     OnPartlyServed(target);
   } else {
     OnAttemptEnd(target, failure);

@@ -8,6 +8,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "client/src/convert.h"
+#include "client/src/feature_mark.h"
 #include "client/src/operation.h"
 #include "client/src/session_tokens.h"
 
@@ -26,6 +27,7 @@ class Call final : public Operation {
        FinishHandler finish)
       : Operation(std::move(parts), std::move(spec)),
         request_(std::move(request)),
+        novelty_(MarkNovelty(&request_)),
         method_(method),
         finish_(std::move(finish)) {}
 
@@ -48,6 +50,9 @@ class Call final : public Operation {
         target.address, request_, deadline,
         [self = std::static_pointer_cast<Call>(shared_from_this()), target,
          mark = stamp.mark](absl::StatusOr<Response> answer) {
+          if (!answer.ok()) {
+            answer = WithUpgradeAdvice(self->novelty_, answer.status());
+          }
           if (!self->ClaimAnswer(mark, answer.status(), /*late_counts=*/true)) {
             return;
           }
@@ -77,6 +82,7 @@ class Call final : public Operation {
   }
 
   Request request_;
+  const Novelty novelty_;
   const Method method_;
   FinishHandler finish_;
   Response response_;

@@ -66,17 +66,23 @@ absl::StatusOr<std::unique_ptr<Client>> Client::Connect(const ClientOptions& opt
       return status;
     }
   }
+  if (options.default_timeout <= Duration::zero()) {
+    return absl::InvalidArgumentError("default_timeout must be more than zero");
+  }
   auto parts = std::make_shared<Parts>();
   ClientCoreOptions core;
   core.endpoints = options.endpoints;
   core.transport = parts->transport.get();
   core.clock = &parts->clock;
   core.executor = &parts->timers;
+  core.transport_loop = &parts->poller;
   core.seed = KernelSeed();
   core.client_id = RandomClientId();
   core.inflight_max = options.inflight_max;
   core.inflight_bytes_max = options.inflight_bytes_max;
   core.on_breach = options.on_breach;
+  core.short_lived = options.short_lived;
+  core.default_timeout = options.default_timeout;
   parts->core = std::make_unique<ClientCore>(core);
   return std::unique_ptr<Client>(new Client(std::move(parts)));
 }
@@ -84,7 +90,7 @@ absl::StatusOr<std::unique_ptr<Client>> Client::Connect(const ClientOptions& opt
 uint64_t Client::breaches() const { return parts_->core->breaches(); }
 
 absl::StatusOr<Keyspace> Client::OpenKeyspace(const std::string& name, const ReadOptions& options) {
-  auto found = Wait<Result>([&](Handler<Result> handler) {
+  auto found = Wait<Result>(*parts_->core, [&](Handler<Result> handler) {
     parts_->core->FindKeyspace(name, options, std::move(handler));
   });
   if (!found.ok()) {
@@ -98,47 +104,51 @@ Keyspace Client::UncheckedKeyspace(const std::string& name) {
   return {std::shared_ptr<ClientCore>(parts_, parts_->core.get()), name};
 }
 
+KeyspaceHandle Client::keyspace(std::string_view name) {
+  return UncheckedKeyspace(std::string(name));
+}
+
 InitResult Client::Init(const std::string& address, bool force, const AdminOptions& options) {
-  return Wait<InitResult>([&](Handler<InitResult> handler) {
+  return Wait<InitResult>(*parts_->core, [&](Handler<InitResult> handler) {
     parts_->core->Init(address, force, options, std::move(handler));
   });
 }
 
 ClusterStateResult Client::GetClusterState(const AdminOptions& options) {
-  return Wait<ClusterStateResult>([&](Handler<ClusterStateResult> handler) {
+  return Wait<ClusterStateResult>(*parts_->core, [&](Handler<ClusterStateResult> handler) {
     parts_->core->GetClusterState(options, std::move(handler));
   });
 }
 
 CreateKeyspaceResult Client::CreateKeyspace(const std::string& name, const Policy& policy,
                                             const AdminOptions& options) {
-  return Wait<CreateKeyspaceResult>([&](Handler<CreateKeyspaceResult> handler) {
+  return Wait<CreateKeyspaceResult>(*parts_->core, [&](Handler<CreateKeyspaceResult> handler) {
     parts_->core->CreateKeyspace(name, policy, options, std::move(handler));
   });
 }
 
 AlterKeyspaceResult Client::AlterKeyspace(const std::string& name, const Policy& policy,
                                           uint64_t policy_epoch, const AdminOptions& options) {
-  return Wait<AlterKeyspaceResult>([&](Handler<AlterKeyspaceResult> handler) {
+  return Wait<AlterKeyspaceResult>(*parts_->core, [&](Handler<AlterKeyspaceResult> handler) {
     parts_->core->AlterKeyspace(name, policy, policy_epoch, options, std::move(handler));
   });
 }
 
-AlterKeyspaceResult Client::AlterKnobs(const std::string& name, const PolicyKnobs& knobs,
+AlterKeyspaceResult Client::AlterKnobs(std::string_view name, const PolicyKnobs& knobs,
                                        const AdminOptions& options) {
-  return Wait<AlterKeyspaceResult>([&](Handler<AlterKeyspaceResult> handler) {
-    parts_->core->AlterKnobs(name, knobs, options, std::move(handler));
+  return Wait<AlterKeyspaceResult>(*parts_->core, [&](Handler<AlterKeyspaceResult> handler) {
+    parts_->core->AlterKnobs(std::string(name), knobs, options, std::move(handler));
   });
 }
 
 DropKeyspaceResult Client::DropKeyspace(const std::string& name, const AdminOptions& options) {
-  return Wait<DropKeyspaceResult>([&](Handler<DropKeyspaceResult> handler) {
+  return Wait<DropKeyspaceResult>(*parts_->core, [&](Handler<DropKeyspaceResult> handler) {
     parts_->core->DropKeyspace(name, options, std::move(handler));
   });
 }
 
 MovePartitionResult Client::MovePartition(const PartitionMove& move, const AdminOptions& options) {
-  return Wait<MovePartitionResult>([&](Handler<MovePartitionResult> handler) {
+  return Wait<MovePartitionResult>(*parts_->core, [&](Handler<MovePartitionResult> handler) {
     parts_->core->MovePartition(move, /*cancel=*/false, options, std::move(handler));
   });
 }
@@ -146,46 +156,46 @@ MovePartitionResult Client::MovePartition(const PartitionMove& move, const Admin
 MovePartitionResult Client::CancelMove(const std::string& keyspace, uint32_t partition,
                                        const AdminOptions& options) {
   const PartitionMove move{.keyspace = keyspace, .partition = partition};
-  return Wait<MovePartitionResult>([&](Handler<MovePartitionResult> handler) {
+  return Wait<MovePartitionResult>(*parts_->core, [&](Handler<MovePartitionResult> handler) {
     parts_->core->MovePartition(move, /*cancel=*/true, options, std::move(handler));
   });
 }
 
 DrainNodeResult Client::RemoveNode(uint64_t node_id, const AdminOptions& options) {
-  return Wait<DrainNodeResult>([&](Handler<DrainNodeResult> handler) {
+  return Wait<DrainNodeResult>(*parts_->core, [&](Handler<DrainNodeResult> handler) {
     parts_->core->RemoveNode(node_id, options, std::move(handler));
   });
 }
 
 DrainNodeResult Client::DrainNode(uint64_t node_id, bool undo, const AdminOptions& options) {
-  return Wait<DrainNodeResult>([&](Handler<DrainNodeResult> handler) {
+  return Wait<DrainNodeResult>(*parts_->core, [&](Handler<DrainNodeResult> handler) {
     parts_->core->DrainNode(node_id, undo, options, std::move(handler));
   });
 }
 
 RecoverPartitionResult Client::RecoverPartition(const PartitionRecovery& recovery,
                                                 const AdminOptions& options) {
-  return Wait<RecoverPartitionResult>([&](Handler<RecoverPartitionResult> handler) {
+  return Wait<RecoverPartitionResult>(*parts_->core, [&](Handler<RecoverPartitionResult> handler) {
     parts_->core->RecoverPartition(recovery, options, std::move(handler));
   });
 }
 
 TransferLeaderResult Client::TransferLeader(const std::string& address, const PartitionMove& to,
                                             const AdminOptions& options) {
-  return Wait<TransferLeaderResult>([&](Handler<TransferLeaderResult> handler) {
+  return Wait<TransferLeaderResult>(*parts_->core, [&](Handler<TransferLeaderResult> handler) {
     parts_->core->TransferLeader(address, to, options, std::move(handler));
   });
 }
 
 ListTasksResult Client::ListTasks(const AdminOptions& options) {
-  return Wait<ListTasksResult>([&](Handler<ListTasksResult> handler) {
+  return Wait<ListTasksResult>(*parts_->core, [&](Handler<ListTasksResult> handler) {
     parts_->core->ListTasks(options, std::move(handler));
   });
 }
 
 ExplainPartitionResult Client::ExplainPartition(const std::string& keyspace, uint32_t partition,
                                                 const AdminOptions& options) {
-  return Wait<ExplainPartitionResult>([&](Handler<ExplainPartitionResult> handler) {
+  return Wait<ExplainPartitionResult>(*parts_->core, [&](Handler<ExplainPartitionResult> handler) {
     parts_->core->ExplainPartition(keyspace, partition, options, std::move(handler));
   });
 }
@@ -193,7 +203,7 @@ ExplainPartitionResult Client::ExplainPartition(const std::string& keyspace, uin
 RecoverClusterResult Client::RecoverCluster(const std::string& address,
                                             const ClusterRecovery& recovery,
                                             const AdminOptions& options) {
-  return Wait<RecoverClusterResult>([&](Handler<RecoverClusterResult> handler) {
+  return Wait<RecoverClusterResult>(*parts_->core, [&](Handler<RecoverClusterResult> handler) {
     parts_->core->RecoverCluster(address, recovery, options, std::move(handler));
   });
 }

@@ -11,6 +11,8 @@
 #include "client/src/direct_call.h"
 #include "client/src/operation.h"
 #include "client/src/scan_call.h"
+#include "client/src/split_batch.h"
+#include "client/src/write_terms.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "server/runtime/random.h"
@@ -19,6 +21,8 @@ namespace quorate::client {
 namespace {
 
 constexpr Duration kTimeoutMax = std::chrono::hours(24);
+// A get that is passed on in vain costs a second; those with less time than this do not risk it.
+constexpr Duration kUnroutedTimeoutMin = std::chrono::seconds(3);
 
 std::array<uint8_t, 16> ClientIdFrom(uint64_t seed) {
   SeededRandom random(MixSeed(seed, 0x636c69656e74));
@@ -40,6 +44,7 @@ std::shared_ptr<CoreParts> MakeParts(const ClientCoreOptions& options) {
   parts->executor = options.executor;
   parts->inflight_max = options.inflight_max;
   parts->inflight_bytes_max = options.inflight_bytes_max;
+  parts->short_lived = options.short_lived;
   parts->router = std::make_shared<Router>(options.endpoints);
   parts->ids = std::make_shared<RequestIds>(options.client_id.value_or(ClientIdFrom(options.seed)));
   parts->refresher = std::make_shared<Refresher>(parts->transport, parts->clock, parts->router,
@@ -51,7 +56,7 @@ std::shared_ptr<CoreParts> MakeParts(const ClientCoreOptions& options) {
   return parts;
 }
 
-absl::Status CheckKey(const std::string& key) {
+absl::Status CheckKey(std::string_view key) {
   if (key.empty() || key.size() > kKeyBytesMax) {
     return InvalidField("key",
                         fmt::format("must have 1 to {} bytes, has {}", kKeyBytesMax, key.size()));
@@ -59,18 +64,13 @@ absl::Status CheckKey(const std::string& key) {
   return absl::OkStatus();
 }
 
-absl::Status CheckWrite(const std::string& key, size_t value_bytes, const Condition& condition) {
+absl::Status CheckWrite(BatchOperation::Kind kind, std::string_view key, size_t value_bytes,
+                        const WriteOptions& options) {
   if (auto status = CheckKey(key); !status.ok()) {
     return status;
   }
-  if (value_bytes > kValueBytesMax) {
-    return InvalidField("value", fmt::format("has {} bytes; no keyspace takes more than {}",
-                                             value_bytes, kValueBytesMax));
-  }
-  if (condition.if_absent && condition.if_version) {
-    return InvalidField("condition", "if_absent and if_version exclude each other");
-  }
-  return absl::OkStatus();
+  return CheckTerms({.kind = kind, .value_bytes = value_bytes, .ttl = options.ttl},
+                    options.condition);
 }
 
 absl::Status SetReadMode(const ReadOptions& options, kv::v1::RequestHeader* header,
@@ -97,14 +97,14 @@ absl::Status SetReadMode(const ReadOptions& options, kv::v1::RequestHeader* head
   return absl::OkStatus();
 }
 
-OperationSpec WriteSpec(const std::string& keyspace, const std::string& key, MonotonicTime deadline,
+OperationSpec WriteSpec(const std::string& keyspace, std::string_view key, MonotonicTime deadline,
                         const WriteOptions& options) {
   OperationSpec spec;
   spec.scope = Scope::kPartition;
   spec.keyspace = keyspace;
   spec.routing = key;
   spec.deadline = deadline;
-  spec.bytes = key.size();
+  spec.bytes = key.size() + ConditionBytes(options.condition);
   spec.write = true;
   spec.named = true;
   spec.request_id = options.request_id;
@@ -120,6 +120,7 @@ R WriteResultOf(const Ended& ended, const Response& response) {
   auto result = ResultOf<R>(ended);
   result.request_id = ended.request_id;
   result.current_version = ended.current_version;
+  result.current_value = ended.current_value;
   if (ended.outcome == Outcome::kDone) {
     result.version = VersionOf(response.header().version()).value_or(Version{});
     result.receipt = ReceiptOf(response.header().receipt());
@@ -127,13 +128,142 @@ R WriteResultOf(const Ended& ended, const Response& response) {
   return result;
 }
 
+// What puts, deletes and touches have in common.
+template <class Request>
+Request WriteRequestOf(const OperationSpec& spec, const WriteOptions& options) {
+  Request request;
+  request.mutable_header()->set_keyspace(spec.keyspace);
+  request.mutable_header()->set_quorum(static_cast<kv::v1::QuorumSize>(options.quorum));
+  request.set_key(spec.routing);
+  SetCondition(options.condition, &request);
+  return request;
+}
+
+void StartPut(std::shared_ptr<CoreParts> parts, OperationSpec spec, std::string_view value,
+              const WriteOptions& options, Handler<WriteResult> handler) {
+  auto request = WriteRequestOf<kv::v1::PutRequest>(spec, options);
+  request.set_value(std::string(value));
+  request.set_context(options.context);
+  SetTtl(options.ttl, &request);
+  spec.bytes += value.size();
+  StartCall<kv::v1::PutRequest, kv::v1::PutResponse>(
+      std::move(parts), std::move(spec), std::move(request), &Transport::Put,
+      [handler = std::move(handler)](const Ended& ended,
+                                     const kv::v1::PutResponse& response) mutable {
+        handler(WriteResultOf(ended, response));
+      });
+}
+
+void StartDelete(std::shared_ptr<CoreParts> parts, OperationSpec spec, const WriteOptions& options,
+                 Handler<WriteResult> handler) {
+  auto request = WriteRequestOf<kv::v1::DeleteRequest>(spec, options);
+  request.set_context(options.context);
+  StartCall<kv::v1::DeleteRequest, kv::v1::DeleteResponse>(
+      std::move(parts), std::move(spec), std::move(request), &Transport::Delete,
+      [handler = std::move(handler)](const Ended& ended,
+                                     const kv::v1::DeleteResponse& response) mutable {
+        auto result = WriteResultOf(ended, response);
+        result.existed = response.existed();
+        handler(std::move(result));
+      });
+}
+
+void StartTouch(std::shared_ptr<CoreParts> parts, OperationSpec spec, const WriteOptions& options,
+                Handler<WriteResult> handler) {
+  auto request = WriteRequestOf<kv::v1::TouchRequest>(spec, options);
+  SetTtl(options.ttl, &request);
+  StartCall<kv::v1::TouchRequest, kv::v1::TouchResponse>(
+      std::move(parts), std::move(spec), std::move(request), &Transport::Touch,
+      [handler = std::move(handler)](const Ended& ended,
+                                     const kv::v1::TouchResponse& response) mutable {
+        handler(WriteResultOf(ended, response));
+      });
+}
+
+BatchResult BatchOfOne(const WriteResult& written) {
+  BatchResult result = RefusedBatch(1, written);
+  BatchOperationResult& only = result.operations.front();
+  only.version = written.version;
+  only.existed = written.existed;
+  only.receipt = written.receipt;
+  only.request_id = written.request_id;
+  only.current_version = written.current_version;
+  only.current_value = written.current_value;
+  return result;
+}
+
+// What fits into one request, or a single write that does not, by its value or its condition's.
+void StartBatchPart(std::shared_ptr<CoreParts> parts, const std::string& keyspace,
+                    BatchOperations operations, MonotonicTime deadline,
+                    Handler<BatchResult> handler) {
+  if (FitsOneRequest(operations)) {
+    std::make_shared<BatchCall>(std::move(parts), keyspace, std::move(operations), deadline,
+                                std::move(handler))
+        ->Start();
+    return;
+  }
+  const BatchOperation& write = operations.all().front();
+  const WriteOptions options{
+      .condition = write.condition, .context = write.context, .ttl = write.ttl};
+  OperationSpec spec = WriteSpec(keyspace, write.key, deadline, options);
+  Handler<WriteResult> done = [handler = std::move(handler)](const WriteResult& written) mutable {
+    handler(BatchOfOne(written));
+  };
+  if (write.kind == BatchOperation::Kind::kPut) {
+    StartPut(std::move(parts), std::move(spec), write.value, options, std::move(done));
+  } else if (write.kind == BatchOperation::Kind::kTouch) {
+    StartTouch(std::move(parts), std::move(spec), options, std::move(done));
+  } else {  // CheckBatch lets no other kind be so large
+    StartDelete(std::move(parts), std::move(spec), options, std::move(done));
+  }
+}
+
+void StartLargeBatch(const std::shared_ptr<CoreParts>& parts, const std::string& keyspace,
+                     BatchOperations operations, MonotonicTime deadline,
+                     Handler<BatchResult> handler) {
+  SplitBatch::Spec spec;
+  spec.inflight_max = parts->inflight_max;
+  spec.inflight_bytes_max = parts->inflight_bytes_max;
+  spec.group_of = [parts, keyspace](std::string_view key) {
+    Route route;
+    (void)parts->router->FindKey(keyspace, key, &route);  // an unknown one is told by the parts
+    return route.group;
+  };
+  spec.send = [parts, keyspace, deadline](BatchOperations part, Handler<BatchResult> done) {
+    if (parts->clock->Now() < deadline) {
+      StartBatchPart(parts, keyspace, std::move(part), deadline, std::move(done));
+      return;
+    }
+    done(RefusedBatch(
+        part.all().size(),
+        Refused<Result>(MakeError(kv::v1::REASON_DEADLINE, kv::v1::OUTCOME_NOT_DONE,
+                                  "the deadline passed before this part of the batch was sent"))));
+  };
+  std::make_shared<SplitBatch>(std::move(spec), std::move(operations), std::move(handler))->Start();
+}
+
 }  // namespace
 
-ClientCore::ClientCore(const ClientCoreOptions& options) : parts_(MakeParts(options)) {}
+ClientCore::ClientCore(const ClientCoreOptions& options)
+    : parts_(MakeParts(options)),
+      transport_loop_(options.transport_loop),
+      default_timeout_(options.default_timeout) {}
+
+bool ClientCore::IsOwnThread() const {
+  return parts_->executor->IsCurrent() ||
+         (transport_loop_ != nullptr && transport_loop_->IsCurrent());
+}
+
+bool ClientCore::IsClosingThread() const {
+  return closing_thread_.load() == std::this_thread::get_id();
+}
+
+MonotonicTime ClientCore::Now() const { return parts_->clock->Now(); }
 
 uint64_t ClientCore::breaches() const { return parts_->witness->breaches(); }
 
 void ClientCore::Close() {
+  closing_thread_.store(std::this_thread::get_id());
   // First: whoever is woken by the other two looks at it, and ends instead of sending.
   parts_->closed.store(true, std::memory_order_release);
   parts_->refresher->Close();
@@ -141,17 +271,18 @@ void ClientCore::Close() {
 }
 
 MonotonicTime ClientCore::DeadlineAfter(std::chrono::nanoseconds timeout) const {
-  return parts_->clock->Now() + std::clamp<Duration>(timeout, Duration::zero(), kTimeoutMax);
+  const Duration meant = timeout == kDefaultTimeout ? default_timeout_ : timeout;
+  return parts_->clock->Now() + std::clamp<Duration>(meant, Duration::zero(), kTimeoutMax);
 }
 
-void ClientCore::Get(const std::string& keyspace, const std::string& key,
-                     const ReadOptions& options, Handler<GetResult> handler) {
+void ClientCore::Get(const std::string& keyspace, std::string_view key, const ReadOptions& options,
+                     Handler<GetResult> handler) {
   if (auto status = CheckKey(key); !status.ok()) {
     handler(Refused<GetResult>(status));
     return;
   }
   kv::v1::GetRequest request;
-  request.set_key(key);
+  request.set_key(std::string(key));
   OperationSpec spec;
   spec.scope = Scope::kPartition;
   spec.keyspace = keyspace;
@@ -161,6 +292,10 @@ void ClientCore::Get(const std::string& keyspace, const std::string& key,
     handler(Refused<GetResult>(status));
     return;
   }
+  // Who asks for an answer that may be old wants it from the nearest replica.
+  spec.unrouted = parts_->short_lived && IsKeyspaceName(keyspace) &&
+                  (spec.read == ReadMode::kDefault || spec.read == ReadMode::kLinearizable) &&
+                  spec.deadline - parts_->clock->Now() >= kUnroutedTimeoutMin;
   request.mutable_header()->set_keyspace(keyspace);
   StartCall<kv::v1::GetRequest, kv::v1::GetResponse>(
       parts_, std::move(spec), std::move(request), &Transport::Get,
@@ -173,73 +308,58 @@ void ClientCore::Get(const std::string& keyspace, const std::string& key,
           result.context = std::move(*response.mutable_context());
           result.version = VersionOf(response.header().version()).value_or(Version{});
           result.receipt = ReceiptOf(response.header().receipt());
+          result.ttl = TtlOf(response.ttl_ms());
         }
         handler(std::move(result));
       });
 }
 
-void ClientCore::Put(const std::string& keyspace, const std::string& key, const std::string& value,
+void ClientCore::Put(const std::string& keyspace, std::string_view key, std::string_view value,
                      const WriteOptions& options, Handler<WriteResult> handler) {
-  if (auto status = CheckWrite(key, value.size(), options.condition); !status.ok()) {
+  if (auto status = CheckWrite(BatchOperation::Kind::kPut, key, value.size(), options);
+      !status.ok()) {
     handler(Refused<WriteResult>(status));
     return;
   }
-  kv::v1::PutRequest request;
-  request.mutable_header()->set_keyspace(keyspace);
-  request.mutable_header()->set_quorum(static_cast<kv::v1::QuorumSize>(options.quorum));
-  request.set_key(key);
-  request.set_value(value);
-  request.set_context(options.context);
-  if (options.condition.if_absent || options.condition.if_version) {
-    ToWire(options.condition, request.mutable_condition());
-  }
-  OperationSpec spec = WriteSpec(keyspace, key, DeadlineAfter(options.timeout), options);
-  spec.bytes += value.size();
-  StartCall<kv::v1::PutRequest, kv::v1::PutResponse>(
-      parts_, std::move(spec), std::move(request), &Transport::Put,
-      [handler = std::move(handler)](const Ended& ended,
-                                     const kv::v1::PutResponse& response) mutable {
-        handler(WriteResultOf(ended, response));
-      });
+  StartPut(parts_, WriteSpec(keyspace, key, DeadlineAfter(options.timeout), options), value,
+           options, std::move(handler));
 }
 
-void ClientCore::Delete(const std::string& keyspace, const std::string& key,
+void ClientCore::Delete(const std::string& keyspace, std::string_view key,
                         const WriteOptions& options, Handler<WriteResult> handler) {
-  if (auto status = CheckWrite(key, 0, options.condition); !status.ok()) {
+  if (auto status = CheckWrite(BatchOperation::Kind::kDelete, key, 0, options); !status.ok()) {
     handler(Refused<WriteResult>(status));
     return;
   }
-  kv::v1::DeleteRequest request;
-  request.mutable_header()->set_keyspace(keyspace);
-  request.mutable_header()->set_quorum(static_cast<kv::v1::QuorumSize>(options.quorum));
-  request.set_key(key);
-  request.set_context(options.context);
-  if (options.condition.if_absent || options.condition.if_version) {
-    ToWire(options.condition, request.mutable_condition());
-  }
-  StartCall<kv::v1::DeleteRequest, kv::v1::DeleteResponse>(
-      parts_, WriteSpec(keyspace, key, DeadlineAfter(options.timeout), options), std::move(request),
-      &Transport::Delete,
-      [handler = std::move(handler)](const Ended& ended,
-                                     const kv::v1::DeleteResponse& response) mutable {
-        auto result = WriteResultOf(ended, response);
-        result.existed = response.existed();
-        handler(std::move(result));
-      });
+  StartDelete(parts_, WriteSpec(keyspace, key, DeadlineAfter(options.timeout), options), options,
+              std::move(handler));
 }
 
-void ClientCore::Increment(const std::string& keyspace, const std::string& key, int64_t delta,
+void ClientCore::Touch(const std::string& keyspace, std::string_view key,
+                       const WriteOptions& options, Handler<WriteResult> handler) {
+  if (auto status = CheckWrite(BatchOperation::Kind::kTouch, key, 0, options); !status.ok()) {
+    handler(Refused<WriteResult>(status));
+    return;
+  }
+  StartTouch(parts_, WriteSpec(keyspace, key, DeadlineAfter(options.timeout), options), options,
+             std::move(handler));
+}
+
+void ClientCore::Increment(const std::string& keyspace, std::string_view key, int64_t delta,
                            const IncrementOptions& options, Handler<IncrementResult> handler) {
-  if (auto status = CheckKey(key); !status.ok()) {
+  const WriteOptions write{.timeout = options.timeout,
+                           .request_id = options.request_id,
+                           .session = options.session,
+                           .ttl = options.ttl};
+  if (auto status = CheckWrite(BatchOperation::Kind::kIncrement, key, 0, write); !status.ok()) {
     handler(Refused<IncrementResult>(status));
     return;
   }
   kv::v1::IncrementRequest request;
   request.mutable_header()->set_keyspace(keyspace);
-  request.set_key(key);
+  request.set_key(std::string(key));
   request.set_delta(delta);
-  const WriteOptions write{
-      .timeout = options.timeout, .request_id = options.request_id, .session = options.session};
+  SetTtl(options.ttl, &request);
   StartCall<kv::v1::IncrementRequest, kv::v1::IncrementResponse>(
       parts_, WriteSpec(keyspace, key, DeadlineAfter(options.timeout), write), std::move(request),
       &Transport::Increment,
@@ -320,17 +440,20 @@ void ClientCore::Batch(const std::string& keyspace, const BatchOperations& opera
     return;
   }
   // Only who knows the partitions can split.
-  FindKeyspace(keyspace, {.timeout = options.timeout},
-               [parts = parts_, keyspace, operations, deadline,
-                handler = std::move(handler)](const Result& found) mutable {
-                 if (!found.ok()) {
-                   handler(RefusedBatch(operations.all().size(), found));
-                   return;
-                 }
-                 std::make_shared<BatchCall>(std::move(parts), keyspace, std::move(operations),
-                                             deadline, std::move(handler))
-                     ->Start();
-               });
+  FindKeyspace(
+      keyspace, {.timeout = options.timeout},
+      [parts = parts_, keyspace, operations = operations, deadline,
+       handler = std::move(handler)](const Result& found) mutable {
+        if (!found.ok()) {
+          handler(RefusedBatch(operations.all().size(), found));
+          return;
+        }
+        if (FitsOneRequest(operations)) {
+          StartBatchPart(parts, keyspace, std::move(operations), deadline, std::move(handler));
+        } else {
+          StartLargeBatch(parts, keyspace, std::move(operations), deadline, std::move(handler));
+        }
+      });
 }
 
 }  // namespace quorate::client

@@ -4,11 +4,15 @@
 #define CLIENT_SRC_CLIENT_CORE_H_
 
 #include <array>
+#include <atomic>
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
+#include <thread>
 #include <vector>
 
 #include "client/src/transport.h"
@@ -16,6 +20,7 @@
 #include "quorate/cluster.h"
 #include "quorate/options.h"
 #include "quorate/result.h"
+#include "quorate/watch.h"
 #include "server/runtime/runtime.h"
 
 namespace quorate::client {
@@ -38,6 +43,10 @@ struct ClientCoreOptions {
   size_t inflight_max = ClientOptions().inflight_max;
   size_t inflight_bytes_max = ClientOptions().inflight_bytes_max;
   std::function<void(const Breach& breach)> on_breach{};
+  bool short_lived = false;
+  std::chrono::nanoseconds default_timeout = kDefaultTimeout;
+  // Where the transport answers, unless that is `executor`. Outlives the core.
+  const Executor* transport_loop = nullptr;
 };
 
 // All calls return at once; handlers run exactly once, on the caller's thread, the transport's or
@@ -55,19 +64,31 @@ class ClientCore {
   void Close();
 
   [[nodiscard]] uint64_t breaches() const;
+  // Answers or timers need the calling thread, so it cannot wait for a call.
+  [[nodiscard]] bool IsOwnThread() const;
+  // The calling thread has called Close. It ends the calls under way one after the other, so the
+  // handler of one cannot wait for another. New calls end at once, and can be waited for.
+  [[nodiscard]] bool IsClosingThread() const;
+  [[nodiscard]] MonotonicTime Now() const;
 
-  void Get(const std::string& keyspace, const std::string& key, const ReadOptions& options,
+  void Get(const std::string& keyspace, std::string_view key, const ReadOptions& options,
            Handler<GetResult> handler);
-  void Put(const std::string& keyspace, const std::string& key, const std::string& value,
+  void Put(const std::string& keyspace, std::string_view key, std::string_view value,
            const WriteOptions& options, Handler<WriteResult> handler);
-  void Delete(const std::string& keyspace, const std::string& key, const WriteOptions& options,
+  void Delete(const std::string& keyspace, std::string_view key, const WriteOptions& options,
               Handler<WriteResult> handler);
-  void Increment(const std::string& keyspace, const std::string& key, int64_t delta,
+  void Touch(const std::string& keyspace, std::string_view key, const WriteOptions& options,
+             Handler<WriteResult> handler);
+  void Increment(const std::string& keyspace, std::string_view key, int64_t delta,
                  const IncrementOptions& options, Handler<IncrementResult> handler);
   void Batch(const std::string& keyspace, const BatchOperations& operations,
              const BatchOptions& options, Handler<BatchResult> handler);
   void Scan(const std::string& keyspace, const ScanRange& range, const ScanOptions& options,
             Handler<ScanPage> handler);
+  // Never null; see client/src/watch_call.h.
+  [[nodiscard]] std::shared_ptr<WatchCall> Watch(const std::string& keyspace,
+                                                 const WatchRange& range,
+                                                 const WatchOptions& options);
 
   // Done when the keyspace is known to exist.
   void FindKeyspace(const std::string& keyspace, const ReadOptions& options,
@@ -112,11 +133,16 @@ class ClientCore {
                       const AdminOptions& options, Handler<RecoverClusterResult> handler);
 
  private:
+  friend class LockLoop;
+
   [[nodiscard]] MonotonicTime DeadlineAfter(std::chrono::nanoseconds timeout) const;
   void ChangeNode(kv::v1::DrainNodeRequest request, const AdminOptions& options,
                   Handler<DrainNodeResult> handler);
 
   const std::shared_ptr<CoreParts> parts_;
+  const Executor* const transport_loop_;
+  const Duration default_timeout_;
+  std::atomic<std::thread::id> closing_thread_{};
 };
 
 }  // namespace quorate::client

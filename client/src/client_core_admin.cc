@@ -8,6 +8,7 @@
 #include "client/src/convert.h"
 #include "client/src/direct_call.h"
 #include "client/src/operation.h"
+#include "client/src/write_terms.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 
@@ -57,9 +58,19 @@ void ClientCore::GetClusterState(const AdminOptions& options, Handler<ClusterSta
 void ClientCore::CreateKeyspace(const std::string& name, const Policy& policy,
                                 const AdminOptions& options,
                                 Handler<CreateKeyspaceResult> handler) {
+  if (auto status = CheckPolicyTimes(policy); !status.ok()) {
+    handler(Refused<CreateKeyspaceResult>(status));
+    return;
+  }
   kv::v1::CreateKeyspaceRequest request;
   request.set_name(name);
   ToWire(policy, request.mutable_policy());
+  if (policy.ttl == kNeverExpires) {
+    request.mutable_policy()->clear_ttl_ms();  // the same, and nodes that know no ttl take it
+  }
+  if (request.policy().changes_ms() == 0) {
+    request.mutable_policy()->clear_changes_ms();
+  }
   request.set_dry_run(options.dry_run);
   OperationSpec spec;
   spec.scope = Scope::kMeta;

@@ -26,7 +26,7 @@ static_assert(static_cast<int>(ServedBy::kReplica) == kv::v1::SERVED_BY_REPLICA)
 static_assert(static_cast<int>(QuorumSize::kAll) == kv::v1::QUORUM_SIZE_ALL);
 static_assert(static_cast<int>(OnPartition::kSloppy) == kv::v1::ON_PARTITION_SLOPPY);
 static_assert(static_cast<int>(Conflict::kSiblings) == kv::v1::CONFLICT_SIBLINGS);
-static_assert(static_cast<int>(TaskKind::kHeldUp) == kv::v1::TASK_KIND_HELD_UP);
+static_assert(static_cast<int>(ClusterTaskKind::kHeldUp) == kv::v1::TASK_KIND_HELD_UP);
 
 std::optional<LogPosition> PositionOf(const kv::v1::ConsistencyReceipt& receipt) {
   if (receipt.group_id() == 0) {
@@ -49,6 +49,14 @@ std::optional<Version> VersionOf(std::string_view bytes) {
   return version;
 }
 
+std::optional<std::chrono::milliseconds> TtlOf(uint64_t ttl_ms) {
+  return ttl_ms == 0 ? std::nullopt : std::optional(std::chrono::milliseconds(ttl_ms));
+}
+
+std::optional<std::string> CurrentValueOf(const kv::v1::ErrorDetail& detail) {
+  return detail.has_current_value() ? std::optional(detail.current_value()) : std::nullopt;
+}
+
 Receipt ReceiptOf(const kv::v1::ConsistencyReceipt& receipt) {
   return {
       .served_by = EnumOf(receipt.served_by(), ServedBy::kReplica),
@@ -68,6 +76,7 @@ ScanEntry EntryOf(kv::v1::ScanEntry&& entry) {
   out.version = VersionOf(entry.version()).value_or(Version{});
   out.siblings.assign(std::make_move_iterator(entry.mutable_siblings()->begin()),
                       std::make_move_iterator(entry.mutable_siblings()->end()));
+  out.ttl = TtlOf(entry.ttl_ms());
   return out;
 }
 
@@ -97,7 +106,9 @@ Policy PolicyOf(const kv::v1::KeyspacePolicy& policy) {
           .atomic = policy.atomic(),
           .staleness_bound_ms = policy.staleness_bound_ms(),
           .on_partition = EnumOf(policy.on_partition(), OnPartition::kSloppy),
-          .conflict = EnumOf(policy.conflict(), Conflict::kSiblings)};
+          .conflict = EnumOf(policy.conflict(), Conflict::kSiblings),
+          .ttl = TtlOf(policy.ttl_ms()),
+          .changes = TtlOf(policy.changes_ms())};
 }
 
 Partition PartitionOf(const kv::v1::PartitionPlacement& placement) {
@@ -214,8 +225,8 @@ LostValue LostValueOf(const kv::v1::LostValue& lost) {
           .age = std::chrono::milliseconds(lost.age_ms())};
 }
 
-Task TaskOf(const kv::v1::Task& task) {
-  return {.kind = EnumOf(task.kind(), TaskKind::kHeldUp),
+ClusterTask TaskOf(const kv::v1::Task& task) {
+  return {.kind = EnumOf(task.kind(), ClusterTaskKind::kHeldUp),
           .keyspace = task.keyspace(),
           .partition = task.has_partition() ? std::optional(task.partition()) : std::nullopt,
           .from_nodes = {task.from_nodes().begin(), task.from_nodes().end()},
@@ -266,11 +277,14 @@ void ToWire(const Condition& condition, kv::v1::Condition* wire) {
     wire->set_if_absent(true);
   } else if (condition.if_version) {
     wire->set_if_version(condition.if_version->bytes.data(), condition.if_version->bytes.size());
+  } else if (condition.if_present) {
+    wire->set_if_present(true);
+  } else if (condition.if_value) {
+    wire->set_if_value(*condition.if_value);
   }
 }
 
 void ToWire(const BatchOperation& operation, kv::v1::BatchOperation* wire) {
-  const bool conditional = operation.condition.if_absent || operation.condition.if_version;
   switch (operation.kind) {
     case BatchOperation::Kind::kGet:
       wire->mutable_get()->set_key(operation.key);
@@ -279,20 +293,27 @@ void ToWire(const BatchOperation& operation, kv::v1::BatchOperation* wire) {
       wire->mutable_put()->set_key(operation.key);
       wire->mutable_put()->set_value(operation.value);
       wire->mutable_put()->set_context(operation.context);
-      if (conditional) {
-        ToWire(operation.condition, wire->mutable_put()->mutable_condition());
-      }
+      SetCondition(operation.condition, wire->mutable_put());
+      SetTtl(operation.ttl, wire->mutable_put());
       break;
     case BatchOperation::Kind::kDelete:
       wire->mutable_delete_()->set_key(operation.key);
       wire->mutable_delete_()->set_context(operation.context);
-      if (conditional) {
-        ToWire(operation.condition, wire->mutable_delete_()->mutable_condition());
-      }
+      SetCondition(operation.condition, wire->mutable_delete_());
       break;
     case BatchOperation::Kind::kIncrement:
       wire->mutable_increment()->set_key(operation.key);
       wire->mutable_increment()->set_delta(operation.delta);
+      SetTtl(operation.ttl, wire->mutable_increment());
+      break;
+    case BatchOperation::Kind::kTouch:
+      wire->mutable_touch()->set_key(operation.key);
+      SetCondition(operation.condition, wire->mutable_touch());
+      SetTtl(operation.ttl, wire->mutable_touch());
+      break;
+    case BatchOperation::Kind::kCheck:
+      wire->mutable_check()->set_key(operation.key);
+      SetCondition(operation.condition, wire->mutable_check());
       break;
   }
 }
@@ -312,6 +333,10 @@ void ToWire(const Policy& policy, kv::v1::KeyspacePolicy* wire) {
   wire->set_staleness_bound_ms(policy.staleness_bound_ms);
   wire->set_on_partition(static_cast<kv::v1::OnPartition>(policy.on_partition));
   wire->set_conflict(static_cast<kv::v1::Conflict>(policy.conflict));
+  SetTtl(policy.ttl, wire);
+  if (policy.changes) {
+    wire->set_changes_ms(static_cast<uint64_t>(policy.changes->count()));
+  }
 }
 
 }  // namespace quorate::client

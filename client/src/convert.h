@@ -2,10 +2,15 @@
 #ifndef CLIENT_SRC_CONVERT_H_
 #define CLIENT_SRC_CONVERT_H_
 
+#include <chrono>
+#include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 
+#include "client/src/write_terms.h"
 #include "kv/v1/admin.pb.h"
+#include "kv/v1/errors.pb.h"
 #include "kv/v1/key_value.pb.h"
 #include "kv/v1/placement.pb.h"
 #include "quorate/batch.h"
@@ -17,6 +22,9 @@ namespace quorate::client {
 
 // Unset when it is not 16 bytes.
 std::optional<Version> VersionOf(std::string_view bytes);
+// Unset for 0: it does not expire.
+std::optional<std::chrono::milliseconds> TtlOf(uint64_t ttl_ms);
+std::optional<std::string> CurrentValueOf(const kv::v1::ErrorDetail& detail);
 Receipt ReceiptOf(const kv::v1::ConsistencyReceipt& receipt);
 ScanEntry EntryOf(kv::v1::ScanEntry&& entry);
 Node NodeOf(const kv::v1::Node& node);
@@ -28,12 +36,26 @@ Partition PartitionOf(const kv::v1::PartitionPlacement& placement);
 ReplicaStatus ReplicaOf(const kv::v1::ReplicaStatus& replica);
 RepairProgress ProgressOf(const kv::v1::RepairProgress& progress);
 LostValue LostValueOf(const kv::v1::LostValue& lost);
-Task TaskOf(const kv::v1::Task& task);
+ClusterTask TaskOf(const kv::v1::Task& task);
 
 void ToWire(const RequestId& id, kv::v1::RequestId* wire);
 void ToWire(const Condition& condition, kv::v1::Condition* wire);
 void ToWire(const BatchOperation& operation, kv::v1::BatchOperation* wire);
 void ToWire(const Policy& policy, kv::v1::KeyspacePolicy* wire);
+
+// Into any message that has such a field; what is unset stays so. `ttl` is checked.
+template <class Wire>
+void SetCondition(const Condition& condition, Wire* wire) {
+  if (IsConditional(condition)) {
+    ToWire(condition, wire->mutable_condition());
+  }
+}
+template <class Wire>
+void SetTtl(std::optional<std::chrono::milliseconds> ttl, Wire* wire) {
+  if (ttl) {
+    wire->set_ttl_ms(static_cast<uint64_t>(ttl->count()));
+  }
+}
 
 }  // namespace quorate::client
 

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "absl/functional/any_invocable.h"
+#include "client/src/node_error.h"
 #include "client/src/operation.h"
 #include "proto/error_detail.h"
 
@@ -75,7 +76,7 @@ class DirectCall final : public std::enable_shared_from_this<DirectCall<Request,
     } else {
       result_.status = answer.status();
       result_.reason = PublicReason(result_.status);
-      const bool unknown = spec_.write && OutcomeOf(result_.status) == kv::v1::OUTCOME_UNKNOWN;
+      const bool unknown = spec_.write && MayBeApplied(result_.status);
       result_.outcome = unknown ? Outcome::kUnknown : Outcome::kNotDone;
     }
     handler_(std::move(result_));

@@ -1,5 +1,6 @@
 #include "quorate/explain.h"
 
+#include "client/src/write_terms.h"
 #include "fmt/format.h"
 
 namespace quorate::client {
@@ -179,7 +180,21 @@ PolicyExplanation ExplainQuorum(const Policy& policy) {
 }  // namespace
 
 PolicyExplanation Explain(const Policy& policy) {
-  return policy.replication == Replication::kQuorum ? ExplainQuorum(policy) : ExplainRaft(policy);
+  const bool quorum = policy.replication == Replication::kQuorum;
+  PolicyExplanation out = quorum ? ExplainQuorum(policy) : ExplainRaft(policy);
+  if (const auto ttl = policy.ttl.value_or(kNeverExpires); ttl > kNeverExpires) {
+    out.expiry = fmt::format(
+        "a write that names no ttl expires after {}, {}", TtlInWords(ttl),
+        quorum ? "by the wall clocks of the nodes, which must agree to within 1 s"
+               : "whatever wall clocks say; later where its partition was down meanwhile");
+  }
+  if (policy.changes && policy.changes->count() > 0) {
+    out.changes = fmt::format(
+        "a watch can go on from a token that is up to {} old; every write is stored twice for that "
+        "time",
+        TtlInWords(*policy.changes));
+  }
+  return out;
 }
 
 }  // namespace quorate::client

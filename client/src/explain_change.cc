@@ -1,7 +1,10 @@
 // What a change of policy gives and takes.
+#include <algorithm>
+#include <chrono>
 #include <cstdint>
 #include <utility>
 
+#include "client/src/write_terms.h"
 #include "fmt/format.h"
 #include "quorate/explain.h"
 
@@ -17,6 +20,15 @@ uint32_t CountOf(QuorumSize size, uint32_t replicas) {
     return replicas / 2 + 1;
   }
   return size == QuorumSize::kAll ? replicas : static_cast<uint32_t>(size);
+}
+
+std::pair<uint64_t, std::string> PromiseToKeep(const Policy& policy) {
+  const auto ttl = policy.ttl.value_or(kNeverExpires);
+  if (ttl <= kNeverExpires) {
+    return {UINT64_MAX, "a write that names no ttl stays until it is deleted"};
+  }
+  return {static_cast<uint64_t>(ttl.count()),
+          fmt::format("a write that names no ttl stays for {}", TtlInWords(ttl))};
 }
 
 // How well each promise is kept, the more the better and 0 not at all, and what it says; in one
@@ -40,6 +52,8 @@ std::vector<std::pair<uint64_t, std::string>> PromisesOf(const Policy& policy) {
   const bool any_owner = !quorum && !linearizable;
   const uint32_t reached = sloppy || any_owner ? 1 : read;
   const uint32_t taken = sloppy ? 1 : write;
+  const auto changes = policy.changes.value_or(std::chrono::milliseconds::zero());
+  const auto changes_ms = static_cast<uint64_t>(std::max<int64_t>(changes.count(), 0));
   const uint32_t bytes = policy.value_bytes_max == 0 ? kValueBytes : policy.value_bytes_max;
   return {
       {linearizable ? 1 : 0, "keys are linearizable"},
@@ -57,7 +71,13 @@ std::vector<std::pair<uint64_t, std::string>> PromisesOf(const Policy& policy) {
       {replicas - taken, fmt::format("writes go on where {} of {} replicas can be reached{}", taken,
                                      replicas, sloppy ? ", or other nodes in their place" : "")},
       {fsync ? 1 : 0, "an acknowledged write survives power loss of all machines at once"},
-      {bytes, fmt::format("values may have {} bytes", bytes)}};
+      {bytes, fmt::format("values may have {} bytes", bytes)},
+      PromiseToKeep(policy),
+      {changes_ms,
+       fmt::format("a watch can go on from a token that is up to {} old", TtlInWords(changes))},
+      {UINT64_MAX - changes_ms,
+       changes_ms == 0 ? "no write is stored twice for the sake of watches"
+                       : fmt::format("a write is stored twice for {} only", TtlInWords(changes))}};
 }
 
 }  // namespace

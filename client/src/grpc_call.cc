@@ -64,7 +64,7 @@ void GrpcCalls::Close() {
   MutexLock lock(&mutex_);
   closed_ = true;
   for (GrpcCall* call : calls_) {
-    call->Cancel();
+    call->BreakOff();
   }
   while (!calls_.empty()) {
     ended_.Wait(&mutex_);
@@ -89,7 +89,9 @@ bool GrpcCall::Begin(grpc::CompletionQueue* queue, MonotonicTime now, absl::Stat
   switch (state) {
     case GRPC_CHANNEL_READY:
       started_ = true;
-      context_.set_deadline(FromNow(left));
+      if (deadline_ != MonotonicTime::max()) {
+        context_.set_deadline(FromNow(left));
+      }
       Start(queue);
       return true;
     case GRPC_CHANNEL_TRANSIENT_FAILURE:
@@ -140,7 +142,7 @@ void GrpcScanCall::Deliver(const absl::Status& failure) {
   if (!failure.ok()) {
     done_(failure);
   } else if (!status_.ok()) {
-    done_(FromGrpc(status_));
+    done_(StatusOfCall(status_));
   } else if (!got_page_) {
     done_(absl::InternalError("the scan ended without a page"));
   } else {

@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "absl/functional/any_invocable.h"
+#include "client/src/grpc_error.h"
 #include "client/src/grpc_event.h"
 #include "client/src/grpc_pipeline.h"
 #include "client/src/transport.h"
@@ -29,6 +30,7 @@ struct GrpcNode {
   std::unique_ptr<kv::v1::KeyValue::Stub> key_value;
   std::unique_ptr<kv::v1::Admin::Stub> admin;
   std::shared_ptr<GrpcPipeline> pipeline;
+  std::atomic<size_t> watches{0};  // that are open on this channel
 };
 
 class GrpcCall;
@@ -81,6 +83,8 @@ class GrpcCall : public GrpcEvent {
     cancelled_.store(true);
     context_.TryCancel();
   }
+  // The same, and sees to it that an event follows.
+  virtual void BreakOff() { Cancel(); }
 
   // Hands the answer over, once: `failure` if it never left.
   virtual void Deliver(const absl::Status& failure) = 0;
@@ -88,12 +92,13 @@ class GrpcCall : public GrpcEvent {
  protected:
   // Starts the request; an event follows.
   virtual void Start(grpc::CompletionQueue* queue) = 0;
-  // An event of the started request. True: another follows.
+  // An event of the started request. True: another follows, after BreakOff at the latest.
   virtual bool Proceed(bool ok) = 0;
 
   [[nodiscard]] void* tag() { return static_cast<GrpcEvent*>(this); }
   [[nodiscard]] GrpcNode& node() { return *node_; }
   [[nodiscard]] grpc::ClientContext* context() { return &context_; }
+  [[nodiscard]] bool cancelled() const { return cancelled_.load(); }
 
  private:
   const std::shared_ptr<GrpcNode> node_;
@@ -119,7 +124,7 @@ class GrpcUnaryCall final : public GrpcCall {
     } else if (status_.ok()) {
       done_(std::move(response_));
     } else {
-      done_(FromGrpc(status_));
+      done_(StatusOfCall(status_));
     }
   }
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <chrono>
 
+#include "client/src/grpc_error.h"
 #include "proto/error_detail.h"
-#include "proto/grpc_status.h"
 #include "server/runtime/burst.h"
 
 namespace quorate::client {
@@ -17,6 +17,12 @@ constexpr Duration kOpenAgain = std::chrono::milliseconds(100);
 // A node of an earlier version may be replaced by one that knows pipelines.
 constexpr Duration kAskOldNodeAgain = std::chrono::seconds(30);
 constexpr Duration kAlarmSlack = std::chrono::milliseconds(1);
+
+size_t ValueBytesIn(const kv::v1::PipelineOperation& operation) {
+  return operation.put().value().size() + operation.put().condition().if_value().size() +
+         operation.delete_().condition().if_value().size() +
+         operation.touch().condition().if_value().size();
+}
 
 }  // namespace
 
@@ -147,7 +153,7 @@ void GrpcPipeline::FinishIfDone() {
 
 void GrpcPipeline::OnFinished(bool /*ok*/) {
   std::vector<Open> left;
-  absl::Status status = FromGrpc(stream_->status);
+  absl::Status status = StatusOfCall(stream_->status);
   {
     MutexLock lock(&mutex_);
     const bool is_old = absl::IsUnimplemented(status);
@@ -222,7 +228,7 @@ void GrpcPipeline::WriteGathered() {
     const auto open = open_.find(waiting_.front().id());
     if (open != open_.end()) {  // else its deadline has passed
       open->second.written = true;
-      bytes += waiting_.front().put().value().size();
+      bytes += ValueBytesIn(waiting_.front());
       *message.add_operations() = std::move(waiting_.front());
     }
     waiting_.pop_front();

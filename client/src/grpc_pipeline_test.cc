@@ -4,9 +4,11 @@
 #include <gtest/gtest.h>
 
 #include <functional>
+#include <future>
 #include <map>
 #include <optional>
 
+#include "client/src/feature_mark.h"
 #include "client/src/grpc_transport.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
@@ -56,6 +58,9 @@ class PipeliningService final : public kv::v1::KeyValue::Service {
         if (key == "absent") {
           PutStatus(MakeError(kv::v1::REASON_KEY_NOT_FOUND, kv::v1::OUTCOME_NOT_DONE, "absent"),
                     answer);
+        } else if (key == "of a later version") {
+          answer->set_code(static_cast<int>(absl::StatusCode::kResourceExhausted));
+          answer->mutable_error()->set_reason(static_cast<kv::v1::Reason>(1000));
         } else {
           answer->mutable_get()->set_value("together: " + key);
         }
@@ -125,6 +130,27 @@ class GrpcPipelineTest : public testing::Test {
   CondVar answered_;
 };
 
+// Method: the service has no call Touch, so only what the pipeline carries is done.
+TEST_F(GrpcPipelineTest, CarriesTouchesUnlessTheirConditionIsLarge) {
+  AwaitPipeline();
+  const auto touch = [this](size_t bytes) {
+    kv::v1::TouchRequest request;
+    request.mutable_condition()->set_if_value(std::string(bytes, 'v'));
+    std::promise<absl::Status> ended;
+    auto status = ended.get_future();
+    transport_->Touch(
+        address_, request, clock_.Now() + seconds(60),
+        [ended = std::move(ended)](const absl::StatusOr<kv::v1::TouchResponse>& answer) mutable {
+          ended.set_value(answer.status());
+        });
+    return status.get();
+  };
+  EXPECT_EQ(touch(1), absl::OkStatus());
+  const absl::Status alone = touch(size_t{1} << 20);
+  EXPECT_TRUE(absl::IsUnimplemented(alone)) << alone;
+  EXPECT_EQ(OutcomeOf(WithUpgradeAdvice(Novelty::kTouchCall, alone)), kv::v1::OUTCOME_NOT_DONE);
+}
+
 TEST_F(GrpcPipelineTest, CarriesAnswersAndTypedErrorsOnceItIsOpen) {
   auto first = Get("first");
   // Connecting may take a slow machine longer than a request waits for it.
@@ -135,6 +161,7 @@ TEST_F(GrpcPipelineTest, CarriesAnswersAndTypedErrorsOnceItIsOpen) {
   AwaitPipeline();
   const auto absent = Get("absent");
   EXPECT_EQ(ReasonOf(absent.status()), kv::v1::REASON_KEY_NOT_FOUND);
+  EXPECT_EQ(Get("of a later version").status().code(), absl::StatusCode::kResourceExhausted);
   EXPECT_EQ(service_.streams, 1);
 }
 

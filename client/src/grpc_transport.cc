@@ -7,8 +7,9 @@
 #include <utility>
 
 #include "client/src/grpc_call.h"
+#include "client/src/grpc_watch.h"
+#include "client/src/node_error.h"
 #include "proto/pipeline_fields.h"
-#include "proto/result_status.h"
 #include "server/runtime/mutex.h"
 
 namespace quorate::client {
@@ -17,6 +18,8 @@ namespace {
 constexpr int kMessageBytesMax = 20 << 20;
 // What is larger has a call of its own: in a pipeline all others would wait behind it.
 constexpr size_t kPipelinedBytesMax = size_t{256} << 10;
+// Servers bound the streams of a connection; those beyond would wait, and look like silence.
+constexpr size_t kWatchesPerConnectionMax = 512;
 
 grpc::ChannelArguments ChannelArgs() {
   grpc::ChannelArguments args;
@@ -56,15 +59,21 @@ class Impl final : public GrpcTransport {
   void Put(const std::string& address, const kv::v1::PutRequest& request, MonotonicTime deadline,
            Done<kv::v1::PutResponse> done) override {
     Single(address, request, deadline, std::move(done), &kv::v1::KeyValue::Stub::AsyncPut,
-           request.value().size());
+           request.value().size() + request.condition().if_value().size());
   }
   void Delete(const std::string& address, const kv::v1::DeleteRequest& request,
               MonotonicTime deadline, Done<kv::v1::DeleteResponse> done) override {
-    Single(address, request, deadline, std::move(done), &kv::v1::KeyValue::Stub::AsyncDelete);
+    Single(address, request, deadline, std::move(done), &kv::v1::KeyValue::Stub::AsyncDelete,
+           request.condition().if_value().size());
   }
   void Increment(const std::string& address, const kv::v1::IncrementRequest& request,
                  MonotonicTime deadline, Done<kv::v1::IncrementResponse> done) override {
     Single(address, request, deadline, std::move(done), &kv::v1::KeyValue::Stub::AsyncIncrement);
+  }
+  void Touch(const std::string& address, const kv::v1::TouchRequest& request,
+             MonotonicTime deadline, Done<kv::v1::TouchResponse> done) override {
+    Single(address, request, deadline, std::move(done), &kv::v1::KeyValue::Stub::AsyncTouch,
+           request.condition().if_value().size());
   }
   void Batch(const std::string& address, const kv::v1::BatchRequest& request,
              MonotonicTime deadline, Done<kv::v1::BatchResponse> done) override {
@@ -80,6 +89,17 @@ class Impl final : public GrpcTransport {
     single.set_single_page(true);
     calls_.Run(std::make_unique<GrpcScanCall>(NodeAt(address), deadline, std::move(single),
                                               std::move(done)));
+  }
+  std::unique_ptr<WatchLine> Watch(const std::string& address,
+                                   const kv::v1::WatchRequest& request) override {
+    // Over connections of their own, as many as it takes: they keep their streams for good.
+    for (size_t i = 0;; ++i) {
+      auto node = NodeAt(address, "watches " + std::to_string(i) + " of " + address);
+      if (node->watches.fetch_add(1) < kWatchesPerConnectionMax) {
+        return OpenGrpcWatch(&calls_, std::move(node), request);
+      }
+      node->watches.fetch_sub(1);
+    }
   }
   void Init(const std::string& address, const kv::v1::InitRequest& request, MonotonicTime deadline,
             Done<kv::v1::InitResponse> done) override {
@@ -262,7 +282,7 @@ class Impl final : public GrpcTransport {
                   [done = std::move(done)](absl::StatusOr<kv::v1::PipelineAnswer> answer) mutable {
                     if (!answer.ok()) {
                       done(answer.status());
-                    } else if (absl::Status status = StatusIn(*answer); !status.ok()) {
+                    } else if (absl::Status status = StatusOfAnswer(*answer); !status.ok()) {
                       done(std::move(status));
                     } else {
                       done(std::move(*ResponseIn<Response>(&*answer)));

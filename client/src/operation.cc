@@ -52,6 +52,23 @@ Reason ReasonOfCode(absl::StatusCode code) {
   }
 }
 
+// Of a node's error whose reason this version does not know. Never one that tells what a key holds,
+// as kKeyNotFound would: programs act on those.
+Reason ReasonOfUnknown(absl::StatusCode code) {
+  switch (code) {
+    case absl::StatusCode::kUnavailable:
+      return Reason::kCannotServe;
+    case absl::StatusCode::kDeadlineExceeded:
+      return Reason::kDeadline;
+    case absl::StatusCode::kDataLoss:
+      return Reason::kCorrupt;
+    case absl::StatusCode::kInternal:
+      return Reason::kInternal;
+    default:
+      return ReasonOfCode(code) == Reason::kUnreachable ? Reason::kRefused : ReasonOfCode(code);
+  }
+}
+
 }  // namespace
 
 Reason PublicReason(const absl::Status& status) {
@@ -80,6 +97,7 @@ Reason PublicReason(const absl::Status& status) {
     case kv::v1::REASON_TOKEN_OF_OLDER_ERA:
     case kv::v1::REASON_NEEDS_RAFT:
     case kv::v1::REASON_TOO_MANY_SIBLINGS:
+    case kv::v1::REASON_CHANGES_GONE:
       return Reason::kRefused;
     case kv::v1::REASON_NOT_LEADER:
     case kv::v1::REASON_NO_LEADER:
@@ -103,8 +121,8 @@ Reason PublicReason(const absl::Status& status) {
       return Reason::kCorrupt;
     case kv::v1::REASON_UNSPECIFIED:
       return ReasonOfCode(status.code());
-    default:
-      return Reason::kInternal;
+    default:  // INTERNAL_FAULT too
+      return ReasonOfUnknown(status.code());
   }
 }
 
@@ -180,6 +198,7 @@ void Operation::Step() {
   }
   switch (FindRoute()) {
     case Router::Lookup::kFound:
+      spec_.unrouted = false;
       if (route_.quorum && spec_.repeats) {
         EndRefused(MakeError(kv::v1::REASON_NEEDS_RAFT, kv::v1::OUTCOME_NOT_DONE,
                              "no request id makes a repeat safe in a keyspace with replication = "
@@ -195,7 +214,9 @@ void Operation::Step() {
       AwaitRefresh();
       return;
     case Router::Lookup::kNoKeyspace:
-      OnKeyspaceUnknown();
+      if (!spec_.unrouted || !SendUnrouted(now)) {
+        OnKeyspaceUnknown();
+      }
       return;
   }
   // Who said that too few can be reached has counted those that could stand in.
@@ -208,6 +229,16 @@ void Operation::Step() {
     return;
   }
   SendTo(*target, now);
+}
+
+bool Operation::SendUnrouted(MonotonicTime now) {
+  const std::optional<Target> endpoint = parts_->router->PickToPassOn(now, &route_);
+  if (!endpoint) {
+    spec_.unrouted = false;
+    return false;
+  }
+  SendTo(*endpoint, now);
+  return true;
 }
 
 void Operation::SendTo(const Target& target, MonotonicTime now) {
@@ -311,6 +342,12 @@ void Operation::OnFailure(const Target& target, const absl::Status& status) {
   const Decision decision = Decide(end);
   maybe_applied_ = maybe_applied_ || end.maybe_applied;
   LearnFrom(target, status, decision);
+  // What a node says that only passed it on is not the last word, unless it tells of the key.
+  if (std::exchange(spec_.unrouted, false) && !decision.settles_earlier_attempts &&
+      (decision.action == Action::kElsewhere || decision.action == Action::kGiveUp)) {
+    Step();  // as if for the first time: that node may be the very one to ask
+    return;
+  }
   tried_.push_back(target.address);
   if (end.reason != kv::v1::REASON_NOT_INITIALISED) {
     uninitialised_only_ = false;
@@ -332,8 +369,10 @@ void Operation::OnFailure(const Target& target, const absl::Status& status) {
     case Action::kGiveUp:
       EndRefused(status, decision.settles_earlier_attempts);
       return;
-    case Action::kLater: {
+    case Action::kLater:
       tried_.clear();
+      [[fallthrough]];
+    case Action::kElsewhereLater: {
       const Duration advice = std::chrono::milliseconds(end.retry_delay_ms);
       Pause(parts_->AdvisedPause(advice, ++round_));
       return;
@@ -420,7 +459,7 @@ void Operation::AwaitRefresh() {
     EndCancelled();
     return;
   }
-  parts_->refresher->Refresh(spec_.keyspace, spec_.deadline,
+  parts_->refresher->Refresh(spec_.unrouted ? std::string() : spec_.keyspace, spec_.deadline,
                              [parts = parts_, ticket](absl::Status status) {
                                parts->parking->Wake(ticket, std::move(status));
                              });
@@ -511,6 +550,7 @@ void Operation::End(absl::Status status, Reason reason, Outcome outcome) {
   Ended ended;
   if (const auto detail = DetailOf(status)) {
     ended.current_version = VersionOf(detail->current_version());
+    ended.current_value = CurrentValueOf(*detail);
     ended.receipt = ReceiptOf(detail->receipt());
   }
   ended.status = std::move(status);

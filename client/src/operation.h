@@ -40,6 +40,7 @@ struct CoreParts {
   std::shared_ptr<Witness> witness;
   std::shared_ptr<Parking> parking;
   std::atomic<bool> closed{false};
+  bool short_lived = false;
 
   Duration JitteredBackoff(int round) ABSL_LOCKS_EXCLUDED(random_mutex) {
     MutexLock lock(&random_mutex);
@@ -120,6 +121,9 @@ struct OperationSpec {
   std::shared_ptr<SessionTokens> session{};
   // Where any node serves it: another one is asked first for each. Unset: drawn.
   std::optional<uint64_t> turn{};
+  // Reads of one partition: where the keyspace is not known, the first attempt goes to an endpoint
+  // that passes it on. Cleared as soon as it is routed.
+  bool unrouted = false;
 };
 
 // Goes along with an attempt, and comes back with its answer.
@@ -148,6 +152,7 @@ struct Ended {
   std::optional<RequestId> request_id;
   // Of a refusal that tells what is there.
   std::optional<Version> current_version;
+  std::optional<std::string> current_value;
   Receipt receipt;
 };
 
@@ -228,6 +233,8 @@ class Operation : public std::enable_shared_from_this<Operation> {
   void Step();
   [[nodiscard]] Router::Lookup FindRoute();
   [[nodiscard]] bool MayBeOld() const;
+  // False: it has to be routed after all.
+  [[nodiscard]] bool SendUnrouted(MonotonicTime now);
   void SendTo(const Target& target, MonotonicTime now);
   void OnFailure(const Target& target, const absl::Status& status);
   void NoteRoundTrip(const Target& target);

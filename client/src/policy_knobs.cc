@@ -35,6 +35,12 @@ Policy Altered(const Policy& policy, const PolicyKnobs& knobs) {
   Turn(knobs.staleness_bound_ms, &altered.staleness_bound_ms);
   Turn(knobs.on_partition, &altered.on_partition);
   Turn(knobs.conflict, &altered.conflict);
+  if (knobs.ttl) {
+    altered.ttl = knobs.ttl;
+  }
+  if (knobs.changes) {
+    altered.changes = knobs.changes;
+  }
   return altered;
 }
 

@@ -144,18 +144,20 @@ void Refresher::Take(kv::v1::GetClusterStateResponse answer, Question question, 
     others.endpoints = router_->EndpointsOutside(answer, now);
     std::erase(others.endpoints, question.answered_by);
   }
-  AskForOneCluster(transport_, others,
-                   [self = shared_from_this(), answer = std::move(answer),
-                    keyspaces = std::move(question.keyspaces), now,
-                    done = std::move(done)](absl::Status status) mutable {
-                     if (status.ok()) {
-                       status = self->router_->Install(answer, keyspaces);
-                     }
-                     if (status.ok()) {
-                       self->ids_->NoteClusterTime(answer.cluster_time_us(), now);
-                     }
-                     done(std::move(status));
-                   });
+  AskForOneCluster(
+      transport_, others,
+      [self = shared_from_this(), answer = std::move(answer),
+       keyspaces = std::move(question.keyspaces), from = std::move(question.answered_by), now,
+       done = std::move(done)](absl::Status status) mutable {
+        if (status.ok()) {
+          status = self->router_->Install(answer, keyspaces);
+        }
+        if (status.ok()) {
+          self->router_->NoteStateFrom(from);
+          self->ids_->NoteClusterTime(answer.cluster_time_us(), now);
+        }
+        done(std::move(status));
+      });
 }
 
 void Refresher::OnFailure(std::shared_ptr<Progress> progress, const Target& target,

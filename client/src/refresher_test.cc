@@ -62,6 +62,7 @@ class RefresherTest : public testing::Test {
     options.clock = &time_;
     options.executor = &loop_;
     options.seed = seed;
+    options.short_lived = short_lived_;
     core_ = std::make_unique<ClientCore>(options);
   }
 
@@ -85,6 +86,7 @@ class RefresherTest : public testing::Test {
         auto* node = state.add_nodes();
         node->set_node_id(static_cast<uint64_t>(state.nodes_size()));
         node->set_address(node_address);
+        node->set_feature_level(state.nodes_size() == 2 ? level_of_n2_ : 11);
       }
     }
     const auto& names = request.keyspaces();
@@ -97,6 +99,7 @@ class RefresherTest : public testing::Test {
       keyspace->set_policy_epoch(epoch_);
       auto* partition = keyspace->add_partitions();
       partition->set_group_id(group_);
+      partition->set_epoch(1);
       for (uint64_t id = 1; id <= 3; ++id) {
         partition->add_replicas()->set_node_id(id);
       }
@@ -147,6 +150,8 @@ class RefresherTest : public testing::Test {
   uint64_t group_ = 1;     // of each partition
   bool released_ = false;  // nodes of the first version, which know no names
   Duration after_ = milliseconds(1);
+  bool short_lived_ = false;
+  uint32_t level_of_n2_ = 11;
 
   std::vector<kv::v1::GetClusterStateRequest> asked_;
   std::vector<kv::v1::GetRequest> gets_;
@@ -163,6 +168,92 @@ TEST_F(RefresherTest, AKeyspaceIsAskedForWhenItIsFirstUsed) {
   }
   EXPECT_EQ(Named(), (Names{{"a"}, {"b"}}));
   EXPECT_EQ(asked_[1].known_epoch(), 0u) << "else a node would say that nothing has changed";
+}
+
+TEST_F(RefresherTest, AShortLivedClientReadsWithoutLoadingAnyPartition) {
+  short_lived_ = true;
+  Begin({"n2", "n3"});
+  EXPECT_TRUE(Get({"a"})[0].ok());
+  EXPECT_EQ(Named(), (Names{{}}));
+  ASSERT_EQ(gets_.size(), 1U);
+  EXPECT_EQ(gets_[0].header().placement_epoch(), 0U);
+  EXPECT_EQ(gets_[0].header().cluster(), kOursNumber);
+
+  transport_.get = [](const std::string&, const kv::v1::GetRequest&) {
+    return Behaviour<kv::v1::GetResponse>{
+        .answer = MakeError(kv::v1::REASON_KEY_NOT_FOUND, kv::v1::OUTCOME_NOT_DONE, "absent")};
+  };
+  EXPECT_EQ(Get({"a"})[0].reason, Reason::kKeyNotFound);
+  EXPECT_EQ(asked_.size(), 1U);
+}
+
+TEST_F(RefresherTest, AShortLivedClientRoutesWhatWasNotPassedOn) {
+  short_lived_ = true;
+  for (const bool silent : {false, true}) {
+    Begin({"n1"});
+    std::vector<std::string> asked;
+    transport_.get = [&](const std::string& address, const kv::v1::GetRequest& request) {
+      asked.push_back(address);
+      Behaviour<kv::v1::GetResponse> answer;
+      if (request.header().placement_epoch() == 0) {
+        answer.answer = MakeError(kv::v1::REASON_NO_LEADER, kv::v1::OUTCOME_NOT_DONE, "cut off");
+        answer.silent = silent;
+      }
+      return answer;
+    };
+    EXPECT_TRUE(Get({"a"})[0].ok());
+    ASSERT_EQ(asked.size(), 2U);
+    EXPECT_TRUE(silent || asked[1] == "n1");
+    EXPECT_LT(took_, silent ? seconds(2) : milliseconds(10));
+  }
+}
+
+TEST_F(RefresherTest, AShortLivedClientAsksTheEndpointThatHasAnswered) {
+  short_lived_ = true;
+  silent_ = {"n1"};
+  transport_.get = [](const std::string& address, const kv::v1::GetRequest&) {
+    EXPECT_NE(address, "n1");
+    return Behaviour<kv::v1::GetResponse>();
+  };
+  for (uint64_t seed = 1; seed <= 8; ++seed) {
+    Begin({"n1", "n2", "n3"}, seed);
+    EXPECT_TRUE(Get({"a"})[0].ok());
+  }
+}
+
+TEST_F(RefresherTest, AShortLivedClientDoesNotGiveUpBeforeItHasRouted) {
+  short_lived_ = true;
+  Begin({"n1"});
+  transport_.get = [](const std::string&, const kv::v1::GetRequest& request) {
+    Behaviour<kv::v1::GetResponse> answer;
+    if (request.header().placement_epoch() == 0) {
+      answer.answer = MakeError(kv::v1::REASON_INTERNAL_FAULT, kv::v1::OUTCOME_NOT_DONE, "broken");
+    }
+    return answer;
+  };
+  const GetResult got = Get({"a"})[0];
+  EXPECT_TRUE(got.ok() && got.attempts == 2) << got;
+}
+
+TEST_F(RefresherTest, AShortLivedClientIsToldOfAbsentKeyspaces) {
+  short_lived_ = true;
+  Begin({"n1"});
+  EXPECT_EQ(Get({"\xff"})[0].reason, Reason::kKeyspaceNotFound);
+  EXPECT_TRUE(gets_.empty());
+  EXPECT_EQ(Get({"absent"})[0].reason, Reason::kKeyspaceNotFound);
+}
+
+TEST_F(RefresherTest, AShortLivedClientRoutesAtOnceWherePassingOnWouldNotDo) {
+  short_lived_ = true;
+  for (const ReadOptions& options :
+       {ReadOptions{.timeout = seconds(1)}, ReadOptions{.read = ReadMode::kAny}, ReadOptions()}) {
+    level_of_n2_ = gets_.size() == 2 ? 10 : 11;
+    Begin({"n1"});
+    const GetResult got = Get({"a"}, options)[0];
+    EXPECT_TRUE(got.ok());
+    EXPECT_EQ(got.attempts, 1);
+    EXPECT_EQ(gets_.back().header().placement_epoch(), 1U);
+  }
 }
 
 TEST_F(RefresherTest, KeyspacesThatAreFirstUsedAtOnceAreAllFound) {

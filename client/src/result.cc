@@ -3,6 +3,7 @@
 #include <charconv>
 
 #include "fmt/format.h"
+#include "proto/error_detail.h"
 
 namespace quorate::client {
 namespace {
@@ -36,6 +37,8 @@ bool ParseNumber(std::string_view text, uint64_t* number) {
 }
 
 }  // namespace
+
+ExactReason Result::exact_reason() const { return static_cast<ExactReason>(ReasonOf(status)); }
 
 std::string Version::ToHex() const { return Hex(bytes); }
 

@@ -1,9 +1,11 @@
 #include "quorate/result.h"
 
+#include <sstream>
 #include <string>
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "quorate/batch.h"
 #include "quorate/explain.h"
 
 namespace quorate::client {
@@ -31,6 +33,33 @@ TEST(ResultTest, VersionsAndRequestIdsSurviveBeingPrinted) {
   EXPECT_FALSE(RequestId::Parse("12-34"));
   EXPECT_FALSE(RequestId::Parse(version.ToHex() + "-12-x"));
   EXPECT_FALSE(RequestId::Parse(version.ToHex() + "-12"));
+}
+
+template <class... Values>
+std::string Streamed(const Values&... values) {
+  std::ostringstream out;
+  ((out << values << ' '), ...);
+  return out.str();
+}
+
+TEST(ResultTest, EnumsVersionsAndResultsCanBeStreamed) {
+  EXPECT_EQ(Streamed(Outcome::kNotDone, Reason::kKeyNotFound, ExactReason::kNeedsRaft,
+                     ServedBy::kCommit, static_cast<ExactReason>(1000)),
+            "not-done key-not-found needs-raft commit 1000 ");
+  EXPECT_EQ(Streamed(ReadMode::kAny, QuorumSize::kTwo, QuorumSize::kAll, Replication::kQuorum,
+                     Routing::kWhole, Durability::kBuffered, LeaseUse::kOff, OnPartition::kSloppy,
+                     Conflict::kSiblings, ReplicaRole::kOwner, ClusterTaskKind::kHeldUp,
+                     BatchOperation::Kind::kIncrement),
+            "any 2 all quorum whole buffered off sloppy siblings owner held-up increment ");
+  EXPECT_EQ(Streamed(Version(), RequestId()),
+            Version().ToHex() + " " + RequestId().ToString() + " ");
+  WriteResult put;
+  EXPECT_EQ(Streamed(put), "done ");
+  put.status = absl::DeadlineExceededError("late");
+  put.outcome = Outcome::kUnknown;
+  put.reason = Reason::kDeadline;
+  EXPECT_EQ(Streamed(put), "unknown (deadline): late ");
+  EXPECT_FALSE(put);
 }
 
 TEST(ExplainTest, NamesTheClassAndTheCostOfEachPolicy) {

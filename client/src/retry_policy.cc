@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 
+#include "client/src/node_error.h"
 #include "proto/error_detail.h"
 #include "server/runtime/random.h"
 
@@ -39,7 +40,21 @@ Decision DecideUntyped(const AttemptEnd& end) {
   }
 }
 
+// A reason of a later version: its code and its delay say what to do, as in the table of
+// errors.proto. The node has answered, so it is not suspect.
+Decision DecideUnknown(const AttemptEnd& end) {
+  const bool waits = end.retry_delay_ms > 0;
+  if (end.code == absl::StatusCode::kUnavailable ||
+      end.code == absl::StatusCode::kDeadlineExceeded || end.code == absl::StatusCode::kDataLoss) {
+    return {.action = waits ? Action::kElsewhereLater : Action::kElsewhere, .forget_leader = true};
+  }
+  return {.action = waits ? Action::kLater : Action::kGiveUp};
+}
+
 Decision DecideTyped(const AttemptEnd& end) {
+  if (!kv::v1::Reason_IsValid(end.reason)) {
+    return DecideUnknown(end);
+  }
   switch (end.reason) {
     case kv::v1::REASON_CONDITION_FALSE:
     case kv::v1::REASON_BATCH_NOT_APPLIED:
@@ -94,7 +109,7 @@ AttemptEnd EndOf(const absl::Status& status, bool write, bool repeatable, bool r
   end.write = write;
   end.repeatable = repeatable;
   end.repeat = repeat;
-  end.maybe_applied = write && OutcomeOf(status) == kv::v1::OUTCOME_UNKNOWN;
+  end.maybe_applied = write && MayBeApplied(status);
   if (const auto detail = DetailOf(status)) {
     end.reason = detail->reason();
     end.retry_delay_ms = detail->retry_delay_ms();

@@ -36,6 +36,7 @@ enum class Action : uint8_t {
   kGiveUp,          // the answer, as it stands
   kElsewhere,       // at once, at a node not yet tried in this round
   kLater,           // after backoff, the same node included
+  kElsewhereLater,  // after backoff, at a node not yet tried in this round
   kRenewRequestId,  // it never happened under this id: once more under a new one
 };
 

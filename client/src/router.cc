@@ -23,6 +23,15 @@ constexpr size_t kOthersMax = 3;
 constexpr uint64_t kReadsPerLookAround = 32;
 // What a new round trip weighs against the earlier ones.
 constexpr int kRoundTripsSmoothed = 8;
+// From this feature level on, nodes pass on what they cannot serve, unless it was routed.
+constexpr uint32_t kLevelThatPassesOn = 11;
+
+bool AnyNodeServes(const kv::v1::GetClusterStateResponse& state) {
+  return state.nodes_size() == 1 ||
+         std::all_of(state.nodes().begin(), state.nodes().end(), [](const kv::v1::Node& node) {
+           return node.removed() || node.feature_level() >= kLevelThatPassesOn;
+         });
+}
 
 bool Contains(const Tried& tried, const std::string& address) {
   return std::find(tried.begin(), tried.end(), address) != tried.end();
@@ -84,6 +93,7 @@ Router::Lookup Router::FindKeyspace(const std::string& keyspace, uint64_t turn,
     return Lookup::kNoKeyspace;
   }
   route->policy_epoch = found->policy_epoch;
+  route->partitions = found->partitions.size();
   route->cluster = cluster_;
   route->leader_only = false;
   route->outdated = found->IsOutdated(epoch_);
@@ -219,6 +229,21 @@ std::optional<Target> Router::PickAny(const Tried& tried, MonotonicTime now, uin
   return suspect;
 }
 
+std::optional<Target> Router::PickToPassOn(MonotonicTime now, Route* route) const {
+  MutexLock lock(&mutex_);
+  if (!passes_on_ || state_from_.empty() || Doubtful(state_from_, now)) {
+    return std::nullopt;
+  }
+  route->cluster = cluster_;
+  route->leader_only = false;
+  return Target{.node_id = 0, .address = state_from_};
+}
+
+void Router::NoteStateFrom(const std::string& address) {
+  MutexLock lock(&mutex_);
+  state_from_ = address;
+}
+
 absl::Status Router::Install(const kv::v1::GetClusterStateResponse& state,
                              const KeyspaceNames& asked) {
   MutexLock lock(&mutex_);
@@ -234,6 +259,7 @@ absl::Status Router::Install(const kv::v1::GetClusterStateResponse& state,
     cluster_id_ = state.cluster_id();
     cluster_ = ClusterNumber(cluster_id_);
     epoch_ = state.epoch();
+    passes_on_ = AnyNodeServes(state);
     addresses_.clear();
     undrained_.clear();
     for (const auto& node : state.nodes()) {

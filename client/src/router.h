@@ -50,6 +50,8 @@ struct Route {
   uint64_t hash = 0;
   // Its partition's number.
   uint32_t partition = 0;
+  // Of a whole keyspace: how many it has.
+  size_t partitions = 0;
   // In order of their distance.
   bool nearest = false;
   // What is known of the keyspace is older than the cluster state, and is to be asked for again;
@@ -91,6 +93,10 @@ class Router {
   // node for each `turn`.
   [[nodiscard]] std::optional<Target> PickAny(const Tried& tried, MonotonicTime now,
                                               uint64_t turn) const;
+  // For a request that is not routed: who told the state last, and so is known to live. Nothing: it
+  // has been silent since, or the cluster has nodes that would refuse instead of passing it on.
+  [[nodiscard]] std::optional<Target> PickToPassOn(MonotonicTime now, Route* route) const;
+  void NoteStateFrom(const std::string& address);
 
   // Takes what is newer than the cached state of the answer to a question about `asked`, and its
   // leader hints either way. WRONG_CLUSTER when it is another cluster's.
@@ -163,6 +169,8 @@ class Router {
   uint64_t epoch_ ABSL_GUARDED_BY(mutex_) = 0;
   std::map<uint64_t, std::string> addresses_ ABSL_GUARDED_BY(mutex_);
   std::vector<uint64_t> undrained_ ABSL_GUARDED_BY(mutex_);
+  bool passes_on_ ABSL_GUARDED_BY(mutex_) = false;  // any node serves what is not routed
+  std::string state_from_ ABSL_GUARDED_BY(mutex_);
   KnownKeyspaces keyspaces_ ABSL_GUARDED_BY(mutex_);
   std::map<uint64_t, uint64_t> leaders_ ABSL_GUARDED_BY(mutex_);
   std::map<std::string, Suspicion> suspicions_ ABSL_GUARDED_BY(mutex_);

@@ -2,7 +2,9 @@
 #ifndef CLIENT_SRC_TEST_TRANSPORT_H_
 #define CLIENT_SRC_TEST_TRANSPORT_H_
 
+#include <deque>
 #include <functional>
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -21,6 +23,24 @@ struct Behaviour {
   Duration after = std::chrono::milliseconds(1);
 };
 
+// The node's end of a watch.
+struct TestLine {
+  // Answers the open Next, or else the coming one, before that returns. Even when it is closed.
+  void Say(absl::StatusOr<kv::v1::WatchResponse> answer) {
+    if (open) {
+      std::exchange(open, nullptr)(std::move(answer));
+    } else {
+      waiting.push_back(std::move(answer));
+    }
+  }
+
+  std::string address;
+  kv::v1::WatchRequest request;
+  std::deque<absl::StatusOr<kv::v1::WatchResponse>> waiting;
+  Done<kv::v1::WatchResponse> open;
+  bool closed = false;
+};
+
 // One thread, on virtual time. Calls that a test expects none of answer UNIMPLEMENTED.
 class TestTransport final : public Transport {
  public:
@@ -31,14 +51,19 @@ class TestTransport final : public Transport {
 
   Rule<kv::v1::GetRequest, kv::v1::GetResponse> get;
   Rule<kv::v1::PutRequest, kv::v1::PutResponse> put;
+  Rule<kv::v1::DeleteRequest, kv::v1::DeleteResponse> remove;
+  Rule<kv::v1::TouchRequest, kv::v1::TouchResponse> touch;
   Rule<kv::v1::IncrementRequest, kv::v1::IncrementResponse> increment;
   Rule<kv::v1::BatchRequest, kv::v1::BatchResponse> batch;
   Rule<kv::v1::ScanRequest, kv::v1::ScanResponse> scan;
   Rule<kv::v1::GetClusterStateRequest, kv::v1::GetClusterStateResponse> state;
+  Rule<kv::v1::CreateKeyspaceRequest, kv::v1::CreateKeyspaceResponse> create;
   Rule<kv::v1::AlterKeyspaceRequest, kv::v1::AlterKeyspaceResponse> alter;
   Rule<kv::v1::DropKeyspaceRequest, kv::v1::DropKeyspaceResponse> drop;
   Rule<kv::v1::InitRequest, kv::v1::InitResponse> init;
   Rule<kv::v1::GetNodeStatusRequest, kv::v1::GetNodeStatusResponse> status;
+  // Is shown each new line. Without it they are silent.
+  std::function<void(TestLine& line)> watch;
 
   // What was sent.
   struct Sent {
@@ -54,6 +79,7 @@ class TestTransport final : public Transport {
   };
   std::vector<SentBatch> batches;
   std::vector<std::string> states;
+  std::vector<std::shared_ptr<TestLine>> lines;
 
   void Get(const std::string& address, const kv::v1::GetRequest& request, MonotonicTime deadline,
            Done<kv::v1::GetResponse> done) override {
@@ -68,7 +94,11 @@ class TestTransport final : public Transport {
   }
   void Delete(const std::string& address, const kv::v1::DeleteRequest& request,
               MonotonicTime deadline, Done<kv::v1::DeleteResponse> done) override {
-    Answer({}, address, request, deadline, std::move(done));
+    Answer(remove, address, request, deadline, std::move(done));
+  }
+  void Touch(const std::string& address, const kv::v1::TouchRequest& request,
+             MonotonicTime deadline, Done<kv::v1::TouchResponse> done) override {
+    Answer(touch, address, request, deadline, std::move(done));
   }
   void Increment(const std::string& address, const kv::v1::IncrementRequest& request,
                  MonotonicTime deadline, Done<kv::v1::IncrementResponse> done) override {
@@ -83,6 +113,17 @@ class TestTransport final : public Transport {
   void ScanPage(const std::string& address, const kv::v1::ScanRequest& request,
                 MonotonicTime deadline, Done<kv::v1::ScanResponse> done) override {
     Answer(scan, address, request, deadline, std::move(done));
+  }
+  std::unique_ptr<WatchLine> Watch(const std::string& address,
+                                   const kv::v1::WatchRequest& request) override {
+    const auto line = std::make_shared<TestLine>();
+    line->address = address;
+    line->request = request;
+    lines.push_back(line);
+    if (watch) {
+      watch(*line);
+    }
+    return std::make_unique<ClientEnd>(line);
   }
   void Init(const std::string& address, const kv::v1::InitRequest& request, MonotonicTime deadline,
             Done<kv::v1::InitResponse> done) override {
@@ -100,7 +141,7 @@ class TestTransport final : public Transport {
   }
   void CreateKeyspace(const std::string& address, const kv::v1::CreateKeyspaceRequest& request,
                       MonotonicTime deadline, Done<kv::v1::CreateKeyspaceResponse> done) override {
-    Answer({}, address, request, deadline, std::move(done));
+    Answer(create, address, request, deadline, std::move(done));
   }
   void AlterKeyspace(const std::string& address, const kv::v1::AlterKeyspaceRequest& request,
                      MonotonicTime deadline, Done<kv::v1::AlterKeyspaceResponse> done) override {
@@ -159,6 +200,25 @@ class TestTransport final : public Transport {
   }
 
  private:
+  class ClientEnd final : public WatchLine {
+   public:
+    explicit ClientEnd(std::shared_ptr<TestLine> line) : line_(std::move(line)) {}
+    ~ClientEnd() override { line_->closed = true; }
+
+    void Next(Done<kv::v1::WatchResponse> done) override {
+      if (line_->waiting.empty()) {
+        line_->open = std::move(done);
+        return;
+      }
+      auto answer = std::move(line_->waiting.front());
+      line_->waiting.pop_front();
+      done(std::move(answer));
+    }
+
+   private:
+    const std::shared_ptr<TestLine> line_;
+  };
+
   template <class Request, class Response>
   void Answer(const std::type_identity_t<Rule<Request, Response>>& rule, const std::string& address,
               const Request& request, MonotonicTime deadline, Done<Response> done) {

@@ -3,6 +3,7 @@
 #ifndef CLIENT_SRC_TRANSPORT_H_
 #define CLIENT_SRC_TRANSPORT_H_
 
+#include <memory>
 #include <string>
 
 #include "absl/functional/any_invocable.h"
@@ -15,6 +16,16 @@ namespace quorate::client {
 
 template <class T>
 using Done = absl::AnyInvocable<void(absl::StatusOr<T>)>;
+
+// One call of KeyValue.Watch. Destroying it breaks the call off, from within `done` too; a `done`
+// that is open then may still be called, or be dropped. Any thread, one call at a time.
+class WatchLine {
+ public:
+  virtual ~WatchLine() = default;
+  // The next message, however long that takes; one at a time. Nothing is read ahead but what the
+  // network holds. An error is the last one.
+  virtual void Next(Done<kv::v1::WatchResponse> done) = 0;
+};
 
 // Threads: any. `done` is called exactly once, on any thread, also when the deadline passes without
 // an answer. Errors from the server carry an ErrorDetail (proto/error_detail.h); errors of the
@@ -32,11 +43,16 @@ class Transport {
                       MonotonicTime deadline, Done<kv::v1::DeleteResponse> done) = 0;
   virtual void Increment(const std::string& address, const kv::v1::IncrementRequest& request,
                          MonotonicTime deadline, Done<kv::v1::IncrementResponse> done) = 0;
+  virtual void Touch(const std::string& address, const kv::v1::TouchRequest& request,
+                     MonotonicTime deadline, Done<kv::v1::TouchResponse> done) = 0;
   virtual void Batch(const std::string& address, const kv::v1::BatchRequest& request,
                      MonotonicTime deadline, Done<kv::v1::BatchResponse> done) = 0;
   // One page of a scan (single_page is set by the implementation).
   virtual void ScanPage(const std::string& address, const kv::v1::ScanRequest& request,
                         MonotonicTime deadline, Done<kv::v1::ScanResponse> done) = 0;
+  // Never null: a failure is the first answer.
+  [[nodiscard]] virtual std::unique_ptr<WatchLine> Watch(const std::string& address,
+                                                         const kv::v1::WatchRequest& request) = 0;
 
   virtual void Init(const std::string& address, const kv::v1::InitRequest& request,
                     MonotonicTime deadline, Done<kv::v1::InitResponse> done) = 0;

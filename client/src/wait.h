@@ -3,12 +3,27 @@
 #define CLIENT_SRC_WAIT_H_
 
 #include <optional>
+#include <string>
+#include <string_view>
 #include <utility>
 
+#include "client/src/client_core.h"
 #include "quorate/result.h"
 #include "server/runtime/mutex.h"
 
 namespace quorate::client {
+
+// What a handler gets that would wait for the thread that it holds up itself.
+template <class R>
+R CannotWait(Outcome outcome, std::string_view what) {
+  R result;
+  result.status = absl::FailedPreconditionError(
+      "a handler cannot wait for its own client, and " + std::string(what) +
+      ": use the form of the call that takes a handler, or co_await its future");
+  result.outcome = outcome;
+  result.reason = Reason::kRefused;
+  return result;
+}
 
 // Starts a call with the handler it is given and blocks until the handler ran.
 template <class R, class StartFunction>
@@ -27,6 +42,13 @@ R Wait(StartFunction start) {
     done.Wait(&mutex);
   }
   return *std::move(result);
+}
+
+// The same for a call of `core`, which is not begun where it could never end.
+template <class R, class StartFunction>
+R Wait(const ClientCore& core, StartFunction start) {
+  return core.IsOwnThread() ? CannotWait<R>(Outcome::kNotDone, "nothing was sent")
+                            : Wait<R>(std::move(start));
 }
 
 }  // namespace quorate::client

@@ -190,6 +190,26 @@ TEST_F(WitnessTest, NothingIsToldUntilTheClusterIsKnownToBeTheSame) {
   EXPECT_EQ(core_->breaches(), 2u);
 }
 
+// Method: versions go back, as the one that a touch keeps may, and the key expires.
+TEST_F(WitnessTest, TouchesAndExpiredKeysAreJudgedByTheLogAlone) {
+  const auto touch = [this](uint64_t index, char version) {
+    transport_.touch = [=](const std::string&, const kv::v1::TouchRequest&) {
+      Behaviour<kv::v1::TouchResponse> answer;
+      answer.answer->mutable_header()->set_version(std::string(16, version));
+      *answer.answer->mutable_header()->mutable_receipt() = ReceiptWith({.index = index});
+      return answer;
+    };
+    core_->Touch("orders", "k", {.ttl = seconds(1)}, [](const WriteResult&) {});
+    time_.RunFor(milliseconds(100));
+  };
+  touch(70, 'z');
+  touch(71, 'a');
+  Ask({{.index = 71}, {.index = 72, .absent = true}});
+  EXPECT_TRUE(breaches_.empty());
+  touch(71, 'z');
+  EXPECT_EQ(breaches_.size(), 1u);
+}
+
 // Method: another answer in the same request is right.
 TEST_F(WitnessTest, EachAnswerOfABatchIsLookedAt) {
   transport_.batch = [](const std::string&, const kv::v1::BatchRequest& request) {

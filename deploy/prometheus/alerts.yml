@@ -181,6 +181,20 @@ groups:
         annotations:
           summary: "A follower of a group led by {{ $labels.instance }} lacks {{ $value }} entries"
           action: "A node is down or slow; quorate_raft_group_follower_lag_entries names the partitions, kvctl status the node."
+      - alert: QuorateExpiryLagging
+        expr: quorate_expiry_lag_seconds > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Records led by {{ $labels.instance }} outlive their ttl by {{ $value | humanizeDuration }}"
+          action: "They fall due faster than they are removed: compare the rate of quorate_expired_records_total with that of writes, and see quorate_apply_duration_seconds."
+      - alert: QuorateWatchesAreReset
+        expr: rate(quorate_watch_resets_total[5m]) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Watches on {{ $labels.instance }} keep missing changes"
+          action: "A watcher reads more slowly than its keys are written (quorate_watches_lagging). Let it watch fewer keys; for bursts, keep changes: kvctl keyspace alter --changes."
       - alert: QuorateRaftLogNearlyFull
         expr: quorate_raft_log_bytes_max > 0.8 * 1024 * 1024 * 1024
         labels: {severity: critical}

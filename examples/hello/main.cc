@@ -1,9 +1,11 @@
-// Counts visits in a keyspace: put, get, and compare-and-set, with every outcome handled.
+// Counts visits in a keyspace: put, get, and compare-and-set, with every outcome handled. For a
+// counter alone, Keyspace::Increment would do.
 //
 //   hello HOST:PORT KEYSPACE
 #include <chrono>
 #include <cstdio>
 #include <string>
+#include <string_view>
 
 #include "quorate/client.h"
 
@@ -12,7 +14,7 @@ namespace {
 using quorate::client::Client;
 using quorate::client::Condition;
 using quorate::client::GetResult;
-using quorate::client::Keyspace;
+using quorate::client::KeyspaceHandle;
 using quorate::client::Outcome;
 using quorate::client::Reason;
 using quorate::client::WriteOptions;
@@ -27,9 +29,9 @@ int Fail(const std::string& doing, const absl::Status& status) {
 
 // A write whose outcome is unknown is repeated under its own name: the servers remember the name
 // and answer with what became of the first one, so it is applied once at most.
-WriteResult PutUntilKnown(const Keyspace& keyspace, const std::string& key,
-                          const std::string& value, const Condition& condition) {
-  WriteOptions options{.timeout = std::chrono::seconds(10), .condition = condition};
+WriteResult PutUntilKnown(const KeyspaceHandle& keyspace, std::string_view key,
+                          std::string_view value, const Condition& condition) {
+  WriteOptions options{.condition = condition};
   WriteResult put = keyspace.Put(key, value, options);
   for (int i = 0; put.outcome == Outcome::kUnknown && i < kUnknownRepeats; ++i) {
     options.request_id = put.request_id;
@@ -40,15 +42,15 @@ WriteResult PutUntilKnown(const Keyspace& keyspace, const std::string& key,
 
 // Adds one to the number at `key`, and to nobody's expense: a change made in between makes the
 // condition false, and the sum is done anew from what is there now.
-int CountVisit(const Keyspace& keyspace, const std::string& key) {
+int CountVisit(const KeyspaceHandle& keyspace, std::string_view key) {
   while (true) {
     const GetResult current = keyspace.Get(key);
-    if (!current.ok() && current.reason != Reason::kKeyNotFound) {
+    if (!current && !current.absent()) {
       return Fail("get", current.status);
     }
-    const int visits = current.ok() ? std::stoi(current.value) + 1 : 1;
+    const int visits = std::stoi(current.value_or("0")) + 1;
     const Condition condition =
-        current.ok() ? Condition::IfVersion(current.version) : Condition::IfAbsent();
+        current ? Condition::IfVersion(current.version) : Condition::IfAbsent();
     const WriteResult put = PutUntilKnown(keyspace, key, std::to_string(visits), condition);
     switch (put.outcome) {
       case Outcome::kDone:
@@ -72,21 +74,19 @@ int main(int argc, char** argv) {
     std::fprintf(stderr, "usage: hello HOST:PORT KEYSPACE\n");
     return 2;
   }
-  const auto client = Client::Connect({.endpoints = {argv[1]}});
+  const auto client =
+      Client::Connect({.endpoints = {argv[1]}, .default_timeout = std::chrono::seconds(10)});
   if (!client.ok()) {
     return Fail("connect", client.status());
   }
-  const auto keyspace = (*client)->OpenKeyspace(argv[2]);
-  if (!keyspace.ok()) {
-    return Fail("open keyspace", keyspace.status());
-  }
-  if (const WriteResult put = keyspace->Put("greeting", "hello, world"); !put.ok()) {
+  const KeyspaceHandle keyspace = (*client)->keyspace(argv[2]);
+  if (const WriteResult put = keyspace.Put("greeting", "hello, world"); !put) {
     return Fail("put", put.status);
   }
-  const GetResult greeting = keyspace->Get("greeting");
-  if (!greeting.ok()) {
+  const GetResult greeting = keyspace.Get("greeting");
+  if (!greeting) {
     return Fail("get", greeting.status);
   }
   std::printf("%s\n", greeting.value.c_str());
-  return CountVisit(*keyspace, "visits");
+  return CountVisit(keyspace, "visits");
 }

@@ -16,14 +16,14 @@ constexpr int kTriesMax = 10;
 Added Cart::Add(const std::string& article) {
   for (int i = 0; i < kTriesMax; ++i) {
     const GetResult cart = carts_.Get(key_);
-    if (!cart.ok() && cart.reason != Reason::kKeyNotFound) {
+    if (!cart && !cart.absent()) {
       return Added::kNo;
     }
     const WriteOptions options{
         .timeout = patience_,
-        .condition = cart.ok() ? Condition::IfVersion(cart.version) : Condition::IfAbsent()};
+        .condition = cart ? Condition::IfVersion(cart.version) : Condition::IfAbsent()};
     const WriteResult put = carts_.Put(key_, cart.value + article + "\n", options);
-    if (put.ok()) {
+    if (put) {
       return Added::kYes;
     }
     if (put.outcome == Outcome::kUnknown) {
@@ -39,7 +39,7 @@ Added Cart::Add(const std::string& article) {
 
 absl::StatusOr<std::string> Cart::Articles() const {
   const GetResult cart = carts_.Get(key_);
-  if (!cart.ok() && cart.reason != Reason::kKeyNotFound) {
+  if (!cart && !cart.absent()) {
     return cart.status;
   }
   return cart.value;

@@ -44,6 +44,8 @@ class AddressBook {
   // The highest durable batch heard of, since this process began, from lives of that node before
   // the one that asks; of one that is not the newest known, from all others. 0: none.
   [[nodiscard]] uint64_t EarlierBatch(NodeId node_id, uint64_t boot, uint64_t nonce) const;
+  // The nonce of the node's newest known life. 0: that was not heard from.
+  [[nodiscard]] uint64_t LifeOf(NodeId node_id) const;
   // Empty: unknown.
   [[nodiscard]] std::string Resolve(NodeId node_id) const;
 

@@ -111,6 +111,11 @@ void PeerMessenger::SendSnapshot(NodeId node_id, internal::v1::SnapshotMessage m
   Send(node_id, std::move(envelope));
 }
 
+PeerNetwork::Way PeerMessenger::WayTo(NodeId node_id) const {
+  const std::string address = addresses_->Resolve(node_id);
+  return address.empty() ? PeerNetwork::Way{.broken = true} : network_->WayTo(address);
+}
+
 void PeerMessenger::SendFilled(NodeId node_id, const std::string& address, Envelope& envelope) {
   if (address.empty()) {
     return;
@@ -180,6 +185,14 @@ void PeerMessenger::Receive(const std::string& bytes) {
       break;
     case Envelope::kCheckReport:
       receivers_.checks->OnEnvelope(std::move(envelope));
+      break;
+    case Envelope::kChangesRequest:
+    case Envelope::kChangesResponse:
+      receivers_.changes->OnEnvelope(std::move(envelope));
+      break;
+    case Envelope::kPassedRequest:
+    case Envelope::kPassedAnswer:
+      receivers_.requests->OnEnvelope(std::move(envelope));
       break;
     default:
       receivers_.control->OnEnvelope(std::move(envelope));

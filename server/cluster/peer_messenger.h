@@ -62,6 +62,10 @@ class PeerMessenger : public ReplicaMail {
     EnvelopeReceiver* purges;
     // CheckReport.
     EnvelopeReceiver* checks;
+    // ChangesRequest and ChangesResponse.
+    EnvelopeReceiver* changes;
+    // PassedRequest and PassedAnswer.
+    EnvelopeReceiver* requests;
     // All other control messages.
     EnvelopeReceiver* control;
   };
@@ -89,6 +93,8 @@ class PeerMessenger : public ReplicaMail {
   void Reply(const internal::v1::Envelope& received, internal::v1::Envelope envelope);
   void SendRaft(NodeId node_id, std::vector<internal::v1::RaftMessage> messages) override;
   void SendSnapshot(NodeId node_id, internal::v1::SnapshotMessage message) override;
+  // Broken also where its address is unknown.
+  [[nodiscard]] PeerNetwork::Way WayTo(NodeId node_id) const;
 
   // One envelope as it came from the network. Any bytes are safe.
   void Receive(const std::string& bytes);

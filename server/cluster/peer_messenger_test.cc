@@ -63,6 +63,8 @@ class PeerMessengerTest : public ::testing::Test {
                       .policies = &on_policies_,
                       .purges = &on_purges_,
                       .checks = &on_others_,
+                      .changes = &on_others_,
+                      .requests = &on_others_,
                       .control = &on_control_});
   }
 

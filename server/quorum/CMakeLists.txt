@@ -5,7 +5,7 @@ quorate_library(quorate_quorum
   DEPENDS quorate_exchange PkgConfig::XXHASH)
 
 quorate_test(quorum_test ONE_THREAD
-  SOURCES answer_times_test.cc causal_context_test.cc conflict_ledger_test.cc coordinator_test.cc
+  SOURCES answer_times_test.cc causal_context_test.cc conflict_ledger_test.cc coordinator_test.cc coordinator_expiry_test.cc
           digest_watch_test.cc hint_records_test.cc hint_store_test.cc hybrid_clock_test.cc
           owner_exchange_test.cc owner_round_test.cc
           owner_test.cc page_read_test.cc placed_owners_test.cc quorum_view_test.cc

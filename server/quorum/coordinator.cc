@@ -1,6 +1,7 @@
 #include "server/quorum/coordinator.h"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
 #include "proto/error_detail.h"
@@ -10,6 +11,7 @@
 #include "server/quorum/quorum_partition.h"
 #include "server/quorum/sibling_write.h"
 #include "server/quorum/verdict.h"
+#include "server/replication/expiry_time.h"
 
 namespace quorate {
 namespace {
@@ -24,6 +26,11 @@ OwnerRequest ReadOf(const std::string& key, bool version_only) {
   request.mutable_read()->set_key(key);
   request.mutable_read()->set_version_only(version_only);
   return request;
+}
+
+bool IsThere(const OwnerVoice& voice, uint64_t now_us) {
+  return voice.answer && !voice.version.IsNone() && !voice.answer->deleted() &&
+         !HasExpired(voice.answer->expiry_us(), now_us);
 }
 
 // One read on its way. Kept by its rounds.
@@ -74,12 +81,18 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
     } else {
       const OwnerVoice& newest = *Newest(voices);
       answer_.version = newest.version;
-      answer_.found = !newest.version.IsNone() && !newest.answer->deleted();
+      const uint64_t now_us = WallMicrosOf(*context_);
+      answer_.found = IsThere(newest, now_us);
+      answer_.ttl_ms = answer_.found ? TtlMsLeft(newest.answer->expiry_us(), now_us) : 0;
+      found_.expiry_us = newest.answer->expiry_us();
       found_.deleted = newest.answer->deleted();
       found_.value = newest.answer->value();
     }
-    if (found_.deleted && LatestStampIn(answer_.version.view(), found_.value,
-                                        partition_.siblings) <= partition_.purged) {
+    // Only a record without values needs to be looked into.
+    const uint64_t stamp =
+        LatestStampIn(answer_.version.view(), found_.value, partition_.siblings && found_.deleted);
+    if (GoesWithFloor({.stamp = stamp, .deleted = found_.deleted, .expiry_us = found_.expiry_us},
+                      partition_.purged)) {
       Answer();  // the mark is about to go everywhere
       return;
     }
@@ -160,7 +173,8 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
       }
     }
     answer_.value = std::move(found_.value);
-    answer_.linearizable = partition_.linearizable;
+    // It may be from before the keyspace became atomic, and goes by clocks all the same.
+    answer_.linearizable = partition_.linearizable && found_.expiry_us == 0;
     answer_.up_to_date = partition_.up_to_date;
     done_(std::move(answer_));
   }
@@ -221,12 +235,20 @@ class WriteOperation : public std::enable_shared_from_this<WriteOperation> {
             return;
           }
           const OwnerVoice& newest = *Newest(voices);
-          self->answer_.existed = !newest.version.IsNone() && !newest.answer->deleted();
+          self->answer_.existed = IsThere(newest, WallMicrosOf(*self->context_));
           self->Send(newest.version.stamp());
         });
   }
 
+  [[nodiscard]] uint64_t TtlMs() const {
+    return value_.deleted ? 0 : value_.ttl_ms.value_or(partition_.ttl_ms);
+  }
+
   void Send(uint64_t seen) {
+    ttl_ms_ = TtlMs();
+    sent_wall_us_ = WallMicrosOf(*context_);
+    sent_at_ = context_->clock->Now();
+    value_.expiry_us = ExpiryAfter(ttl_ms_, sent_wall_us_);
     const GivenStamp given = stamps_->Next(partition_.self, std::max(seen, partition_.floor));
     earlier_ =
         std::exchange(answer_.version, Version::Make(partition_.era, given.stamp, given.tie));
@@ -244,11 +266,16 @@ class WriteOperation : public std::enable_shared_from_this<WriteOperation> {
       request.mutable_merge()->set_earlier(earlier_.ToBytes());
     }
     request.set_fresh_stamp(fresh_);
+    if (ttl_ms_ != 0) {
+      // Not read again: the clock may have been set right since the expiry was taken from it.
+      request.set_wall_us(static_cast<int64_t>(sent_wall_us_) +
+                          (context_->clock->Now() - sent_at_) / std::chrono::microseconds(1));
+    }
     OwnerRound::Run(context_, partition_,
                     {.request = std::move(request),
                      .needed = needed,
                      .ask_all = true,
-                     .self_last = fresh_ && !stamps_->IsProven(),
+                     .self_last = ttl_ms_ != 0 || (fresh_ && !stamps_->IsProven()),
                      .deadline = deadline_,
                      .enough =
                          [version, needed, newer_counts](const OwnerVoices& voices) {
@@ -275,7 +302,7 @@ class WriteOperation : public std::enable_shared_from_this<WriteOperation> {
       // somebody has replaced it.
       const bool renewed = Renew(*context_, &partition_) && partition_.era == era;
       if (renewed && (!partition_.atomic || above_earlier_) &&
-          answer_.version.stamp() > partition_.floor) {
+          answer_.version.stamp() > partition_.floor && (may_be_stored_ || ttl_ms_ == TtlMs())) {
         SendStamped();  // the same version: whoever has it already does not store it twice
       } else if (renewed && !may_be_stored_) {
         Start();  // a version from before may be below others, or what was purged
@@ -306,7 +333,7 @@ class WriteOperation : public std::enable_shared_from_this<WriteOperation> {
   const QuorumContext* const context_;
   const std::shared_ptr<HybridClock> stamps_;
   QuorumPartition partition_;
-  const QuorumValue value_;
+  QuorumValue value_;
   const MonotonicTime deadline_;
   Callback<QuorumWrite> done_;
   QuorumWrite answer_;
@@ -314,6 +341,10 @@ class WriteOperation : public std::enable_shared_from_this<WriteOperation> {
   bool fresh_ = false;  // the version's stamp (GivenStamp)
   // Its version is above those of all writes that were acknowledged before.
   bool above_earlier_ = false;
+  // Of the present version: its ttl, and when it was given by both clocks.
+  uint64_t ttl_ms_ = 0;
+  uint64_t sent_wall_us_ = 0;
+  MonotonicTime sent_at_;
   // By an earlier round.
   bool may_be_stored_ = false;
 };

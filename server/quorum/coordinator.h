@@ -30,6 +30,7 @@ struct QuorumRead {
   // show (sibling_set.h).
   std::vector<std::string> siblings{};
   SeenWrites seen{};
+  uint64_t ttl_ms = 0;  // kv.v1.GetResponse's
 };
 
 // Each operation is a round or two of questions to the partition's owners (owner_round.h):
@@ -44,6 +45,10 @@ struct QuorumRead {
 //           asked for, and the new one is above it. Others rely on their clocks, and where too many
 //           owners have something newer, the write gets a second version above that. Siblings:
 //           sibling_write.h.
+//
+// A value expires by the wall clock of whoever wrote it, and is hidden by that of whoever reads it.
+// Until it is purged it goes from owner to owner as it is, so a reader's wrong clock destroys
+// nothing.
 //
 // Errors, besides the deadline: TOO_FEW_OWNERS, not done and at once when it is known beforehand;
 // after something was sent, unknown for writes. Any thread. Calls under way may outlive it, and

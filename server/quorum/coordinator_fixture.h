@@ -2,6 +2,7 @@
 #ifndef SERVER_QUORUM_COORDINATOR_FIXTURE_H_
 #define SERVER_QUORUM_COORDINATOR_FIXTURE_H_
 
+#include <cstdlib>
 #include <map>
 #include <memory>
 #include <optional>
@@ -27,6 +28,7 @@ class CoordinatorTest : public ::testing::Test {
     bool refuses = false;  // for the time being
     int merges = 0;
     Duration way = std::chrono::milliseconds(1);  // there, and back
+    Duration wire{0};                             // what a merge takes longer to get there
     // How long a merge waits in its log. It knows what is there, as real owners do.
     Duration disk{0};
     std::map<std::string /*version*/, MonotonicTime> logged{};
@@ -66,7 +68,8 @@ class CoordinatorTest : public ::testing::Test {
       }
       return;
     }
-    loop_.PostAt(time_.Now() + way, [this, &owner, request, answer, way] {
+    const Duration there = way + (request.has_merge() ? owner.wire : Duration(0));
+    loop_.PostAt(time_.Now() + there, [this, &owner, request, answer, way] {
       loop_.PostAt(StoredAt(owner, request), [this, &owner, request, answer, way] {
         loop_.PostAt(time_.Now() + way,
                      [answer, given = Serve(owner, request)]() mutable { answer(given); });
@@ -97,6 +100,13 @@ class CoordinatorTest : public ::testing::Test {
       return refusal;
     }
     internal::v1::OwnerAnswer& stored = owner.values[key];
+    if (request.wall_us() != 0 &&
+        std::abs(time_.WallNow() + owner.clock_ahead - request.wall_us()) > 1'000'000) {
+      internal::v1::OwnerAnswer refusal;
+      refusal.set_code(static_cast<int>(absl::StatusCode::kFailedPrecondition));
+      refusal.set_out(request.has_merge());
+      return refusal;
+    }
     if (request.has_read()) {
       return stored;
     }
@@ -114,6 +124,7 @@ class CoordinatorTest : public ::testing::Test {
       stored.set_version(merge.version());
       stored.set_value(merge.value());
       stored.set_deleted(merge.deleted());
+      stored.set_expiry_us(merge.expiry_us());
     }
     answer.set_version(stored.version());
     return answer;

@@ -17,6 +17,10 @@ size_t CountAlive(const QuorumContext& context, const QuorumPartition& partition
              : alive;
 }
 
+uint64_t WallMicrosOf(const QuorumContext& context) {
+  return static_cast<uint64_t>(std::max<WallMicros>(context.clock->WallNow(), 1));
+}
+
 bool Renew(const QuorumContext& context, QuorumPartition* partition) {
   auto renewed = context.owners->Renewed(*partition);
   if (!renewed) {
@@ -33,6 +37,7 @@ internal::v1::OwnerRequest MergeOf(const QuorumValue& value, const Version& vers
   merge.set_value(value.value);
   merge.set_deleted(value.deleted);
   merge.set_siblings(value.siblings);
+  merge.set_expiry_us(value.expiry_us);
   if (value.follows) {
     merge.set_follows(value.follows->ToBytes());
   }

@@ -26,6 +26,10 @@ struct QuorumValue {
   std::optional<Version> follows{};
   // `value` is a record of siblings (sibling_set.h).
   bool siblings = false;
+  // As the writer gave it; nothing: the partition's.
+  std::optional<uint64_t> ttl_ms{};
+  // What the coordinator makes of it (MergeCommand.expiry_us).
+  uint64_t expiry_us = 0;
 };
 
 struct QuorumWrite {
@@ -39,6 +43,8 @@ struct QuorumWrite {
 
 // Of owners, and of nodes that could stand in for the others.
 [[nodiscard]] size_t CountAlive(const QuorumContext& context, const QuorumPartition& partition);
+// This node's wall clock, by which values expire.
+[[nodiscard]] uint64_t WallMicrosOf(const QuorumContext& context);
 // Goes on by a newer placement, if there is one, after owners refused the one it went by.
 [[nodiscard]] bool Renew(const QuorumContext& context, QuorumPartition* partition);
 [[nodiscard]] internal::v1::OwnerRequest MergeOf(const QuorumValue& value, const Version& version);

@@ -1,6 +1,7 @@
 #include "server/quorum/owner.h"
 
 #include <algorithm>
+#include <chrono>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -12,6 +13,7 @@
 #include "server/quorum/merge_memory.h"
 #include "server/quorum/record_range.h"
 #include "server/replication/applying/sibling_set.h"
+#include "server/replication/clock_skew.h"
 #include "server/storage/version.h"
 #include "xxhash.h"
 
@@ -56,6 +58,7 @@ OwnerAnswer AnswerOf(absl::StatusOr<ReadAnswer> read, bool version_only) {
   OwnerAnswer answer;
   answer.set_deleted(!read->found && !read->version.empty());
   answer.set_version(std::move(read->version));
+  answer.set_expiry_us(read->expiry_us);
   if (!version_only) {
     answer.set_value(std::move(read->value));
   }
@@ -219,6 +222,22 @@ void Compare(ReplicaHost* host, OwnerRequest request, MonotonicTime deadline,
               });
 }
 
+// Null: the clocks agree as far as the request rests on them.
+const char* WhyNotByClock(const OwnerRequest& request, WallMicros wall) {
+  constexpr int64_t kSkewMaxUs = kClockSkewMax / std::chrono::microseconds(1);
+  const Version version = Version::FromBytes(request.merge().version()).value_or(Version());
+  const bool expires = request.wall_us() != 0;
+  if ((request.fresh_stamp() && IsTooFarAhead(version.stamp(), wall)) ||
+      (expires && request.wall_us() > wall + kSkewMaxUs)) {
+    return "the coordinator's clock is ahead of this node's by more than a second";
+  }
+  if (expires && request.wall_us() < wall - kSkewMaxUs) {
+    return "the write has a ttl, and the coordinator's clock is behind this node's by more than a "
+           "second, or messages take so long";
+  }
+  return nullptr;
+}
+
 }  // namespace
 
 OwnerAnswer RefusedFor(absl::StatusCode code, const char* why) {
@@ -232,6 +251,12 @@ void ServeOwner(ReplicaHost* host, const Clock* clock, OwnerRequest request, Mon
                 absl::AnyInvocable<void(OwnerAnswer)> done, const OwnerMemory& memory) {
   const CallTerms terms{.deadline = deadline};
   const CallTerms lasting{.deadline = std::max(deadline, clock->Now() + kWriteTimeoutMin)};
+  if (const char* const why = WhyNotByClock(request, clock->WallNow())) {
+    OwnerAnswer answer = RefusedFor(absl::StatusCode::kFailedPrecondition, why);
+    answer.set_out(request.has_merge());  // a question may have waited behind a long write
+    done(std::move(answer));
+    return;
+  }
   if (request.has_read()) {
     // Asks whether this write came. While that is on its way into the log the question waits for
     // it: told "no", the coordinator would send all of it again.
@@ -268,14 +293,6 @@ void ServeOwner(ReplicaHost* host, const Clock* clock, OwnerRequest request, Mon
   }
   if (request.merge().siblings() && !SiblingSet::FromRecord(request.merge().value()).ok()) {
     done(RefusalOf(InvalidField("merge.value", "must be a record of siblings")));
-    return;
-  }
-  if (request.fresh_stamp() && IsTooFarAhead(version->stamp(), clock->WallNow())) {
-    OwnerAnswer answer =
-        RefusedFor(absl::StatusCode::kFailedPrecondition,
-                   "the coordinator's clock is ahead of this node's by more than a second");
-    answer.set_out(true);
-    done(std::move(answer));
     return;
   }
   Merge(host, request, lasting, memory, std::move(done));

@@ -2,6 +2,7 @@
 #include "server/quorum/owner_line.h"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
 namespace quorate {
@@ -234,6 +235,12 @@ void OwnerRound::Ask(size_t index) {
     }
     Asked& asked = asks_[index];
     request = asked.whole ? question_.request : AskingFor(question_.request.merge());
+    // A long write is late however right the clocks are. So the short question whether it came
+    // shows the clock too, and who has answered that need not look again.
+    const int64_t wall_us = question_.request.wall_us();
+    request.set_wall_us(wall_us == 0 || asked.clock_agrees
+                            ? 0
+                            : wall_us + (now - begun_) / std::chrono::microseconds(1));
     asked.sent += asked.whole ? 1 : 0;
     node = voices_[index].owner.node;
     // Nothing is lost between this node and itself.
@@ -284,6 +291,7 @@ std::optional<Duration> OwnerRound::Note(size_t index, absl::StatusOr<OwnerAnswe
     voice.out = answer->out();
     return voice.out ? std::nullopt : std::optional(pause);
   }
+  asked.clock_agrees = true;
   if (!asked_whole && !HasIt(*answer, question_.request.merge())) {
     return Duration::zero();  // it was lost
   }
@@ -320,6 +328,9 @@ void OwnerRound::OnAnswer(size_t index, absl::StatusOr<OwnerAnswer> answer) {
     }
     enough = served && question_.enough(voices_);
     hopeless = !enough && IsHopeless();
+  }
+  if (served && question_.self_last && enough) {
+    AskAll();  // this node has waited for another, and must not be left without the value
   }
   // An owner may have refused since the partition was placed anew: whoever asks goes on by that
   // placement, if this node knows it.

@@ -149,7 +149,8 @@ class OwnerRound : public std::enable_shared_from_this<OwnerRound> {
     int refused = 0;  // of those, surely
     // The next or present question is the whole one.
     bool whole = true;
-    MonotonicTime since{};  // the last time
+    bool clock_agrees = false;  // it has taken a question with OwnerRequest.wall_us
+    MonotonicTime since{};      // the last time
     MonotonicTime until{};
   };
   std::vector<Asked> asks_ ABSL_GUARDED_BY(mutex_);

@@ -12,6 +12,7 @@
 #include "server/quorum/owner_line.h"
 #include "server/quorum/verdict.h"
 #include "server/replication/applying/sibling_set.h"
+#include "server/replication/expiry_time.h"
 
 namespace quorate {
 namespace {
@@ -48,6 +49,16 @@ absl::StatusOr<bool> ShowSiblings(kv::v1::ScanEntry* entry) {
   entry->set_value(std::move(values.front()));
   entry->mutable_siblings()->Assign(std::next(values.begin()), values.end());
   return true;
+}
+
+// Behind the merge: what has expired hides older values of other owners.
+void HideExpired(uint64_t now_us, std::vector<kv::v1::ScanEntry>* entries) {
+  std::erase_if(*entries, [now_us](const kv::v1::ScanEntry& entry) {
+    return HasExpired(entry.expiry_us(), now_us);
+  });
+  for (kv::v1::ScanEntry& entry : *entries) {
+    entry.set_ttl_ms(TtlMsLeft(entry.expiry_us(), now_us));
+  }
 }
 
 // Only the values tell whether siblings are left.
@@ -253,6 +264,7 @@ void PageRead::Take(std::vector<Answered> answers, bool up_to_date) {
     Finish(merged.status());
     return;
   }
+  HideExpired(WallMicrosOf(*context_), &merged->entries);
   if (keys_only_) {
     for (kv::v1::ScanEntry& entry : merged->entries) {
       entry.clear_value();

@@ -57,6 +57,8 @@ struct QuorumPartition {
   bool sloppy = false;
   // Values that were written without knowledge of each other are all kept (sibling_set.h).
   bool siblings = false;
+  // Of writes that name none.
+  uint64_t ttl_ms = 0;
   // No new version has a stamp up to `floor`. Up to `purged` all owners are equal, and marks of
   // deletions are gone or going (purge_keeper.h).
   uint64_t floor = 0;

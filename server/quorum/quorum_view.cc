@@ -65,6 +65,7 @@ QuorumPartition QuorumPartitionIn(const ClusterView& view, const kv::v1::Keyspac
                                                         keyspace.change().to().atomic())),
       .sloppy = IsSloppy(policy),
       .siblings = KeepsSiblings(policy),
+      .ttl_ms = policy.ttl_ms(),
       // A purge that has begun forbids earlier stamps already; marks go once it is through.
       .floor = std::max(keyspace.purge_floor(), keyspace.change().purge_floor()),
       .purged = keyspace.purge_floor(),

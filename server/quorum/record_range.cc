@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "server/replication/applying/record_digest.h"
+#include "server/replication/expiry_time.h"
 #include "server/runtime/step_pump.h"
 #include "server/storage/version.h"
 
@@ -56,10 +57,12 @@ class RangeRead : public std::enable_shared_from_this<RangeRead> {
     for (size_t i = 0; i < page->entries.size(); ++i) {
       const kv::v1::ScanEntry& entry = page->entries[i];
       const auto version = Version::FromBytes(entry.version());
+      const bool deleted =
+          std::binary_search(page->deleted.begin(), page->deleted.end(), static_cast<uint32_t>(i));
       if (!version || !IsSet(query_.parts, RecordDigest::PartOf(entry.key())) ||
-          (version->stamp() <= query_.purged &&
-           std::binary_search(page->deleted.begin(), page->deleted.end(),
-                              static_cast<uint32_t>(i)))) {
+          GoesWithFloor(
+              {.stamp = version->stamp(), .deleted = deleted, .expiry_us = entry.expiry_us()},
+              query_.purged)) {
         continue;
       }
       range_.records.push_back(

@@ -1,5 +1,6 @@
 quorate_library(quorate_replication
   SOURCES
+    change_feed.cc
     feature_level.cc
     group_directory.cc
     host_metrics.cc
@@ -12,7 +13,9 @@ quorate_library(quorate_replication
     start_check.cc
     applying/apply.cc
     applying/batch_writes.cc
+    applying/change_history.cc
     applying/data_checks.cc
+    applying/due_index.cc
     applying/forgotten_times.cc
     applying/key_writes.cc
     applying/owner_records.cc
@@ -29,8 +32,11 @@ quorate_library(quorate_replication
     snapshots/snapshot_sender.cc
     raft_groups/append_budget.cc
     raft_groups/envelope_cut.cc
+    raft_groups/expiry_pace.cc
+    raft_groups/expiry_schedule.cc
     raft_groups/group.cc
     raft_groups/group_face.cc
+    raft_groups/group_times.cc
     raft_groups/host.cc
     raft_groups/log_care.cc
     raft_groups/log_truncation.cc
@@ -55,10 +61,13 @@ quorate_library(quorate_replication_testing
 
 quorate_test(replication_test ONE_THREAD
   SOURCES
+    change_feed_test.cc
     leftovers_test.cc
     logs_kept_for_others_test.cc
     start_check_test.cc
     applying/batch_writes_test.cc
+    applying/change_history_test.cc
+    applying/due_index_test.cc
     applying/forgotten_times_test.cc
     applying/key_writes_test.cc
     applying/owner_records_test.cc
@@ -69,6 +78,7 @@ quorate_test(replication_test ONE_THREAD
     raft_groups/append_budget_test.cc
     raft_groups/command_times_test.cc
     raft_groups/envelope_cut_test.cc
+    raft_groups/expiry_schedule_test.cc
     raft_groups/group_face_test.cc
     raft_groups/leadership_return_test.cc
     raft_groups/log_care_test.cc
@@ -92,6 +102,7 @@ quorate_test(replication_test ONE_THREAD
     testing/read_index_test.cc
     testing/read_order_test.cc
     testing/replica_batch_test.cc
+    testing/replica_expiry_test.cc
     testing/replica_host_test.cc
     testing/replica_increment_test.cc
     testing/replica_recovery_test.cc

@@ -1,5 +1,7 @@
 #include "server/replication/feature_level.h"
 
+#include <algorithm>
+
 namespace quorate {
 namespace {
 
@@ -18,9 +20,39 @@ bool IsOfTheBase(const kv::v1::KeyspacePolicy& policy) {
           policy.read() == kv::v1::READ_MODE_LINEARIZABLE);
 }
 
+bool CameWithExpiry(const kv::v1::Condition& condition) {
+  return condition.has_if_present() || condition.has_if_value();
+}
+
+// Of a Command or a BatchStep.
+template <class Write>
+bool WriteCameWithExpiry(const Write& write) {
+  return write.has_touch() || write.put().ttl_ms() != 0 || write.increment().ttl_ms() != 0 ||
+         CameWithExpiry(write.put().condition()) || CameWithExpiry(write.delete_().condition());
+}
+
+bool CameWithExpiry(const internal::v1::Command& command) {
+  const auto& steps = command.batch().steps();
+  const auto& merges = command.merges().merges();
+  return command.has_expire() || WriteCameWithExpiry(command) || command.merge().expiry_us() != 0 ||
+         std::any_of(
+             steps.begin(), steps.end(),
+             [](const auto& step) { return step.has_check() || WriteCameWithExpiry(step); }) ||
+         std::any_of(merges.begin(), merges.end(),
+                     [](const auto& merge) { return merge.expiry_us() != 0; });
+}
+
 }  // namespace
 
 uint32_t FeatureLevelOf(const ClusterCommand& command) {
+  if (command.create_keyspace().keyspace().policy().changes_ms() != 0 ||
+      command.alter_keyspace().policy().changes_ms() != 0) {
+    return kWatchesFrom;
+  }
+  if (command.create_keyspace().keyspace().policy().ttl_ms() != 0 ||
+      command.alter_keyspace().policy().ttl_ms() != 0) {
+    return kExpiryFrom;
+  }
   if (command.origin() != 0 || command.has_begin_line()) {
     return kDescentFrom;
   }
@@ -41,6 +73,9 @@ uint32_t FeatureLevelOf(const internal::v1::Command& command) {
   const auto& merges = command.merges().merges();
   if (command.has_cluster()) {
     return FeatureLevelOf(command.cluster());
+  }
+  if (CameWithExpiry(command)) {
+    return kExpiryFrom;
   }
   if (command.has_sibling_write() || command.merge().siblings() ||
       (!merges.empty() && merges[0].siblings())) {

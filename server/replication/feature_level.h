@@ -16,7 +16,7 @@
 namespace quorate {
 
 // This build's. The table is in feature_level.cc.
-inline constexpr uint32_t kFeatureLevelKnown = 10;
+inline constexpr uint32_t kFeatureLevelKnown = 13;
 // What builds know that do not say what they know.
 inline constexpr uint32_t kFeatureLevelBase = 4;
 // From here on a drain is refused where it is applied, if the other nodes have no room. The command
@@ -24,6 +24,12 @@ inline constexpr uint32_t kFeatureLevelBase = 4;
 inline constexpr uint32_t kDrainsJudgedFrom = 9;
 // From here on changes of the cluster state say who proposed them, and on which state.
 inline constexpr uint32_t kDescentFrom = 10;
+// From here on nodes serve requests that other nodes pass on to them.
+inline constexpr uint32_t kPassingFrom = 11;
+// From here on records expire, and there are touches, checks and conditions on values.
+inline constexpr uint32_t kExpiryFrom = 12;
+// From here on replicas serve watches, and keep changes.
+inline constexpr uint32_t kWatchesFrom = 13;
 
 // The lowest level that can apply it.
 [[nodiscard]] uint32_t FeatureLevelOf(const internal::v1::Command& command);

@@ -63,7 +63,8 @@ std::vector<ReplicaFigures> GroupDirectory::Figures() const {
                      .request_rows = read(figures.request_rows),
                      .applied_index = slot->applied.Load().index,
                      .deletions = read(figures.deletions),
-                     .quiet = read(figures.quiet)});
+                     .quiet = read(figures.quiet),
+                     .due_at = read(figures.due_at)});
     }
   }
   std::sort(all.begin(), all.end(),

@@ -18,7 +18,7 @@
 namespace quorate {
 
 // What metrics tell of a replica, as of about the last second. Written by the group's worker
-// (request_rows and deletions: by the apply loop).
+// (request_rows, deletions and due_at: by the apply loop).
 struct GroupFigures {
   std::atomic<kv::v1::ReplicaRole> role{kv::v1::REPLICA_ROLE_UNSPECIFIED};
   std::atomic<bool> quarantined{false};
@@ -33,6 +33,7 @@ struct GroupFigures {
   std::atomic<uint64_t> open_reads{0};
   std::atomic<uint64_t> request_rows{0};
   std::atomic<uint64_t> deletions{0};
+  std::atomic<MonotonicTime> due_at{MonotonicTime::max()};
 };
 
 // The published facts of one group. Written by the group's worker (`wanted`: by the host), read by
@@ -44,8 +45,13 @@ struct GroupSlot {
   LeaseSlot lease;
   // The apply loop's; beside the lease, since lease reads look at both.
   PositionSlot applied;
+  // When the group's time was zero by this node's steady clock, had it never stood still; rather
+  // too late than too early. The apply loop's, once the replica runs.
+  std::atomic<MonotonicTime> time_zero{};
   // A replica is here, is being started, or will be.
   std::atomic<bool> wanted{false};
+  // ReplicaSpec's. Written by the host.
+  std::atomic<uint64_t> changes_ms{0};
   // Node of the leader as far as known; 0: unknown.
   std::atomic<NodeId> leader_node{};
   // Snapshots of the replica here that are being read for followers, or were, and the worker has

@@ -2,13 +2,16 @@
 #ifndef SERVER_REPLICATION_HOST_CONTEXT_H_
 #define SERVER_REPLICATION_HOST_CONTEXT_H_
 
+#include <algorithm>
 #include <atomic>
+#include <chrono>
 #include <cstdint>
 #include <string>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "server/replication/damage_list.h"
+#include "server/replication/expiry_time.h"
 #include "server/replication/group_directory.h"
 #include "server/replication/host_metrics.h"
 #include "server/replication/logs_kept_for_others.h"
@@ -37,12 +40,23 @@ struct HostContext {
         writer(parts.writer),
         mail(parts.mail),
         cluster(parts.cluster),
+        changes(parts.changes),
         metrics(*runtime.metrics),
         peer_messages_dropped(runtime.metrics->GetCounter(
             {.name = "quorate_peer_messages_dropped_total",
              .help = "Raft messages of peers that found their worker's inbox full."})) {}
 
   [[nodiscard]] MonotonicTime Now() const { return runtime.clock->Now(); }
+
+  // ReadAnswer::ttl_ms of a record of a replica here. Any thread.
+  [[nodiscard]] uint64_t TtlMsIn(GroupId group, uint64_t expiry_us) const {
+    if (expiry_us == 0 || IsGroupOfOwner(group)) {
+      return 0;
+    }
+    const Duration age = Now() - directory.Find(group)->time_zero.load(std::memory_order_relaxed);
+    return TtlMsLeft(expiry_us, static_cast<uint64_t>(std::max(age, Duration::zero()) /
+                                                      std::chrono::microseconds(1)));
+  }
 
   // A stamp was given or applied here. Any thread.
   void SawStamp(uint64_t stamp) {
@@ -74,6 +88,7 @@ struct HostContext {
   LogWriter* const writer;
   ReplicaMail* const mail;
   ClusterApplier* const cluster;
+  ChangeFeed* const changes;
   // Constant from the first SetReplicas on; called by several loops at once.
   std::vector<ReplicaListener*> listeners;
   HostMetrics metrics;

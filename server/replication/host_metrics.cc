@@ -83,6 +83,12 @@ HostMetrics::HostMetrics(MetricsRegistry& registry)
            .help = "Parts of snapshots that came here twice, or of a stream that is over."})),
       snapshot_bytes_sent(registry.GetCounter({.name = "quorate_snapshot_sent_bytes_total",
                                                .help = "Bytes of snapshots sent to followers."})),
+      expired(registry.GetCounter(
+          {.name = "quorate_expired_records_total",
+           .help = "Records that replicas of raft keyspaces here removed as their ttl was over."})),
+      changes_stored_bytes(registry.GetCounter(
+          {.name = "quorate_changes_stored_bytes_total",
+           .help = "Bytes that replicas here stored beside the data for the knob changes."})),
       write_queue(WriteStage(registry, "queue")),
       write_log(WriteStage(registry, "log")),
       write_replicate(WriteStage(registry, "replicate")),

@@ -40,6 +40,8 @@ struct HostMetrics {
   Counter& snapshots_resumed;
   Counter& snapshot_chunks_stale;
   Counter& snapshot_bytes_sent;
+  Counter& expired;
+  Counter& changes_stored_bytes;
   Histogram& write_queue;
   Histogram& write_log;
   Histogram& write_replicate;

@@ -32,6 +32,8 @@ struct ReadAnswer {
   GroupId group{};
   uint32_t era = 0;
   Version partition_version{};
+  uint64_t expiry_us = 0;  // as it is stored
+  uint64_t ttl_ms = 0;     // kv.v1.GetResponse's; owners of quorum partitions do not tell it
 };
 
 struct WriteAnswer {
@@ -60,6 +62,7 @@ struct PageQuery {
   // Set by whoever asked once nobody waits for the page any more: it need not be read. Null: the
   // deadline alone tells.
   std::shared_ptr<const std::atomic<bool>> given_up{};
+  bool tells_stamp = false;
 };
 
 struct PageAnswer {
@@ -74,6 +77,8 @@ struct PageAnswer {
   uint64_t applied_index = 0;
   GroupId group{};
   uint32_t era = 0;
+  // With PageQuery::tells_stamp: the partition's last stamp at the very moment that it shows.
+  uint64_t stamp = 0;
   // Of pages that any replica may serve, and of quorum keyspaces: as ReplicaRead::age. The host
   // does not tell it.
   std::optional<Duration> age{};

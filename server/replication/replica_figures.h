@@ -30,6 +30,8 @@ struct ReplicaFigures {
   uint64_t applied_index = 0;
   uint64_t deletions = 0;  // ReplicaMeta's
   bool quiet = false;
+  // When the first row of its index of due times is due; the largest time: it has none.
+  raft::MonotonicTime due_at = raft::MonotonicTime::max();
 };
 
 struct HostFigures {

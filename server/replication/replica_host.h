@@ -39,6 +39,7 @@ class LogStorage;
 class RaftNode;
 }  // namespace raft
 
+class ChangeFeed;
 class DataStore;
 class LogStore;
 class LogWriter;
@@ -55,7 +56,8 @@ class ReplicaHost {
     LogStore* log;
     LogWriter* writer;
     ReplicaMail* mail;
-    ClusterApplier* cluster;  // may be null on nodes without a meta replica
+    ClusterApplier* cluster;        // may be null on nodes without a meta replica
+    ChangeFeed* changes = nullptr;  // null: nobody watches
   };
 
   struct Options {

@@ -46,6 +46,8 @@ struct ReplicaSpec {
   bool was_buffered = false;
   // The keyspace's rule: each record carries its routing key's hash, which a split goes by.
   RoutingRule routing = RoutingRule::kTag;
+  // The keyspace's knob `changes`; 0: off.
+  uint64_t changes_ms = 0;
   // An owner of a partition of a quorum keyspace: its group has no other member, and gives it log,
   // recovery and bounds (docs/decisions/0009-owners-are-groups-of-one.md). These are the
   // partition's other owners with their nodes, whom it asks at its start what they remember of it.

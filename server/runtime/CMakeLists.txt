@@ -1,9 +1,18 @@
+# The client library's users need neither spdlog nor RocksDB.
+set(node_sources)
+set(rocksdb)
+set(spdlog)
+if(QUORATE_WITH_NODE)
+  set(node_sources log.cc production_runtime.cc volume.cc)
+  set(rocksdb RocksDB::rocksdb-shared)
+  set(spdlog spdlog::spdlog)
+endif()
 quorate_library(quorate_runtime
   SOURCES burst.cc call_time.cc clock.cc event_loop.cc free_port.cc lent_thread.cc metrics.cc
           process_figures.cc process_memory.cc random.cc step_pump.cc
-  ALONE log.cc production_runtime.cc volume.cc  # the client library's users link neither spdlog nor RocksDB
+  ALONE ${node_sources}
   DEPENDS absl::flat_hash_map absl::btree absl::any_invocable absl::inlined_vector absl::status
-          absl::statusor RocksDB::rocksdb-shared fmt::fmt spdlog::spdlog Threads::Threads)
+          absl::statusor ${rocksdb} fmt::fmt ${spdlog} Threads::Threads)
 
 quorate_library(quorate_runtime_testing SOURCES testing/manual_loops.cc DEPENDS quorate_runtime)
 

@@ -187,6 +187,8 @@ void PeerSendStream::Proceed(bool ok) {
   if (phase_ == Phase::kStarting) {
     was_open_ = true;
     LogInfo("peer/connected", {{"address", address_}});
+    MutexLock lock(&mutex_);
+    broken_ = false;
   }
   Step();
 }
@@ -196,6 +198,7 @@ void PeerSendStream::CallEnded() {
   std::shared_ptr<Call> ended;
   {
     MutexLock lock(&mutex_);
+    broken_ = true;
     ended = std::move(call_);
     call_.reset();
     // What waited for a link that did not come is stale; after a broken link it may still go.

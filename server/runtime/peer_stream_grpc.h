@@ -44,10 +44,11 @@ class PeerSendStream final : public GrpcTag, public std::enable_shared_from_this
   struct Queue {
     size_t envelopes = 0;
     size_t bytes = 0;
+    bool broken = false;  // as PeerNetwork::Way's
   };
   [[nodiscard]] Queue queue() const ABSL_LOCKS_EXCLUDED(mutex_) {
     MutexLock lock(&mutex_);
-    return {.envelopes = queue_.size(), .bytes = queue_bytes_};
+    return {.envelopes = queue_.size(), .bytes = queue_bytes_, .broken = broken_};
   }
   // True when it carried nothing since `since` and is now closed for good.
   bool CloseIfUnusedSince(MonotonicTime since) ABSL_LOCKS_EXCLUDED(mutex_);
@@ -88,6 +89,7 @@ class PeerSendStream final : public GrpcTag, public std::enable_shared_from_this
 
   mutable Mutex mutex_;
   bool busy_ ABSL_GUARDED_BY(mutex_) = false;
+  bool broken_ ABSL_GUARDED_BY(mutex_) = false;
   bool closed_ ABSL_GUARDED_BY(mutex_) = false;
   std::shared_ptr<PeerSendStream> self_ ABSL_GUARDED_BY(mutex_);  // while busy
   // Replaced by the owner only.

@@ -34,6 +34,7 @@ class GrpcPeerTransportImpl final : public GrpcPeerTransport {
     MutexLock lock(&receiver_mutex_);
     receiver_ = std::move(receiver);
   }
+  [[nodiscard]] Way WayTo(const std::string& address) const override;
   [[nodiscard]] int port() const override { return port_; }
   [[nodiscard]] PeerTransportStats stats() const override;
 
@@ -171,6 +172,16 @@ void GrpcPeerTransportImpl::Send(const std::string& address, std::string bytes) 
   } else {
     counters_.envelopes_dropped.fetch_add(1, std::memory_order_relaxed);
   }
+}
+
+PeerNetwork::Way GrpcPeerTransportImpl::WayTo(const std::string& address) const {
+  MutexLock lock(&streams_mutex_);
+  const auto found = streams_.find(address);
+  if (found == streams_.end()) {
+    return {};
+  }
+  const PeerSendStream::Queue queue = found->second->queue();
+  return {.queued_bytes = queue.bytes, .broken = queue.broken};
 }
 
 std::shared_ptr<PeerSendStream> GrpcPeerTransportImpl::StreamTo(const std::string& address) {

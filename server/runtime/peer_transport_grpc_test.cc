@@ -98,6 +98,24 @@ class End {
   std::unique_ptr<GrpcPeerTransport> transport_;
 };
 
+TEST(PeerTransportTest, TellsWhileTheWayToAPeerIsBroken) {
+  End a;
+  End b;
+  const std::string address = b.address();
+  ASSERT_TRUE(b.Connect(a));
+  EXPECT_FALSE(a->WayTo(address).broken);
+  b.Stop();
+  EXPECT_TRUE(b.WaitFor([&](const auto&) {
+    a->Send(address, "ping");
+    return a->WayTo(address).broken;
+  }));
+  GrpcPeerTransportOptions options;
+  options.listen = address;
+  End again(options);
+  ASSERT_TRUE(again.Reached(a));
+  EXPECT_FALSE(a->WayTo(address).broken);
+}
+
 TEST(PeerTransportTest, DeliversInOrderBothWays) {
   End a;
   End b;

@@ -13,7 +13,8 @@ namespace quorate {
 ProductionRuntime::ProductionRuntime(const ProductionRuntimeOptions& options)
     : log_writer_("log_writer", &clock_, EventLoop::Kind::kLending),
       apply_("apply", &clock_, EventLoop::Kind::kLending),
-      background_("background", &clock_) {
+      background_("background", &clock_),
+      watches_("watches", &clock_) {
   // Several are there to work at the same time, which a visitor of all of them would prevent.
   const EventLoop::Kind kind =
       options.workers <= 1 ? EventLoop::Kind::kTakingVisits : EventLoop::Kind::kPlain;
@@ -25,6 +26,7 @@ ProductionRuntime::ProductionRuntime(const ProductionRuntimeOptions& options)
   runtime_.log_writer = &log_writer_;
   runtime_.apply = &apply_;
   runtime_.background = &background_;
+  runtime_.watches = &watches_;
   runtime_.env = rocksdb::Env::Default();
   runtime_.boot_id = ReadProcFile("/proc/sys/kernel/random/boot_id");
   if (runtime_.boot_id.ends_with('\n')) {
@@ -43,6 +45,7 @@ void ProductionRuntime::Stop() {
   log_writer_.Stop();
   apply_.Stop();
   background_.Stop();
+  watches_.Stop();
 }
 
 }  // namespace quorate

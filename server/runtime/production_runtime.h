@@ -41,6 +41,7 @@ class ProductionRuntime {
   EventLoop log_writer_;
   EventLoop apply_;
   EventLoop background_;
+  EventLoop watches_;
   Runtime runtime_;
 };
 

@@ -80,6 +80,14 @@ class PeerNetwork {
   // Set once, before the first Send. Called on any thread, one call at a time per sending peer.
   // After SetReceiver(nullptr) returns, no call is under way and none will come.
   virtual void SetReceiver(Receiver receiver) = 0;
+
+  // The way to one address, for senders that can hold back or choose another. Any thread.
+  struct Way {
+    size_t queued_bytes = 0;
+    bool broken =
+        false;  // the last connection has ended, or could not be made, and no new one is there
+  };
+  [[nodiscard]] virtual Way WayTo(const std::string& /*address*/) const { return {}; }
 };
 
 // All seams of one node. Pointers are not owned here and outlive the node. Loops may be shared by
@@ -92,6 +100,8 @@ struct Runtime {
   Executor* log_writer = nullptr;
   Executor* apply = nullptr;
   Executor* background = nullptr;
+  // Serves watches, whose thousands must not hold up a worker. Null: the first worker does.
+  Executor* watches = nullptr;
   PeerNetwork* network = nullptr;
   // RocksDB's view of files, threads and time.
   rocksdb::Env* env = nullptr;

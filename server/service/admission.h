@@ -188,9 +188,12 @@ class AdmissionTicket {
     entered_ = status.ok();
     return status;
   }
-  // Before it is handed on to whatever may have it wait for this partition; once, after Enter. An
-  // error: too much waits for that already.
+  // Before it is handed on to whatever may have it wait for this partition; after Enter. It is
+  // counted for the first that takes it. An error: too much waits for that already.
   [[nodiscard]] absl::Status WaitFor(GroupId partition) {
+    if (partition_) {
+      return absl::OkStatus();
+    }
     absl::Status status = admission_->EnterPartition(kind_, partition, bytes_);
     if (status.ok()) {
       partition_ = partition;

@@ -7,6 +7,7 @@
 
 #include "server/runtime/step_pump.h"
 #include "server/service/batch_result.h"
+#include "server/service/validate.h"
 
 namespace quorate {
 namespace {
@@ -16,13 +17,15 @@ using kv::v1::BatchRequest;
 using kv::v1::BatchResult;
 
 // The step of a command; takes key and value out of the operation.
-internal::v1::BatchStep StepOf(BatchOperation&& operation, int position) {
+internal::v1::BatchStep StepOf(BatchOperation&& operation, int position,
+                               const kv::v1::KeyspacePolicy& policy) {
   internal::v1::BatchStep step;
   step.set_position(static_cast<uint32_t>(position));
   if (operation.has_put()) {
     auto* const put = operation.mutable_put();
     step.mutable_put()->set_key(std::move(*put->mutable_key()));
     step.mutable_put()->set_value(std::move(*put->mutable_value()));
+    step.mutable_put()->set_ttl_ms(TtlMsOf(*put, policy));
     if (put->has_condition()) {
       *step.mutable_put()->mutable_condition() = std::move(*put->mutable_condition());
     }
@@ -36,6 +39,14 @@ internal::v1::BatchStep StepOf(BatchOperation&& operation, int position) {
     auto* const increment = operation.mutable_increment();
     step.mutable_increment()->set_key(std::move(*increment->mutable_key()));
     step.mutable_increment()->set_delta(increment->delta());
+    step.mutable_increment()->set_ttl_ms(TtlMsOf(*increment, policy));
+  } else if (operation.has_touch()) {
+    auto* const touch = operation.mutable_touch();
+    step.mutable_touch()->set_key(std::move(*touch->mutable_key()));
+    step.mutable_touch()->set_ttl_ms(TtlMsOf(*touch, policy));
+    *step.mutable_touch()->mutable_condition() = std::move(*touch->mutable_condition());
+  } else if (operation.has_check()) {
+    *step.mutable_check() = std::move(*operation.mutable_check());
   } else {
     step.set_get(std::move(*operation.mutable_get()->mutable_key()));
   }
@@ -96,7 +107,7 @@ void RunAtomicBatch(const ServiceContext* context, BatchPlan plan, Callback<Batc
   command.mutable_batch()->set_atomic(true);
   for (int i = 0; i < plan.request.operations_size(); ++i) {
     *command.mutable_batch()->add_steps() =
-        StepOf(std::move(*plan.request.mutable_operations(i)), i);
+        StepOf(std::move(*plan.request.mutable_operations(i)), i, plan.keyspace->policy());
   }
   context->host->Write(
       group, std::move(command), plan.terms,
@@ -198,8 +209,7 @@ bool BatchRun::GiveValue(int position, ReadAnswer answer) {
 
 bool BatchRun::Read(Share& share, const std::vector<int>& stage) {
   for (size_t i = 0; i < stage.size(); ++i) {
-    auto leased =
-        context_->host->TryLeaseGet(share.group, KeyOf(plan_.request.operations(stage[i])));
+    auto leased = context_->TryLeaseGet(share.group, KeyOf(plan_.request.operations(stage[i])));
     if (!leased) {
       ReadByIndex(share, stage, i);
       return false;
@@ -252,7 +262,8 @@ void BatchRun::Write(Share& share, const std::vector<int>& stage) {
     const uint64_t sequence = SequenceOf(plan_.request, position);
     // Nobody else looks at this operation any more.
     internal::v1::BatchStep* const step = command.mutable_batch()->add_steps();
-    *step = StepOf(std::move(*plan_.request.mutable_operations(position)), position);
+    *step = StepOf(std::move(*plan_.request.mutable_operations(position)), position,
+                   plan_.keyspace->policy());
     step->set_sequence(sequence);
   }
   context_->host->Write(
@@ -260,6 +271,10 @@ void BatchRun::Write(Share& share, const std::vector<int>& stage) {
       [self = shared_from_this(), &share, &stage](absl::StatusOr<WriteAnswer> answer) {
         if (answer.ok()) {
           auto& steps = *answer->result.mutable_steps();
+          if (std::any_of(steps.begin(), steps.end(),
+                          [](const auto& step) { return step.answer_too_large(); })) {
+            self->Refuse(share, stage, stage.size(), AnswerTooLarge());
+          }
           for (int i = 0; i < steps.size() && i < static_cast<int>(stage.size()); ++i) {
             self->results_[static_cast<size_t>(stage[static_cast<size_t>(i)])] =
                 StepResult(std::move(steps[i]), false, *answer);

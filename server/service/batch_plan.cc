@@ -1,10 +1,12 @@
 #include "server/service/batch_plan.h"
 
+#include <algorithm>
 #include <limits>
 
 #include "absl/container/flat_hash_set.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
+#include "server/cluster/state/keyspace_policy.h"
 #include "server/service/validate.h"
 
 namespace quorate {
@@ -25,6 +27,10 @@ std::string PathOf(const BatchRequest& request, int position) {
       return path + ".delete";
     case BatchOperation::kIncrement:
       return path + ".increment";
+    case BatchOperation::kTouch:
+      return path + ".touch";
+    case BatchOperation::kCheck:
+      return path + ".check";
     case BatchOperation::KIND_NOT_SET:
       break;
   }
@@ -42,17 +48,22 @@ absl::Status Within(const BatchRequest& request, int position, const absl::Statu
   return MakeError(*detail, path + "." + std::string(status.message()));
 }
 
-absl::Status CheckOne(const BatchOperation& operation) {
+absl::Status CheckOne(const BatchOperation& operation, bool atomic) {
   if (operation.kind_case() == BatchOperation::KIND_NOT_SET) {
-    return InvalidField("kind", "needs one of get, put, delete and increment");
+    return InvalidField("kind", "needs one of get, put, delete, increment, touch and check");
   }
   if (absl::Status status = CheckKey(KeyOf(operation)); !status.ok()) {
     return status;
   }
-  if (operation.has_put()) {
-    return CheckCondition(operation.put().condition());
+  const kv::v1::Condition& condition = ConditionOf(operation);
+  if (operation.has_check() && !atomic) {
+    return InvalidField("condition", "guards nothing in a batch that is not atomic");
   }
-  return CheckDeleteCondition(operation.delete_().condition());
+  if (operation.has_check() && condition.test_case() == kv::v1::Condition::TEST_NOT_SET) {
+    return InvalidField("condition", "is needed in a check");
+  }
+  return operation.has_put() || operation.has_check() ? CheckCondition(condition)
+                                                      : CheckDeleteCondition(condition);
 }
 
 absl::Status CheckSequences(const BatchRequest& request) {
@@ -89,11 +100,20 @@ const std::string& KeyOf(const BatchOperation& operation) {
   return operation.has_put()         ? operation.put().key()
          : operation.has_delete_()   ? operation.delete_().key()
          : operation.has_increment() ? operation.increment().key()
+         : operation.has_touch()     ? operation.touch().key()
+         : operation.has_check()     ? operation.check().key()
                                      : operation.get().key();
 }
 
+const kv::v1::Condition& ConditionOf(const BatchOperation& operation) {
+  return operation.has_put()     ? operation.put().condition()
+         : operation.has_touch() ? operation.touch().condition()
+         : operation.has_check() ? operation.check().condition()
+                                 : operation.delete_().condition();
+}
+
 bool IsWrite(const BatchOperation& operation) {
-  return operation.has_put() || operation.has_delete_() || operation.has_increment();
+  return operation.kind_case() != BatchOperation::KIND_NOT_SET && !operation.has_get();
 }
 
 uint64_t SequenceOf(const BatchRequest& request, int position) {
@@ -119,10 +139,11 @@ absl::Status CheckBatch(const BatchRequest& request) {
   }
   size_t bytes = 0;
   for (int i = 0; i < request.operations_size(); ++i) {
-    if (absl::Status status = CheckOne(request.operations(i)); !status.ok()) {
+    if (absl::Status status = CheckOne(request.operations(i), request.atomic()); !status.ok()) {
       return Within(request, i, status);
     }
-    bytes += KeyOf(request.operations(i)).size() + request.operations(i).put().value().size();
+    bytes += KeyOf(request.operations(i)).size() + request.operations(i).put().value().size() +
+             ConditionOf(request.operations(i)).if_value().size();
   }
   if (bytes > kBatchBytesMax) {
     return InvalidField("operations",
@@ -148,8 +169,26 @@ absl::Status CheckBatchIn(const BatchRequest& request, RoutingRule rule, uint32_
                           "an atomic batch needs keys of one routing key, and this one's is not "
                           "that of operations[0]; give them a common {hash tag}");
     }
-    if (IsWrite(operation) && !written.insert(KeyOf(operation)).second) {
+    if (IsWrite(operation) && !operation.has_check() && !written.insert(KeyOf(operation)).second) {
       return InvalidField(PathOf(request, i) + ".key", "is written twice in an atomic batch");
+    }
+  }
+  return absl::OkStatus();
+}
+
+absl::Status CheckTtlsIn(const BatchRequest& request, const kv::v1::KeyspacePolicy& policy) {
+  for (int i = 0; i < request.operations_size(); ++i) {
+    const BatchOperation& operation = request.operations(i);
+    absl::Status status =
+        CheckTtl("ttl_ms",
+                 std::max({operation.put().ttl_ms(), operation.increment().ttl_ms(),
+                           operation.touch().ttl_ms()}),
+                 policy);
+    if (status.ok() && operation.has_touch()) {
+      status = CheckTouchTtl(operation.touch().has_ttl_ms(), policy);
+    }
+    if (!status.ok()) {
+      return Within(request, i, status);
     }
   }
   return absl::OkStatus();

@@ -18,6 +18,8 @@ inline constexpr int kBatchOperationsMax = 1024;
 inline constexpr size_t kBatchBytesMax = size_t{4} << 20;
 
 [[nodiscard]] const std::string& KeyOf(const kv::v1::BatchOperation& operation);
+[[nodiscard]] const kv::v1::Condition& ConditionOf(const kv::v1::BatchOperation& operation);
+// Checks too: they are judged in the log.
 [[nodiscard]] bool IsWrite(const kv::v1::BatchOperation& operation);
 
 // All that can be said without knowing the keyspace. INVALID_FIELD, with the operation's position
@@ -26,6 +28,8 @@ inline constexpr size_t kBatchBytesMax = size_t{4} << 20;
 // The rest.
 [[nodiscard]] absl::Status CheckBatchIn(const kv::v1::BatchRequest& request, RoutingRule rule,
                                         uint32_t value_bytes_max);
+[[nodiscard]] absl::Status CheckTtlsIn(const kv::v1::BatchRequest& request,
+                                       const kv::v1::KeyspacePolicy& policy);
 
 // The sequence of the request id of the write at this position of a batch that is not atomic.
 [[nodiscard]] uint64_t SequenceOf(const kv::v1::BatchRequest& request, int position);

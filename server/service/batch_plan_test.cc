@@ -148,5 +148,35 @@ TEST(BatchPlanTest, StagesKeepTheOrderOnEachKeyAndAreFew) {
   EXPECT_THAT(writes.stages(), ElementsAre(IsEmpty(), ElementsAre(0)));
 }
 
+TEST(BatchPlanTest, ACheckNeedsAConditionAndAnAtomicBatchAndMayNameAWrittenKey) {
+  kv::v1::BatchRequest request = Request();
+  Put(&request, "a");
+  kv::v1::BatchCheck& check = *request.add_operations()->mutable_check();
+  check.set_key("a");
+  request.set_atomic(true);
+  EXPECT_EQ(FieldNamedBy(CheckBatch(request)), "operations[1].check.condition");
+  check.mutable_condition()->set_if_absent(true);
+  EXPECT_TRUE(CheckBatch(request).ok());
+  EXPECT_EQ(FieldIn(request), "");
+  request.set_atomic(false);
+  EXPECT_EQ(FieldNamedBy(CheckBatch(request)), "operations[1].check.condition");
+}
+
+TEST(BatchPlanTest, TtlsMustSuitTheKeyspace) {
+  kv::v1::BatchRequest request = Request();
+  kv::v1::KeyspacePolicy policy;
+  request.add_operations()->mutable_touch()->set_key("a");
+  EXPECT_EQ(FieldNamedBy(CheckTtlsIn(request, policy)), "operations[0].touch.ttl_ms");
+  policy.set_ttl_ms(1);
+  kv::v1::BatchPut& put = *Put(&request, "b");
+  put.set_ttl_ms(1);
+  EXPECT_TRUE(CheckTtlsIn(request, policy).ok());
+  put.set_ttl_ms(UINT64_MAX);
+  EXPECT_EQ(FieldNamedBy(CheckTtlsIn(request, policy)), "operations[1].put.ttl_ms");
+  put.set_ttl_ms(1);
+  policy.set_atomic(true);
+  EXPECT_EQ(FieldNamedBy(CheckTtlsIn(request, policy)), "operations[1].put.ttl_ms");
+}
+
 }  // namespace
 }  // namespace quorate

@@ -24,6 +24,9 @@ absl::Status Judged(kv::v1::Reason reason, const AppliedResult& result, const ch
   detail.set_reason(reason);
   detail.set_outcome(kv::v1::OUTCOME_NOT_DONE);
   detail.set_current_version(result.version());
+  if (result.has_met_value()) {
+    detail.set_current_value(result.met_value());
+  }
   return MakeError(detail, message);
 }
 
@@ -31,13 +34,17 @@ absl::Status Judged(kv::v1::Reason reason, const AppliedResult& result, const ch
 
 absl::Status ConditionIsFalse(const AppliedResult& result) {
   return Judged(kv::v1::REASON_CONDITION_FALSE, result,
-                result.version().empty() ? "the condition is false: the key is absent"
-                                         : "the condition is false: the key has another version");
+                result.version().empty()
+                    ? "the condition is false: the key is absent"
+                    : "the condition is false: the key has another version or value");
 }
 
 absl::Status RefusalOf(const AppliedResult& result) {
   if (result.condition_false()) {
     return ConditionIsFalse(result);
+  }
+  if (result.absent()) {
+    return KeyNotFound();
   }
   if (result.not_a_number()) {
     return Judged(kv::v1::REASON_NOT_A_NUMBER, result,
@@ -52,7 +59,8 @@ absl::Status RefusalOf(const AppliedResult& result) {
 
 absl::Status AnswerTooLarge() {
   return MakeError(kv::v1::REASON_ANSWER_TOO_LARGE, kv::v1::OUTCOME_NOT_DONE,
-                   "the values read are more than one answer holds: ask for fewer keys at a time");
+                   "the values read or touched are more than one request may have: ask for fewer "
+                   "keys at a time");
 }
 
 absl::Status NotTried(const absl::Status& first) {
@@ -76,6 +84,7 @@ BatchResult ReadResult(ReadAnswer answer) {
   if (answer.found) {
     result.set_version(std::move(answer.version));
     result.set_value(std::move(answer.value));
+    result.set_ttl_ms(answer.ttl_ms);
   } else {
     result = RefusedResult(KeyNotFound());
   }
@@ -91,6 +100,9 @@ BatchResult StepResult(AppliedResult step, bool is_get, const WriteAnswer& answe
                                    "the request id is older than what the partition remembers: "
                                    "whether it was applied is not known; read the key"));
   }
+  if (step.answer_too_large()) {
+    return RefusedResult(AnswerTooLarge());
+  }
   if (const absl::Status refused = RefusalOf(step); !refused.ok()) {
     result = RefusedResult(refused);
   } else if (step.not_applied()) {
@@ -105,6 +117,7 @@ BatchResult StepResult(AppliedResult step, bool is_get, const WriteAnswer& answe
     result.set_value(std::move(*step.mutable_value()));
     result.set_existed(step.existed());
     result.set_number(step.number());
+    result.set_ttl_ms(step.ttl_ms());
   }
   result.set_served_by(answer.repeated || step.repeated_step() ? kv::v1::SERVED_BY_REQUEST_MEMORY
                                                                : kv::v1::SERVED_BY_COMMIT);

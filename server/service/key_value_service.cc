@@ -9,10 +9,12 @@
 #include "server/cluster/state/replica_specs.h"
 #include "server/service/admission.h"
 #include "server/service/batch_result.h"
+#include "server/service/known_fields.h"
 #include "server/service/receipt.h"
 #include "server/service/scan_token.h"
 #include "server/service/validate.h"
 #include "server/storage/version.h"
+#include "server/watch/watch_plan.h"
 
 namespace quorate {
 namespace {
@@ -23,6 +25,11 @@ constexpr uint64_t kPageEntriesMax = 65536;
 
 kv::v1::ServedBy ServedByOf(const WriteAnswer& answer) {
   return answer.repeated ? kv::v1::SERVED_BY_REQUEST_MEMORY : kv::v1::SERVED_BY_COMMIT;
+}
+
+kv::v1::ServedBy ServedByLeadersOf(const ScanPlan& plan) {
+  return plan.partitions.size() > 1 ? kv::v1::SERVED_BY_PARTITION_MERGE
+                                    : kv::v1::SERVED_BY_LEADER_READ_INDEX;
 }
 
 absl::Status FirstError(std::initializer_list<absl::Status> statuses) {
@@ -48,17 +55,6 @@ internal::v1::Command CommandOf(const kv::v1::RequestHeader& header) {
     *command.mutable_request_id() = header.request_id();
   }
   return command;
-}
-
-// First key behind all keys with this prefix; empty: there is none.
-std::string PrefixEnd(std::string prefix) {
-  while (!prefix.empty() && static_cast<uint8_t>(prefix.back()) == 0xff) {
-    prefix.pop_back();
-  }
-  if (!prefix.empty()) {
-    ++prefix.back();
-  }
-  return prefix;
 }
 
 // What a request reads by.
@@ -115,6 +111,9 @@ absl::StatusOr<NodeKeyValueService::Admitted> NodeKeyValueService::Admit(
   }
   admitted.view = *std::move(view);
   if (absl::Status status = RequireCluster(*admitted.view, header); !status.ok()) {
+    return status;
+  }
+  if (absl::Status status = RequireLevel(*admitted.view, header); !status.ok()) {
     return status;
   }
   const auto keyspace = RequireKeyspace(*admitted.view, header.keyspace());
@@ -185,13 +184,15 @@ absl::StatusOr<kv::v1::GetResponse> NodeKeyValueService::GetResponseOf(const Clu
   kv::v1::GetResponse response;
   FillHeader(std::move(answer.version), std::move(receipt), response.mutable_header());
   response.set_value(std::move(answer.value));
+  response.set_ttl_ms(answer.ttl_ms);
   return response;
 }
 
 void NodeKeyValueService::Get(const CallContext& call, const kv::v1::GetRequest& request,
                               Reply<kv::v1::GetResponse> reply) {
-  const auto admitted = AdmitKey(CheckReadHeader(request.header()), call, Action::kRead,
-                                 request.header(), request.key());
+  const auto admitted =
+      AdmitKey(FirstError({CheckAllKnown(request), CheckReadHeader(request.header())}), call,
+               Action::kRead, request.header(), request.key());
   if (!admitted.ok()) {
     reply(admitted.status());
     return;
@@ -200,7 +201,7 @@ void NodeKeyValueService::Get(const CallContext& call, const kv::v1::GetRequest&
   const kv::v1::ReadMode mode = ReadModeOf(request.header(), admitted->keyspace->policy());
   // As good as any mode asks for, and the cheapest. It does not tell what a session has to know.
   if (!quorum && admitted->session == nullptr) {
-    if (auto leased = context_->host->TryLeaseGet(admitted->group(), request.key())) {
+    if (auto leased = context_->TryLeaseGet(admitted->group(), request.key())) {
       reply(GetResponseOf(*admitted->view, Duration::zero(), *std::move(leased)));
       return;
     }
@@ -255,14 +256,17 @@ void NodeKeyValueService::Write(const Admitted& admitted, internal::v1::Command 
 
 void NodeKeyValueService::Put(const CallContext& call, const kv::v1::PutRequest& request,
                               Reply<kv::v1::PutResponse> reply) {
-  const auto admitted = AdmitKey(
-      FirstError({CheckWriteHeader(request.header()), CheckCondition(request.condition())}), call,
-      Action::kWrite, request.header(), request.key());
+  const auto admitted =
+      AdmitKey(FirstError({CheckAllKnown(request), CheckWriteHeader(request.header()),
+                           CheckCondition(request.condition())}),
+               call, Action::kWrite, request.header(), request.key());
   if (!admitted.ok()) {
     reply(admitted.status());
     return;
   }
-  absl::Status fits = CheckValue(request.value(), admitted->keyspace->policy().value_bytes_max());
+  const kv::v1::KeyspacePolicy& policy = admitted->keyspace->policy();
+  absl::Status fits = FirstError({CheckValue(request.value(), policy.value_bytes_max()),
+                                  CheckTtl("ttl_ms", request.ttl_ms(), policy)});
   if (!fits.ok()) {
     reply(std::move(fits));
     return;
@@ -278,6 +282,7 @@ void NodeKeyValueService::Put(const CallContext& call, const kv::v1::PutRequest&
   internal::v1::Command command = CommandOf(request.header());
   command.mutable_put()->set_key(request.key());
   command.mutable_put()->set_value(request.value());
+  command.mutable_put()->set_ttl_ms(TtlMsOf(request, policy));
   if (request.has_condition()) {
     *command.mutable_put()->mutable_condition() = request.condition();
   }
@@ -286,9 +291,10 @@ void NodeKeyValueService::Put(const CallContext& call, const kv::v1::PutRequest&
 
 void NodeKeyValueService::Delete(const CallContext& call, const kv::v1::DeleteRequest& request,
                                  Reply<kv::v1::DeleteResponse> reply) {
-  const auto admitted = AdmitKey(
-      FirstError({CheckWriteHeader(request.header()), CheckDeleteCondition(request.condition())}),
-      call, Action::kWrite, request.header(), request.key());
+  const auto admitted =
+      AdmitKey(FirstError({CheckAllKnown(request), CheckWriteHeader(request.header()),
+                           CheckDeleteCondition(request.condition())}),
+               call, Action::kWrite, request.header(), request.key());
   if (!admitted.ok()) {
     reply(admitted.status());
     return;
@@ -312,8 +318,9 @@ void NodeKeyValueService::Delete(const CallContext& call, const kv::v1::DeleteRe
 void NodeKeyValueService::Increment(const CallContext& call,
                                     const kv::v1::IncrementRequest& request,
                                     Reply<kv::v1::IncrementResponse> reply) {
-  const auto admitted = AdmitKey(CheckWriteHeader(request.header()), call, Action::kWrite,
-                                 request.header(), request.key());
+  const auto admitted =
+      AdmitKey(FirstError({CheckAllKnown(request), CheckWriteHeader(request.header())}), call,
+               Action::kWrite, request.header(), request.key());
   if (!admitted.ok()) {
     reply(admitted.status());
     return;
@@ -322,9 +329,43 @@ void NodeKeyValueService::Increment(const CallContext& call,
     reply(NeedsRaft(*admitted->keyspace, "increments"));
     return;
   }
+  const kv::v1::KeyspacePolicy& policy = admitted->keyspace->policy();
+  if (absl::Status status = CheckTtl("ttl_ms", request.ttl_ms(), policy); !status.ok()) {
+    reply(std::move(status));
+    return;
+  }
   internal::v1::Command command = CommandOf(request.header());
   command.mutable_increment()->set_key(request.key());
   command.mutable_increment()->set_delta(request.delta());
+  command.mutable_increment()->set_ttl_ms(TtlMsOf(request, policy));
+  Write(*admitted, std::move(command), std::move(reply));
+}
+
+void NodeKeyValueService::Touch(const CallContext& call, const kv::v1::TouchRequest& request,
+                                Reply<kv::v1::TouchResponse> reply) {
+  const auto admitted =
+      AdmitKey(FirstError({CheckAllKnown(request), CheckWriteHeader(request.header()),
+                           CheckDeleteCondition(request.condition())}),
+               call, Action::kWrite, request.header(), request.key());
+  if (!admitted.ok()) {
+    reply(admitted.status());
+    return;
+  }
+  if (IsQuorum(*admitted->keyspace)) {
+    reply(NeedsRaft(*admitted->keyspace, "touches"));
+    return;
+  }
+  const kv::v1::KeyspacePolicy& policy = admitted->keyspace->policy();
+  absl::Status fits = FirstError(
+      {CheckTtl("ttl_ms", request.ttl_ms(), policy), CheckTouchTtl(request.has_ttl_ms(), policy)});
+  if (!fits.ok()) {
+    reply(std::move(fits));
+    return;
+  }
+  internal::v1::Command command = CommandOf(request.header());
+  command.mutable_touch()->set_key(request.key());
+  command.mutable_touch()->set_ttl_ms(TtlMsOf(request, policy));
+  *command.mutable_touch()->mutable_condition() = request.condition();
   Write(*admitted, std::move(command), std::move(reply));
 }
 
@@ -356,8 +397,8 @@ void NodeKeyValueService::Batch(const CallContext& call, const kv::v1::BatchRequ
   const auto& operations = request.operations();
   const bool writes = std::any_of(operations.begin(), operations.end(), IsWrite);
   const bool reads = !std::all_of(operations.begin(), operations.end(), IsWrite);
-  const auto admitted =
-      Admit(CheckBatch(request), call, writes ? Action::kWrite : Action::kRead, request.header());
+  const auto admitted = Admit(FirstError({CheckAllKnown(request), CheckBatch(request)}), call,
+                              writes ? Action::kWrite : Action::kRead, request.header());
   if (!admitted.ok()) {
     reply(admitted.status());
     return;
@@ -366,7 +407,8 @@ void NodeKeyValueService::Batch(const CallContext& call, const kv::v1::BatchRequ
       FirstError({reads && writes ? Authorize(call, Action::kRead, request.header().keyspace())
                                   : absl::OkStatus(),
                   CheckBatchIn(request, RoutingRuleOf(*admitted->keyspace),
-                               admitted->keyspace->policy().value_bytes_max())});
+                               admitted->keyspace->policy().value_bytes_max()),
+                  CheckTtlsIn(request, admitted->keyspace->policy())});
   if (!allowed.ok()) {
     reply(std::move(allowed));
     return;
@@ -448,7 +490,8 @@ absl::StatusOr<ScanPlan> NodeKeyValueService::PlanScan(const Admitted& admitted,
 
 void NodeKeyValueService::ScanPage(const CallContext& call, const kv::v1::ScanRequest& request,
                                    Reply<kv::v1::ScanResponse> reply) {
-  const auto admitted = Admit(CheckScan(request), call, Action::kRead, request.header());
+  const auto admitted = Admit(FirstError({CheckAllKnown(request), CheckScan(request)}), call,
+                              Action::kRead, request.header());
   if (!admitted.ok()) {
     reply(admitted.status());
     return;
@@ -460,8 +503,7 @@ void NodeKeyValueService::ScanPage(const CallContext& call, const kv::v1::ScanRe
     return;
   }
   plan->given_up = call.given_up;
-  kv::v1::ServedBy served_by = plan->partitions.size() > 1 ? kv::v1::SERVED_BY_PARTITION_MERGE
-                                                           : kv::v1::SERVED_BY_LEADER_READ_INDEX;
+  kv::v1::ServedBy served_by = ServedByLeadersOf(*plan);
   if (absl::Status status = CheckQuorumMode(*admitted, request.header()); !status.ok()) {
     reply(std::move(status));
     return;

@@ -5,8 +5,10 @@
 
 #include "fmt/format.h"
 #include "proto/error_detail.h"
+#include "server/cluster/state/cluster_state.h"
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/quorum/quorum_view.h"
+#include "server/replication/feature_level.h"
 #include "server/service/batch_plan.h"
 #include "server/service/batch_result.h"
 #include "server/service/key_value_service.h"
@@ -31,6 +33,14 @@ absl::Status CheckNoSession(const kv::v1::RequestHeader& header, const std::stri
           "on_partition = strict (header.quorum asks more owners for one read), and with "
           "atomic they never go back",
           keyspace));
+}
+
+// An owner of an older version would keep the value for ever. In raft keyspaces the log sees to it.
+absl::Status CheckAllKnowTtl(const ClusterView& view, uint64_t ttl_ms) {
+  return ttl_ms == 0 || FeatureLevelIn(view.state()) >= kExpiryFrom
+             ? absl::OkStatus()
+             : MakeError(kv::v1::REASON_NOT_AVAILABLE_YET, kv::v1::OUTCOME_NOT_DONE,
+                         "no ttl while a node of the cluster runs an earlier version");
 }
 
 }  // namespace
@@ -110,6 +120,7 @@ void NodeKeyValueService::GetByQuorum(const Admitted& admitted, const kv::v1::Ge
                    response.mutable_header());
         response.set_context(ContextOf(*read, keyspace_id, key));
         response.set_value(std::move(read->value));
+        response.set_ttl_ms(read->ttl_ms);
         response.mutable_siblings()->Assign(std::make_move_iterator(read->siblings.begin()),
                                             std::make_move_iterator(read->siblings.end()));
         reply(std::move(response));
@@ -138,6 +149,14 @@ void NodeKeyValueService::WriteByQuorum(const Admitted& admitted, const Request&
   if constexpr (requires { request.value(); }) {
     plain.value = request.value();
     plain.deleted = false;
+    if (request.has_ttl_ms()) {
+      plain.ttl_ms = request.ttl_ms();
+    }
+  }
+  if (absl::Status status = CheckAllKnowTtl(*admitted.view, plain.ttl_ms.value_or(0));
+      !status.ok()) {
+    reply(std::move(status));
+    return;
   }
   auto value = QuorumValueOf(admitted.keyspace->keyspace_id(), std::move(plain), request.context());
   if (!value.ok()) {
@@ -175,6 +194,11 @@ void NodeKeyValueService::BatchByQuorum(const Admitted& admitted,
                          .deadline = admitted.deadline};
   // All of them before the first one begins: a request that is wrong has no effect.
   for (const kv::v1::BatchOperation& operation : request.operations()) {
+    if (absl::Status status = CheckAllKnowTtl(*admitted.view, operation.put().ttl_ms());
+        !status.ok()) {
+      reply(std::move(status));
+      return;
+    }
     const auto placement =
         RouteKey(*admitted.view, *admitted.keyspace, request.header(), KeyOf(operation));
     const auto partition = placement.ok()

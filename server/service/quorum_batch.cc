@@ -1,6 +1,7 @@
 #include "server/service/quorum_batch.h"
 
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -19,9 +20,8 @@ using kv::v1::BatchOperation;
 using kv::v1::BatchResult;
 
 bool IsConditional(const BatchOperation& operation) {
-  return operation.has_increment() ||
-         operation.put().condition().test_case() != kv::v1::Condition::TEST_NOT_SET ||
-         operation.delete_().condition().test_case() != kv::v1::Condition::TEST_NOT_SET;
+  return operation.has_increment() || operation.has_touch() ||
+         ConditionOf(operation).test_case() != kv::v1::Condition::TEST_NOT_SET;
 }
 
 BatchResult ResultOf(absl::StatusOr<QuorumRead> read, NodeId self, uint64_t keyspace_id,
@@ -37,6 +37,7 @@ BatchResult ResultOf(absl::StatusOr<QuorumRead> read, NodeId self, uint64_t keys
   *result.mutable_receipt() = ReceiptOf(self, *read);
   if (read->found) {
     result.set_context(context);
+    result.set_ttl_ms(read->ttl_ms);
     result.mutable_siblings()->Assign(read->siblings.begin(), read->siblings.end());
   }
   return result;
@@ -162,9 +163,9 @@ void QuorumBatch::Begin(Chain* chain) {
     Get(chain, position);
   } else if (IsConditional(operation)) {
     End(chain, position,
-        RefusedResult(MakeError(kv::v1::REASON_NEEDS_RAFT, kv::v1::OUTCOME_NOT_DONE,
-                                "conditions and increments need a keyspace with replication = "
-                                "raft")));
+        RefusedResult(MakeError(
+            kv::v1::REASON_NEEDS_RAFT, kv::v1::OUTCOME_NOT_DONE,
+            "conditions, increments and touches need a keyspace with replication = raft")));
   } else {
     Write(chain, position);
   }
@@ -187,7 +188,9 @@ void QuorumBatch::Write(Chain* chain, int position) {
       plan_.keyspace_id,
       {.key = KeyOf(operation),
        .value = operation.put().value(),
-       .deleted = operation.has_delete_()},
+       .deleted = operation.has_delete_(),
+       .ttl_ms =
+           operation.put().has_ttl_ms() ? std::optional(operation.put().ttl_ms()) : std::nullopt},
       operation.has_put() ? operation.put().context() : operation.delete_().context());
   if (!value.ok()) {
     End(chain, position, RefusedResult(value.status()));

@@ -8,6 +8,7 @@
 #include "proto/error_detail.h"
 #include "server/cluster/state/cluster_state.h"
 #include "server/cluster/state/keyspace_policy.h"
+#include "server/service/validate.h"
 #include "server/storage/byte_codec.h"
 
 namespace quorate {
@@ -45,6 +46,18 @@ absl::Status RequireCluster(const ClusterView& view, const kv::v1::RequestHeader
                          fmt::format("this node belongs to cluster {}, and the request is meant "
                                      "for cluster {:016x}…",
                                      HexId(cluster_id), header.cluster()));
+}
+
+absl::Status RequireLevel(const ClusterView& view, const kv::v1::RequestHeader& header) {
+  if (header.fence() <= kLevelMark) {
+    return absl::OkStatus();
+  }
+  const uint64_t needed = header.fence() - kLevelMark;
+  const uint32_t level = FeatureLevelIn(view.state());
+  return needed <= level
+             ? absl::OkStatus()
+             : NotAvailableYet("header.fence",
+                               fmt::format("feature level {} (the cluster has {})", needed, level));
 }
 
 absl::StatusOr<const kv::v1::Keyspace*> RequireKeyspace(const ClusterView& view,

@@ -22,6 +22,10 @@ using SharedView = std::shared_ptr<const ClusterView>;
 [[nodiscard]] absl::Status RequireCluster(const ClusterView& view,
                                           const kv::v1::RequestHeader& header);
 
+// NOT_AVAILABLE_YET: the request is marked as needing a feature level that some node lacks.
+[[nodiscard]] absl::Status RequireLevel(const ClusterView& view,
+                                        const kv::v1::RequestHeader& header);
+
 // KEYSPACE_NOT_FOUND; lives as long as the view.
 [[nodiscard]] absl::StatusOr<const kv::v1::Keyspace*> RequireKeyspace(const ClusterView& view,
                                                                       std::string_view name);

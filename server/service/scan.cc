@@ -133,9 +133,12 @@ PageQuery ScanOperation::QueryOf(const Share& share) {
   // Something, even where no time is left: each page gets the scan on.
   const Duration reading =
       std::max<Duration>(share.search_until - context_->clock->Now(), std::chrono::milliseconds(1));
+  // Owners count values that have expired, so a small limit would get past a few at a time.
+  constexpr uint64_t kLimitOfSearch = 1024;
+  const bool searches = !plan_.quorum.empty() && !share.after.empty();
   PageQuery query{.begin = share.after.empty() ? plan_.begin : share.after + '\0',
                   .end = plan_.end,
-                  .limit = plan_.limit,
+                  .limit = searches ? std::max(plan_.limit, kLimitOfSearch) : plan_.limit,
                   .bytes_max = share_bytes_,
                   .keys_only = plan_.keys_only,
                   .reading_max = reading,

@@ -3,6 +3,8 @@
 #define SERVER_SERVICE_SERVICE_CONTEXT_H_
 
 #include <cstdint>
+#include <optional>
+#include <string_view>
 
 #include "internal/v1/peer.pb.h"
 #include "server/cluster/state/cluster_view.h"
@@ -32,6 +34,14 @@ struct ServiceContext {
   // Serves reads of raft keyspaces that may be old.
   ReplicaReader* replica_reader = nullptr;
 
+  // Whether a read may wait for the disk on the thread that asks. Not on those that carry the
+  // messages between nodes.
+  bool reads_in_place = true;
+
+  // As ReplicaHost's, where reads are done in place.
+  [[nodiscard]] std::optional<ReadAnswer> TryLeaseGet(GroupId group, std::string_view key) const {
+    return reads_in_place ? host->TryLeaseGet(group, key) : std::nullopt;
+  }
   // For request ids: never 0, which would make an id look infinitely old.
   [[nodiscard]] uint64_t ClusterTimeMicros() const;
 };

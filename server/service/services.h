@@ -47,12 +47,35 @@ class KeyValueService {
                       Reply<kv::v1::DeleteResponse> reply) = 0;
   virtual void Increment(const CallContext& context, const kv::v1::IncrementRequest& request,
                          Reply<kv::v1::IncrementResponse> reply) = 0;
+  virtual void Touch(const CallContext& context, const kv::v1::TouchRequest& request,
+                     Reply<kv::v1::TouchResponse> reply) = 0;
   virtual void Batch(const CallContext& context, const kv::v1::BatchRequest& request,
                      Reply<kv::v1::BatchResponse> reply) = 0;
   // One page. The streaming adapter calls it again with next_page_token (and the limit reduced)
   // after the page was taken by the network, so a slow reader slows the scan.
   virtual void ScanPage(const CallContext& context, const kv::v1::ScanRequest& request,
                         Reply<kv::v1::ScanResponse> reply) = 0;
+};
+
+// One watch, for who carries it to its client. Destroying it ends the watch; a reply that is open
+// then still comes, soon. Any thread, one call at a time.
+class WatchStream {
+ public:
+  virtual ~WatchStream() = default;
+  // The next message, within 5 s. To be called again only when the network has taken it, from
+  // within the reply too: a watcher that is slow holds one. The reply comes exactly once, on a loop
+  // or before the call returns, and must not block. An error is the last one.
+  virtual void Next(Reply<kv::v1::WatchResponse> reply) = 0;
+};
+
+// Any thread.
+class WatchService {
+ public:
+  virtual ~WatchService() = default;
+  // Never null: a refusal is the first reply. The context's deadline has no say. The stream must
+  // not outlive the service.
+  [[nodiscard]] virtual std::unique_ptr<WatchStream> Watch(const CallContext& context,
+                                                           const kv::v1::WatchRequest& request) = 0;
 };
 
 // As KeyValueService.

@@ -27,7 +27,7 @@ absl::Status CheckHeader(const kv::v1::RequestHeader& header) {
                         fmt::format("must be at most {} bytes, not {}", kTraceIdBytesMax,
                                     header.trace().trace_id().size()));
   }
-  if (header.fence() != 0) {
+  if (header.fence() != 0 && header.fence() < kLevelMark) {
     return NotAvailableYet("header.fence", "a fencing token");
   }
   for (const kv::v1::SessionTokenEntry& entry : header.session_token().entries()) {
@@ -47,6 +47,26 @@ absl::Status CheckOutOfSession(const kv::v1::RequestHeader& header, std::string_
                             fmt::format("{} take no part in sessions, whose next token would lack "
                                         "what they saw: leave it out",
                                         what));
+}
+
+// Of a scan or a watch.
+template <class Request>
+absl::Status CheckRange(const Request& request) {
+  if (!request.prefix().empty() && !(request.begin().empty() && request.end().empty())) {
+    return InvalidField("prefix", "excludes begin and end");
+  }
+  for (const auto& [field, bytes] :
+       {std::pair("prefix", &request.prefix()), std::pair("begin", &request.begin()),
+        std::pair("end", &request.end()), std::pair("routing_key", &request.routing_key())}) {
+    if (bytes->size() > kKeyBytesMax) {
+      return InvalidField(
+          field, fmt::format("must be at most {} bytes, not {}", kKeyBytesMax, bytes->size()));
+    }
+  }
+  if (!request.end().empty() && request.end() < request.begin()) {
+    return InvalidField("end", "must not be before begin");
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -120,6 +140,15 @@ absl::Status CheckCondition(const kv::v1::Condition& condition) {
     case kv::v1::Condition::kIfAbsent:
       return condition.if_absent() ? absl::OkStatus()
                                    : InvalidField("condition.if_absent", "must be true when set");
+    case kv::v1::Condition::kIfPresent:
+      return condition.if_present() ? absl::OkStatus()
+                                    : InvalidField("condition.if_present", "must be true when set");
+    case kv::v1::Condition::kIfValue:
+      return condition.if_value().size() <= kValueBytesMax
+                 ? absl::OkStatus()
+                 : InvalidField("condition.if_value",
+                                fmt::format("must be at most {} bytes, not {}", kValueBytesMax,
+                                            condition.if_value().size()));
     case kv::v1::Condition::kIfVersion:
       return condition.if_version().size() == kVersionBytes
                  ? absl::OkStatus()
@@ -134,8 +163,15 @@ absl::Status CheckCondition(const kv::v1::Condition& condition) {
 
 absl::Status CheckDeleteCondition(const kv::v1::Condition& condition) {
   return condition.has_if_absent()
-             ? InvalidField("condition.if_absent", "has no meaning for a delete")
+             ? InvalidField("condition.if_absent", "has no meaning for a delete or a touch")
              : CheckCondition(condition);
+}
+
+absl::Status CheckTouchTtl(bool given, const kv::v1::KeyspacePolicy& policy) {
+  return given || policy.ttl_ms() != 0
+             ? absl::OkStatus()
+             : InvalidField("ttl_ms",
+                            "is needed, since the keyspace has no ttl of its own; 0 is never");
 }
 
 absl::Status CheckScan(const kv::v1::ScanRequest& request) {
@@ -148,25 +184,28 @@ absl::Status CheckScan(const kv::v1::ScanRequest& request) {
   if (absl::Status status = CheckOutOfSession(request.header(), "scans"); !status.ok()) {
     return status;
   }
-  if (!request.prefix().empty() && !(request.begin().empty() && request.end().empty())) {
-    return InvalidField("prefix", "excludes begin and end");
-  }
-  for (const auto& [field, bytes] :
-       {std::pair("prefix", &request.prefix()), std::pair("begin", &request.begin()),
-        std::pair("end", &request.end()), std::pair("routing_key", &request.routing_key())}) {
-    if (bytes->size() > kKeyBytesMax) {
-      return InvalidField(
-          field, fmt::format("must be at most {} bytes, not {}", kKeyBytesMax, bytes->size()));
-    }
-  }
-  if (!request.end().empty() && request.end() < request.begin()) {
-    return InvalidField("end", "must not be before begin");
+  if (absl::Status status = CheckRange(request); !status.ok()) {
+    return status;
   }
   if (request.page_bytes() > kPageBytesMax) {
     return InvalidField("page_bytes", fmt::format("must be at most {}, not {}", kPageBytesMax,
                                                   request.page_bytes()));
   }
   return absl::OkStatus();
+}
+
+absl::Status CheckWatch(const kv::v1::WatchRequest& request) {
+  if (request.header().timeout_ms() != 0) {
+    return InvalidField("header.timeout_ms", "a watch lasts until it is cancelled: leave it out");
+  }
+  if (!request.key().empty() && !(request.prefix().empty() && request.begin().empty() &&
+                                  request.end().empty() && request.routing_key().empty())) {
+    return InvalidField("key", "excludes prefix, begin, end and routing_key");
+  }
+  absl::Status status = CheckHeader(request.header());
+  status.Update(CheckLinearizable(request.header(), "watches"));
+  status.Update(request.key().empty() ? CheckRange(request) : CheckKey(request.key()));
+  return status;
 }
 
 MonotonicTime DeadlineOf(const CallContext& context, uint32_t timeout_ms, MonotonicTime now) {

@@ -16,6 +16,8 @@ namespace quorate {
 inline constexpr size_t kKeyBytesMax = 4096;
 inline constexpr size_t kTraceIdBytesMax = 32;
 inline constexpr uint32_t kTimeoutMsMax = 3'600'000;
+// header.fence = kLevelMark + n: the request needs feature level n.
+inline constexpr uint64_t kLevelMark = uint64_t{1} << 63;
 inline constexpr Duration kTimeoutDefault = std::chrono::seconds(5);
 
 [[nodiscard]] absl::Status CheckReadHeader(const kv::v1::RequestHeader& header);
@@ -26,8 +28,18 @@ inline constexpr Duration kTimeoutDefault = std::chrono::seconds(5);
 [[nodiscard]] absl::Status CheckKey(std::string_view key);
 [[nodiscard]] absl::Status CheckValue(std::string_view value, uint32_t value_bytes_max);
 [[nodiscard]] absl::Status CheckCondition(const kv::v1::Condition& condition);
+// And of touches.
 [[nodiscard]] absl::Status CheckDeleteCondition(const kv::v1::Condition& condition);
+// A touch that names no ttl must not make a key last for ever.
+[[nodiscard]] absl::Status CheckTouchTtl(bool given, const kv::v1::KeyspacePolicy& policy);
 [[nodiscard]] absl::Status CheckScan(const kv::v1::ScanRequest& request);
+[[nodiscard]] absl::Status CheckWatch(const kv::v1::WatchRequest& request);
+
+// Of a put, increment or touch, in a batch too.
+template <class Write>
+[[nodiscard]] uint64_t TtlMsOf(const Write& write, const kv::v1::KeyspacePolicy& policy) {
+  return write.has_ttl_ms() ? write.ttl_ms() : policy.ttl_ms();
+}
 
 // When the request ends: the earlier of the caller's deadline and header.timeout_ms from now. A
 // caller without a deadline (zero or the largest time) and without timeout_ms gets kTimeoutDefault.

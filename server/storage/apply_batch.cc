@@ -42,20 +42,49 @@ ApplyBatch& ApplyBatch::operator=(ApplyBatch&&) noexcept = default;
 
 void ApplyBatch::PutValue(ReplicaId replica, std::string_view key, const NewValue& value) {
   std::string record_key = DataKey(replica, key);
-  batch_->Put(record_key, EncodeEnvelope({.version = value.version,
-                                          .expiry_us = value.expiry_us,
-                                          .key_hash = value.key_hash,
-                                          .follows = value.follows,
-                                          .transaction = {},
-                                          .value = value.value,
-                                          .deleted = value.deleted}));
-  versions_[std::move(record_key)] = value.version;
+  const std::string envelope = EncodeEnvelope({.version = value.version,
+                                               .expiry_us = value.expiry_us,
+                                               .key_hash = value.key_hash,
+                                               .follows = value.follows,
+                                               .transaction = {},
+                                               .value = value.value,
+                                               .deleted = value.deleted});
+  batch_->Put(record_key, envelope);
+  // RocksDB ends each record with its value: that is the format of its logs.
+  values_[std::move(record_key)] = {.offset = batch_->GetDataSize() - envelope.size(),
+                                    .size = envelope.size()};
 }
 
 void ApplyBatch::DeleteValue(ReplicaId replica, std::string_view key) {
   std::string record_key = DataKey(replica, key);
   batch_->Delete(record_key);
-  versions_[std::move(record_key)] = std::nullopt;
+  values_[std::move(record_key)] = {};
+}
+
+std::optional<std::string_view> ApplyBatch::EnvelopeOf(const std::string& record_key) const {
+  const auto found = values_.find(record_key);
+  if (found == values_.end()) {
+    return std::nullopt;
+  }
+  return std::string_view(batch_->Data()).substr(found->second.offset, found->second.size);
+}
+
+void ApplyBatch::PutDueRow(ReplicaId replica, uint64_t due_us, std::string_view key) {
+  batch_->Put(ExpiryKey(replica, due_us, key), "");
+}
+
+void ApplyBatch::DeleteDueRow(ReplicaId replica, uint64_t due_us, std::string_view key) {
+  batch_->Delete(ExpiryKey(replica, due_us, key));
+}
+
+void ApplyBatch::PutChanges(ReplicaId replica, const internal::v1::ChangeRow& row) {
+  batch_->Put(ChangesKey(replica, row.stamp()), SealRecord(replica, row.SerializeAsString()));
+}
+
+void ApplyBatch::DeleteChanges(ReplicaId replica, uint64_t through_stamp) {
+  // From a key without suffix: see KindOfRecord in rocks.cc.
+  batch_->DeleteRange(RecordKey(replica, RecordKind::kChanges, ""),
+                      ChangesKey(replica, through_stamp) + '\0');
 }
 
 void ApplyBatch::PutMeta(ReplicaId replica, const internal::v1::ReplicaMeta& meta) {
@@ -105,7 +134,7 @@ void ApplyBatch::PutClusterState(ReplicaId replica, std::string_view state) {
 
 void ApplyBatch::Clear() {
   batch_->Clear();
-  versions_.clear();
+  values_.clear();
   applied_.clear();
   deleted_records_.clear();
   open_records_.clear();

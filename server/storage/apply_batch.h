@@ -45,6 +45,11 @@ class ApplyBatch {
 
   void PutValue(ReplicaId replica, std::string_view key, const NewValue& value);
   void DeleteValue(ReplicaId replica, std::string_view key);
+  // Rows of the index of due times.
+  void PutDueRow(ReplicaId replica, uint64_t due_us, std::string_view key);
+  void DeleteDueRow(ReplicaId replica, uint64_t due_us, std::string_view key);
+  void PutChanges(ReplicaId replica, const internal::v1::ChangeRow& row);
+  void DeleteChanges(ReplicaId replica, uint64_t through_stamp);
   void PutMeta(ReplicaId replica, const internal::v1::ReplicaMeta& meta);
   // In the order of their indexes, which are unique within a replica. The rows of a batch lie
   // together, since one record costs the store as much as all of them. Returns the row's record;
@@ -67,13 +72,20 @@ class ApplyBatch {
     uint64_t number = 0;  // the first row's index
     std::string rows{};   // a RequestRows, encoded
   };
+  // Where an envelope lies in the encoded batch. Without size: the key is deleted.
+  struct Place {
+    size_t offset = 0;
+    size_t size = 0;
+  };
+  // Empty: the key is deleted here. Nothing: it is not changed here. Lives until the next change.
+  [[nodiscard]] std::optional<std::string_view> EnvelopeOf(const std::string& record_key) const;
   void CloseRecord(ReplicaId replica, const OpenRecord& record);
   void CloseRecords();
 
   std::unique_ptr<rocksdb::WriteBatch> batch_;
   absl::btree_map<ReplicaId, OpenRecord> open_records_;
-  // Version of each key this batch changes, by record key; none: deleted.
-  absl::flat_hash_map<std::string, std::optional<Version>> versions_;
+  // Of each key this batch changes, by record key.
+  absl::flat_hash_map<std::string, Place> values_;
   FlushMarks::Indexes applied_;
   // Keys of deleted request records. They follow all else, since what goes in turns between the
   // newest rows and the oldest is searched for anew each time (rocks.cc).

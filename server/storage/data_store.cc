@@ -73,6 +73,21 @@ absl::StatusOr<Message> ParseRecord(std::string_view bytes, ReplicaId replica,
   return message;
 }
 
+absl::StatusOr<std::optional<StoredValue>> StoredIn(std::string_view bytes, ReplicaId replica,
+                                                    std::string_view key, size_t value_bytes_max) {
+  const auto envelope = DecodeEnvelope(bytes);
+  if (!envelope.ok()) {
+    return Locate(envelope.status(), replica, key);
+  }
+  const size_t size = envelope->value.size();
+  return StoredValue{.version = envelope->version,
+                     .value = std::string(size <= value_bytes_max ? envelope->value : ""),
+                     .expiry_us = envelope->expiry_us,
+                     .deleted = envelope->deleted,
+                     .follows = envelope->follows,
+                     .value_bytes = size};
+}
+
 class PageInMaking {
  public:
   explicit PageInMaking(const DataPageRequest* request) : request_(*request) {}
@@ -246,8 +261,8 @@ absl::StatusOr<std::optional<StoredValue>> DataStore::GetFromMemory(ReplicaId re
 }
 
 absl::StatusOr<std::optional<StoredValue>> DataStore::GetBy(const rocksdb::ReadOptions& options,
-                                                            ReplicaId replica,
-                                                            std::string_view key) const {
+                                                            ReplicaId replica, std::string_view key,
+                                                            size_t value_bytes_max) const {
   StopPerfCounting();
   rocksdb::PinnableSlice bytes;
   const rocksdb::Status status =
@@ -261,40 +276,42 @@ absl::StatusOr<std::optional<StoredValue>> DataStore::GetBy(const rocksdb::ReadO
   if (!status.ok()) {
     return Locate(StatusFromRocks(status, "read"), replica, key);
   }
-  const auto envelope = DecodeEnvelope(FromSlice(bytes));
-  if (!envelope.ok()) {
-    return Locate(envelope.status(), replica, key);
-  }
-  return StoredValue{.version = envelope->version,
-                     .value = std::string(envelope->value),
-                     .expiry_us = envelope->expiry_us,
-                     .deleted = envelope->deleted,
-                     .follows = envelope->follows};
+  return StoredIn(FromSlice(bytes), replica, key, value_bytes_max);
 }
 
-absl::StatusOr<std::optional<Version>> DataStore::GetVersion(ReplicaId replica,
-                                                             std::string_view key,
-                                                             const ApplyBatch& pending) const {
-  const std::string record_key = DataKey(replica, key);
-  const auto found = pending.versions_.find(record_key);
-  if (found != pending.versions_.end()) {
-    return found->second;
+absl::StatusOr<std::optional<StoredValue>> DataStore::GetBehind(ReplicaId replica,
+                                                                std::string_view key,
+                                                                const ApplyBatch& pending,
+                                                                size_t value_bytes_max) const {
+  const auto changed = pending.EnvelopeOf(DataKey(replica, key));
+  if (!changed) {
+    return GetBy(rocksdb::ReadOptions(), replica, key, value_bytes_max);
   }
-  // Not by Get, which copies the value: that may have megabytes, and nobody looks at it here.
-  rocksdb::PinnableSlice bytes;
-  const rocksdb::Status status =
-      db_->Get(rocksdb::ReadOptions(), db_->DefaultColumnFamily(), record_key, &bytes);
-  if (status.IsNotFound()) {
+  if (changed->empty()) {
     return std::nullopt;
   }
-  if (!status.ok()) {
-    return Locate(StatusFromRocks(status, "read"), replica, key);
+  return StoredIn(*changed, replica, key, value_bytes_max);
+}
+
+absl::StatusOr<DueRows> DataStore::ReadDueRows(ReplicaId replica, const DueQuery& query) const {
+  DueRows due;
+  RangeIterator it(db_.get(), RecordKindEnd(replica, RecordKind::kExpiry), rocksdb::ReadOptions());
+  for (it.Seek(ExpiryKey(replica, query.from_us, "")); it->Valid(); it->Next()) {
+    ByteReader row(it.key().substr(kRecordPrefixSize));
+    uint64_t due_us = 0;
+    if (!row.Read<8>(&due_us)) {
+      return absl::DataLossError(fmt::format("replica {}: a malformed due time", replica.value()));
+    }
+    if (due_us > query.through_us || due.rows.size() == query.rows_max) {
+      due.next_due_us = due_us;
+      break;
+    }
+    due.rows.push_back({.due_us = due_us, .key = std::string(row.rest())});
   }
-  const auto envelope = DecodeEnvelope(FromSlice(bytes));
-  if (!envelope.ok()) {
-    return Locate(envelope.status(), replica, key);
+  if (!it->status().ok()) {
+    return StatusFromRocks(it->status(), "read due times");
   }
-  return envelope->version;
+  return due;
 }
 
 absl::Status DataStore::Apply(ApplyBatch& batch) {
@@ -368,6 +385,37 @@ absl::StatusOr<DataPage> DataStore::ReadPage(const DataSnapshot& snapshot, Repli
   return page.Take();
 }
 
+absl::Status DataStore::ReadChanges(
+    const DataSnapshot& snapshot, ReplicaId replica, uint64_t after_stamp,
+    const std::function<bool(const internal::v1::ChangeRow&)>& take) const {
+  rocksdb::ReadOptions options;
+  options.snapshot = snapshot.snapshot_;
+  RangeIterator it(db_.get(), RecordKindEnd(replica, RecordKind::kChanges), options);
+  for (it.Seek(ChangesKey(replica, after_stamp) + '\0'); it->Valid(); it->Next()) {
+    const auto row = ParseRecord<internal::v1::ChangeRow>(it.value(), replica, "changes");
+    if (!row.ok() || !take(*row)) {
+      return row.status();
+    }
+  }
+  return StatusFromRocks(it->status(), "read changes");
+}
+
+absl::StatusOr<internal::v1::ReplicaMeta> DataStore::ReadMeta(const DataSnapshot& snapshot,
+                                                              ReplicaId replica) const {
+  rocksdb::ReadOptions options;
+  options.snapshot = snapshot.snapshot_;
+  std::string bytes;
+  const rocksdb::Status status =
+      db_->Get(options, RecordKey(replica, RecordKind::kMeta, kReplicaMetaName), &bytes);
+  if (status.IsNotFound()) {
+    return internal::v1::ReplicaMeta();
+  }
+  if (!status.ok()) {
+    return StatusFromRocks(status, "read the data store");
+  }
+  return ParseRecord<internal::v1::ReplicaMeta>(bytes, replica, "applied index");
+}
+
 absl::StatusOr<ReplicaChecksum> DataStore::Checksum(const DataSnapshot& snapshot,
                                                     ReplicaId replica) const {
   ChecksumProgress progress;
@@ -403,6 +451,9 @@ absl::Status DataStore::AddToChecksum(const DataSnapshot& snapshot, ReplicaId re
     AppendBigEndian64(&head, envelope->value.size());
     head.append(key);
     head.append(envelope->version.view());
+    if (envelope->expiry_us != 0) {  // versions that know no expiry sum up the others alike
+      AppendBigEndian64(&head, envelope->expiry_us);
+    }
     XXH3_64bits_update(state, head.data(), head.size());
     XXH3_64bits_update(state, envelope->value.data(), envelope->value.size());
     bytes += head.size() + envelope->value.size();

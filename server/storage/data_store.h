@@ -46,6 +46,17 @@ struct StoredValue {
   uint64_t expiry_us = 0;  // 0: never
   bool deleted = false;    // Envelope::deleted
   Version follows{};       // NewValue::follows
+  size_t value_bytes = 0;  // of DataStore::GetBehind: also where the value is left out
+};
+
+// The first rows of a replica's index of due times.
+struct DueRows {
+  struct Row {
+    uint64_t due_us = 0;
+    std::string key{};
+  };
+  std::vector<Row> rows;
+  uint64_t next_due_us = 0;  // of the row behind them; 0: there is none
 };
 
 // A row of the request memory as it lies in the store.
@@ -96,8 +107,8 @@ struct DataPage {
 };
 
 struct ReplicaChecksum {
-  // XXH3 over key, version and value of all keys in order, in parts (docs/formats.md): equal
-  // content, equal hash, on any node.
+  // XXH3 over key, version, expiry and value of all keys in order, in parts (docs/formats.md):
+  // equal content, equal hash, on any node.
   uint64_t hash = 0;
   uint64_t keys = 0;
 
@@ -131,10 +142,17 @@ class DataStore {
   // The same for threads that must not wait: UNAVAILABLE where it would take the disk.
   [[nodiscard]] absl::StatusOr<std::optional<StoredValue>> GetFromMemory(
       ReplicaId replica, std::string_view key) const;
-  // The version of `key` as it will be once `pending` is applied: for conditions within a batch.
-  [[nodiscard]] absl::StatusOr<std::optional<Version>> GetVersion(ReplicaId replica,
-                                                                  std::string_view key,
-                                                                  const ApplyBatch& pending) const;
+  // As it will be once `pending` is applied. A value of more than `value_bytes_max` is left out.
+  [[nodiscard]] absl::StatusOr<std::optional<StoredValue>> GetBehind(ReplicaId replica,
+                                                                     std::string_view key,
+                                                                     const ApplyBatch& pending,
+                                                                     size_t value_bytes_max) const;
+  struct DueQuery {
+    uint64_t from_us = 0;  // no row is earlier: traces of deleted ones need not be passed over
+    uint64_t through_us = 0;
+    size_t rows_max = 0;
+  };
+  [[nodiscard]] absl::StatusOr<DueRows> ReadDueRows(ReplicaId replica, const DueQuery& query) const;
 
   // All or nothing; visible on return, durable after the next flush. After an error nothing more
   // may be applied until the process restarts: the caller stops applying, for all replicas.
@@ -143,6 +161,12 @@ class DataStore {
   [[nodiscard]] DataSnapshot Snapshot() const;
   [[nodiscard]] absl::StatusOr<DataPage> ReadPage(const DataSnapshot& snapshot, ReplicaId replica,
                                                   const DataPageRequest& request) const;
+  // Shows `take` the rows behind that stamp, in their order, until it returns false.
+  absl::Status ReadChanges(const DataSnapshot& snapshot, ReplicaId replica, uint64_t after_stamp,
+                           const std::function<bool(const internal::v1::ChangeRow&)>& take) const;
+  // As LoadMeta; an empty one where there is none.
+  [[nodiscard]] absl::StatusOr<internal::v1::ReplicaMeta> ReadMeta(const DataSnapshot& snapshot,
+                                                                   ReplicaId replica) const;
   // Reads the whole replica: background loop.
   [[nodiscard]] absl::StatusOr<ReplicaChecksum> Checksum(const DataSnapshot& snapshot,
                                                          ReplicaId replica) const;
@@ -190,7 +214,8 @@ class DataStore {
 
  private:
   [[nodiscard]] absl::StatusOr<std::optional<StoredValue>> GetBy(
-      const rocksdb::ReadOptions& options, ReplicaId replica, std::string_view key) const;
+      const rocksdb::ReadOptions& options, ReplicaId replica, std::string_view key,
+      size_t value_bytes_max = SIZE_MAX) const;
   DataStore() = default;
   absl::Status CheckFormat(const std::string& path);
   absl::Status WriteFormat(const std::string& key, const std::string& format,

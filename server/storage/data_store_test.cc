@@ -148,10 +148,10 @@ TEST_F(DataStoreTest, VersionSeesThePendingBatch) {
   ApplyBatch batch;
   batch.PutValue(kReplica, "new", {.version = Version::Make(1, 6), .value = "y"});
   batch.DeleteValue(kReplica, "gone");
-  EXPECT_EQ(store_->GetVersion(kReplica, "stored", batch).value(), Version::Make(1, 5));
-  EXPECT_EQ(store_->GetVersion(kReplica, "new", batch).value(), Version::Make(1, 6));
-  EXPECT_EQ(store_->GetVersion(kReplica, "gone", batch).value(), std::nullopt);
-  EXPECT_EQ(store_->GetVersion(kReplica, "never", batch).value(), std::nullopt);
+  EXPECT_EQ(store_->GetBehind(kReplica, "stored", batch, 0).value()->version, Version::Make(1, 5));
+  EXPECT_EQ(store_->GetBehind(kReplica, "new", batch, 0).value()->version, Version::Make(1, 6));
+  EXPECT_FALSE(store_->GetBehind(kReplica, "gone", batch, 0).value().has_value());
+  EXPECT_FALSE(store_->GetBehind(kReplica, "never", batch, 0).value().has_value());
 }
 
 TEST_F(DataStoreTest, ClusterStateIsKept) {

@@ -15,7 +15,7 @@ namespace quorate {
 // Views point into the caller's bytes (encoding) or the decoded record (decoding).
 struct Envelope {
   Version version{};
-  // Microseconds since the epoch; 0: never.
+  // In microseconds: of the group's time, and in quorum keyspaces since 1970. 0: never.
   uint64_t expiry_us = 0;
   // The routing key's hash (server/placement/routing_key.h), so that a split need not know the
   // keyspace's routing rule.

@@ -49,6 +49,19 @@ std::string DedupKey(ReplicaId replica, uint64_t log_index) {
   return key;
 }
 
+std::string ChangesKey(ReplicaId replica, uint64_t stamp) {
+  std::string key = Prefix(replica, RecordKind::kChanges, 8);
+  AppendBigEndian64(&key, stamp);
+  return key;
+}
+
+std::string ExpiryKey(ReplicaId replica, uint64_t due_us, std::string_view key) {
+  std::string record = Prefix(replica, RecordKind::kExpiry, 8 + key.size());
+  AppendBigEndian64(&record, due_us);
+  record.append(key);
+  return record;
+}
+
 std::string RecordKindEnd(ReplicaId replica, RecordKind kind) {
   return Prefix(replica, static_cast<int>(kind) + 1, 0);
 }
@@ -68,7 +81,7 @@ std::optional<ParsedRecordKey> ParseRecordKey(std::string_view key) {
     return std::nullopt;
   }
   const auto kind = static_cast<unsigned char>(key[8]);
-  if (kind < static_cast<int>(RecordKind::kMeta) || kind > static_cast<int>(RecordKind::kHistory)) {
+  if (kind < static_cast<int>(RecordKind::kMeta) || kind > static_cast<int>(RecordKind::kExpiry)) {
     return std::nullopt;
   }
   return ParsedRecordKey{.replica = ReplicaId(LoadBigEndian64(key)),

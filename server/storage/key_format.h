@@ -28,10 +28,11 @@ namespace quorate {
 enum class RecordKind : uint8_t {
   kMeta = 1,     // suffix: a name; applied index, cluster state
   kData = 2,     // suffix: the user's key; in key order
-  kChanges = 3,  // suffix: version; reserved for watch
+  kChanges = 3,  // suffix: stamp; what one log entry changed
   kDedup = 4,    // suffix: log index; the request memory
   kLease = 5,    // reserved
   kHistory = 6,  // suffix: key, descending version; reserved
+  kExpiry = 7,   // suffix: due time, the user's key; no content
 };
 
 // Kinds of records of a group in the log store. Values are on disk.
@@ -56,6 +57,8 @@ void AppendBigEndian64(std::string* out, uint64_t value);
 // Of a value.
 [[nodiscard]] std::string DataKey(ReplicaId replica, std::string_view key);
 [[nodiscard]] std::string DedupKey(ReplicaId replica, uint64_t log_index);
+[[nodiscard]] std::string ChangesKey(ReplicaId replica, uint64_t stamp);
+[[nodiscard]] std::string ExpiryKey(ReplicaId replica, uint64_t due_us, std::string_view key);
 // First key behind all records of that kind, or of the replica.
 [[nodiscard]] std::string RecordKindEnd(ReplicaId replica, RecordKind kind);
 [[nodiscard]] std::string ReplicaBegin(ReplicaId replica);

@@ -28,12 +28,14 @@ absl::StatusOr<std::string_view> ContentOf(RecordKind kind, ReplicaId replica,
       }
       return value;
     case RecordKind::kMeta:
+    case RecordKind::kChanges:
     case RecordKind::kDedup:
       if (!CheckAndStripChecksum(&value, replica.value())) {
         return absl::DataLossError("damaged record");
       }
       return value;
-    case RecordKind::kChanges:
+    case RecordKind::kExpiry:
+      return value;
     case RecordKind::kLease:
     case RecordKind::kHistory:
       break;

@@ -66,6 +66,19 @@ class LargeValuesApartFactory final : public rocksdb::FlushBlockBySizePolicyFact
   }
 };
 
+// What the keys of one replica's records of one kind begin with. RocksDB confuses its hints for
+// keys with those for range deletions, so these must begin at keys that have none: without suffix.
+class KindOfRecord final : public rocksdb::SliceTransform {
+ public:
+  [[nodiscard]] const char* Name() const override { return "quorate.KindOfRecord"; }
+  [[nodiscard]] bool InDomain(const rocksdb::Slice& key) const override {
+    return key.size() > kRecordPrefixSize;
+  }
+  [[nodiscard]] rocksdb::Slice Transform(const rocksdb::Slice& key) const override {
+    return {key.data(), kRecordPrefixSize};
+  }
+};
+
 rocksdb::BlockBasedTableOptions TableOptions() {
   rocksdb::BlockBasedTableOptions table;
   table.checksum = rocksdb::kXXH3;
@@ -177,10 +190,8 @@ rocksdb::Options DataRocksOptions(const StoreOptions& options,
   rocks.max_write_buffer_number = 3;
   // Request rows and applied indexes are each written in the order of their keys, but in turns with
   // values. Where each kind of a replica's records was last inserted is remembered, which spares
-  // most of the search. RocksDB confuses the hints of keys with those of range deletions: these
-  // must begin at keys shorter than this prefix, as ReplicaBegin is.
-  rocks.memtable_insert_with_hint_prefix_extractor.reset(
-      rocksdb::NewFixedPrefixTransform(kRecordPrefixSize));
+  // most of the search.
+  rocks.memtable_insert_with_hint_prefix_extractor = std::make_shared<KindOfRecord>();
   rocks.bottommost_compression = rocksdb::kZSTD;
   rocksdb::BlockBasedTableOptions table = TableOptions();
   table.block_cache = std::move(cache);

@@ -68,7 +68,10 @@ absl::Status StagedSnapshot::AddRecord(uint64_t kind, std::string_view suffix,
     }
     return Write(key, content);
   }
-  if (known != RecordKind::kMeta && known != RecordKind::kDedup) {
+  if (known == RecordKind::kExpiry) {
+    return Write(key, content);
+  }
+  if (known != RecordKind::kMeta && known != RecordKind::kChanges && known != RecordKind::kDedup) {
     return NoSnapshot(fmt::format("a record of unknown kind {}", kind));
   }
   std::string sealed(content);

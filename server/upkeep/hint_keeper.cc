@@ -6,6 +6,7 @@
 
 #include "server/cluster/state/replica_specs.h"
 #include "server/quorum/hint_records.h"
+#include "server/quorum/operation_parts.h"
 #include "server/quorum/owner_line.h"
 #include "server/quorum/owner_round.h"
 #include "server/quorum/quorum_view.h"
@@ -162,13 +163,12 @@ void HintKeeper::Bring(kv::v1::ScanEntry entry, bool deleted) {
     OnBrought(entry.key(), entry.version(), keyspace_id, /*all=*/late);
     return;
   }
-  OwnerRequest request;
-  internal::v1::MergeCommand& merge = *request.mutable_merge();
-  merge.set_key(entry.key().substr(kHintPrefixBytes));
-  merge.set_value(std::move(*entry.mutable_value()));
-  merge.set_version(entry.version());
-  merge.set_deleted(deleted);
-  merge.set_siblings(partition.siblings);
+  OwnerRequest request = MergeOf({.key = entry.key().substr(kHintPrefixBytes),
+                                  .value = std::move(*entry.mutable_value()),
+                                  .deleted = deleted,
+                                  .siblings = partition.siblings,
+                                  .expiry_us = entry.expiry_us()},
+                                 *version);
   ++pass_->open;
   const auto enough = [version = *version, asked](const OwnerVoices& voices) {
     return static_cast<size_t>(

@@ -214,6 +214,7 @@ void OwnerStream::Merge(const SharedTask& task, ReadPageResponse page) {
     merge.set_version(std::move(*entry.mutable_version()));
     merge.set_deleted(
         std::binary_search(page.deleted().begin(), page.deleted().end(), static_cast<uint32_t>(i)));
+    merge.set_expiry_us(entry.expiry_us());
     merge.set_siblings(task->siblings);
     merge.set_placement_epoch(task->epoch);
   }

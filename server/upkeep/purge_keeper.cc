@@ -90,7 +90,8 @@ bool PurgeKeeper::Look(const ClusterView& view, const kv::v1::Keyspace& keyspace
       if (keyspace.purge_floor() > owned.floor) {
         continue;  // they are about to go
       }
-      if (!owned.left && marks->second == owned.deletions) {
+      if (!owned.left && marks->second == owned.deletions &&
+          owned.expiry_us > StampToMicros(FloorNow())) {
         owned.since.reset();
       } else {
         owned.since = owned.since.value_or(now);
@@ -210,9 +211,19 @@ void PurgeKeeper::OnPage(absl::StatusOr<PageAnswer> page) {
     return;
   }
   internal::v1::Command command;
-  for (const uint32_t position : page->deleted) {
+  for (uint32_t position = 0; position < page->entries.size(); ++position) {
     const kv::v1::ScanEntry& mark = page->entries[position];
-    if (LatestStampIn(mark.version(), mark.value(), pass_->siblings) > pass_->floor) {
+    const bool deleted = std::binary_search(page->deleted.begin(), page->deleted.end(), position);
+    if (!deleted && mark.expiry_us() == 0) {
+      continue;
+    }
+    // Not by this node's clock too: it would keep what the other owners have removed.
+    if (!deleted && mark.expiry_us() > StampToMicros(pass_->floor)) {
+      pass_->expiry_us = std::min(pass_->expiry_us, mark.expiry_us());
+      continue;
+    }
+    const uint64_t stamp = LatestStampIn(mark.version(), mark.value(), pass_->siblings);
+    if (stamp > pass_->floor) {
       pass_->left = true;
       continue;
     }
@@ -255,6 +266,7 @@ void PurgeKeeper::EndPass(bool complete) {
     owned->second.floor = pass->floor;
     owned->second.deletions = pass->deletions;
     owned->second.left = pass->left;
+    owned->second.expiry_us = pass->expiry_us;
     owned->second.since.reset();
     BeginPass();
   }

@@ -42,6 +42,8 @@ struct PurgeOptions {
 // A node that is down holds it up, for however long; one that was given up does not (kvctl node
 // remove).
 //
+// A value that expired before F counts as the mark of its own deletion.
+//
 // Each node says when it has marks to remove; the leader of the meta group begins.
 //
 // Owned by the node. Control loop, but for what says otherwise.
@@ -70,6 +72,7 @@ class PurgeKeeper : public EnvelopeReceiver {
     uint64_t floor = 0;                    // marks up to there are gone
     uint64_t deletions = 0;                // ReplicaFigures::deletions when they went
     bool left = false;                     // there were younger ones
+    uint64_t expiry_us = UINT64_MAX;       // the first of the values that were left to expire
     MonotonicTime tried{};                 // when the last pass began
     uint64_t stored_now = 0;               // ReplicaFigures::deletions as of the last look
     std::optional<MonotonicTime> since{};  // there is something to remove
@@ -82,6 +85,7 @@ class PurgeKeeper : public EnvelopeReceiver {
     bool siblings = false;
     uint64_t deletions = 0;
     bool left = false;
+    uint64_t expiry_us = UINT64_MAX;
     std::string begin{};
   };
 

@@ -31,21 +31,21 @@ def place_of(process):
     return ""
 
 
-def speaker_at(port, proxy_port):
-    """Beside which node the process runs that connected from there."""
-    here, there = f"0100007F:{port:04X}", f"0100007F:{proxy_port:04X}"
-    found = None
+def find_speakers():
+    """(port, port that it is connected to) → beside which node the process runs, for all connections there are."""
+    sockets = {}
     for table in ("tcp", "tcp6"):  # gRPC's sockets speak IPv4 as IPv6 does
         with contextlib.suppress(FileNotFoundError), open(f"/proc/net/{table}", encoding="ascii") as connections:
-            found = found or next((words[9] for words in map(str.split, connections)
-                                   if words[1].endswith(here) and words[2].endswith(there)), None)
+            for words in map(str.split, connections):
+                if words[1][-13:-4] == words[2][-13:-4] == "0100007F:":
+                    sockets[int(words[1][-4:], 16), int(words[2][-4:], 16)] = f"socket:[{words[9]}]"
+    places = {}
     for process in glob.glob("/proc/[0-9]*"):
         place = place_of(process)
         for file in glob.glob(f"{process}/fd/*") if place else ():
             with contextlib.suppress(OSError):
-                if os.readlink(file) == f"socket:[{found}]":
-                    return place
-    return ""
+                places[os.readlink(file)] = place
+    return {ports: places.get(name, "") for ports, name in sockets.items()}
 
 
 class Network:
@@ -55,6 +55,8 @@ class Network:
         self.faults = collections.Counter()  # (what, speaker, listener) → how many nemeses do that now
         self.changing = threading.Lock()  # them; the proxies only look
         self.held_back = collections.Counter()  # listener → chunks
+        self.speakers, self.speakers_until = {}, 0
+        self.tasks = set()  # the loop holds them weakly
         self.loop = asyncio.new_event_loop()
         threading.Thread(target=self.loop.run_forever, daemon=True).start()
 
@@ -64,8 +66,18 @@ class Network:
         server = asyncio.run_coroutine_threadsafe(asyncio.start_server(connected, "127.0.0.1", 0), self.loop).result()
         return server.sockets[0].getsockname()[1]
 
+    def speaker_at(self, *ports):
+        """One look serves all connections that wait. With one for each, those that give up meanwhile and connect
+        again keep the proxies busy for ever."""
+        if ports not in self.speakers or self.loop.time() > self.speakers_until:
+            self.speakers = find_speakers()
+            self.speakers_until = self.loop.time() + 1  # ports are given anew
+        return self.speakers.pop(ports, "")
+
     async def connected(self, listener, port, reader, writer):
-        speaker = speaker_at(writer.get_extra_info("peername")[1], writer.get_extra_info("sockname")[1])
+        self.tasks.add(asyncio.current_task())
+        asyncio.current_task().add_done_callback(self.tasks.discard)
+        speaker = self.speaker_at(writer.get_extra_info("peername")[1], writer.get_extra_info("sockname")[1])
         await self.until_heard(speaker, listener)
         with contextlib.closing(writer):
             try:

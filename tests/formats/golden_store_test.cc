@@ -69,7 +69,13 @@ TEST_P(GoldenStoreTest, DataOpens) {
   EXPECT_EQ((*value)->version, kVersion);
   EXPECT_EQ((*value)->value, "value");
   EXPECT_EQ((*value)->expiry_us, 12u);
+  // The sum covers an expiry, which no node of these formats ever stored. Without, it is theirs.
+  const ReplicaChecksum with_expiry = (*store)->Checksum((*store)->Snapshot(), kReplica).value();
+  ApplyBatch batch;
+  batch.PutValue(kReplica, "key", {.version = kVersion, .value = "value"});
+  ASSERT_TRUE((*store)->Apply(batch).ok());
   const ReplicaChecksum checksum = (*store)->Checksum((*store)->Snapshot(), kReplica).value();
+  EXPECT_NE(with_expiry, checksum);
   EXPECT_EQ(checksum.keys, 2u);
   EXPECT_EQ(checksum.hash, 0x49088575a73ec65cu);
   EXPECT_EQ((*store)->LoadMeta(kReplica).value()->applied_index(), 3u);

@@ -61,7 +61,7 @@ class Replica {
                             .kind = raft::EntryKind::kCommand,
                             .payload = std::make_shared<const std::string>(payload)};
     const internal::v1::Command* const command = state_.Decode(entry, nullptr);
-    if (command != nullptr && ReplicaState::ReadsValues(*command)) {
+    if (command != nullptr && ReplicaState::NeedsEmptyBatch(*command)) {
       batch_.Clear();  // as the apply loop does, by writing it
     }
     const std::string meta = state_.meta().SerializeAsString();

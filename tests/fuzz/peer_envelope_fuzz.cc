@@ -57,6 +57,8 @@ class Receiver final : public EnvelopeReceiver {
                       .policies = this,
                       .purges = this,
                       .checks = this,
+                      .changes = this,
+                      .requests = this,
                       .control = this});
   }
   ~Receiver() override { messenger_.Stop(); }

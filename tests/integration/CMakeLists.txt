@@ -1,5 +1,5 @@
 # Real processes on loopback. The tests are Python's unittest, with nothing beyond the standard
-# library, and take the programs from QUORATE_BIN.
+# library unless they say GRPC, and take the programs from QUORATE_BIN.
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
 quorate_binary(integration_probe SOURCES probe_grpc.cc
@@ -20,16 +20,20 @@ quorate_binary(history_load
 quorate_binary(flood_grpc SOURCES flood_grpc.cc
   DEPENDS quorate_proto_kv_service quorate_errors gRPC::grpc++ fmt::fmt Threads::Threads)
 
-# quorate_python_test(NAME [ALONE] [SECONDS s]): ALONE is for what measures, or needs all of the machine. SECONDS is said
-# of long ones, which begin first.
+# quorate_python_test(NAME [ALONE] [GRPC] [SECONDS s]): ALONE is for what measures, or needs all of the machine.
+# SECONDS is said of long ones, which begin first. GRPC: it imports python3-grpcio, which only Debian's own Python finds.
 function(quorate_python_test name)
-  cmake_parse_arguments(ARG "ALONE" "SECONDS" "" ${ARGN})
+  cmake_parse_arguments(ARG "ALONE;GRPC" "SECONDS" "" ${ARGN})
   quorate_refuse_unknown(${name} ${ARG_UNPARSED_ARGUMENTS})
   if(NOT ARG_SECONDS)
     set(ARG_SECONDS 10)
   endif()
+  set(python ${Python3_EXECUTABLE})
+  if(ARG_GRPC)
+    set(python /usr/bin/python3)
+  endif()
   add_test(NAME integration.${name}
-    COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}.py)
+    COMMAND ${python} -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}.py)
   set_tests_properties(integration.${name} PROPERTIES
     LABELS integration TIMEOUT 1800 RUN_SERIAL ${ARG_ALONE} COST ${ARG_SECONDS}
     ENVIRONMENT QUORATE_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
@@ -37,13 +41,18 @@ endfunction()
 
 quorate_python_test(startup_test)
 quorate_python_test(cluster_recover_test SECONDS 30)
+quorate_python_test(any_node_test GRPC)
 quorate_python_test(completion_test)
 quorate_python_test(data_test)
 quorate_python_test(demo_test)
+quorate_python_test(expiry_test SECONDS 20)
 quorate_python_test(faults_test SECONDS 150)
 quorate_python_test(history_test)
+quorate_python_test(http_data_test SECONDS 30)
 quorate_python_test(kvctl_test)
+quorate_python_test(kvctl_watch_test SECONDS 20)
 quorate_python_test(kvbench_test ALONE)
+quorate_python_test(languages_test GRPC SECONDS 50)
 quorate_python_test(links_test SECONDS 55)
 quorate_python_test(many_groups_test ALONE)
 quorate_python_test(metrics_test)
@@ -52,11 +61,13 @@ quorate_python_test(nemeses_test)
 quorate_python_test(policy_test)
 quorate_python_test(recover_test)
 quorate_python_test(recovery_test)
+quorate_python_test(released_test SECONDS 70)
 quorate_python_test(repair_test SECONDS 35)
 quorate_python_test(sigkill_test SECONDS 70)
 quorate_python_test(sigstop_test SECONDS 50)
 quorate_python_test(snapshot_test)
 quorate_python_test(tasks_test SECONDS 30)
+quorate_python_test(watch_http_test)
 quorate_python_test(threads_test ALONE)
 # Of all programs that use gRPC these are the ones that the thread sanitizer watches.
 set_tests_properties(integration.threads_test PROPERTIES LABELS "integration;tsan")

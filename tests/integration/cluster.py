@@ -128,6 +128,7 @@ class Node:
 
     host = "127.0.0.1"
     disk = None  # of its own (tests/faults/disks.py)
+    programs = None  # another folder than BIN to take kvd from
 
     def __init__(self, folder, name):
         self.name = name
@@ -149,8 +150,9 @@ class Node:
         return f"{self.host}:{self.peer_port}"
 
     def command(self, *more):
-        command = [os.path.join(BIN, "kvd"), "--data-dir", self.data_dir, "--listen", f"{self.host}:{self.port}",
-                   "--http", f"{self.host}:{self.http_port}", "--peer-listen", f"{self.host}:{self.peer_port}"]
+        command = [os.path.join(self.programs or BIN, "kvd"), "--data-dir", self.data_dir,
+                   "--listen", f"{self.host}:{self.port}", "--http", f"{self.host}:{self.http_port}",
+                   "--peer-listen", f"{self.host}:{self.peer_port}"]
         if self.join:
             command += ["--join", ",".join(self.join)]
         return command + list(more)
@@ -208,6 +210,8 @@ class Node:
 class Cluster:
     """Nodes that join each other. Use as a context."""
 
+    programs = None  # another folder than BIN to take kvctl from
+
     def __init__(self, nodes=3):
         self.folder = tempfile.mkdtemp(prefix="quorate-test-")
         self.nodes = [Node(self.folder, f"node-{i + 1}") for i in range(nodes)]
@@ -248,7 +252,7 @@ class Cluster:
 
     def kvctl_command(self, *words, endpoints=None, timeout=20, output="json"):
         addresses = ",".join(node.address for node in endpoints or self.nodes)
-        return [os.path.join(BIN, "kvctl"), "--endpoints", addresses, "--output", output,
+        return [os.path.join(self.programs or BIN, "kvctl"), "--endpoints", addresses, "--output", output,
                 "--timeout", f"{timeout}s", *words]
 
     def kvctl(self, *words, endpoints=None, timeout=None, output="json", stdin=b""):

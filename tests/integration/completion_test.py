@@ -99,7 +99,7 @@ class CompletionTest(ClusterTest):
                 ("kvctl --endpoints " + self.cluster.nodes[0].address + " get c", ["carts"]),
                 ("kvctl get --output js", ["json", "jsonl"]),
                 ("kvctl get --output=js", [value + "json", value + "jsonl"]),
-                ("kvctl put orders k --if", ["--if-absent", "--if-version"]),
+                ("kvctl put orders k --if", ["--if-absent", "--if-present", "--if-value", "--if-version"]),
                 ("kvctl partition list orders --node ", ["1"]),
                 ("kvctl completion ", ["bash", "fish", "zsh"]),
         ):

@@ -130,12 +130,19 @@ struct Counts {
   }
 };
 
+// A request that says it was routed is refused by who does not lead, not passed on. No placement is
+// newer than this one.
+void SetHeader(const std::string& keyspace, kv::v1::RequestHeader* header) {
+  header->set_keyspace(keyspace);
+  header->set_placement_epoch(UINT64_MAX);
+}
+
 // Routing keys of partitions that the node leads.
 std::vector<std::string> LedTags(KeyValue::Stub* stub, const std::string& keyspace) {
   std::vector<std::string> led;
   for (int tag = 0; tag < 64; ++tag) {
     kv::v1::PutRequest request;
-    request.mutable_header()->set_keyspace(keyspace);
+    SetHeader(keyspace, request.mutable_header());
     request.set_key(fmt::format("{{t{}}}probe", tag));
     grpc::ClientContext context;
     SetDeadline(&context);
@@ -212,7 +219,7 @@ class Load {
     for (uint64_t i = 0; i < options_["scans"]; ++i) {
       auto scan = std::make_unique<StalledScan>();
       kv::v1::ScanRequest request;
-      request.mutable_header()->set_keyspace(keyspace_);
+      SetHeader(keyspace_, request.mutable_header());
       scan->reader = stubs_[i % kChannels]->Scan(&scan->context, request);
       scans_.push_back(std::move(scan));
     }
@@ -245,7 +252,7 @@ class Load {
       operation->key =
           fmt::format("{{{}}}{}-{}", tags_[counts_.sent % tags_.size()], name_, counts_.sent);
       kv::v1::PutRequest request;
-      request.mutable_header()->set_keyspace(keyspace_);
+      SetHeader(keyspace_, request.mutable_header());
       request.set_key(operation->key);
       request.set_value(ValueOf(operation->key, options_["value_bytes"]));
       operation->put_reader = stub.AsyncPut(&operation->context, request, &queue_);
@@ -254,7 +261,7 @@ class Load {
     }
     operation->key = acknowledged_[counts_.sent * 7919 % acknowledged_.size()];
     kv::v1::GetRequest request;
-    request.mutable_header()->set_keyspace(keyspace_);
+    SetHeader(keyspace_, request.mutable_header());
     request.set_key(operation->key);
     operation->get_reader = stub.AsyncGet(&operation->context, request, &queue_);
     operation->get_reader->Finish(&operation->got, &operation->status, operation);
@@ -343,7 +350,7 @@ class Verifier {
 
   void Check(const std::string& key, size_t bytes) {
     kv::v1::GetRequest request;
-    request.mutable_header()->set_keyspace(keyspace_);
+    SetHeader(keyspace_, request.mutable_header());
     request.set_key(key);
     for (int attempt = 0; attempt < 300; ++attempt) {
       grpc::ClientContext context;

@@ -62,6 +62,39 @@ class KvbenchTest(ClusterTest):
         self.assertEqual(set(stored), keys)
         self.assertIn("v" * 9, stored.values())
 
+    def test_with_passed_another_node_is_asked(self):
+        def passed():
+            return sum(float(line.split()[-1]) for node in self.cluster.nodes
+                       for line in node.get("/metrics")[1].splitlines()
+                       if line.startswith("quorate_requests_passed_total"))
+
+        def nearly_all_are_passed():
+            before = passed()
+            loaded = self.on_quorate("load", "--passed")
+            return loaded.code == DONE and passed() - before > 0.9 * KEYS
+        wait_until(nearly_all_are_passed, PATIENCE_S, "the puts are passed on")
+
+    def test_what_is_put_with_a_ttl_expires(self):
+        self.cluster.create_keyspace("brief", "--partitions", "1")
+        wait_until(lambda: self.on_quorate("load", "--keyspace", "brief", "--ttl", "1ms").code == DONE,
+                   PATIENCE_S, "all keys are written")
+        wait_until(lambda: not self.cluster.export("brief"), PATIENCE_S, "all keys are gone")
+
+    def test_watchers_hear_of_the_puts(self):
+        self.cluster.create_keyspace("watched", "--partitions", "1")
+
+        def heard(watchers, watch):
+            figures = self.short_run("put", "--keyspace", "watched", "--watchers", str(watchers), "--watch", watch)
+            self.assertGreater(figures["server_memory_bytes"], 0)
+            self.assertLessEqual(figures["event_p50_us"], figures["event_p99_us"])
+            # Not all are early, so events are paired with their writes.
+            return figures["events"] > figures["events_early"] and round(figures["events"] / figures["operations"])
+        wait_until(lambda: heard(3, "all") == 3, PATIENCE_S, "each put is three events")
+        wait_until(lambda: heard(KEYS, "own") == 1, PATIENCE_S, "each put is one event")
+        result = self.on_quorate("run", "--operation", "put", "--watchers", "1")
+        self.assert_code(REFUSED, result)
+        self.assertIn("one partition", result.errors)
+
     def test_reading_what_was_never_loaded_fails(self):
         self.cluster.create_keyspace("empty")
         result = self.on_quorate("run", "--operation", "get", "--keyspace", "empty", "--warm-up",

@@ -40,6 +40,7 @@ COMMANDS = {
     "get": ["get", "t", "a,\"b\"\n{tag}"],
     "del": ["del", "t", "none"],
     "incr": ["incr", "t", "zz/counter"],
+    "touch": ["touch", "t", "k", "--ttl", "never"],
     "scan": ["scan", "t"],
     "import": ["import", "t", "FOLDER/records.jsonl"],
     "export": ["export", "t"],
@@ -48,10 +49,10 @@ COMMANDS = {
 # Print one text whatever the format; help prints JSON where JSON is asked for.
 TEXTS = {"man": ["man"], "completion": ["completion", "bash"], "help": ["help", "put"]}
 # Tested where what they need is: demo_test.py, data_test.py, move_test.py,
-# policy_test.py, repair_test.py, tasks_test.py, cluster_recover_test.py.
+# policy_test.py, repair_test.py, tasks_test.py, cluster_recover_test.py, kvctl_watch_test.py.
 ELSEWHERE = {"demo", "batch", "partition move", "partition recover",
              "partition transfer-leader", "node drain", "node remove", "repair run", "repair status",
-             "conflicts", "tasks", "cluster recover"}
+             "conflicts", "tasks", "cluster recover", "watch", "lock"}
 # One object a line under json, too.
 STREAMS = {"scan", "export"}
 # Values of any bytes: a cell may hold a tab or a line end under plain, table and raw.
@@ -215,6 +216,13 @@ class KvctlTest(ClusterTest):
         broken = self.kvctl_run("get", "ctx", **here)
         self.assertEqual(broken.code, USAGE)
         self.assertRegex(broken.errors, r"other\.toml:\d+: context\.bad\.timeout: 'soon' is not")
+
+    def test_a_misspelt_choice_in_a_variable_is_refused(self):
+        words = ["keyspace", "create", "misspelt", "--replicas", "1", "--dry-run"]
+        refused = self.kvctl_run(*words, KVCTL_DURABILITY="bufered")
+        self.assertEqual(refused.code, USAGE)
+        self.assertIn("bufered", refused.errors)
+        self.assertEqual(self.kvctl_run(*words, "--durability", "buffered", KVCTL_DURABILITY="bufered").code, DONE)
 
     def test_interrupted_is_130_for_shells(self):
         with socket.socket() as silent:

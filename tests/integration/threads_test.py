@@ -1,8 +1,11 @@
-"""A cluster with much going on at the same time: writers, readers, scans, scrapes, keyspaces that
-come and go, a node that stops and returns. All processes must end as told, by themselves and with
-exit code 0. What it is for is the thread sanitizer: a race ends the process that ran it, and the
-report is in its log."""
+"""A cluster with much going on at the same time: writers, readers, scans, a watch, scrapes,
+keyspaces that come and go, a node that stops and returns. All processes must end as told, by
+themselves and with exit code 0.
 
+What it is for is the thread sanitizer: a race ends the process that ran it, and the report is in
+its log."""
+
+import os
 import subprocess
 import time
 
@@ -19,6 +22,7 @@ class ThreadsTest(ClusterTest):
         nodes = self.new_cluster()
         nodes.start_and_init()
         nodes.create_keyspace("t")
+        watch, events = self.watch(nodes)
         load = subprocess.Popen(
             nodes.kvctl_command("load", "t", "--seconds", str(LOAD_S), "--clients", str(CLIENTS)),
             stdout=subprocess.PIPE, stderr=subprocess.PIPE)
@@ -28,12 +32,24 @@ class ThreadsTest(ClusterTest):
         finally:
             load.kill()
         self.assertEqual(load.returncode, DONE, output[-800:] + errors[-800:])
+        self.assertIsNone(watch.poll(), "the watch has ended")
+        cluster.wait_until(lambda: os.path.getsize(events) > 1000, cluster.PATIENCE_S, "the watch tells of the load")
         for node in nodes.nodes:
             self.assertIsNone(node.process.poll(), f"{node.name} ended before it was told to")
         for node in nodes.nodes:
             code, seconds = node.stop()
             print(f"{node.name} ended after {seconds:.2f} s")
             self.assertEqual(code, 0)
+
+    def watch(self, nodes):
+        """(process, where it writes); it is still open when the nodes stop."""
+        path = os.path.join(nodes.folder, "events")
+        command = nodes.kvctl_command("watch", "t", output="jsonl", timeout=cluster.PATIENCE_S)
+        with open(path, "wb") as events:
+            process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=events)
+        self.addCleanup(process.wait)
+        self.addCleanup(process.kill)
+        return process, path
 
     def disturb(self, nodes, until):
         rounds = 0

@@ -122,6 +122,7 @@ class SimDisk {
   void SetSlowness(double times) { slowness_ = times; }
   // Each fsync of a write-ahead log takes this much more.
   void SetExtraLogSync(Duration extra) { extra_log_sync_ = extra; }
+  [[nodiscard]] bool slowed() const { return slowness_ > 1 || extra_log_sync_ > Duration(0); }
   // Of what does not change the disk.
   void CountRead(size_t bytes);
 

@@ -1,6 +1,9 @@
 #include "tests/sim/sim_env.h"
 
 #include <rocksdb/cache.h>
+#if __has_include(<rocksdb/advanced_cache.h>)
+#include <rocksdb/advanced_cache.h>  // from RocksDB 8 on the methods of Cache are here
+#endif
 #include <rocksdb/table.h>
 
 #include <cstring>

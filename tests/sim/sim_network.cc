@@ -433,6 +433,11 @@ void SimNetwork::Port::Send(const std::string& address, std::string bytes) {
       });
 }
 
+PeerNetwork::Way SimNetwork::Port::WayTo(const std::string& address) const {
+  return {.queued_bytes = network_->LinkOf(address_, network_->NumberOf(address)).queue_bytes,
+          .broken = !network_->IsUp(address)};
+}
+
 void SimNetwork::Port::SetReceiver(Receiver receiver) {
   receiver_ = receiver ? std::make_shared<Receiver>(std::move(receiver)) : nullptr;
 }

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <cstdint>
 #include <cstdio>
 #include <cstdlib>
 #include <ctime>
@@ -14,9 +15,13 @@ namespace quorate::sim {
 namespace {
 
 constexpr int kRealWaitSecondsMax = 20;
+constexpr int kSlicesPerSecond = 100;
+constexpr int64_t kSecondNs = 1'000'000'000;
 
 thread_local bool t_simulation_thread = false;
 thread_local bool t_helping = false;
+// Of real waits, since anything last happened.
+thread_local int t_idle_slices = 0;
 
 std::vector<WaitHelper*>& Helpers() {
   static auto* const helpers = new std::vector<WaitHelper*>;
@@ -40,6 +45,9 @@ bool HelpInstead(pthread_mutex_t* mutex) {
   const bool helped = HelpOnce();
   pthread_mutex_lock(mutex);
   t_helping = false;
+  if (helped) {
+    t_idle_slices = 0;
+  }
   return helped;
 }
 
@@ -67,11 +75,16 @@ int RealWait(pthread_cond_t* condition, pthread_mutex_t* mutex) {
   return real(condition, mutex);
 }
 
+// A short while only, then the caller looks at its condition again: the real thread may have
+// signalled while HelpInstead had let go of the mutex, and will not do so a second time.
 int WaitForRealThread(pthread_cond_t* condition, pthread_mutex_t* mutex) {
   timespec until{};
   clock_gettime(CLOCK_REALTIME, &until);
-  until.tv_sec += kRealWaitSecondsMax;
-  if (RealTimedWait(condition, mutex, &until) == ETIMEDOUT) {
+  until.tv_nsec += kSecondNs / kSlicesPerSecond;
+  until.tv_sec += until.tv_nsec / kSecondNs;
+  until.tv_nsec %= kSecondNs;
+  t_idle_slices = RealTimedWait(condition, mutex, &until) == ETIMEDOUT ? t_idle_slices + 1 : 0;
+  if (t_idle_slices >= kRealWaitSecondsMax * kSlicesPerSecond) {
     std::fprintf(stderr,
                  "the simulation's thread waits on a condition variable, no RocksDB job is left to "
                  "run, and nothing woke it for %d real seconds: a task blocked\n",

@@ -1,15 +1,16 @@
 quorate_library(quorate_kvbench
-  SOURCES cpu_time.cc latency_histogram.cc options.cc report.cc
+  SOURCES cpu_time.cc event_times.cc latency_histogram.cc options.cc report.cc
   DEPENDS quorate_runtime CLI11::CLI11 nlohmann_json::nlohmann_json fmt::fmt)
 
 quorate_library(quorate_kvbench_grpc
   SOURCES driver_grpc.cc echo_server_grpc.cc echo_target_grpc.cc etcd_target_grpc.cc
-          quorate_target_grpc.cc target_grpc.cc
+          quorate_target_grpc.cc target_grpc.cc watchers_grpc.cc
   DEPENDS quorate_kvbench quorate_proto_bench quorate_proto_kv_service quorate_errors
           quorate_placement quorate_runtime_grpc quorate_client absl::statusor)
 
 quorate_binary(kvbench SOURCES main.cc DEPENDS quorate_kvbench_grpc absl::synchronization)
 
 quorate_test(kvbench_test ONE_THREAD
-  SOURCES cpu_time_test.cc latency_histogram_test.cc options_test.cc report_test.cc
+  SOURCES cpu_time_test.cc event_times_test.cc latency_histogram_test.cc options_test.cc
+          report_test.cc
   DEPENDS quorate_kvbench)

@@ -21,4 +21,15 @@ double CpuSecondsOf(const std::vector<int64_t>& pids) {
 
 double OwnCpuSeconds() { return CpuSecondsOf({getpid()}); }
 
+int64_t ResidentBytesOf(const std::vector<int64_t>& pids) {
+  uint64_t pages = 0;
+  for (const int64_t pid : pids) {
+    const auto stat = ParseProcStat(ReadProcFile(fmt::format("/proc/{}/stat", pid)));
+    if (stat) {
+      pages += stat->resident_pages;
+    }
+  }
+  return static_cast<int64_t>(pages) * sysconf(_SC_PAGESIZE);
+}
+
 }  // namespace quorate::kvbench

@@ -1,4 +1,4 @@
-// Processor time of processes of this machine.
+// Processor time and memory of processes of this machine.
 #ifndef TOOLS_KVBENCH_CPU_TIME_H_
 #define TOOLS_KVBENCH_CPU_TIME_H_
 
@@ -10,6 +10,7 @@ namespace quorate::kvbench {
 // Of all their threads since they began, from /proc; a process that is not there counts as 0.
 double CpuSecondsOf(const std::vector<int64_t>& pids);
 double OwnCpuSeconds();
+int64_t ResidentBytesOf(const std::vector<int64_t>& pids);
 
 }  // namespace quorate::kvbench
 

@@ -47,6 +47,8 @@ class ClosedLoop {
   // each answer before that answer counts.
   void Work(std::function<void(TimePoint)> on_answer);
 
+  // They are told of every write that is done. Null: nobody is.
+  void SetWatchers(Watchers* watchers) { watchers_ = watchers; }
   // Forgets what was counted.
   void Reset() { figures_ = Figures(); }
   [[nodiscard]] Figures& figures() { return figures_; }
@@ -69,6 +71,7 @@ class ClosedLoop {
   NextKey next_key_;
   std::function<void(TimePoint)> on_answer_;
   Target* const target_;
+  Watchers* watchers_ = nullptr;
   grpc::CompletionQueue queue_;
   std::vector<Slot> slots_;
   size_t busy_ = 0;
@@ -100,6 +103,9 @@ void ClosedLoop::OnAnswer(Slot* slot, TimePoint now) {
   }
   if (outcome == Outcome::kDone) {
     figures_.latencies.Record(now - slot->begin);
+    if (watchers_ != nullptr) {
+      watchers_->Acknowledged(slot->operation->version(), now);
+    }
   } else {
     ++figures_.failures;
   }
@@ -140,20 +146,25 @@ double SecondsOf(Clock::duration duration) {
 // What has been used up at a moment.
 struct Meter {
   explicit Meter(const Options& options)
-      : at(Clock::now()), client(OwnCpuSeconds()), servers(CpuSecondsOf(options.server_pids)) {}
+      : at(Clock::now()),
+        client(OwnCpuSeconds()),
+        servers(CpuSecondsOf(options.server_pids)),
+        memory(ResidentBytesOf(options.server_pids)) {}
   void FillDifference(const Meter& begin, Figures* figures) const {
     figures->seconds = SecondsOf(at - begin.at);
     figures->client_cpu_seconds = client - begin.client;
     figures->server_cpu_seconds = servers - begin.servers;
+    figures->server_memory_bytes = memory;
   }
   TimePoint at;
   double client;
   double servers;
+  int64_t memory;
 };
 
 }  // namespace
 
-Figures Run(const Options& options, Target* target) {
+Figures Run(const Options& options, Target* target, Watchers* watchers) {
   std::mt19937_64 random(options.seed);
   std::uniform_int_distribution<size_t> keys(0, options.keys - 1);
   const TimePoint counted_from = Clock::now() + options.warm_up;
@@ -162,15 +173,22 @@ Figures Run(const Options& options, Target* target) {
                   [&](TimePoint now) -> std::optional<size_t> {
                     return now < counted_to ? std::optional(keys(random)) : std::nullopt;
                   });
+  loop.SetWatchers(watchers);
   std::optional<Meter> begin;
   std::optional<Figures> counted;
   const auto finish = [&] {
     Meter(options).FillDifference(*begin, &loop.figures());
+    if (watchers != nullptr) {
+      loop.figures().watched = watchers->figures();
+    }
     counted = loop.figures();
   };
   loop.Work([&](TimePoint now) {
     if (!begin && now >= counted_from) {
       loop.Reset();
+      if (watchers != nullptr) {
+        watchers->BeginCounting();
+      }
       begin.emplace(options);
     }
     if (begin && !counted && now >= counted_to) {

@@ -5,11 +5,13 @@
 #include "tools/kvbench/figures.h"
 #include "tools/kvbench/options.h"
 #include "tools/kvbench/target_grpc.h"
+#include "tools/kvbench/watchers_grpc.h"
 
 namespace quorate::kvbench {
 
 // Random keys for Options.duration after Options.warm_up. One thread and one completion queue.
-Figures Run(const Options& options, Target* target);
+// `watchers` may be null.
+Figures Run(const Options& options, Target* target, Watchers* watchers);
 // Puts each key once.
 Figures Load(const Options& options, Target* target);
 

@@ -44,12 +44,23 @@ int Measure(const Options& options) {
   if (!target.ok()) {
     return Fail(target.status());
   }
-  const Figures figures = options.command == Command::kLoad ? Load(options, target->get())
-                                                            : Run(options, target->get());
+  const auto watchers =
+      options.watchers == 0 ? std::unique_ptr<Watchers>() : Watchers::Open(options);
+  if (!watchers.ok()) {
+    return Fail(watchers.status());
+  }
+  const Figures figures = options.command == Command::kLoad
+                              ? Load(options, target->get())
+                              : Run(options, target->get(), watchers->get());
   fmt::print("{}", options.json ? ToJson(options, figures) : ToText(options, figures));
   if (figures.failures != 0 || figures.latencies.count() == 0) {
     fmt::print(stderr, "kvbench: {} operations failed, {} done; first error: {}\n",
                figures.failures, figures.latencies.count(), figures.first_error);
+    return kExitFailed;
+  }
+  if (figures.watched.ended != 0) {
+    fmt::print(stderr, "kvbench: {} watches failed; first error: {}\n", figures.watched.ended,
+               figures.watched.first_error);
     return kExitFailed;
   }
   return 0;

@@ -10,12 +10,16 @@ constexpr int kExitUsage = 2;
 constexpr size_t kClientsMax = 100'000;
 constexpr size_t kKeysMax = 10'000'000;
 constexpr size_t kValueBytesMax = size_t{16} << 20;
+constexpr int64_t kTtlMillisecondsMax = 3'155'760'000'000;
 
 const std::map<std::string, TargetKind> kTargets = {
     {"quorate", TargetKind::kQuorate}, {"echo", TargetKind::kEcho}, {"etcd", TargetKind::kEtcd}};
 const std::map<std::string, OperationKind> kOperations = {{"get", OperationKind::kGet},
                                                           {"put", OperationKind::kPut}};
+const std::map<std::string, bool> kWatched = {{"all", false}, {"own", true}};
 const std::map<std::string, bool> kOutputs = {{"text", false}, {"json", true}};
+const std::map<std::string, int64_t> kMillisecondsOfUnit = {
+    {"ms", 1}, {"s", 1000}, {"m", 60'000}, {"h", 3'600'000}, {"d", 86'400'000}};
 
 // Seconds with a fraction, as they stand on the command line.
 struct Seconds {
@@ -45,12 +49,20 @@ void AddCommon(CLI::App* app, Options* options) {
       ->capture_default_str();
   app->add_flag("--pipeline", options->pipeline,
                 "Quorate: operations share a stream, as the client library sends them");
+  app->add_flag("--passed", options->passed,
+                "Quorate: ask another node than the leader, which passes the requests on");
   app->add_option("--keys", options->keys, "different keys, of 16 bytes each")
       ->check(CLI::Range(size_t{1}, kKeysMax))
       ->capture_default_str();
   app->add_option("--value-bytes", options->value_bytes, "length of each value")
       ->check(CLI::Range(size_t{0}, kValueBytesMax))
       ->capture_default_str();
+  app->add_option_function<int64_t>(
+         "--ttl", [options](int64_t ttl_ms) { options->ttl = std::chrono::milliseconds(ttl_ms); },
+         "Quorate: what is put expires after this time, such as 500ms, 1s, 12h, 7d")
+      ->transform(CLI::AsNumberWithUnit(kMillisecondsOfUnit, CLI::AsNumberWithUnit::UNIT_REQUIRED))
+      ->check(CLI::Range(int64_t{1}, kTtlMillisecondsMax))
+      ->option_text("DURATION");
   app->add_option("--seed", options->seed, "decides the order of keys")->capture_default_str();
   app->add_option("--output", options->json, "one line of JSON, or text (the default)")
       ->transform(CLI::Transformer(kOutputs))
@@ -70,8 +82,17 @@ void AddRun(CLI::App* app, Options* options, Seconds* seconds) {
       ->check(CLI::Range(0.01, 86'400.0))
       ->capture_default_str();
   app->add_option("--server-pids", options->server_pids,
-                  "processes of this machine whose processor time is told")
+                  "processes of this machine whose processor time and memory are told")
       ->delimiter(',');
+  CLI::Option* const watchers =
+      app->add_option("--watchers", options->watchers,
+                      "Quorate: so many watch the puts, in a keyspace of one partition")
+          ->check(CLI::Range(size_t{1}, kClientsMax));
+  app->add_option("--watch", options->watch_own_key,
+                  "each watches all keys (the default), or one of its own")
+      ->transform(CLI::Transformer(kWatched))
+      ->option_text("all|own")
+      ->needs(watchers);
 }
 
 }  // namespace
@@ -93,6 +114,13 @@ std::optional<Options> ParseCommandLine(int argc, const char* const* argv, int* 
       ->capture_default_str();
   try {
     app.parse(argc, argv);
+    const bool puts = load->parsed() || options.operation == OperationKind::kPut;
+    if (options.ttl && !(puts && options.target == TargetKind::kQuorate)) {
+      throw CLI::ValidationError("--ttl", "is for puts to --target quorate");
+    }
+    if (options.watchers != 0 && !(puts && options.target == TargetKind::kQuorate)) {
+      throw CLI::ValidationError("--watchers", "is for puts to --target quorate");
+    }
   } catch (const CLI::ParseError& error) {
     *exit_code = app.exit(error) == 0 ? 0 : kExitUsage;
     return std::nullopt;

@@ -25,8 +25,10 @@ struct Options {
   size_t clients = 64;             // requests in flight
   size_t connections = 1;          // to each server
   bool pipeline = false;  // Quorate: operations share a stream, as the client library does it
+  bool passed = false;    // Quorate: to a node that has to pass them on
   size_t keys = 10'000;
   size_t value_bytes = 100;
+  std::optional<std::chrono::milliseconds> ttl;  // Quorate: of puts; unset: the keyspace's
   uint64_t seed = 1;
   bool json = false;
 
@@ -35,6 +37,8 @@ struct Options {
   std::chrono::nanoseconds warm_up = std::chrono::seconds(1);
   std::chrono::nanoseconds duration = std::chrono::seconds(5);
   std::vector<int64_t> server_pids;
+  size_t watchers = 0;         // Quorate: of the puts
+  bool watch_own_key = false;  // each watches one key, instead of all
 
   // echo-server
   std::string listen = "127.0.0.1:0";

@@ -57,6 +57,34 @@ TEST(KvbenchOptionsTest, HasDefaults) {
   EXPECT_EQ(options->connections, 1U);
   EXPECT_EQ(options->value_bytes, 100U);
   EXPECT_FALSE(options->json);
+  EXPECT_FALSE(options->ttl);
+}
+
+TEST(KvbenchOptionsTest, TakesATtlWithItsUnit) {
+  const auto ttl_ms = [](const char* text) {
+    const auto options =
+        Parse({"load", "--target", "quorate", "--endpoints", "a:1", "--ttl", text}).options;
+    return options && options->ttl ? options->ttl->count() : -1;
+  };
+  EXPECT_EQ(ttl_ms("500ms"), 500);
+  EXPECT_EQ(ttl_ms("2m"), 120'000);
+  EXPECT_EQ(ttl_ms("365d"), 31'536'000'000);
+  for (const char* text : {"5", "0s", "soon", "1.5s", "36526d"}) {
+    EXPECT_EQ(ttl_ms(text), -1) << text;
+  }
+}
+
+TEST(KvbenchOptionsTest, TakesWatchersOfPutsOnly) {
+  const auto parse = [](const char* operation) {
+    return Parse({"run", "--target", "quorate", "--endpoints", "a:1", "--operation", operation,
+                  "--watchers", "100", "--watch", "own"})
+        .options;
+  };
+  const auto options = parse("put");
+  ASSERT_TRUE(options);
+  EXPECT_EQ(options->watchers, 100U);
+  EXPECT_TRUE(options->watch_own_key);
+  EXPECT_FALSE(parse("get"));
 }
 
 TEST(KvbenchOptionsTest, TakesAnEchoServer) {
@@ -75,6 +103,8 @@ TEST(KvbenchOptionsTest, RefusesWrongLines) {
       {"run", "--target", "echo", "--endpoints", "a:1", "--operation", "scan"},
       {"load", "--target", "echo", "--endpoints", "a:1", "--clients", "0"},
       {"load", "--target", "echo", "--endpoints", "a:1", "--output", "xml"},
+      {"load", "--target", "etcd", "--endpoints", "a:1", "--ttl", "1s"},
+      {"run", "--target", "quorate", "--endpoints", "a:1", "--operation", "get", "--ttl", "1s"},
       {"run", "--target", "echo", "--endpoints", "a:1", "--operation", "get", "--seconds", "0"},
       {"run", "--target", "echo", "--endpoints", "a:1", "--operation", "get", "--server-pids", "x"},
   };

@@ -1,6 +1,7 @@
 // Quorate by its own API: each request goes to the leader of its key's partition, and a write
 // carries a request id, as the client library does it.
 #include <algorithm>
+#include <limits>
 #include <map>
 #include <random>
 #include <utility>
@@ -23,6 +24,8 @@ namespace {
 using QuorateStub = kv::v1::KeyValue::Stub;
 
 constexpr std::chrono::seconds kTimeout{10};
+// RequestHeader.fence of a put with a ttl: a node that knows no expiry refuses it.
+constexpr uint64_t kNeedsExpiry = (uint64_t{1} << 63) + 12;
 
 class QuorateTarget final : public Target {
  public:
@@ -38,19 +41,31 @@ class QuorateTarget final : public Target {
     return PartitionOfKey(key, rule_, static_cast<uint32_t>(partitions_.size()));
   }
   [[nodiscard]] QuorateStub* LeaderOf(uint32_t partition, size_t client) const {
-    const auto& stubs = servers_[partitions_[partition].leader].stubs;
+    const auto& stubs = ServerOf(partition).stubs;
     return stubs[client % stubs.size()].get();
   }
   // None: each operation is a call of its own.
   [[nodiscard]] client::GrpcPipeline* PipelineTo(uint32_t partition, size_t client) const {
-    const auto& pipelines = servers_[partitions_[partition].leader].pipelines;
+    const auto& pipelines = ServerOf(partition).pipelines;
     return pipelines.empty() ? nullptr : pipelines[client % pipelines.size()].get();
   }
   [[nodiscard]] MonotonicTime Deadline() const { return clock_.Now() + kTimeout; }
   // A server refused: asks the one it names next, else another replica.
   void NoteRefusal(uint32_t partition, const grpc::Status& status);
+  // A request that is passed on is never refused for the node that it went to. So only the answer
+  // shows that the one asked has come to lead, and that nothing is passed any more.
+  void NoteServed(uint32_t partition, const kv::v1::ConsistencyReceipt& receipt) {
+    const auto server = passed_ ? server_of_node_.find(receipt.node_id()) : server_of_node_.end();
+    if (server != server_of_node_.end()) {
+      partitions_[partition].leader = server->second;
+    }
+  }
   void NoteClusterTime(uint64_t time_us) { cluster_time_us_ = std::max(cluster_time_us_, time_us); }
-  void FillHeader(kv::v1::RequestHeader* header) const { header->set_keyspace(keyspace_); }
+  void FillHeader(kv::v1::RequestHeader* header) const {
+    header->set_keyspace(keyspace_);
+    // Routed, by a placement that is never out of date: a node that does not lead names who does.
+    header->set_placement_epoch(passed_ ? 0 : std::numeric_limits<uint64_t>::max());
+  }
   void FillRequestId(kv::v1::RequestId* id) {
     id->set_client_id(client_id_);
     id->set_sequence(++sequence_);
@@ -69,15 +84,22 @@ class QuorateTarget final : public Target {
     size_t leader = 0;  // as far as known; of servers_
   };
 
+  [[nodiscard]] const Server& ServerOf(uint32_t partition) const {
+    return servers_[(partitions_[partition].leader + (passed_ ? 1 : 0)) % servers_.size()];
+  }
+
   const KernelClock clock_;
   const bool pipelined_;
+  const bool passed_;
   const std::string keyspace_;
   const size_t value_bytes_;
+  const std::optional<std::chrono::milliseconds> ttl_;
   const RoutingRule rule_;
   std::string client_id_;
   uint64_t sequence_ = 0;
   uint64_t cluster_time_us_;
   std::vector<Server> servers_;
+  std::map<uint64_t, size_t> server_of_node_;
   std::vector<Partition> partitions_;
 };
 
@@ -110,6 +132,7 @@ class QuorateOperation : public UnaryOperation<QuorateStub, Request, Response> {
   Outcome End() override {
     if (Base::status().ok()) {
       target_->NoteClusterTime(Base::response().header().cluster_time_us());
+      target_->NoteServed(partition_, Base::response().header().receipt());
       return Outcome::kDone;
     }
     if (!IsTransient(Base::status())) {
@@ -117,6 +140,10 @@ class QuorateOperation : public UnaryOperation<QuorateStub, Request, Response> {
     }
     target_->NoteRefusal(partition_, Base::status());
     return Outcome::kTryAgain;
+  }
+
+  [[nodiscard]] std::string_view version() const override {
+    return Base::response().header().version();
   }
 
  protected:
@@ -148,9 +175,14 @@ using QuorateGet = QuorateOperation<kv::v1::GetRequest, kv::v1::GetResponse>;
 
 class QuoratePut final : public QuorateOperation<kv::v1::PutRequest, kv::v1::PutResponse> {
  public:
-  QuoratePut(QuorateTarget* target, size_t client, size_t value_bytes)
+  QuoratePut(QuorateTarget* target, size_t client, size_t value_bytes,
+             std::optional<std::chrono::milliseconds> ttl)
       : QuorateOperation(&QuorateStub::AsyncPut, target, client) {
     request_.set_value(std::string(value_bytes, 'v'));
+    if (ttl) {
+      request_.set_ttl_ms(static_cast<uint64_t>(ttl->count()));
+      request_.mutable_header()->set_fence(kNeedsExpiry);
+    }
   }
 };
 
@@ -167,15 +199,16 @@ std::string NewClientId() {
 QuorateTarget::QuorateTarget(const Options& options, const kv::v1::GetClusterStateResponse& state,
                              const kv::v1::Keyspace& keyspace)
     : pipelined_(options.pipeline),
+      passed_(options.passed),
       keyspace_(options.keyspace),
       value_bytes_(options.value_bytes),
+      ttl_(options.ttl),
       rule_(keyspace.policy().routing() == kv::v1::ROUTING_WHOLE ? RoutingRule::kWhole
                                                                  : RoutingRule::kTag),
       client_id_(NewClientId()),
       cluster_time_us_(state.cluster_time_us()) {
-  std::map<uint64_t, size_t> server_of_node;
   for (const kv::v1::Node& node : state.nodes()) {
-    server_of_node[node.node_id()] = servers_.size();
+    server_of_node_[node.node_id()] = servers_.size();
     Server& server = servers_.emplace_back();
     server.address = node.address();
     server.channels = OpenChannels(node.address(), options.connections);
@@ -190,10 +223,10 @@ QuorateTarget::QuorateTarget(const Options& options, const kv::v1::GetClusterSta
   for (const kv::v1::PartitionPlacement& placement : keyspace.partitions()) {
     Partition& partition = partitions_.emplace_back();
     for (const kv::v1::ReplicaRef& replica : placement.replicas()) {
-      partition.replicas.push_back(server_of_node[replica.node_id()]);
+      partition.replicas.push_back(server_of_node_[replica.node_id()]);
     }
     const auto leader = leader_of_group.find(placement.group_id());
-    partition.leader = leader != leader_of_group.end() ? server_of_node[leader->second]
+    partition.leader = leader != leader_of_group.end() ? server_of_node_[leader->second]
                                                        : partition.replicas.front();
   }
 }
@@ -244,7 +277,7 @@ std::unique_ptr<Operation> QuorateTarget::NewOperation(OperationKind kind, size_
   if (kind == OperationKind::kGet) {
     return std::make_unique<QuorateGet>(&QuorateStub::AsyncGet, this, client);
   }
-  return std::make_unique<QuoratePut>(this, client, value_bytes_);
+  return std::make_unique<QuoratePut>(this, client, value_bytes_, ttl_);
 }
 
 }  // namespace
@@ -263,9 +296,15 @@ absl::StatusOr<std::unique_ptr<Target>> ConnectQuorate(const Options& options) {
       continue;
     }
     for (const kv::v1::Keyspace& keyspace : state.keyspaces()) {
-      if (keyspace.name() == options.keyspace) {
-        return std::make_unique<QuorateTarget>(options, state, keyspace);
+      if (keyspace.name() != options.keyspace) {
+        continue;
       }
+      if (options.watchers != 0 && keyspace.partitions_size() != 1) {
+        return absl::FailedPreconditionError(
+            fmt::format("--watchers needs a keyspace of one partition; '{}' has {}",
+                        options.keyspace, keyspace.partitions_size()));
+      }
+      return std::make_unique<QuorateTarget>(options, state, keyspace);
     }
     failure = absl::NotFoundError(fmt::format("{}: no keyspace '{}'", address, options.keyspace));
   }

@@ -40,11 +40,49 @@ double EachOf(double seconds, const Figures& figures) {
   return count > 0 ? seconds * 1e6 / count : 0;
 }
 
+double EventRateOf(const Figures& figures) {
+  const auto count = static_cast<double>(figures.watched.delays.count());
+  return figures.seconds > 0 ? count / figures.seconds : 0;
+}
+
+double Mebibytes(int64_t bytes) { return static_cast<double>(bytes) / (1 << 20); }
+
+nlohmann::ordered_json WatchersAsJson(const Options& options, const Figures& figures) {
+  const WatchFigures& watched = figures.watched;
+  return {
+      {"watchers", options.watchers},
+      {"watch", options.watch_own_key ? "own" : "all"},
+      {"events", watched.delays.count()},
+      {"events_early", watched.events_early},
+      {"event_rate", EventRateOf(figures)},
+      {"event_p50_us", Micros(watched.delays.Percentile(50))},
+      {"event_p99_us", Micros(watched.delays.Percentile(99))},
+      {"resets", watched.resets},
+      {"server_memory_growth_bytes", watched.server_memory_growth_bytes},
+  };
+}
+
+std::string WatchersAsText(const Options& options, const Figures& figures) {
+  const WatchFigures& watched = figures.watched;
+  std::string text = fmt::format(
+      "\n  {} watchers: {:.0f} events a second, {} resets\n"
+      "  from acknowledgement to event: p50 {:.0f} us, p99 {:.0f} us; {} of {} came before it and "
+      "count as 0",
+      options.watchers, EventRateOf(figures), watched.resets, Micros(watched.delays.Percentile(50)),
+      Micros(watched.delays.Percentile(99)), watched.events_early, watched.delays.count());
+  if (!options.server_pids.empty()) {
+    text += fmt::format(
+        "\n  memory of the servers: {:.0f} MiB at the end, {:+.0f} MiB while the watches began",
+        Mebibytes(figures.server_memory_bytes), Mebibytes(watched.server_memory_growth_bytes));
+  }
+  return text;
+}
+
 }  // namespace
 
 std::string ToJson(const Options& options, const Figures& figures) {
   const LatencyHistogram& latencies = figures.latencies;
-  const nlohmann::ordered_json json = {
+  nlohmann::ordered_json json = {
       {"target", NameOf(options.target)},
       {"operation", NameOf(options)},
       {"clients", options.clients},
@@ -64,7 +102,11 @@ std::string ToJson(const Options& options, const Figures& figures) {
       {"max_us", Micros(latencies.max())},
       {"client_cpu_us", EachOf(figures.client_cpu_seconds, figures)},
       {"server_cpu_us", EachOf(figures.server_cpu_seconds, figures)},
+      {"server_memory_bytes", figures.server_memory_bytes},
   };
+  if (options.watchers != 0) {
+    json.update(WatchersAsJson(options, figures));
+  }
   // An error's text may hold any bytes.
   return json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) + "\n";
 }
@@ -83,6 +125,9 @@ std::string ToText(const Options& options, const Figures& figures) {
       EachOf(figures.client_cpu_seconds, figures));
   if (!options.server_pids.empty()) {
     text += fmt::format(", servers {:.1f} us", EachOf(figures.server_cpu_seconds, figures));
+  }
+  if (options.watchers != 0) {
+    text += WatchersAsText(options, figures);
   }
   if (!figures.first_error.empty()) {
     text += "\n  first error: " + figures.first_error;

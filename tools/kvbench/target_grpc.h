@@ -9,6 +9,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -56,6 +57,8 @@ class Operation {
   virtual Outcome End() = 0;
   // Why the last attempt was not done.
   [[nodiscard]] virtual std::string error() const = 0;
+  // Of what was written, after one that was done. Empty: the target has none.
+  [[nodiscard]] virtual std::string_view version() const { return {}; }
 };
 
 // Outlives its operations. Not for several threads.

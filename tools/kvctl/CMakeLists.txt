@@ -1,6 +1,6 @@
-# The first three read CLI11, which takes a compiler seconds: so they are compiled as one.
+# The first four read CLI11, which takes a compiler seconds: so they are compiled as one.
 quorate_library(quorate_kvctl
-  SOURCES cli.cc command_line.cc keyspace_line.cc
+  SOURCES cli.cc command_line.cc data_line.cc keyspace_line.cc
           batch_command.cc batch_input.cc byte_argument.cc child_process.cc
           cluster_commands.cc cluster_recover_command.cc cluster_survivor.cc command_info.cc complete_command.cc completion.cc
           config_file.cc context.cc context_commands.cc
@@ -9,7 +9,8 @@ quorate_library(quorate_kvctl
           keyspace_commands.cc keyspace_knobs.cc load_command.cc
           man_page.cc move_commands.cc node_answers.cc partition_answers.cc partition_commands.cc
           policy_text.cc progress.cc receipt_text.cc record.cc recover_command.cc conflicts_command.cc repair_commands.cc resolve.cc session_file.cc settings.cc status_command.cc table.cc
-          prose.cc task_rows.cc tasks_command.cc
+          prose.cc task_rows.cc tasks_command.cc ttl_text.cc
+          caught_signals.cc event_text.cc keeper.cc lock_command.cc resume_file.cc watch_command.cc
   DEPENDS quorate_client quorate_man CLI11::CLI11 nlohmann_json::nlohmann_json PkgConfig::XXHASH
           absl::flat_hash_map fmt::fmt)
 target_compile_definitions(quorate_kvctl PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")
@@ -17,5 +18,6 @@ target_compile_definitions(quorate_kvctl PRIVATE QUORATE_VERSION="${PROJECT_VERS
 quorate_binary(kvctl SOURCES main.cc DEPENDS quorate_kvctl absl::synchronization)
 
 quorate_test(kvctl_test ONE_THREAD SOURCES batch_input_test.cc cli_test.cc importer_test.cc kvctl_test.cc
-          cluster_survivor_test.cc node_answers_test.cc resolve_test.cc task_rows_test.cc
+          cluster_survivor_test.cc node_answers_test.cc resolve_test.cc task_rows_test.cc ttl_text_test.cc
+          watch_test.cc
   DEPENDS quorate_kvctl)

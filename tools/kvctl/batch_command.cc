@@ -10,6 +10,7 @@
 #include "tools/kvctl/commands.h"
 #include "tools/kvctl/receipt_text.h"
 #include "tools/kvctl/record.h"
+#include "tools/kvctl/ttl_text.h"
 
 namespace quorate::kvctl {
 namespace {
@@ -17,16 +18,10 @@ namespace {
 using Json = nlohmann::ordered_json;
 using Kind = client::BatchOperation::Kind;
 
-const char* OpName(Kind kind) {
-  return kind == Kind::kGet      ? "get"
-         : kind == Kind::kPut    ? "put"
-         : kind == Kind::kDelete ? "del"
-                                 : "increment";
-}
-
-// An absent key is an answer, not a failure.
-bool Served(const client::BatchOperationResult& result) {
-  return result.ok() || result.reason == client::Reason::kKeyNotFound;
+// To a get an absent key is an answer, not a failure.
+bool Served(const client::BatchOperation& operation, const client::BatchOperationResult& result) {
+  return result.ok() ||
+         (operation.kind == Kind::kGet && result.reason == client::Reason::kKeyNotFound);
 }
 
 Json ResultJson(const client::BatchOperation& operation, const client::BatchOperationResult& result,
@@ -38,6 +33,9 @@ Json ResultJson(const client::BatchOperation& operation, const client::BatchOper
     json["version"] = result.version.ToHex();
     if (operation.kind == Kind::kGet) {
       SetBytes(json, "value", result.value, base64);
+      if (result.ttl) {
+        json["ttl_ms"] = result.ttl->count();
+      }
     } else if (operation.kind == Kind::kDelete) {
       json["existed"] = result.existed;
     } else if (operation.kind == Kind::kIncrement) {
@@ -50,6 +48,9 @@ Json ResultJson(const client::BatchOperation& operation, const client::BatchOper
   if (result.reason == client::Reason::kConditionFalse) {
     json["current_version"] =
         result.current_version ? Json(result.current_version->ToHex()) : Json(nullptr);
+    if (result.current_value) {
+      SetBytes(json, "current_value", *result.current_value, base64);
+    }
   }
   if (result.outcome == client::Outcome::kUnknown && result.request_id) {
     json["request_id"] = result.request_id->ToString();
@@ -70,13 +71,16 @@ std::vector<std::string> ResultRow(const Context& context, const client::BatchOp
     detail += " --request-id " + result.request_id->ToString();
   } else if (result.ok() && operation.kind == Kind::kDelete) {
     detail = result.existed ? "existed" : "did not exist";
+  } else if (result.ok() && result.ttl) {
+    detail = "expires in " + TimeLeftText(result.ttl);
   }
   return {OpName(operation.kind),
           text(operation.key),
           std::string(OutcomeName(result.outcome)),
           result.ok() ? result.version.ToHex() : "",
-          result.ok() && operation.kind == Kind::kIncrement ? fmt::format("{}", result.number)
-                                                            : text(result.value),
+          result.ok() && operation.kind == Kind::kIncrement
+              ? fmt::format("{}", result.number)
+              : text(result.current_value.value_or(result.value)),
           detail};
 }
 
@@ -103,7 +107,7 @@ int Print(Context& context, const client::BatchOperations& operations,
   Json results = Json::array();
   size_t failed = 0;
   for (size_t i = 0; i < result.operations.size(); ++i) {
-    failed += Served(result.operations[i]) ? 0 : 1;
+    failed += Served(operations.all()[i], result.operations[i]) ? 0 : 1;
     table.Add(ResultRow(context, operations.all()[i], result.operations[i]));
     results.push_back(ResultJson(operations.all()[i], result.operations[i], base64));
   }

@@ -14,20 +14,23 @@ namespace {
 using Json = nlohmann::ordered_json;
 using Kind = client::BatchOperation::Kind;
 
+constexpr std::pair<const char*, Kind> kBatchOps[] = {
+    {"get", Kind::kGet},     {"put", Kind::kPut},
+    {"del", Kind::kDelete},  {"increment", Kind::kIncrement},
+    {"touch", Kind::kTouch}, {"check", Kind::kCheck}};
+
 absl::Status Invalid(const std::string& why) { return absl::InvalidArgumentError(why); }
 
 absl::StatusOr<Kind> TakeKind(const Json& json) {
   const auto op = json.find("op");
   if (op != json.end()) {
-    for (const auto& [name, kind] :
-         {std::pair("get", Kind::kGet), std::pair("put", Kind::kPut),
-          std::pair("del", Kind::kDelete), std::pair("increment", Kind::kIncrement)}) {
+    for (const auto& [name, kind] : kBatchOps) {
       if (*op == name) {
         return kind;
       }
     }
   }
-  return Invalid(R"("op" must be "get", "put", "del" or "increment")");
+  return Invalid(R"("op" must be "get", "put", "del", "increment", "touch" or "check")");
 }
 
 // Fields by which operations know them.
@@ -35,13 +38,20 @@ bool Allows(Kind kind, const std::string& field) {
   if (field == "op" || field == "key" || field == "key_b64") {
     return true;
   }
-  if (field == "if_version") {
-    return kind == Kind::kPut || kind == Kind::kDelete;
+  if (field == "if_version" || field == "if_present" || field == "if_value" ||
+      field == "if_value_b64") {
+    return kind != Kind::kGet && kind != Kind::kIncrement;
+  }
+  if (field == "if_absent") {
+    return kind == Kind::kPut || kind == Kind::kCheck;
+  }
+  if (field == "ttl" || field == "ttl_ms") {
+    return kind == Kind::kPut || kind == Kind::kIncrement || kind == Kind::kTouch;
   }
   if (field == "delta") {
     return kind == Kind::kIncrement;
   }
-  return kind == Kind::kPut && (field == "value" || field == "value_b64" || field == "if_absent");
+  return kind == Kind::kPut && (field == "value" || field == "value_b64");
 }
 
 // As `incr`: one more when not given.
@@ -59,12 +69,38 @@ absl::StatusOr<int64_t> TakeDelta(const Json& json) {
   return delta->get<int64_t>();
 }
 
-absl::Status TakeCondition(const Json& json, client::Condition* condition) {
-  if (const auto absent = json.find("if_absent"); absent != json.end()) {
-    if (*absent != true) {
-      return Invalid(R"("if_absent" must be true when given)");
+absl::Status CheckConditionCount(const Json& json, Kind kind) {
+  const char* first = nullptr;
+  for (const char* name : {"if_absent", "if_present", "if_value", "if_value_b64", "if_version"}) {
+    if (!json.contains(name)) {
+      continue;
     }
-    condition->if_absent = true;
+    if (first != nullptr) {
+      return Invalid(fmt::format(R"("{}" and "{}" exclude each other)", first, name));
+    }
+    first = name;
+  }
+  return first == nullptr && kind == Kind::kCheck
+             ? Invalid(R"(a check needs "if_absent", "if_present", "if_value" or "if_version")")
+             : absl::OkStatus();
+}
+
+absl::Status TakeCondition(Json& json, client::Condition* condition) {
+  for (const auto& [name, flag] : {std::pair("if_absent", &condition->if_absent),
+                                   std::pair("if_present", &condition->if_present)}) {
+    if (const auto given = json.find(name); given != json.end()) {
+      if (*given != true) {
+        return Invalid(fmt::format(R"("{}" must be true when given)", name));
+      }
+      *flag = true;
+    }
+  }
+  if (json.contains("if_value") || json.contains("if_value_b64")) {
+    auto value = TakeBytes(json, "if_value");
+    if (!value.ok()) {
+      return value.status();
+    }
+    condition->if_value = *std::move(value);
   }
   if (const auto version = json.find("if_version"); version != json.end()) {
     if (version->is_string()) {
@@ -74,12 +110,19 @@ absl::Status TakeCondition(const Json& json, client::Condition* condition) {
       return Invalid(R"("if_version" is not 32 hexadecimal digits)");
     }
   }
-  return condition->if_absent && condition->if_version
-             ? Invalid(R"("if_absent" and "if_version" exclude each other)")
-             : absl::OkStatus();
+  return absl::OkStatus();
 }
 
 }  // namespace
+
+const char* OpName(Kind kind) {
+  for (const auto& [name, each] : kBatchOps) {
+    if (each == kind) {
+      return name;
+    }
+  }
+  return "";
+}
 
 absl::StatusOr<client::BatchOperation> ParseBatchLine(std::string_view line) {
   Json json = Json::parse(line.begin(), line.end(), nullptr, /*allow_exceptions=*/false);
@@ -116,6 +159,14 @@ absl::StatusOr<client::BatchOperation> ParseBatchLine(std::string_view line) {
       return delta.status();
     }
     operation.delta = *delta;
+  }
+  const auto ttl = TakeTtl(json);
+  if (!ttl.ok()) {
+    return ttl.status();
+  }
+  operation.ttl = *ttl;
+  if (absl::Status status = CheckConditionCount(json, *kind); !status.ok()) {
+    return status;
   }
   if (absl::Status status = TakeCondition(json, &operation.condition); !status.ok()) {
     return status;

@@ -4,6 +4,7 @@
 #include <limits>
 #include <sstream>
 #include <string>
+#include <utility>
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
@@ -61,6 +62,48 @@ TEST(BatchInputTest, SaysWhatIsWrong) {
   EXPECT_THAT(ErrorOf(R"({"op":"put","key":"a","value":"1","delta":1})"), HasSubstr("\"delta\""));
   EXPECT_THAT(ErrorOf(R"({"op":"increment","key":"a","if_version":"00"})"),
               HasSubstr("\"if_version\""));
+}
+
+TEST(BatchInputTest, ReadsTimesTouchesAndChecks) {
+  std::istringstream in(R"({"op":"put","key":"a","value":"1","ttl":"30m","if_value":""}
+{"op":"increment","key":"a","ttl_ms":5}
+{"op":"touch","key":"a","ttl":"never","if_present":true}
+{"op":"touch","key":"a"}
+{"op":"check","key":"a","if_absent":true}
+{"op":"del","key":"a","if_value_b64":"/w=="}
+)");
+  const auto operations = ReadBatch(in);
+  ASSERT_TRUE(operations.ok()) << operations.status();
+  const auto& all = operations->all();
+  ASSERT_EQ(all.size(), 6u);
+  EXPECT_EQ(all[0].ttl, std::chrono::minutes(30));
+  EXPECT_EQ(all[0].condition.if_value, "");
+  EXPECT_EQ(all[1].ttl, std::chrono::milliseconds(5));
+  EXPECT_EQ(all[2].kind, Kind::kTouch);
+  EXPECT_EQ(all[2].ttl, client::kNeverExpires);
+  EXPECT_TRUE(all[2].condition.if_present);
+  EXPECT_FALSE(all[3].ttl.has_value());
+  EXPECT_EQ(all[4].kind, Kind::kCheck);
+  EXPECT_TRUE(all[4].condition.if_absent);
+  EXPECT_EQ(all[5].condition.if_value, "\xff");
+}
+
+TEST(BatchInputTest, SaysWhatIsWrongWithATimeOrCondition) {
+  const std::pair<std::string, const char*> table[] = {
+      {R"("op":"check")", "a check needs"},
+      {R"("op":"check","if_present":true,"ttl":"1s")", "no meaning"},
+      {R"("op":"check","if_present":true,"if_value":"1")", "exclude each other"},
+      {R"("op":"check","if_present":false)", "must be true"},
+      {R"("op":"check","if_value":1)", "not a string"},
+      {R"("op":"touch","if_absent":true)", "no meaning"},
+      {R"("op":"touch","ttl":30)", "takes a number"},
+      {R"("op":"touch","ttl":"30")", "has no unit"},
+      {R"("op":"touch","ttl":"1s","ttl_ms":1000)", "both"},
+      {R"("op":"del","ttl_ms":1)", "no meaning"},
+      {R"("op":"get","if_present":true)", "no meaning"}};
+  for (const auto& [fields, error] : table) {
+    EXPECT_THAT(ErrorOf(R"({"key":"a",)" + fields + "}"), HasSubstr(error)) << fields;
+  }
 }
 
 TEST(BatchInputTest, NamesTheLineAndTheBound) {

@@ -46,4 +46,15 @@ absl::StatusOr<std::string> ReadByteArgument(const std::string& text, Encoding e
   return text.starts_with('@') ? ReadFile(text.substr(1)) : Decode(text, encoding);
 }
 
+absl::Status ReadNamedBytes(std::string_view name, const std::string& text, Encoding encoding,
+                            std::string* bytes) {
+  auto read = ReadByteArgument(text, encoding);
+  if (!read.ok()) {
+    return absl::InvalidArgumentError(std::string(name) + ": " +
+                                      std::string(read.status().message()));
+  }
+  bytes->swap(*read);
+  return absl::OkStatus();
+}
+
 }  // namespace quorate::kvctl

@@ -3,6 +3,7 @@
 #define TOOLS_KVCTL_BYTE_ARGUMENT_H_
 
 #include <string>
+#include <string_view>
 
 #include "absl/status/statusor.h"
 #include "tools/kvctl/encoding.h"
@@ -13,6 +14,10 @@ namespace quorate::kvctl {
 // "@…". All else is decoded. INVALID_ARGUMENT when it cannot be read or decoded, or when standard
 // input is wanted a second time.
 absl::StatusOr<std::string> ReadByteArgument(const std::string& text, Encoding encoding);
+
+// The same into *bytes; errors begin with `name`, that of the flag or argument.
+absl::Status ReadNamedBytes(std::string_view name, const std::string& text, Encoding encoding,
+                            std::string* bytes);
 
 }  // namespace quorate::kvctl
 

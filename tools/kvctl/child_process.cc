@@ -10,6 +10,7 @@
 #include <system_error>
 
 #include "fmt/format.h"
+#include "tools/kvctl/encoding.h"
 
 namespace quorate::kvctl {
 namespace {
@@ -42,8 +43,8 @@ std::vector<std::string> EnvironmentOf(const ChildOptions& options) {
 
 // After fork, where only what is safe in a signal handler may be called: other threads' locks stay
 // as they were.
-[[noreturn]] void BecomeProgram(pid_t parent, int log, int errors, char** command,
-                                char** variables) {
+[[noreturn]] void BecomeProgram(const ChildOptions& options, pid_t parent, int log, int errors,
+                                char** command, char** variables) {
   if (log >= 0) {
     setpgid(0, 0);
     const int nothing = open("/dev/null", O_RDONLY | O_CLOEXEC);
@@ -51,10 +52,16 @@ std::vector<std::string> EnvironmentOf(const ChildOptions& options) {
     dup2(log, STDOUT_FILENO);
     dup2(log, STDERR_FILENO);
   }
+  if (options.input >= 0) {
+    dup2(options.input, STDIN_FILENO);
+  }
+  if (options.inherited >= 0) {
+    fcntl(options.inherited, F_SETFD, 0);
+  }
   sigset_t none;
   sigemptyset(&none);
   sigprocmask(SIG_SETMASK, &none, nullptr);
-  prctl(PR_SET_PDEATHSIG, log >= 0 ? SIGKILL : SIGTERM);
+  prctl(PR_SET_PDEATHSIG, log >= 0 || options.killed_with_parent ? SIGKILL : SIGTERM);
   // The parent may have ended before that call.
   if (getppid() == parent) {
     execvpe(command[0], command, variables);
@@ -65,6 +72,18 @@ std::vector<std::string> EnvironmentOf(const ChildOptions& options) {
 }
 
 }  // namespace
+
+void SetBytesVariable(const std::string& name, const std::string& bytes,
+                      std::map<std::string, std::string>* environment) {
+  (*environment)[name + "_B64"] = ToBase64(bytes);
+  if (bytes.find('\0') == std::string::npos) {
+    (*environment)[name] = bytes;
+  }
+}
+
+int ExitCodeOfStatus(int status) {
+  return WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
+}
 
 absl::StatusOr<ChildProcess> ChildProcess::Start(const ChildOptions& options) {
   std::vector<std::string> command = options.command;
@@ -86,7 +105,7 @@ absl::StatusOr<ChildProcess> ChildProcess::Start(const ChildOptions& options) {
   const pid_t parent = getpid();
   const pid_t pid = fork();
   if (pid == 0) {
-    BecomeProgram(parent, log, errors[1], const_cast<char**>(command_pointers.data()),
+    BecomeProgram(options, parent, log, errors[1], const_cast<char**>(command_pointers.data()),
                   const_cast<char**>(variable_pointers.data()));
   }
   close(errors[1]);
@@ -109,7 +128,7 @@ absl::StatusOr<ChildProcess> ChildProcess::Start(const ChildOptions& options) {
 std::optional<int> ChildProcess::ExitCode() {
   int status = 0;
   if (!exit_code_ && waitpid(pid_, &status, WNOHANG) == pid_) {
-    exit_code_ = WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
+    exit_code_ = ExitCodeOfStatus(status);
   }
   return exit_code_;
 }

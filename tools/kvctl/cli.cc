@@ -6,6 +6,7 @@
 #include <cstdlib>
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -19,6 +20,8 @@
 #include "tools/kvctl/commands.h"
 #include "tools/kvctl/complete_command.h"
 #include "tools/kvctl/completion.h"
+#include "tools/kvctl/data_line.h"
+#include "tools/kvctl/keeper.h"
 #include "tools/kvctl/keyspace_line.h"
 #include "tools/kvctl/man_page.h"
 #include "tools/kvctl/resolve.h"
@@ -116,12 +119,11 @@ void AddContextCommands(CLI::App& app, CommandLine& line) {
   CLI::App* set = Command(*context, line, "set", "Makes one, or changes its settings",
                           [&line](Context& each) { return RunContextSet(each, line.context); });
   add_name(set, "1 to 64 of a-z A-Z 0-9 - _ .");
-  Meaning(line,
-          set->add_option("SETTING=VALUE", flags.settings,
-                          "endpoints=, timeout=, output= or keyspace=; no value takes it away")
-              ->required()
-              ->expected(1, 16),
-          "SETTING");
+  // CLI11 2.4 allows no = in a name.
+  set->add_option("SETTING", flags.settings,
+                  "SETTING=VALUE, of endpoints, timeout, output, keyspace; no value takes it away")
+      ->required()
+      ->expected(1, 16);
   CLI::App* remove = Command(*context, line, "remove", "Removes one", [&line](Context& each) {
     return RunContextRemove(each, line.context);
   });
@@ -196,131 +198,6 @@ void AddRepairCommands(CLI::App& app, CommandLine& line) {
       ->required();
 }
 
-void AddRepeatFlags(CLI::App* command, DataFlags& flags) {
-  command->add_option("--request-id", flags.request_id,
-                      "repeats a write of unknown outcome, as printed then");
-  command->add_flag("--receipt", flags.receipt, "say how it was served");
-}
-
-void AddWriteFlags(CLI::App* command, DataFlags& flags, bool is_put) {
-  if (is_put) {
-    command->add_flag("--if-absent", flags.if_absent, "only when the key does not exist");
-  }
-  command->add_option("--if-version", flags.if_version,
-                      "only when the key has this version (32 hexadecimal digits)");
-  command->add_option("--replaces", flags.context,
-                      "quorum keyspaces: what was read, as the context that get printed");
-  AddRepeatFlags(command, flags);
-}
-
-void AddPromiseFlags(CLI::App* command, DataFlags& flags, CommandLine& line) {
-  command
-      ->add_option("--session-file", flags.session_file,
-                   "keeps what was seen; reads with the same file never go back behind it")
-      ->type_name("FILE");
-  OneOf(line,
-        command->add_option("--quorum", flags.quorum,
-                            "quorum keyspaces: more owners than the keyspace asks for"),
-        QuorumNames());
-}
-
-template <class Flags>
-void AddReadFlags(CLI::App* command, Flags& flags, CommandLine& line) {
-  OneOf(
-      line,
-      command->add_option("--read", flags.read, "whose copy may answer, instead of the keyspace's"),
-      ReadModeNames());
-  command
-      ->add_option("--staleness-bound", flags.staleness_bound,
-                   "with --read bounded: how old the answer may be, such as 500ms")
-      ->type_name("TIME");
-}
-
-void AddDataCommands(CLI::App& app, CommandLine& line) {
-  DataFlags& flags = line.data;
-  CLI::App* put = Command(app, line, "put", "Writes a value: text, @FILE, or - (standard input)",
-                          [&flags](Context& context) { return RunPut(context, flags); });
-  CLI::App* get = Command(app, line, "get", "Prints a key's value",
-                          [&flags](Context& context) { return RunGet(context, flags); });
-  CLI::App* del = Command(app, line, "del", "Removes a key",
-                          [&flags](Context& context) { return RunDelete(context, flags); });
-  CLI::App* incr = Command(app, line, "incr", "Adds to the number that a key holds; absent is 0",
-                           [&flags](Context& context) { return RunIncrement(context, flags); });
-  for (CLI::App* command : {put, get, del, incr}) {
-    command->add_option("KEYSPACE", flags.keyspace)->required();
-    command->add_option("KEY", flags.key)->required();
-  }
-  put->add_option("VALUE", flags.value, "text, @FILE, - for standard input")->required();
-  AddWriteFlags(put, flags, /*is_put=*/true);
-  AddReadFlags(get, flags, line);
-  get->add_flag("--receipt", flags.receipt, "say how it was served");
-  for (CLI::App* command : {put, get, del}) {
-    AddPromiseFlags(command, flags, line);
-  }
-  AddWriteFlags(del, flags, /*is_put=*/false);
-  incr->add_option("--by", flags.delta, "what to add, perhaps negative")->default_str("1");
-  AddRepeatFlags(incr, flags);
-}
-
-void AddBatchCommand(CLI::App& app, CommandLine& line) {
-  BatchFlags& flags = line.batch;
-  CLI::App* batch = Command(
-      app, line, "batch", "Many gets, puts, dels and increments in one request, from lines of JSON",
-      [&line](Context& context) { return RunBatch(context, line.batch); });
-  batch->add_option("KEYSPACE", flags.keyspace)->required();
-  batch->add_option("FILE", flags.file, "or - for standard input")->required();
-  batch->add_flag("--atomic", flags.atomic, "all or nothing; all keys have one hash tag");
-  batch->add_option("--request-id", flags.request_id,
-                    "repeats an atomic batch of unknown outcome, as printed then");
-  batch->add_flag("--receipt", flags.receipt, "say how each was served");
-}
-
-void AddScanFlags(CLI::App* command, ScanFlags& flags, CommandLine& line) {
-  command->add_option("KEYSPACE", flags.keyspace)->required();
-  auto* prefix = command->add_option("--prefix", flags.prefix, "only keys with this prefix");
-  command->add_option("--begin", flags.begin, "first key")->excludes(prefix);
-  command->add_option("--end", flags.end, "first key no longer wanted")->excludes(prefix);
-  AddReadFlags(command, flags, line);
-}
-
-void AddBulkCommands(CLI::App& app, CommandLine& line) {
-  CLI::App* scan = Command(app, line, "scan", "Prints keys and values in key order",
-                           [&line](Context& context) { return RunScan(context, line.scan); });
-  AddScanFlags(scan, line.scan, line);
-  scan->add_option("--limit", line.scan.limit, "most entries");
-  scan->add_flag("--keys-only", line.scan.keys_only, "leave values out");
-  scan->add_option("--routing-key", line.scan.routing_key, "only keys of this hash tag");
-  scan->add_flag("--receipt", line.scan.receipt, "say how each page was served");
-  CLI::App* import =
-      Command(app, line, "import", "Writes records from lines of JSON: {\"key\":…,\"value\":…}",
-              [&line](Context& context) { return RunImport(context, line.import); });
-  import->add_option("KEYSPACE", line.import.keyspace)->required();
-  import->add_option("FILE", line.import.file, "or - for standard input")->required();
-  import->add_option("--inflight", line.import.inflight, "puts on their way at once")
-      ->check(CLI::Range(1, 65536))
-      ->capture_default_str();
-  CLI::App* export_command =
-      Command(app, line, "export", "Prints records as lines of JSON, in key order",
-              [&line](Context& context) { return RunExport(context, line.scan); });
-  AddScanFlags(export_command, line.scan, line);
-  LoadFlags& load = line.load;
-  CLI::App* command =
-      Command(app, line, "load", "Writes unique keys for a while and counts what became of them",
-              [&line](Context& context) { return RunLoad(context, line.load); });
-  command->add_option("KEYSPACE", load.keyspace)->required();
-  command->add_option("--prefix", load.prefix, "of the keys")->capture_default_str();
-  command->add_option("--seconds", load.seconds, "how long")
-      ->check(CLI::PositiveNumber)
-      ->capture_default_str();
-  command->add_option("--clients", load.clients, "writers, one write at a time each")
-      ->check(CLI::Range(1, 65536))
-      ->capture_default_str();
-  command->add_option("--value-bytes", load.value_bytes, "size of each value")
-      ->check(CLI::Range(0, 16 << 20))
-      ->capture_default_str();
-  command->add_option("--journal", load.journal, "file for one line of JSON a write");
-}
-
 void AddDemoCommand(CLI::App& app, CommandLine& line) {
   CLI::App* demo =
       OfflineCommand(app, line, "demo", "A throw-away cluster on this machine, until Ctrl-C",
@@ -338,11 +215,11 @@ void AddDemoCommand(CLI::App& app, CommandLine& line) {
           "PROGRAM");
 }
 
-// --some-flag ← KVCTL_SOME_FLAG, for every flag of every command.
-void AddEnvironment(CLI::App* app) {
+// --some-flag ← KVCTL_SOME_FLAG, for the flags of every command.
+void AddEnvironment(CLI::App* app, const CommandLine& line) {
   for (CLI::Option* option : app->get_options()) {
     const std::vector<std::string>& names = option->get_lnames();
-    if (names.empty() || names[0].starts_with("help")) {
+    if (names.empty() || names[0].starts_with("help") || line.typed_only.contains(option)) {
       continue;
     }
     std::string name = "KVCTL_" + names[0];
@@ -352,7 +229,37 @@ void AddEnvironment(CLI::App* app) {
     option->envname(name);
   }
   for (CLI::App* each : app->get_subcommands([](CLI::App*) { return true; })) {
-    AddEnvironment(each);
+    AddEnvironment(each, line);
+  }
+}
+
+// The parser reads the environment for all commands, typed or not. Commands share what their flags
+// are parsed into, so KVCTL_TTL, read for `touch`, would overwrite the --ttl typed behind `put`.
+// `depth`: of `app` in typed.path; beyond its end: it is not in there.
+void DropEnvironmentOfOthers(CLI::App* app, const TypedLine& typed, size_t depth) {
+  if (depth >= typed.path.size()) {
+    for (CLI::Option* option : app->get_options()) {
+      option->envname("");
+    }
+  }
+  for (CLI::App* each : app->get_subcommands([](CLI::App*) { return true; })) {
+    const bool is_typed =
+        depth + 1 < typed.path.size() && typed.path[depth + 1]->name == each->get_name();
+    DropEnvironmentOfOthers(each, typed, is_typed ? depth + 1 : typed.path.size());
+  }
+}
+
+// CLI11 2.4 passes over a variable whose value is not valid, so that a misspelt choice would mean
+// the default. Throws what the flag with that value would.
+void RefuseBadEnvironment(CLI::App* app) {
+  for (CLI::Option* option : app->get_options()) {
+    const char* value = std::getenv(option->get_envname().c_str());
+    if (option->count() == 0 && value != nullptr && *value != '\0') {
+      option->add_result(std::string(value))->run_callback();
+    }
+  }
+  for (CLI::App* typed : app->get_subcommands()) {
+    RefuseBadEnvironment(typed);
   }
 }
 
@@ -429,8 +336,6 @@ class Parser {
     AddPartitionCommands(app_, line_);
     AddRepairCommands(app_, line_);
     AddDataCommands(app_, line_);
-    AddBatchCommand(app_, line_);
-    AddBulkCommands(app_, line_);
     AddDemoCommand(app_, line_);
     AddHelpCommands();
     ClearTypes(&app_);
@@ -442,14 +347,23 @@ class Parser {
 
   // From --some-flag ← KVCTL_SOME_FLAG, too.
   void ReadEnvironment() {
-    AddEnvironment(&app_);
+    AddEnvironment(&app_, line_);
     info_ = Describe(app_, line_, "");
   }
 
-  // Throws CLI::Error.
-  void Parse(std::vector<std::string> words) {
+  // `program`: as TakeProgram gave it. Throws CLI::Error.
+  void Parse(std::vector<std::string> words,
+             const std::optional<std::vector<std::string>>& program) {
+    if (program && program->empty()) {
+      throw CLI::ConversionError("no command stands behind --");
+    }
+    if (program) {
+      line_.watch.program = line_.lock.program = *program;
+      app_.get_subcommand("lock")->get_option("PROGRAM")->required(false);
+    }
     std::reverse(words.begin(), words.end());
     app_.parse(std::move(words));
+    RefuseBadEnvironment(&app_);
   }
 
   [[nodiscard]] bool IsOffline(const TypedLine& typed) const {
@@ -537,8 +451,10 @@ CommandInfo DescribeCommands() { return Parser().info(); }
 
 absl::Status CheckCommandLine(const std::vector<std::string>& words) {
   Parser parser;
+  std::vector<std::string> own = words;
+  const auto program = TakeProgram(parser.info(), &own);
   try {
-    parser.Parse(words);
+    parser.Parse(own, program);
   } catch (const CLI::Error& error) {
     return absl::InvalidArgumentError(error.what());
   }
@@ -547,11 +463,15 @@ absl::Status CheckCommandLine(const std::vector<std::string>& words) {
 
 int RunCommandLine(int argc, char** argv) {
   std::vector<std::string> words(argv + std::min(argc, 1), argv + argc);
+  if (!words.empty() && words[0] == kKeeperWord) {
+    return RunKeeper({words.begin() + 1, words.end()});
+  }
   Parser parser;
   parser.ReadEnvironment();
   if (!words.empty() && words[0] == "__complete") {
     return RunComplete(parser.info(), {words.begin() + 1, words.end()}, FromEnvironment);
   }
+  const auto program = TakeProgram(parser.info(), &words);
   const TypedLine typed = ReadWords(parser.info(), words);
   auto options = ResolveSettings(typed.flags, FromEnvironment, !parser.IsOffline(typed));
   const bool json = WantsJson(typed, options);
@@ -559,8 +479,12 @@ int RunCommandLine(int argc, char** argv) {
     PrintError(json, {.code = kExitUsage, .reason = "usage", .message = message});
     return kExitUsage;
   };
+  // Help tells of the environment of other commands.
+  if (typed.command_name() != "help" && !typed.flags.contains("--help-all")) {
+    DropEnvironmentOfOthers(&parser.app(), typed, 0);
+  }
   try {
-    parser.Parse(WithKeyspace(typed, words, options.ok() ? options->keyspace : ""));
+    parser.Parse(WithKeyspace(typed, words, options.ok() ? options->keyspace : ""), program);
   } catch (const CLI::Success& success) {  // --help
     return parser.app().exit(success);
   } catch (const CLI::ParseError& error) {

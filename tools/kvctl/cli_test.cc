@@ -1,6 +1,7 @@
 // The table of commands and what is made from it: help, examples, completion.
 #include "tools/kvctl/cli.h"
 
+#include <chrono>
 #include <map>
 #include <string>
 #include <utility>
@@ -111,7 +112,7 @@ TEST(CommandTableTest, WrongCommandLinesAreRefused) {
 
 TEST(CommandTableTest, KnobsOfLaterVersionsAreRefusedByName) {
   for (const std::vector<std::string>& words :
-       {std::vector<std::string>{"keyspace", "create", "x", "--ttl", "1h"},
+       {std::vector<std::string>{"keyspace", "create", "x", "--quota", "1G"},
         {"keyspace", "alter", "x", "--zones", "a,b"},
         {"keyspace", "create", "x", "--require-fence"}}) {
     EXPECT_THAT(std::string(CheckCommandLine(words).message()),
@@ -132,15 +133,16 @@ client::PolicyKnobs KnobsTypedAs(std::vector<std::string> words) {
 // Fails to compile when a knob is new: then it belongs here.
 int NamedIn(const client::PolicyKnobs& knobs) {
   const auto& [replication, replicas, partitions, routing, read, durability, value_bytes_max, lease,
-               read_quorum, write_quorum, atomic, staleness_bound_ms, on_partition, conflict] =
-      knobs;
+               read_quorum, write_quorum, atomic, staleness_bound_ms, on_partition, conflict, ttl,
+               changes] = knobs;
   return static_cast<int>(replication.has_value()) + static_cast<int>(replicas.has_value()) +
          static_cast<int>(partitions.has_value()) + static_cast<int>(routing.has_value()) +
          static_cast<int>(read.has_value()) + static_cast<int>(durability.has_value()) +
          static_cast<int>(value_bytes_max.has_value()) + static_cast<int>(lease.has_value()) +
          static_cast<int>(read_quorum.has_value()) + static_cast<int>(write_quorum.has_value()) +
          static_cast<int>(atomic.has_value()) + static_cast<int>(staleness_bound_ms.has_value()) +
-         static_cast<int>(on_partition.has_value()) + static_cast<int>(conflict.has_value());
+         static_cast<int>(on_partition.has_value()) + static_cast<int>(conflict.has_value()) +
+         static_cast<int>(ttl.has_value()) + static_cast<int>(changes.has_value());
 }
 
 // Oracle: whichever flag stands alone names one knob, so that all others stay as they are.
@@ -153,6 +155,8 @@ TEST(KeyspaceAlterTest, EachFlagNamesItsKnobAndNoOther) {
   });
   ASSERT_NE(alter, nullptr);
   const std::map<std::string, std::string> values = {{"--staleness-bound", "700ms"},
+                                                     {"--ttl", "2w"},
+                                                     {"--changes", "24h"},
                                                      {"--value-bytes-max", "4096"}};
   int knobs = 0;
   for (const FlagInfo& flag : alter->flags) {
@@ -170,6 +174,8 @@ TEST(KeyspaceAlterTest, EachFlagNamesItsKnobAndNoOther) {
   EXPECT_GE(knobs, 8);
   EXPECT_EQ(KnobsTypedAs({"--atomic"}).atomic, true);
   EXPECT_EQ(KnobsTypedAs({"--no-atomic"}).atomic, false);
+  EXPECT_EQ(KnobsTypedAs({"--ttl", "never"}).ttl, client::kNeverExpires);
+  EXPECT_EQ(KnobsTypedAs({"--changes", "off"}).changes, std::chrono::milliseconds(0));
 }
 
 TEST(ReadWordsTest, FindsCommandArgumentsAndFlags) {
@@ -207,8 +213,10 @@ TEST(CompletionTest, OffersCommands) {
 }
 
 TEST(CompletionTest, OffersFlagsThatAreNotYetGiven) {
-  EXPECT_THAT(Offered({"put", "--if"}), ElementsAre("--if-absent", "--if-version"));
-  EXPECT_THAT(Offered({"put", "--if-absent", "--if"}), ElementsAre("--if-version"));
+  EXPECT_THAT(Offered({"put", "--if"}),
+              ElementsAre("--if-absent", "--if-present", "--if-value", "--if-version"));
+  EXPECT_THAT(Offered({"put", "--if-absent", "--if"}),
+              ElementsAre("--if-present", "--if-value", "--if-version"));
   EXPECT_THAT(Offered({"put", "--out"}), ElementsAre("--output"));
   EXPECT_THAT(Offered({"put", "--", "--out"}), IsEmpty());
 }
@@ -219,6 +227,7 @@ TEST(CompletionTest, OffersValuesOfFlags) {
   EXPECT_THAT(Offered({"-o", "c"}), ElementsAre("csv"));
   EXPECT_THAT(Offered({"keyspace", "create", "--lease", ""}), ElementsAre("on", "off"));
   EXPECT_THAT(Offered({"keyspace", "create", "--durability", "b"}), ElementsAre("buffered"));
+  EXPECT_THAT(Offered({"touch", "--ttl", ""}), ElementsAre("never"));
   EXPECT_THAT(Offered({"get", "--timeout", ""}), IsEmpty());
 }
 
@@ -226,6 +235,8 @@ TEST(CompletionTest, AsksForNamesWhereTheyAreWanted) {
   using Names = Completion::Names;
   const std::pair<std::vector<std::string>, Names> table[] = {
       {{"get", ""}, Names::kKeyspaces},
+      {{"get", "--ttl", ""}, Names::kKeyspaces},
+      {{"touch", ""}, Names::kKeyspaces},
       {{"--keyspace", ""}, Names::kKeyspaces},
       {{"keyspace", "drop", "o"}, Names::kKeyspaces},
       {{"keyspace", "create", ""}, Names::kNone},
@@ -247,6 +258,7 @@ TEST(CompletionTest, AsksForNamesWhereTheyAreWanted) {
 TEST(CompletionTest, AsksForFiles) {
   using Files = Completion::Files;
   EXPECT_EQ(CompleteWords(Root(), {"import", "orders", ""}).files, Files::kPlain);
+  EXPECT_EQ(CompleteWords(Root(), {"watch", "orders", "--", ""}).files, Files::kPlain);
   EXPECT_EQ(CompleteWords(Root(), {"--config", ""}).files, Files::kPlain);
   EXPECT_EQ(CompleteWords(Root(), {"put", "orders", "k", "@"}).files, Files::kAfterAt);
   EXPECT_EQ(CompleteWords(Root(), {"put", "orders", "k", ""}).files, Files::kNone);

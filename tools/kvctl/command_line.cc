@@ -20,6 +20,22 @@ CLI::Option* Meaning(CommandLine& line, CLI::Option* option, const std::string& 
   return option;
 }
 
+CLI::Option* NotFromEnvironment(CommandLine& line, CLI::Option* option) {
+  line.typed_only.insert(option);
+  return option;
+}
+
+CLI::Option* OptionalText(CLI::App* command, const std::string& name,
+                          std::optional<std::string>& text, const std::string& help) {
+  return command->add_option_function<std::string>(
+      name, [&text](const std::string& given) { text = given; }, help);
+}
+
+CLI::Option* TtlOption(CLI::App* command, std::optional<std::string>& text,
+                       const std::string& help) {
+  return OptionalText(command, "--ttl", text, help)->type_name("TIME|never");
+}
+
 CLI::App* Command(CLI::App& parent, CommandLine& line, const std::string& name,
                   const std::string& description, std::function<int(Context&)> run) {
   CLI::App* command = parent.add_subcommand(name, description);

@@ -5,6 +5,7 @@
 #include <CLI/CLI.hpp>
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -37,6 +38,8 @@ struct CommandLine {
   DataFlags data;
   BatchFlags batch;
   ScanFlags scan;
+  WatchFlags watch;
+  LockFlags lock;
   ImportFlags import;
   LoadFlags load;
   DemoFlags demo;
@@ -46,6 +49,7 @@ struct CommandLine {
 
   std::map<const CLI::Option*, Note> notes;
   std::set<std::string> offline;  // names of top-level commands that no context has a say in
+  std::set<const CLI::Option*> typed_only;  // flags that the environment has no say in
 };
 
 // `option` takes one of `choices`, shown as a|b|c, or as `placeholder` when that is not empty.
@@ -53,6 +57,14 @@ CLI::Option* OneOf(CommandLine& line, CLI::Option* option, std::vector<std::stri
                    const std::string& placeholder = "");
 // What is to be typed as the option's value, for completion.
 CLI::Option* Meaning(CommandLine& line, CLI::Option* option, const std::string& meaning);
+// For a flag whose name means another thing, or a lesser one, with other commands.
+CLI::Option* NotFromEnvironment(CommandLine& line, CLI::Option* option);
+// A flag for which an empty text is another thing than none.
+CLI::Option* OptionalText(CLI::App* command, const std::string& name,
+                          std::optional<std::string>& text, const std::string& help);
+// --ttl with a value.
+CLI::Option* TtlOption(CLI::App* command, std::optional<std::string>& text,
+                       const std::string& help);
 
 CLI::App* Command(CLI::App& parent, CommandLine& line, const std::string& name,
                   const std::string& description, std::function<int(Context&)> run);

@@ -3,6 +3,7 @@
 #define TOOLS_KVCTL_COMMANDS_H_
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -58,6 +59,8 @@ struct KeyspaceFlags {
   std::optional<bool> atomic{};
   std::string on_partition;
   std::string conflict;
+  std::optional<std::string> ttl{};
+  std::optional<std::string> changes{};
   bool dry_run = false;
   bool yes = false;
   bool wait = false;  // alter
@@ -122,8 +125,12 @@ struct DataFlags {
   std::string value;
   int64_t delta = 1;
   bool if_absent = false;
+  bool if_present = false;
+  std::optional<std::string> if_value{};  // as typed
   std::string if_version;
-  std::string context;  // base64
+  std::optional<std::string> ttl{};
+  bool show_ttl = false;  // get
+  std::string context;    // base64
   std::string request_id;
   std::string read;             // a read mode; empty: the keyspace's
   std::string staleness_bound;  // empty: the keyspace's
@@ -135,6 +142,7 @@ int RunGet(Context& context, const DataFlags& flags);
 int RunPut(Context& context, const DataFlags& flags);
 int RunDelete(Context& context, const DataFlags& flags);
 int RunIncrement(Context& context, const DataFlags& flags);
+int RunTouch(Context& context, const DataFlags& flags);
 
 struct BatchFlags {
   std::string keyspace;
@@ -153,11 +161,43 @@ struct ScanFlags {
   std::string routing_key;
   uint64_t limit = 0;
   bool keys_only = false;
+  bool show_ttl = false;
   std::string read;
   std::string staleness_bound;
   bool receipt = false;
 };
 int RunScan(Context& context, const ScanFlags& flags);
+
+struct WatchFlags {
+  std::string keyspace;
+  std::optional<std::string> key{};
+  std::string prefix;
+  std::string begin;
+  std::string end;
+  std::string routing_key;
+  bool from_now = false;
+  bool keys_only = false;
+  bool fail_on_gap = false;
+  uint64_t count = 0;  // 0: without end
+  bool until_ready = false;
+  std::string resume_file;           // empty: none
+  std::vector<std::string> program;  // with its arguments; empty: events are printed
+};
+// After SIGHUP, SIGINT or SIGTERM it ends the process by that signal.
+int RunWatch(Context& context, const WatchFlags& flags);
+
+struct LockFlags {
+  std::string keyspace;
+  std::string name;
+  std::string ttl = "15s";
+  std::optional<std::string> wait{};  // unset: for ever
+  bool no_wait = false;
+  std::optional<std::string> value{};
+  std::string kill_after = "1s";
+  std::vector<std::string> program;  // with its arguments
+};
+// Returns the program's exit code, or ends the process by the signal that has ended both.
+int RunLock(Context& context, const LockFlags& flags);
 
 struct ImportFlags {
   std::string keyspace;

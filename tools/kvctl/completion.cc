@@ -26,6 +26,10 @@ void OfferByMeaning(std::string_view placeholder, Completion* completion) {
     completion->names = Completion::Names::kNodes;
   } else if (placeholder == "CONTEXT") {
     completion->names = Completion::Names::kContexts;
+  } else if (placeholder == "TIME|never") {
+    Offer("never", "or a time such as 30m", completion);
+  } else if (placeholder == "TIME|off") {
+    Offer("off", "or a time such as 24h", completion);
   } else if (placeholder == "FILE" || placeholder == "PROGRAM") {
     completion->files = Completion::Files::kPlain;
   } else if ((placeholder == "KEY" || placeholder == "VALUE") &&
@@ -94,6 +98,9 @@ Completion CompleteArgument(const TypedLine& line, const std::string& typed) {
   if (place < command.arguments.size()) {
     argument = &command.arguments[place];
   } else if (!command.arguments.empty() && command.arguments.back().repeated) {
+    argument = &command.arguments.back();
+  }
+  if (line.flags_ended && argument != nullptr && command.arguments.back().name == "PROGRAM") {
     argument = &command.arguments.back();
   }
   if (argument == nullptr) {

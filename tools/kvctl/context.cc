@@ -10,6 +10,7 @@
 #include "nlohmann/json.hpp"
 #include "tools/kvctl/prose.h"
 #include "tools/kvctl/receipt_text.h"
+#include "tools/kvctl/record.h"
 
 namespace quorate::kvctl {
 namespace {
@@ -58,11 +59,13 @@ client::AdminOptions Context::admin_options() const {
   return {.timeout = options_.timeout, .dry_run = false};
 }
 
-client::Client* Context::Connect(std::string_view command) {
+client::Client* Context::Connect(std::string_view command, bool short_lived) {
   if (client_ == nullptr) {
     auto client = client::Client::Connect(
         {.endpoints = options_.endpoints,
-         .on_breach = [json = json()](const client::Breach& found) { PrintBreach(json, found); }});
+         .on_breach = [json = json()](const client::Breach& found) { PrintBreach(json, found); },
+         .short_lived = short_lived,
+         .default_timeout = options_.timeout});
     if (!client.ok()) {
       FailUsage(command, std::string(client.status().message()));
       return nullptr;
@@ -114,6 +117,15 @@ void Context::Remark(std::string_view text) {
   }
 }
 
+void Context::Notify(std::string_view command, std::string_view state,
+                     std::string_view message) const {
+  const Json notice = {{"command", command}, {"state", state}, {"message", message}};
+  const std::string line = json() ? Dump({{"notice", notice}}, -1) + "\n"
+                                  : fmt::format("kvctl {}: {}\n", command, message);
+  // Not fmt::print, which throws where nobody reads any more.
+  std::fwrite(line.data(), 1, line.size(), stderr);
+}
+
 int Context::Fail(std::string_view command, const client::Result& result) {
   const ErrorReport report = ReportOf(command, result);
   PrintError(json(), report);
@@ -131,6 +143,11 @@ int Context::Fail(std::string_view command, const client::WriteResult& result, b
   ErrorReport report = ReportOf(command, result);
   if (result.outcome == client::Outcome::kUnknown && result.request_id) {
     report.request_id = result.request_id->ToString();
+  }
+  if (result.reason == client::Reason::kConditionFalse) {
+    report.current_version = result.current_version;
+    report.current_value = result.current_value;
+    report.encoding = options_.encoding;
   }
   AddReceipt(receipt, result.receipt, &report);
   PrintError(json(), report);
@@ -183,12 +200,23 @@ void PrintError(bool as_json, const ErrorReport& report) {
     if (!report.request_id.empty()) {
       error["request_id"] = report.request_id;
     }
+    if (report.current_version) {
+      error["current_version"] = report.current_version->ToHex();
+    }
+    if (report.current_value) {
+      SetBytes(error, "current_value", *report.current_value, report.encoding == Encoding::kBase64);
+    }
     if (report.receipt) {
       error["receipt"] = ReceiptJson(*report.receipt);
       error["attempts"] = report.attempts;
     }
     fmt::print(stderr, "{}\n", Dump({{"error", error}}, -1));
     return;
+  }
+  if (report.current_value) {
+    const std::string& value = *report.current_value;
+    fmt::print(stderr, "its value{}{}\n", value.empty() ? " is empty" : ": ",
+               Printable(Encode(value, report.encoding)));
   }
   fmt::print(stderr, "kvctl{}{}: {}\n", report.command.empty() ? "" : " ", report.command,
              report.message);

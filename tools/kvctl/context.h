@@ -9,6 +9,7 @@
 
 #include "nlohmann/json_fwd.hpp"
 #include "quorate/client.h"
+#include "tools/kvctl/encoding.h"
 #include "tools/kvctl/exit_code.h"
 #include "tools/kvctl/settings.h"
 #include "tools/kvctl/table.h"
@@ -29,7 +30,8 @@ class Context {
   [[nodiscard]] client::AdminOptions admin_options() const;
 
   // Makes the client at first use. Null: the endpoints are malformed, which was reported as usage.
-  [[nodiscard]] client::Client* Connect(std::string_view command);
+  // `short_lived`: as in client::ClientOptions.
+  [[nodiscard]] client::Client* Connect(std::string_view command, bool short_lived = false);
 
   // One answer in the wished format. `list`: the member of `json` that holds the rows, which jsonl
   // prints one by one; empty: the whole object is one line.
@@ -41,6 +43,9 @@ class Context {
   // Sentences for people beside an answer: below a table, on standard error where the answer is for
   // a pipe, and not at all beside JSON, which has fields for them.
   void Remark(std::string_view text);
+  // How a command that runs for long is faring: one line on standard error, as text or as
+  // {"notice": {…}}. `state` is a word for programs.
+  void Notify(std::string_view command, std::string_view state, std::string_view message) const;
 
   // Reports a failed call and returns its exit code. `receipt`: also how it was served, where it
   // was, as when the key is absent.
@@ -68,6 +73,10 @@ struct ErrorReport {
   // How the answer was served; unset: not asked for, or nobody served it.
   std::optional<client::Receipt> receipt{};
   int attempts = 0;
+  // What a false condition met, as far as it was told.
+  std::optional<client::Version> current_version{};
+  std::optional<std::string> current_value{};
+  Encoding encoding = Encoding::kText;  // of that value
 };
 
 // One line on standard error, as text or as {"breach": {…}}.

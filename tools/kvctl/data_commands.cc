@@ -1,4 +1,4 @@
-// put, get, incr, del, scan, export.
+// put, get, incr, del, touch, scan, export.
 #include <cstdio>
 #include <string>
 #include <utility>
@@ -12,6 +12,7 @@
 #include "tools/kvctl/receipt_text.h"
 #include "tools/kvctl/record.h"
 #include "tools/kvctl/session_file.h"
+#include "tools/kvctl/ttl_text.h"
 
 namespace quorate::kvctl {
 namespace {
@@ -34,17 +35,44 @@ absl::Status TakeRequestId(const DataFlags& flags, std::optional<client::Request
   return absl::OkStatus();
 }
 
+absl::Status SetCondition(const DataFlags& flags, Encoding encoding, client::Condition* condition) {
+  // --if-absent with --if-version is left to the library, and so keeps its exit code.
+  const bool others = flags.if_absent || !flags.if_version.empty();
+  if (flags.if_present ? others || flags.if_value : others && flags.if_value) {
+    return absl::InvalidArgumentError(
+        "--if-absent, --if-present, --if-value and --if-version exclude each other");
+  }
+  condition->if_absent = flags.if_absent;
+  condition->if_present = flags.if_present;
+  if (flags.if_value) {
+    auto value = ReadByteArgument(*flags.if_value, encoding);
+    if (!value.ok()) {
+      return absl::InvalidArgumentError("--if-value: " + std::string(value.status().message()));
+    }
+    condition->if_value = *std::move(value);
+  }
+  if (!flags.if_version.empty()) {
+    condition->if_version = client::Version::FromHex(flags.if_version);
+    if (!condition->if_version) {
+      return absl::InvalidArgumentError("--if-version: not 32 hexadecimal digits");
+    }
+  }
+  return absl::OkStatus();
+}
+
 absl::StatusOr<client::WriteOptions> WriteOptionsFrom(const Context& context,
                                                       const DataFlags& flags) {
   client::WriteOptions options;
   options.timeout = context.options().timeout;
-  options.condition.if_absent = flags.if_absent;
-  if (!flags.if_version.empty()) {
-    options.condition.if_version = client::Version::FromHex(flags.if_version);
-    if (!options.condition.if_version) {
-      return absl::InvalidArgumentError("--if-version: not 32 hexadecimal digits");
-    }
+  if (absl::Status status = SetCondition(flags, context.options().encoding, &options.condition);
+      !status.ok()) {
+    return status;
   }
+  const auto ttl = TtlOfFlag(flags.ttl);
+  if (!ttl.ok()) {
+    return ttl.status();
+  }
+  options.ttl = *ttl;
   if (absl::Status status = TakeRequestId(flags, &options.request_id); !status.ok()) {
     return status;
   }
@@ -175,6 +203,9 @@ Json SiblingsJson(const std::vector<std::string>& siblings, bool base64) {
   return all;
 }
 
+// 0: it does not expire.
+int64_t MillisecondsLeft(Ttl left) { return left.value_or(client::kNeverExpires).count(); }
+
 int PrintValue(Context& context, const DataFlags& flags, const std::string& key,
                const client::GetResult& result) {
   const Encoding encoding = context.options().encoding;
@@ -184,6 +215,9 @@ int PrintValue(Context& context, const DataFlags& flags, const std::string& key,
     SetBytes(json, "key", key, base64);
     SetBytes(json, "value", result.value, base64);
     json["version"] = result.version.ToHex();
+    if (flags.show_ttl) {
+      json["ttl_ms"] = MillisecondsLeft(result.ttl);
+    }
     if (!result.context.empty()) {
       json["siblings"] = SiblingsJson(result.siblings, base64);
       json["context"] = ToBase64(result.context);
@@ -196,11 +230,18 @@ int PrintValue(Context& context, const DataFlags& flags, const std::string& key,
     return kExitDone;
   }
   if (context.format() == Format::kCsv) {
-    Table table({"key", "value", "version"});
-    table.Add({Encode(key, encoding), Encode(result.value, encoding), result.version.ToHex()});
+    std::vector<std::string> columns = {"key", "value", "version"};
+    std::vector<std::string> row = {Encode(key, encoding), Encode(result.value, encoding),
+                                    result.version.ToHex()};
+    if (flags.show_ttl) {
+      columns.emplace_back("ttl_ms");
+      row.push_back(fmt::to_string(MillisecondsLeft(result.ttl)));
+    }
+    Table table(std::move(columns));
+    table.Add(std::move(row));
     context.Print(table, {});
   } else {
-    context.Write(Encode(result.value, encoding));
+    context.Write(flags.show_ttl ? TimeLeftText(result.ttl) : Encode(result.value, encoding));
     if (context.format() != Format::kRaw) {
       context.Write("\n");
     }
@@ -227,7 +268,7 @@ int RunGet(Context& context, const DataFlags& flags) {
   if (!options.ok()) {
     return context.FailUsage("get", std::string(options.status().message()));
   }
-  client::Client* client = context.Connect("get");
+  client::Client* client = context.Connect("get", /*short_lived=*/true);
   if (client == nullptr) {
     return kExitUsage;
   }
@@ -288,6 +329,11 @@ int RunIncrement(Context& context, const DataFlags& flags) {
   if (absl::Status status = TakeRequestId(flags, &options.request_id); !status.ok()) {
     return context.FailUsage("incr", std::string(status.message()));
   }
+  const auto ttl = TtlOfFlag(flags.ttl);
+  if (!ttl.ok()) {
+    return context.FailUsage("incr", std::string(ttl.status().message()));
+  }
+  options.ttl = *ttl;
   client::Client* client = context.Connect("incr");
   if (client == nullptr) {
     return kExitUsage;
@@ -297,12 +343,32 @@ int RunIncrement(Context& context, const DataFlags& flags) {
   return FinishWrite(context, "incr", result, {{"value", result.value}}, flags.receipt);
 }
 
+int RunTouch(Context& context, const DataFlags& flags) {
+  bool failed = false;
+  const std::string key = ReadBytes(context, "touch", "KEY", flags.key, &failed);
+  if (failed) {
+    return kExitUsage;
+  }
+  const auto options = WriteOptionsFrom(context, flags);
+  if (!options.ok()) {
+    return context.FailUsage("touch", std::string(options.status().message()));
+  }
+  client::Client* client = context.Connect("touch");
+  if (client == nullptr) {
+    return kExitUsage;
+  }
+  const auto result = client->UncheckedKeyspace(flags.keyspace).Touch(key, *options);
+  return KeepSession(context, "touch", flags, options->session,
+                     FinishWrite(context, "touch", result, {}, flags.receipt));
+}
+
 namespace {
 
 // Prints entries as they come: pages may be many.
 class EntryPrinter {
  public:
-  EntryPrinter(Context& context, bool keys_only) : context_(context), keys_only_(keys_only) {}
+  EntryPrinter(Context& context, const ScanFlags& flags)
+      : context_(context), keys_only_(flags.keys_only), show_ttl_(flags.show_ttl) {}
 
   void Print(const client::ScanEntry& entry) {
     if (context_.json()) {
@@ -315,6 +381,11 @@ class EntryPrinter {
     if (!keys_only_) {
       columns.emplace_back("value");
       row.push_back(Text(entry.value, encoding));
+    }
+    if (show_ttl_) {
+      columns.emplace_back("ttl_ms");  // only CSV has a head
+      row.push_back(context_.format() == Format::kCsv ? fmt::to_string(MillisecondsLeft(entry.ttl))
+                                                      : TimeLeftText(entry.ttl));
     }
     Table table(columns);
     table.Add(std::move(row));
@@ -342,6 +413,9 @@ class EntryPrinter {
       SetBytes(json, "value", entry.value, base64);
     }
     json["version"] = entry.version.ToHex();
+    if (show_ttl_) {
+      json["ttl_ms"] = MillisecondsLeft(entry.ttl);
+    }
     if (!entry.siblings.empty()) {
       json["siblings"] = SiblingsJson(entry.siblings, base64);
     }
@@ -350,6 +424,7 @@ class EntryPrinter {
 
   Context& context_;
   const bool keys_only_;
+  const bool show_ttl_;
   bool first_ = true;
 };
 
@@ -404,7 +479,7 @@ int ScanPages(Context& context, std::string_view command, const ScanFlags& flags
 }  // namespace
 
 int RunScan(Context& context, const ScanFlags& flags) {
-  EntryPrinter printer(context, flags.keys_only);
+  EntryPrinter printer(context, flags);
   return ScanPages(context, "scan", flags, 0,
                    [&](const client::ScanEntry& entry) { printer.Print(entry); });
 }
@@ -430,9 +505,11 @@ int RunExport(Context& context, const ScanFlags& given) {
   uint64_t records = 0;
   const int code =
       ScanPages(context, "export", flags, kExportPageBytes, [&](const client::ScanEntry& entry) {
-        context.Write(
-            RecordLine({.key = entry.key, .value = entry.value, .siblings = entry.siblings}) +
-            "\n");
+        context.Write(RecordLine({.key = entry.key,
+                                  .value = entry.value,
+                                  .siblings = entry.siblings,
+                                  .ttl = entry.ttl}) +
+                      "\n");
         ++records;
       });
   if (code == kExitDone) {

@@ -54,13 +54,16 @@ void AddKeyspaceExamples(ExampleTable* table) {
   (*table)["keyspace create"] = {
       {"kvctl keyspace create orders --replication raft --replicas 3",
        "three copies of each partition; says what clients may expect"},
-      {"kvctl keyspace create orders --partitions 64 --dry-run", "only say it"}};
+      {"kvctl keyspace create orders --partitions 64 --dry-run", "only say it"},
+      {"kvctl keyspace create sessions --ttl 12h", "records expire 12 hours after their write"},
+      {"kvctl keyspace create config --changes 24h", "watches go on from up to a day ago"}};
   (*table)["keyspace alter"] = {
       {"kvctl keyspace alter carts --write quorum --dry-run", "what clients would gain and lose"},
       {"kvctl keyspace alter carts --write quorum --wait",
        "until all that was written is up to it"},
-      {"kvctl keyspace alter carts --on-partition sloppy",
-       "takes writes wherever a node is alive"}};
+      {"kvctl keyspace alter carts --on-partition sloppy", "takes writes wherever a node is alive"},
+      {"kvctl keyspace alter sessions --ttl never",
+       "later writes stay; earlier ones still expire"}};
   (*table)["keyspace describe"] = {{"kvctl keyspace describe orders",
                                     "its policy, and what a partition of the network means to it"}};
   (*table)["keyspace list"] = {{"kvctl keyspace list", "one line a keyspace"}};
@@ -95,29 +98,55 @@ void AddDataExamples(ExampleTable* table) {
   (*table)["put"] = {
       {"kvctl put orders 'cart{anna}' '2 apples'", "writes a text"},
       {"kvctl put orders picture @cat.jpg --if-absent", "a file's bytes, unless the key is there"},
+      {"kvctl put sessions anna token --ttl 30m", "it goes by itself in half an hour"},
+      {"kvctl put orders state paid --if-value open", "or exit code 5, and says what is there"},
       {"date | kvctl put orders now -", "what comes from standard input"},
       {"kvctl put orders ff00 cafe --hex", "key and value in hexadecimal"}};
   (*table)["get"] = {
       {"kvctl get orders 'cart{anna}'", "the value and a line end"},
       {"kvctl get orders picture --output raw > cat.jpg", "the value's bytes and nothing else"},
+      {"kvctl get sessions anna --ttl", "the time until it expires, or never"},
       {"kvctl get orders stock --read bounded --staleness-bound 500ms --receipt",
        "any replica's that is at most so old; says how old"},
       {"kvctl get orders stock --session-file mine", "never older than what mine has seen"}};
-  (*table)["del"] = {{"kvctl del orders 'cart{anna}'", "done as well when there is no such key"}};
-  (*table)["incr"] = {{"kvctl incr orders 'visits{anna}'", "one more; prints the sum"},
-                      {"kvctl incr orders stock --by -3", "three less"}};
+  (*table)["del"] = {{"kvctl del orders 'cart{anna}'", "done as well when there is no such key"},
+                     {"kvctl del locks report --if-value anna", "only if it is still anna's"}};
+  (*table)["touch"] = {
+      {"kvctl touch sessions anna --ttl 30m", "it expires half an hour from now"},
+      {"kvctl touch sessions anna --ttl never", "it stays"},
+      {"kvctl touch locks report --ttl 10s --if-value anna", "only if it is still anna's"}};
+  (*table)["incr"] = {
+      {"kvctl incr orders 'visits{anna}'", "one more; prints the sum"},
+      {"kvctl incr orders stock --by -3", "three less"},
+      {"kvctl incr limits anna --ttl 1m", "counts for a minute from the first, then begins anew"}};
   (*table)["batch"] = {
       {"kvctl batch orders changes.jsonl", "many operations in one request, a line of JSON each"},
       {"kvctl batch orders changes.jsonl --atomic", "all of them or none"}};
   (*table)["scan"] = {
       {"kvctl scan orders --prefix cart --limit 10", "the first ten keys, with their values"},
-      {"kvctl scan orders --routing-key anna --keys-only", "what stands in anna's partition"}};
+      {"kvctl scan orders --routing-key anna --keys-only", "what stands in anna's partition"},
+      {"kvctl scan sessions --keys-only --ttl", "each key with the time that it has left"}};
   (*table)["import"] = {
       {"kvctl import orders orders.jsonl", "one record a line, checked before anything is written"},
       {"zcat orders.jsonl.gz | kvctl import orders -", "from standard input"}};
   (*table)["export"] = {{"kvctl export orders > orders.jsonl", "what import takes back"}};
   (*table)["load"] = {{"kvctl load orders --prefix try/ --seconds 30 --clients 8",
                        "eight writers, for half a minute"}};
+}
+
+void AddWatchExamples(ExampleTable* table) {
+  (*table)["watch"] = {
+      {"kvctl watch config --prefix web/", "what these keys hold, then ready, then each change"},
+      {"kvctl watch jobs 'done{17}' --count 1", "waits until the key is there"},
+      {"kvctl watch orders --from-now --resume-file orders.resume >> orders.jsonl",
+       "goes on where it was, after any end; a line may come twice"},
+      {"kvctl watch config nginx.conf -- ./install-and-reload",
+       "runs it now and at each change, with the value as its input"}};
+  (*table)["lock"] = {
+      {"kvctl lock locks migrate -- ./migrate --all", "waits for its turn, however long"},
+      {"kvctl lock locks report --no-wait -- ./report", "or exit code 9, when another is at it"},
+      {"kvctl lock locks scheduler --ttl 5s --value web-3 -- ./scheduler",
+       "one of many runs; when its machine dies the next one does, 5s later"}};
 }
 
 }  // namespace
@@ -128,6 +157,7 @@ const std::vector<Example>& ExamplesOf(const std::string& command) {
     AddClusterExamples(table);
     AddKeyspaceExamples(table);
     AddDataExamples(table);
+    AddWatchExamples(table);
     return table;
   }();
   static const auto* const kNone = new std::vector<Example>;

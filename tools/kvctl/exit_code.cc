@@ -34,13 +34,16 @@ const std::vector<ExitCodeInfo>& ExitCodeTable() {
       {kExitUsage, "the command line, or the file of contexts, is wrong; nothing was sent"},
       {kExitUnreachable, "no node answered, or the deadline passed; nothing was applied"},
       {kExitNotFound, "no such key, keyspace or context"},
-      {kExitConditionFalse, "--if-absent or --if-version did not hold; nothing was applied"},
+      {kExitConditionFalse, "a condition did not hold; nothing was applied"},
       {kExitUnknown,
        "outcome unknown: it may have been applied, or may be applied later; the request id that is "
        "printed makes a repeat safe"},
       {kExitNotAuthorised, "not authorised"},
       {kExitCannotServe,
        "nodes answered, but the keyspace cannot keep its promise now; nothing was applied"},
+      {kExitLockHeld, "lock: another has the lock; the command was not run"},
+      {kExitLockLost, "lock: the lock may have been lost; the command was stopped"},
+      {kExitCannotRun, "watch, lock: the command cannot be started"},
       {kExitInterrupted, "interrupted by SIGINT"}};
   return *kTable;
 }

@@ -15,10 +15,13 @@ enum ExitCode : int {
   kExitUsage = 2,           // the command line is wrong
   kExitUnreachable = 3,     // no node answered, or the deadline passed; nothing was applied
   kExitNotFound = 4,        // no such key, keyspace or context
-  kExitConditionFalse = 5,  // --if-absent or --if-version did not hold
+  kExitConditionFalse = 5,  // a condition did not hold
   kExitUnknown = 6,         // may have been applied; the request id makes a repeat safe
   kExitNotAuthorised = 7,
   kExitCannotServe = 8,  // nodes answered, but the keyspace cannot keep its promise now
+  kExitLockHeld = 9,     // another has the lock
+  kExitLockLost = 10,    // the lock may have been lost while the command ran
+  kExitCannotRun = 127,  // the command of watch or lock; as shells say it
   kExitInterrupted = 130,
 };
 

@@ -57,7 +57,8 @@ int FailInput(Context& context, const absl::Status& status, const ImportCounts& 
 bool PutAll(const Record& record, uint64_t line, bool keeps_siblings, Importer* importer) {
   bool goes_on = importer->Put(record, line);
   for (size_t i = 0; keeps_siblings && goes_on && i < record.siblings.size(); ++i) {
-    goes_on = importer->Put({.key = record.key, .value = record.siblings[i]}, line);
+    goes_on =
+        importer->Put({.key = record.key, .value = record.siblings[i], .ttl = record.ttl}, line);
   }
   return goes_on;
 }

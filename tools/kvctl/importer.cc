@@ -78,6 +78,7 @@ void Importer::Send(Flight flight) {
   client::WriteOptions write;
   write.timeout = options_.timeout;
   write.request_id = flight.request_id;
+  write.ttl = flight.record->ttl;
   flight.sent = options_.now();
   const std::shared_ptr<const Record> record = flight.record;
   put_(*record, write, [this, flight = std::move(flight)](client::WriteResult result) mutable {

@@ -31,6 +31,12 @@ void PrintDescription(Context& context, const client::KeyspaceInfo& keyspace, Js
   json["read_cost"] = explained.read_cost;
   json["write_cost"] = explained.write_cost;
   json["survives"] = explained.survives;
+  if (!explained.expiry.empty()) {
+    json["expiry"] = explained.expiry;
+  }
+  if (!explained.changes.empty()) {
+    json["changes"] = explained.changes;
+  }
   Table table({"property", "value"});
   for (const auto& [name, value] : json.items()) {
     table.Add({name, value.is_string() ? value.get<std::string>() : value.dump()});

@@ -1,9 +1,11 @@
 #include "tools/kvctl/keyspace_knobs.h"
 
+#include <chrono>
 #include <optional>
 #include <string_view>
 
 #include "tools/kvctl/policy_text.h"
+#include "tools/kvctl/ttl_text.h"
 
 namespace quorate::kvctl {
 namespace {
@@ -19,6 +21,18 @@ std::optional<T> OneOfTwo(std::string_view typed, std::string_view word, T first
 
 std::optional<uint32_t> UnlessZero(uint32_t number) {
   return number == 0 ? std::nullopt : std::optional(number);
+}
+
+absl::StatusOr<std::chrono::milliseconds> ChangesOfFlag(std::string_view typed) {
+  if (typed == "off") {
+    return std::chrono::milliseconds(0);
+  }
+  const auto time = ParseTtl(typed);
+  if (!time.ok() || *time < std::chrono::seconds(1)) {
+    return absl::InvalidArgumentError(
+        "--changes: off, or a time with a unit, such as 30m, 24h or 7d; 1s to 100 years");
+  }
+  return *time;
 }
 
 }  // namespace
@@ -53,6 +67,18 @@ absl::StatusOr<client::PolicyKnobs> KnobsOf(const KeyspaceFlags& flags) {
       return bound.status();
     }
     knobs.staleness_bound_ms = static_cast<uint32_t>(bound->count());
+  }
+  const auto ttl = TtlOfFlag(flags.ttl);
+  if (!ttl.ok()) {
+    return ttl.status();
+  }
+  knobs.ttl = *ttl;
+  if (flags.changes) {
+    const auto changes = ChangesOfFlag(*flags.changes);
+    if (!changes.ok()) {
+      return changes.status();
+    }
+    knobs.changes = *changes;
   }
   return knobs;
 }

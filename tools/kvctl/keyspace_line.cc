@@ -38,8 +38,13 @@ void AddPolicyFlags(CLI::App* create, KeyspaceFlags& flags, CommandLine& line) {
   OneOf(line, create->add_option("--lease", flags.lease, "off: reads never trust clocks"),
         {"on", "off"});
   create->add_option("--value-bytes-max", flags.value_bytes_max, "largest value, up to 16 MiB");
+  NotFromEnvironment(
+      line, TtlOption(create, flags.ttl, "later writes that name no ttl expire after this time"));
+  OptionalText(create, "--changes", flags.changes,
+               "watches can go on from this long ago; each write is stored twice for that time")
+      ->type_name("TIME|off");
   // Told by name, instead of as unknown.
-  for (const std::string name : {"--ttl", "--quota", "--change-retention", "--zones"}) {
+  for (const std::string name : {"--quota", "--zones"}) {
     create->add_option(name)->group("")->each([name](const std::string&) { RefuseYet(name); });
   }
   create->add_flag_callback("--require-fence", [] { RefuseYet("--require-fence"); })->group("");

@@ -157,6 +157,31 @@ TEST(RecordTest, SurvivesBeingPrinted) {
   EXPECT_EQ(RecordLine({.key = "k", .value = "\xff"}), R"({"key":"k","value_b64":"/w=="})");
 }
 
+TEST(RecordTest, CarriesTheTimeLeft) {
+  const std::string line = RecordLine({.key = "k", .value = "v", .ttl = std::chrono::seconds(2)});
+  EXPECT_EQ(line, R"({"key":"k","value":"v","ttl_ms":2000})");
+  EXPECT_EQ(ParseRecord(line)->ttl, std::chrono::seconds(2));
+  EXPECT_EQ(ParseRecord(R"({"key":"k","value":"v","ttl_ms":0})")->ttl, client::kNeverExpires);
+  EXPECT_FALSE(ParseRecord(R"({"key":"k","value":"v"})")->ttl.has_value());
+  EXPECT_TRUE(ParseRecord(RecordLine({.key = "k", .value = "v", .ttl = client::kTtlMax * 2})).ok());
+  for (const std::string bad : {"-1", "1.5", "null", "\"1\"", "3155760000001"}) {
+    EXPECT_FALSE(ParseRecord(R"({"key":"k","value":"v","ttl_ms":)" + bad + "}").ok()) << bad;
+  }
+}
+
+TEST(ErrorReportTest, ShowsTheValueThatAConditionMetWithoutItsControlCharacters) {
+  const auto printed = [](bool as_json, const std::string& value, Encoding encoding) {
+    testing::internal::CaptureStderr();
+    PrintError(as_json, {.message = "false", .current_value = value, .encoding = encoding});
+    return testing::internal::GetCapturedStderr();
+  };
+  EXPECT_EQ(printed(false, "\x1b[2J", Encoding::kText), "its value: \"\\x1b[2J\"\nkvctl: false\n");
+  EXPECT_EQ(printed(false, "\x1b", Encoding::kHex), "its value: 1b\nkvctl: false\n");
+  EXPECT_EQ(printed(false, "", Encoding::kText), "its value is empty\nkvctl: false\n");
+  const auto json = nlohmann::json::parse(printed(true, "\xff", Encoding::kText));
+  EXPECT_EQ(json["error"]["current_value_b64"], "/w==");
+}
+
 TEST(RecordTest, SaysWhatIsWrongWithALine) {
   const std::pair<const char*, const char*> table[] = {
       {"", "not a JSON object"},

@@ -58,6 +58,12 @@ void AddEnvironment(man::RoffPage* page) {
       "Each flag can be set by a variable: --some-flag by KVCTL_SOME_FLAG. The command line goes "
       "before the environment, the environment before the context, and the context before the "
       "defaults.");
+  page->Item("KVCTL_TTL", "Is for put, incr and touch only.");
+  page->Item("KVCTL_EVENT_KIND, _KEYSPACE, _KEY, _KEY_B64, _VERSION",
+             "Are set for the command of watch; _KEY only where the key has no NUL.");
+  page->Item("KVCTL_LOCK_KEYSPACE, _KEY, _TOKEN, _PREFIX",
+             "Are set for the command of lock. An atomic batch that checks that _KEY has the "
+             "version _TOKEN writes keys that begin with _PREFIX only while the lock is held.");
   page->Item("NO_COLOR", "When it is not empty, nothing is coloured.");
   page->Item("XDG_CONFIG_HOME", "The folder of kvctl/config.toml; ~/.config when not set.");
 }

@@ -1,8 +1,12 @@
 #include "tools/kvctl/policy_text.h"
 
+#include <algorithm>
+#include <utility>
+
 #include "fmt/format.h"
 #include "nlohmann/json.hpp"
 #include "tools/kvctl/duration.h"
+#include "tools/kvctl/ttl_text.h"
 
 namespace quorate::kvctl {
 namespace {
@@ -112,7 +116,13 @@ std::string_view NameOf(client::ReplicaRole role) {
   return "none";
 }
 
-nlohmann::ordered_json KeyspaceJson(const client::KeyspaceInfo& keyspace) {
+namespace {
+
+int64_t TtlMsOf(const client::KeyspaceInfo& keyspace) {
+  return keyspace.policy.ttl.value_or(client::kNeverExpires).count();
+}
+
+nlohmann::ordered_json JsonWithoutTtl(const client::KeyspaceInfo& keyspace) {
   const client::Policy& policy = keyspace.policy;
   if (policy.replication == client::Replication::kQuorum) {
     return {
@@ -150,18 +160,45 @@ nlohmann::ordered_json KeyspaceJson(const client::KeyspaceInfo& keyspace) {
   return json;
 }
 
+}  // namespace
+
+nlohmann::ordered_json KeyspaceJson(const client::KeyspaceInfo& keyspace) {
+  nlohmann::ordered_json json = JsonWithoutTtl(keyspace);
+  if (TtlMsOf(keyspace) > 0) {
+    json["ttl_ms"] = TtlMsOf(keyspace);
+  }
+  if (keyspace.policy.changes && keyspace.policy.changes->count() > 0) {
+    json["changes_ms"] = keyspace.policy.changes->count();
+  }
+  return json;
+}
+
 Table KeyspaceTable(const std::vector<client::KeyspaceInfo>& keyspaces) {
-  Table table({"keyspace", "replication", "replicas", "partitions", "read", "durability", "lease"});
+  const bool with_ttl = std::any_of(keyspaces.begin(), keyspaces.end(),
+                                    [](const auto& keyspace) { return TtlMsOf(keyspace) > 0; });
+  std::vector<std::string> columns = {"keyspace", "replication", "replicas", "partitions",
+                                      "read",     "durability",  "lease"};
+  if (with_ttl) {
+    columns.emplace_back("ttl");
+  }
+  Table table(std::move(columns));
   for (const auto& keyspace : keyspaces) {
     const client::Policy& policy = keyspace.policy;
     const bool quorum = policy.replication == client::Replication::kQuorum;
     const std::string_view read = quorum && policy.atomic ? "linearizable"
                                   : quorum                ? NameOf(policy.read_quorum)
                                                           : NameOf(policy.read);
-    table.Add({keyspace.name, std::string(NameOf(policy.replication)),
-               fmt::to_string(policy.replicas), fmt::to_string(policy.partitions),
-               std::string(read), std::string(NameOf(policy.durability)),
-               std::string(quorum ? "-" : NameOf(policy.lease))});
+    std::vector<std::string> row = {keyspace.name,
+                                    std::string(NameOf(policy.replication)),
+                                    fmt::to_string(policy.replicas),
+                                    fmt::to_string(policy.partitions),
+                                    std::string(read),
+                                    std::string(NameOf(policy.durability)),
+                                    std::string(quorum ? "-" : NameOf(policy.lease))};
+    if (with_ttl) {
+      row.push_back(TtlText(policy.ttl));
+    }
+    table.Add(std::move(row));
   }
   return table;
 }

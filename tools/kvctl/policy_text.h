@@ -31,6 +31,7 @@ std::string_view NameOf(client::ReplicaRole role);
 
 // name, id, the policy's knobs, and the counts of partitions.
 nlohmann::ordered_json KeyspaceJson(const client::KeyspaceInfo& keyspace);
+// With a last column for the ttl where any of them has one.
 Table KeyspaceTable(const std::vector<client::KeyspaceInfo>& keyspaces);
 
 }  // namespace quorate::kvctl

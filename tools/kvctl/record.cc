@@ -1,7 +1,11 @@
 #include "tools/kvctl/record.h"
 
+#include <algorithm>
+#include <cstdint>
+
 #include "fmt/format.h"
 #include "nlohmann/json.hpp"
+#include "quorate/options.h"
 #include "tools/kvctl/encoding.h"
 
 namespace quorate::kvctl {
@@ -41,12 +45,45 @@ void SetBytes(nlohmann::ordered_json& json, const std::string& name, std::string
   }
 }
 
+absl::StatusOr<Ttl> TakeTtl(const nlohmann::ordered_json& json) {
+  const auto text = json.find("ttl");
+  const auto number = json.find("ttl_ms");
+  if (text != json.end() && number != json.end()) {
+    return absl::InvalidArgumentError(R"(both "ttl" and "ttl_ms" are given)");
+  }
+  if (number != json.end()) {
+    if (!number->is_number_unsigned() ||
+        number->get<uint64_t>() > static_cast<uint64_t>(client::kTtlMax.count())) {
+      return absl::InvalidArgumentError(
+          fmt::format(R"("ttl_ms" is not an integer from 0 (never) to {}, which is 100 years)",
+                      client::kTtlMax.count()));
+    }
+    return Ttl(std::chrono::milliseconds(number->get<int64_t>()));
+  }
+  if (text == json.end()) {
+    return Ttl();
+  }
+  if (!text->is_string()) {
+    return absl::InvalidArgumentError(
+        R"("ttl" is not a string such as "30m"; "ttl_ms" takes a number)");
+  }
+  const auto ttl = ParseTtl(text->get_ref<const std::string&>());
+  if (!ttl.ok()) {
+    return absl::InvalidArgumentError("\"ttl\": " + std::string(ttl.status().message()));
+  }
+  return Ttl(*ttl);
+}
+
 std::string RecordLine(const Record& record) {
   nlohmann::ordered_json json;
   SetBytes(json, "key", record.key);
   SetBytes(json, "value", record.value);
   for (const std::string& sibling : record.siblings) {
     SetBytes(json["siblings"].emplace_back(nlohmann::ordered_json::object()), "value", sibling);
+  }
+  if (record.ttl) {
+    // The time left is an estimate, which may be longer than any that can be written.
+    json["ttl_ms"] = std::min(*record.ttl, client::kTtlMax).count();
   }
   return json.dump();
 }
@@ -83,7 +120,7 @@ absl::StatusOr<Record> ParseRecord(std::string_view line) {
   }
   for (const auto& [name, value] : json.items()) {
     if (name != "key" && name != "key_b64" && name != "value" && name != "value_b64" &&
-        name != "version" && name != "siblings") {
+        name != "version" && name != "siblings" && name != "ttl" && name != "ttl_ms") {
       return absl::InvalidArgumentError(fmt::format("unknown field \"{}\"", name));
     }
   }
@@ -99,8 +136,14 @@ absl::StatusOr<Record> ParseRecord(std::string_view line) {
   if (!siblings.ok()) {
     return siblings.status();
   }
-  return Record{
-      .key = *std::move(key), .value = *std::move(value), .siblings = *std::move(siblings)};
+  const auto ttl = TakeTtl(json);
+  if (!ttl.ok()) {
+    return ttl.status();
+  }
+  return Record{.key = *std::move(key),
+                .value = *std::move(value),
+                .siblings = *std::move(siblings),
+                .ttl = *ttl};
 }
 
 }  // namespace quorate::kvctl

@@ -8,6 +8,7 @@
 
 #include "absl/status/statusor.h"
 #include "nlohmann/json_fwd.hpp"
+#include "tools/kvctl/ttl_text.h"
 
 namespace quorate::kvctl {
 
@@ -15,6 +16,7 @@ struct Record {
   std::string key;
   std::string value;
   std::vector<std::string> siblings{};  // other values of the key, written concurrently
+  Ttl ttl{};                            // the time left; unset: the keyspace's
 };
 
 // Sets `name` when the bytes are UTF-8 and `base64` is not asked for, else `name`_b64.
@@ -25,8 +27,12 @@ void SetBytes(nlohmann::ordered_json& json, const std::string& name, std::string
 // string, not base64.
 absl::StatusOr<std::string> TakeBytes(nlohmann::ordered_json& json, const std::string& name);
 
-// {"key": …, "value": …}, with "siblings": [{"value": …}] where there are some, or key_b64 and
-// value_b64 for bytes that are not UTF-8; without a line end.
+// Of "ttl_ms" (a number; 0: never) or "ttl" (as --ttl is typed), where an object has one.
+// INVALID_ARGUMENT: both, or no such time.
+absl::StatusOr<Ttl> TakeTtl(const nlohmann::ordered_json& json);
+
+// {"key": …, "value": …}, with "siblings": [{"value": …}] where there are some and "ttl_ms" where
+// it has one, or key_b64 and value_b64 for bytes that are not UTF-8; without a line end.
 std::string RecordLine(const Record& record);
 
 // INVALID_ARGUMENT saying what is wrong: not a JSON object, a field missing, given twice in both

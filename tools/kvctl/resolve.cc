@@ -116,13 +116,39 @@ std::vector<std::string> WithKeyspace(const TypedLine& line, std::vector<std::st
                                       const std::string& keyspace) {
   const auto& arguments = line.command().arguments;
   const bool takes_keyspace = !arguments.empty() && arguments[0].name == "KEYSPACE";
-  if (keyspace.empty() || !takes_keyspace || arguments.back().repeated ||
-      line.arguments.size() + 1 != arguments.size()) {
+  if (keyspace.empty() || !takes_keyspace) {
+    return words;
+  }
+  size_t others = 0;
+  for (size_t i = 1; i < arguments.size(); ++i) {
+    others += arguments[i].required && !arguments[i].repeated ? 1 : 0;
+  }
+  if (line.arguments.size() != others) {
     return words;
   }
   const size_t place = line.argument_places.empty() ? words.size() : line.argument_places[0];
   words.insert(words.begin() + static_cast<std::ptrdiff_t>(place), keyspace);
   return words;
+}
+
+std::optional<std::vector<std::string>> TakeProgram(const CommandInfo& root,
+                                                    std::vector<std::string>* words) {
+  for (auto word = words->begin(); word != words->end(); ++word) {
+    if (*word != "--") {
+      continue;
+    }
+    const TypedLine before = ReadWords(root, {words->begin(), word});
+    if (before.open_flag != nullptr) {
+      continue;  // a flag's value
+    }
+    if (before.command_name() != "watch" && before.command_name() != "lock") {
+      break;
+    }
+    std::vector<std::string> program(word + 1, words->end());
+    words->erase(word, words->end());
+    return program;
+  }
+  return std::nullopt;
 }
 
 }  // namespace quorate::kvctl

@@ -4,6 +4,7 @@
 
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -29,9 +30,14 @@ absl::StatusOr<GlobalOptions> ResolveSettings(const std::map<std::string, std::s
                                               const Environment& environment, bool use_context);
 
 // `words` with `keyspace` put in where the command takes a KEYSPACE first and exactly one argument
-// too few was typed; unchanged otherwise.
+// fewer than it needs was typed; unchanged otherwise.
 std::vector<std::string> WithKeyspace(const TypedLine& line, std::vector<std::string> words,
                                       const std::string& keyspace);
+
+// Of watch and lock: takes "--" and what stands behind it off *words, and returns the latter. The
+// parser must not see it: it would take "[ a,b ]" for a list. Unset: another command, or no "--".
+std::optional<std::vector<std::string>> TakeProgram(const CommandInfo& root,
+                                                    std::vector<std::string>* words);
 
 }  // namespace quorate::kvctl
 

@@ -22,29 +22,29 @@ constexpr size_t kNodesWidth = 10;
 // Of tasks that wait for the same, so many are named.
 constexpr size_t kSubjectsNamed = 3;
 
-std::string KindName(client::TaskKind kind) {
+std::string KindName(client::ClusterTaskKind kind) {
   switch (kind) {
-    case client::TaskKind::kMove:
+    case client::ClusterTaskKind::kMove:
       return "move";
-    case client::TaskKind::kRebuild:
+    case client::ClusterTaskKind::kRebuild:
       return "rebuild";
-    case client::TaskKind::kDrain:
+    case client::ClusterTaskKind::kDrain:
       return "drain";
-    case client::TaskKind::kPolicyChange:
+    case client::ClusterTaskKind::kPolicyChange:
       return "policy";
-    case client::TaskKind::kPurge:
+    case client::ClusterTaskKind::kPurge:
       return "purge";
-    case client::TaskKind::kHeldUp:
+    case client::ClusterTaskKind::kHeldUp:
       return "held-up";
-    case client::TaskKind::kUnspecified:
+    case client::ClusterTaskKind::kUnspecified:
       break;
   }
   return "unknown";
 }
 
 // `width`: the keyspace's name is cut so that all fits; the partition never is.
-std::string SubjectOf(const client::Task& task, size_t width = std::string::npos) {
-  if (task.kind == client::TaskKind::kDrain) {
+std::string SubjectOf(const client::ClusterTask& task, size_t width = std::string::npos) {
+  if (task.kind == client::ClusterTaskKind::kDrain) {
     return fmt::format("node {}", fmt::join(task.from_nodes, ","));
   }
   if (task.keyspace.empty()) {
@@ -54,14 +54,14 @@ std::string SubjectOf(const client::Task& task, size_t width = std::string::npos
   return Cut(Printable(task.keyspace), width - partition.size()) + partition;
 }
 
-std::string NodesCell(const client::Task& task) {
+std::string NodesCell(const client::ClusterTask& task) {
   if (task.to_nodes.empty()) {
     return task.from_nodes.empty() ? "-" : fmt::format("{}", fmt::join(task.from_nodes, ","));
   }
   return fmt::format("{}>{}", fmt::join(task.from_nodes, ","), fmt::join(task.to_nodes, ","));
 }
 
-std::string LeftCell(const client::Task& task) {
+std::string LeftCell(const client::ClusterTask& task) {
   if (task.unit.empty()) {
     return "-";
   }
@@ -71,7 +71,7 @@ std::string LeftCell(const client::Task& task) {
   return fmt::format("{} {}", task.left, Printable(task.unit));
 }
 
-std::string ShareCell(const client::Task& task) {
+std::string ShareCell(const client::ClusterTask& task) {
   const uint64_t whole = task.done + task.left;
   return task.unit.empty() || whole == 0 ? "-" : fmt::format("{} %", task.done * 100 / whole);
 }
@@ -125,7 +125,7 @@ std::string WhatRepairWaitsFor(uint64_t node_id, const RepairSum& sum) {
 
 }  // namespace
 
-TaskRow RowOf(client::Task task) {
+TaskRow RowOf(client::ClusterTask task) {
   std::string kind = KindName(task.kind);
   return {.kind = std::move(kind), .task = std::move(task)};
 }

@@ -15,11 +15,11 @@ namespace quorate::kvctl {
 
 struct TaskRow {
   std::string kind;
-  client::Task task;
+  client::ClusterTask task;
   bool timed = true;  // false: nobody knows its age
 };
 
-[[nodiscard]] TaskRow RowOf(client::Task task);
+[[nodiscard]] TaskRow RowOf(client::ClusterTask task);
 
 // One for each keyspace of which the node has comparisons that run or are due. `answering`: nodes
 // that kvctl reached.

@@ -13,16 +13,17 @@ namespace {
 using ::testing::HasSubstr;
 
 TEST(TaskRowsTest, TheWidestFitsEightyColumnsWithReasonsBelow) {
-  const client::Task task = {.kind = client::TaskKind::kRebuild,
-                             .keyspace = std::string(64, 'k'),
-                             .partition = 4095,
-                             .from_nodes = {101, 102, 103},
-                             .to_nodes = {104, 105, 106},
-                             .done = 1'000'000'000,
-                             .left = 100'000,
-                             .unit = "replicas",
-                             .age = std::chrono::hours(999),
-                             .waits_for = "bring a node back, or see kvctl partition recover"};
+  const client::ClusterTask task = {
+      .kind = client::ClusterTaskKind::kRebuild,
+      .keyspace = std::string(64, 'k'),
+      .partition = 4095,
+      .from_nodes = {101, 102, 103},
+      .to_nodes = {104, 105, 106},
+      .done = 1'000'000'000,
+      .left = 100'000,
+      .unit = "replicas",
+      .age = std::chrono::hours(999),
+      .waits_for = "bring a node back, or see kvctl partition recover"};
   const std::string text = TasksText(std::vector<TaskRow>(5, RowOf(task)), /*colour=*/false);
   std::istringstream lines(text);
   for (std::string line; std::getline(lines, line);) {
@@ -52,7 +53,7 @@ TEST(TaskRowsTest, RepairsAreSummedUpAndStuckWhereAnOwnerIsSilent) {
   EXPECT_EQ(rows[0].task.done, 2);
   EXPECT_EQ(rows[0].task.left, 2);
   EXPECT_FALSE(rows[0].task.stuck);
-  const client::Task alone = RepairRows(1, pairs, {1}).at(0).task;
+  const client::ClusterTask alone = RepairRows(1, pairs, {1}).at(0).task;
   EXPECT_TRUE(alone.stuck);
   EXPECT_THAT(alone.waits_for, HasSubstr("node 2"));
 }

@@ -86,7 +86,7 @@ int RunTasks(Context& context) {
     return context.Fail("tasks", state);
   }
   std::vector<TaskRow> rows;
-  for (client::Task& task : listed.tasks) {
+  for (client::ClusterTask& task : listed.tasks) {
     rows.push_back(RowOf(std::move(task)));
   }
   const std::vector<uint64_t> silent = AddRepairs(context, client, state.state, &rows);

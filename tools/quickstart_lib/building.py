@@ -20,6 +20,12 @@ def available_mib():
 
 
 def jobs():
+    """As many as JOBS says, which tools/check reads too; else what cores and memory allow."""
+    asked = os.environ.get("JOBS")
+    if asked:
+        if not re.fullmatch(r"[1-9][0-9]{0,3}", asked):
+            raise QuickstartError(f"JOBS is a number of compilers from 1 to 9999, not '{asked}'")
+        return int(asked)
     return max(1, min(len(os.sched_getaffinity(0)), available_mib() // _MIB_PER_JOB))
 
 

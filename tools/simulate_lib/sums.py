@@ -18,7 +18,7 @@ DEMANDED = """
     quorum_reads quorum_writes owners_moved
     policy_changes_through writes_stood_in_for hints_brought replicas_compared reads_with_siblings marks_purged
     replica_reads bounded_replica_reads sessions_moved reads_told linearizable_replica_reads
-    answers_with_position
+    answers_with_position requests_passed passed_unanswered
     move_finished move_cancelled leader_removed meta_moves drains joint_interrupted
     agreed_without_a_node stalls clock_back_at_restart messages_replayed messages_held_at_sender
     messages_checked states_checked
@@ -35,6 +35,18 @@ DEMANDED_OF = {"rivals": """
     rivals_drain_at_once rivals_undrain_at_once rivals_move_at_once rivals_cancel_at_once rivals_create_at_once
     rivals_drop_at_once rivals_alter_at_once rivals_drain_lost rivals_move_lost rivals_create_lost
     rivals_unknown rivals_joined reads_ok writes_ok crashes partitions elections
+    """.split(), "watch": """
+    watch_puts watch_deletes watch_expiries watch_changes_together watch_changes_amid_state watch_states_in_pages
+    watch_resets watch_resumed watch_resumed_with_changes watch_unknown_writes_told watch_copies_compared
+    crashes partitions elections snapshot_installed move_finished
+    """.split(), "lock": """
+    lock_taken_at_once lock_taken_after_another lock_gave_up lock_lost lock_late_write_refused
+    lock_writes_judged crashes partitions elections
+    """.split(), "expiry": """
+    expired_records expiry_seen_gone expiry_quorum_seen_gone expiry_close_to_earliest expiry_close_to_latest
+    expiry_due_under_next_leader expiry_kept_by_touch expiry_unknown expiry_scans expiry_increment
+    expiry_touch_if_value expiry_delete_if_value expiry_check_if_value expiry_current_values
+    crashes partitions elections clock_changes groups_woke snapshot_installed move_finished
     """.split()}
 
 

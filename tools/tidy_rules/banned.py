@@ -56,7 +56,8 @@ def _reaches_world(path):
 def check(files):
     findings = []
     for path, content in files.items():
-        if not cpp_source.is_cpp(path):
+        # Examples are users' programs: they have the installed library, and no server/runtime.
+        if not cpp_source.is_cpp(path) or path.startswith("examples/"):
             continue
         stripped = cpp_source.strip(content)
         if not _reaches_world(path):

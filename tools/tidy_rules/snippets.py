@@ -39,6 +39,7 @@ CASES = (
     (banned, "server/runtime/a.cc", "std::thread t;", None),
     (banned, "server/runtime/a.cc", "std::mutex m;", "std::mutex"),
     (banned, "server/runtime/mutex.h", "std::mutex m;", None),
+    (banned, "examples/a/b.cc", "std::mutex m; std::thread t;", None),
     (banned, "client/src/a.cc", "absl::MutexLock lock(&m);", "absl::Mutex"),
     (banned, "server/service/front/grpc_server.cc", "std::thread poller;", None),
     (classes, "raft/a.h", _class("  int F(int a) const;\n" * 101), "A has 101 methods"),

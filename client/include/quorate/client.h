@@ -1,8 +1,8 @@
 // The door to a Quorate cluster.
 //
 //   auto client = quorate::client::Client::Connect({.endpoints = {"127.0.0.1:7400"}});
-//   auto orders = (*client)->OpenKeyspace("orders");
-//   quorate::client::WriteResult put = orders->Put("k", "v");
+//   auto orders = (*client)->keyspace("orders");
+//   quorate::client::WriteResult put = orders.Put("k", "v");
 //   if (put.outcome == quorate::client::Outcome::kUnknown) …   // repeat with put.request_id, or
 //   read
 #ifndef QUORATE_CLIENT_H_
@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <string_view>
 
 #include "absl/status/statusor.h"
 #include "quorate/cluster.h"
@@ -29,7 +30,7 @@ namespace quorate::client {
 class Client {
  public:
   // Checks the options and returns at once; nodes are contacted by the first call. INVALID_ARGUMENT
-  // when no endpoint is given or one is not host:port.
+  // when no endpoint is given or one is not host:port, or default_timeout is not above zero.
   static absl::StatusOr<std::unique_ptr<Client>> Connect(const ClientOptions& options);
   ~Client();
   Client(const Client&) = delete;
@@ -45,6 +46,8 @@ class Client {
                                                       const ReadOptions& options = {});
   // The same without asking: calls on an absent keyspace answer kKeyspaceNotFound.
   [[nodiscard]] Keyspace UncheckedKeyspace(const std::string& name);
+  // As UncheckedKeyspace, for programs that hold names, keys and values as std::string_view.
+  [[nodiscard]] KeyspaceHandle keyspace(std::string_view name);
 
   // Makes the node at `address` the first of a new cluster; `force` even if nodes it should join do
   // not answer. Sent once, to this node only: an init without an answer is never carried elsewhere.
@@ -64,7 +67,7 @@ class Client {
                                                   const AdminOptions& options = {});
   // The same for single knobs. The rest stays as it is by then: where somebody else alters the
   // keyspace meanwhile, both changes are made.
-  [[nodiscard]] AlterKeyspaceResult AlterKnobs(const std::string& name, const PolicyKnobs& knobs,
+  [[nodiscard]] AlterKeyspaceResult AlterKnobs(std::string_view name, const PolicyKnobs& knobs,
                                                const AdminOptions& options = {});
   // Drops a keyspace and all its data. Never repeated after an unknown outcome.
   [[nodiscard]] DropKeyspaceResult DropKeyspace(const std::string& name,

@@ -58,6 +58,14 @@ struct Policy {
   uint32_t staleness_bound_ms = 0;  // with read = kBounded: how old an answer may be; 5000
   OnPartition on_partition = OnPartition::kDefault;  // quorum keyspaces: strict
   Conflict conflict = Conflict::kDefault;            // quorum keyspaces: lww; fixed
+  // Writes that name no ttl get this one; at most kTtlMax. A change concerns later writes only. Not
+  // with `atomic` or kSiblings; needs feature level 12 on all nodes. Unset: none, and in
+  // Client::AlterKeyspace as it is; there kNeverExpires removes it. Servers tell none as unset.
+  std::optional<std::chrono::milliseconds> ttl{};
+  // Raft keyspaces: every replica keeps every change for so long, 1 s to kTtlMax, so that a watch
+  // can go on from a token as old. Each write is stored twice for that time. Needs feature level 13
+  // on all nodes. Unset: off, and in Client::AlterKeyspace as it is; there zero turns it off.
+  std::optional<std::chrono::milliseconds> changes{};
 
   friend bool operator==(const Policy&, const Policy&) = default;
 };
@@ -79,10 +87,12 @@ struct PolicyKnobs {
   std::optional<uint32_t> staleness_bound_ms{};
   std::optional<OnPartition> on_partition{};
   std::optional<Conflict> conflict{};
+  std::optional<std::chrono::milliseconds> ttl{};      // kNeverExpires removes it
+  std::optional<std::chrono::milliseconds> changes{};  // zero turns it off
 };
 
 // `policy` with these knobs. Where `read` becomes another mode than kBounded, a bound that is not
-// named goes with it.
+// named goes with it. A ttl or `changes` that is removed becomes zero, as AlterKeyspace needs it.
 [[nodiscard]] Policy Altered(const Policy& policy, const PolicyKnobs& knobs);
 
 // A change of a keyspace's policy that is under way. Until it is through, the policy in force is
@@ -322,7 +332,7 @@ struct ListReplicasResult : Result {
   std::vector<ReplicaStatus> replicas;
 };
 
-enum class TaskKind : uint8_t {
+enum class ClusterTaskKind : uint8_t {
   kUnspecified,   // one that this version does not know
   kMove,          // a replica goes to another node, or is added
   kRebuild,       // a damaged replica is built anew on its node
@@ -334,8 +344,8 @@ enum class TaskKind : uint8_t {
 
 // One long change of the cluster. Times count from when the node that leads the meta group now
 // first saw it.
-struct Task {
-  TaskKind kind = TaskKind::kUnspecified;
+struct ClusterTask {
+  ClusterTaskKind kind = ClusterTaskKind::kUnspecified;
   std::string keyspace{};               // empty: of none, or of the meta group
   std::optional<uint32_t> partition{};  // nothing: it is not about one partition
   std::vector<uint64_t> from_nodes{};   // that lose replicas by it
@@ -351,8 +361,8 @@ struct Task {
 };
 
 struct ListTasksResult : Result {
-  std::vector<Task> tasks;  // those that are stuck first; at most 1,000
-  uint64_t left_out = 0;    // so many more there are
+  std::vector<ClusterTask> tasks;  // those that are stuck first; at most 1,000
+  uint64_t left_out = 0;           // so many more there are
 };
 
 // What one node is to a partition.
@@ -382,6 +392,16 @@ struct RecoverClusterResult : Result {
   // Not removed, and either not heard by that node or with a state of another history.
   std::vector<uint64_t> missing_nodes;
 };
+
+// What `<<` prints: the words of kvctl, and "default".
+std::string PrintedText(Replication replication);
+std::string PrintedText(Routing routing);
+std::string PrintedText(Durability durability);
+std::string PrintedText(LeaseUse lease);
+std::string PrintedText(OnPartition on_partition);
+std::string PrintedText(Conflict conflict);
+std::string PrintedText(ReplicaRole role);
+std::string PrintedText(ClusterTaskKind kind);
 
 }  // namespace quorate::client
 

@@ -20,6 +20,10 @@ struct PolicyExplanation {
   std::string write_cost;
   // What an acknowledged write survives.
   std::string survives;
+  // When records go by themselves; empty where the keyspace has no ttl.
+  std::string expiry{};
+  // How far back a watch can go on, and the price; empty where the keyspace keeps no changes.
+  std::string changes{};
 };
 
 // A pure function of the policy; zero values are read as the server's defaults.

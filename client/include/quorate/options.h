@@ -7,6 +7,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "quorate/breach.h"
@@ -20,6 +21,12 @@ inline constexpr size_t kKeyBytesMax = 4096;
 // No keyspace allows more; most allow less (Policy::value_bytes_max, by default 1 MiB).
 inline constexpr size_t kValueBytesMax = size_t{16} << 20;
 
+// As a ttl: the key stays until it is deleted, whatever the keyspace's ttl.
+inline constexpr std::chrono::milliseconds kNeverExpires{0};
+// The longest ttl: 100 years.
+inline constexpr std::chrono::milliseconds kTtlMax{3'155'760'000'000};
+
+// In the options of a call, this very value stands for ClientOptions::default_timeout.
 inline constexpr std::chrono::nanoseconds kDefaultTimeout = std::chrono::seconds(5);
 
 struct ClientOptions {
@@ -36,6 +43,14 @@ struct ClientOptions {
   // Is told when the store has broken a promise, on a thread of the library; must not block, nor
   // destroy the Client. Client::breaches counts them, whether or not this is set.
   std::function<void(const Breach& breach)> on_breach{};
+  // For programs that read a key or two and end. A get of a keyspace that the client has not used
+  // yet goes to the endpoint that has answered, which passes it on: that may cost a hop, and saves
+  // loading where up to 4096 partitions are. Where it does not help, the client routes as ever.
+  // Gets that are passed on are not checked for breaches.
+  bool short_lived = false;
+  // Of calls whose options leave `timeout` at kDefaultTimeout; more than zero. A call that names
+  // exactly 5 s cannot be told from those: where this is set, write 5001 ms there.
+  std::chrono::nanoseconds default_timeout = kDefaultTimeout;
 };
 
 // Whose copy may answer a read, and how old it may be.
@@ -59,6 +74,8 @@ enum class QuorumSize : uint8_t {
   kQuorum,  // a majority
   kAll,
 };
+std::string PrintedText(ReadMode mode);
+std::string PrintedText(QuorumSize size);
 
 struct ReadOptions {
   // The call ends within it, retries included. At most one day. It ends sooner, as kCannotServe and
@@ -76,21 +93,28 @@ struct ReadOptions {
   QuorumSize quorum = QuorumSize::kDefault;
 };
 
-// What must hold for a write to happen. At most one is set; neither: unconditional.
+// What must hold for a write to happen. At most one is set; none: unconditional. Raft keyspaces.
 struct Condition {
   bool if_absent = false;
   std::optional<Version> if_version{};
+  // These two need feature level 12 on all nodes; below it the write is kNotAvailableYet.
+  bool if_present = false;
+  // The key holds exactly this, which may be empty. Counts as a value where bytes are bounded;
+  // with the value that is written at most kValueBytesMax.
+  std::optional<std::string> if_value{};
 
   static Condition IfAbsent() { return {.if_absent = true}; }
   static Condition IfVersion(const Version& version) { return {.if_version = version}; }
+  static Condition IfPresent() { return {.if_present = true}; }
+  static Condition IfValue(std::string value) { return {.if_value = std::move(value)}; }
 };
 
 struct WriteOptions {
   // As ReadOptions::timeout. A write still on its way when it passes has an unknown outcome.
   std::chrono::nanoseconds timeout = kDefaultTimeout;
   Condition condition{};
-  // Repeats an earlier write of unknown outcome: same key, value and condition. Unset: a new write,
-  // which the library names by itself.
+  // Repeats an earlier write of unknown outcome: same key, value, condition and ttl. Unset: a new
+  // write, which the library names by itself.
   std::optional<RequestId> request_id{};
   // Later reads of the session see this write.
   std::optional<Session> session{};
@@ -100,6 +124,10 @@ struct WriteOptions {
   // Conflict::kSiblings it replaces the values that were read and no others; without a context a
   // Put replaces none, and a Delete all that there are.
   std::string context{};
+  // Put and Touch: the key expires so long after this write; at most kTtlMax. Unset: the keyspace's
+  // Policy::ttl. Either replaces the expiry that the key had. Above kNeverExpires it needs feature
+  // level 12 on all nodes; below that the write is kNotAvailableYet, and never stored without it.
+  std::optional<std::chrono::milliseconds> ttl{};
 };
 
 struct IncrementOptions {
@@ -109,6 +137,8 @@ struct IncrementOptions {
   std::optional<RequestId> request_id{};
   // As WriteOptions::session.
   std::optional<Session> session{};
+  // As WriteOptions::ttl, where the increment creates the key. One that is there keeps its expiry.
+  std::optional<std::chrono::milliseconds> ttl{};
 };
 
 // Which keys. Everything empty: the whole keyspace.

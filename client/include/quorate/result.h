@@ -6,11 +6,14 @@
 #define QUORATE_RESULT_H_
 
 #include <array>
+#include <chrono>
 #include <compare>
 #include <cstdint>
+#include <iosfwd>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
@@ -19,7 +22,9 @@
 namespace quorate::client {
 
 // Takes one result. Called exactly once, on a thread of the library or on the caller's own before
-// the call returns. It must not block and must not destroy the Client; it may start new calls.
+// the call returns. It must not block and must not destroy the Client; it may start new calls. A
+// blocking call on a thread of its own Client could never be answered: it ends at once, kNotDone
+// with kRefused, and sends nothing.
 template <class R>
 using Handler = absl::AnyInvocable<void(R)>;
 
@@ -40,7 +45,7 @@ enum class Reason : uint8_t {
   kKeyNotFound,       // the key does not exist
   kKeyspaceNotFound,  // no keyspace has this name
   kKeyspaceExists,    // a keyspace of this name has another policy
-  kConditionFalse,    // if_absent or if_version did not hold
+  kConditionFalse,    // the Condition did not hold
   kNotANumber,        // an increment met a value that is not the text of a number
   kNumberOverflow,    // the sum of an increment is out of range
   kNotInitialised,    // the node belongs to no cluster yet
@@ -55,7 +60,46 @@ enum class Reason : uint8_t {
   kCorrupt,           // stored data failed its checksum
   kNotAuthorised,     // not allowed, or not known who asks
   kInternal,          // a defect; report it
-  kCancelled,         // the Client was closed
+  kCancelled,         // the Client was closed, or a watch was cancelled
+};
+
+// Why exactly, as the node said it: one value for each of kv.v1.Reason, under the same number, and
+// explained there (kv/v1/errors.proto). Reason joins several of these, and stays as it is. This one
+// grows, and later nodes may send numbers that have no name here: give a switch a default.
+enum class ExactReason : int32_t {
+  kNone = 0,  // done, or nobody gave one: no answer, the time was up, the Client was closed
+  kInvalidField = 1,
+  kKeyNotFound = 2,
+  kKeyspaceNotFound = 3,
+  kKeyspaceExists = 4,
+  kConditionFalse = 5,
+  kNotInitialised = 6,
+  kWrongCluster = 7,
+  kNotAvailableYet = 8,
+  kTokenOfOlderEra = 9,
+  kNotLeader = 10,
+  kNoLeader = 11,
+  kWrongNode = 12,
+  kStaleEpoch = 13,
+  kLeaderLost = 14,
+  kShuttingDown = 15,
+  kStorePoisoned = 16,
+  kDeadline = 17,
+  kQueueFull = 18,
+  kLogFull = 19,
+  kRequestIdExpired = 20,
+  kCorrupt = 21,
+  kInternalFault = 22,
+  kMemoryPressure = 23,
+  kBatchNotApplied = 24,
+  kAnswerTooLarge = 25,
+  kNotANumber = 26,
+  kNumberOverflow = 27,
+  kTooFewOwners = 28,
+  kNeedsRaft = 29,
+  kTooStale = 30,
+  kTooManySiblings = 31,
+  kChangesGone = 32,
 };
 
 // "key-not-found" and the like: stable names for scripts and logs.
@@ -149,6 +193,11 @@ struct Result {
   int attempts = 0;
 
   [[nodiscard]] bool ok() const { return outcome == Outcome::kDone; }
+  // As ok(). False is not "nothing happened": see kUnknown.
+  explicit operator bool() const { return ok(); }
+  // A get was answered, and there is no such key.
+  [[nodiscard]] bool absent() const { return reason == Reason::kKeyNotFound; }
+  [[nodiscard]] ExactReason exact_reason() const;
 };
 
 // A missing key is kNotDone with kKeyNotFound.
@@ -162,10 +211,19 @@ struct GetResult : Result {
   std::string context;
   Version version;
   Receipt receipt;
+  // The time until the key expires, at least 1 ms; an estimate. Unset: it does not expire.
+  std::optional<std::chrono::milliseconds> ttl{};
+
+  // `otherwise` when the key is absent, and also when the read failed: absent() tells which.
+  [[nodiscard]] std::string value_or(std::string_view otherwise) const {
+    return ok() ? value : std::string(otherwise);
+  }
+  // The value; empty unless ok().
+  [[nodiscard]] const std::string& operator*() const { return value; }
 };
 
 struct WriteResult : Result {
-  // Done: of the new value or the deletion.
+  // Done: of the new value or the deletion; after a Touch the one that the value had and keeps.
   Version version;
   // Delete: whether there was a value.
   bool existed = false;
@@ -175,18 +233,24 @@ struct WriteResult : Result {
   // kConditionFalse, kNotANumber, kNumberOverflow: the version that is there; unset when the key is
   // absent.
   std::optional<Version> current_version;
+  // kConditionFalse: the value that is there. Unset when the key is absent, when the value has more
+  // than 2048 bytes, and in the answer to a repeat, also one that the library sent by itself.
+  std::optional<std::string> current_value{};
 };
 
 struct IncrementResult : WriteResult {
   // Done: the sum. A repeat gets that of the first time.
   int64_t value = 0;
+
+  [[nodiscard]] int64_t value_or(int64_t otherwise) const { return ok() ? value : otherwise; }
 };
 
 struct ScanEntry {
   std::string key;
   std::string value;  // empty with keys_only
   Version version;
-  std::vector<std::string> siblings{};  // as GetResult::siblings
+  std::vector<std::string> siblings{};             // as GetResult::siblings
+  std::optional<std::chrono::milliseconds> ttl{};  // as GetResult::ttl
 };
 
 // One page of a scan, in key order.
@@ -196,6 +260,27 @@ struct ScanPage : Result {
   std::string next_page_token;
   Receipt receipt;
 };
+
+// What `<<` prints: the names and texts above; of a result "done", or its outcome, reason and
+// message. The other headers have the same for their enums.
+std::string PrintedText(Outcome outcome);
+std::string PrintedText(Reason reason);
+std::string PrintedText(ExactReason reason);
+std::string PrintedText(ServedBy served_by);
+std::string PrintedText(const Version& version);
+std::string PrintedText(const RequestId& id);
+std::string PrintedText(const Result& result);
+
+// `<<` takes its argument by a conversion, so that an operator which a program has written for one
+// of these types, or for all enums, is the better match and no ambiguity.
+struct PrintedValue {
+  template <class T>
+    requires requires(const T& value) { PrintedText(value); }
+  explicit(false) PrintedValue(const T& value) : text(PrintedText(value)) {}
+
+  std::string text;
+};
+std::ostream& operator<<(std::ostream& out, const PrintedValue& value);
 
 }  // namespace quorate::client
 

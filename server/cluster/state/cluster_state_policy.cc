@@ -33,9 +33,12 @@ void Fence(Keyspace* keyspace) {
 }
 
 void End(const kv::v1::KeyspacePolicy& policy, Keyspace* keyspace) {
+  // The policy of the change was the stricter one, so who still goes by it breaks no promise. But
+  // of two ttls neither is.
+  if (IsQuorum(*keyspace) && policy.ttl_ms() != keyspace->policy().ttl_ms()) {
+    Fence(keyspace);
+  }
   *keyspace->mutable_policy() = policy;  // may be part of the change
-  // No fence: the policy of the change was the stricter one, so who still goes by it breaks no
-  // promise.
   keyspace->clear_change();
 }
 

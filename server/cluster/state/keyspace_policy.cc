@@ -6,6 +6,7 @@
 #include "fmt/format.h"
 #include "google/protobuf/unknown_field_set.h"
 #include "proto/error_detail.h"
+#include "server/replication/expiry_time.h"
 
 namespace quorate {
 namespace {
@@ -150,7 +151,31 @@ absl::Status CheckPromises(const KeyspacePolicy& policy) {
   return absl::OkStatus();
 }
 
+absl::Status CheckOwnTtl(const KeyspacePolicy& policy) {
+  return CheckTtl("policy.ttl_ms", policy.ttl_ms(), policy);
+}
+
+absl::Status CheckChanges(const KeyspacePolicy& policy) {
+  const uint64_t changes_ms = policy.changes_ms();
+  if (changes_ms != 0 && policy.replication() == kv::v1::REPLICATION_QUORUM) {
+    return InvalidField("policy.changes_ms",
+                        "is for replication = raft; owners have no common order of changes");
+  }
+  if (changes_ms != 0 && (changes_ms < 1000 || changes_ms > kTtlMsMax)) {
+    return InvalidField(
+        "policy.changes_ms",
+        fmt::format("must be 0 (off), or 1000 to {} (100 years), not {}", kTtlMsMax, changes_ms));
+  }
+  return absl::OkStatus();
+}
+
 KeyspacePolicy WithDefaults(KeyspacePolicy policy) {
+  if (policy.changes_ms() == 0) {
+    policy.clear_changes_ms();
+  }
+  if (policy.ttl_ms() == 0) {
+    policy.clear_ttl_ms();  // as in the state of a version that knows none
+  }
   if (policy.replication() == kv::v1::REPLICATION_UNSPECIFIED) {
     policy.set_replication(kv::v1::REPLICATION_RAFT);
   }
@@ -225,12 +250,30 @@ absl::StatusOr<KeyspacePolicy> CompletePolicy(const KeyspacePolicy& asked) {
   // This also runs on every node when a change is applied: defaults or checks that differ between
   // two versions of the program would leave two cluster states.
   KeyspacePolicy policy = WithDefaults(asked);
-  for (const auto check : {CheckReplication, CheckShape, CheckPromises}) {
+  for (const auto check :
+       {CheckReplication, CheckShape, CheckPromises, CheckOwnTtl, CheckChanges}) {
     if (absl::Status status = check(policy); !status.ok()) {
       return status;
     }
   }
   return policy;
+}
+
+absl::Status CheckTtl(std::string_view field, uint64_t ttl_ms, const KeyspacePolicy& policy) {
+  if (ttl_ms > kTtlMsMax) {
+    return InvalidField(std::string(field),
+                        fmt::format("must be at most {} (100 years), not {}", kTtlMsMax, ttl_ms));
+  }
+  if (ttl_ms == 0 || (!policy.atomic() && !KeepsSiblings(policy))) {
+    return absl::OkStatus();
+  }
+  return InvalidField(
+      std::string(field),
+      policy.atomic()
+          ? "a ttl does not go with atomic: clocks that differ would let a value come back once "
+            "it was read as gone; use replication = raft"
+          : "a ttl does not go with conflict = siblings, whose values are stored as one; use lww, "
+            "or replication = raft");
 }
 
 bool IsQuorum(const kv::v1::Keyspace& keyspace) {
@@ -268,7 +311,8 @@ bool SamePolicy(const KeyspacePolicy& a, const KeyspacePolicy& b) {
          a.lease() == b.lease() && a.staleness_bound_ms() == b.staleness_bound_ms() &&
          a.read_quorum() == b.read_quorum() && a.write_quorum() == b.write_quorum() &&
          a.atomic() == b.atomic() && IsSloppy(a) == IsSloppy(b) &&
-         KeepsSiblings(a) == KeepsSiblings(b);
+         KeepsSiblings(a) == KeepsSiblings(b) && a.ttl_ms() == b.ttl_ms() &&
+         a.changes_ms() == b.changes_ms();
 }
 
 KeyspacePolicy StricterOf(const KeyspacePolicy& a, const KeyspacePolicy& b) {
@@ -286,9 +330,16 @@ KeyspacePolicy StricterOf(const KeyspacePolicy& a, const KeyspacePolicy& b) {
     policy.set_read_quorum(larger(a.read_quorum(), b.read_quorum()));
     policy.set_write_quorum(larger(a.write_quorum(), b.write_quorum()));
     policy.set_atomic(a.atomic() || b.atomic());
+    if (policy.atomic()) {
+      policy.clear_ttl_ms();
+    }
     policy.set_on_partition(IsSloppy(a) && IsSloppy(b) ? kv::v1::ON_PARTITION_SLOPPY
                                                        : kv::v1::ON_PARTITION_STRICT);
     return policy;
+  }
+  // Nothing is dropped while the change can still be taken back.
+  if (a.changes_ms() > b.changes_ms()) {
+    policy.set_changes_ms(a.changes_ms());
   }
   if (a.lease() == kv::v1::LEASE_USE_OFF) {
     policy.set_lease(kv::v1::LEASE_USE_OFF);

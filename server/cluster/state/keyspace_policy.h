@@ -37,6 +37,10 @@ inline constexpr uint32_t kStalenessBoundMsMax = 3'600'000;
 [[nodiscard]] absl::StatusOr<kv::v1::KeyspacePolicy> CompletePolicy(
     const kv::v1::KeyspacePolicy& asked);
 
+// INVALID_FIELD where a write, or the policy itself, may not have this ttl.
+[[nodiscard]] absl::Status CheckTtl(std::string_view field, uint64_t ttl_ms,
+                                    const kv::v1::KeyspacePolicy& policy);
+
 [[nodiscard]] bool IsQuorum(const kv::v1::Keyspace& keyspace);
 // How many owners a quorum of that size is, of so many.
 [[nodiscard]] uint32_t OwnersIn(kv::v1::QuorumSize size, uint32_t replicas);

@@ -1,6 +1,7 @@
 #include "server/replication/applying/apply.h"
 
 #include <algorithm>
+#include <chrono>
 #include <iterator>
 #include <string>
 
@@ -85,9 +86,23 @@ void Applier::Turn(std::vector<ApplyWork> work) {
     if (share.snapshot != nullptr) {
       InstallSnapshot(share);
     }
-    ApplyEntries(share);
+    ChangeFeed::News* const news = BeginNews(*share.replica);
+    ApplyEntries(share, news);
+    if (news != nullptr) {
+      news->head = FeedHeadOf(share.replica->replica(), share.replica->meta());
+    }
+    if (share.time_runs_from) {
+      context_->directory.FindOrMake(share.replica->group())
+          ->time_zero.store(
+              *share.time_runs_from - std::chrono::microseconds(share.replica->meta().age_us()),
+              std::memory_order_relaxed);
+    }
   }
-  Commit();
+  // Before the reads: who has read knows that the feed has got as far.
+  if (Commit() && !news_.empty()) {
+    context_->changes->Publish(std::move(news_));
+  }
+  news_.clear();
   Notices notices;
   {
     const Burst burst;
@@ -131,7 +146,34 @@ void Applier::PoisonStore(const absl::Status& status) {
   context_->Poison(status);
 }
 
-void Applier::ApplyEntries(ApplyWork& work) {
+ChangeFeed::News* Applier::BeginNews(ReplicaState& replica) {
+  const bool watched = context_->changes != nullptr && context_->changes->IsWanted(replica.group());
+  replica.GatherChanges(watched, context_->directory.FindOrMake(replica.group())->changes_ms);
+  if (!watched) {
+    return nullptr;
+  }
+  return &news_.emplace_back(
+      ChangeFeed::News{.group = replica.group(), .after_stamp = replica.meta().last_stamp()});
+}
+
+void Applier::CountOutcome(ReplicaState::Outcome& outcome, const ReplicaState& replica,
+                           ChangeFeed::News* news) {
+  if (outcome.expired != 0) {
+    context_->metrics.expired.Add(outcome.expired);
+  }
+  if (outcome.changes == nullptr) {
+    return;
+  }
+  if (replica.meta().has_history()) {
+    context_->metrics.changes_stored_bytes.Add(
+        static_cast<uint64_t>(outcome.changes->GetCachedSize()));
+  }
+  if (news != nullptr) {
+    news->rows.push_back(std::move(outcome.changes));
+  }
+}
+
+void Applier::ApplyEntries(ApplyWork& work, ChangeFeed::News* news) {
   ReplicaState& replica = *work.replica;
   auto write = work.writes.begin();
   for (const raft::Entry& entry : work.entries) {
@@ -146,7 +188,7 @@ void Applier::ApplyEntries(ApplyWork& work) {
     const bool joined = replica.IsJoinedBy(entry);
     const internal::v1::Command* const command =
         replica.Decode(entry, ours ? &(*write)->command() : nullptr);
-    if (command != nullptr && ReplicaState::ReadsValues(*command) && !Commit()) {
+    if (command != nullptr && ReplicaState::NeedsEmptyBatch(*command) && !Commit()) {
       break;
     }
     auto outcome = replica.Apply(entry, command, *context_->data, context_->cluster, &batch_);
@@ -158,6 +200,7 @@ void Applier::ApplyEntries(ApplyWork& work) {
                {{"group", replica.group().value()}, {"fault", replica.fault()}});
       break;
     }
+    CountOutcome(*outcome, replica, news);
     if (in_batch_.empty() || in_batch_.back() != &replica) {
       in_batch_.push_back(&replica);  // twice does no harm
     }
@@ -267,6 +310,7 @@ absl::StatusOr<ReadAnswer> Applier::ReadKey(const ReplicaState& replica, const R
   ReadAnswer answer = ReadAnswerOf(*std::move(stored), read.served_by);
   SetPosition(replica, &answer);
   answer.partition_version = replica.LastVersion();
+  answer.ttl_ms = context_->TtlMsIn(replica.group(), answer.expiry_us);
   return answer;
 }
 
@@ -329,7 +373,12 @@ void Applier::ServeDigest(const std::shared_ptr<ReplicaState>& replica,
 void Applier::Notify(ApplyWork& work, Notices* notices) {
   // After a failed batch the state is ahead of the store: nothing more counts as applied.
   const raft::LogIndex applied(poisoned_ ? 0 : work.replica->meta().applied_index());
+  std::optional<MonotonicTime> due_at;
   if (GroupSlot* const slot = context_->directory.Find(work.replica->group())) {
+    if (const uint64_t due_us = work.replica->meta().next_due_us(); due_us != 0) {
+      due_at = slot->time_zero.load(std::memory_order_relaxed) + std::chrono::microseconds(due_us);
+    }
+    slot->figures.due_at.store(due_at.value_or(MonotonicTime::max()), std::memory_order_relaxed);
     slot->figures.request_rows.store(work.replica->memory_rows(), std::memory_order_relaxed);
     slot->figures.deletions.store(work.replica->meta().deletions(), std::memory_order_relaxed);
   }
@@ -337,6 +386,8 @@ void Applier::Notify(ApplyWork& work, Notices* notices) {
                        .replica = work.replica->replica(),
                        .index = applied,
                        .last_stamp = work.replica->meta().last_stamp(),
+                       .due_at = due_at,
+                       .due_left = work.replica->due_left(),
                        .snapshot_installed = work.snapshot != nullptr && !poisoned_,
                        .fault = work.replica->fault(),
                        .damaged = work.replica->damaged()};

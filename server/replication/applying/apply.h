@@ -12,6 +12,7 @@
 #include "server/replication/applying/data_checks.h"
 #include "server/replication/applying/page_reader.h"
 #include "server/replication/applying/replica_state.h"
+#include "server/replication/change_feed.h"
 #include "server/replication/gate.h"
 #include "server/replication/host_context.h"
 #include "server/storage/data_store.h"
@@ -63,7 +64,12 @@ class Applier : public std::enable_shared_from_this<Applier> {
   void InstallSnapshot(ApplyWork& work);
   void PoisonStore(const absl::Status& status);
   // Applies the entries of one replica's work, committing whenever the batch is full.
-  void ApplyEntries(ApplyWork& work);
+  // `news`: where its changes go, if it is watched.
+  void ApplyEntries(ApplyWork& work, ChangeFeed::News* news);
+  // What a watched replica is about to apply goes there; null: it is not watched.
+  ChangeFeed::News* BeginNews(ReplicaState& replica);
+  void CountOutcome(ReplicaState::Outcome& outcome, const ReplicaState& replica,
+                    ChangeFeed::News* news);
   // Writes the batch and gives the answers that depend on it. False: the store is poisoned.
   bool Commit();
   void ServeReads(ApplyWork& work);
@@ -92,6 +98,8 @@ class Applier : public std::enable_shared_from_this<Applier> {
   std::vector<Answer> answers_;  // depend on batch_
   // Have entries in batch_. The turn's work holds them, so each turn ends with a Commit.
   std::vector<ReplicaState*> in_batch_;
+  // Of this turn; told when it is in the store.
+  std::vector<ChangeFeed::News> news_;
   bool poisoned_ = false;
 };
 

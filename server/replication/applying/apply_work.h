@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -23,6 +24,9 @@ struct AppliedNotice {
   ReplicaId replica;
   raft::LogIndex index{};
   uint64_t last_stamp = 0;
+  // When the first row of its index of due times is due; nothing: it has none.
+  std::optional<MonotonicTime> due_at{};
+  bool due_left = false;  // ReplicaState::due_left
   // The replica's data is that of the snapshot that was to be installed, or a later one's.
   bool snapshot_installed = false;
   // Not empty: the replica is quarantined.
@@ -62,6 +66,8 @@ struct ApplyWork {
   std::vector<std::shared_ptr<ReadRequest>> reads{};
   // Replaces the replica's data, before the entries are applied.
   std::shared_ptr<StagedSnapshot> snapshot{};
+  // With entries or a snapshot: the group's time goes on from theirs since then at the latest.
+  std::optional<MonotonicTime> time_runs_from{};
 };
 
 }  // namespace quorate

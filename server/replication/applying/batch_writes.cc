@@ -4,8 +4,9 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
-#include "server/runtime/check.h"
+#include "server/replication/expiry_time.h"
 
 namespace quorate {
 namespace {
@@ -15,49 +16,84 @@ using internal::v1::BatchCommand;
 using internal::v1::BatchStep;
 using internal::v1::Command;
 
-// Of a step that writes.
-const std::string& KeyOf(const BatchStep& step) {
-  return step.has_put()       ? step.put().key()
-         : step.has_delete_() ? step.delete_().key()
-                              : step.increment().key();
+// Of a put, delete, increment or touch.
+template <class Visitor>
+auto VisitWrite(const BatchStep& step, const Visitor& visitor) {
+  return step.has_put()       ? visitor(step.put())
+         : step.has_delete_() ? visitor(step.delete_())
+         : step.has_touch()   ? visitor(step.touch())
+                              : visitor(step.increment());
+}
+
+// Of all steps but gets, as the next two.
+std::string_view KeyOf(const BatchStep& step) {
+  return step.has_check()
+             ? step.check().key()
+             : VisitWrite(step, [](const auto& write) { return std::string_view(write.key()); });
+}
+
+// As KeyWrites::BytesNeeded, but for what a touch writes anew.
+std::optional<size_t> BytesToJudge(const BatchStep& step) {
+  if (step.has_check() || step.has_touch()) {
+    return KeyWrites::BytesToJudge(step.has_check() ? step.check().condition()
+                                                    : step.touch().condition());
+  }
+  return VisitWrite(step, [](const auto& write) -> std::optional<size_t> {
+    return KeyWrites::BytesNeeded(write);
+  });
 }
 
 std::optional<AppliedResult> WhyNotStep(const BatchStep& step, const KeyWrites::Current& current) {
-  return step.has_put()       ? KeyWrites::WhyNot(step.put(), current)
-         : step.has_delete_() ? KeyWrites::WhyNot(step.delete_(), current)
-                              : KeyWrites::WhyNot(step.increment(), current);
+  return step.has_check() ? KeyWrites::WhyNot(step.check().condition(), current)
+                          : VisitWrite(step, [&](const auto& write) {
+                              return KeyWrites::WhyNot(write, current);
+                            });
 }
 
 }  // namespace
 
-bool BatchWrites::ReadsValues(const BatchCommand& batch) {
-  return std::any_of(batch.steps().begin(), batch.steps().end(),
-                     [](const BatchStep& step) { return step.has_get() || step.has_increment(); });
-}
-
 absl::Status BatchWrites::ReadKeys(const BatchCommand& batch) {
-  QUORATE_CHECK(data_.batch->IsEmpty() || !ReadsValues(batch));
-  for (const BatchStep& step : batch.steps()) {  // these know the version too
-    if (step.has_increment() && !keys_.contains(KeyOf(step))) {
-      const auto current = writes_.Read(step.increment());
-      if (!current.ok()) {
-        return current.status();
+  struct Need {
+    size_t bytes = 0;
+    bool touched = false;
+  };
+  std::map<std::string_view, Need> needs;
+  std::vector<std::string_view> in_order;  // so that the first touch finds room
+  for (const BatchStep& step : batch.steps()) {
+    if (const auto bytes = step.has_get() ? std::nullopt : BytesToJudge(step)) {
+      const auto [need, is_new] = needs.try_emplace(KeyOf(step));
+      need->second = {.bytes = std::max(need->second.bytes, *bytes),
+                      .touched = need->second.touched || step.has_touch()};
+      if (is_new) {
+        in_order.push_back(need->first);
       }
-      keys_.emplace(KeyOf(step), *current);
     }
   }
-  for (const BatchStep& step : batch.steps()) {
-    const bool conditional_put = step.has_put() && !KeyWrites::IsPlain(step.put());
-    if ((!conditional_put && !step.has_delete_()) || keys_.contains(KeyOf(step))) {
-      continue;
-    }
-    const auto current = step.has_put() ? writes_.Read(step.put()) : writes_.Read(step.delete_());
+  size_t room = kTouchedBytesMax;
+  for (const std::string_view key : in_order) {
+    const Need& need = needs[key];
+    auto current = writes_.Read(key, std::max(need.bytes, need.touched ? room : 0));
     if (!current.ok()) {
       return current.status();
     }
-    keys_.emplace(KeyOf(step), *current);
+    if (const auto& value = current->value; need.touched && value) {
+      room -= std::min(room, value->size());
+    }
+    keys_.emplace(key, *std::move(current));
   }
   return absl::OkStatus();
+}
+
+bool BatchWrites::HasRoomFor(const BatchStep& step) {
+  if (!step.has_touch()) {
+    return true;
+  }
+  const KeyWrites::Current& current = keys_[KeyOf(step)];
+  if (!current.value) {
+    return !current.version;
+  }
+  touched_bytes_ += current.value->size();
+  return touched_bytes_ <= kTouchedBytesMax;
 }
 
 AppliedResult BatchWrites::ApplyStep(const BatchStep& step, uint64_t stamp) {
@@ -65,24 +101,14 @@ AppliedResult BatchWrites::ApplyStep(const BatchStep& step, uint64_t stamp) {
   if (known == keys_.end()) {
     return writes_.Write(step.put(), {}, stamp);  // a plain one
   }
-  const KeyWrites::Current current = known->second;
+  const KeyWrites::Current& current = known->second;
   if (auto refused = WhyNotStep(step, current)) {
     return *std::move(refused);
   }
-  AppliedResult result;
-  KeyWrites::Current after{.version = Version::Make(data_.era, stamp)};
-  if (step.has_put()) {
-    result = writes_.Write(step.put(), current, stamp);
-    after.number = KeyWrites::NumberOf(step.put().value());
-  } else if (step.has_delete_()) {
-    result = writes_.Write(step.delete_(), current, stamp);
-    after.version.reset();
-  } else {
-    result = writes_.Write(step.increment(), current, stamp);
-    after.number = result.number();
-    after.expiry_us = current.expiry_us;
-  }
-  known->second = after;
+  KeyWrites::Current after;
+  AppliedResult result = VisitWrite(
+      step, [&](const auto& write) { return writes_.Write(write, current, stamp, &after); });
+  known->second = std::move(after);
   return result;
 }
 
@@ -94,6 +120,7 @@ absl::StatusOr<BatchWrites::Separate> BatchWrites::ApplySteps(const Command& com
   }
   const bool named = RequestMemory::IsValid(command.request_id());
   Separate applied{.last_stamp = last_stamp};
+  bool full = false;
   for (const BatchStep& step : command.batch().steps()) {
     AppliedResult* const result = applied.result.add_steps();
     if (named) {
@@ -107,6 +134,12 @@ absl::StatusOr<BatchWrites::Separate> BatchWrites::ApplySteps(const Command& com
         result->set_expired_step(true);
         continue;
       }
+    }
+    // Nothing overtakes it: what is left is asked for again in its order.
+    full = full || !HasRoomFor(step);
+    if (full) {
+      result->set_answer_too_large(true);
+      continue;
     }
     // A version each: the same key may be written twice.
     applied.last_stamp = NextStamp(applied.last_stamp, command.stamp());
@@ -128,6 +161,10 @@ absl::Status BatchWrites::ReadValues(const BatchCommand& batch, AppliedResult* r
   size_t bytes = 0;
   for (const BatchStep& step : batch.steps()) {
     AppliedResult* const read = result->add_steps();
+    if (step.has_check()) {
+      const std::optional<Version>& version = keys_.at(KeyOf(step)).version;
+      read->set_version(version ? version->ToBytes() : "");
+    }
     if (!step.has_get()) {
       continue;
     }
@@ -145,6 +182,7 @@ absl::Status BatchWrites::ReadValues(const BatchCommand& batch, AppliedResult* r
       return absl::OkStatus();
     }
     read->set_version((*stored)->version.ToBytes());
+    read->set_ttl_ms(TtlMsLeft((*stored)->expiry_us, data_.age_us));
     read->set_value(std::move((*stored)->value));
   }
   return absl::OkStatus();
@@ -180,6 +218,11 @@ absl::StatusOr<AppliedResult> BatchWrites::ApplyAtomic(const BatchCommand& batch
     return result;
   }
   result.clear_steps();
+  if (!std::all_of(batch.steps().begin(), batch.steps().end(),
+                   [this](const BatchStep& step) { return HasRoomFor(step); })) {
+    result.set_answer_too_large(true);
+    return result;
+  }
   if (absl::Status read = ReadValues(batch, &result); !read.ok()) {
     return read;
   }
@@ -187,7 +230,7 @@ absl::StatusOr<AppliedResult> BatchWrites::ApplyAtomic(const BatchCommand& batch
     return result;
   }
   for (int i = 0; i < batch.steps_size(); ++i) {
-    if (!batch.steps(i).has_get()) {
+    if (!batch.steps(i).has_get() && !batch.steps(i).has_check()) {
       *result.mutable_steps(i) = ApplyStep(batch.steps(i), stamp);
     }
   }

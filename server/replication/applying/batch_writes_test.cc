@@ -81,5 +81,46 @@ TEST_F(BatchWritesTest, AnAtomicBatchDoesAllOrNothing) {
   EXPECT_EQ(data_.Read("a")->version, data_.Read("b")->version);
 }
 
+TEST_F(BatchWritesTest, ACheckGuardsAnAtomicBatchAndWritesNothing) {
+  data_.data().Put("lock", {.version = Version::Make(1, 1), .value = "mine"});
+  data_.Commit();
+  AddPut("1");
+  kv::v1::BatchCheck& check = *AddStep()->mutable_check();
+  check.set_key("lock");
+  check.mutable_condition()->set_if_value("yours");
+  const auto refused = BatchWrites(data_.data()).ApplyAtomic(command_.batch(), 5).value();
+  EXPECT_TRUE(refused.steps(0).not_applied());
+  EXPECT_EQ(refused.steps(1).met_value(), "mine");
+  EXPECT_TRUE(data_.IsUnchanged());
+  check.mutable_condition()->set_if_value("mine");
+  const auto done = BatchWrites(data_.data()).ApplyAtomic(command_.batch(), 6).value();
+  EXPECT_EQ(done.steps(1).version(), Version::Make(1, 1).ToBytes());
+  EXPECT_EQ(data_.Read("lock").value_or(StoredValue()).version, Version::Make(1, 1));
+  EXPECT_TRUE(data_.Read("a").has_value());
+}
+
+TEST_F(BatchWritesTest, TouchesWriteOnlySoMuchAndNothingOvertakesTheOneThatIsLeft) {
+  const std::string value(BatchWrites::kTouchedBytesMax / 2 + 1, 'v');
+  command_.mutable_request_id()->set_client_id("sixteen bytes id");
+  for (const char* key : {"b", "a"}) {
+    data_.data().Put(key, {.version = Version::Make(1, 1), .value = value});
+    auto* const touch = AddStep()->mutable_touch();
+    touch->set_key(key);
+    touch->set_ttl_ms(1);
+  }
+  data_.Commit();
+  EXPECT_TRUE(
+      BatchWrites(data_.data()).ApplyAtomic(command_.batch(), 5).value().answer_too_large());
+  EXPECT_TRUE(data_.IsUnchanged());
+  AddPut("behind");
+  const auto applied = BatchWrites(data_.data()).ApplySteps(command_, memory_, 5).value();
+  EXPECT_FALSE(applied.result.steps(0).answer_too_large());
+  EXPECT_TRUE(applied.result.steps(1).answer_too_large());
+  EXPECT_TRUE(applied.result.steps(2).answer_too_large());
+  EXPECT_EQ(applied.row.step_sequences_size(), 1) << "the others can be repeated";
+  EXPECT_EQ(data_.Read("b").value_or(StoredValue()).expiry_us, 1000u);
+  EXPECT_EQ(data_.Read("a").value_or(StoredValue()).value.size(), value.size());
+}
+
 }  // namespace
 }  // namespace quorate

@@ -4,6 +4,8 @@
 #include <limits>
 
 #include "fmt/format.h"
+#include "server/replication/applying/due_index.h"
+#include "server/replication/expiry_time.h"
 #include "server/runtime/check.h"
 
 namespace quorate {
@@ -13,46 +15,15 @@ using internal::v1::AppliedResult;
 using internal::v1::DeleteCommand;
 using internal::v1::IncrementCommand;
 using internal::v1::PutCommand;
+using internal::v1::TouchCommand;
 
-std::optional<int64_t> Sum(int64_t a, int64_t b) {
-  using Limits = std::numeric_limits<int64_t>;
-  if (b > 0 ? a > Limits::max() - b : a < Limits::min() - b) {
-    return std::nullopt;
+// Absent counts as 0. Only the text that an increment itself would write is a number: "7", not
+// "07", "+7" or " 7". So a number has one text, whoever wrote it.
+std::optional<int64_t> NumberIn(const KeyWrites::Current& current) {
+  if (!current.value) {
+    return current.version ? std::nullopt : std::optional<int64_t>(0);
   }
-  return a + b;
-}
-
-// `current`: the key's version, none when it is absent. No condition holds always.
-bool Holds(const kv::v1::Condition& condition, const std::optional<Version>& current) {
-  switch (condition.test_case()) {
-    case kv::v1::Condition::kIfAbsent:
-      return !current.has_value();
-    case kv::v1::Condition::kIfVersion:
-      return current.has_value() && current->view() == condition.if_version();
-    case kv::v1::Condition::TEST_NOT_SET:
-      break;
-  }
-  return true;
-}
-
-std::optional<AppliedResult> WhyNotByCondition(const kv::v1::Condition& condition,
-                                               const std::optional<Version>& current) {
-  if (Holds(condition, current)) {
-    return std::nullopt;
-  }
-  AppliedResult refused;
-  refused.set_condition_false(true);
-  if (current) {
-    refused.set_version(current->ToBytes());
-  }
-  return refused;
-}
-
-}  // namespace
-
-// Only the text that an increment itself would write is a number: "7", not "07", "+7" or " 7". So a
-// number has one text, whoever wrote it.
-std::optional<int64_t> KeyWrites::NumberOf(std::string_view text) {
+  const std::string& text = *current.value;
   int64_t number = 0;
   const auto parsed = std::from_chars(text.data(), text.data() + text.size(), number);
   if (parsed.ec != std::errc() || fmt::format("{}", number) != text) {
@@ -61,93 +32,168 @@ std::optional<int64_t> KeyWrites::NumberOf(std::string_view text) {
   return number;
 }
 
-absl::StatusOr<KeyWrites::Current> KeyWrites::Read(const PutCommand& put) const {
-  Current current;
-  if (!IsPlain(put)) {
-    auto version = data_.VersionOf(put.key());
-    if (!version.ok()) {
-      return version.status();
-    }
-    current.version = *version;
+bool SumFits(int64_t a, int64_t b) {
+  using Limits = std::numeric_limits<int64_t>;
+  return b > 0 ? a <= Limits::max() - b : a >= Limits::min() - b;
+}
+
+// No condition holds always.
+bool Holds(const kv::v1::Condition& condition, const KeyWrites::Current& current) {
+  switch (condition.test_case()) {
+    case kv::v1::Condition::kIfAbsent:
+      return !current.version.has_value();
+    case kv::v1::Condition::kIfPresent:
+      return current.version.has_value();
+    case kv::v1::Condition::kIfVersion:
+      return current.version.has_value() && current.version->view() == condition.if_version();
+    case kv::v1::Condition::kIfValue:
+      return current.value == condition.if_value();
+    case kv::v1::Condition::TEST_NOT_SET:
+      break;
+  }
+  return true;
+}
+
+AppliedResult Meeting(const KeyWrites::Current& current) {
+  AppliedResult result;
+  if (current.version) {
+    result.set_version(current.version->ToBytes());
+  }
+  return result;
+}
+
+}  // namespace
+
+absl::StatusOr<KeyWrites::Current> KeyWrites::Read(std::string_view key,
+                                                   size_t value_bytes_max) const {
+  auto stored = data_.Read(key, value_bytes_max);
+  if (!stored.ok()) {
+    return stored.status();
+  }
+  std::optional<StoredValue>& found = *stored;
+  if (!found) {
+    return Current();
+  }
+  Current current{.version = found->version, .expiry_us = found->expiry_us};
+  if (found->value_bytes <= value_bytes_max) {
+    current.value = std::move(found->value);
   }
   return current;
 }
 
-absl::StatusOr<KeyWrites::Current> KeyWrites::Read(const DeleteCommand& command) const {
-  const auto version = data_.VersionOf(command.key());
-  if (!version.ok()) {
-    return version.status();
-  }
-  return Current{.version = *version};
-}
-
-absl::StatusOr<KeyWrites::Current> KeyWrites::Read(const IncrementCommand& command) const {
-  QUORATE_CHECK(data_.batch->IsEmpty());
-  const auto stored = data_.Read(command.key());
-  if (!stored.ok()) {
-    return stored.status();
-  }
-  if (!stored->has_value()) {
-    return Current();
-  }
-  return Current{.version = (*stored)->version,
-                 .number = NumberOf((*stored)->value),
-                 .expiry_us = (*stored)->expiry_us};
-}
-
-std::optional<AppliedResult> KeyWrites::WhyNot(const PutCommand& put, const Current& current) {
-  return WhyNotByCondition(put.condition(), current.version);
-}
-
-std::optional<AppliedResult> KeyWrites::WhyNot(const DeleteCommand& command,
+std::optional<AppliedResult> KeyWrites::WhyNot(const kv::v1::Condition& condition,
                                                const Current& current) {
-  return WhyNotByCondition(command.condition(), current.version);
-}
-
-std::optional<AppliedResult> KeyWrites::WhyNot(const IncrementCommand& command,
-                                               const Current& current) {
-  if (current.number && Sum(*current.number, command.delta())) {
+  if (Holds(condition, current)) {
     return std::nullopt;
   }
-  AppliedResult refused;
-  refused.set_not_a_number(!current.number.has_value());
-  refused.set_number_overflow(current.number.has_value());
-  if (current.version) {
-    refused.set_version(current.version->ToBytes());
+  AppliedResult refused = Meeting(current);
+  refused.set_condition_false(true);
+  if (current.value && current.value->size() <= kMetBytesMax) {
+    refused.set_met_value(*current.value);
   }
   return refused;
 }
 
-AppliedResult KeyWrites::Write(const PutCommand& put, const Current& /*current*/,
-                               uint64_t stamp) const {
-  const Version version = Version::Make(data_.era, stamp);
-  data_.Put(put.key(), {.version = version, .value = put.value()});
-  AppliedResult result;
-  result.set_version(version.ToBytes());
-  return result;
+std::optional<AppliedResult> KeyWrites::WhyNot(const PutCommand& put, const Current& current) {
+  return WhyNot(put.condition(), current);
 }
 
-AppliedResult KeyWrites::Write(const DeleteCommand& command, const Current& current,
-                               uint64_t stamp) const {
+std::optional<AppliedResult> KeyWrites::WhyNot(const DeleteCommand& command,
+                                               const Current& current) {
+  return WhyNot(command.condition(), current);
+}
+
+std::optional<AppliedResult> KeyWrites::WhyNot(const IncrementCommand& command,
+                                               const Current& current) {
+  const std::optional<int64_t> number = NumberIn(current);
+  if (number && SumFits(*number, command.delta())) {
+    return std::nullopt;
+  }
+  AppliedResult refused = Meeting(current);
+  refused.set_not_a_number(!number.has_value());
+  refused.set_number_overflow(number.has_value());
+  return refused;
+}
+
+std::optional<AppliedResult> KeyWrites::WhyNot(const TouchCommand& command,
+                                               const Current& current) {
+  auto refused = WhyNot(command.condition(), current);
+  if (!refused && !current.version) {
+    refused.emplace().set_absent(true);
+  }
+  return refused;
+}
+
+uint64_t KeyWrites::MakeDue(std::string_view key, uint64_t ttl_ms) const {
+  const uint64_t due_us = ExpiryAfter(ttl_ms, data_.age_us);
+  DueIndex(data_).Add(due_us, key);
+  return due_us;
+}
+
+AppliedResult KeyWrites::Store(std::string_view key, const NewValue& value, Current* after,
+                               bool is_touch) const {
+  data_.Put(key, value);
+  if (auto* const change = data_.Tell(kv::v1::WATCH_EVENT_KIND_UNSPECIFIED, key)) {
+    change->set_due_us(value.expiry_us);
+    if (!is_touch) {
+      change->set_kind(kv::v1::WATCH_EVENT_KIND_PUT);
+      change->set_stamp(value.version.stamp());
+      change->set_value(value.value.data(), value.value.size());
+    }
+  }
+  if (after != nullptr) {
+    *after = {
+        .version = value.version, .value = std::string(value.value), .expiry_us = value.expiry_us};
+  }
+  return Meeting({.version = value.version});
+}
+
+AppliedResult KeyWrites::Write(const PutCommand& put, const Current& /*current*/, uint64_t stamp,
+                               Current* after) const {
+  return Store(put.key(),
+               {.version = Version::Make(data_.era, stamp),
+                .value = put.value(),
+                .expiry_us = MakeDue(put.key(), put.ttl_ms())},
+               after);
+}
+
+AppliedResult KeyWrites::Write(const DeleteCommand& command, const Current& current, uint64_t stamp,
+                               Current* after) const {
   AppliedResult result;
   result.set_version(Version::Make(data_.era, stamp).ToBytes());
   result.set_existed(current.version.has_value());
   if (current.version) {
     data_.Remove(command.key());
+    data_.Tell(kv::v1::WATCH_EVENT_KIND_DELETE, command.key(), stamp);
+  }
+  if (after != nullptr) {
+    *after = {};
   }
   return result;
 }
 
 AppliedResult KeyWrites::Write(const IncrementCommand& command, const Current& current,
-                               uint64_t stamp) const {
-  const int64_t sum = *current.number + command.delta();
-  const Version version = Version::Make(data_.era, stamp);
-  data_.Put(command.key(),
-            {.version = version, .value = fmt::format("{}", sum), .expiry_us = current.expiry_us});
-  AppliedResult result;
-  result.set_version(version.ToBytes());
+                               uint64_t stamp, Current* after) const {
+  const int64_t sum = NumberIn(current).value_or(0) + command.delta();
+  const uint64_t due_us =
+      current.version ? current.expiry_us : MakeDue(command.key(), command.ttl_ms());
+  AppliedResult result = Store(command.key(),
+                               {.version = Version::Make(data_.era, stamp),
+                                .value = fmt::format("{}", sum),
+                                .expiry_us = due_us},
+                               after);
   result.set_number(sum);
   return result;
+}
+
+AppliedResult KeyWrites::Write(const TouchCommand& command, const Current& current,
+                               uint64_t /*stamp*/, Current* after) const {
+  QUORATE_CHECK(current.version && current.value);
+  return Store(command.key(),
+               {.version = current.version.value_or(Version()),
+                .value = current.value ? *current.value : std::string_view(),
+                .expiry_us = MakeDue(command.key(), command.ttl_ms())},
+               after, /*is_touch=*/true);
 }
 
 }  // namespace quorate

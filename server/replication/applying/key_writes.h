@@ -1,9 +1,12 @@
-// Puts, deletions and increments of one key, and what must hold for them.
+// Puts, deletions, increments and touches of one key, and what must hold for them.
 #ifndef SERVER_REPLICATION_APPLYING_KEY_WRITES_H_
 #define SERVER_REPLICATION_APPLYING_KEY_WRITES_H_
 
+#include <algorithm>
+#include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <utility>
 
@@ -20,21 +23,24 @@ namespace quorate {
 // A value that holds nothing but its place in the data; lives for one entry, on the apply loop.
 class KeyWrites {
  public:
+  // A false condition brings back a value of at most so many bytes (kv.v1.ErrorDetail).
+  static constexpr size_t kMetBytesMax = 2048;
+
   // What a write may have to know of its key.
   struct Current {
-    std::optional<Version> version{};  // none: absent
-    // For increments. Absent counts as 0; nothing: not the text of a number.
-    std::optional<int64_t> number = 0;
+    std::optional<Version> version{};    // none: absent
+    std::optional<std::string> value{};  // none: absent, or longer than anybody needs it
     uint64_t expiry_us = 0;
   };
 
   explicit KeyWrites(const ReplicaData& data) : data_(data) {}
 
-  // All three steps, for a PutCommand, DeleteCommand or IncrementCommand. The answer says what was
-  // written, or why nothing was. An error is the store's.
+  // All three steps, for a PutCommand, DeleteCommand, IncrementCommand or TouchCommand. The answer
+  // says what was written, or why nothing was. An error is the store's.
   template <class Command>
   absl::StatusOr<internal::v1::AppliedResult> Apply(const Command& command, uint64_t stamp) const {
-    const auto current = Read(command);
+    const std::optional<size_t> needed = BytesNeeded(command);
+    const auto current = needed ? Read(command.key(), *needed) : Current();
     if (!current.ok()) {
       return current.status();
     }
@@ -44,35 +50,58 @@ class KeyWrites {
     return Write(command, *current, stamp);
   }
 
-  // Plain puts, the most by far, need to know nothing, and nothing is read for them.
-  [[nodiscard]] static bool IsPlain(const internal::v1::PutCommand& put) {
-    return put.condition().test_case() == kv::v1::Condition::TEST_NOT_SET;
+  // The longest value that it has a use for. Nothing: it need not read at all, as plain puts, the
+  // most by far.
+  [[nodiscard]] static std::optional<size_t> BytesNeeded(const internal::v1::PutCommand& put) {
+    return put.condition().test_case() == kv::v1::Condition::TEST_NOT_SET
+               ? std::nullopt
+               : std::optional(BytesToJudge(put.condition()));
   }
-  [[nodiscard]] absl::StatusOr<Current> Read(const internal::v1::PutCommand& put) const;
-  [[nodiscard]] absl::StatusOr<Current> Read(const internal::v1::DeleteCommand& command) const;
-  // Takes ReplicaData::Read: the batch must be empty.
-  [[nodiscard]] absl::StatusOr<Current> Read(const internal::v1::IncrementCommand& command) const;
+  [[nodiscard]] static size_t BytesNeeded(const internal::v1::DeleteCommand& command) {
+    return BytesToJudge(command.condition());
+  }
+  [[nodiscard]] static size_t BytesNeeded(const internal::v1::IncrementCommand& /*command*/) {
+    return kMetBytesMax;  // no number is as long
+  }
+  [[nodiscard]] static size_t BytesNeeded(const internal::v1::TouchCommand& /*command*/) {
+    return SIZE_MAX;  // it is written anew
+  }
+  [[nodiscard]] static size_t BytesToJudge(const kv::v1::Condition& condition) {
+    return std::max(kMetBytesMax, condition.if_value().size());
+  }
+  [[nodiscard]] absl::StatusOr<Current> Read(std::string_view key, size_t value_bytes_max) const;
 
   // The refusal; nothing: it can be done.
+  [[nodiscard]] static std::optional<internal::v1::AppliedResult> WhyNot(
+      const kv::v1::Condition& condition, const Current& current);
   [[nodiscard]] static std::optional<internal::v1::AppliedResult> WhyNot(
       const internal::v1::PutCommand& put, const Current& current);
   [[nodiscard]] static std::optional<internal::v1::AppliedResult> WhyNot(
       const internal::v1::DeleteCommand& command, const Current& current);
   [[nodiscard]] static std::optional<internal::v1::AppliedResult> WhyNot(
       const internal::v1::IncrementCommand& command, const Current& current);
+  [[nodiscard]] static std::optional<internal::v1::AppliedResult> WhyNot(
+      const internal::v1::TouchCommand& command, const Current& current);
 
-  // Of what can be done.
+  // Of what can be done. `after`, unless null, gets what the key is then.
   internal::v1::AppliedResult Write(const internal::v1::PutCommand& put, const Current& current,
-                                    uint64_t stamp) const;
+                                    uint64_t stamp, Current* after = nullptr) const;
   internal::v1::AppliedResult Write(const internal::v1::DeleteCommand& command,
-                                    const Current& current, uint64_t stamp) const;
+                                    const Current& current, uint64_t stamp,
+                                    Current* after = nullptr) const;
   internal::v1::AppliedResult Write(const internal::v1::IncrementCommand& command,
-                                    const Current& current, uint64_t stamp) const;
-
-  // The number that an increment would write as this text, or nothing.
-  [[nodiscard]] static std::optional<int64_t> NumberOf(std::string_view text);
+                                    const Current& current, uint64_t stamp,
+                                    Current* after = nullptr) const;
+  internal::v1::AppliedResult Write(const internal::v1::TouchCommand& command,
+                                    const Current& current, uint64_t stamp,
+                                    Current* after = nullptr) const;
 
  private:
+  // The due time, which is in the index from now on.
+  [[nodiscard]] uint64_t MakeDue(std::string_view key, uint64_t ttl_ms) const;
+  internal::v1::AppliedResult Store(std::string_view key, const NewValue& value, Current* after,
+                                    bool is_touch = false) const;
+
   const ReplicaData data_;
 };
 

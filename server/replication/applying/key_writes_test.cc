@@ -71,10 +71,50 @@ TEST_F(KeyWritesTest, AnIncrementThatCannotBeDoneLeavesTheValue) {
   EXPECT_EQ(data_.Read("a")->value, "07");
 }
 
-TEST_F(KeyWritesTest, AnIncrementKeepsWhenTheValueExpires) {
-  data_.data().Put("a", {.version = Version::Make(1, 1), .value = "1", .expiry_us = 5});
-  EXPECT_EQ(Apply(IncrementOf(1)).number(), 2);
-  EXPECT_EQ(data_.Read("a")->expiry_us, 5u);
+TEST_F(KeyWritesTest, AnIncrementSetsATtlOnlyWhereItCreatesTheKey) {
+  IncrementCommand increment = IncrementOf(1);
+  increment.set_ttl_ms(5);
+  Apply(increment);
+  data_.age_us = 1000;
+  EXPECT_EQ(Apply(increment).number(), 2);
+  EXPECT_EQ(data_.Read("a").value_or(StoredValue()).expiry_us, 5000u);
+  Apply(PutOf("1"));
+  Apply(increment);
+  EXPECT_EQ(data_.Read("a").value_or(StoredValue()).expiry_us, 0u);
+}
+
+TEST_F(KeyWritesTest, AnAbsentKeyHasNoValueNotEvenAnEmptyOne) {
+  PutCommand by_value = PutOf("");
+  by_value.mutable_condition()->set_if_value("");
+  PutCommand if_present = PutOf("");
+  if_present.mutable_condition()->set_if_present(true);
+  EXPECT_TRUE(Apply(by_value).condition_false());
+  EXPECT_TRUE(Apply(if_present).condition_false());
+  Apply(PutOf(""));
+  EXPECT_FALSE(Apply(by_value).condition_false());
+  EXPECT_FALSE(Apply(if_present).condition_false());
+}
+
+TEST_F(KeyWritesTest, LongValuesAreComparedButNotBroughtBack) {
+  const std::string value(KeyWrites::kMetBytesMax + 1, 'v');
+  Apply(PutOf(value));
+  PutCommand put = PutOf("new");
+  for (const std::string& other : {std::string(), value + "v", "w" + value.substr(1)}) {
+    put.mutable_condition()->set_if_value(other);
+    const AppliedResult refused = Apply(put);
+    EXPECT_TRUE(refused.condition_false());
+    EXPECT_FALSE(refused.has_met_value());
+  }
+  put.mutable_condition()->set_if_value(value);
+  EXPECT_FALSE(Apply(put).condition_false());
+}
+
+TEST_F(KeyWritesTest, AConditionMeetsWhatIsStillInTheBatch) {
+  Apply(PutOf("old"));
+  Apply(PutOf("new"));
+  PutCommand put = PutOf("x");
+  put.mutable_condition()->set_if_value("old");
+  EXPECT_EQ(KeyWrites(data_.data()).Apply(put, 9).value().met_value(), "new");
 }
 
 }  // namespace

@@ -34,6 +34,7 @@ inline std::optional<ReadAnswer> LeaseGet(HostContext& context, GroupId group,
   ReadAnswer answer = ReadAnswerOf(*std::move(read->second), kv::v1::SERVED_BY_LEADER_LEASE);
   answer.applied_index = read->first.index;
   answer.group = group;
+  answer.ttl_ms = context.TtlMsIn(group, answer.expiry_us);
   answer.era = read->first.era;
   return answer;
 }

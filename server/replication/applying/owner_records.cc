@@ -10,7 +10,6 @@
 #include "absl/types/span.h"
 #include "server/replication/applying/sibling_set.h"
 #include "server/replication/clock_skew.h"
-#include "server/runtime/check.h"
 
 namespace quorate {
 namespace {
@@ -27,6 +26,7 @@ struct OwnedRecord {
   std::string united{};
   bool deleted = false;
   Version follows{};
+  uint64_t expiry_us = 0;
   // Of two writes that did not know of each other.
   std::optional<internal::v1::LostWrite> lost{};
   bool maybe_lost = false;
@@ -88,7 +88,8 @@ absl::StatusOr<OwnedRecord> TakeNewer(const MergeCommand& merge, const ReplicaDa
                      .version = *version,
                      .value = &merge.value(),
                      .deleted = merge.deleted(),
-                     .follows = Version::FromBytes(merge.follows()).value_or(Version())};
+                     .follows = Version::FromBytes(merge.follows()).value_or(Version()),
+                     .expiry_us = merge.expiry_us()};
   if (!current->has_value() || **current == *version) {
     return record;
   }
@@ -147,24 +148,17 @@ void Keep(const OwnedRecord& record, const ReplicaData& data, OwnerRecords::Mark
   if (digest != nullptr) {
     digest->Replace(*record.key, record.before, record.version);
   }
-  if (record.deleted) {
+  if (record.deleted || record.expiry_us != 0) {
     ++marks->deletions;
   }
   data.Put(*record.key, {.version = record.version,
                          .value = record.value != nullptr ? *record.value : record.united,
+                         .expiry_us = record.expiry_us,
                          .deleted = record.deleted,
                          .follows = record.follows});
 }
 
 }  // namespace
-
-bool OwnerRecords::ReadsValues(const internal::v1::Command& command) {
-  const auto& merges = command.merges().merges();
-  return command.has_sibling_write() || command.merge().siblings() ||
-         !command.merge().follows().empty() ||
-         std::any_of(merges.begin(), merges.end(),
-                     [](const MergeCommand& merge) { return merge.siblings(); });
-}
 
 absl::StatusOr<AppliedResult> OwnerRecords::Apply(const internal::v1::Command& command,
                                                   uint64_t stamp, const ReplicaData& data,
@@ -236,7 +230,6 @@ absl::StatusOr<AppliedResult> OwnerRecords::Merge(const Merges& merges, const Re
 absl::StatusOr<AppliedResult> OwnerRecords::Write(const internal::v1::SiblingWriteCommand& write,
                                                   uint64_t stamp, const ReplicaData& data,
                                                   Marks* marks) {
-  QUORATE_CHECK(data.batch->IsEmpty());
   AppliedResult result;
   if (write.placement_epoch() < marks->fence_epoch) {
     result.set_fenced(true);

@@ -32,9 +32,6 @@ class OwnerRecords {
     uint64_t deletions = 0;
   };
 
-  // Whether applying it takes ReplicaData::Read. False for what is not for owners.
-  [[nodiscard]] static bool ReadsValues(const internal::v1::Command& command);
-
   // A merge, several, a sibling write, a fence or a forget. `stamp`: the entry's. After an error
   // `marks` are as they were, and so is the batch, but for records that a forget removed first:
   // they may go twice.

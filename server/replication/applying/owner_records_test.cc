@@ -15,9 +15,6 @@ using internal::v1::Command;
 class Owner {
  public:
   AppliedResult Apply(const Command& command) {
-    if (OwnerRecords::ReadsValues(command)) {
-      data.Commit();
-    }
     const auto result = records.Apply(command, ++stamp_, data.data(), &marks);
     EXPECT_TRUE(result.ok()) << result.status();
     return result.value_or(AppliedResult());
@@ -119,6 +116,7 @@ TEST(OwnerRecordsTest, AKeyHasOnlySoManySiblings) {
   for (size_t i = 0; i < OwnerRecords::kSiblingsMax; ++i) {
     EXPECT_FALSE(owner.Apply(blind).too_many_siblings());
   }
+  owner.data.Commit();
   EXPECT_TRUE(owner.Apply(blind).too_many_siblings());
   EXPECT_TRUE(owner.data.IsUnchanged());
 }

@@ -34,7 +34,8 @@ void EndWork(PageReader::Work work, const Refusal& why) {
   FinishLate(work.group, work.replica, std::move(work.read), *work.worker);
 }
 
-PageAnswer AnswerOfPage(DataPage page, GroupId group, const LogPosition& position) {
+PageAnswer AnswerOfPage(const HostContext& context, DataPage page, GroupId group,
+                        const LogPosition& position) {
   PageAnswer answer;
   answer.more = page.more;
   answer.through = std::move(page.through);
@@ -50,6 +51,8 @@ PageAnswer AnswerOfPage(DataPage page, GroupId group, const LogPosition& positio
     entry.set_key(std::move(from.key));
     entry.set_value(std::move(from.stored.value));
     entry.set_version(from.stored.version.ToBytes());
+    entry.set_ttl_ms(context.TtlMsIn(group, from.stored.expiry_us));
+    entry.set_expiry_us(IsGroupOfOwner(group) ? from.stored.expiry_us : 0);
   }
   return answer;
 }
@@ -200,11 +203,16 @@ std::optional<PageReader::Work> PageReader::Read(Work work) {
     work.begin = std::move(page->through) + '\0';
     return work;
   }
-  if (page.ok()) {
+  const auto meta = query.tells_stamp ? context_->data->ReadMeta(*work.data, work.replica)
+                                      : internal::v1::ReplicaMeta();
+  if (page.ok() && meta.ok()) {
     context_->metrics.pages.Add();
-    work.read->Answer(AnswerOfPage(*std::move(page), work.group, work.position));
+    PageAnswer answer = AnswerOfPage(*context_, *std::move(page), work.group, work.position);
+    answer.stamp = meta->last_stamp();
+    work.read->Answer(std::move(answer));
   } else {
-    RefuseUnread(*context_, work.replica, page.status(), work.read.get());
+    RefuseUnread(*context_, work.replica, page.ok() ? meta.status() : page.status(),
+                 work.read.get());
   }
   FinishLate(work.group, work.replica, std::move(work.read), *work.worker);
   return std::nullopt;

@@ -2,6 +2,7 @@
 #ifndef SERVER_REPLICATION_APPLYING_REPLICA_DATA_H_
 #define SERVER_REPLICATION_APPLYING_REPLICA_DATA_H_
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string_view>
@@ -22,20 +23,41 @@ struct ReplicaData {
   ApplyBatch* batch;
   ReplicaId replica;
   RoutingRule routing{};
-  uint32_t era = 0;  // of the versions that are given here
+  uint32_t era = 0;                            // of the versions that are given here
+  uint64_t age_us = 0;                         // the group's time as of the entry
+  uint64_t* next_due_us = nullptr;             // ReplicaMeta's, which DueIndex keeps
+  internal::v1::ChangeRow* changes = nullptr;  // gathers what the entry does; null: nobody asks
 
-  // As it is behind all that the batch holds already.
-  [[nodiscard]] absl::StatusOr<std::optional<Version>> VersionOf(std::string_view key) const {
-    return store.GetVersion(replica, key, *batch);
+  // As it is behind all that the batch holds already. A longer value is left out.
+  [[nodiscard]] absl::StatusOr<std::optional<StoredValue>> Read(
+      std::string_view key, size_t value_bytes_max = SIZE_MAX) const {
+    return store.GetBehind(replica, key, *batch, value_bytes_max);
   }
-  // As the store has it: it does not know what the batch holds, so that must be empty.
-  [[nodiscard]] absl::StatusOr<std::optional<StoredValue>> Read(std::string_view key) const {
-    return store.Get(replica, key);
+  [[nodiscard]] absl::StatusOr<std::optional<Version>> VersionOf(std::string_view key) const {
+    const auto stored = Read(key, 0);
+    if (!stored.ok()) {
+      return stored.status();
+    }
+    const std::optional<StoredValue>& found = *stored;
+    return found ? std::optional(found->version) : std::nullopt;
   }
   // `value`: all but its hash.
   void Put(std::string_view key, NewValue value) const {
     value.key_hash = RoutingHash(RoutingKey(key, routing));
     batch->PutValue(replica, key, value);
+  }
+  // What was done to a key of a raft partition, for watches. The caller fills in the rest. Null:
+  // nobody asks.
+  internal::v1::ChangeRow::Change* Tell(kv::v1::WatchEventKind kind, std::string_view key,
+                                        uint64_t stamp = 0) const {
+    if (changes == nullptr) {
+      return nullptr;
+    }
+    internal::v1::ChangeRow::Change* const change = changes->add_changes();
+    change->set_kind(kind);
+    change->set_key(key.data(), key.size());
+    change->set_stamp(stamp);
+    return change;
   }
   void Remove(std::string_view key) const { batch->DeleteValue(replica, key); }
 };

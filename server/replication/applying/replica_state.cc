@@ -7,7 +7,10 @@
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "server/replication/applying/batch_writes.h"
+#include "server/replication/applying/change_history.h"
+#include "server/replication/applying/due_index.h"
 #include "server/replication/applying/key_writes.h"
+#include "server/replication/expiry_time.h"
 #include "server/runtime/check.h"
 #include "xxhash.h"
 
@@ -38,7 +41,7 @@ absl::Status CheckKnown(const Command& command, uint32_t feature_level) {
   }
   for (const internal::v1::BatchStep& step : command.batch().steps()) {
     if (step.body_case() == internal::v1::BatchStep::BODY_NOT_SET ||
-        (step.has_get() && !command.batch().atomic())) {
+        ((step.has_get() || step.has_check()) && !command.batch().atomic())) {
       return absl::InternalError("a step of the batch has no body that this build knows");
     }
   }
@@ -107,12 +110,6 @@ const Command* ReplicaState::Decode(const raft::Entry& entry, const Command* kno
   return scratch_.ParseFromString(*entry.payload) ? &scratch_ : nullptr;
 }
 
-bool ReplicaState::ReadsValues(const Command& command) {
-  return command.has_increment() ||
-         (command.has_batch() && BatchWrites::ReadsValues(command.batch())) ||
-         OwnerRecords::ReadsValues(command);
-}
-
 absl::StatusOr<ReplicaState::Outcome> ReplicaState::Apply(const raft::Entry& entry,
                                                           const Command* command,
                                                           const DataStore& data,
@@ -120,6 +117,8 @@ absl::StatusOr<ReplicaState::Outcome> ReplicaState::Apply(const raft::Entry& ent
                                                           ApplyBatch* batch) {
   QUORATE_CHECK(entry.index.value() == meta_.applied_index() + 1) << entry.index.value();
   absl::StatusOr<Outcome> outcome = Outcome{WriteAnswer{}};
+  const HistoryPoint before{.stamp = meta_.last_stamp(), .age_us = meta_.age_us()};
+  const auto row = gathers_ ? std::make_shared<internal::v1::ChangeRow>() : nullptr;
   if (entry.kind == raft::EntryKind::kCommand) {
     if (command == nullptr) {
       return absl::InternalError("the command cannot be decoded");
@@ -127,18 +126,33 @@ absl::StatusOr<ReplicaState::Outcome> ReplicaState::Apply(const raft::Entry& ent
     // Before the command, which is remembered as of this age.
     const uint64_t age_before_us = meta_.age_us();
     meta_.set_age_us(age_before_us + command->elapsed_us());
+    uint64_t next_due_us = meta_.next_due_us();
     outcome = ApplyCommand(*command, entry.index.value(),
                            {.store = data,
                             .batch = batch,
                             .replica = replica_,
                             .routing = routing_,
-                            .era = meta_.era()},
+                            .era = meta_.era(),
+                            .age_us = meta_.age_us(),
+                            .next_due_us = &next_due_us,
+                            .changes = row.get()},
                            cluster);
     if (!outcome.ok()) {
       meta_.set_age_us(age_before_us);
       return outcome;
     }
+    meta_.set_next_due_us(next_due_us);
   }
+  if (row != nullptr && row->changes_size() > 0) {
+    row->set_stamp(meta_.last_stamp());
+    row->set_age_us(meta_.age_us());
+    outcome->changes = row;
+  }
+  KeepChanges({.replica = replica_,
+               .keep_ms = keep_changes_ms_,
+               .before = before,
+               .row = outcome->changes.get()},
+              &meta_, batch);
   Advance(entry);
   return outcome;
 }
@@ -165,23 +179,19 @@ absl::StatusOr<ReplicaState::Outcome> ReplicaState::ApplyCommand(const Command& 
     case Command::kDelete:
       result = KeyWrites(data).Apply(command.delete_(), stamp);
       break;
-    case Command::kCluster: {
-      if (cluster == nullptr || !group_.IsZero()) {
-        return absl::InternalError("a cluster command outside the meta group");
-      }
-      const absl::Status applied = ApplyToCluster(command.cluster(), cluster, data.batch);
-      meta_.set_last_stamp(stamp);
-      if (!applied.ok()) {
-        return Outcome{applied};
-      }
-      break;
-    }
+    case Command::kCluster:
+      return ApplyToCluster(command.cluster(), stamp, cluster, data.batch);
     case Command::kBatch:
       result = BatchWrites(data).ApplyAtomic(command.batch(), stamp);
       break;
     case Command::kIncrement:
       result = KeyWrites(data).Apply(command.increment(), stamp);
       break;
+    case Command::kTouch:
+      result = KeyWrites(data).Apply(command.touch(), stamp);
+      break;
+    case Command::kExpire:
+      return ApplyExpire(command.expire(), stamp, data);
     case Command::kMerge:
     case Command::kMerges:
     case Command::kFence:
@@ -203,14 +213,34 @@ absl::StatusOr<ReplicaState::Outcome> ReplicaState::ApplyCommand(const Command& 
   return Outcome{WriteAnswer{.result = *std::move(result), .repeated = false}};
 }
 
-absl::Status ReplicaState::ApplyToCluster(const internal::v1::ClusterCommand& command,
-                                          ClusterApplier* cluster, ApplyBatch* batch) {
+absl::StatusOr<ReplicaState::Outcome> ReplicaState::ApplyToCluster(
+    const internal::v1::ClusterCommand& command, uint64_t stamp, ClusterApplier* cluster,
+    ApplyBatch* batch) {
+  if (cluster == nullptr || !group_.IsZero()) {
+    return absl::InternalError("a cluster command outside the meta group");
+  }
   std::string new_state;
   const absl::Status applied = cluster->ApplyCluster(command, &new_state);
-  if (applied.ok() && !new_state.empty()) {  // empty: a repeat that changed nothing
+  meta_.set_last_stamp(stamp);
+  if (!applied.ok()) {
+    return Outcome{applied};
+  }
+  if (!new_state.empty()) {  // empty: a repeat that changed nothing
     batch->PutClusterState(replica_, new_state);
   }
-  return applied;
+  return Outcome{WriteAnswer{}};
+}
+
+absl::StatusOr<ReplicaState::Outcome> ReplicaState::ApplyExpire(
+    const internal::v1::ExpireCommand& command, uint64_t stamp, const ReplicaData& data) {
+  const auto expired = DueIndex(data).Expire(command.rows_max());
+  if (!expired.ok()) {
+    return expired.status();
+  }
+  // A session that has seen a key gone waits for this at other replicas.
+  meta_.set_last_stamp(stamp);
+  due_left_ = HasExpired(*data.next_due_us, data.age_us);
+  return Outcome{.answer = WriteAnswer{}, .expired = *expired};
 }
 
 absl::StatusOr<AppliedResult> ReplicaState::ApplyOfOwner(const Command& command, uint64_t stamp,
@@ -237,6 +267,11 @@ absl::StatusOr<ReplicaState::Outcome> ReplicaState::ApplySteps(const Command& co
 }
 
 void ReplicaState::Remember(internal::v1::RequestRow row, uint64_t index, ApplyBatch* batch) {
+  // Versions that know no such values must remember, and forget, alike.
+  row.mutable_result()->clear_met_value();
+  for (AppliedResult& step : *row.mutable_result()->mutable_steps()) {
+    step.clear_met_value();
+  }
   row.set_index(index);
   row.set_applied_at_age_us(meta_.age_us());
   const uint64_t record = batch->PutRequestRow(replica_, row);

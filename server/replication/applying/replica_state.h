@@ -3,6 +3,7 @@
 #define SERVER_REPLICATION_APPLYING_REPLICA_STATE_H_
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <utility>
 
@@ -23,9 +24,10 @@
 
 namespace quorate {
 
-// Turns committed entries into changes of a batch, by KeyWrites, BatchWrites and OwnerRecords.
-// Equal logs give equal states, request memory and rolling hash included: nothing here reads a
-// clock, the spec's node list, or anything else that replicas do not share.
+// Turns committed entries into changes of a batch, by KeyWrites, BatchWrites, DueIndex and
+// OwnerRecords. Equal logs give equal states, request memory and rolling hash included: nothing
+// here reads a clock, the spec's node list, or anything else that replicas do not share. Only
+// which changes it keeps beside the data is each replica's own matter (change_history.h).
 //
 // Owned by the group and by apply work under way; touched on the apply loop only.
 class ReplicaState {
@@ -37,7 +39,16 @@ class ReplicaState {
   struct Outcome {
     // The proposer's answer. An error is an answer too: the command is applied, and refused.
     absl::StatusOr<WriteAnswer> answer;
+    uint64_t expired = 0;  // records
+    // What it did to keys. Null: nothing, or nobody asks (GatherChanges).
+    std::shared_ptr<const internal::v1::ChangeRow> changes{};
   };
+
+  // From now on. `keep_ms`: ReplicaSpec::changes_ms.
+  void GatherChanges(bool watched, uint64_t keep_ms) {
+    gathers_ = watched || keep_ms != 0;
+    keep_changes_ms_ = keep_ms;
+  }
 
   // Stands for everything applied up to `entry`, given what stands for all before it; 0: nothing.
   [[nodiscard]] static uint64_t RollingHash(uint64_t previous, const raft::Entry& entry);
@@ -46,8 +57,10 @@ class ReplicaState {
   // damaged. Lives until the next call.
   [[nodiscard]] const internal::v1::Command* Decode(const raft::Entry& entry,
                                                     const internal::v1::Command* known);
-  // Applying it reads values, which a batch does not show: it must be empty then.
-  [[nodiscard]] static bool ReadsValues(const internal::v1::Command& command);
+  // Applying it reads a range, of which a batch shows nothing.
+  [[nodiscard]] static bool NeedsEmptyBatch(const internal::v1::Command& command) {
+    return command.has_expire();
+  }
 
   // Applies the entry that follows meta().applied_index. `command`: as Decode gave it. An error
   // means that this build cannot apply it or, kDataLoss, that the store is damaged: nothing of the
@@ -87,6 +100,8 @@ class ReplicaState {
   }
   // For the batch that holds all that was applied.
   [[nodiscard]] const internal::v1::ReplicaMeta& MetaToStore();
+  // The last ExpireCommand left rows that were due.
+  [[nodiscard]] bool due_left() const { return due_left_; }
   [[nodiscard]] size_t memory_rows() const { return memory_.size(); }
   // Empty, or why nothing more may be applied or read.
   [[nodiscard]] const std::string& fault() const { return fault_; }
@@ -100,11 +115,13 @@ class ReplicaState {
  private:
   absl::StatusOr<Outcome> ApplyCommand(const internal::v1::Command& command, uint64_t index,
                                        const ReplicaData& data, ClusterApplier* cluster);
-  // The proposer's answer.
-  absl::Status ApplyToCluster(const internal::v1::ClusterCommand& command, ClusterApplier* cluster,
-                              ApplyBatch* batch);
+  absl::StatusOr<Outcome> ApplyToCluster(const internal::v1::ClusterCommand& command,
+                                         uint64_t stamp, ClusterApplier* cluster,
+                                         ApplyBatch* batch);
   absl::StatusOr<internal::v1::AppliedResult> ApplyOfOwner(const internal::v1::Command& command,
                                                            uint64_t stamp, const ReplicaData& data);
+  absl::StatusOr<Outcome> ApplyExpire(const internal::v1::ExpireCommand& command, uint64_t stamp,
+                                      const ReplicaData& data);
   // A batch that is not atomic.
   absl::StatusOr<Outcome> ApplySteps(const internal::v1::Command& command, uint64_t index,
                                      const ReplicaData& data);
@@ -122,6 +139,9 @@ class ReplicaState {
   RequestMemory memory_;
   std::string fault_;
   bool damaged_ = false;
+  bool due_left_ = false;
+  bool gathers_ = false;
+  uint64_t keep_changes_ms_ = 0;
   OwnerRecords owner_;
   internal::v1::Command scratch_;  // reused for decoding: keeps its buffers
 };

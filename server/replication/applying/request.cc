@@ -32,6 +32,7 @@ ReadAnswer ReadAnswerOf(std::optional<StoredValue> stored, kv::v1::ServedBy serv
     answer.found = !stored->deleted;
     answer.version = stored->version.ToBytes();
     answer.value = std::move(stored->value);
+    answer.expiry_us = stored->expiry_us;
   }
   return answer;
 }

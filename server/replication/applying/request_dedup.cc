@@ -79,7 +79,7 @@ void RequestMemory::InsertOne(const RequestRow& from, uint64_t record, uint64_t 
   row.number = answer.number();
   row.not_a_number = answer.not_a_number();
   row.number_overflow = answer.number_overflow();
-  if (answer.steps_size() > 0 || answer.answer_too_large()) {
+  if (answer.steps_size() > 0 || answer.answer_too_large() || answer.absent()) {
     row.whole = std::make_unique<AppliedResult>(answer);
     bytes_ += AnswerBytes(answer);
   }

@@ -19,9 +19,13 @@ class TestReplicaData {
   static constexpr uint32_t kEra = 3;
 
   [[nodiscard]] ReplicaData data() {
-    return {.store = *store_, .batch = &batch_, .replica = ReplicaId(7), .era = kEra};
+    return {.store = *store_,
+            .batch = &batch_,
+            .replica = ReplicaId(7),
+            .era = kEra,
+            .age_us = age_us,
+            .next_due_us = &next_due_us};
   }
-  // As the apply loop does before it applies what reads values.
   void Commit() {
     QUORATE_CHECK(store_->Apply(batch_).ok());
     batch_.Clear();
@@ -32,6 +36,9 @@ class TestReplicaData {
   }
   // Nothing has gone into the batch since the last commit.
   [[nodiscard]] bool IsUnchanged() const { return batch_.IsEmpty(); }
+
+  uint64_t age_us = 0;
+  uint64_t next_due_us = 0;
 
  private:
   [[nodiscard]] std::unique_ptr<DataStore> Open() const {

@@ -5,17 +5,16 @@
 namespace quorate {
 namespace {
 
-using raft::Term;
 using std::chrono::microseconds;
 
 constexpr MonotonicTime kProposedAt{std::chrono::seconds(9)};
 
 TEST(CommandTimesTest, StampsRiseWhateverTheWallClockDoes) {
   const uint64_t noon = StampFromMicros(1'000'000);
-  CommandTimes times(noon - 1);
+  CommandTimes times(noon - 1, kProposedAt);
   EXPECT_EQ(times.Stamp(1'000'000), noon);
   EXPECT_EQ(times.Stamp(1'000'000), noon) << "nothing was proposed";
-  times.Proposed(noon, Term(1), kProposedAt);
+  times.Proposed(noon, kProposedAt);
   EXPECT_EQ(times.Stamp(0), noon + 1);
   times.Applied(noon + 7);
   EXPECT_EQ(times.Stamp(0), noon + 8);
@@ -23,12 +22,24 @@ TEST(CommandTimesTest, StampsRiseWhateverTheWallClockDoes) {
   EXPECT_EQ(times.Stamp(0), noon + 8) << "of a command before that one";
 }
 
-TEST(CommandTimesTest, TimeBetweenTwoLeadersCountsForNobody) {
-  CommandTimes times(0);
-  EXPECT_EQ(times.ElapsedMicros(Term(1), kProposedAt), 0U) << "the first of all";
-  times.Proposed(1, Term(1), kProposedAt);
-  EXPECT_EQ(times.ElapsedMicros(Term(1), kProposedAt + microseconds(5)), 5U);
-  EXPECT_EQ(times.ElapsedMicros(Term(2), kProposedAt + microseconds(5)), 0U);
+TEST(CommandTimesTest, TimeCountsFromTheStartOrFromTheLastCommandThatCame) {
+  CommandTimes times(0, kProposedAt);
+  EXPECT_EQ(times.ElapsedMicros(kProposedAt + microseconds(5)), 5U);
+  times.Received(kProposedAt + microseconds(4));
+  EXPECT_EQ(times.ElapsedMicros(kProposedAt + microseconds(5)), 1U);
+  times.Proposed(1, kProposedAt + microseconds(5));
+  EXPECT_EQ(times.ElapsedMicros(kProposedAt + microseconds(7)), 2U);
+}
+
+TEST(CommandTimesTest, FractionsOfMicrosecondsAreNotLost) {
+  CommandTimes times(0, kProposedAt);
+  uint64_t sum = 0;
+  for (int i = 1; i <= 1000; ++i) {
+    const MonotonicTime now = kProposedAt + i * std::chrono::nanoseconds(1900);
+    sum += times.ElapsedMicros(now);
+    times.Proposed(1, now);
+  }
+  EXPECT_EQ(sum, 1900U);
 }
 
 }  // namespace

@@ -1,6 +1,7 @@
 #include "server/replication/raft_groups/group.h"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
 #include "fmt/format.h"
@@ -58,13 +59,14 @@ Group::Group(HostContext* context, DeadlineQueue* deadlines, std::shared_ptr<App
       face_(context, spec_.group, self_node_),
       node_(ConfigOf(*context, spec_), log_.get(), raft::LogIndex(state_->meta().applied_index()),
             now),
-      times_(state_->meta().last_stamp()),
+      times_(state_->meta().last_stamp(), now),
       writes_(deadlines),
       reads_(deadlines),
       office_(context, deadlines),
       snapshots_(context->snapshots),
       log_care_(spec_.group, context->options, &context->logs_kept_for_others),
       handed_over_(state_->meta().applied_index()) {
+  slot_->time_zero = now - std::chrono::microseconds(state_->meta().age_us());
   face_.ShowRole(node_.role(), node_.term());
   ShowFigures(node_.Status());
   const bool is_new = log_->LastIndex().IsZero() && log_->InitialHardState().term.IsZero();
@@ -132,7 +134,7 @@ void Group::Tick(MonotonicTime now) {
   }
   if (ticks_ % kTicksBetweenLogChecks == 0) {
     LookAfter(now);
-    office_.Return(spec_, &node_, now);
+    office_.Return(spec_, &node_, now, [&] { LogTime(now); });
   }
   if (MustStayAwake()) {
     node_.Wake(now);
@@ -225,9 +227,7 @@ void Group::Write(std::shared_ptr<WriteRequest> request, MonotonicTime now) {
     request->Refuse(*refusal);
     return;
   }
-  const uint64_t stamp = times_.Stamp(context_->runtime.clock->WallNow());
-  const auto position =
-      node_.Propose(request->TakePayload(stamp, times_.ElapsedMicros(node_.term(), now)), now);
+  const auto position = Propose(*request, now);
   if (!position.ok()) {
     const bool handing_over = absl::IsUnavailable(position.status());
     request->Refuse({.reason = handing_over ? kv::v1::REASON_NO_LEADER : kv::v1::REASON_QUEUE_FULL,
@@ -235,12 +235,9 @@ void Group::Write(std::shared_ptr<WriteRequest> request, MonotonicTime now) {
                      .retry_delay_ms = kQueueFullDelayMs});
     return;
   }
-  times_.Proposed(stamp, position->term, now);
-  context_->SawStamp(stamp);
   if (request->command().has_fence()) {
-    promised_at_ = position->index;
+    promised_at_ = *position;
   }
-  request->MarkProposed(position->term, position->index);
   writes_.Add(std::move(request));
 }
 
@@ -289,6 +286,7 @@ void Group::LeaveOffice(std::string_view why, MonotonicTime now) {
 
 void Group::HandOver(std::shared_ptr<void> under_way, MonotonicTime now) {
   if (InService()) {
+    LogTime(now);
     office_.HandOver(std::move(under_way), &node_, now);
   }
 }
@@ -299,6 +297,7 @@ void Group::Transfer(std::shared_ptr<TransferRequest> request, MonotonicTime now
   } else if (request->to_node() == self_node_) {
     request->Answer();
   } else {
+    LogTime(now);
     office_.Transfer(std::move(request), spec_, &node_, now);
   }
 }
@@ -340,6 +339,10 @@ void Group::OnApplied(AppliedNotice notice, MonotonicTime now) {
     request->is_write() ? writes_.Finish(*request) : reads_.Finish(*request);
   }
   times_.Applied(notice.last_stamp);
+  if (!notice.index.IsZero()) {  // zero: it tells only of a read that ended late
+    expiry_.OnApplied({.index = notice.index, .due_at = notice.due_at, .due_left = notice.due_left},
+                      now);
+  }
   if (notice.snapshot_installed) {
     snapshots_.OnInstalled();
   }
@@ -418,6 +421,7 @@ void Group::Emit(raft::Ready ready, MonotonicTime now, TurnOutput* out) {
       out->messages[node].push_back(EncodeRaftMessage(spec_.group, message));
     }
   }
+  NoteReceived(ready, now);
   ready.snapshot ? EmitSnapshot(ready, out) : EmitLogPart(ready, out);
   TakeConfirmedReads(ready);
   if (!ready.committed_entries.empty()) {
@@ -441,8 +445,10 @@ void Group::EmitSnapshot(raft::Ready& ready, TurnOutput* out) {
   handed_over_ = ready.snapshot->index;
   TurnOutput log_part;
   EmitLogPart(ready, &log_part);
-  out->applies.push_back(
-      {.replica = state_, .worker = worker_, .snapshot = snapshots_.Install(std::move(log_part))});
+  out->applies.push_back({.replica = state_,
+                          .worker = worker_,
+                          .snapshot = snapshots_.Install(std::move(log_part)),
+                          .time_runs_from = times_.last_at()});
 }
 
 void Group::EmitLogPart(raft::Ready& ready, TurnOutput* out) {
@@ -480,7 +486,8 @@ void Group::EmitCommitted(std::vector<raft::Entry> entries, MonotonicTime now, T
   out->applies.push_back({.replica = state_,
                           .worker = worker_,
                           .entries = std::move(entries),
-                          .writes = std::move(writes)});
+                          .writes = std::move(writes),
+                          .time_runs_from = times_.last_at()});
 }
 
 void Group::TakeConfirmedReads(const raft::Ready& ready) {

@@ -15,6 +15,7 @@
 #include "server/replication/applying/recovery.h"
 #include "server/replication/host_context.h"
 #include "server/replication/raft_groups/command_times.h"
+#include "server/replication/raft_groups/expiry_pace.h"
 #include "server/replication/raft_groups/group_face.h"
 #include "server/replication/raft_groups/log_care.h"
 #include "server/replication/raft_groups/membership_driver.h"
@@ -68,6 +69,9 @@ class Group : public std::enable_shared_from_this<Group> {
   void LeaveOffice(std::string_view why, MonotonicTime now);
   void HandOver(std::shared_ptr<void> under_way, MonotonicTime now);
   void Transfer(std::shared_ptr<TransferRequest> request, MonotonicTime now);
+  // See ExpirySchedule (group_times.cc). After Expire the wish is not due any more.
+  [[nodiscard]] std::optional<ExpiryWish> WishToExpire(MonotonicTime now) const;
+  void Expire(MonotonicTime now);
   // The same replica under a newer placement: where its peers are, and what its group shall become.
   void UpdateSpec(ReplicaSpec spec);
   // Snapshots: see SnapshotSeat. An offer of the leader of that term is welcome.
@@ -111,6 +115,13 @@ class Group : public std::enable_shared_from_this<Group> {
   [[nodiscard]] std::optional<Refusal> WhyNoMoreReads() const;
   void ReadApplied(std::shared_ptr<ReadRequest> request);
 
+  // The group's time (group_times.cc).
+  [[nodiscard]] absl::StatusOr<raft::LogIndex> Propose(WriteRequest& request, MonotonicTime now);
+  [[nodiscard]] absl::StatusOr<raft::LogIndex> ProposeExpire(uint32_t rows, MonotonicTime now);
+  // Before the office goes to a replica that may have started since the last command.
+  void LogTime(MonotonicTime now);
+  void NoteReceived(const raft::Ready& ready, MonotonicTime now);
+
   // Parts of Flush.
   void StartReadRound(MonotonicTime now);
   void Emit(raft::Ready ready, MonotonicTime now, TurnOutput* out);
@@ -141,6 +152,7 @@ class Group : public std::enable_shared_from_this<Group> {
   int ticks_ = 0;
 
   CommandTimes times_;
+  ExpiryPace expiry_;
   OpenWrites writes_;
   OpenReads reads_;
   Office office_;

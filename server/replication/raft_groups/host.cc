@@ -184,6 +184,7 @@ class ReplicaHostImpl final : public ReplicaHost {
 void ReplicaHostImpl::SetReplicas(std::vector<ReplicaSpec> specs) {
   std::map<GroupId, ReplicaSpec> wanted;
   for (ReplicaSpec& spec : specs) {
+    context_->directory.FindOrMake(spec.group)->changes_ms = spec.changes_ms;
     wanted.insert_or_assign(spec.group, std::move(spec));
   }
   MutexLock lock(&replicas_->mutex);

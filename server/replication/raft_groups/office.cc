@@ -106,7 +106,8 @@ void Office::YieldIfDamaged(const ReplicaSpec& spec, raft::RaftNode* node, Monot
   }
 }
 
-void Office::Return(const ReplicaSpec& spec, raft::RaftNode* node, MonotonicTime now) {
+void Office::Return(const ReplicaSpec& spec, raft::RaftNode* node, MonotonicTime now,
+                    absl::FunctionRef<void()> before) {
   const ReplicaId wanted = spec.members.empty() ? ReplicaId() : spec.members.front().first;
   if (!Leads(*node) || wanted == spec.self || handing_over_ != nullptr || spec.moving) {
     return_.Restart();
@@ -118,7 +119,11 @@ void Office::Return(const ReplicaSpec& spec, raft::RaftNode* node, MonotonicTime
                                  return member.replica == wanted && member.recently_active &&
                                         !member.log_unavailable && member.match >= status.commit;
                                });
-  if (return_.IsDue(fit, now) && node->TransferLeadership(wanted, now).ok()) {
+  if (!return_.IsDue(fit, now)) {
+    return;
+  }
+  before();
+  if (node->TransferLeadership(wanted, now).ok()) {
     LogDebug("replica/returns_leadership",
              {{"group", spec.group.value()}, {"to", spec.members.front().second.value()}});
   }

@@ -6,6 +6,7 @@
 #include <memory>
 #include <string_view>
 
+#include "absl/functional/function_ref.h"
 #include "raft/raft_node.h"
 #include "server/replication/applying/deadline_queue.h"
 #include "server/replication/applying/request.h"
@@ -49,7 +50,9 @@ class Office {
   // different places do not hand leadership around for nothing.
   void YieldIfDamaged(const ReplicaSpec& spec, raft::RaftNode* node, MonotonicTime now);
   // To the first member: it leads where the planner wants it, which spreads leaders over nodes.
-  void Return(const ReplicaSpec& spec, raft::RaftNode* node, MonotonicTime now);
+  // `before` is called while this one still takes proposals.
+  void Return(const ReplicaSpec& spec, raft::RaftNode* node, MonotonicTime now,
+              absl::FunctionRef<void()> before);
 
   [[nodiscard]] bool IsHandingOver() const { return handing_over_ != nullptr; }
   // Tells who waits for a transfer, if that is over.

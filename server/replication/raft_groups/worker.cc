@@ -214,6 +214,7 @@ void Worker::EndTurn() {
   if (context_->poisoned.load(std::memory_order_relaxed) && !poisoned_) {
     OnPoisoned();
   }
+  ProposeExpiries();
   TurnOutput out;
   out.messages = std::exchange(after_persist_, {});
   for (const std::shared_ptr<Group>& group : dirty_) {
@@ -240,6 +241,20 @@ void Worker::EndTurn() {
     FlushData();
   }
   ArmDeadlineTimer();
+}
+
+void Worker::ProposeExpiries() {
+  for (const std::shared_ptr<Group>& group : dirty_) {
+    if (!group->stopped()) {  // its successor may have its number
+      expiries_.Tell(group->spec().group, group->WishToExpire(now_));
+    }
+  }
+  while (const std::optional<GroupId> next = expiries_.Next(now_)) {
+    Group& group = *Find(*next);
+    group.Expire(now_);
+    MarkDirty(group);
+    expiries_.Tell(*next, group.WishToExpire(now_));
+  }
 }
 
 void Worker::Flush(Group& group, TurnOutput* out) {
@@ -484,6 +499,7 @@ void Worker::RemoveGroup(GroupId group) {
   groups_.erase(found);
   context_->snapshots->Forget(group);
   appends_.Tell(group, {});
+  expiries_.Tell(group, std::nullopt);
 }
 
 void Worker::UpdateGroup(ReplicaSpec spec) {

@@ -18,6 +18,7 @@
 #include "server/replication/gate.h"
 #include "server/replication/host_context.h"
 #include "server/replication/raft_groups/append_budget.h"
+#include "server/replication/raft_groups/expiry_schedule.h"
 #include "server/replication/raft_groups/group.h"
 #include "server/replication/raft_groups/missed_time.h"
 #include "server/replication/raft_groups/raft_codec.h"
@@ -127,6 +128,8 @@ class Worker final : public AppliedSink, public std::enable_shared_from_this<Wor
   [[nodiscard]] Group* Find(GroupId group) const;
   void MarkDirty(Group& group);
   void EndTurn();
+  // In every turn, so at least with every tick.
+  void ProposeExpiries();
   void Flush(Group& group, TurnOutput* out);
   // Groups go on whose appends had to wait for those of others.
   void FlushHeldBack(TurnOutput* out);
@@ -163,6 +166,7 @@ class Worker final : public AppliedSink, public std::enable_shared_from_this<Wor
   std::optional<std::pair<MonotonicTime, TimerId>> deadline_timer_;
   std::vector<std::shared_ptr<Group>> dirty_;
   AppendBudget appends_;
+  ExpirySchedule expiries_;
   // What a tick goes over: all groups that are not quiet.
   absl::btree_map<GroupId, Group*> awake_;
   GroupId looked_at_;  // the last quiet one

@@ -162,7 +162,8 @@ class ReplicaRepeatTest : public ::testing::Test {
   }
 
   void ExpectFirstAnswers() {
-    for (const auto& [command, first] : named_) {
+    for (auto [command, first] : named_) {
+      first.clear_met_value();  // told only once
       AppliedResult again;
       if (command.has_batch() && !command.batch().atomic()) {
         again = Write(command).result;

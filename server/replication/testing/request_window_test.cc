@@ -130,7 +130,7 @@ TEST_F(RequestWindowTest, AWallClockFarAheadMakesNobodyForget) {
   ExpectAllRememberAlike();
 }
 
-// The time that one leader led counts, and not what passed until the next began.
+// The time that one leader led counts, and so does what passed until the next one wrote.
 TEST_F(RequestWindowTest, ANewLeaderGoesOnWhereTheLastWas) {
   const Command first = NewAdd();
   Write(first);
@@ -140,10 +140,10 @@ TEST_F(RequestWindowTest, ANewLeaderGoesOnWhereTheLastWas) {
   cluster_.Isolate(1);
   const uint64_t successor = cluster_.AwaitLeader(1);
   ASSERT_NE(successor, 0u);
-  cluster_.scheduler.RunFor(seconds(40));
+  cluster_.scheduler.RunFor(seconds(10));
   Write(NewAdd(), successor);
   ExpectRepeated(first, successor);
-  cluster_.scheduler.RunFor(seconds(21));
+  cluster_.scheduler.RunFor(seconds(11));
   Write(NewAdd(), successor);
   ExpectUnknown(first, successor);
 }

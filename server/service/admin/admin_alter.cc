@@ -24,12 +24,22 @@ using internal::v1::ClusterState;
 absl::StatusOr<std::optional<ClusterCommand>> PlanAlteration(
     const ClusterState& state, const kv::v1::Keyspace& keyspace,
     const kv::v1::AlterKeyspaceRequest& asked) {
-  const auto policy = PolicyAskedFor(asked.policy());
+  const kv::v1::KeyspacePolicy& present =
+      keyspace.has_change() ? keyspace.change().to() : keyspace.policy();
+  kv::v1::KeyspacePolicy whole = asked.policy();
+  // Released clients send all that they know.
+  if (!whole.has_ttl_ms()) {
+    whole.set_ttl_ms(present.ttl_ms());
+  }
+  if (!whole.has_changes_ms()) {
+    whole.set_changes_ms(present.changes_ms());
+  }
+  const auto policy = PolicyAskedFor(whole);
   if (!policy.ok()) {
     return policy.status();
   }
   // Looked at before the epoch: a repeat of what was done has an old one, and is no error.
-  if (SamePolicy(keyspace.has_change() ? keyspace.change().to() : keyspace.policy(), *policy)) {
+  if (SamePolicy(present, *policy)) {
     return std::nullopt;
   }
   if (asked.policy_epoch() != 0 && asked.policy_epoch() != keyspace.policy_epoch()) {

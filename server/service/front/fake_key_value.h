@@ -43,6 +43,12 @@ class FakeKeyValue : public KeyValueService {
     response.set_value(request.delta());
     reply(std::move(response));
   }
+  void Touch(const CallContext&, const kv::v1::TouchRequest& request,
+             Reply<kv::v1::TouchResponse> reply) override {
+    kv::v1::TouchResponse response;
+    response.mutable_header()->set_version(request.key());
+    reply(std::move(response));
+  }
   void Batch(const CallContext&, const kv::v1::BatchRequest& request,
              Reply<kv::v1::BatchResponse> reply) override {
     kv::v1::BatchResponse response;

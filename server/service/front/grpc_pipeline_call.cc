@@ -7,6 +7,7 @@
 #include "proto/result_status.h"
 #include "server/runtime/burst.h"
 #include "server/runtime/lent_thread.h"
+#include "server/service/known_fields.h"
 
 namespace quorate {
 namespace {
@@ -200,20 +201,22 @@ void GrpcPipelineCall::ReadNext() {
 void GrpcPipelineCall::OnRead(bool ok) {
   const std::unique_ptr<kv::v1::PipelineRequest> frame = std::move(frame_);
   const int count = frame->operations_size();
-  const bool fits = count <= kOperationsPerMessageMax;
+  const absl::Status valid =
+      count <= kOperationsPerMessageMax
+          ? CheckOwnFieldsKnown(*frame, "")
+          : InvalidField("operations", fmt::format("must be at most {} in a message, are {}",
+                                                   kOperationsPerMessageMax, count));
   {
     MutexLock lock(&mutex_);
     reading_ = false;
-    if (ok && fits) {
+    if (ok && valid.ok()) {
       // All at once: between two of them, with none open, the stream could be ended.
       open_ += static_cast<size_t>(count);
     }
   }
-  if (!ok || !fits) {
+  if (!ok || !valid.ok()) {
     // Not ok: the client has said all, or is gone.
-    End(ok ? InvalidField("operations", fmt::format("must be at most {} in a message, are {}",
-                                                    kOperationsPerMessageMax, count))
-           : absl::OkStatus());
+    End(ok ? valid : absl::OkStatus());
     LetGoIfOver();  // it may have ended while this was read
     return;
   }
@@ -245,7 +248,8 @@ void GrpcPipelineCall::End(const absl::Status& status) {
 void GrpcPipelineCall::Serve(kv::v1::PipelineOperation& operation) {
   using Kind = kv::v1::PipelineOperation::RequestCase;
   const GrpcPipelines::Methods& methods = pipelines_->methods_;
-  switch (operation.request_case()) {
+  const absl::Status known = CheckOwnFieldsKnown(operation, "operations.");
+  switch (known.ok() ? operation.request_case() : Kind::REQUEST_NOT_SET) {
     case Kind::kGet:
       Serve(*methods.get, operation.id(), *operation.mutable_get());
       return;
@@ -258,13 +262,15 @@ void GrpcPipelineCall::Serve(kv::v1::PipelineOperation& operation) {
     case Kind::kIncrement:
       Serve(*methods.increment, operation.id(), *operation.mutable_increment());
       return;
+    case Kind::kTouch:
+      Serve(*methods.touch, operation.id(), *operation.mutable_touch());
+      return;
     case Kind::REQUEST_NOT_SET:
       break;
   }
   Answer answer{.message = {}, .ticket = {environment_.admission, RequestKind::kRead}};
   answer.message.set_id(operation.id());
-  PutStatus(InvalidField("operations.request", "is missing, or of a kind that this version lacks"),
-            &answer.message);
+  PutStatus(known.ok() ? InvalidField("operations.request", "is missing") : known, &answer.message);
   Take(std::move(answer));
 }
 

@@ -32,6 +32,7 @@ class GrpcPipelines {
     const GrpcUnaryMethod<kv::v1::PutRequest, kv::v1::PutResponse>* put = nullptr;
     const GrpcUnaryMethod<kv::v1::DeleteRequest, kv::v1::DeleteResponse>* remove = nullptr;
     const GrpcUnaryMethod<kv::v1::IncrementRequest, kv::v1::IncrementResponse>* increment = nullptr;
+    const GrpcUnaryMethod<kv::v1::TouchRequest, kv::v1::TouchResponse>* touch = nullptr;
   };
 
   // Waits for a stream, and when it has come for the next one.

@@ -49,7 +49,7 @@ class GrpcScanCall final : public GrpcTag, public PendingWrites::Write {
   class EndOfCall;
 
   GrpcScanCall(const GrpcScanMethod* method, const GrpcCallEnvironment& environment);
-  ~GrpcScanCall();
+  ~GrpcScanCall() override;
   void End();
 
   void Begin();

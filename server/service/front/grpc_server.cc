@@ -20,6 +20,7 @@
 #include "server/service/front/grpc_pipeline_call.h"
 #include "server/service/front/grpc_reflection.h"
 #include "server/service/front/grpc_scan_call.h"
+#include "server/service/front/grpc_watch_call.h"
 
 namespace quorate {
 namespace {
@@ -45,6 +46,8 @@ constexpr Duration kTickInterval = std::chrono::milliseconds(100);
 constexpr Duration kIdleTickInterval = std::chrono::milliseconds(500);
 constexpr Duration kReturnMemoryInterval = std::chrono::seconds(3);
 constexpr Duration kPipelinesInterval = std::chrono::seconds(10);
+// A node that stops waits no longer for a watcher that does not read.
+constexpr Duration kEndedWatchTimeout = std::chrono::milliseconds(500);
 
 // Watch is left to GrpcUnknownMethods. Its default would be served by a thread of gRPC's own.
 using HealthService = health::Health::WithAsyncMethod_Check<
@@ -60,10 +63,13 @@ class GrpcServerImpl final : public GrpcServer {
   GrpcServerImpl(const GrpcServerOptions& options, const Clock* clock, KeyValueService* key_value,
                  AdminService* admin)
       : options_(options),
-        admission_(options.limits),
+        own_admission_(options.admission == nullptr ? std::make_unique<Admission>(options.limits)
+                                                    : nullptr),
+        admission_(own_admission_ ? *own_admission_ : *options.admission),
         metrics_(options.observe),
         clock_(clock),
-        services_{key_value, admin} {}
+        services_{key_value, admin},
+        watches_(options.watches, metrics_.MethodOf("Watch"), clock) {}
 
   ~GrpcServerImpl() override {
     // A scrape may ask until then. gRPC aborts the process when an operation is given to a queue
@@ -87,7 +93,10 @@ class GrpcServerImpl final : public GrpcServer {
   [[nodiscard]] int port() const override { return port_; }
   void SetServing(bool serving) override { serving_.store(serving); }
   [[nodiscard]] size_t requests_inflight() const override { return admission_.requests(); }
+  [[nodiscard]] RequestMetrics* request_metrics() override { return &metrics_; }
   [[nodiscard]] size_t connections() const override { return acceptor_->connections(); }
+
+  void EndWatches() override { watches_.EndAll(); }
 
   void Drain(Duration grace) override {
     if (!server_ || drained_) {
@@ -96,6 +105,7 @@ class GrpcServerImpl final : public GrpcServer {
     drained_ = true;
     SetServing(false);
     acceptor_->Stop();
+    EndWatches();
     // Shutdown waits for open calls, and clients keep their pipelines open until they are asked.
     pipelines_.Drain();
     server_->Shutdown(std::chrono::system_clock::now() + grace);
@@ -140,14 +150,17 @@ class GrpcServerImpl final : public GrpcServer {
   void AddCollectors();
   void BindKeyValue();
   void AcceptPipelines();
+  void AcceptWatches();
   void BindAdmin();
   void BindHealth();
   absl::StatusOr<health::HealthCheckResponse> CheckHealth(
       const health::HealthCheckRequest& request) const;
 
   const GrpcServerOptions options_;
-  Admission admission_;
+  const std::unique_ptr<Admission> own_admission_;
+  Admission& admission_;
   PendingWrites writes_;
+  PendingWrites watch_writes_;
   MonotonicTime memory_returned_{};
   MonotonicTime pipelines_looked_at_{};
   uint64_t requests_seen_ = 0;
@@ -156,6 +169,7 @@ class GrpcServerImpl final : public GrpcServer {
   std::vector<std::shared_ptr<void>> collectors_;
   const Clock* const clock_;
   const Services services_;
+  OpenWatches watches_;
   std::atomic<bool> serving_{false};
   bool drained_ = false;
   int port_ = 0;
@@ -171,8 +185,10 @@ class GrpcServerImpl final : public GrpcServer {
   GrpcUnaryMethod<kv::v1::PutRequest, kv::v1::PutResponse> put_;
   GrpcUnaryMethod<kv::v1::DeleteRequest, kv::v1::DeleteResponse> delete_;
   GrpcUnaryMethod<kv::v1::IncrementRequest, kv::v1::IncrementResponse> increment_;
+  GrpcUnaryMethod<kv::v1::TouchRequest, kv::v1::TouchResponse> touch_;
   GrpcUnaryMethod<kv::v1::BatchRequest, kv::v1::BatchResponse> batch_;
   GrpcScanMethod scan_;
+  GrpcWatchMethod watch_;
   GrpcPipelines pipelines_;
   GrpcUnaryMethod<kv::v1::InitRequest, kv::v1::InitResponse> init_;
   GrpcUnaryMethod<kv::v1::GetClusterStateRequest, kv::v1::GetClusterStateResponse>
@@ -257,6 +273,7 @@ absl::Status GrpcServerImpl::Listen() {
   AddCollectors();
   BindKeyValue();
   AcceptPipelines();
+  AcceptWatches();
   BindAdmin();
   BindHealth();
   reflection_.Accept(&*work_);
@@ -279,7 +296,7 @@ Duration GrpcServerImpl::Tick() {
   if (level != before) {
     LogWarning("admission/memory", {{"level", MemoryLevelName(level)},
                                     {"used_bytes", admission_.memory_bytes()},
-                                    {"limit_bytes", options_.limits.memory_bytes_max}});
+                                    {"limit_bytes", admission_.limits().memory_bytes_max}});
   }
   if (level != MemoryLevel::kNormal && options_.return_memory &&
       now - memory_returned_ >= kReturnMemoryInterval) {
@@ -294,14 +311,17 @@ Duration GrpcServerImpl::Tick() {
   const Duration timeout = admission_.IsCrowded()
                                ? std::min(options_.slow_reader_timeout, kCrowdedReaderTimeout)
                                : options_.slow_reader_timeout;
-  if (const size_t cut = writes_.CutOff(now, timeout); cut != 0) {
+  const bool stops = watches_.ended();
+  const size_t cut = writes_.CutOff(now, timeout) +
+                     watch_writes_.CutOff(now, stops ? kEndedWatchTimeout : timeout);
+  if (cut != 0) {
     unread_answers_.fetch_add(cut, std::memory_order_relaxed);
     LogWarning("grpc_server/unread_answers", {{"requests_ended", cut}});
   }
   const uint64_t seen_before = std::exchange(requests_seen_, admission_.taken_total());
   const bool idle =
       level == MemoryLevel::kNormal && requests_seen_ == seen_before && admission_.requests() == 0;
-  return idle ? kIdleTickInterval : kTickInterval;
+  return idle && !stops ? kIdleTickInterval : kTickInterval;
 }
 
 void GrpcServerImpl::AddCollectors() {
@@ -328,11 +348,14 @@ void GrpcServerImpl::BindKeyValue() {
        &KeyValueService::Delete);
   Bind(&increment_, &key_value_, &GrpcService::RequestIncrement, services_.key_value,
        &KeyValueService::Increment);
+  Bind(&touch_, &key_value_, &GrpcService::RequestTouch, services_.key_value,
+       &KeyValueService::Touch);
   Bind(&batch_, &key_value_, &GrpcService::RequestBatch, services_.key_value,
        &KeyValueService::Batch);
   get_.default_timeout = put_.default_timeout = delete_.default_timeout =
-      increment_.default_timeout = batch_.default_timeout = kKeyValueTimeout;
-  put_.writes = delete_.writes = increment_.writes = batch_.writes = true;
+      increment_.default_timeout = touch_.default_timeout = batch_.default_timeout =
+          kKeyValueTimeout;
+  put_.writes = delete_.writes = increment_.writes = touch_.writes = batch_.writes = true;
   scan_.accept = [this](auto* context, auto* request, auto* writer, void* tag) {
     key_value_.RequestScan(context, request, writer, work_->queue(), work_->queue(), tag);
   };
@@ -344,6 +367,7 @@ void GrpcServerImpl::BindKeyValue() {
   Accept(put_, options_.accepts_per_method);
   Accept(delete_, options_.accepts_per_method);
   Accept(increment_, options_.accepts_per_method);
+  Accept(touch_, options_.accepts_per_method);
   Accept(batch_, options_.accepts_per_method);
   scan_.metrics = metrics_.MethodOf("Scan");
   for (size_t i = 0; i < options_.accepts_per_method; ++i) {
@@ -360,8 +384,21 @@ void GrpcServerImpl::AcceptPipelines() {
                     .get = &get_,
                     .put = &put_,
                     .remove = &delete_,
-                    .increment = &increment_},
+                    .increment = &increment_,
+                    .touch = &touch_},
                    environment_);
+}
+
+void GrpcServerImpl::AcceptWatches() {
+  watch_.accept = [this](auto* context, auto* request, auto* writer, void* tag) {
+    key_value_.RequestWatch(context, request, writer, work_->queue(), work_->queue(), tag);
+  };
+  watch_.watches = &watches_;
+  GrpcCallEnvironment environment = environment_;
+  environment.writes = &watch_writes_;
+  for (size_t i = 0; i < options_.accepts_per_method; ++i) {
+    GrpcWatchCall::Accept(&watch_, environment);
+  }
 }
 
 void GrpcServerImpl::BindAdmin() {

@@ -29,14 +29,16 @@ struct GrpcServerOptions {
   size_t message_bytes_max = size_t{20} << 20;
   // Connections open at a time; more are closed at once.
   size_t connections_max = 10'000;
-  // Requests that one connection may have open; its client holds back more.
+  // Requests that one connection may have open, watches too; its client holds back more.
   size_t streams_per_connection_max = 1024;
   // What gRPC may hold for all connections before it slows them down, and then ends requests that
   // are still on their way in. 0: as much as it likes.
   size_t network_bytes_max = size_t{512} << 20;
   // Requests in flight, and what the process's memory allows.
   AdmissionLimits limits{};
-  // What the process uses now; for limits.memory_bytes_max.
+  // Has this one instead, if requests come by other ways too; outlives the server, which ticks it.
+  Admission* admission = nullptr;
+  // What the process uses now; for the limits' memory_bytes_max.
   std::function<size_t()> memory_bytes{};
   // Called every few seconds while memory is short: to give back what is free. Must not block.
   std::function<void()> return_memory{};
@@ -48,6 +50,9 @@ struct GrpcServerOptions {
   size_t accepts_per_method = 32;
   // Figures and log lines of the requests.
   RequestMetricsOptions observe{};
+  // Serves KeyValue.Watch, and is there until EndWatches or Drain has returned. Null:
+  // UNIMPLEMENTED.
+  WatchService* watches = nullptr;
 };
 
 // An adapter: decodes, hands over to the services, and writes the reply from whatever thread it
@@ -72,10 +77,15 @@ class GrpcServer {
   virtual void SetServing(bool serving) = 0;
   // Requests being served or answered.
   [[nodiscard]] virtual size_t requests_inflight() const = 0;
+  // For another port to count on; lives as long as the server.
+  [[nodiscard]] virtual RequestMetrics* request_metrics() = 0;
   // Open connections.
   [[nodiscard]] virtual size_t connections() const = 0;
-  // Takes no new requests and waits until those in flight have ended, at most `grace`; then cancels
-  // the rest for their clients. Once.
+  // Ends all watches as SHUTTING_DOWN, those to come too, without waiting for their clients. When
+  // it returns no WatchStream is left.
+  virtual void EndWatches() = 0;
+  // Ends the watches, takes no new requests and waits until those in flight have ended, at most
+  // `grace`; then cancels the rest for their clients. Once.
   virtual void Drain(Duration grace) = 0;
 };
 

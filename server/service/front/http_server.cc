@@ -4,6 +4,7 @@
 #include <httplib.h>
 
 #include <atomic>
+#include <utility>
 
 #include "server/runtime/grpc_listen.h"
 #include "server/runtime/mutex.h"
@@ -18,11 +19,14 @@ constexpr size_t kWaitingMax = 32;
 constexpr size_t kRequestBytesMax = 4096;
 constexpr char kPlainText[] = "text/plain; charset=utf-8";
 
+// Version 0.11 has void; 0.18 has bool, whether the task was taken.
+using Enqueued = decltype(std::declval<httplib::TaskQueue&>().enqueue(nullptr));
+
 // The library's pool queues connections without bound. Here the accepting thread waits instead, and
 // what comes meanwhile waits in the kernel's queue, which has a bound.
 class BoundedPool final : public httplib::TaskQueue {
  public:
-  void enqueue(std::function<void()> task) override {
+  Enqueued enqueue(std::function<void()> task) override {
     {
       MutexLock lock(&mutex_);
       while (waiting_ >= kWaitingMax) {
@@ -30,7 +34,7 @@ class BoundedPool final : public httplib::TaskQueue {
       }
       ++waiting_;
     }
-    pool_.enqueue([this, task = std::move(task)] {
+    return pool_.enqueue([this, task = std::move(task)] {
       {
         MutexLock lock(&mutex_);
         --waiting_;

@@ -24,7 +24,7 @@ class PendingWrites {
     virtual void CutOff() = 0;
 
    protected:
-    ~Write() = default;
+    virtual ~Write() = default;
 
    private:
     friend class PendingWrites;

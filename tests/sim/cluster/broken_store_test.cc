@@ -50,6 +50,10 @@ class Front : public KeyValueService {
                  Reply<kv::v1::IncrementResponse> reply) override {
     behind_->Increment(context, request, std::move(reply));
   }
+  void Touch(const CallContext& context, const kv::v1::TouchRequest& request,
+             Reply<kv::v1::TouchResponse> reply) override {
+    behind_->Touch(context, request, std::move(reply));
+  }
   void Batch(const CallContext& context, const kv::v1::BatchRequest& request,
              Reply<kv::v1::BatchResponse> reply) override {
     behind_->Batch(context, request, std::move(reply));

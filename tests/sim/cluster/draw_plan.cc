@@ -52,6 +52,7 @@ Knobs DrawKnobs(uint64_t seed, SeededRandom random) {
   if (Chance(random, 0.4)) {
     knobs.repair = 0;
   }
+  knobs.unrouted = Chance(random, 0.2) ? 1 : 0;
   return knobs;
 }
 
@@ -125,7 +126,15 @@ PlanOptions WithWhatItIsFor(const PlanOptions& said) {
   if (said.fault_kinds.empty()) {
     options.fault_kinds = kind.faults;
   }
+  if (!kind.together_with.empty()) {
+    options.workloads.emplace_back(kind.together_with);
+  }
   options.settings.insert(options.settings.begin(), kind.knobs.begin(), kind.knobs.end());
+  SeededRandom random = SimScheduler(said.seed).RandomFor("knobs of a workload");
+  for (const auto& [name, values] : kind.drawn_knobs) {
+    options.settings.emplace(options.settings.begin(), name,
+                             values[UniformBelow(random, values.size())]);
+  }
   return options;
 }
 

@@ -48,6 +48,8 @@ absl::Status SimCluster::Inject(const Fault& fault) {
       }
       ++counts_.injected["restart-crash"];
       return StartAndCrash(node, static_cast<uint64_t>(fault.number));
+    case FaultKind::kLoseDisk:
+      return is_there ? Replace(node) : absl::OkStatus();
     case FaultKind::kResume:
       return is_there ? Resume(node) : absl::OkStatus();
     case FaultKind::kHeal:

@@ -121,6 +121,7 @@ enum class FaultKind : uint8_t {
   kCorrupt,
   kCorruptEach,
   kLieSync,
+  kLoseDisk,  // `lose-disk 2`: it starts with an empty one. Never drawn, and outside the budget
 };
 
 struct Fault {

@@ -44,15 +44,19 @@ class FullDiskTest : public testing::TestWithParam<const char*>, protected Whole
     }
   }
 
-  // A write that is sent to the victim alone.
-  absl::Status WriteAtVictim() {
+  // A write that is sent to the victim alone, which passes it on unless it is `routed`.
+  absl::Status WriteAtVictim(bool routed) {
     const SimServer server = cluster_.Resolve(SimCluster::AddressOf(victim_));
     CallContext context;
     context.deadline = server.clock->Now() + seconds(1);
     kv::v1::PutRequest request;
     request.mutable_header()->set_keyspace(kFullKeyspace);
+    if (routed) {
+      request.mutable_header()->set_placement_epoch(
+          cluster_.node(victim_)->cluster_view()->keyspace(kFullKeyspace)->partitions(0).epoch());
+    }
     request.set_key(KeyOf(0));
-    request.set_value("refused");
+    request.set_value("at the victim");
     std::optional<absl::Status> ended;
     server.key_value->Put(context, request, [&](const absl::StatusOr<kv::v1::PutResponse>& answer) {
       ended = answer.status();
@@ -77,10 +81,11 @@ TEST_P(FullDiskTest, IsToldAndRefusedAndSurvived) {
   EXPECT_THAT(cluster_.node(victim_)->readiness().Reason(), HasSubstr("o space"));
   scheduler_.RunFor(seconds(1));
   EXPECT_EQ(LedBy(victim_), 0);
-  const auto refused = DetailOf(WriteAtVictim());
+  const auto refused = DetailOf(WriteAtVictim(/*routed=*/true));
   ASSERT_TRUE(refused);
   EXPECT_EQ(refused->reason(), kv::v1::REASON_STORE_POISONED);
   EXPECT_EQ(refused->outcome(), kv::v1::OUTCOME_NOT_DONE);
+  EXPECT_EQ(WriteAtVictim(/*routed=*/false), absl::OkStatus());
   WriteAll("meanwhile");
   ExpectKeys(kFullKeyspace, kFullKeys, "meanwhile");
 

@@ -3,18 +3,22 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdlib>
 #include <map>
 #include <memory>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "tests/sim/cluster/expiring_nodes.h"
 #include "tests/sim/cluster/whole_nodes.h"
 #include "tests/sim/workloads/load_workload.h"
 
 namespace quorate::sim {
 namespace {
 
+using std::chrono::milliseconds;
+using std::chrono::minutes;
 using std::chrono::seconds;
 
 class LoadTest : public testing::TestWithParam<uint64_t>, protected WholeNodes {
@@ -84,6 +88,83 @@ TEST_P(LoadTest, LargestValuesBatchesAndPagesAreServedOrRefused) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, LoadTest, testing::Range<uint64_t>(1, 3));
+
+class LargeExpiryTest : public testing::Test, protected ExpiringNodes {
+ protected:
+  LargeExpiryTest() : ExpiringNodes(37, 3) {
+    cluster_.SetWriteBuffer(size_t{16} << 20);
+    FoundWith({.replicas = 3, .partitions = 1});
+  }
+
+  void WriteAllDueAt(int records, MonotonicTime due) {
+    for (int first = 0; first < records; first += 1000) {
+      client::BatchOperations operations;
+      for (int i = first; i < std::min(records, first + 1000); ++i) {
+        operations.PutWithTtl("{due}" + KeyOf(i), "v",
+                              std::chrono::ceil<milliseconds>(due - scheduler_.Now()));
+      }
+      const auto written = Await<client::BatchResult>(
+          [&](auto done) { client_.core().Batch(kExpiring, operations, {.atomic = true}, done); });
+      ASSERT_TRUE(written.ok()) << written.status;
+    }
+    ASSERT_LT(scheduler_.Now(), due);
+  }
+};
+
+// Method: all records of one partition are due at one moment, while a client writes and reads
+// there. Oracle: each of its calls takes a tenth of a second at most; neither entries that wait,
+// timers nor what waits for the network grow; and removals come a thousand an entry.
+TEST_F(LargeExpiryTest, RecordsDueInOneSecondStopNoRequestAndFillNoQueue) {
+  const char* const said = std::getenv("QUORATE_DUE_RECORDS");
+  const int records = said == nullptr ? 50'000 : std::atoi(said);
+  const MonotonicTime due = scheduler_.Now() + seconds(5) + milliseconds(records / 10);
+  WriteAllDueAt(records, due);
+  scheduler_.RunUntil(due);
+  ASSERT_EQ(Expired(), 0u);
+  const Seen before = Leader();
+  const size_t timers = cluster_.machine(before.machine).timers();
+  const uint64_t queued = network_.counts().queue_bytes_peak;
+  uint64_t writes = 0;
+  Duration slowest{};
+  while (Expired() < 3 * static_cast<uint64_t>(records)) {
+    ASSERT_LT(scheduler_.Now(), due + seconds(1) + milliseconds(records / 20)) << Expired();
+    const MonotonicTime began = scheduler_.Now();
+    ASSERT_TRUE(Write(kExpiring, "other", "v", seconds(1)).ok());
+    const MonotonicTime written = scheduler_.Now();
+    ASSERT_TRUE(Read(kExpiring, "other", seconds(1)).ok());
+    slowest = std::max({slowest, written - began, scheduler_.Now() - written});
+    ++writes;
+    const Seen leader = Leader();
+    ASSERT_LE(leader.last, leader.applied + 4);
+    ASSERT_LE(cluster_.machine(before.machine).timers(), timers + 16);
+  }
+  RecordProperty("virtual_ms", std::to_string((scheduler_.Now() - due) / milliseconds(1)));
+  RecordProperty("slowest_ms", std::to_string(slowest / milliseconds(1)));
+  EXPECT_LE(slowest, milliseconds(100));
+  EXPECT_GE(writes, static_cast<uint64_t>(records) / 10'000);
+  EXPECT_LE(Leader().last - before.last, writes + static_cast<uint64_t>(records) / 1000 + 20);
+  EXPECT_EQ(network_.counts().queue_bytes_peak, queued);
+  EXPECT_EQ(Stored(), 3u);
+}
+
+// Just before the time is logged once more, which is the worst moment.
+TEST_F(LargeExpiryTest, ARestartOfAllAfterAnIdleHourLosesTenMinutesAtMost) {
+  const MonotonicTime sent = PutFor("k", minutes(61));
+  scheduler_.RunFor(minutes(60) - seconds(10));
+  CrashAll(CrashKind::kPowerLoss);
+  StartAll();
+  ExpectRemovalAt(sent + minutes(61), minutes(10));
+}
+
+TEST_F(LargeExpiryTest, AGroupWithoutExpiringRecordsLogsNothing) {
+  ASSERT_TRUE(Write(kExpiring, "stays", "v").ok());
+  PutFor("was there", seconds(1));
+  scheduler_.RunFor(minutes(1));
+  const uint64_t last = Leader().last;
+  scheduler_.RunFor(minutes(11));
+  EXPECT_EQ(Leader().last, last);
+  EXPECT_TRUE(Leader().quiet);
+}
 
 }  // namespace
 }  // namespace quorate::sim

@@ -103,10 +103,12 @@ void NodeRepair::LookAt(uint32_t node) {
     return;
   }
   if (!cluster_->node(node)->health().ready()) {
-    if (cluster_->damage().others.empty()) {
+    if (cluster_->damage().others.empty() && !cluster_->damage().replaced) {
       return ReplaceDisk(node);
     }
-    // Others miss something too, and need what this one still has.
+    // Others miss something too, and need what this one still has. Or the disk is the new one, and
+    // has lost nothing: a group may have a voter there beside the one on the old disk, and would
+    // lose its majority with both.
     return StartAgain(node);
   }
   if (scheduler_->Now() - *up_since_ < kComesUpWithin) {

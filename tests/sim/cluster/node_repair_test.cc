@@ -106,6 +106,23 @@ TEST_F(DamageBudgetTest, OneDiskAtATime) {
   EXPECT_EQ(cluster_.damage().node, 3u);
 }
 
+// A second empty disk would be a second loss, while groups still count on what the first one had.
+TEST_F(DamageBudgetTest, ANewDiskIsKeptThoughAnFsyncFailsOnIt) {
+  Inject("corrupt 2 data/IDENTITY turned 0.500");
+  ASSERT_TRUE(cluster_.Replace(2).ok());
+  const auto own_id = [this] { return cluster_.node(2)->identity().node_id; };
+  ASSERT_TRUE(scheduler_.RunUntilTrue([&] { return !own_id().IsZero(); }, seconds(30)));
+  const NodeId joined_as = own_id();
+  Inject("fail-sync 2 1");
+  ASSERT_TRUE(
+      scheduler_.RunUntilTrue([this] { return !cluster_.node(2)->health().ready(); }, seconds(30)));
+  ASSERT_EQ(cluster_.damage().node, 2u);
+  ASSERT_TRUE(AwaitRepaired());
+  EXPECT_EQ(cluster_.counts().nodes_replaced, 1u);
+  EXPECT_EQ(own_id().value(), joined_as.value());
+  ExpectKeys(kRepairedKeyspace, kKeysBefore, "before");
+}
+
 TEST_F(DamageBudgetTest, NothingElseGoesWrongWhileOnlyOthersKnowWhatIsLost) {
   Inject("isolate 1");
   Inject("corrupt 2 log/*.log cut 0.500");

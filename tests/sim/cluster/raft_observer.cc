@@ -264,6 +264,11 @@ void RaftObserver::OnMessage(const internal::v1::RaftMessage& message, const raf
     return;
   }
   ++messages_checked_;
+  // Not in the event in which its life begins: what is remembered is of the one before.
+  const auto watched = group->second.replicas.find(ReplicaId(message.from()));
+  if (watched != group->second.replicas.end() && watched->second.view.node == &sender) {
+    group->second.invariants->OnSendWithinStep(watched->second.view);
+  }
   group->second.invariants->OnSend(*claims, log, sender.core().disk().durable());
   TakeViolations(&group->second);
 }

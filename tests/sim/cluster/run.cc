@@ -110,13 +110,14 @@ class Runner {
     return true;
   }
 
-  bool SetUp() {
+  void SetNodeOptions() {
     const Knobs& knobs = plan_.knobs;
     ReplicaHost::Options& replication = cluster_.replication();
     cluster_.SetFounders(
         static_cast<uint32_t>(knobs.nodes - std::min(knobs.late_nodes, knobs.nodes - 1)));
     cluster_.SetFront(options_.front);
     cluster_.SetRepair(knobs.repair != 0);
+    cluster_.SetUnrouted(knobs.unrouted != 0);
     if (knobs.log_keep_bytes > 0) {
       replication.log_keep_bytes = knobs.log_keep_bytes;
     }
@@ -141,7 +142,21 @@ class Runner {
       replication.election_timeout_max = 2 * replication.election_timeout_min;
       replication.heartbeat_interval = replication.election_timeout_min / 6;
     }
+    if (knobs.watch_feed_bytes > 0) {
+      cluster_.watch_limits().feed_bytes_each = knobs.watch_feed_bytes;
+    }
+    if (knobs.watch_page_bytes > 0) {
+      cluster_.watch_limits().page_bytes = knobs.watch_page_bytes;
+    }
+  }
+
+  bool SetUp() {
+    const Knobs& knobs = plan_.knobs;
+    SetNodeOptions();
     client::Policy policy;
+    if (knobs.changes_ms > 0) {
+      policy.changes = milliseconds(knobs.changes_ms);
+    }
     policy.replicas = cluster_.founders() >= 3 ? 3 : 1;
     policy.partitions = static_cast<uint32_t>(knobs.partitions);
     if (knobs.buffered != 0) {
@@ -180,7 +195,9 @@ class Runner {
                             .keyspace = kKeyspace,
                             .durability = plan_.knobs.buffered != 0 ? client::Durability::kBuffered
                                                                     : client::Durability::kFsync,
-                            .one_dies = plan_.knobs.dead_node != 0};
+                            .one_dies = plan_.knobs.dead_node != 0,
+                            .partitions = static_cast<uint32_t>(plan_.knobs.partitions),
+                            .changes = milliseconds(plan_.knobs.changes_ms)};
     if (trace_.wanted()) {
       context.trace = [this](const std::string& line) { trace_.Note(line); };
     }
@@ -425,6 +442,8 @@ class Runner {
         {"messages_flipped", network_.counts().flipped},
         {"keys_repaired", cluster_.Sum("quorate_repair_keys_total")},
         {"replicas_compared", cluster_.Sum("quorate_data_checks_total")},
+        {"requests_passed", cluster_.Sum("quorate_requests_passed_total")},
+        {"passed_unanswered", cluster_.Sum("quorate_requests_passed_unanswered_total")},
         {"hints_brought", cluster_.Sum("quorate_hints_brought_total")},
         {"marks_purged", cluster_.Sum("quorate_purged_marks_total")},
         {"damage_noticed", cluster_.Sum("quorate_peer_envelopes_damaged_total")},

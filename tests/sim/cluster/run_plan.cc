@@ -34,6 +34,10 @@ constexpr std::array kKnobNames = {
     KnobName{"open_bytes_max", &Knobs::open_bytes_max, 0, uint64_t{1} << 40},
     KnobName{"dead_node", &Knobs::dead_node, 0, 9},
     KnobName{"repair", &Knobs::repair, 0, 1},
+    KnobName{"unrouted", &Knobs::unrouted, 0, 1},
+    KnobName{"changes_ms", &Knobs::changes_ms, 0, uint64_t{1} << 40},
+    KnobName{"watch_feed_bytes", &Knobs::watch_feed_bytes, 0, uint64_t{1} << 30},
+    KnobName{"watch_page_bytes", &Knobs::watch_page_bytes, 0, uint64_t{1} << 20},
     KnobName{"lying_log_syncs", &Knobs::lying_log_syncs, 0, 1},
 };
 

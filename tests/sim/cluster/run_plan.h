@@ -63,6 +63,15 @@ struct Knobs {
   // Owners of quorum partitions are compared in the background. 0: then only reads mend them, which
   // hides less.
   uint64_t repair = 1;
+  // Clients do not route: each of their requests reaches another node than the library has chosen,
+  // without a placement epoch.
+  uint64_t unrouted = 0;
+  // For how long the keyspace keeps its changes; 0: it does not.
+  uint64_t changes_ms = 0;
+  // Bytes of a watched partition's last changes that a replica holds in memory, and of one page of
+  // a state or of changes. 0: as nodes do by default.
+  uint64_t watch_feed_bytes = 0;
+  uint64_t watch_page_bytes = 0;
   // Mutant: every fsync of a log reports success and makes nothing durable.
   uint64_t lying_log_syncs = 0;
 

@@ -27,8 +27,10 @@ SimClient::SimClient(SimScheduler* scheduler, SimNetwork* network, SimCluster* c
                      const std::string& name, std::vector<std::string> endpoints, uint64_t seed)
     : clock_(scheduler, Duration(0)),
       executor_(scheduler, &clock_, {.node = kNoNode, .label = "client", .name = name}),
-      transport_(scheduler, network, &clock_, name,
-                 [cluster](const std::string& address) { return cluster->Resolve(address); }),
+      transport_(
+          scheduler, network, &clock_, name,
+          [cluster](const std::string& address) { return cluster->Resolve(address); },
+          [cluster](const std::string& address) { return cluster->Detour(address); }),
       core_(CoreOptions(std::move(endpoints), &transport_, &clock_, &executor_, seed)) {}
 
 SimClient::~SimClient() {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "tests/sim/cluster/sim_log_writer.h"
+#include "tests/sim/cluster/sim_watch_line.h"
 #include "tests/sim/sim_env.h"
 
 namespace quorate::sim {
@@ -19,7 +20,8 @@ SimCluster::SimCluster(SimScheduler* scheduler, SimNetwork* network, uint32_t no
     SeededRandom random = scheduler->RandomFor("boot offset", node);
     options.boot_offset =
         UniformDuration(random, std::chrono::seconds(0), std::chrono::seconds(1000));
-    machines_.push_back({std::make_unique<SimRuntime>(scheduler, network, options), nullptr});
+    machines_.push_back(
+        {.runtime = std::make_unique<SimRuntime>(scheduler, network, options), .node = nullptr});
   }
 }
 
@@ -65,7 +67,10 @@ absl::Status SimCluster::Start(uint32_t node) {
   options.data_checks = {.interval = std::chrono::seconds(15),
                          .look_every = std::chrono::seconds(1)};
   options.replication = replication_;
-  options.cache_bytes = size_t{1} << 20;
+  options.watches = watch_limits_;
+  // Tiny, so that reads take the disk. But the filter of a large file must fit, or each read loads
+  // it.
+  options.cache_bytes = size_t{write_buffer_bytes_ < (size_t{16} << 20) ? 1U : 64U} << 20;
   options.write_buffer_bytes = write_buffer_bytes_;
   rocksdb::Env* const env = machine.runtime->runtime().env;
   options.adjust_storage = [env](rocksdb::Options& rocks) { ApplySimOptions(&rocks, env); };
@@ -74,6 +79,7 @@ absl::Status SimCluster::Start(uint32_t node) {
   };
   ++lives_;
   machine.admission = std::make_shared<Admission>(AdmissionLimits());
+  options.admission = machine.admission.get();
   machine.node = std::make_unique<Node>(machine.runtime->runtime(), std::move(options));
   const absl::Status started = machine.node->Start();
   // Power may be lost, or the disk report an error, while it starts: then it is down, which is no
@@ -86,7 +92,9 @@ absl::Status SimCluster::Start(uint32_t node) {
     if (!crashed_meanwhile) {
       return AfterRefusal(node, started);
     }
+    return absl::OkStatus();
   }
+  machine.watches = std::make_shared<ServedWatches>(machine.node->watch_service());
   return absl::OkStatus();
 }
 
@@ -107,8 +115,17 @@ void SimCluster::Crash(uint32_t node, CrashKind kind) {
   crashes_at_send_.erase(node);
   stopping_.erase(node);
   machine.runtime->Crash(kind);
+  if (const auto watches = std::exchange(machine.watches, nullptr)) {
+    watches->BreakAll(/*told=*/kind == CrashKind::kProcess);
+  }
   machine.node.reset();
   ++lives_;
+}
+
+bool SimCluster::IsWell(uint32_t node) {
+  return IsRunning(node) && !machine(node).paused() && !machine(node).disk().slowed() &&
+         !stopping_.contains(node) && !failing_syncs_.contains(node) &&
+         !full_disks_.contains(node) && !broken_disks_.contains(node) && damage_.node != node;
 }
 
 void SimCluster::MendDisk(uint32_t node) {
@@ -198,6 +215,23 @@ void SimCluster::LieAboutLogSyncs() {
   }
 }
 
+std::string SimCluster::Detour(const std::string& address) const {
+  if (!unrouted_) {
+    return "";
+  }
+  uint32_t meant = size();
+  while (meant > 0 && AddressOf(meant) != address) {
+    --meant;
+  }
+  for (uint32_t step = 0; step < size(); ++step) {
+    const uint32_t next = (meant + step) % size() + 1;
+    if (IsRunning(next) && At(next).node->cluster_view() != nullptr) {
+      return AddressOf(next);
+    }
+  }
+  return address;
+}
+
 SimServer SimCluster::Resolve(const std::string& address) {
   for (uint32_t node = 1; node <= size(); ++node) {
     if (address != machine(node).address() || !IsRunning(node)) {
@@ -208,7 +242,8 @@ SimServer SimCluster::Resolve(const std::string& address) {
     if (front_ && service != nullptr) {
       service = front_(service);
     }
-    return {service, process.admin_service(), &machine(node).clock(), At(node).admission};
+    return {service, process.admin_service(), &machine(node).clock(), At(node).admission,
+            At(node).watches.get()};
   }
   return {};
 }

@@ -114,12 +114,18 @@ class SimCluster {
   [[nodiscard]] uint32_t founders() const { return founders_; }
   void SetFounders(uint32_t founders) { founders_ = founders; }
   [[nodiscard]] bool IsRunning(uint32_t node) const { return At(node).node != nullptr; }
+  // It runs, is not about to stop, and its disk is neither slowed nor failing.
+  [[nodiscard]] bool IsWell(uint32_t node);
   // Null while it is down.
   [[nodiscard]] Node* node(uint32_t node) { return At(node).node.get(); }
   [[nodiscard]] SimRuntime& machine(uint32_t node) { return *At(node).runtime; }
   [[nodiscard]] static std::string AddressOf(uint32_t node);
   [[nodiscard]] std::vector<std::string> Addresses() const;
   [[nodiscard]] SimServer Resolve(const std::string& address);
+  // From now on clients' requests for keys are not routed: Detour says where they arrive.
+  void SetUnrouted(bool on) { unrouted_ = on; }
+  // The next machine that runs after the one of `address`. Empty: clients route.
+  [[nodiscard]] std::string Detour(const std::string& address) const;
   // For tests of what notices a broken store: clients reach the service that this returns for a
   // node's own, for one request. Null: the node's own.
   using Front = std::function<KeyValueService*(KeyValueService*)>;
@@ -134,6 +140,7 @@ class SimCluster {
   [[nodiscard]] uint64_t holes() const;
   // What nodes that start from now on are given.
   ReplicaHost::Options& replication() { return replication_; }
+  WatchLimits& watch_limits() { return watch_limits_; }
   // The same: of each of a node's stores. Small by default: more flushes and compactions to crash
   // in, and less to search; where much is written that is most of the work.
   void SetWriteBuffer(size_t bytes) { write_buffer_bytes_ = bytes; }
@@ -146,13 +153,17 @@ class SimCluster {
       "quorate_snapshots_sent_total",    "quorate_snapshots_installed_total",
       "quorate_snapshots_resumed_total", "quorate_peer_envelopes_damaged_total",
       "quorate_repair_keys_total",       "quorate_data_checks_total",
-      "quorate_hints_brought_total",     "quorate_purged_marks_total"};
+      "quorate_hints_brought_total",     "quorate_purged_marks_total",
+      "quorate_requests_passed_total",   "quorate_requests_passed_unanswered_total",
+      "quorate_expired_records_total",   "quorate_watch_resets_total",
+      "quorate_watch_events_total",      "quorate_changes_stored_bytes_total"};
 
  private:
   struct Machine {
     std::unique_ptr<SimRuntime> runtime;
+    std::shared_ptr<Admission> admission{};  // the process's; outlives its node
     std::unique_ptr<Node> node;
-    std::shared_ptr<Admission> admission{};  // the process's
+    std::shared_ptr<ServedWatches> watches{};  // ends before its node
     bool started_before = false;
   };
 
@@ -222,9 +233,11 @@ class SimCluster {
                       .keep = std::chrono::seconds(1),
                       .look_every = std::chrono::milliseconds(500)};
   ReplicaHost::Options replication_ = NodeOptions().replication;
+  WatchLimits watch_limits_;
   size_t write_buffer_bytes_ = size_t{256} << 10;
   std::map<std::string, uint64_t> of_past_lives_;
   Front front_;
+  bool unrouted_ = false;
 };
 
 }  // namespace quorate::sim

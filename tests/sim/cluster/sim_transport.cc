@@ -6,6 +6,7 @@
 
 #include "proto/error_detail.h"
 #include "server/service/front/grpc_server.h"
+#include "tests/sim/cluster/sim_watch_line.h"
 
 namespace quorate::sim {
 namespace {
@@ -123,37 +124,66 @@ void SimTransport::Answer(const std::string& address,
       bytes);
 }
 
+template <class Request, class Response>
+void SimTransport::CallForKeys(const std::string& address, const Request& request,
+                               MonotonicTime deadline, client::Done<Response> done,
+                               void (KeyValueService::*method)(const CallContext&, const Request&,
+                                                               Reply<Response>)) {
+  const std::string other = detour_(address);
+  if (other.empty()) {
+    Call(address, request, deadline, std::move(done), &SimServer::key_value, method);
+    return;
+  }
+  Request unrouted = request;
+  unrouted.mutable_header()->clear_placement_epoch();
+  Call(other, unrouted, deadline, std::move(done), &SimServer::key_value, method);
+}
+
 void SimTransport::Get(const std::string& address, const kv::v1::GetRequest& request,
                        MonotonicTime deadline, client::Done<kv::v1::GetResponse> done) {
-  Call(address, request, deadline, std::move(done), &SimServer::key_value, &KeyValueService::Get);
+  CallForKeys(address, request, deadline, std::move(done), &KeyValueService::Get);
 }
 
 void SimTransport::Put(const std::string& address, const kv::v1::PutRequest& request,
                        MonotonicTime deadline, client::Done<kv::v1::PutResponse> done) {
-  Call(address, request, deadline, std::move(done), &SimServer::key_value, &KeyValueService::Put);
+  CallForKeys(address, request, deadline, std::move(done), &KeyValueService::Put);
 }
 
 void SimTransport::Delete(const std::string& address, const kv::v1::DeleteRequest& request,
                           MonotonicTime deadline, client::Done<kv::v1::DeleteResponse> done) {
-  Call(address, request, deadline, std::move(done), &SimServer::key_value,
-       &KeyValueService::Delete);
+  CallForKeys(address, request, deadline, std::move(done), &KeyValueService::Delete);
 }
 
 void SimTransport::Increment(const std::string& address, const kv::v1::IncrementRequest& request,
                              MonotonicTime deadline, client::Done<kv::v1::IncrementResponse> done) {
-  Call(address, request, deadline, std::move(done), &SimServer::key_value,
-       &KeyValueService::Increment);
+  CallForKeys(address, request, deadline, std::move(done), &KeyValueService::Increment);
+}
+
+void SimTransport::Touch(const std::string& address, const kv::v1::TouchRequest& request,
+                         MonotonicTime deadline, client::Done<kv::v1::TouchResponse> done) {
+  CallForKeys(address, request, deadline, std::move(done), &KeyValueService::Touch);
 }
 
 void SimTransport::Batch(const std::string& address, const kv::v1::BatchRequest& request,
                          MonotonicTime deadline, client::Done<kv::v1::BatchResponse> done) {
-  Call(address, request, deadline, std::move(done), &SimServer::key_value, &KeyValueService::Batch);
+  CallForKeys(address, request, deadline, std::move(done), &KeyValueService::Batch);
 }
 
 void SimTransport::ScanPage(const std::string& address, const kv::v1::ScanRequest& request,
                             MonotonicTime deadline, client::Done<kv::v1::ScanResponse> done) {
   Call(address, request, deadline, std::move(done), &SimServer::key_value,
        &KeyValueService::ScanPage);
+}
+
+std::unique_ptr<client::WatchLine> SimTransport::Watch(const std::string& address,
+                                                       const kv::v1::WatchRequest& request) {
+  return OpenWatchLine({.scheduler = scheduler_,
+                        .network = network_,
+                        .client = name_,
+                        .address = address,
+                        .resolve = resolve_,
+                        .message_bytes_max = MessageBytesMax()},
+                       request);
 }
 
 void SimTransport::Init(const std::string& address, const kv::v1::InitRequest& request,

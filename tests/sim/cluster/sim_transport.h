@@ -18,6 +18,8 @@
 
 namespace quorate::sim {
 
+class ServedWatches;
+
 // What answers behind an address at one moment. Null pointers: nothing does.
 struct SimServer {
   KeyValueService* key_value = nullptr;
@@ -25,6 +27,8 @@ struct SimServer {
   const Clock* clock = nullptr;
   // The bounds of its front door.
   std::shared_ptr<Admission> admission{};
+  // Where watches are opened (sim_watch_line.h).
+  ServedWatches* watches = nullptr;
 };
 
 // One client process. As with gRPC: a refused connection certainly carried nothing, so it is
@@ -35,15 +39,18 @@ struct SimServer {
 class SimTransport final : public client::Transport {
  public:
   using Resolve = std::function<SimServer(const std::string& address)>;
+  // Where a request for keys arrives instead, without its placement epoch. Empty: as it was sent.
+  using Detour = std::function<std::string(const std::string& address)>;
 
   // `name` is the client's address in the network; `clock` the client's own.
   SimTransport(SimScheduler* scheduler, SimNetwork* network, const SimClock* clock,
-               std::string name, Resolve resolve)
+               std::string name, Resolve resolve, Detour detour)
       : scheduler_(scheduler),
         network_(network),
         clock_(clock),
         name_(std::move(name)),
-        resolve_(std::move(resolve)) {}
+        resolve_(std::move(resolve)),
+        detour_(std::move(detour)) {}
 
   void Get(const std::string& address, const kv::v1::GetRequest& request, MonotonicTime deadline,
            client::Done<kv::v1::GetResponse> done) override;
@@ -53,10 +60,14 @@ class SimTransport final : public client::Transport {
               MonotonicTime deadline, client::Done<kv::v1::DeleteResponse> done) override;
   void Increment(const std::string& address, const kv::v1::IncrementRequest& request,
                  MonotonicTime deadline, client::Done<kv::v1::IncrementResponse> done) override;
+  void Touch(const std::string& address, const kv::v1::TouchRequest& request,
+             MonotonicTime deadline, client::Done<kv::v1::TouchResponse> done) override;
   void Batch(const std::string& address, const kv::v1::BatchRequest& request,
              MonotonicTime deadline, client::Done<kv::v1::BatchResponse> done) override;
   void ScanPage(const std::string& address, const kv::v1::ScanRequest& request,
                 MonotonicTime deadline, client::Done<kv::v1::ScanResponse> done) override;
+  [[nodiscard]] std::unique_ptr<client::WatchLine> Watch(
+      const std::string& address, const kv::v1::WatchRequest& request) override;
   void Init(const std::string& address, const kv::v1::InitRequest& request, MonotonicTime deadline,
             client::Done<kv::v1::InitResponse> done) override;
   void GetClusterState(const std::string& address, const kv::v1::GetClusterStateRequest& request,
@@ -122,12 +133,18 @@ class SimTransport final : public client::Transport {
   void Call(const std::string& address, const Request& request, MonotonicTime deadline,
             client::Done<Response> done, Service* SimServer::* service,
             void (Service::*method)(const CallContext&, const Request&, Reply<Response>));
+  template <class Request, class Response>
+  void CallForKeys(const std::string& address, const Request& request, MonotonicTime deadline,
+                   client::Done<Response> done,
+                   void (KeyValueService::*method)(const CallContext&, const Request&,
+                                                   Reply<Response>));
 
   SimScheduler* const scheduler_;
   SimNetwork* const network_;
   const SimClock* const clock_;
   const std::string name_;
   const Resolve resolve_;
+  const Detour detour_;
   uint64_t refused_as_full_ = 0;
 };
 

@@ -9,9 +9,11 @@
 #include "tests/sim/workloads/bank_workload.h"
 #include "tests/sim/workloads/churn_workload.h"
 #include "tests/sim/workloads/counter_workload.h"
+#include "tests/sim/workloads/expiry_workload.h"
 #include "tests/sim/workloads/freshness_workload.h"
 #include "tests/sim/workloads/handoff_workload.h"
 #include "tests/sim/workloads/load_workload.h"
+#include "tests/sim/workloads/lock_workload.h"
 #include "tests/sim/workloads/monotonic_workload.h"
 #include "tests/sim/workloads/move_workload.h"
 #include "tests/sim/workloads/pair_workload.h"
@@ -21,6 +23,7 @@
 #include "tests/sim/workloads/set_workload.h"
 #include "tests/sim/workloads/siblings_workload.h"
 #include "tests/sim/workloads/slow_workload.h"
+#include "tests/sim/workloads/watch_workload.h"
 
 namespace quorate::sim {
 
@@ -132,8 +135,52 @@ const std::vector<std::pair<std::string, uint64_t>> kKnobsOfLoad = {
     {"log_keep_bytes", 0}, {"snapshot_rate", 0},   {"election_ms", 0},
     {"dead_node", 0},      {"open_writes_max", 0}, {"write_buffer_bytes", 16 << 20}};
 
+namespace {
+
+// Behind `kinds`, those that are in no mixture and come with an operator or in its place.
+std::vector<WorkloadKind> WithThoseOfOperators(std::vector<WorkloadKind> kinds) {
+  const std::vector<WorkloadKind> more = {
+      // Four founders have room for one drain, and with the fifth node for two.
+      {"rivals",
+       milliseconds(900),
+       DrawRivals,
+       MakeWorkload<RivalsWorkload>,
+       0,
+       {},
+       {{"nodes", 5}, {"late_nodes", 1}},
+       "operator"},
+      {.name = "watch",
+       .gap = milliseconds(25),
+       .draw = DrawWatch,
+       .make = MakeWorkload<WatchWorkload>,
+       .share = 0,
+       .together_with = "operator",
+       .drawn_knobs = {{"changes_ms", {0, 3'600'000}},
+                       {"watch_feed_bytes", {0, 1000, 8000}},
+                       {"watch_page_bytes", {0, 200, 200, 2000}}}},
+      {.name = "expiry",
+       .gap = milliseconds(25),
+       .draw = DrawExpiry,
+       .make = MakeWorkload<ExpiryWorkload>,
+       .share = 0,
+       .together_with = "operator"},
+      // Locks rest on the bound on clock rates, as leases do, and on writes that stay.
+      {.name = "lock",
+       .gap = milliseconds(25),
+       .draw = DrawLock,
+       .make = MakeWorkload<LockWorkload>,
+       .share = 0,
+       .knobs = {{"lease", 1}, {"buffered", 0}},
+       .together_with = "operator"},
+  };
+  kinds.insert(kinds.end(), more.begin(), more.end());
+  return kinds;
+}
+
+}  // namespace
+
 const std::vector<WorkloadKind>& WorkloadKinds() {
-  static const std::vector<WorkloadKind> kinds = {
+  static const std::vector<WorkloadKind> kinds = WithThoseOfOperators({
       {"register", {}, DrawRegister, MakeWorkload<RegisterWorkload>},
       {"pair", {}, DrawPair, MakeWorkload<PairWorkload>},
       {"counter", {}, DrawCounter, MakeWorkload<CounterWorkload>},
@@ -174,16 +221,7 @@ const std::vector<WorkloadKind>& WorkloadKinds() {
        0,
        {"crash", "pause"},
        kKnobsOfLoad},
-      // Four founders have room for one drain, and with the fifth node for two.
-      {"rivals",
-       milliseconds(900),
-       DrawRivals,
-       MakeWorkload<RivalsWorkload>,
-       0,
-       {},
-       {{"nodes", 5}, {"late_nodes", 1}},
-       "operator"},
-  };
+  });
   return kinds;
 }
 

@@ -45,6 +45,10 @@ struct WorkloadContext {
   // Some node goes down for good. Of two owners the other one then serves no more once it restarts,
   // since nobody is left to say what it had promised: a keyspace needs three.
   bool one_dies = false;
+  // Of the keyspace.
+  uint32_t partitions = 1;
+  // For how long the keyspace keeps its changes; 0: it does not.
+  Duration changes{};
   // Is told how operations ended, for people to read. May be null.
   std::function<void(const std::string&)> trace{};
 };
@@ -156,6 +160,10 @@ struct WorkloadKind {
   // Named alone, it takes the place of this one among those that are drawn. Empty: it is alone
   // then.
   std::string_view instead_of{};
+  // Named alone, it brings this one along.
+  std::string_view together_with{};
+  // Named alone, each of these knobs has one of its values, by the seed.
+  std::vector<std::pair<std::string, std::vector<uint64_t>>> drawn_knobs{};
 };
 
 template <class Kind>

@@ -1,3 +1,7 @@
+if(NOT QUORATE_WITH_TESTS)
+  return()
+endif()
+
 quorate_library(quorate_fleet
   SOURCES fleet.cc fleet_disks.cc fleet_history.cc fleet_judge.cc move_count.cc zone_oracle.cc
   DEPENDS quorate_cluster_state quorate_runtime fmt::fmt)

@@ -1,0 +1,61 @@
+#include "server/replication/applying/due_index.h"
+
+#include <algorithm>
+#include <map>
+#include <vector>
+
+#include "server/runtime/check.h"
+
+namespace quorate {
+
+void DueIndex::Add(uint64_t due_us, std::string_view key) const {
+  if (due_us == 0) {
+    return;
+  }
+  data_.batch->PutDueRow(data_.replica, due_us, key);
+  uint64_t& next = *data_.next_due_us;
+  next = next == 0 ? due_us : std::min(next, due_us);
+}
+
+absl::StatusOr<uint64_t> DueIndex::Expire(uint32_t rows_max) const {
+  QUORATE_CHECK(data_.batch->IsEmpty());
+  if (*data_.next_due_us == 0) {
+    return 0;
+  }
+  const auto due =
+      data_.store.ReadDueRows(data_.replica, {.from_us = *data_.next_due_us,
+                                              .through_us = data_.age_us,
+                                              .rows_max = std::min(rows_max, kRowsMax)});
+  if (!due.ok()) {
+    return due.status();
+  }
+  std::vector<bool> goes;  // of the rows that are taken
+  // Each key is read once: one that was written a thousand times has as many rows.
+  std::map<std::string_view, uint64_t> expiries;
+  for (size_t bytes = 0; goes.size() < due->rows.size() && bytes < kValueBytesMax;) {
+    const DueRows::Row& row = due->rows[goes.size()];
+    const auto [expiry, is_new] = expiries.try_emplace(row.key, 0);
+    if (is_new) {
+      const auto stored = data_.Read(row.key, 0);
+      if (!stored.ok()) {
+        return stored.status();
+      }
+      const StoredValue record = stored->value_or(StoredValue());
+      expiry->second = record.expiry_us;
+      bytes += record.value_bytes;
+    }
+    goes.push_back(expiry->second == row.due_us);
+  }
+  for (size_t i = 0; i < goes.size(); ++i) {
+    data_.batch->DeleteDueRow(data_.replica, due->rows[i].due_us, due->rows[i].key);
+    if (goes[i]) {
+      data_.Remove(due->rows[i].key);
+      data_.Tell(kv::v1::WATCH_EVENT_KIND_EXPIRE, due->rows[i].key);
+    }
+  }
+  *data_.next_due_us =
+      goes.size() < due->rows.size() ? due->rows[goes.size()].due_us : due->next_due_us;
+  return static_cast<uint64_t>(std::count(goes.begin(), goes.end(), true));
+}
+
+}  // namespace quorate

@@ -1,0 +1,169 @@
+#include "server/replication/change_feed.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace quorate {
+namespace {
+
+// What a row, and each of its changes, takes in memory beside keys and values.
+constexpr size_t kRowOverhead = 128;
+// Rows that a reader takes each time that it has the lock.
+constexpr size_t kRowsAtOnce = 64;
+
+size_t BytesOfRow(const internal::v1::ChangeRow& row) {
+  size_t bytes = kRowOverhead;
+  for (const auto& change : row.changes()) {
+    bytes += kRowOverhead + change.key().size() + change.value().size();
+  }
+  return bytes;
+}
+
+}  // namespace
+
+FeedHead FeedHeadOf(ReplicaId replica, const internal::v1::ReplicaMeta& meta) {
+  return {.replica = replica,
+          .era = meta.era(),
+          .stamp = meta.last_stamp(),
+          .history_after =
+              meta.has_history() ? std::optional(meta.history().after_stamp()) : std::nullopt};
+}
+
+void ChangeFeed::Want(GroupId group) {
+  const MutexLock lock(&mutex_);
+  partitions_.try_emplace(group);
+  any_wanted_ = true;
+}
+
+void ChangeFeed::Drop(GroupId group) {
+  const MutexLock lock(&mutex_);
+  if (const auto found = partitions_.find(group); found != partitions_.end()) {
+    bytes_ -= found->second.bytes;
+    partitions_.erase(found);
+  }
+  any_wanted_ = !partitions_.empty();
+}
+
+bool ChangeFeed::IsWanted(GroupId group) const {
+  if (!any_wanted_) {
+    return false;
+  }
+  const MutexLock lock(&mutex_);
+  return partitions_.contains(group);
+}
+
+void ChangeFeed::Publish(std::vector<News> news) {
+  bool tell = false;
+  {
+    const MutexLock lock(&mutex_);
+    const bool told = !moved_.empty();
+    for (News& each : news) {
+      if (const auto found = partitions_.find(each.group); found != partitions_.end()) {
+        Add(std::move(each), &found->second);
+      }
+    }
+    if (bytes_ > bytes_max_) {
+      DropOldestOfAll();
+    }
+    tell = !told && !moved_.empty();
+  }
+  if (tell && on_news_) {
+    on_news_();
+  }
+}
+
+void ChangeFeed::Add(News news, Partition* partition) {
+  const FeedHead last = partition->head.value_or(FeedHead());
+  // Else a snapshot has come between them, or another replica.
+  const bool follows =
+      partition->head && last.era == news.head.era && last.stamp == news.after_stamp;
+  if (!follows) {
+    bytes_ -= partition->bytes;
+    *partition = {.after_stamp = news.after_stamp};
+  }
+  if (!follows || last.stamp != news.head.stamp) {
+    moved_.insert(news.group);
+  }
+  partition->head = news.head;
+  for (Row& row : news.rows) {
+    const size_t bytes = BytesOfRow(*row);
+    partition->rows.push_back({.row = std::move(row), .bytes = bytes, .born = published_});
+    published_ += bytes;
+    partition->bytes += bytes;
+    bytes_ += bytes;
+  }
+  while (!partition->rows.empty() &&
+         partition->bytes - partition->rows.front().bytes > bytes_each_) {
+    DropOldest(partition);
+  }
+}
+
+void ChangeFeed::DropOldest(Partition* partition) {
+  const Held& oldest = partition->rows.front();
+  partition->after_stamp = oldest.row->stamp();
+  partition->bytes -= oldest.bytes;
+  bytes_ -= oldest.bytes;
+  partition->rows.pop_front();
+}
+
+// By age, not from the largest: that would be the row which nobody has seen yet. And a quarter at
+// once, since it walks over all partitions.
+void ChangeFeed::DropOldestOfAll() {
+  const uint64_t from = published_ - bytes_max_ / 4 * 3;
+  for (auto& [group, partition] : partitions_) {
+    while (!partition.rows.empty() && partition.rows.front().born < from) {
+      DropOldest(&partition);
+    }
+  }
+}
+
+std::set<GroupId> ChangeFeed::TakeNews() {
+  const MutexLock lock(&mutex_);
+  return std::exchange(moved_, {});
+}
+
+std::optional<FeedHead> ChangeFeed::HeadOf(GroupId group) const {
+  const MutexLock lock(&mutex_);
+  const auto found = partitions_.find(group);
+  return found == partitions_.end() ? std::nullopt : found->second.head;
+}
+
+bool ChangeFeed::Read(GroupId group, uint32_t era, uint64_t after_stamp, uint64_t through_stamp,
+                      const std::function<bool(const Row&)>& take) const {
+  std::vector<Row> rows;
+  while (after_stamp < through_stamp) {
+    rows.clear();
+    {
+      const MutexLock lock(&mutex_);
+      const auto found = partitions_.find(group);
+      if (found == partitions_.end()) {
+        return false;
+      }
+      const Partition& partition = found->second;
+      const FeedHead head = partition.head.value_or(FeedHead());
+      if (head.era != era || head.stamp < through_stamp || partition.after_stamp > after_stamp) {
+        return false;
+      }
+      auto next = std::partition_point(
+          partition.rows.begin(), partition.rows.end(),
+          [after_stamp](const Held& held) { return held.row->stamp() <= after_stamp; });
+      for (; next != partition.rows.end() && next->row->stamp() <= through_stamp &&
+             rows.size() < kRowsAtOnce;
+           ++next) {
+        rows.push_back(next->row);
+      }
+    }
+    if (!std::all_of(rows.begin(), rows.end(), std::cref(take)) || rows.size() < kRowsAtOnce) {
+      break;
+    }
+    after_stamp = rows.back()->stamp();
+  }
+  return true;
+}
+
+size_t ChangeFeed::bytes() const {
+  const MutexLock lock(&mutex_);
+  return bytes_;
+}
+
+}  // namespace quorate

@@ -1,0 +1,63 @@
+#include "server/replication/raft_groups/expiry_schedule.h"
+
+#include <chrono>
+
+#include "gtest/gtest.h"
+
+namespace quorate {
+namespace {
+
+constexpr MonotonicTime kDueAt{std::chrono::seconds(9)};
+
+TEST(ExpiryScheduleTest, TheEarliestThatIsDueComesFirst) {
+  ExpirySchedule schedule;
+  schedule.Tell(GroupId(1), ExpiryWish{.at = kDueAt + Duration(1), .rows = 1});
+  schedule.Tell(GroupId(2), ExpiryWish{.at = kDueAt, .rows = 1});
+  EXPECT_EQ(schedule.Next(kDueAt - Duration(1)), std::nullopt);
+  EXPECT_EQ(schedule.Next(kDueAt + Duration(1)), GroupId(2));
+  schedule.Tell(GroupId(2), std::nullopt);
+  EXPECT_EQ(schedule.Next(kDueAt + Duration(1)), GroupId(1));
+}
+
+TEST(ExpiryScheduleTest, AllGroupsTogetherHaveSoManyRowsUnderWay) {
+  ExpirySchedule schedule;
+  for (uint64_t group = 1; group <= 100; ++group) {
+    schedule.Tell(GroupId(group), ExpiryWish{.at = kDueAt, .rows = 1000});
+  }
+  uint32_t rows = 0;
+  while (const auto next = schedule.Next(kDueAt)) {
+    schedule.Tell(*next, ExpiryWish{.rows = 1000, .under_way = true});
+    rows += 1000;
+  }
+  EXPECT_EQ(rows, ExpirySchedule::kRowsUnderWayMax);
+  schedule.Tell(GroupId(1), std::nullopt);
+  EXPECT_EQ(schedule.Next(kDueAt), GroupId(5));
+}
+
+TEST(ExpiryPaceTest, ACommandOfAnEarlierTermIsNotWaitedFor) {
+  ExpiryPace pace;
+  pace.OnApplied({.index = raft::LogIndex(1), .due_at = kDueAt}, kDueAt);
+  pace.OnProposed(raft::Term(1), raft::LogIndex(9), kDueAt);
+  EXPECT_EQ(pace.Wish(raft::Term(1), kDueAt, false, kDueAt),
+            (ExpiryWish{.rows = 16, .under_way = true}));
+  EXPECT_EQ(pace.Wish(raft::Term(2), kDueAt, false, kDueAt),
+            (ExpiryWish{.at = kDueAt, .rows = 16}));
+}
+
+TEST(ExpiryPaceTest, ACommandThatIsStuckCountsForNoRows) {
+  ExpiryPace pace;
+  pace.OnProposed(raft::Term(1), raft::LogIndex(9), kDueAt);
+  EXPECT_EQ(pace.Wish(raft::Term(1), kDueAt, false, kDueAt + ExpiryPace::kStuckAfter),
+            (ExpiryWish{.rows = 0, .under_way = true}));
+}
+
+TEST(ExpiryPaceTest, ATrickleIsGathered) {
+  ExpiryPace pace;
+  pace.OnProposed(raft::Term(1), raft::LogIndex(9), kDueAt);
+  pace.OnApplied({.index = raft::LogIndex(9), .due_at = kDueAt + Duration(1)}, kDueAt);
+  EXPECT_EQ(pace.Wish(raft::Term(1), kDueAt, false, kDueAt),
+            (ExpiryWish{.at = kDueAt + ExpiryPace::kPause, .rows = 16}));
+}
+
+}  // namespace
+}  // namespace quorate

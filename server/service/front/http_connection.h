@@ -1,0 +1,81 @@
+// One connection to the HTTP port for data: its bytes, and how long its client is waited for.
+#ifndef SERVER_SERVICE_FRONT_HTTP_CONNECTION_H_
+#define SERVER_SERVICE_FRONT_HTTP_CONNECTION_H_
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <string_view>
+
+#include "server/runtime/runtime.h"
+
+namespace quorate {
+
+// How often a thread that waits looks whether that is still of use.
+inline constexpr Duration kHttpLookInterval = std::chrono::milliseconds(100);
+
+// A client may fall so far behind one that moves so many bytes. A bound on each single wait would
+// let one that sends a byte now and then keep its thread for ever.
+struct HttpPatience {
+  Duration behind_max;  // zero: nothing more is read, not even what has come
+  size_t bytes_per_second;
+};
+
+// Owned by HttpConnections, and by one thread at a time. Closes its descriptor.
+class HttpConnection {
+ public:
+  // `descriptor` does not block. `patience` is asked again and again during a wait.
+  HttpConnection(int descriptor, const Clock* clock, std::function<HttpPatience()> patience);
+  ~HttpConnection();
+  HttpConnection(const HttpConnection&) = delete;
+  HttpConnection& operator=(const HttpConnection&) = delete;
+
+  // Between requests; none of these waits.
+  enum class Arrival : uint8_t { kNothingYet, kHead, kEnd };
+  // kHead: a whole one, or more than one may have.
+  [[nodiscard]] Arrival Receive();
+  [[nodiscard]] std::string TakeHead();
+  // Nothing more is sent, and what comes is dropped until the client closes. To close at once would
+  // reset a client that still sends a body, which then never sees why it was refused.
+  void EndSending();
+
+  // During a request; these wait for the client. 0, false: it is gone, or too slow.
+  [[nodiscard]] size_t Read(char* into, size_t bytes_max);
+  [[nodiscard]] bool Write(std::string_view bytes);
+  [[nodiscard]] bool Flush();
+
+  // It has closed its side at least.
+  [[nodiscard]] bool ClientIsGone() const;
+  // When the head was whole.
+  [[nodiscard]] MonotonicTime arrived() const { return arrived_; }
+  [[nodiscard]] const std::string& peer() const { return peer_; }
+  [[nodiscard]] int descriptor() const { return descriptor_; }
+
+ private:
+  // False: the client sends no more.
+  bool Fill();
+  bool FindHead();
+  bool Send(std::string_view bytes);
+  bool Await(int16_t events);
+  void Credit(size_t bytes);
+
+  const int descriptor_;
+  const Clock* const clock_;
+  const std::function<HttpPatience()> patience_;
+  const std::string peer_;
+  std::string received_;
+  size_t taken_ = 0;       // of received_
+  size_t searched_ = 0;    // of received_, for the end of a head
+  size_t head_bytes_ = 0;  // at its beginning
+  std::string unsent_;
+  MonotonicTime arrived_{};
+  Duration behind_{};
+  bool sends_ = true;
+  bool broken_ = false;  // a write failed
+};
+
+}  // namespace quorate
+
+#endif  // SERVER_SERVICE_FRONT_HTTP_CONNECTION_H_

@@ -1,0 +1,159 @@
+#include "server/service/front/http_connections.h"
+
+#include <httplib.h>
+#include <sys/epoll.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+namespace quorate {
+namespace {
+
+constexpr size_t kSlowBytesPerSecond = size_t{16} << 10;
+constexpr HttpPatience kCrowdedPatience{.behind_max = std::chrono::seconds(2),
+                                        .bytes_per_second = size_t{1} << 20};
+// How often idle connections are looked at, and the end.
+constexpr int kWatchIntervalMs = 250;
+// The acceptor learns late which connections have ended, and short ones come by thousands. This
+// bounds its list; what bounds connections is in Take.
+constexpr size_t kAcceptorEntries = 65536;
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<HttpConnections>> HttpConnections::Listen(
+    const std::string& address, const HttpConnectionLimits& limits, const Clock* clock) {
+  auto acceptor = GrpcAcceptor::Listen(address, "--http-data", kAcceptorEntries);
+  if (!acceptor.ok()) {
+    return acceptor.status();
+  }
+  std::unique_ptr<HttpConnections> connections(new HttpConnections(limits, clock));
+  connections->acceptor_ = *std::move(acceptor);
+  if (connections->epoll_ < 0) {
+    return absl::UnavailableError("no file descriptor is left; raise `ulimit -n`");
+  }
+  return connections;
+}
+
+HttpConnections::HttpConnections(const HttpConnectionLimits& limits, const Clock* clock)
+    : limits_(limits), clock_(clock), epoll_(epoll_create1(EPOLL_CLOEXEC)) {}
+
+HttpConnections::~HttpConnections() {
+  Drain(Duration::zero());
+  if (epoll_ >= 0) {
+    close(epoll_);
+  }
+}
+
+void HttpConnections::Start(Serve serve, std::function<bool()> short_of_room) {
+  serve_ = std::move(serve);
+  short_of_room_ = std::move(short_of_room);
+  pool_ = std::make_unique<httplib::ThreadPool>(limits_.threads + 1);
+  pool_->enqueue([this] { Watch(); });
+  acceptor_->Start([this](int /*listener*/, int descriptor) { Take(descriptor); });
+}
+
+void HttpConnections::Drain(Duration grace) {
+  if (draining()) {
+    return;
+  }
+  acceptor_->Stop();
+  {
+    MutexLock lock(&mutex_);
+    over_at_ = clock_->Now() + grace;
+    draining_.store(true);
+    idle_.clear();
+  }
+  if (pool_) {
+    pool_->shutdown();
+  }
+}
+
+HttpPatience HttpConnections::Patience() const {
+  HttpPatience patience{.behind_max = limits_.client_timeout,
+                        .bytes_per_second = kSlowBytesPerSecond};
+  if (busy_.load() > limits_.threads || short_of_room_()) {
+    patience = {.behind_max = std::min(patience.behind_max, kCrowdedPatience.behind_max),
+                .bytes_per_second = kCrowdedPatience.bytes_per_second};
+  }
+  if (IsOver()) {
+    patience.behind_max = Duration::zero();
+  }
+  return patience;
+}
+
+void HttpConnections::Take(int descriptor) {
+  auto connection =
+      std::make_shared<HttpConnection>(descriptor, clock_, [this] { return Patience(); });
+  const HttpConnection::Arrival arrival = connection->Receive();
+  MutexLock lock(&mutex_);
+  if (idle_.size() + busy_.load() >= limits_.connections_max) {
+    if (idle_.empty()) {
+      return;
+    }
+    Remove(idle_.begin());
+  }
+  Place(std::move(connection), arrival);
+}
+
+void HttpConnections::Watch() {
+  std::array<epoll_event, 64> events{};
+  while (!draining()) {
+    const int count =
+        epoll_wait(epoll_, events.data(), static_cast<int>(events.size()), kWatchIntervalMs);
+    MutexLock lock(&mutex_);
+    for (int i = 0; i < count; ++i) {
+      const uint64_t number = events[static_cast<size_t>(i)].data.u64;
+      const auto idle = idle_.find(number);
+      if (idle == idle_.end()) {
+        continue;
+      }
+      const HttpConnection::Arrival arrival = idle->second.connection->Receive();
+      if (arrival != HttpConnection::Arrival::kNothingYet) {
+        Place(Remove(idle), arrival);
+      }
+    }
+    const MonotonicTime now = clock_->Now();
+    while (!idle_.empty() && idle_.begin()->second.until <= now) {
+      Remove(idle_.begin());
+    }
+  }
+}
+
+void HttpConnections::ServeOne(const Connection& connection) {
+  if (!serve_(connection.get())) {
+    connection->EndSending();
+  }
+  const HttpConnection::Arrival arrival = connection->Receive();
+  MutexLock lock(&mutex_);
+  busy_.fetch_sub(1);
+  Place(connection, arrival);
+}
+
+void HttpConnections::Place(Connection connection, HttpConnection::Arrival arrival) {
+  if (draining() || arrival == HttpConnection::Arrival::kEnd) {
+    return;
+  }
+  if (arrival == HttpConnection::Arrival::kHead) {
+    busy_.fetch_add(1);
+    pool_->enqueue([this, next = std::move(connection)] { ServeOne(next); });
+    return;
+  }
+  epoll_event event{};
+  event.events = EPOLLIN;
+  event.data.u64 = ++last_number_;
+  if (epoll_ctl(epoll_, EPOLL_CTL_ADD, connection->descriptor(), &event) == 0) {
+    idle_.emplace(last_number_, Idle{.connection = std::move(connection),
+                                     .until = clock_->Now() + limits_.client_timeout});
+  }
+}
+
+HttpConnections::Connection HttpConnections::Remove(IdleOnes::iterator idle) {
+  Connection connection = std::move(idle->second.connection);
+  idle_.erase(idle);
+  epoll_ctl(epoll_, EPOLL_CTL_DEL, connection->descriptor(), nullptr);
+  return connection;
+}
+
+}  // namespace quorate

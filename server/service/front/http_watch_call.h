@@ -1,0 +1,62 @@
+// One watch on the HTTP port for data.
+#ifndef SERVER_SERVICE_FRONT_HTTP_WATCH_CALL_H_
+#define SERVER_SERVICE_FRONT_HTTP_WATCH_CALL_H_
+
+#include <atomic>
+#include <cstddef>
+#include <optional>
+
+#include "server/runtime/mutex.h"
+#include "server/service/front/http_exchange.h"
+#include "server/service/front/open_watch.h"
+
+namespace quorate {
+
+// What the watches of the port share. Outlives them.
+struct HttpWatches {
+  HttpWatches(WatchService* service, RequestMethodMetrics* metrics, const Clock* clock,
+              size_t threads)
+      : open(service, metrics, clock), threads_max(threads) {}
+
+  OpenWatches open;
+  const size_t threads_max;
+  std::atomic<size_t> threads_taken{0};
+};
+
+// Streams a watch as server-sent events; asks for a message when the network has taken the last.
+//
+// Owned by the thread that serves the request, which it keeps until the watch ends.
+class HttpWatchCall {
+ public:
+  HttpWatchCall(HttpWatches* watches, const HttpConnection* connection,
+                kv::v1::WatchRequest request);
+  ~HttpWatchCall();
+  HttpWatchCall(const HttpWatchCall&) = delete;
+  HttpWatchCall& operator=(const HttpWatchCall&) = delete;
+
+  // Once. Waits for the first message, so that a watch that cannot begin has the status for it. The
+  // call outlives the reply.
+  [[nodiscard]] HttpReply Begin();
+
+ private:
+  [[nodiscard]] absl::Status TakeThread();
+  // Into message_.
+  [[nodiscard]] absl::Status AwaitMessage() ABSL_LOCKS_EXCLUDED(mutex_);
+  [[nodiscard]] HttpPiece NextPiece();
+
+  HttpWatches* const watches_;
+  const HttpConnection* const connection_;
+  const kv::v1::WatchRequest request_;
+  bool has_thread_ = false;
+  kv::v1::WatchResponse message_;
+  int events_sent_ = 0;  // of message_
+
+  Mutex mutex_;
+  CondVar has_come_;
+  std::optional<absl::StatusOr<kv::v1::WatchResponse>> come_ ABSL_GUARDED_BY(mutex_);
+  OpenWatch watch_;
+};
+
+}  // namespace quorate
+
+#endif  // SERVER_SERVICE_FRONT_HTTP_WATCH_CALL_H_

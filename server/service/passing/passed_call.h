@@ -1,0 +1,43 @@
+// A request for one partition, on its way to the node that serves it.
+#ifndef SERVER_SERVICE_PASSING_PASSED_CALL_H_
+#define SERVER_SERVICE_PASSING_PASSED_CALL_H_
+
+#include <memory>
+
+#include "absl/status/status.h"
+#include "internal/v1/peer.pb.h"
+#include "server/runtime/callback.h"
+#include "server/service/passing/leader_search.h"
+#include "server/service/passing/passing_context.h"
+#include "server/service/services.h"
+
+namespace quorate {
+
+// Asks one node at a time, and the next one only when that has certainly done nothing. An unknown
+// outcome goes to the client, who alone knows whether a repeat is safe.
+//
+// Keeps itself alive until it is done. Any thread, and never on two at once.
+class PassedCall : public std::enable_shared_from_this<PassedCall> {
+ public:
+  // `refusal`: this node's own, which is for another node. `done` is called once, by the deadline
+  // of `call`.
+  static void Start(PassingContext* context, CallContext call, internal::v1::PassedRequest request,
+                    absl::Status refusal, Callback<internal::v1::PassedAnswer> done);
+
+ private:
+  PassedCall(PassingContext* context, CallContext call, internal::v1::PassedRequest request,
+             Callback<internal::v1::PassedAnswer> done);
+
+  void Step();
+  void Ask(NodeId node_id);
+
+  PassingContext* const context_;
+  const CallContext call_;
+  const internal::v1::PassedRequest request_;
+  LeaderSearch search_;
+  Callback<internal::v1::PassedAnswer> done_;
+};
+
+}  // namespace quorate
+
+#endif  // SERVER_SERVICE_PASSING_PASSED_CALL_H_

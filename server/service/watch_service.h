@@ -1,0 +1,36 @@
+// KeyValue.Watch on one node.
+#ifndef SERVER_SERVICE_WATCH_SERVICE_H_
+#define SERVER_SERVICE_WATCH_SERVICE_H_
+
+#include <cstdint>
+#include <memory>
+
+#include "server/service/service_context.h"
+#include "server/service/services.h"
+
+namespace quorate {
+
+class Watches;
+
+// Judges requests as those of scans are, and hands them to the watch loop. Owned by the node. Any
+// thread.
+class NodeWatchService final : public WatchService {
+ public:
+  // Both outlive it.
+  NodeWatchService(const ServiceContext* context, Watches* watches)
+      : context_(context), watches_(watches) {}
+
+  [[nodiscard]] std::unique_ptr<WatchStream> Watch(const CallContext& call,
+                                                   const kv::v1::WatchRequest& request) override;
+
+ private:
+  [[nodiscard]] absl::StatusOr<uint64_t> Open(const CallContext& call,
+                                              const kv::v1::WatchRequest& request) const;
+
+  const ServiceContext* const context_;
+  Watches* const watches_;
+};
+
+}  // namespace quorate
+
+#endif  // SERVER_SERVICE_WATCH_SERVICE_H_

@@ -1,0 +1,300 @@
+#include "server/watch/change_server.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "server/exchange/replica_reader.h"
+#include "server/replication/replica_host.h"
+#include "server/watch/change_page.h"
+
+namespace quorate {
+namespace {
+
+using internal::v1::ChangesRequest;
+using internal::v1::ChangesResponse;
+using internal::v1::WatchCursor;
+
+// While it is polled, the replica shows so often that it is up to date; and has as long for it.
+constexpr Duration kProofInterval = std::chrono::seconds(2);
+constexpr Duration kKeysReadingMax = std::chrono::milliseconds(100);
+constexpr uint64_t kKeysInPageMax = 1024;
+
+GroupId GroupOfPoll(const ChangePoll& poll) { return GroupId(poll.request.group_id()); }
+
+// The answer that tells nothing, and moves nothing.
+ChangesResponse StayingAt(const ChangesRequest& request, bool more) {
+  ChangesResponse response = EndedAs(ChangesResponse::RESULT_SERVED);
+  *response.mutable_cursor() = request.cursor();
+  response.set_more(more);
+  return response;
+}
+
+}  // namespace
+
+ChangeServer::ChangeServer(Parts parts, const WatchLimits& limits)
+    : parts_(std::move(parts)), limits_(limits) {
+  parts_.feed->Listen([this, loop = parts_.loop] { loop.Post([this] { OnNews(); }); });
+}
+
+void ChangeServer::Serve(ChangesRequest request, absl::AnyInvocable<void(ChangesResponse)> reply) {
+  // Those that are served already are not crowded out by newcomers, whose polls outlast them.
+  const bool is_newcomer = request.manner() == ChangesRequest::MANNER_PROBE;
+  if (weight_ + WeightOf(request) > limits_.polls_max + (is_newcomer ? 0 : limits_.polls_max / 2)) {
+    reply(EndedAs(ChangesResponse::RESULT_NOT_SERVED, "too many watches wait at its replicas"));
+    return;
+  }
+  weight_ += WeightOf(request);
+  const MonotonicTime now = parts_.clock->Now();
+  const auto [partition, is_new] = partitions_.try_emplace(GroupId(request.group_id()));
+  if (is_new) {
+    parts_.feed->Want(partition->first);
+  }
+  ++partition->second.polls;
+  if (!std::exchange(ticking_, true)) {
+    parts_.loop.PostAt(now + kWatchTick, [this] { Tick(); });
+  }
+  Step(std::make_unique<ChangePoll>(ChangePoll{
+      .request = std::move(request), .reply = std::move(reply), .until = now + kWatchWait}));
+}
+
+void ChangeServer::Step(OwnedPoll poll) {
+  const std::optional<FeedHead> found = parts_.feed->HeadOf(GroupOfPoll(*poll));
+  const FeedHead head = found.value_or(FeedHead());
+  WatchCursor& cursor = *poll->request.mutable_cursor();
+  const bool from_now = cursor.phase() == WatchCursor::PHASE_NOW;
+  const bool begins = from_now || cursor.phase() == WatchCursor::PHASE_FIRST_PAGE;
+  const bool outdated = !found || head.era < std::max(poll->request.era(), cursor.era());
+  const bool behind = head.era == cursor.era() && head.stamp < cursor.stamp();
+  // Who fetches knows that it is behind. Others would take old changes for the newest.
+  const bool doubted = poll->request.manner() != ChangesRequest::MANNER_FETCH &&
+                       partitions_.at(GroupOfPoll(*poll)).doubted;
+  if (!poll->proven && (begins || outdated || behind || doubted)) {
+    AwaitProof(std::move(poll));
+  } else if (outdated) {
+    Refuse(std::move(poll), "its replica is of an earlier history of the partition");
+  } else if (begins) {
+    cursor.set_phase(from_now ? WatchCursor::PHASE_CHANGES : WatchCursor::PHASE_PAGES);
+    cursor.set_era(head.era);
+    cursor.set_stamp(head.stamp);
+    ChangesResponse begun = StayingAt(poll->request, /*more=*/!from_now);
+    Answer(std::move(poll), std::move(begun));
+  } else if (behind || head.era != cursor.era()) {
+    Answer(std::move(poll),
+           EndedAs(behind ? ChangesResponse::RESULT_AHEAD : ChangesResponse::RESULT_GAP));
+  } else if (cursor.phase() == WatchCursor::PHASE_PAGES) {
+    ReadKeys(std::move(poll));
+  } else {
+    ReadChanges(std::move(poll), head);
+  }
+}
+
+// ---- Proofs.
+
+void ChangeServer::AwaitProof(OwnedPoll poll) {
+  const GroupId group = GroupOfPoll(*poll);
+  Partition& partition = partitions_.at(group);
+  partition.to_prove.push_back(std::move(poll));
+  Prove(group, &partition);
+}
+
+void ChangeServer::Prove(GroupId group, Partition* partition) {
+  if (std::exchange(partition->asking, true)) {
+    return;
+  }
+  partition->proving = std::exchange(partition->to_prove, {});
+  parts_.reader->GetBounded(
+      group, "", Duration::zero(), {.deadline = parts_.clock->Now() + kProofInterval},
+      [this, loop = parts_.loop, group](const absl::StatusOr<ReplicaRead>& read) {
+        loop.Post([this, group, proof = read.status()] { OnProof(group, proof); });
+      });
+}
+
+void ChangeServer::OnProof(GroupId group, const absl::Status& proof) {
+  constexpr std::string_view kUnproven =
+      "its replica cannot show that it is up to date: it hears no leader, or is far behind";
+  const MonotonicTime now = parts_.clock->Now();
+  Partition& partition = partitions_.at(group);
+  std::vector<OwnedPoll> polls = std::exchange(partition.proving, {});
+  partition.asking = false;
+  partition.next_proof = proof.ok() ? now + kProofInterval : now;
+  const MonotonicTime since = partition.failing_since.value_or(now);
+  partition.failing_since = proof.ok() ? std::nullopt : std::optional(since);
+  partition.doubted = !proof.ok() && now - since >= kWatchPatience;
+  if (partition.doubted) {
+    for (OwnedPoll& poll : partition.waiting.TakeIf([](const ChangePoll&) { return true; })) {
+      polls.push_back(std::move(poll));
+    }
+  }
+  for (OwnedPoll& poll : polls) {
+    poll->proven = proof.ok();
+    proof.ok() ? Step(std::move(poll)) : Refuse(std::move(poll), kUnproven);
+  }
+  if (!partition.to_prove.empty()) {
+    Prove(group, &partition);
+  }
+}
+
+// ---- Reading.
+
+void ChangeServer::ReadKeys(OwnedPoll poll) {
+  const ChangesRequest& request = poll->request;
+  if (request.manner() != ChangesRequest::MANNER_FETCH) {
+    ChangesResponse unread = StayingAt(request, /*more=*/true);
+    Answer(std::move(poll), std::move(unread));
+    return;
+  }
+  PageQuery query{.begin = std::max(request.begin(), request.cursor().next_key()),
+                  .end = request.end(),
+                  .limit = kKeysInPageMax,
+                  .bytes_max = request.bytes_max(),
+                  .keys_only = request.keys_only(),
+                  .reading_max = kKeysReadingMax,
+                  .applied_from = 0,
+                  .tells_stamp = true};
+  const GroupId group = GroupOfPoll(*poll);
+  const CallTerms terms{.deadline = poll->until};
+  parts_.host->ReadPage(
+      group, std::move(query), terms,
+      [this, loop = parts_.loop, poll = std::move(poll)](absl::StatusOr<PageAnswer> keys) mutable {
+        loop.Post([this, poll = std::move(poll), keys = std::move(keys)]() mutable {
+          OnKeys(std::move(poll), std::move(keys));
+        });
+      });
+}
+
+void ChangeServer::OnKeys(OwnedPoll poll, absl::StatusOr<PageAnswer> keys) {
+  if (!keys.ok()) {
+    Refuse(std::move(poll), std::string(keys.status().message()));
+    return;
+  }
+  WatchCursor& cursor = *poll->request.mutable_cursor();
+  const FeedHead head = parts_.feed->HeadOf(GroupOfPoll(*poll)).value_or(FeedHead());
+  if (keys->era != cursor.era() || head.era != cursor.era() || keys->stamp < cursor.stamp()) {
+    Refuse(std::move(poll), "its replica was replaced");
+    return;
+  }
+  if (HasNoKeyYet(poll->request)) {
+    cursor.set_stamp(keys->stamp);
+  }
+  poll->keys = *std::move(keys);
+  ReadChanges(std::move(poll), head);
+}
+
+void ChangeServer::ReadChanges(OwnedPoll poll, const FeedHead& head) {
+  const ChangesRequest& request = poll->request;
+  const uint64_t after = request.cursor().stamp();
+  const std::optional<PageAnswer>& keys = poll->keys;
+  // The store is a moment ahead of the feed.
+  const uint64_t through = keys ? std::min(keys->stamp, head.stamp) : head.stamp;
+  ChangePage page(&request);
+  if (parts_.feed->Read(GroupOfPoll(*poll), head.era, after, through,
+                        [&page](const ChangeFeed::Row& row) { return page.Add(*row); })) {
+    ChangesResponse changes = std::move(page).Through(through);
+    OnChanges(std::move(poll), std::move(changes));
+  } else if (head.history_after.value_or(UINT64_MAX) > after) {
+    Answer(std::move(poll), EndedAs(ChangesResponse::RESULT_GAP));
+  } else if (request.manner() != ChangesRequest::MANNER_FETCH) {
+    ChangesResponse unread = StayingAt(request, /*more=*/true);
+    Answer(std::move(poll), std::move(unread));
+  } else {
+    history_reads_.push_back(
+        {.poll = std::move(poll), .replica = head.replica, .through_stamp = through});
+    ReadNextHistory();
+  }
+}
+
+void ChangeServer::ReadNextHistory() {
+  while (!reading_history_ && !history_reads_.empty()) {
+    HistoryRead read = std::move(history_reads_.front());
+    history_reads_.pop_front();
+    if (parts_.clock->Now() > read.poll->until) {
+      Refuse(std::move(read.poll), "its disk is busy");
+      continue;
+    }
+    reading_history_ = true;
+    parts_.background.Post(
+        [this, loop = parts_.loop, data = parts_.data, read = std::move(read)]() mutable {
+          ChangesResponse changes =
+              ReadHistory(*data, read.replica, read.poll->request, read.through_stamp);
+          loop.Post([this, poll = std::move(read.poll), changes = std::move(changes)]() mutable {
+            reading_history_ = false;
+            OnChanges(std::move(poll), std::move(changes));
+            ReadNextHistory();
+          });
+        });
+  }
+}
+
+void ChangeServer::OnChanges(OwnedPoll poll, ChangesResponse changes) {
+  const bool served = changes.result() == ChangesResponse::RESULT_SERVED;
+  if (std::optional<PageAnswer>& keys = poll->keys; served && keys) {
+    AddPresent(poll->request, *std::move(keys), &changes);
+  } else if (served && !changes.more() && changes.events().empty()) {
+    *poll->request.mutable_cursor() = changes.cursor();
+    if (poll->request.manner() == ChangesRequest::MANNER_WAIT) {
+      Partition& partition = partitions_.at(GroupOfPoll(*poll));
+      poll->proven = false;
+      partition.waiting.Add(std::move(poll));
+      return;
+    }
+    if (poll->request.manner() == ChangesRequest::MANNER_PROBE && !poll->proven) {
+      AwaitProof(std::move(poll));
+      return;
+    }
+  }
+  Answer(std::move(poll), std::move(changes));
+}
+
+// ---- Answers, and time.
+
+void ChangeServer::Answer(OwnedPoll poll, ChangesResponse response) {
+  Partition& partition = partitions_.at(GroupOfPoll(*poll));
+  --partition.polls;
+  partition.last_answer = parts_.clock->Now();
+  weight_ -= WeightOf(poll->request);
+  poll->reply(std::move(response));
+}
+
+void ChangeServer::Refuse(OwnedPoll poll, std::string_view why) {
+  Answer(std::move(poll), EndedAs(ChangesResponse::RESULT_NOT_SERVED, why));
+}
+
+void ChangeServer::OnNews() {
+  for (const GroupId group : parts_.feed->TakeNews()) {
+    if (const auto found = partitions_.find(group); found != partitions_.end()) {
+      for (OwnedPoll& poll : found->second.waiting.TakeConcerned(*parts_.feed, group)) {
+        Step(std::move(poll));
+      }
+    }
+  }
+}
+
+void ChangeServer::Tick() {
+  const MonotonicTime now = parts_.clock->Now();
+  for (auto each = partitions_.begin(); each != partitions_.end();) {
+    Partition& partition = each->second;
+    if (partition.polls == 0 && !partition.asking &&
+        now - partition.last_answer >= limits_.feed_lingers) {
+      parts_.feed->Drop(each->first);
+      each = partitions_.erase(each);
+      continue;
+    }
+    const bool in_use = !partition.waiting.empty() || now - partition.last_answer < kProofInterval;
+    if (in_use && now >= partition.next_proof) {
+      Prove(each->first, &partition);
+    }
+    for (OwnedPoll& poll :
+         partition.waiting.TakeIf([now](const ChangePoll& one) { return one.until <= now; })) {
+      ChangesResponse nothing = StayingAt(poll->request, /*more=*/false);
+      Answer(std::move(poll), std::move(nothing));
+    }
+    ++each;
+  }
+  ticking_ = !partitions_.empty();
+  if (ticking_) {
+    parts_.loop.PostAt(now + kWatchTick, [this] { Tick(); });
+  }
+}
+
+}  // namespace quorate

@@ -1,0 +1,48 @@
+#include "server/watch/replica_choice.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "server/watch/watch_loop.h"
+
+namespace quorate {
+
+NodeId ReplicaChoice::Next(const kv::v1::PartitionPlacement& placement, NodeId self,
+                           absl::FunctionRef<bool(NodeId)> seems_alive) const {
+  NodeId best;
+  int best_rank = 0;
+  for (const auto* replicas : {&placement.replicas(), &placement.coming()}) {
+    for (const kv::v1::ReplicaRef& replica : *replicas) {
+      const NodeId node(replica.node_id());
+      const int rank = node == last_ ? 3 : (node == self ? 2 : 1);
+      if (rank > best_rank && std::find(failed_.begin(), failed_.end(), node) == failed_.end() &&
+          seems_alive(node)) {
+        best = node;
+        best_rank = rank;
+      }
+    }
+  }
+  return best;
+}
+
+void ReplicaChoice::Failed(NodeId node, bool gap) {
+  failed_.push_back(node);
+  gaps_ += gap ? 1 : 0;
+  last_refused_ = last_refused_ || (node == last_ && !gap);
+}
+
+ReplicaChoice::Verdict ReplicaChoice::EndRound(raft::MonotonicTime now) {
+  const bool all_have_gaps = gaps_ == failed_.size();
+  const Duration patience =
+      std::exchange(last_refused_, false) ? 2 * kWatchPatience : kWatchPatience;
+  failed_.clear();
+  failing_since_ = failing_since_.value_or(now);
+  // Never stalled: that ends a stream, and the next one would begin to wait anew.
+  if (std::exchange(gaps_, 0) != 0) {
+    gap_since_ = gap_since_.value_or(now);
+    return all_have_gaps || now - *gap_since_ >= patience ? Verdict::kGap : Verdict::kAgain;
+  }
+  return now - *failing_since_ >= kWatchPatience ? Verdict::kStalled : Verdict::kAgain;
+}
+
+}  // namespace quorate

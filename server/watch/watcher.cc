@@ -1,0 +1,337 @@
+#include "server/watch/watcher.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "fmt/format.h"
+#include "proto/error_detail.h"
+#include "server/cluster/liveness.h"
+#include "server/cluster/state/replica_specs.h"
+#include "server/watch/change_page.h"
+
+namespace quorate {
+namespace {
+
+using internal::v1::ChangesRequest;
+using internal::v1::ChangesResponse;
+using internal::v1::WatchCursor;
+
+// Large polls of one watcher at a time; and partitions in the midst of their state, each of which
+// puts a key into the token.
+constexpr size_t kLanesAtOnce = 4;
+constexpr size_t kSmallAnswerBytes = size_t{4} << 10;
+// A poll or its answer was lost, or the other node has started again.
+constexpr Duration kPollTimeout = 2 * kWatchWait;
+constexpr Duration kUnreadLong = std::chrono::seconds(1);
+
+absl::Status WatchError(kv::v1::Reason reason, const std::string& message) {
+  return MakeError(reason, kv::v1::OUTCOME_NOT_DONE, message);
+}
+
+}  // namespace
+
+Watcher::Watcher(const WatcherContext* context, WatchPlan plan)
+    : context_(*context),
+      plan_(std::move(plan)),
+      lanes_(plan_.token.cursors.size()),
+      gap_(plan_.begins_with_gap) {
+  Begin();
+}
+
+size_t Watcher::weight() const { return lanes_.size() * WeightOf(plan_.poll); }
+
+void Watcher::Begin() {
+  unbegun_.clear();
+  idle_.clear();
+  behind_.clear();
+  paused_.clear();
+  paging_ = incomplete_ = stalled_ = 0;
+  for (size_t i = 0; i < lanes_.size(); ++i) {
+    lanes_[i] = {};
+    const WatchCursor::Phase phase = plan_.token.cursors[i].phase();
+    (phase == WatchCursor::PHASE_FIRST_PAGE ? unbegun_ : idle_).push_back(i);
+    incomplete_ += phase == WatchCursor::PHASE_CHANGES ? 0 : 1;
+  }
+}
+
+void Watcher::Next(Callback<kv::v1::WatchResponse> reply) {
+  context_.room->GiveBack(std::exchange(handed_bytes_, 0));
+  reply_ = std::move(reply);
+  Pump();
+}
+
+void Watcher::End(const absl::Status& why) {
+  ForgetPolls();
+  context_.room->GiveBack(std::exchange(handed_bytes_, 0) + std::exchange(outbox_bytes_, 0));
+  outbox_.Clear();
+  ended_ = why;
+  Deliver();
+}
+
+void Watcher::Schedule() {
+  if (reply_ && !std::exchange(scheduled_, true)) {
+    context_.loop.Post([self = shared_from_this()] {
+      self->scheduled_ = false;
+      self->Pump();
+    });
+  }
+}
+
+void Watcher::Pump() {
+  if (!reply_) {
+    return;
+  }
+  if (ended_.ok()) {
+    const auto view = context_.view->Served();
+    const kv::v1::Keyspace* const keyspace =
+        view.ok() ? (*view)->keyspace(plan_.keyspace) : nullptr;
+    if (!view.ok()) {
+      ended_ = view.status();
+    } else if (keyspace == nullptr || keyspace->keyspace_id() != plan_.token.keyspace_id) {
+      ended_ = WatchError(kv::v1::REASON_KEYSPACE_NOT_FOUND,
+                          fmt::format("the keyspace {} was dropped", plan_.keyspace));
+    } else {
+      if (!gap_) {
+        PollLanes(**view, *keyspace);
+      }
+      if (std::exchange(gap_, false)) {
+        Reset();
+      }
+    }
+  }
+  Deliver();
+}
+
+// ---- Asking.
+
+void Watcher::PollLanes(const ClusterView& view, const kv::v1::Keyspace& keyspace) {
+  for (; paging_ < kLanesAtOnce && !unbegun_.empty(); unbegun_.pop_front()) {
+    ++paging_;
+    lanes_[unbegun_.front()].paging = true;
+    idle_.push_back(unbegun_.front());
+  }
+  // Those that are answered at once come again behind these, for the next time.
+  for (size_t left = idle_.size(); left > 0; --left, idle_.pop_front()) {
+    Poll(view, keyspace, idle_.front());
+  }
+  for (size_t left = behind_.size();
+       left > 0 && fetching_ < kLanesAtOnce && outbox_bytes_ < kLanesAtOnce * context_.page_bytes;
+       --left, behind_.pop_front()) {
+    if (!Poll(view, keyspace, behind_.front())) {
+      behind_.push_back(behind_.front());
+    }
+  }
+}
+
+bool Watcher::Poll(const ClusterView& view, const kv::v1::Keyspace& keyspace, size_t lane) {
+  const kv::v1::PartitionPlacement& placement =
+      keyspace.partitions(static_cast<int>(plan_.first_partition + lane));
+  Lane& own = lanes_[lane];
+  const NodeId node = own.choice.Next(
+      placement, view.self(), [this](NodeId each) { return context_.liveness->SeemsAlive(each); });
+  if (node.IsZero()) {
+    EndRound(lane);
+    return true;
+  }
+  const bool fetches = own.manner == ChangesRequest::MANNER_FETCH;
+  if (fetches && !context_.room->BeginFetch(node)) {
+    if (!std::exchange(awaits_turn_, true)) {
+      context_.room->AwaitFetch(node, [weak = weak_from_this()] {
+        const std::shared_ptr<Watcher> self = weak.lock();
+        if (self != nullptr) {
+          self->awaits_turn_ = false;
+          self->Schedule();
+        }
+        return self != nullptr && self->scheduled_;
+      });
+    }
+    return false;
+  }
+  fetching_ += fetches ? 1 : 0;
+  ChangesRequest request = plan_.poll;
+  request.set_group_id(placement.group_id());
+  request.set_era(EraOf(keyspace, placement));
+  *request.mutable_cursor() = plan_.token.cursors[lane];
+  request.set_manner(own.manner);
+  request.set_bytes_max(static_cast<uint32_t>(
+      fetches ? context_.page_bytes
+              : std::min(kSmallAnswerBytes, context_.page_bytes / lanes_.size())));
+  own.asked = node;
+  own.asked_at = context_.clock->Now();
+  own.question = context_.line->Ask(node, std::move(request), [this, lane](ChangesResponse answer) {
+    OnAnswer(lane, std::move(answer));
+  });
+  return true;
+}
+
+void Watcher::EndRound(size_t lane) {
+  Lane& own = lanes_[lane];
+  const ReplicaChoice::Verdict verdict = own.choice.EndRound(context_.clock->Now());
+  gap_ = gap_ || verdict == ReplicaChoice::Verdict::kGap;
+  StopPaging(&own);  // the others need not wait for it
+  paused_.push_back(lane);
+  if (verdict != ReplicaChoice::Verdict::kStalled) {
+    return;
+  }
+  stalled_ += std::exchange(own.stalled, true) ? 0 : 1;
+  if (stalled_ == lanes_.size()) {
+    ended_ = WatchError(
+        kv::v1::REASON_TOO_STALE,
+        fmt::format("no replica serves the watch for this node ({}); go on at another node",
+                    last_refusal_.empty() ? "none is alive" : last_refusal_));
+  }
+}
+
+void Watcher::Queue(size_t lane, Manner manner) {
+  lanes_[lane].manner = manner;
+  (manner == ChangesRequest::MANNER_FETCH ? behind_ : idle_).push_back(lane);
+}
+
+NodeId Watcher::ClosePoll(Lane* lane) {
+  if (lane->manner == ChangesRequest::MANNER_FETCH) {
+    --fetching_;
+    context_.room->EndFetch(lane->asked);
+  }
+  return std::exchange(lane->asked, NodeId());
+}
+
+void Watcher::ForgetPolls() {
+  for (Lane& lane : lanes_) {
+    if (!lane.asked.IsZero()) {
+      context_.line->Forget(lane.question);
+      ClosePoll(&lane);
+    }
+  }
+}
+
+void Watcher::StopPaging(Lane* lane) {
+  if (std::exchange(lane->paging, false)) {
+    --paging_;
+    Schedule();
+  }
+}
+
+void Watcher::Tick(MonotonicTime now) {
+  for (size_t i = 0; i < lanes_.size(); ++i) {
+    Lane& lane = lanes_[i];
+    if (lane.asked.IsZero() || now - lane.asked_at <= kWatchTick) {
+      continue;
+    }
+    const bool timed_out = now - lane.asked_at > kPollTimeout;
+    if (timed_out || !context_.liveness->SeemsAlive(lane.asked)) {
+      // At once: a round of such polls is too long to keep quiet.
+      stalled_ += timed_out && !std::exchange(lane.stalled, true) ? 1 : 0;
+      context_.line->Forget(lane.question);
+      OnAnswer(i, EndedAs(ChangesResponse::RESULT_NOT_SERVED, "no answer"));
+    }
+  }
+  for (const size_t lane : std::exchange(paused_, {})) {
+    Queue(lane, lanes_[lane].manner);
+  }
+  if (!idle_.empty() || !behind_.empty() || now >= next_mark_) {
+    Schedule();
+  }
+}
+
+bool Watcher::IsLagging(MonotonicTime now) const {
+  return fetching_ != 0 || !behind_.empty() || stalled_ != 0 ||
+         (!reply_ && handed_bytes_ + outbox_bytes_ != 0 && now - handed_at_ > kUnreadLong);
+}
+
+// ---- Answers.
+
+void Watcher::OnAnswer(size_t lane, ChangesResponse answer) {
+  Lane& own = lanes_[lane];
+  const NodeId node = ClosePoll(&own);
+  if (answer.result() == ChangesResponse::RESULT_SERVED) {
+    own.choice.Served(node);
+    stalled_ -= std::exchange(own.stalled, false) ? 1 : 0;
+    Take(lane, std::move(answer));
+  } else if (answer.result() == ChangesResponse::RESULT_AHEAD) {
+    ended_ = InvalidField("resume_token",
+                          "is from the future: the partition has not got as far; begin the watch "
+                          "anew, without one");
+  } else {
+    const bool gap = answer.result() == ChangesResponse::RESULT_GAP;
+    last_refusal_ = fmt::format("node {}: {}", node.value(), gap ? "a gap" : answer.why());
+    own.choice.Failed(node, gap);
+    // In the midst of a state only a fetch finds out.
+    const bool pages = plan_.token.cursors[lane].phase() == WatchCursor::PHASE_PAGES;
+    Queue(lane, pages ? ChangesRequest::MANNER_FETCH : ChangesRequest::MANNER_PROBE);
+  }
+  Schedule();
+}
+
+void Watcher::Take(size_t lane, ChangesResponse answer) {
+  size_t bytes = 0;
+  for (const kv::v1::WatchEvent& event : answer.events()) {
+    bytes += BytesOf(event);
+  }
+  if (bytes != 0 && outbox_bytes_ >= kLanesAtOnce * context_.page_bytes) {
+    Queue(lane, ChangesRequest::MANNER_FETCH);
+    return;
+  }
+  if (bytes != 0 && !context_.room->Take(bytes, outbox_bytes_ + handed_bytes_)) {
+    paused_.push_back(lane);
+    return;
+  }
+  outbox_bytes_ += bytes;
+  for (kv::v1::WatchEvent& event : *answer.mutable_events()) {
+    event.set_partition(plan_.first_partition + static_cast<uint32_t>(lane));
+    *outbox_.add_events() = std::move(event);
+  }
+  WatchCursor& cursor = plan_.token.cursors[lane];
+  const bool was_complete = cursor.phase() == WatchCursor::PHASE_CHANGES;
+  cursor = std::move(*answer.mutable_cursor());
+  if (!was_complete && cursor.phase() == WatchCursor::PHASE_CHANGES) {
+    StopPaging(&lanes_[lane]);
+    if (--incomplete_ == 0 && !std::exchange(plan_.token.ready, true)) {
+      outbox_.add_events()->set_kind(kv::v1::WATCH_EVENT_KIND_READY);
+    }
+  }
+  Queue(lane, answer.more() ? ChangesRequest::MANNER_FETCH : ChangesRequest::MANNER_WAIT);
+}
+
+void Watcher::Reset() {
+  context_.resets->Add();
+  if (plan_.fail_on_gap) {
+    ended_ = WatchError(kv::v1::REASON_CHANGES_GONE,
+                        "changes that the watch has not told are not kept any more: begin anew, "
+                        "without a token; the keyspace's knob `changes` keeps them for longer");
+    return;
+  }
+  ForgetPolls();
+  plan_.token.cursors.assign(lanes_.size(), WatchCursor());
+  plan_.token.ready = false;
+  Begin();
+  outbox_.add_events()->set_kind(kv::v1::WATCH_EVENT_KIND_RESET);
+}
+
+void Watcher::Deliver() {
+  if (!reply_) {
+    return;
+  }
+  const MonotonicTime now = context_.clock->Now();
+  if (outbox_.events().empty() && !ended_.ok()) {
+    ForgetPolls();
+    std::exchange(reply_, nullptr)(ended_);
+    return;
+  }
+  if (outbox_.events().empty() && now < next_mark_) {
+    return;
+  }
+  kv::v1::WatchResponse message = std::exchange(outbox_, {});
+  message.set_resume_token(EncodeWatchToken(plan_.token));
+  for (size_t i = 0; stalled_ != 0 && i < lanes_.size(); ++i) {
+    if (lanes_[i].stalled) {
+      message.add_stalled_partitions(plan_.first_partition + static_cast<uint32_t>(i));
+    }
+  }
+  context_.events->Add(static_cast<uint64_t>(message.events_size()));
+  handed_bytes_ = std::exchange(outbox_bytes_, 0);
+  handed_at_ = now;
+  next_mark_ = now + kWatchWait;
+  std::exchange(reply_, nullptr)(std::move(message));
+}
+
+}  // namespace quorate

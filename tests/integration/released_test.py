@@ -1,0 +1,316 @@
+"""kvd, kvctl and a client program of the released commit (released.py) work beside today's, both ways, while a
+cluster is upgraded one node at a time; and today's kvd opens their data folders whole."""
+
+import copy
+import json
+import os
+import signal
+import subprocess
+import time
+
+import cluster
+import released
+from cluster import CONDITION_FALSE, DONE, NOT_FOUND, PATIENCE_S, REFUSED, ClusterTest, wait_until
+from flood import end_process
+from history import operations
+from journal import acknowledged, check_stored, outcomes
+
+OLD, NEW = "old", "new"
+QUORUM = ("--replication", "quorum")
+# Written by the old programs, and never again: name → replicas, and the rest of the policy. What has fewer replicas
+# than there are nodes can move, and no other node mends what has one.
+KEPT = {"single": (1, ()), "pair": (2, QUORUM), "orders": (3, ()),
+        "notes": (3, (*QUORUM, "--conflict", "siblings", "--on-partition", "sloppy"))}
+# Under load all the time: name → workload of history_load, and the policy.
+BUSY = {"raft": ("register", ()), "quorum": ("quorum", (*QUORUM, "--atomic"))}
+# Whose `kvctl load` writes keys there that nothing overwrites. It never pauses, so more of them slow all else.
+LOADER = {"raft": OLD, "quorum": NEW}
+RECORDS = 100
+HOUR_MS = 3_600_000
+
+
+def lines_of(*records):
+    return "".join(json.dumps(record) + "\n" for record in records).encode()
+
+
+def new_request_id():
+    return f"{os.urandom(16).hex()}-1-{time.time_ns() // 1000}"
+
+
+class ReleasedTest(ClusterTest):
+
+    def setUp(self):
+        try:
+            self.programs = {OLD: str(released.folder()), NEW: cluster.BIN}
+        except released.Missing as missing:
+            self.skipTest(f"missing capability: {missing}")
+        if not os.path.isdir(self.programs[OLD]):
+            # No capability is missing, so tools/check counts this as failed.
+            self.skipTest("the released programs are not built: tests/integration/released.py does that")
+        self.loads, self.stages = {}, []
+
+    def start_old_cluster(self, count):
+        self.cluster = self.new_cluster(count)
+        self.users = {version: copy.copy(self.cluster) for version in self.programs}
+        for version, user in self.users.items():
+            user.programs = self.programs[version]
+        for node in self.cluster.nodes:
+            node.programs = self.programs[OLD]
+        self.users[OLD].start_and_init()
+        wait_until(lambda: len(self.users[OLD].status()["meta_nodes"]) == count, PATIENCE_S, "all nodes vote")
+        self.ids = {node: each["id"] for each in self.users[OLD].status()["nodes"] for node in self.cluster.nodes
+                    if node.address == each["address"]}
+
+    def kvctl(self, version, *words, code=DONE, **options):
+        """For what may be done twice."""
+        result = self.users[version].kvctl_again(*words, **options)
+        self.assertEqual(result.code, code, f"{version} kvctl {words}: {result}")
+        return result
+
+    def scan(self, version, keyspace):
+        """With versions and siblings."""
+        return [json.loads(line) for line in self.kvctl(version, "scan", keyspace, output="jsonl").output.splitlines()]
+
+    def write_what_is_kept(self):
+        records = lines_of(*({"key": f"key-{n:03}", "value": f"{n}," * n} for n in range(RECORDS)))
+        for name, (replicas, policy) in KEPT.items():
+            self.users[OLD].create_keyspace(name, "--partitions", "2", *policy,
+                                            replicas=min(replicas, len(self.cluster.nodes)))
+            self.kvctl(OLD, "import", name, "-", stdin=records)
+            self.kvctl(OLD, "del", name, "key-007")
+            self.kvctl(OLD, "put", name, "key-008", "-", stdin=bytes(range(256)) * 100)
+        self.kept = {name: self.scan(OLD, name) for name in KEPT}
+        self.assertEqual({len(records) for records in self.kept.values()}, {RECORDS - 1})
+        self.assertTrue(any(record.get("siblings") for record in self.kept["notes"]))
+
+    def assert_kept(self, versions=(OLD, NEW)):
+        for version in versions:
+            for name, records in self.kept.items():
+                self.assertTrue(self.scan(version, name) == records, f"{name} has changed for {version} kvctl")
+
+    def restart(self, node, version, killed=False):
+        if killed:
+            node.kill()
+        else:
+            self.assertEqual(node.stop()[0], 0)
+        node.programs = self.programs[version]
+        node.start()
+        node.wait_ready()
+
+    def nodes_of(self, version):
+        return [node for node in self.cluster.nodes if node.programs == self.programs[version]]
+
+    def begin(self, name, command):
+        self.loads[name] = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+        self.addCleanup(end_process, self.loads[name])
+        return self.loads[name]
+
+    def end(self, name):
+        self.loads[name].send_signal(signal.SIGINT)
+        output, errors = self.loads[name].communicate(timeout=PATIENCE_S)
+        self.assertEqual(self.loads[name].returncode, 0, f"{name}: {errors.decode()}")
+        return json.loads(output[output.index(b"{"):])
+
+    def path(self, *words):
+        return os.path.join(self.cluster.folder, "-".join(words))
+
+    def begin_loads(self):
+        """Old and new client programs use the same keys, and what they saw is judged as one history."""
+        addresses = ",".join(node.address for node in self.cluster.nodes)
+        for name, (workload, policy) in BUSY.items():
+            self.users[OLD].create_keyspace(name, "--partitions", "2", *policy)
+            for version, role in ((NEW, ("--with", self.path("history", name, OLD))), (OLD, ("--guest", "1:old"))):
+                load = self.begin(("history", name, version), [
+                    os.path.join(self.programs[version], "history_load"), addresses, name,
+                    self.path("history", name, version), "1", "--workload", workload, "--users", "2", *role])
+                self.assertEqual(load.stdout.readline(), b"ready\n")
+            self.begin(("journal", name), self.users[LOADER[name]].kvctl_command(
+                "load", name, "--clients", "1", "--seconds", "3600", "--journal", self.path("journal", name)))
+
+    def end_loads(self):
+        for name in BUSY:
+            print(name, self.end(("journal", name)), flush=True)
+        for name in BUSY:
+            self.end(("history", name, OLD))
+            counts = self.end(("history", name, NEW))
+            print(name, counts["checkers"], flush=True)
+            self.assertIn("counter" if name == "raft" else "register", counts["checkers"])
+            done = [(begin.get("client") == OLD, begin["time"]) for begin, end
+                    in operations(self.path("history", name, NEW)) if end and end["type"] == "ok"]
+            for stage, begun, ended in self.stages:
+                self.assertEqual({old for old, when in done if begun < when < ended}, {False, True},
+                                 f"{name}, {stage}: one of the client programs got nothing done")
+            check_stored(self, outcomes(self.path("journal", name)), self.users[NEW].export(name))
+
+    def stage(self, name):
+        """With the nodes as they are now, old and new programs all get their work done."""
+        begun = time.monotonic_ns()
+        journals = [self.path("journal", name) for name in BUSY]
+        wait_until(lambda: all(map(os.path.exists, journals)), PATIENCE_S, "the loads have begun")
+        goals = {journal: acknowledged(journal) + 20 for journal in journals}
+        for writer, reader in ((OLD, NEW), (NEW, OLD)):
+            self.use(f"{{{name}, {writer}}}", writer, reader)
+        self.assert_kept([OLD if len(self.nodes_of(NEW)) > 1 else NEW])
+        for key, load in self.loads.items():
+            self.assertIsNone(load.poll(), f"{name}: {key} has ended")
+        wait_until(lambda: all(acknowledged(journal) >= goal for journal, goal in goals.items()), PATIENCE_S,
+                   f"{name}: all loads go on")
+        self.stages.append((name, begun, time.monotonic_ns()))
+        print(f"{name}: {(time.monotonic_ns() - begun) / 1e9:.1f} s", flush=True)
+
+    def use(self, key, writer, reader):
+        """Versions and request ids of one kvctl are good for the other."""
+        for name in BUSY:
+            self.kvctl(writer, "put", name, key, "first")
+            self.assertEqual(self.kvctl(reader, "get", name, key).json()["value"], "first")
+        swap = ("put", "raft", key, "2", "--if-version", self.kvctl(writer, "get", "raft", key).json()["version"])
+        self.kvctl(reader, *swap, "--request-id", new_request_id())
+        self.kvctl(writer, *swap, code=CONDITION_FALSE)
+        batch = ("batch", "raft", "-", "--atomic", "--request-id", new_request_id())
+        steps = lines_of({"op": "increment", "key": key, "delta": 3}, {"op": "del", "key": key + "none"})
+        for version in (writer, reader):
+            self.assertEqual(self.kvctl(version, *batch, stdin=steps).json()["results"][0]["value"], 5)
+        self.kvctl(writer, "del", "quorum", key)
+        self.kvctl(reader, "get", "quorum", key, code=NOT_FOUND)
+        wait_until(lambda: all(node["ready"] for node in self.users[reader].status()["nodes"]), PATIENCE_S,
+                   f"{reader} kvctl sees all nodes ready")
+
+    def let_lead(self, version):
+        """The meta group is led by the only version that is left when the one node of the other stops."""
+        other, = self.nodes_of(OLD if version == NEW else NEW)
+        if self.users[NEW].status()["meta_leader"] == self.ids[other]:
+            self.restart(other, OLD if version == NEW else NEW)
+
+    def holders(self, version, keyspace, partition=0):
+        return [each["node"] for each in
+                self.kvctl(version, "partition", "describe", keyspace, str(partition)).json()["replicas"]]
+
+    def move(self, version, keyspace, source, target):
+        self.kvctl(version, "partition", "move", keyspace, "0", "--from", str(source), "--to", str(target), "--wait")
+        wait_until(lambda: source not in self.holders(version, keyspace), PATIENCE_S, f"{keyspace} has moved")
+
+    def change(self, name):
+        """Each kvctl makes a keyspace. Replicas go to each node in turn, so from old to new ones and back."""
+        print(f"{name}: node {self.users[NEW].status()['meta_leader']} leads the meta group; new are "
+              f"{[self.ids[node] for node in self.nodes_of(NEW)]}", flush=True)
+        for version, other, policy in ((OLD, NEW, ()), (NEW, OLD, QUORUM)):
+            self.users[version].create_keyspace(f"{name}-{version}", "--partitions", "1", *policy)
+            self.kvctl(other, "put", f"{name}-{version}", "key", "value")
+            self.kept[f"{name}-{version}"] = self.scan(version, f"{name}-{version}")
+        ids = sorted(self.ids.values())
+        for version in (OLD, NEW, OLD):
+            source, = self.holders(version, "single")
+            self.move(version, "single", source, ids[(ids.index(source) + 1) % len(ids)])
+        for version in (NEW, OLD):
+            # The lone node of its version leaves or comes.
+            lone = self.ids[min(self.nodes_of(OLD), self.nodes_of(NEW), key=len)[0]]
+            holders = self.holders(version, "pair")
+            target, = set(ids) - set(holders)
+            self.move(version, "pair", lone if lone in holders else holders[0], target)
+
+    def assert_replicas_equal(self, keyspace):
+        def are_equal():
+            partitions = self.kvctl(NEW, "partition", "list", keyspace, "--checksum").json()["partitions"]
+            self.assertEqual([each for p in partitions for each in p["replicas"] if each["fault"]], [])
+            sums = [{each["checksum"] for each in partition["replicas"]} for partition in partitions]
+            return all(len(each) == 1 and None not in each for each in sums)
+        wait_until(are_equal, PATIENCE_S, f"the replicas of {keyspace} are equal")
+
+    def wait_for_level(self):
+        """Until nodes use what only the new version knows: from the first change after all have said so."""
+        wait_until(lambda: all(node["feature_level"] > released.FEATURE_LEVEL for node in
+                               self.users[NEW].status()["nodes"]),
+                   PATIENCE_S, "all nodes have said what they know")
+        self.users[OLD].create_keyspace("upgraded", "--partitions", "1")
+
+    def assert_expiry_is_refused(self, name):
+        """An old node would store for ever what it was given with a ttl. In the keyspaces that change() has made."""
+        raft, quorum = f"{name}-{OLD}", f"{name}-{NEW}"
+        for node in self.cluster.nodes:
+            # The client goes on to the leader, whichever node it begins with.
+            self.kvctl(NEW, "partition", "transfer-leader", raft, "0", "--to", str(self.ids[node]))
+            for words in (("put", raft, "brief", "value"), ("put", quorum, "brief", "value"), ("touch", raft, "key"),
+                          ("keyspace", "create", "brief"), ("keyspace", "alter", raft)):
+                refused = self.kvctl(NEW, *words, "--ttl", "1h", endpoints=[node], code=REFUSED)
+                error = json.loads(refused.errors)["error"]
+                self.assertEqual((error["outcome"], error["reason"]), ("not-done", "not-available-yet"), refused)
+        for keyspace in (raft, quorum):
+            self.assertEqual(self.scan(NEW, keyspace), self.kept[keyspace])
+        self.assertEqual(self.time_left(raft, "key"), 0)
+        self.kvctl(NEW, "keyspace", "describe", "brief", code=NOT_FOUND)
+        self.assertNotIn("ttl_ms", self.kvctl(NEW, "keyspace", "describe", raft).json())
+
+    def time_left(self, keyspace, key):
+        return self.kvctl(NEW, "get", keyspace, key, "--ttl").json()["ttl_ms"]
+
+    def assert_expiry_works(self):
+        """Also for the old kvctl, which knows nothing of it."""
+        for name, policy in (("brief", ()), ("brief-quorum", QUORUM)):
+            self.users[NEW].create_keyspace(name, "--partitions", "1", "--ttl", "2d", *policy)
+            self.kvctl(OLD, "keyspace", "alter", name, "--value-bytes-max", "4096", "--wait")
+            described = self.kvctl(NEW, "keyspace", "describe", name).json()
+            self.assertEqual(described["ttl_ms"], 48 * HOUR_MS)
+            self.kvctl(OLD, "put", name, "old", "1")
+            self.kvctl(NEW, "put", name, "new", "2", "--ttl", "2h")
+            self.assertAlmostEqual(self.time_left(name, "old"), 48 * HOUR_MS, delta=HOUR_MS)
+            self.assertAlmostEqual(self.time_left(name, "new"), 2 * HOUR_MS, delta=HOUR_MS)
+            self.assertEqual(self.kvctl(OLD, "get", name, "new").json()["value"], "2")
+            self.assertEqual(self.users[OLD].export(name), {"new": "2", "old": "1"})
+        self.kvctl(NEW, "touch", "brief", "new", "--ttl", "1ms")
+        wait_until(lambda: self.users[OLD].export("brief") == {"old": "1"}, PATIENCE_S, "what was touched has gone")
+
+    def test_a_cluster_is_upgraded_under_load(self):
+        self.start_old_cluster(3)
+        first, second, third = self.cluster.nodes
+        self.write_what_is_kept()
+        self.begin_loads()
+        self.stage("all old")
+        self.restart(first, NEW)
+        self.let_lead(OLD)
+        self.change("one-new")
+        self.assert_expiry_is_refused("one-new")
+        self.stage("one new")
+        self.restart(second, NEW, killed=True)
+        self.let_lead(NEW)
+        self.change("two-new")
+        self.assert_expiry_is_refused("two-new")
+        self.stage("two new")
+        self.restart(first, OLD)
+        self.stage("one put back")
+        self.restart(first, NEW)
+        self.restart(third, NEW)
+        self.wait_for_level()
+        self.stage("all new")
+        self.end_loads()
+        self.assert_expiry_works()
+        for keyspace in ("orders", "raft"):
+            self.assert_replicas_equal(keyspace)
+
+    def test_the_folder_of_a_killed_node_opens_whole_and_does_not_go_back(self):
+        """With no other node that could make up for anything."""
+        self.start_old_cluster(1)
+        node, = self.cluster.nodes
+        self.write_what_is_kept()
+        # Some of it in sorted files, and the rest in write-ahead logs.
+        self.restart(node, OLD)
+        count = ("incr", "orders", "count", "--by", "5", "--request-id", new_request_id())
+        self.kvctl(OLD, *count)
+        self.kept["orders"] = self.scan(OLD, "orders")
+        self.restart(node, NEW, killed=True)
+        self.assertEqual(self.kvctl(NEW, *count).json()["value"], 5, "the request id is remembered")
+        self.assert_kept()
+
+        self.wait_for_level()
+        node.stop()
+        node.programs = self.programs[OLD]
+        refused = node.run_to_end()
+        self.assertGreater(refused.code, 0, refused)
+        self.assertIn("start a newer version", refused.output + refused.errors)
+        node.programs = self.programs[NEW]
+        node.start()
+        node.wait_ready()
+        self.assert_kept()
+
+
+if __name__ == "__main__":
+    cluster.main()

@@ -1,0 +1,238 @@
+#include "tools/kvctl/data_line.h"
+
+#include <cstdint>
+#include <limits>
+#include <string>
+#include <vector>
+
+#include "tools/kvctl/keyspace_line.h"
+
+namespace quorate::kvctl {
+namespace {
+
+void AddRepeatFlags(CLI::App* command, DataFlags& flags) {
+  command->add_option("--request-id", flags.request_id,
+                      "repeats a write of unknown outcome, as printed then");
+  command->add_flag("--receipt", flags.receipt, "say how it was served");
+}
+
+// Those that need the key to exist.
+void AddConditionFlags(CLI::App* command, DataFlags& flags) {
+  command->add_flag("--if-present", flags.if_present, "only when the key exists");
+  OptionalText(command, "--if-value", flags.if_value,
+               "only when the key has this value: text, @FILE, - for standard input")
+      ->type_name("VALUE");
+  command->add_option("--if-version", flags.if_version,
+                      "only when the key has this version (32 hexadecimal digits)");
+}
+
+void AddWriteFlags(CLI::App* command, DataFlags& flags, bool is_put) {
+  if (is_put) {
+    command->add_flag("--if-absent", flags.if_absent, "only when the key does not exist");
+  }
+  AddConditionFlags(command, flags);
+  command->add_option("--replaces", flags.context,
+                      "quorum keyspaces: what was read, as the context that get printed");
+  AddRepeatFlags(command, flags);
+}
+
+void AddSessionFlag(CLI::App* command, DataFlags& flags) {
+  command
+      ->add_option("--session-file", flags.session_file,
+                   "keeps what was seen; reads with the same file never go back behind it")
+      ->type_name("FILE");
+}
+
+void AddPromiseFlags(CLI::App* command, DataFlags& flags, CommandLine& line) {
+  AddSessionFlag(command, flags);
+  OneOf(line,
+        command->add_option("--quorum", flags.quorum,
+                            "quorum keyspaces: more owners than the keyspace asks for"),
+        QuorumNames());
+}
+
+template <class Flags>
+void AddReadFlags(CLI::App* command, Flags& flags, CommandLine& line) {
+  OneOf(
+      line,
+      command->add_option("--read", flags.read, "whose copy may answer, instead of the keyspace's"),
+      ReadModeNames());
+  command
+      ->add_option("--staleness-bound", flags.staleness_bound,
+                   "with --read bounded: how old the answer may be, such as 500ms")
+      ->type_name("TIME");
+}
+
+void AddKeyCommands(CLI::App& app, CommandLine& line) {
+  DataFlags& flags = line.data;
+  CLI::App* put = Command(app, line, "put", "Writes a value: text, @FILE, or - (standard input)",
+                          [&flags](Context& context) { return RunPut(context, flags); });
+  CLI::App* get = Command(app, line, "get", "Prints a key's value",
+                          [&flags](Context& context) { return RunGet(context, flags); });
+  CLI::App* del = Command(app, line, "del", "Removes a key",
+                          [&flags](Context& context) { return RunDelete(context, flags); });
+  CLI::App* incr = Command(app, line, "incr", "Adds to the number that a key holds; absent is 0",
+                           [&flags](Context& context) { return RunIncrement(context, flags); });
+  CLI::App* touch = Command(app, line, "touch", "Sets when a key expires; value and version stay",
+                            [&flags](Context& context) { return RunTouch(context, flags); });
+  for (CLI::App* command : {put, get, del, incr, touch}) {
+    command->add_option("KEYSPACE", flags.keyspace)->required();
+    command->add_option("KEY", flags.key)->required();
+  }
+  put->add_option("VALUE", flags.value, "text, @FILE, - for standard input")->required();
+  TtlOption(put, flags.ttl, "it expires after this time, such as 30m or 7d; else the keyspace's");
+  AddWriteFlags(put, flags, /*is_put=*/true);
+  NotFromEnvironment(line, get->add_flag("--ttl", flags.show_ttl,
+                                         "print the time left instead; in JSON and CSV both"));
+  AddReadFlags(get, flags, line);
+  get->add_flag("--receipt", flags.receipt, "say how it was served");
+  for (CLI::App* command : {put, get, del}) {
+    AddPromiseFlags(command, flags, line);
+  }
+  AddWriteFlags(del, flags, /*is_put=*/false);
+  incr->add_option("--by", flags.delta, "what to add, perhaps negative")->default_str("1");
+  TtlOption(incr, flags.ttl, "only where this creates the key: it expires after this time");
+  AddRepeatFlags(incr, flags);
+  TtlOption(touch, flags.ttl, "it expires this time from now, such as 30m; else the keyspace's");
+  AddConditionFlags(touch, flags);
+  AddRepeatFlags(touch, flags);
+  AddSessionFlag(touch, flags);
+}
+
+void AddBatchCommand(CLI::App& app, CommandLine& line) {
+  BatchFlags& flags = line.batch;
+  CLI::App* batch = Command(app, line, "batch",
+                            "Many reads, writes and checks in one request, from lines of JSON",
+                            [&line](Context& context) { return RunBatch(context, line.batch); });
+  batch->add_option("KEYSPACE", flags.keyspace)->required();
+  batch->add_option("FILE", flags.file, "or - for standard input")->required();
+  batch->add_flag("--atomic", flags.atomic, "all or nothing; all keys have one hash tag");
+  batch->add_option("--request-id", flags.request_id,
+                    "repeats an atomic batch of unknown outcome, as printed then");
+  batch->add_flag("--receipt", flags.receipt, "say how each was served");
+}
+
+void AddScanFlags(CLI::App* command, ScanFlags& flags, CommandLine& line) {
+  command->add_option("KEYSPACE", flags.keyspace)->required();
+  auto* prefix = command->add_option("--prefix", flags.prefix, "only keys with this prefix");
+  command->add_option("--begin", flags.begin, "first key")->excludes(prefix);
+  command->add_option("--end", flags.end, "first key no longer wanted")->excludes(prefix);
+  AddReadFlags(command, flags, line);
+}
+
+void AddBulkCommands(CLI::App& app, CommandLine& line) {
+  CLI::App* scan = Command(app, line, "scan", "Prints keys and values in key order",
+                           [&line](Context& context) { return RunScan(context, line.scan); });
+  AddScanFlags(scan, line.scan, line);
+  scan->add_option("--limit", line.scan.limit, "most entries");
+  scan->add_flag("--keys-only", line.scan.keys_only, "leave values out");
+  NotFromEnvironment(line, scan->add_flag("--ttl", line.scan.show_ttl, "also the time left"));
+  scan->add_option("--routing-key", line.scan.routing_key, "only keys of this hash tag");
+  scan->add_flag("--receipt", line.scan.receipt, "say how each page was served");
+  CLI::App* import =
+      Command(app, line, "import", "Writes records from lines of JSON: {\"key\":…,\"value\":…}",
+              [&line](Context& context) { return RunImport(context, line.import); });
+  import->add_option("KEYSPACE", line.import.keyspace)->required();
+  import->add_option("FILE", line.import.file, "or - for standard input")->required();
+  import->add_option("--inflight", line.import.inflight, "puts on their way at once")
+      ->check(CLI::Range(1, 65536))
+      ->capture_default_str();
+  CLI::App* export_command =
+      Command(app, line, "export", "Prints records as lines of JSON, in key order",
+              [&line](Context& context) { return RunExport(context, line.scan); });
+  AddScanFlags(export_command, line.scan, line);
+  LoadFlags& load = line.load;
+  CLI::App* command =
+      Command(app, line, "load", "Writes unique keys for a while and counts what became of them",
+              [&line](Context& context) { return RunLoad(context, line.load); });
+  command->add_option("KEYSPACE", load.keyspace)->required();
+  command->add_option("--prefix", load.prefix, "of the keys")->capture_default_str();
+  command->add_option("--seconds", load.seconds, "how long")
+      ->check(CLI::PositiveNumber)
+      ->capture_default_str();
+  command->add_option("--clients", load.clients, "writers, one write at a time each")
+      ->check(CLI::Range(1, 65536))
+      ->capture_default_str();
+  command->add_option("--value-bytes", load.value_bytes, "size of each value")
+      ->check(CLI::Range(0, 16 << 20))
+      ->capture_default_str();
+  command->add_option("--journal", load.journal, "file for one line of JSON a write");
+}
+
+// For help and completion only: TakeProgram keeps what stands behind -- from the parser.
+CLI::Option* AddProgram(CLI::App* command, const std::string& help) {
+  return command
+      ->add_option_function<std::vector<std::string>>(
+          "PROGRAM",
+          [](const std::vector<std::string>& words) {
+            throw CLI::ConversionError("'" + words.front() +
+                                       "' is an argument too many; a command goes behind --");
+          },
+          help)
+      ->expected(1, 256);
+}
+
+void AddWatchCommand(CLI::App& app, CommandLine& line) {
+  WatchFlags& flags = line.watch;
+  CLI::App* watch =
+      Command(app, line, "watch", "Prints what keys hold, then each change, as lines of JSON",
+              [&flags](Context& context) { return RunWatch(context, flags); });
+  watch->add_option("KEYSPACE", flags.keyspace)->required();
+  auto* key = OptionalText(watch, "KEY", flags.key, "only this key");
+  AddProgram(watch,
+             "behind --: run for each event but ready instead, with KVCTL_EVENT_KIND, _KEY and "
+             "_VERSION set and the value as its input; one that fails ends the watch");
+  auto* prefix = watch->add_option("--prefix", flags.prefix, "only keys with this prefix");
+  auto* begin = watch->add_option("--begin", flags.begin, "first key")->excludes(prefix);
+  auto* end = watch->add_option("--end", flags.end, "first key no longer wanted")->excludes(prefix);
+  auto* tag = watch->add_option("--routing-key", flags.routing_key, "only keys of this hash tag");
+  key->excludes(prefix, begin, end, tag);
+  watch->add_flag("--from-now", flags.from_now, "begin without what the keys hold");
+  watch->add_flag("--keys-only", flags.keys_only, "leave values out");
+  watch->add_flag("--fail-on-gap", flags.fail_on_gap, "end with an error instead of a reset");
+  watch
+      ->add_option("--resume-file", flags.resume_file,
+                   "keeps how far it has come, and goes on there; events may come twice")
+      ->type_name("FILE");
+  NotFromEnvironment(line, watch->add_option("--count", flags.count, "end after so many keys"))
+      ->type_name("N")
+      ->check(CLI::Range(int64_t{1}, std::numeric_limits<int64_t>::max()).description(""));
+  watch->add_flag("--until-ready", flags.until_ready, "end once what the keys hold is told");
+}
+
+void AddLockCommand(CLI::App& app, CommandLine& line) {
+  LockFlags& flags = line.lock;
+  CLI::App* lock = Command(app, line, "lock", "Runs a command while it holds a lock",
+                           [&flags](Context& context) { return RunLock(context, flags); });
+  lock->add_option("KEYSPACE", flags.keyspace)->required();
+  lock->add_option("NAME", flags.name, "the lock's key")->required();
+  AddProgram(lock,
+             "behind --: run with KVCTL_LOCK_KEY, _TOKEN and _PREFIX set, and stopped if the lock "
+             "may be lost; its exit code is kvctl's")
+      ->required();
+  NotFromEnvironment(line, lock->add_option("--ttl", flags.ttl,
+                                            "how long the lock outlasts a holder that has died"))
+      ->type_name("TIME")
+      ->capture_default_str();
+  auto* wait = OptionalText(lock, "--wait", flags.wait, "give up after this time; else never");
+  NotFromEnvironment(line, wait)->type_name("TIME");
+  NotFromEnvironment(line, lock->add_flag("--no-wait", flags.no_wait, "try once"))->excludes(wait);
+  OptionalText(lock, "--value", flags.value, "who holds it, as others are told; else HOST:PID")
+      ->type_name("VALUE");
+  lock->add_option("--kill-after", flags.kill_after,
+                   "from SIGTERM to SIGKILL, when the command is stopped")
+      ->type_name("TIME")
+      ->capture_default_str();
+}
+
+}  // namespace
+
+void AddDataCommands(CLI::App& app, CommandLine& line) {
+  AddKeyCommands(app, line);
+  AddBatchCommand(app, line);
+  AddBulkCommands(app, line);
+  AddWatchCommand(app, line);
+  AddLockCommand(app, line);
+}
+
+}  // namespace quorate::kvctl

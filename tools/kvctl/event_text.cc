@@ -1,0 +1,42 @@
+#include "tools/kvctl/event_text.h"
+
+#include "nlohmann/json.hpp"
+#include "tools/kvctl/child_process.h"
+#include "tools/kvctl/record.h"
+
+namespace quorate::kvctl {
+
+bool IsOfAKey(const client::WatchEvent& event) {
+  using Kind = client::WatchEvent::Kind;
+  return event.kind != Kind::kReady && event.kind != Kind::kReset;
+}
+
+std::string EventLine(const client::WatchEvent& event, EventStyle style) {
+  using Kind = client::WatchEvent::Kind;
+  nlohmann::ordered_json json;
+  json["kind"] = client::PrintedText(event.kind);
+  if (IsOfAKey(event)) {
+    SetBytes(json, "key", event.key, style.base64);
+    if (!style.keys_only && (event.kind == Kind::kPut || event.kind == Kind::kPresent)) {
+      SetBytes(json, "value", event.value, style.base64);
+    }
+    json["version"] = event.version.ToHex();
+    json["partition"] = event.partition;
+  }
+  if (event.kind == Kind::kPresent) {
+    json["as_of"] = event.as_of.ToHex();
+  }
+  return json.dump() + "\n";
+}
+
+std::map<std::string, std::string> EventVariables(const client::WatchEvent& event) {
+  std::map<std::string, std::string> variables;
+  variables["KVCTL_EVENT_KIND"] = client::PrintedText(event.kind);
+  if (IsOfAKey(event)) {
+    SetBytesVariable("KVCTL_EVENT_KEY", event.key, &variables);
+    variables["KVCTL_EVENT_VERSION"] = event.version.ToHex();
+  }
+  return variables;
+}
+
+}  // namespace quorate::kvctl
