@@ -6,7 +6,9 @@ The examples are built against the installed library, by CMake and by pkg-config
 cluster of the installed programs. Everything lies in build/install-test/.
 """
 
+import concurrent.futures
 import contextlib
+import difflib
 import os
 import re
 import shutil
@@ -17,6 +19,24 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)
 PLACE = os.path.join(ROOT, "build", "install-test")
 PREFIX = os.path.join(PLACE, "prefix")
 COMPILER = "clang++-19"
+# What each program of examples/cookbook prints, however slow the machine and however often it has run.
+COOKBOOK = {
+    "cart": ["siblings: yes", "siblings after saving: no", "in the cart: milk", "in the cart: pears"],
+    "configuration": ["settings: {shop}db=alpha {shop}port=5432", "settings: {shop}db=beta {shop}port=6432",
+                      "settings: {shop}db=beta"],
+    "feature_flags": ["25 %: on for 252 of 1000 users", "100 %: on for 1000 of 1000 users",
+                      "0 %: on for 0 of 1000 users"],
+    "job_queue": ["anna takes order-17, delivery 1", "ben takes order-17, delivery 2: send the receipt",
+                  "anna finishes late: condition-false", "ben finishes: done", "the job afterwards: key-not-found"],
+    "leader_election": ["anna writes: done", "ben tries: condition-false, anna leads", "leader: ben",
+                        "ben writes: done", "anna wakes and writes: not-done, condition-false", "report: by ben",
+                        "leader after ben resigns: key-not-found"],
+    "leaderboard": ["cleo 200", "anna 120", "dan 30"],
+    "rate_limiter": ["allowed: 5 of 20", "counted: 20, until the window ends", "allowed in the next window: 5 of 20"],
+    "session_store": ["visit: anna", "prolonged: yes", "after logout: key-not-found", "after idling: key-not-found"],
+    "unique_ids": ["a server handed out 250 ids"] * 4 + ["different ones: 1000"],
+    "web_cache": ["overtaken: 200 apples cost 3"] + ["then: 200 apples cost 4"] * 3 + ["the origin was asked 2 times"],
+}
 
 sys.path.insert(0, os.path.join(ROOT, "tests", "integration"))
 import cluster  # noqa: E402
@@ -74,13 +94,13 @@ def check_headers(jobs):
         f"-fsyntax-only -x c++ -I'{include}' -", input="\n".join(sorted(headers)) + "\n")
 
 
-def build_by_cmake(example):
+def build_by_cmake(example, jobs, *options):
     say(f"examples/{example} by CMake")
     build = os.path.join(PLACE, example)
     run("cmake", "-S", os.path.join(ROOT, "examples", example), "-B", build, "-G", "Ninja",
         f"-DCMAKE_PREFIX_PATH={PREFIX}", f"-DCMAKE_CXX_COMPILER={COMPILER}",
-        "-DCMAKE_CXX_FLAGS=-Wall -Wextra -Werror", stdout=subprocess.DEVNULL)
-    run("cmake", "--build", build)
+        "-DCMAKE_CXX_FLAGS=-Wall -Wextra -Werror", *options, stdout=subprocess.DEVNULL)
+    run("cmake", "--build", build, "-j", jobs)
     return os.path.join(build, example)
 
 
@@ -94,9 +114,9 @@ def build_by_pkg_config(example):
     return program
 
 
-def check_hello(programs):
+def check_hello(programs, folder=os.path.join(PREFIX, "bin")):
     say("hello, in a cluster of the installed programs")
-    cluster.BIN = os.path.join(PREFIX, "bin")
+    cluster.BIN = folder
     with contextlib.closing(cluster.Cluster(nodes=1)) as one:
         one.start_and_init()
         one.create_keyspace("visits")
@@ -112,17 +132,61 @@ def check_hello(programs):
                 fail(f"{program} printed {lines}")
 
 
+def check_cookbook_is_listed() -> None:
+    say("each program of the cookbook is run here, and named by its page")
+    there = {name.removesuffix(".cc") for name in os.listdir(os.path.join(ROOT, "examples", "cookbook"))
+             if name.endswith(".cc")}
+    with open(os.path.join(ROOT, "docs", "cookbook.md"), encoding="utf-8") as page:
+        named = set(re.findall(r"examples/cookbook/(\w+)\.cc", page.read()))
+    for where, names in (("COOKBOOK", set(COOKBOOK)), ("docs/cookbook.md", named)):
+        if names != there:
+            fail(f"examples/cookbook and {where} differ in {sorted(names ^ there)}")
+
+
+def fault_of_recipe(name: str, address: str) -> str:
+    """Empty if there is none. The second run finds the keyspace, and what the first has left in it."""
+    for which in ("first", "second"):
+        try:
+            done = subprocess.run([os.path.join(PLACE, "cookbook", name), address], capture_output=True, text=True,
+                                  timeout=cluster.PATIENCE_S, check=False)
+        except subprocess.TimeoutExpired:
+            return f"{name}, {which} run: no end within {cluster.PATIENCE_S} s"
+        difference = list(difflib.unified_diff(COOKBOOK[name], done.stdout.splitlines(), "expected", "printed",
+                                               lineterm=""))
+        if done.returncode != 0 or difference:
+            return "\n".join([f"{name}, {which} run: exit code {done.returncode}", *difference, done.stderr])
+    return ""
+
+
+def check_cookbook(jobs: str) -> None:
+    say("the cookbook, in a cluster of the installed programs")
+    cluster.BIN = os.path.join(PREFIX, "bin")
+    # Three nodes, since what people copy must not create keyspaces of one replica.
+    with contextlib.closing(cluster.Cluster(nodes=3)) as three:
+        three.start_and_init()
+        with concurrent.futures.ThreadPoolExecutor(int(jobs)) as pool:
+            found = pool.map(lambda name: fault_of_recipe(name, three.nodes[0].address), COOKBOOK)
+            faults = [fault for fault in found if fault]
+        if faults:
+            three.show_logs()
+            fail("\n".join(faults))
+    print(f"{len(COOKBOOK)} programs printed what they should, twice", flush=True)
+
+
 def main(arguments):
     build, jobs = arguments
+    check_cookbook_is_listed()
     install(build)
     check_no_path_of_ours()
     check_headers(jobs)
-    by_cmake = build_by_cmake("hello")
-    unit_test = build_by_cmake("unit_test")
+    by_cmake = build_by_cmake("hello", jobs)
+    unit_test = build_by_cmake("unit_test", jobs)
+    build_by_cmake("cookbook", jobs, "-DCMAKE_EXE_LINKER_FLAGS=-fuse-ld=mold")
     # Their requests have time limits: what was written must not stand before their fsyncs.
     subprocess.run(["timeout", "120", "sync", "-f", PLACE], check=False)
     run(unit_test)
     check_hello([by_cmake, by_cmake, build_by_pkg_config("hello")])
+    check_cookbook(jobs)
     say("all well")
 
 
