@@ -8,6 +8,7 @@ import shutil
 
 import base_image
 import shell
+import unpacked
 
 STORE = os.path.join("build", "container")
 
@@ -23,7 +24,8 @@ cgroup_manager = "cgroupfs"
 events_logger = "file"
 lock_type = "file"
 tmp_dir = "{run}/tmp"
-[network]
+{engine}[network]
+network_backend = "netavark"
 network_config_dir = "{run}/networks"
 """
 _STORAGE_CONF = """\
@@ -90,17 +92,21 @@ class Docker(Engine):
 class Podman(Engine):
     """Images and containers in build/container/, so that nothing is shared with the user's."""
 
-    # The OCI format has no health check; chroot needs the least of the machine.
-    build_flags = ("--format", "docker", "--isolation", "chroot")
-
-    def __init__(self):
+    def __init__(self, installed):
+        self.policy_flags = () if installed else unpacked.POLICY_FLAGS
+        # The OCI format has no health check; chroot needs the least of the machine.
+        self.build_flags = ("--format", "docker", "--isolation", "chroot", "--pull-never", *self.policy_flags)
+        self._engine_conf = "" if installed else unpacked.ENGINE_CONF
         store = os.path.abspath(STORE)
         # Short, because sockets in it have paths of at most 107 characters; the same in each run,
         # so that what a killed run left behind is found.
         self._run = "/tmp/quorate-container-" + hashlib.sha256(store.encode()).hexdigest()[:8]
         self._store = store
-        super().__init__("podman", ["podman-compose"], {
+        super().__init__("podman", ["podman-compose"] if installed else unpacked.COMPOSE, {
             **os.environ,
+            "PATH": os.environ["PATH"] if installed else unpacked.PATH + os.pathsep + os.environ["PATH"],
+            # tools/setup brings iptables; the package of nftables has a service.
+            "NETAVARK_FW": "iptables",
             "CONTAINERS_CONF": os.path.join(store, "containers.conf"),
             "CONTAINERS_STORAGE_CONF": os.path.join(store, "storage.conf"),
         })
@@ -108,10 +114,14 @@ class Podman(Engine):
     def prepare(self):
         for folder in ("root", "tmp", "networks"):
             os.makedirs(os.path.join(self._run, folder), exist_ok=True)
-        places = {"run": self._run, "store": self._store}
+        places = {"run": self._run, "store": self._store, "engine": self._engine_conf}
         for name, text in (("containers", _CONTAINERS_CONF), ("storage", _STORAGE_CONF)):
             with open(os.path.join(self._store, name + ".conf"), "w", encoding="utf-8") as out:
                 out.write(text.format(**places))
+        try:
+            self.run("info")
+        except shell.Failure as failure:
+            raise shell.CannotRun(f"podman does not work here: {failure}") from failure
         self.remove_all(folder=False)
         base_image.provide(self)
 
@@ -129,8 +139,9 @@ class Podman(Engine):
         if folder:
             shutil.rmtree(self._run, ignore_errors=True)
             # What podman knows of containers refers to the folder that is gone. Images are kept.
-            with contextlib.suppress(FileNotFoundError):
-                os.remove(os.path.join(self._store, "storage", "libpod", "bolt_state.db"))
+            for state in ("libpod/bolt_state.db", "db.sql"):
+                with contextlib.suppress(FileNotFoundError):
+                    os.remove(os.path.join(self._store, "storage", state))
 
     def forget_images(self):
         self.remove_all(folder=False)
@@ -148,14 +159,14 @@ def find():
         if _works("docker", "compose", "version"):
             return Docker()
         raise shell.CannotRun("docker is here, but not its compose plugin")
-    if not shutil.which("podman"):
-        raise shell.CannotRun("neither a docker daemon nor podman is here")
-    missing = [tool for tool in ("podman-compose", "runc") if not shutil.which(tool)]
-    if missing:
-        raise shell.CannotRun(f"podman is here, but not {' and '.join(missing)}")
     if os.geteuid() != 0:
-        raise shell.CannotRun("podman's part of this test needs root")
-    return Podman()
+        raise shell.CannotRun("no docker daemon is here, and podman's part of this test needs root")
+    if not _works("unshare", "--mount", "--net", "true"):
+        raise shell.CannotRun("this machine allows no mount and network namespaces")
+    installed = all(shutil.which(tool) for tool in ("podman", "podman-compose", "runc"))
+    if not installed:
+        unpacked.provide()
+    return Podman(installed)
 
 
 def try_out(engine):

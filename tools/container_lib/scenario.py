@@ -8,6 +8,7 @@ import time
 import urllib.error
 import urllib.request
 
+import base_image
 import engine as engines
 import prometheus
 import shell
@@ -51,7 +52,7 @@ def _get(port, path):
 
 # What apt says where the machine has no network: nothing is wrong with the image then.
 _NO_NETWORK = ("Temporary failure resolving", "Could not connect to", "Connection timed out",
-               "Network is unreachable")
+               "Network is unreachable", "Failed to fetch")
 
 
 def _build_image(engine, full):
@@ -66,14 +67,15 @@ def _build_image(engine, full):
 def _build(engine, full):
     started = time.monotonic()
     if full:
-        engine.build(_TAG, seconds=_FULL_BUILD_SECONDS)
+        engine.build(_TAG, "--build-arg", f"DEBIAN={base_image.SUITE}", seconds=_FULL_BUILD_SECONDS)
     else:
         for name in ("kvd", "kvctl"):
             if not os.path.exists(os.path.join(_BUILD, "bin", name)):
                 raise shell.Failure(f"{_BUILD} holds no {name}; build it, or use --full")
         context = os.path.join(engines.STORE, "context")
         shell.run(["deploy/container/stage", _BUILD, os.path.join(context, "stage")])
-        engine.build(_TAG, "--build-context", f"build={context}", seconds=_BUILD_SECONDS)
+        engine.build(_TAG, "--build-context", f"build={context}", "--build-arg", f"DEBIAN={base_image.SUITE}",
+                     seconds=_BUILD_SECONDS)
     print(f"  image built in {time.monotonic() - started:.0f} s", flush=True)
 
 
