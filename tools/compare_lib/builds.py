@@ -19,6 +19,14 @@ def commit_of(name: str) -> str:
     return found.stdout.strip()
 
 
+def programs_in(folder: str) -> str:
+    """The folder, which has them all."""
+    for program in PROGRAMS:
+        if not os.access(os.path.join(folder, program), os.X_OK):
+            raise CompareError(f"there is no {program} in {folder}; it needs {', '.join(PROGRAMS)}")
+    return folder
+
+
 def unpack(commit: str, folder: str) -> None:
     """Puts the commit's files into a new folder; an interrupted call leaves none."""
     os.makedirs(os.path.dirname(folder), exist_ok=True)

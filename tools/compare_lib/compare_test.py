@@ -9,6 +9,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 
 import builds  # noqa: E402
 import figures  # noqa: E402
+import main  # noqa: E402
 import servers  # noqa: E402
 import tables  # noqa: E402
 
@@ -36,6 +37,55 @@ class PlanTest(unittest.TestCase):
         firsts = [next(each[4] for each in plan if each[0] == number and each[3] == "get")
                   for number in range(3)]
         self.assertEqual(firsts, ["quorate", "echo", "etcd"])
+
+    def test_an_operation_that_no_series_has_is_left_out(self):
+        self.assertEqual(figures.plan(1, [1], [100], [("no-ttl", ("put",))]),
+                         [(0, 100, 1, "put", "no-ttl")])
+
+    def test_series_are_chosen_by_name_with_their_like_of_before(self):
+        series = [*SERIES, ("quorate" + figures.BEFORE, ("get",))]
+        self.assertEqual(main.chosen(series, None), series)
+        self.assertEqual(main.chosen(series, ["quorate"]), [series[0], series[3]])
+        with self.assertRaisesRegex(servers.CompareError, "no 'passed'.*quorate, echo, etcd$"):
+            main.chosen(series, ["passed"])
+
+
+class ExpiryTest(unittest.TestCase):
+
+    def test_its_series_differ_by_the_ttl_alone(self):
+        without, _ = main.way_of("no-ttl", 7, 1)
+        self.assertEqual(main.way_of("ttl-1h", 7, 1), ([*without, "--ttl", "3600s"], 0))
+        self.assertEqual(main.way_of("ttl-1s", 7, 1)[0], [*without, "--ttl", "1s"])
+
+    def test_removal_runs_in_all_the_counted_time_and_in_no_other_run(self):
+        way, pause = main.way_of("ttl-1s", 7, 0.5)
+        self.assertGreater(float(way[way.index("--warm-up") + 1]), 1.1)
+        self.assertGreater(pause, 1.1)
+
+    def test_each_ttl_is_compared_with_none(self):
+        runs = [run("no-ttl", "put", 0, 100), run("ttl-1h", "put", 0, 90), run("ttl-1s", "put", 0, 50)]
+        self.assertEqual([(name, spreads["rate"].median) for name, _, _, spreads in
+                          figures.ratios(runs)],
+                         [("put ttl-1h ÷ no-ttl", 0.9), ("put ttl-1s ÷ no-ttl", 0.5)])
+
+
+class WatchingTest(unittest.TestCase):
+
+    def test_its_series_differ_by_keyspace_and_watchers_alone(self):
+        series = main.watching_series(main.parse(["--changes", "--watchers", "100"]))
+        self.assertEqual([(name, main.keyspace_of(name)) for name, _ in series],
+                         [("changes-off", "changes-off"), ("changes-1h", "changes-1h"),
+                          ("own-100", "watched"), ("all-100", "watched")])
+        without, _ = main.way_of("changes-off", 7, 1)
+        self.assertEqual(main.way_of("changes-1h", 7, 1), (without, 0))
+        self.assertEqual(main.way_of("own-100", 7, 1)[0], [*without, "--watchers", "100", "--watch", "own"])
+        self.assertEqual(main.watching_series(main.parse([])), [])
+
+    def test_each_is_compared_with_the_keyspace_that_keeps_nothing(self):
+        runs = [run("changes-off", "put", 0, 100), run("changes-1h", "put", 0, 90),
+                {**run("all-7", "put", 0, 50), "watchers": 7}]
+        self.assertEqual([(name, spreads["rate"].median) for name, _, _, spreads in figures.ratios(runs)],
+                         [("put changes-1h ÷ changes-off", 0.9), ("put all-7 ÷ changes-off", 0.5)])
 
 
 class RatioTest(unittest.TestCase):
@@ -89,6 +139,11 @@ class AgainstTest(unittest.TestCase):
     def test_who_names_no_commit_is_told_so(self):
         with self.assertRaisesRegex(servers.CompareError, "no commit 'nonsense'"):
             builds.commit_of("nonsense")
+
+    def test_a_folder_without_the_programs_is_told(self):
+        with tempfile.TemporaryDirectory() as folder:
+            with self.assertRaisesRegex(servers.CompareError, "no kvd in"):
+                builds.programs_in(folder)
 
 
 class TableTest(unittest.TestCase):

@@ -16,8 +16,12 @@ RATIOS = (
     ("put fsync ÷ buffered", ("quorate", "put"), ("buffered", "put")),
     # With --modes.
     *((f"{operation} {mode} ÷ raft", (mode, operation), ("quorate", operation))
-      for mode in ("any", "one", "quorum", "atomic") for operation in ("get", "put")
+      for mode in ("passed", "any", "one", "quorum", "atomic") for operation in ("get", "put")
       if (mode, operation) != ("any", "put")),
+    # With --expiry.
+    *((f"put {name} ÷ no-ttl", (name, "put"), ("no-ttl", "put")) for name in ("ttl-1h", "ttl-1s")),
+    # With --changes.
+    ("put changes-1h ÷ changes-off", ("changes-1h", "put"), ("changes-off", "put")),
     # With --against.
     *((f"{operation} {name} ÷ before", (name, operation), (name + BEFORE, operation))
       for name in ("quorate", "pipeline", "spread") for operation in ("get", "put")),
@@ -62,7 +66,10 @@ def ratios(runs):
     runs that were next to each other in time, and then the median of these ratios."""
     cells = by_cell(runs)
     found = []
-    for name, above, below in RATIOS:
+    # With --watchers.
+    watched = dict.fromkeys(run["series"] for run in runs if "watchers" in run)
+    more = [(f"put {name} ÷ changes-off", (name, "put"), ("changes-off", "put")) for name in watched]
+    for name, above, below in (*RATIOS, *more):
         for (series, operation, value_bytes, clients), group in cells.items():
             other = cells.get((*below, value_bytes, clients))
             if (series, operation) != above or other is None:
@@ -87,7 +94,7 @@ def plan(rounds, clients, value_bytes, series):
             for count in clients:
                 for operation in ("get", "put"):
                     names = [name for name, operations in series if operation in operations]
-                    turn = number % len(names)
+                    turn = number % max(len(names), 1)
                     runs.extend((number, size, count, operation, name)
                                 for name in names[turn:] + names[:turn])
     return runs

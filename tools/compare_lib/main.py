@@ -18,6 +18,13 @@ from servers import CompareError
 
 BINARIES = os.path.join("build", "release", "bin")
 KEYS = 10_000
+# So many that nearly every put is of a key that is not there.
+NEW_KEYS = 10_000_000
+# After a put with the short ttl, until its record is gone.
+REMOVAL_SECONDS = 1.2
+
+# A name, and the operations that are measured of it.
+Series = tuple[str, tuple[str, ...]]
 
 
 def parse(arguments):
@@ -39,6 +46,16 @@ def parse(arguments):
                         help="instead of other servers: keyspaces with other promises")
     others.add_argument("--against", metavar="COMMIT",
                         help="instead of other servers: this tree as it was at that commit")
+    others.add_argument("--against-programs", metavar="FOLDER",
+                        help="the same with the kvd, kvctl and kvbench that are in this folder")
+    parser.add_argument("--expiry", action="store_true",
+                        help="instead of other servers: puts with a ttl; goes with --against")
+    parser.add_argument("--changes", action="store_true",
+                        help="instead of other servers: puts to a keyspace that keeps its changes")
+    parser.add_argument("--watchers", type=numbers, default=[], metavar="N,…",
+                        help="instead of other servers: puts that so many watch; goes with --changes")
+    parser.add_argument("--series", type=lambda text: text.split(","), metavar="NAME,…",
+                        help="only these of what would be measured")
     parser.add_argument("--json", default=os.path.join("build", "compare", "figures.json"))
     parser.add_argument("--no-build", action="store_true")
     options = parser.parse_args(arguments)
@@ -47,6 +64,10 @@ def parse(arguments):
     options.value_bytes = options.value_bytes or ([100] if options.quick else [100, 1024])
     if options.rounds < 1 or options.seconds <= 0:
         parser.error("--rounds and --seconds must be above 0")
+    if options.modes and options.expiry:
+        parser.error("--modes and --expiry are two comparisons; run one after the other")
+    if watching_series(options) and (options.modes or options.expiry or options.against or options.against_programs):
+        parser.error("--changes and --watchers go with no other comparison")
     return options
 
 
@@ -66,13 +87,61 @@ def output_of(command):
     return told.stdout.strip().split("\n")[0]
 
 
+def chosen(series: list[Series], names: list[str] | None) -> list[Series]:
+    """Those that --series names, each with its like of an earlier build."""
+    known = list(dict.fromkeys(name.removesuffix(figures.BEFORE) for name, _ in series))
+    for name in names or ():
+        if name not in known:
+            raise CompareError(f"--series: no '{name}' in this comparison; it has {', '.join(known)}")
+    return [each for each in series if not names or each[0].removesuffix(figures.BEFORE) in names]
+
+
+def watching_series(options: argparse.Namespace) -> list[Series]:
+    """Those of --changes and --watchers: in `all-N` each of N watches all keys, in `own-N` one."""
+    names = ["changes-1h"] if options.changes else []
+    names += [f"{what}-{count}" for count in options.watchers for what in ("own", "all")]
+    return [(name, ("put",)) for name in ("changes-off", *names)] if names else []
+
+
+def watchers_of(series: str) -> list[str]:
+    """kvbench's options for them."""
+    what, _, count = series.partition("-")
+    return ["--watchers", count, "--watch", what] if what in ("own", "all") else []
+
+
+def keyspace_of(series: str) -> str:
+    """Some series are the keyspace `quorate`, asked another way."""
+    name = series.removesuffix(figures.BEFORE)
+    if watchers_of(name):
+        return "watched"
+    return "quorate" if name in ("pipeline", "passed") else name
+
+
+def way_of(series: str, seed: int, seconds: float) -> tuple[list[str], float]:
+    """How a series is run: kvbench's options, and the seconds to wait after it."""
+    name = series.removesuffix(figures.BEFORE)
+    if keyspace_of(name) in servers.WATCHING:
+        return ["--pipeline", "--keys", str(KEYS), "--warm-up", str(seconds / 4), *watchers_of(name)], 0
+    if name not in servers.TTLS:
+        way = [f"--{name}"] if name in ("pipeline", "passed") else []
+        return [*way, "--keys", str(KEYS), "--warm-up", str(seconds / 4)], 0
+    # Few keys would be written anew before they are due. Removal is under way when the counting
+    # begins, and over when the next run does.
+    ttl = servers.TTLS[name]
+    way = ["--pipeline", "--keys", str(NEW_KEYS), "--seed", str(seed), "--warm-up",
+           str(max(seconds / 4, REMOVAL_SECONDS))]
+    if ttl is None:
+        return way, 0
+    return [*way, "--ttl", f"{ttl}s"], REMOVAL_SECONDS if ttl < REMOVAL_SECONDS else 0
+
+
 class Comparison:
     """All servers, and the runs against them."""
 
     def __init__(self, options, folder):
         self._options = options
-        self.quorate = servers.Quorate(folder, BINARIES, servers.MODES if options.modes else ())
-        self.before = self.echo = self.etcd = None
+        self._runs = 0
+        self.quorate = self.before = self.expiring = self.echo = self.etcd = None
         self.versions = {"quorate": output_of([os.path.join(BINARIES, "kvd"), "--version"]),
                          "commit": output_of(["git", "describe", "--always", "--dirty"])}
         if options.against:
@@ -80,7 +149,20 @@ class Comparison:
             programs = builds.build(commit, os.path.join("build", "compare", "commits"))
             self.before = servers.Quorate(os.path.join(folder, "before"), programs)
             self.versions["before"] = commit[:12]
-        if options.modes or options.against:
+        if options.against_programs:
+            programs = builds.programs_in(options.against_programs)
+            self.before = servers.Quorate(os.path.join(folder, "before"), programs)
+            self.versions["before"] = programs
+        if options.expiry:
+            # Nodes of their own: what these series store must not weigh on one side of --against.
+            self.expiring = servers.Quorate(os.path.join(folder, "expiry"), BINARIES, servers.TTLS)
+        if watching_series(options):
+            used = dict.fromkeys(keyspace_of(name) for name, _ in watching_series(options))
+            self.quorate = servers.Quorate(folder, BINARIES, used)
+            return
+        if self.before or not options.expiry:
+            self.quorate = servers.Quorate(folder, BINARIES, servers.MODES if options.modes else ())
+        if options.modes or self.before or self.expiring:
             return
         self.echo = servers.Echo(folder, BINARIES)
         program = servers.etcd_program(os.path.join("build", "etcd"))
@@ -89,16 +171,27 @@ class Comparison:
             self.versions["etcd"] = servers.etcd_version(program)
 
     def all(self):
-        return [each for each in (self.quorate, self.before, self.etcd, self.echo) if each]
+        return [each for each in (self.quorate, self.before, self.expiring, self.etcd, self.echo)
+                if each]
 
     def series(self):
         """[(name, operations)] in the order of a round."""
+        return chosen(self._all_series(), self._options.series)
+
+    def _all_series(self) -> list[Series]:
+        if watching := watching_series(self._options):
+            return watching
         if self._options.modes:
-            return [("quorate", ("get", "put")),
+            return [("quorate", ("get", "put")), ("passed", ("get", "put")),
                     *((mode, ("get",) if mode == "any" else ("get", "put")) for mode in servers.MODES)]
+        found: list[Series] = []
         if self.before:
-            return [(name + of, ("get", "put")) for name in ("quorate", "pipeline", "spread")
-                    for of in ("", figures.BEFORE)]
+            names = ("pipeline",) if self.expiring else ("quorate", "pipeline", "spread")
+            found += [(name + of, ("get", "put")) for name in names for of in ("", figures.BEFORE)]
+        if self.expiring:
+            found += [(name, ("put",)) for name in servers.TTLS]
+        if found:
+            return found
         found = [("quorate", ("get", "put")), ("pipeline", ("get", "put")), ("echo", ("get",))]
         if self.etcd:
             found.append(("etcd", ("get", "put")))
@@ -107,18 +200,21 @@ class Comparison:
             found.append(("buffered", ("put",)))
         return found
 
-    def _kvbench(self, command, series, value_bytes, *more):
-        group = {"echo": self.echo, "etcd": self.etcd}.get(series, self.quorate)
-        target = series if series in ("echo", "etcd") else "quorate"
-        binaries = BINARIES
+    def _servers_of(self, series: str) -> servers.Servers:
         if series.endswith(figures.BEFORE):
-            series, group = series.removesuffix(figures.BEFORE), self.before
-            binaries = group.binaries  # its client is measured with it
-        if series == "pipeline":  # the same keyspace, asked another way
-            series, more = "quorate", (*more, "--pipeline")
+            return self.before
+        if series in servers.TTLS:
+            return self.expiring
+        return {"echo": self.echo, "etcd": self.etcd}.get(series, self.quorate)
+
+    def _kvbench(self, command, series, value_bytes, *more):
+        group = self._servers_of(series)
+        target = series if series in ("echo", "etcd") else "quorate"
+        # An earlier build's client is measured with it.
+        binaries = self.before.binaries if group is self.before else BINARIES
         words = [os.path.join(binaries, "kvbench"), command, "--target", target, "--endpoints",
-                 ",".join(group.endpoints), "--keys", str(KEYS), "--value-bytes",
-                 str(value_bytes), "--output", "json", "--keyspace", series, *more]
+                 ",".join(group.endpoints), "--value-bytes", str(value_bytes), "--output", "json",
+                 "--keyspace", keyspace_of(series), *more]
         if command == "run":
             words += ["--server-pids", ",".join(map(str, group.pids))]
         limit = 120 + 4 * self._options.seconds
@@ -129,15 +225,18 @@ class Comparison:
 
     def load(self, value_bytes):
         """Reads find values of the size that is measured."""
-        for name, operations in self.series():
-            if name.removesuffix(figures.BEFORE) not in ("pipeline", "echo"):
-                self._kvbench("load", name, value_bytes)
+        stores = {(self._servers_of(name), keyspace_of(name)): name for name, _ in self.series()
+                  if name != "echo" and name not in servers.TTLS}
+        for name in stores.values():
+            self._kvbench("load", name, value_bytes, "--keys", str(KEYS))
 
     def run(self, number, value_bytes, clients, operation, series):
         seconds = self._options.seconds
+        self._runs += 1
+        way, pause = way_of(series, self._runs, seconds)
         found = self._kvbench("run", series, value_bytes, "--operation", operation, "--clients",
-                              str(clients), "--seconds", str(seconds), "--warm-up",
-                              str(seconds / 4))
+                              str(clients), "--seconds", str(seconds), *way)
+        time.sleep(pause)
         return {"series": series, "round": number, **found}
 
 
@@ -173,6 +272,8 @@ def report(comparison, options, about, runs):
     print(f"{options.rounds} rounds of {options.seconds:g} s; median (lowest–highest)\n")
     print(tables.ratios(runs))
     print(tables.absolute(runs))
+    if options.watchers:
+        print(tables.watchers(runs))
     if comparison.etcd and not comparison.quorate.has_buffered:
         print("put fsync ÷ buffered: this server has no keyspaces without fsync")
     print(f"every figure: {options.json}")

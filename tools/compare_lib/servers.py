@@ -80,6 +80,11 @@ MODES = {
     "quorum": ("--replication", "quorum"),
     "atomic": ("--replication", "quorum", "--atomic"),
 }
+# Keyspaces like `quorate`, by the ttl in seconds of what is put into them.
+TTLS = {"no-ttl": None, "ttl-1h": 3600, "ttl-1s": 1}
+# Keyspaces like `quorate` for --changes and --watchers. Only `watched` has watchers: what they leave
+# behind must not weigh on the others.
+WATCHING = {"changes-off": (), "changes-1h": ("--changes", "1h"), "watched": ()}
 
 
 class Quorate(Servers):
@@ -111,8 +116,9 @@ class Quorate(Servers):
         self.has_buffered = self._create("buffered", *one, "--durability",
                                          "buffered").returncode == 0
         for mode in self._modes:
-            if self._create(mode, *one, *MODES[mode]).returncode != 0:
-                raise CompareError(f"kvctl keyspace create {mode}")
+            # Some knobs are refused until all nodes have told their level.
+            knobs = (*one, *{**MODES, **WATCHING}.get(mode, ()))
+            self._wait(lambda: self._create(mode, *knobs).returncode == 0, f"kvctl keyspace create {mode}")
 
     def _kvctl(self, *words, endpoints=None):
         return subprocess.run([os.path.join(self.binaries, "kvctl"), "--endpoints",

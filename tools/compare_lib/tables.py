@@ -41,6 +41,20 @@ def absolute(runs):
                             for cell, spreads in figures.absolute(runs)])
 
 
+def watchers(runs: list[dict]) -> str:
+    """Of the runs that had some; the memory is that of all servers together."""
+    columns = {"events a second": lambda run: run["event_rate"],
+               "p50 µs": lambda run: run["event_p50_us"], "p99 µs": lambda run: run["event_p99_us"],
+               "early %": lambda run: 100 * run["events_early"] / max(run["events"], 1),
+               "resets": lambda run: run["resets"],
+               "MiB to begin": lambda run: run["server_memory_growth_bytes"] / (1 << 20),
+               "MiB at the end": lambda run: run["server_memory_bytes"] / (1 << 20)}
+    cells = figures.by_cell([run for run in runs if "watchers" in run])
+    return _markdown(["watchers", "of", "bytes", "clients", *columns],
+                     [[*cell, *(_spread(figures.Spread([of(run) for run in group])) for of in columns.values())]
+                      for cell, group in cells.items()])
+
+
 def ratios(runs):
     head = ["ratio", "of", "bytes", "clients", *(label for _, label in figures.MEASURES)]
     rows = []
