@@ -31,6 +31,16 @@ std::optional<std::string_view> RoutingKeyOfPrefix(std::string_view prefix, Rout
   return prefix.substr(open + 1, close - open - 1);
 }
 
+std::string PrefixEnd(std::string prefix) {
+  while (!prefix.empty() && static_cast<uint8_t>(prefix.back()) == 0xff) {
+    prefix.pop_back();
+  }
+  if (!prefix.empty()) {
+    ++prefix.back();
+  }
+  return prefix;
+}
+
 std::string_view RoutingKey(std::string_view key, RoutingRule rule) {
   return RoutingKeyOfPrefix(key, rule).value_or(key);
 }

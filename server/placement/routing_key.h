@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 
 namespace quorate {
@@ -24,6 +25,9 @@ enum class RoutingRule : uint8_t {
 // hold a complete, non-empty tag.
 [[nodiscard]] std::optional<std::string_view> RoutingKeyOfPrefix(std::string_view prefix,
                                                                  RoutingRule rule);
+
+// First key behind all keys with this prefix; empty: there is none.
+[[nodiscard]] std::string PrefixEnd(std::string prefix);
 
 // XXH3, 64 bits, seed 0.
 [[nodiscard]] uint64_t RoutingHash(std::string_view routing_key);

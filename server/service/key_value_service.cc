@@ -7,6 +7,7 @@
 #include "proto/error_detail.h"
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/cluster/state/replica_specs.h"
+#include "server/placement/routing_key.h"
 #include "server/service/admission.h"
 #include "server/service/batch_result.h"
 #include "server/service/known_fields.h"
@@ -14,7 +15,6 @@
 #include "server/service/scan_token.h"
 #include "server/service/validate.h"
 #include "server/storage/version.h"
-#include "server/watch/watch_plan.h"
 
 namespace quorate {
 namespace {
@@ -110,20 +110,11 @@ absl::StatusOr<NodeKeyValueService::Admitted> NodeKeyValueService::Admit(
     return view.status();
   }
   admitted.view = *std::move(view);
-  if (absl::Status status = RequireCluster(*admitted.view, header); !status.ok()) {
-    return status;
-  }
-  if (absl::Status status = RequireLevel(*admitted.view, header); !status.ok()) {
-    return status;
-  }
-  const auto keyspace = RequireKeyspace(*admitted.view, header.keyspace());
+  const auto keyspace = KeyspaceOfRequest(*admitted.view, call, action, header);
   if (!keyspace.ok()) {
     return keyspace.status();
   }
   admitted.keyspace = *keyspace;
-  if (absl::Status status = Authorize(call, action, header.keyspace()); !status.ok()) {
-    return status;
-  }
   if (absl::Status status = CheckEras(header.session_token(), **keyspace); !status.ok()) {
     return status;
   }

@@ -26,13 +26,6 @@ absl::Status Elsewhere(kv::v1::Reason reason, const ClusterView& view,
   return MakeError(detail, message);
 }
 
-}  // namespace
-
-RoutingRule RoutingRuleOf(const kv::v1::Keyspace& keyspace) {
-  return keyspace.policy().routing() == kv::v1::ROUTING_WHOLE ? RoutingRule::kWhole
-                                                              : RoutingRule::kTag;
-}
-
 absl::Status RequireCluster(const ClusterView& view, const kv::v1::RequestHeader& header) {
   if (header.cluster() == 0) {
     return absl::OkStatus();
@@ -60,12 +53,28 @@ absl::Status RequireLevel(const ClusterView& view, const kv::v1::RequestHeader& 
                                fmt::format("feature level {} (the cluster has {})", needed, level));
 }
 
+}  // namespace
+
 absl::StatusOr<const kv::v1::Keyspace*> RequireKeyspace(const ClusterView& view,
                                                         std::string_view name) {
   const kv::v1::Keyspace* keyspace = view.keyspace(name);
   if (keyspace == nullptr) {
     return MakeError(kv::v1::REASON_KEYSPACE_NOT_FOUND, kv::v1::OUTCOME_NOT_DONE,
                      fmt::format("no keyspace is called {}", name));
+  }
+  return keyspace;
+}
+
+absl::StatusOr<const kv::v1::Keyspace*> KeyspaceOfRequest(const ClusterView& view,
+                                                          const CallContext& call, Action action,
+                                                          const kv::v1::RequestHeader& header) {
+  auto keyspace = RequireKeyspace(view, header.keyspace());
+  absl::Status status = RequireCluster(view, header);
+  status.Update(RequireLevel(view, header));
+  status.Update(keyspace.status());
+  status.Update(Authorize(call, action, header.keyspace()));
+  if (!status.ok()) {
+    return status;
   }
   return keyspace;
 }

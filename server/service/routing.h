@@ -10,25 +10,21 @@
 #include "kv/v1/key_value.pb.h"
 #include "raft/types.h"
 #include "server/cluster/state/cluster_view.h"
-#include "server/placement/routing_key.h"
+#include "server/service/authorize.h"
 
 namespace quorate {
 
 using SharedView = std::shared_ptr<const ClusterView>;
 
-[[nodiscard]] RoutingRule RoutingRuleOf(const kv::v1::Keyspace& keyspace);
-
-// WRONG_CLUSTER: the request is meant for another cluster than that of the view.
-[[nodiscard]] absl::Status RequireCluster(const ClusterView& view,
-                                          const kv::v1::RequestHeader& header);
-
-// NOT_AVAILABLE_YET: the request is marked as needing a feature level that some node lacks.
-[[nodiscard]] absl::Status RequireLevel(const ClusterView& view,
-                                        const kv::v1::RequestHeader& header);
-
 // KEYSPACE_NOT_FOUND; lives as long as the view.
 [[nodiscard]] absl::StatusOr<const kv::v1::Keyspace*> RequireKeyspace(const ClusterView& view,
                                                                       std::string_view name);
+
+// The same for a request on data, if that may be served. WRONG_CLUSTER: it is meant for another
+// cluster. NOT_AVAILABLE_YET: it is marked as needing a feature level that some node lacks.
+[[nodiscard]] absl::StatusOr<const kv::v1::Keyspace*> KeyspaceOfRequest(
+    const ClusterView& view, const CallContext& call, Action action,
+    const kv::v1::RequestHeader& header);
 
 // The partition of `key`. Errors: STALE_EPOCH when the sender routed by an older placement,
 // WRONG_NODE when this node owns no replica of it; both carry the placement and whom to ask. Quorum

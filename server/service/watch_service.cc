@@ -76,14 +76,9 @@ absl::StatusOr<uint64_t> NodeWatchService::Open(const CallContext& call,
     }
   }
   const ClusterView& view = **served;
-  const kv::v1::RequestHeader& header = request.header();
-  const auto keyspace = RequireKeyspace(view, header.keyspace());
-  for (const absl::Status& status :
-       {RequireCluster(view, header), RequireLevel(view, header), keyspace.status(),
-        Authorize(call, Action::kRead, header.keyspace())}) {
-    if (!status.ok()) {
-      return status;
-    }
+  const auto keyspace = KeyspaceOfRequest(view, call, Action::kRead, request.header());
+  if (!keyspace.ok()) {
+    return keyspace.status();
   }
   if (absl::Status status = RequireWatches(view, **keyspace); !status.ok()) {
     return status;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "proto/error_detail.h"
+#include "server/cluster/state/keyspace_policy.h"
 #include "server/placement/routing_key.h"
 
 namespace quorate {
@@ -62,16 +63,6 @@ absl::Status Resume(std::string_view bytes, WatchPlan* plan) {
 
 }  // namespace
 
-std::string PrefixEnd(std::string prefix) {
-  while (!prefix.empty() && static_cast<uint8_t>(prefix.back()) == 0xff) {
-    prefix.pop_back();
-  }
-  if (!prefix.empty()) {
-    ++prefix.back();
-  }
-  return prefix;
-}
-
 absl::StatusOr<WatchPlan> PlanWatch(std::string_view cluster_id, const kv::v1::Keyspace& keyspace,
                                     const kv::v1::WatchRequest& request) {
   const uint32_t partitions = keyspace.policy().partitions();
@@ -81,9 +72,7 @@ absl::StatusOr<WatchPlan> PlanWatch(std::string_view cluster_id, const kv::v1::K
                            .partitions = partitions},
                  .fail_on_gap = request.fail_on_gap()};
   plan.poll.set_keys_only(request.keys_only());
-  const bool whole = keyspace.policy().routing() == kv::v1::ROUTING_WHOLE;
-  const auto routing_key =
-      PlanKeys(request, whole ? RoutingRule::kWhole : RoutingRule::kTag, &plan.poll);
+  const auto routing_key = PlanKeys(request, RoutingRuleOf(keyspace), &plan.poll);
   if (routing_key) {
     plan.first_partition = PartitionOfHash(RoutingHash(*routing_key), partitions);
   }

@@ -24,9 +24,6 @@ struct WatchPlan {
   bool begins_with_gap = false;
 };
 
-// First key behind all keys with this prefix; empty: there is none.
-[[nodiscard]] std::string PrefixEnd(std::string prefix);
-
 // The request's fields are valid each by itself, and `keyspace` is its raft keyspace. Errors:
 // INVALID_FIELD for the token; TOO_STALE when that is of a keyspace which this node does not know.
 [[nodiscard]] absl::StatusOr<WatchPlan> PlanWatch(std::string_view cluster_id,

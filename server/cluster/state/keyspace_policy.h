@@ -9,6 +9,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "kv/v1/placement.pb.h"
+#include "server/placement/routing_key.h"
 
 namespace quorate {
 
@@ -55,6 +56,11 @@ inline constexpr uint32_t kStalenessBoundMsMax = 3'600'000;
 // Whether a keyspace can become so while it serves. Both complete.
 [[nodiscard]] absl::Status CheckAlteration(const kv::v1::KeyspacePolicy& from,
                                            const kv::v1::KeyspacePolicy& to);
+
+[[nodiscard]] inline RoutingRule RoutingRuleOf(const kv::v1::Keyspace& keyspace) {
+  return keyspace.policy().routing() == kv::v1::ROUTING_WHOLE ? RoutingRule::kWhole
+                                                              : RoutingRule::kTag;
+}
 
 [[nodiscard]] inline bool IsSloppy(const kv::v1::KeyspacePolicy& policy) {
   return policy.on_partition() == kv::v1::ON_PARTITION_SLOPPY;

@@ -164,8 +164,7 @@ std::vector<ReplicaSpec> SpecsOf(const internal::v1::ClusterState& state, NodeId
         // Once all have synced what they had, a loss of power costs nothing any more.
         spec.was_buffered =
             IsBuffered(keyspace.change().from()) && !keyspace.change().catching_up();
-        spec.routing = keyspace.policy().routing() == kv::v1::ROUTING_WHOLE ? RoutingRule::kWhole
-                                                                            : RoutingRule::kTag;
+        spec.routing = RoutingRuleOf(keyspace);
         specs.push_back(std::move(spec));
       }
     }

@@ -124,8 +124,7 @@ absl::StatusOr<ReplicaState::Outcome> ReplicaState::Apply(const raft::Entry& ent
       return absl::InternalError("the command cannot be decoded");
     }
     // Before the command, which is remembered as of this age.
-    const uint64_t age_before_us = meta_.age_us();
-    meta_.set_age_us(age_before_us + command->elapsed_us());
+    meta_.set_age_us(before.age_us + command->elapsed_us());
     uint64_t next_due_us = meta_.next_due_us();
     outcome = ApplyCommand(*command, entry.index.value(),
                            {.store = data,
@@ -138,7 +137,7 @@ absl::StatusOr<ReplicaState::Outcome> ReplicaState::Apply(const raft::Entry& ent
                             .changes = row.get()},
                            cluster);
     if (!outcome.ok()) {
-      meta_.set_age_us(age_before_us);
+      meta_.set_age_us(before.age_us);
       return outcome;
     }
     meta_.set_next_due_us(next_due_us);
