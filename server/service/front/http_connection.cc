@@ -119,8 +119,11 @@ size_t HttpConnection::Read(char* into, size_t bytes_max) {
 }
 
 bool HttpConnection::Write(std::string_view bytes) {
-  if (unsent_.size() + bytes.size() > kBufferBytes) {
+  if (bytes.size() > kBufferBytes) {
     return Flush() && Send(bytes);
+  }
+  if (unsent_.size() + bytes.size() > kBufferBytes && !Flush()) {
+    return false;
   }
   unsent_ += bytes;
   return !broken_;

@@ -43,6 +43,7 @@ class HttpConnection {
 
   // During a request; these wait for the client. 0, false: it is gone, or too slow.
   [[nodiscard]] size_t Read(char* into, size_t bytes_max);
+  // Of a few bytes none leaves before the next Write or Flush.
   [[nodiscard]] bool Write(std::string_view bytes);
   [[nodiscard]] bool Flush();
 

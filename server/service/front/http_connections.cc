@@ -122,7 +122,10 @@ void HttpConnections::Watch() {
 }
 
 void HttpConnections::ServeOne(const Connection& connection) {
-  if (!serve_(connection.get())) {
+  const bool keeps = serve_(connection.get());
+  // The answer ends only now that its request holds nothing, or a client that asks again at once
+  // could be refused for what it has just finished.
+  if (!connection->Flush() || !keeps) {
     connection->EndSending();
   }
   const HttpConnection::Arrival arrival = connection->Receive();

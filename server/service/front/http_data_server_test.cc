@@ -17,6 +17,7 @@
 
 #include "server/runtime/clock.h"
 #include "server/service/front/fake_key_value.h"
+#include "server/service/front/http_exchange.h"
 
 namespace quorate {
 namespace {
@@ -202,6 +203,34 @@ TEST_F(HttpDataServerTest, AtTheEndAClientThatKeepsSendingIsNotRead) {
   patience.behind_max = Duration::zero();
   EXPECT_EQ(write(ends[1], &byte, 1), 1);
   EXPECT_EQ(connection.Read(&byte, 1), 0U);
+  close(ends[1]);
+}
+
+// A scan gives its place back between the two, and its client may begin the next after them.
+TEST_F(HttpDataServerTest, AStreamedAnswerEndsWithTheFlushBehindItsExchange) {
+  int ends[2];
+  ASSERT_EQ(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends), 0);
+  HttpConnection connection(ends[0], &clock_, [] { return HttpPatience{}; });
+  std::string come;
+  const auto is_ended = [&] {
+    char bytes[4096];
+    for (ssize_t count = 0; (count = read(ends[1], bytes, sizeof(bytes))) > 0;) {
+      come.append(bytes, static_cast<size_t>(count));
+    }
+    return come.ends_with("\r\n0\r\n\r\n");
+  };
+  const auto head = ParseHttpHead("GET / HTTP/1.1\r\n\r\n");
+  // With one of these sizes the end is what overfills the connection's buffer.
+  for (size_t size = (size_t{16} << 10) - 256; size <= size_t{16} << 10; ++size) {
+    come.clear();
+    const auto piece = [&] { return HttpPiece{.bytes = std::string(size, 'v')}; };
+    ASSERT_TRUE(ExchangeHttp(&connection, *head, [&](const HttpBodyReader&) {
+      return HttpReply{.answer = HttpScanAnswer(), .next_piece = piece};
+    }));
+    ASSERT_FALSE(is_ended()) << size;
+    ASSERT_TRUE(connection.Flush());
+    ASSERT_TRUE(is_ended()) << size;
+  }
   close(ends[1]);
 }
 

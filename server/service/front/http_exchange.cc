@@ -122,8 +122,9 @@ class ExchangeStream final : public httplib::Stream {
     }
     if (piece.then == HttpPiece::Then::kEnded) {
       sink->done();
+      return true;
     }
-    return connection_->Flush() && piece.then != HttpPiece::Then::kBrokeOff;
+    return connection_->Flush() && piece.then == HttpPiece::Then::kMore;
   }
 
   HttpConnection* const connection_;
@@ -181,8 +182,7 @@ bool ExchangeHttp(HttpConnection* connection, const HttpHead& head,
                   const std::function<HttpReply(const HttpBodyReader&)>& handle) {
   thread_local ExchangeServer server;
   ExchangeStream stream(connection, &head, &handle);
-  const bool whole = server.Run(&stream);
-  return connection->Flush() && whole && stream.keeps();
+  return server.Run(&stream) && stream.keeps();
 }
 
 }  // namespace quorate

@@ -32,8 +32,9 @@ struct HttpReply {
   bool closes = false;  // no further request is taken on this connection
 };
 
-// `head` was taken from `connection`. Calls `handle` once, and blocks until its reply is sent.
-// False: no further request can be read from this connection.
+// `head` was taken from `connection`. Calls `handle` once, and blocks until its reply is written.
+// Its end leaves with the connection's next Flush. False: no further request can be read from this
+// connection.
 [[nodiscard]] bool ExchangeHttp(HttpConnection* connection, const HttpHead& head,
                                 const std::function<HttpReply(const HttpBodyReader&)>& handle);
 
