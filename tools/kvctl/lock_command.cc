@@ -214,6 +214,10 @@ class LockedRun {
         }
       }
     }
+    // What was typed may have ended the command before it was read here.
+    if (const auto caught = NextSignal(std::chrono::milliseconds::zero())) {
+      signal_ = caught->number;
+    }
     if (!end->cannot_run.empty()) {
       return context_.FailAs("lock", kExitCannotRun, "cannot-run", end->cannot_run);
     }
