@@ -187,7 +187,7 @@ TEST_F(NativeClientTest, ResultsAreConditionsAndGiveTheirValues) {
 }
 
 TEST_F(NativeClientTest, TheClientsTimeoutHoldsWhereACallNamesNone) {
-  EXPECT_TRUE(Orders().Get("k", {.read = ReadMode::kAny}));
+  EXPECT_TRUE(Orders().Get("k", {.read = ReadMode::kLinearizable}));
   EXPECT_GT(data_.timeout_ms_max, 5000U);
   EXPECT_EQ(Orders().Get("held", {.timeout = std::chrono::milliseconds(1)}).status.code(),
             absl::StatusCode::kDeadlineExceeded);

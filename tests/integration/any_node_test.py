@@ -18,6 +18,7 @@ UNKNOWN_FIELD = b"\xc0\x3e\x01"
 # What an election on a busy machine causes. Repeats go to the same node: one that passes nothing on refuses them all.
 PASSING = {errors.REASON_LEADER_LOST, errors.REASON_NO_LEADER, errors.REASON_NOT_LEADER, errors.REASON_TOO_FEW_OWNERS}
 ATTEMPTS = 10
+BETWEEN_ATTEMPTS_S = 0.5  # some refusals come at once
 
 
 class Caller:
@@ -54,6 +55,7 @@ class Caller:
             except grpc.RpcError as error:
                 if detail_of(error).reason not in PASSING:
                     raise
+            time.sleep(BETWEEN_ATTEMPTS_S)
         return self.once(request)
 
     def pipeline(self, **by_kind):
@@ -74,6 +76,7 @@ class Caller:
                 answers = {number: each for number, each in answers.items() if each.error.reason not in PASSING}
                 if len(answers) == len(operations):
                     break
+                time.sleep(BETWEEN_ATTEMPTS_S)
         finally:
             outgoing.put(None)
         return [answers[operation.id] for operation in operations]

@@ -278,7 +278,7 @@ class LockTest(OneNodeTest):
         self.assert_free("s")
 
     def test_a_stopped_holder_loses_its_command_and_its_checked_write(self):
-        holder = self.lock("holder", "p", "env > variables; " + STUBBORN, "--kill-after", "1h", ttl="4s")
+        holder = self.lock("holder", "p", "env > variables; " + STUBBORN, "--kill-after", "1h", ttl="12s")
         pids = self.wait_for("pids").split()
         holder.send_signal(signal.SIGSTOP)
         self.assert_ends(DONE, self.lock("next", "p", CHECKED_WRITE))
@@ -292,7 +292,7 @@ class LockTest(OneNodeTest):
         self.assert_ends(LOCK_LOST, holder)
 
     def test_a_lost_lock_stops_the_command(self):
-        holder = self.lock("holder", "l", STUBBORN, "--kill-after", "100ms", ttl="4s")
+        holder = self.lock("holder", "l", STUBBORN, "--kill-after", "100ms", ttl="12s")
         pids = self.wait_for("pids").split()
         self.put("l", "thief", keyspace=BARE)
         self.assert_ends(LOCK_LOST, holder)

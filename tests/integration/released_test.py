@@ -155,6 +155,8 @@ class ReleasedTest(ClusterTest):
             self.assertIsNone(load.poll(), f"{name}: {key} has ended")
         wait_until(lambda: all(acknowledged(journal) >= goal for journal, goal in goals.items()), PATIENCE_S,
                    f"{name}: all loads go on")
+        # history_load tells nothing before its end: a stage outlasts its longest time-out, 3 s, twice.
+        time.sleep(max(0, 6 - (time.monotonic_ns() - begun) / 1e9))
         self.stages.append((name, begun, time.monotonic_ns()))
         print(f"{name}: {(time.monotonic_ns() - begun) / 1e9:.1f} s", flush=True)
 
@@ -181,13 +183,15 @@ class ReleasedTest(ClusterTest):
         if self.users[NEW].status()["meta_leader"] == self.ids[other]:
             self.restart(other, OLD if version == NEW else NEW)
 
-    def holders(self, version, keyspace, partition=0):
+    def holders(self, version, keyspace, partition=0, **options):
         return [each["node"] for each in
-                self.kvctl(version, "partition", "describe", keyspace, str(partition)).json()["replicas"]]
+                self.kvctl(version, "partition", "describe", keyspace, str(partition), **options).json()["replicas"]]
 
     def move(self, version, keyspace, source, target):
         self.kvctl(version, "partition", "move", keyspace, "0", "--from", str(source), "--to", str(target), "--wait")
-        wait_until(lambda: source not in self.holders(version, keyspace), PATIENCE_S, f"{keyspace} has moved")
+        for node in self.cluster.nodes:  # any of them may be asked next
+            wait_until(lambda: source not in self.holders(version, keyspace, endpoints=[node]), PATIENCE_S,
+                       f"{node.name} knows that {keyspace} has moved")
 
     def change(self, name):
         """Each kvctl makes a keyspace. Replicas go to each node in turn, so from old to new ones and back."""

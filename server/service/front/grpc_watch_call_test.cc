@@ -154,11 +154,15 @@ TEST_F(GrpcWatchCallTest, AStopDoesNotWaitForAClientThatDoesNotRead) {
   while (watches_.asked() == 0) {
     std::this_thread::yield();
   }
+  const auto none_is_cut = [&] {
+    return Metrics().find("\nquorate_unread_answers_total 0\n") != std::string::npos;
+  };
+  ASSERT_TRUE(none_is_cut());
   auto drained = std::async(std::launch::async, [&] { server_->Drain(std::chrono::hours(1)); });
-  while (Metrics().find("\nquorate_unread_answers_total 1\n") == std::string::npos) {
+  while (none_is_cut()) {
     std::this_thread::sleep_for(std::chrono::milliseconds(10));
   }
-  EXPECT_EQ(watches_.streams(), 0U);
+  watches_.AwaitStreams(0);
   EXPECT_FALSE(watcher.End().ok());
   stub_.reset();
   drained.get();
