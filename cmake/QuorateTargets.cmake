@@ -108,17 +108,19 @@ function(quorate_add_to_tests label)
   add_dependencies(tests-${label} ${ARGN})
 endfunction()
 
-# quorate_test(NAME [ONE_THREAD] [LABELS l] [TIMEOUT seconds] SOURCES a_test.cc… DEPENDS lib…
+# quorate_test(NAME [ONE_THREAD] [OPTIMISED] [LABELS l] [TIMEOUT seconds] SOURCES a_test.cc… DEPENDS lib…
 #              [DEFINES NAME=value…])
 # LABELS says in which step of tools/check the tests run: unit (the default), sim, sim-fast (sim, and
 # under the sanitizers too), integration. One only: gtest_discover_tests drops all but the first of
 # a list. TIMEOUT is for one test case. ONE_THREAD: all of it runs on one thread, so that the thread
-# sanitizer has nothing to look at and its build leaves the test out.
+# sanitizer has nothing to look at and its build leaves the test out. OPTIMISED: the test's own
+# code computes much, as that of simulations does. Other tests' own sources are compiled without
+# optimisation, in a third of the time; the libraries that they test are as everywhere.
 function(quorate_test name)
   if(NOT QUORATE_WITH_TESTS)
     return()
   endif()
-  cmake_parse_arguments(ARG "ONE_THREAD" "LABELS;TIMEOUT" "SOURCES;DEPENDS;DEFINES" ${ARGN})
+  cmake_parse_arguments(ARG "ONE_THREAD;OPTIMISED" "LABELS;TIMEOUT" "SOURCES;DEPENDS;DEFINES" ${ARGN})
   quorate_refuse_unknown(${name} ${ARG_UNPARSED_ARGUMENTS})
   if(NOT ARG_LABELS)
     set(ARG_LABELS unit)
@@ -135,6 +137,9 @@ function(quorate_test name)
   quorate_link_sanitizer_options(${name})
   target_link_libraries(${name} PRIVATE ${ARG_DEPENDS} GTest::gmock_main)
   target_compile_definitions(${name} PRIVATE ${ARG_DEFINES})
+  if(NOT ARG_OPTIMISED AND NOT ARG_LABELS MATCHES "^sim")
+    target_compile_options(${name} PRIVATE -O0)
+  endif()
   if(ARG_ONE_THREAD AND QUORATE_SANITIZE STREQUAL "thread")
     set_target_properties(${name} PROPERTIES EXCLUDE_FROM_ALL ON)
     return()

@@ -36,7 +36,7 @@ quorate_library(quorate_raft_testing
   SOURCES invariants.cc memory_log.cc test_cluster.cc
   DEPENDS quorate_raft)
 
-quorate_test(raft_test ONE_THREAD
+quorate_test(raft_test ONE_THREAD OPTIMISED
   SOURCES
     configuration_test.cc
     disk_lag_test.cc

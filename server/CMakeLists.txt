@@ -23,7 +23,7 @@ quorate_library(quorate_node SOURCES node.cc node_metrics.cc
           RocksDB::rocksdb-shared fmt::fmt)
 quorate_test(node_metrics_test ONE_THREAD SOURCES node_metrics_test.cc
   DEPENDS quorate_node quorate_runtime_testing)
-quorate_test(state_scale_test ONE_THREAD SOURCES state_scale_test.cc
+quorate_test(state_scale_test ONE_THREAD OPTIMISED SOURCES state_scale_test.cc
   DEPENDS quorate_admin quorate_storage quorate_runtime_testing RocksDB::rocksdb-shared)
 
 if(NOT QUORATE_WITH_PROGRAMS)

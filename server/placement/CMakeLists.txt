@@ -4,7 +4,7 @@ quorate_library(quorate_placement
     spread_check.cc spread_rule.cc takers.cc zone_tree.cc
   DEPENDS PkgConfig::XXHASH absl::statusor fmt::fmt)
 
-quorate_test(placement_test ONE_THREAD
+quorate_test(placement_test ONE_THREAD OPTIMISED
   SOURCES mend_moves_test.cc mend_planner_test.cc mend_property_test.cc planner_oracle.cc
     planner_property_test.cc planner_scale_test.cc planner_test.cc routing_key_test.cc
   DEPENDS quorate_placement)

@@ -4,7 +4,7 @@ quorate_library(quorate_quorum
           page_read.cc placed_owners.cc quorum_view.cc record_range.cc repair_sweep.cc sibling_write.cc verdict.cc
   DEPENDS quorate_exchange PkgConfig::XXHASH)
 
-quorate_test(quorum_test ONE_THREAD
+quorate_test(quorum_test ONE_THREAD OPTIMISED
   SOURCES answer_times_test.cc causal_context_test.cc conflict_ledger_test.cc coordinator_test.cc coordinator_expiry_test.cc
           digest_watch_test.cc hint_records_test.cc hint_store_test.cc hybrid_clock_test.cc
           owner_exchange_test.cc owner_round_test.cc

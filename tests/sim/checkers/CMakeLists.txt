@@ -7,7 +7,7 @@ quorate_library(quorate_checkers
 
 quorate_binary(history_check SOURCES history_check.cc DEPENDS quorate_checkers)
 
-quorate_test(checkers_test
+quorate_test(checkers_test OPTIMISED
   SOURCES append_random_test.cc append_test.cc bank_test.cc check_history_test.cc counter_random_test.cc
     counter_test.cc history_test.cc linearizability_random_test.cc linearizability_test.cc pair_test.cc
     positions_test.cc recency_test.cc set_test.cc siblings_test.cc
