@@ -53,7 +53,7 @@ class Engine:
         return self.run(*arguments, **options).stdout.strip()
 
     def compose(self, project, files, variables, *arguments, seconds=900):
-        flags = [part for name in files for part in ("-f", os.path.join("deploy", name))]
+        flags = [part for name in files for part in ("-f", os.path.abspath(os.path.join("deploy", name)))]
         command = [*self._compose, "-p", project, *flags, *arguments]
         return shell.run(command, env={**self.env, **variables}, seconds=seconds)
 
