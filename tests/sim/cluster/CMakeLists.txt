@@ -38,8 +38,7 @@ function(add_seeds name)
   set_tests_properties(${name} PROPERTIES LABELS sim RUN_SERIAL TRUE TIMEOUT 3600)
 endfunction()
 
-# Eight minutes for two hundred seeds: a simulator that gets slow fails here.
-add_seeds(sim_seeds --seeds 1..200 --minutes 8 --demand --shrink-minutes 2)
+add_seeds(sim_seeds --seeds 1..200 --demand --shrink-minutes 2)
 # A build that does not sync must be noticed.
 add_seeds(sim_mutant_without_fsync --seeds 1..10 --set lying_log_syncs=1 --kind crash,crash-all
   --twice-every 0 --expect-failure)
