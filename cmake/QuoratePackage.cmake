@@ -43,7 +43,7 @@ Headers, archives, CMake and pkg-config files of the client library of Quorate,
 its gRPC interface, and a node that runs inside unit tests.")
 # What a program that links the archive needs, which dpkg-shlibdeps cannot see.
 set(CPACK_DEBIAN_DEV_PACKAGE_DEPENDS "libgrpc++-dev, libprotobuf-dev, protobuf-compiler, \
-protobuf-compiler-grpc, libabsl-dev, libfmt-dev, libxxhash-dev")
+protobuf-compiler-grpc, libabsl-dev, libfmt-dev, libssl-dev, libxxhash-dev")
 # For quorate::testing.
 set(CPACK_DEBIAN_DEV_PACKAGE_SUGGESTS "librocksdb-dev, libspdlog-dev, libgtest-dev")
 

@@ -1,6 +1,7 @@
 add_subdirectory(runtime)
+add_subdirectory(runtime/tls)
 add_subdirectory(placement)
-# The client library needs those two only.
+# The client library needs those only.
 if(NOT QUORATE_WITH_NODE)
   return()
 endif()
@@ -29,14 +30,16 @@ quorate_test(state_scale_test ONE_THREAD OPTIMISED SOURCES state_scale_test.cc
 if(NOT QUORATE_WITH_PROGRAMS)
   return()
 endif()
-quorate_library(quorate_node_options SOURCES node_options.cc node_options_config.cc node_options_values.cc
+quorate_library(quorate_node_options SOURCES node_options.cc node_options_config.cc node_options_table.cc
+          node_options_values.cc
   DEPENDS quorate_runtime absl::statusor fmt::fmt)
-quorate_test(node_options_test ONE_THREAD SOURCES node_options_test.cc DEPENDS quorate_node_options
+quorate_test(node_options_test ONE_THREAD SOURCES connection_bounds_test.cc node_options_test.cc
+  DEPENDS quorate_node_options
   DEFINES QUORATE_SAMPLE_CONFIG="${PROJECT_SOURCE_DIR}/deploy/kvd.toml")
 
 quorate_binary(kvd SOURCES main.cc
   DEPENDS quorate_node quorate_node_options quorate_peer_transport_grpc quorate_service_grpc
-          quorate_service_http quorate_service_http_data absl::synchronization)
+          quorate_service_http absl::synchronization)
 target_compile_definitions(kvd PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")
 # What one thread allocates another frees, in batches, which the C library's allocator is slow at: a
 # write took a fifth more processor time. The sanitizers bring an allocator of their own.

@@ -19,14 +19,17 @@
 #include "absl/synchronization/mutex.h"
 #include "server/cluster/state/cluster_state.h"
 #include "server/cluster/state/cluster_view.h"
+#include "server/connection_bounds.h"
 #include "server/node.h"
 #include "server/node_options.h"
 #include "server/runtime/grpc_completion_loop.h"
+#include "server/runtime/grpc_log.h"
 #include "server/runtime/log.h"
 #include "server/runtime/peer_transport_grpc.h"
 #include "server/runtime/process_figures.h"
 #include "server/runtime/process_memory.h"
 #include "server/runtime/production_runtime.h"
+#include "server/runtime/tls/node_tls.h"
 #include "server/service/admission.h"
 #include "server/service/front/grpc_server.h"
 #include "server/service/front/http_data_server.h"
@@ -75,20 +78,10 @@ void RaiseFileLimit() {
   }
 }
 
-// Clients must leave file descriptors to the store: one that it cannot open a file for fails for
-// good.
-size_t ConnectionsThatFilesAllow(size_t connections_max) {
+size_t OpenFilesMax() {
   rlimit limit{};
-  if (getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur == RLIM_INFINITY) {
-    return connections_max;
-  }
-  const size_t files = limit.rlim_cur;
-  const size_t allowed = files - std::max<size_t>(files / 4, std::min<size_t>(files / 2, 512));
-  if (allowed < connections_max) {
-    LogWarning("kvd/connections_limited",
-               {{"connections_max", allowed}, {"wanted", connections_max}, {"open_files", files}});
-  }
-  return std::min(allowed, connections_max);
+  return getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur == RLIM_INFINITY ? SIZE_MAX
+                                                                                  : limit.rlim_cur;
 }
 
 // What gRPC may hold for connections, of the memory limit.
@@ -100,6 +93,20 @@ size_t NetworkBytes(size_t memory_limit) {
 
 size_t MemoryLimit(const KvdOptions& options) {
   return options.memory_limit_bytes.value_or(AvailableMemoryBytes() / 100 * 70);
+}
+
+ConnectionBounds BoundConnections(const KvdOptions& options) {
+  const ConnectionRoom room{.open_files = OpenFilesMax(),
+                            .memory_bytes = MemoryLimit(options),
+                            .has_tls = options.tls != TlsMode::kOff};
+  const ConnectionBounds bounds = ConnectionBoundsFor(options.connections_max, room);
+  if (bounds.clients < options.connections_max) {
+    LogWarning("kvd/connections_limited", {{"connections_max", bounds.clients},
+                                           {"wanted", options.connections_max},
+                                           {"open_files", room.open_files},
+                                           {"memory_limit_bytes", room.memory_bytes}});
+  }
+  return bounds;
 }
 
 // Its connections are a part of all that clients may have.
@@ -153,7 +160,7 @@ class Process {
  public:
   explicit Process(const KvdOptions& options)
       : options_(options),
-        connections_max_(ConnectionsThatFilesAllow(options.connections_max)),
+        connections_(BoundConnections(options)),
         admission_(AdmissionLimits::For(MemoryLimit(options))),
         runtime_({.workers = options.workers}),
         process_metrics_(AddProcessMetrics(*runtime_.runtime().metrics)),
@@ -170,7 +177,7 @@ class Process {
 
   // An error says why and what may help; the process then only wants to be destroyed.
   absl::Status Start();
-  // Follows the node's readiness until a signal comes.
+  // Follows the node's readiness, and its files for TLS, until a signal comes.
   void RunUntil(const sigset_t& signals);
   void Stop();
 
@@ -181,25 +188,34 @@ class Process {
   void HandOver();
 
   const KvdOptions options_;
-  size_t connections_max_;  // of the client port
-  Admission admission_;     // for requests by whichever way they come
+  ConnectionBounds connections_;  // `clients` less those of --http-data
+  Admission admission_;           // for requests by whichever way they come
   ProductionRuntime runtime_;
   const std::vector<std::shared_ptr<void>> process_metrics_;
+  std::unique_ptr<NodeTls> tls_;
   GrpcCompletionLoop grpc_;  // for clients and peers
   std::unique_ptr<GrpcPeerTransport> peers_;
   std::unique_ptr<Node> node_;
   std::unique_ptr<GrpcServer> clients_;
   std::unique_ptr<HttpDataServer> http_data_;  // null: off
   std::unique_ptr<HttpServer> http_;
-  std::thread http_thread_;
   std::optional<std::string> readiness_told_;
 };
 
 absl::Status Process::Start() {
   const Clock* clock = runtime_.runtime().clock;
-  auto peers = GrpcPeerTransport::Start(
-      {.listen = options_.peer_listen, .loop = &grpc_, .metrics = runtime_.runtime().metrics},
-      clock);
+  auto tls = NodeTls::Open(options_.tls.value_or(TlsMode::kOff), options_.tls_paths, clock,
+                           runtime_.runtime().metrics.get());
+  if (!tls.ok()) {
+    return tls.status();
+  }
+  tls_ = *std::move(tls);
+  auto peers = GrpcPeerTransport::Start({.listen = options_.peer_listen,
+                                         .connections_max = connections_.peers,
+                                         .loop = &grpc_,
+                                         .tls = tls_.get(),
+                                         .metrics = runtime_.runtime().metrics},
+                                        clock);
   if (!peers.ok()) {
     return peers.status();
   }
@@ -207,11 +223,8 @@ absl::Status Process::Start() {
   runtime_.SetNetwork(peers_.get());
 
   // Before the node, so that a taken port is told before the folder is touched; it answers only
-  // once Serve is called.
-  auto http = HttpServer::Listen(
-      options_.http, {.readiness = [this] { return node_->readiness(); },
-                      .health = [this] { return node_->health(); },
-                      .metrics = [this] { return runtime_.runtime().metrics->Expose(); }});
+  // once it is started.
+  auto http = HttpServer::Listen(options_.http, clock, tls_.get());
   if (!http.ok()) {
     return http.status();
   }
@@ -236,7 +249,9 @@ absl::Status Process::Start() {
     http_data_->Start(node_->key_value_service(), node_->watch_service(), &admission_,
                       clients_->request_metrics());
   }
-  http_thread_ = std::thread([this] { http_->Serve(); });
+  http_->Start({.readiness = [this] { return node_->readiness(); },
+                .health = [this] { return node_->health(); },
+                .metrics = [this] { return runtime_.runtime().metrics->Expose(); }});
   return absl::OkStatus();
 }
 
@@ -244,20 +259,21 @@ absl::Status Process::ListenForHttpData() {
   if (options_.http_data.empty()) {
     return absl::OkStatus();
   }
-  const HttpConnectionLimits limits = HttpDataLimits(options_, connections_max_);
-  auto server = HttpDataServer::Listen(options_.http_data, limits, runtime_.runtime().clock);
+  const HttpConnectionLimits limits = HttpDataLimits(options_, connections_.clients);
+  auto server =
+      HttpDataServer::Listen(options_.http_data, limits, runtime_.runtime().clock, tls_.get());
   if (!server.ok()) {
     return server.status();
   }
   http_data_ = *std::move(server);
-  connections_max_ = std::max<size_t>(connections_max_ - limits.connections_max, 1);
+  connections_.clients = std::max<size_t>(connections_.clients - limits.connections_max, 1);
   LogInfo("kvd/http_data",
           {{"listen", options_.http_data}, {"connections_max", limits.connections_max}});
   return absl::OkStatus();
 }
 
 GrpcServerOptions Process::ClientPortOptions() {
-  GrpcServerOptions options{.listen = options_.listen, .loop = &grpc_};
+  GrpcServerOptions options{.listen = options_.listen, .loop = &grpc_, .tls = tls_.get()};
   options.observe.registry = runtime_.runtime().metrics;
   options.observe.slow_request = std::chrono::milliseconds(options_.slow_request_ms);
   options.observe.keyspace_exists = [node = node_.get()](const std::string& name) {
@@ -266,7 +282,7 @@ GrpcServerOptions Process::ClientPortOptions() {
   };
   options.admission = &admission_;
   options.watches = node_->watch_service();
-  BoundClientPort(options_, connections_max_, &options);
+  BoundClientPort(options_, connections_.clients, &options);
   options.return_memory = [background = runtime_.runtime().background] {
     background->Post(ReturnFreeMemory);
   };
@@ -297,6 +313,7 @@ void Process::RunUntil(const sigset_t& signals) {
   int signal = -1;
   while (signal < 0) {
     FollowReadiness();
+    tls_->Refresh();
     const Duration pause = readiness_told_ == "" ? kReadyInterval : kStartingInterval;
     const timespec interval = {0, std::chrono::nanoseconds(pause).count()};
     signal = sigtimedwait(&signals, nullptr, &interval);
@@ -321,8 +338,7 @@ void Process::Stop() {
     http_data_->EndWatches();
   }
   HandOver();
-  http_->Stop();
-  http_thread_.join();
+  http_.reset();
   // The node ends what is open after its grace, and those answers leave while the port still
   // drains.
   auto drained = std::async(std::launch::async, [this] { clients_->Drain(kDrainTime); });
@@ -427,8 +443,7 @@ Environment ReadEnvironment() {
 int main(int argc, char** argv) {
   // gRPC's locks; Debian's build looks for lock-order cycles at every one and aborts on a finding.
   absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
-  // gRPC's own lines name its source files, not causes; ours say what went wrong.
-  setenv("GRPC_VERBOSITY", "NONE", 0);
+  quorate::SilenceGrpcLog();
   // Other engines give each queue sockets of its own, those too that nobody polls.
   setenv("GRPC_POLL_STRATEGY", "epoll1", 1);
   return quorate::Main(std::vector<std::string>(argv + 1, argv + argc), quorate::ReadEnvironment());

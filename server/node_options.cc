@@ -4,10 +4,7 @@
 
 #include <algorithm>
 #include <cctype>
-#include <charconv>
-#include <chrono>
 #include <fstream>
-#include <functional>
 #include <iterator>
 #include <sstream>
 #include <string_view>
@@ -18,205 +15,6 @@
 
 namespace quorate {
 namespace {
-
-constexpr uint64_t kMiB = uint64_t{1} << 20;
-constexpr uint64_t kGiB = uint64_t{1} << 30;
-constexpr uint64_t kBytesMax = 1024 * kGiB;
-
-struct OptionSpec {
-  std::string name;      // without dashes; the key in the configuration file
-  std::string value;     // what it takes, for people; empty: a switch
-  std::string standard;  // the default, for people; empty: none
-  std::string help;
-  std::function<Problem(const std::string& value, KvdOptions* options)> set;
-  bool repeatable = false;
-};
-
-Problem AddJoin(const std::string& value, KvdOptions* options) {
-  std::stringstream list(value);
-  std::string address;
-  while (std::getline(list, address, ',')) {
-    if (Problem problem = CheckAddress(address); !problem.empty()) {
-      return problem;
-    }
-    options->join.push_back(address);
-  }
-  return options->join.empty() ? "it names no address" : "";
-}
-
-Problem AddPeerAddress(const std::string& value, KvdOptions* options) {
-  const size_t equals = value.find('=');
-  uint64_t id = 0;
-  if (equals == std::string::npos ||
-      !SetNumber<uint64_t>(value.substr(0, equals), 1, UINT64_MAX, &id).empty()) {
-    return fmt::format("'{}' is not ID=HOST:PORT, such as 2=10.0.0.2:7402", value);
-  }
-  return SetAddress(value.substr(equals + 1), &options->peer_addresses[NodeId(id)]);
-}
-
-Problem SetZone(const std::string& value, KvdOptions* options) {
-  const bool clean = std::all_of(value.begin(), value.end(), [](unsigned char c) {
-    return std::isalnum(c) != 0 || c == '-' || c == '_' || c == '.' || c == '/';
-  });
-  if (!clean || value.size() > 128) {
-    return fmt::format(
-        "'{}' is not a zone: letters, digits and -_. with / between the levels, at "
-        "most 128, such as eu-west/a",
-        value);
-  }
-  options->zone = value;
-  return "";
-}
-
-std::vector<OptionSpec> AddressOptions() {
-  return {
-      {"listen", "HOST:PORT", "127.0.0.1:7400", "Where clients are served.",
-       [](const auto& value, auto* options) { return SetAddress(value, &options->listen); }},
-      {"http", "HOST:PORT", "127.0.0.1:7401", "Where /healthz, /readyz and /metrics are served.",
-       [](const auto& value, auto* options) { return SetAddress(value, &options->http); }},
-      {"http-data", "HOST:PORT", "off", "Where keys are read and written by plain HTTP.",
-       [](const auto& value, auto* options) {
-         return value == "off" ? Problem() : SetAddress(value, &options->http_data);
-       }},
-      {"peer-listen", "HOST:PORT", "127.0.0.1:7402", "Where other nodes are served.",
-       [](const auto& value, auto* options) { return SetAddress(value, &options->peer_listen); }},
-      {"advertise", "HOST:PORT", "as --listen", "Where clients reach this node.",
-       [](const auto& value, auto* options) { return SetAddress(value, &options->advertise); }},
-      {"advertise-peer", "HOST:PORT", "as --peer-listen", "Where other nodes reach this node.",
-       [](const auto& value, auto* options) {
-         return SetAddress(value, &options->advertise_peer);
-       }},
-      {"join", "HOST:PORT,…", "",
-       "Peer addresses of nodes to find the cluster by; may name this node too.", AddJoin},
-      {"peer-address", "ID=HOST:PORT", "",
-       "Where to reach node ID's peer port instead of at the address it tells, for tests and "
-       "behind address translation. May be given several times.",
-       AddPeerAddress, true},
-      {"insecure", "", "",
-       "Serve addresses beyond this machine without TLS: whoever reaches them can read and write "
-       "everything.",
-       [](const auto&, auto* options) {
-         options->insecure = true;
-         return Problem();
-       }},
-  };
-}
-
-std::vector<OptionSpec> OtherOptions() {
-  return {
-      {"zone", "PATH", "none",
-       "Where the node stands, such as eu-west/a; copies are spread over zones.", SetZone},
-      {"weight", "N", "1", "Share of the data relative to other nodes, 1 to 1000.",
-       [](const auto& value, auto* options) {
-         return SetNumber<uint32_t>(value, 1, 1000, &options->weight);
-       }},
-      {"cache-bytes", "SIZE", "256MiB", "Memory for data read lately.",
-       [](const auto& value, auto* options) {
-         return SetBytes(value, 0, kBytesMax, &options->cache_bytes);
-       }},
-      {"workers", "N", "1",
-       "Event loops that partitions are spread over. More help once one is busy all the time.",
-       [](const auto& value, auto* options) {
-         return SetNumber<size_t>(value, 1, 64, &options->workers);
-       }},
-      {"grpc-threads", "N", "1",
-       "Threads that take requests from the network. More pay only with cores to spare.",
-       [](const auto& value, auto* options) {
-         return SetNumber<size_t>(value, 1, 64, &options->grpc_threads);
-       }},
-      {"log-level", "LEVEL", "info", "Least important lines to log: debug, info, warning or error.",
-       [](const auto& value, auto* options) {
-         return ParseLogLevel(value, &options->log_level)
-                    ? Problem()
-                    : fmt::format("'{}' is not debug, info, warning or error", value);
-       }},
-      {"slow-request-ms", "N", "500",
-       "Log requests that take at least so long, with where the time went. 0: none.",
-       [](const auto& value, auto* options) {
-         return SetNumber<uint32_t>(value, 0, 3'600'000, &options->slow_request_ms);
-       }},
-      {"log-file", "FILE", "standard error",
-       "Log to a file, rotated at 64 MiB, four old ones kept.",
-       [](const auto& value, auto* options) {
-         options->log_file = value;
-         return Problem();
-       }},
-  };
-}
-
-std::vector<OptionSpec> ReplicationOptions() {
-  return {
-      {"log-keep-bytes", "SIZE", "16MiB",
-       "A partition's log is cut to about this once the data holds what its entries did. A longer "
-       "one spares nodes that were away a snapshot. 1MiB to 256GiB.",
-       [](const auto& value, auto* options) {
-         return SetBytes(value, kMiB, 256 * kGiB, &options->log_keep_bytes);
-       }},
-      {"log-age-max", "TIME", "10m", "Entries of a partition's log go, too, when they are so old.",
-       [](const auto& value, auto* options) {
-         return SetDuration(value, std::chrono::seconds(1), &options->log_age_max);
-       }},
-      {"log-bytes-max", "SIZE", "1GiB",
-       "A partition whose log is longer refuses writes; half of it is kept for a follower that "
-       "answers and is behind. At least four times log-keep-bytes, at most 1024GiB.",
-       [](const auto& value, auto* options) {
-         return SetBytes(value, kMiB, kBytesMax, &options->log_bytes_max);
-       }},
-      {"snapshot-bytes-per-second", "SIZE", "64MiB",
-       "What all snapshots that this node sends may take of its network and disk. 1MiB to 64GiB.",
-       [](const auto& value, auto* options) {
-         return SetBytes(value, kMiB, 64 * kGiB, &options->snapshot_bytes_per_second);
-       }},
-      {"snapshots-max", "N", "4",
-       "Snapshots that this node sends at a time, and as many that it receives. 1 to 64.",
-       [](const auto& value, auto* options) {
-         return SetNumber<size_t>(value, 1, 64, &options->snapshots_max);
-       }},
-  };
-}
-
-std::vector<OptionSpec> BoundOptions() {
-  return {
-      {"memory-limit-bytes", "SIZE", "70 % of the machine's or control group's",
-       "Memory that the process may use; near it requests are refused. 0: no limit.",
-       [](const auto& value, auto* options) {
-         return SetBytes(value, 0, kBytesMax, &options->memory_limit_bytes.emplace());
-       }},
-      {"connections-max", "N", "10000",
-       "Connections of clients at a time; fewer where the limit on open files is near.",
-       [](const auto& value, auto* options) {
-         return SetNumber<size_t>(value, 1, 1'000'000, &options->connections_max);
-       }},
-      {"slow-reader-timeout", "TIME", "30s",
-       "A request whose answer is not read for so long is ended.",
-       [](const auto& value, auto* options) {
-         return SetDuration(value, std::chrono::milliseconds(100), &options->slow_reader_timeout);
-       }},
-  };
-}
-
-const std::vector<OptionSpec>& Options() {
-  static const auto* const kOptions = [] {
-    auto* options = new std::vector<OptionSpec>{
-        {"data-dir", "DIR", "",
-         "The folder that holds this node's data. Needed; made when missing.",
-         [](const auto& value, auto* parsed) {
-           parsed->data_dir = value;
-           return value.empty() ? Problem("it is empty") : Problem();
-         }}};
-    for (auto& group : {AddressOptions(), OtherOptions(), ReplicationOptions(), BoundOptions()}) {
-      options->insert(options->end(), group.begin(), group.end());
-    }
-    return options;
-  }();
-  return *kOptions;
-}
-
-const OptionSpec* FindOption(const std::string& name) {
-  const auto found = std::find_if(Options().begin(), Options().end(),
-                                  [&](const OptionSpec& spec) { return spec.name == name; });
-  return found == Options().end() ? nullptr : &*found;
-}
 
 // Option name → values and where each set was given, for errors.
 struct Given {
@@ -297,27 +95,42 @@ bool IsLoopback(const std::string& address) {
   return HostIs(address, {"localhost", "[::1]"}) || address.starts_with("127.");
 }
 
-// What no single option can tell.
-absl::Status CheckTogether(KvdOptions* options) {
-  if (options->data_dir.empty()) {
-    return Refuse(
-        "--data-dir is missing: name the folder that is to hold this node's data, such "
-        "as --data-dir /var/lib/quorate");
+absl::Status SettleTls(KvdOptions* options) {
+  const TlsPaths& paths = options->tls_paths;
+  const TlsMode mode = options->tls.value_or(paths.empty() ? TlsMode::kOff : TlsMode::kRequire);
+  options->tls = mode;
+  for (const auto& [flag, path] :
+       {std::pair("--tls-ca", paths.ca), std::pair("--tls-cert", paths.cert),
+        std::pair("--tls-key", paths.key)}) {
+    if (mode != TlsMode::kOff && path.empty()) {
+      return Refuse(
+          fmt::format("{} is missing: TLS needs --tls-ca, --tls-cert and --tls-key; "
+                      "`kvctl cert ca` and `kvctl cert node` make these files",
+                      flag));
+    }
   }
+  return absl::OkStatus();
+}
+
+absl::Status CheckPorts(const KvdOptions& options) {
   std::vector<std::pair<std::string, std::string>> listens = {
-      {"--listen", options->listen},
-      {"--http", options->http},
-      {"--peer-listen", options->peer_listen}};
-  if (!options->http_data.empty()) {
-    listens.emplace_back("--http-data", options->http_data);
+      {"--listen", options.listen},
+      {"--http", options.http},
+      {"--peer-listen", options.peer_listen}};
+  if (!options.http_data.empty()) {
+    listens.emplace_back("--http-data", options.http_data);
   }
   for (size_t i = 0; i < listens.size(); ++i) {
     const auto& [flag, address] = listens[i];
-    if (!options->insecure && !IsLoopback(address)) {
+    const bool is_for_peers = flag == "--peer-listen";
+    const bool is_guarded = is_for_peers && options.tls == TlsMode::kRequire;
+    if (!options.insecure && !IsLoopback(address) && !is_guarded) {
       return Refuse(fmt::format(
-          "{} {} would serve other machines, and this version has no TLS: whoever reaches the "
-          "port could read and write everything. Listen on 127.0.0.1, or accept it with --insecure",
-          flag, address));
+          "{} {} would serve other machines, and {}: whoever reaches the port could read and write "
+          "everything. Listen on 127.0.0.1, or accept it with --insecure",
+          flag, address,
+          is_for_peers ? "TLS is not required"
+                       : "clients are asked for no name, with TLS or without"));
     }
     for (size_t other = 0; other < i; ++other) {
       if (listens[other].second == address) {
@@ -325,6 +138,21 @@ absl::Status CheckTogether(KvdOptions* options) {
                                   listens[other].first, flag, address));
       }
     }
+  }
+  return absl::OkStatus();
+}
+
+// What no single option can tell.
+absl::Status CheckTogether(KvdOptions* options) {
+  if (options->data_dir.empty()) {
+    return Refuse(
+        "--data-dir is missing: name the folder that is to hold this node's data, such "
+        "as --data-dir /var/lib/quorate");
+  }
+  absl::Status status = SettleTls(options);
+  status.Update(CheckPorts(*options));
+  if (!status.ok()) {
+    return status;
   }
   // Otherwise it might refuse writes before there is anything to cut.
   if (options->log_bytes_max / 4 < options->log_keep_bytes) {
@@ -539,7 +367,7 @@ absl::StatusOr<KvdCommand> ParseKvdCommandLine(const std::vector<std::string>& a
 
 std::vector<KvdOptionInfo> KvdOptionTable() {
   std::vector<KvdOptionInfo> table;
-  for (const OptionSpec& spec : Options()) {
+  for (const OptionSpec& spec : OptionSpecs()) {
     table.push_back({spec.name, spec.value, spec.standard, spec.help});
   }
   table.push_back({"config", "FILE", "", "Read options from a TOML file."});
@@ -575,7 +403,7 @@ std::string KvdSampleConfig() {
       "# Configuration of kvd, in TOML; `kvd --print-config` prints this sample. Keys are kvd's\n"
       "# flags without the dashes. A flag on the command line, or a variable of the environment\n"
       "# (data-dir: KVD_DATA_DIR), replaces the key here.\n";
-  for (const OptionSpec& spec : Options()) {
+  for (const OptionSpec& spec : OptionSpecs()) {
     text += fmt::format("\n# {}\n", spec.help);
     if (!spec.standard.empty()) {
       text += fmt::format("# Default: {}.\n", spec.standard);

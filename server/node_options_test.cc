@@ -149,6 +149,24 @@ TEST(NodeOptionsTest, NonLoopbackNeedsInsecure) {
   }
 }
 
+TEST(NodeOptionsTest, FilesForTlsMeanThatItIsRequiredUnlessAnotherModeIsNamed) {
+  const std::string files = "tls-ca = 'a'\ntls-cert = 'c'\ntls-key = 'k'";
+  EXPECT_EQ(Parse({})->options.tls, TlsMode::kOff);
+  EXPECT_EQ(Parse({}, files)->options.tls, TlsMode::kRequire);
+  EXPECT_EQ(Parse({"--tls", "prefer"}, files)->options.tls, TlsMode::kPrefer);
+  EXPECT_EQ(Parse({"--tls", "off", "--tls-ca", "a"})->options.tls, TlsMode::kOff);
+  EXPECT_THAT(ErrorOf({"--tls", "on"}), HasSubstr("off, allow, prefer or require"));
+  EXPECT_THAT(ErrorOf({"--tls", "allow"}), HasSubstr("--tls-ca is missing"));
+  EXPECT_THAT(ErrorOf({"--tls-ca", "a", "--tls-cert", "c"}), HasSubstr("--tls-key is missing"));
+}
+
+TEST(NodeOptionsTest, RequiredTlsGuardsThePeerPortAlone) {
+  const std::string files = "tls-ca = 'a'\ntls-cert = 'c'\ntls-key = 'k'";
+  EXPECT_TRUE(Parse({"--peer-listen", "10.0.0.1:9"}, files).ok());
+  EXPECT_FALSE(Parse({"--peer-listen", "10.0.0.1:9", "--tls", "prefer"}, files).ok());
+  EXPECT_THAT(ErrorOf({"--listen", "10.0.0.1:9"}, files), HasSubstr("asked for no name"));
+}
+
 TEST(NodeOptionsTest, WildcardNeedsAnAdvertisedAddress) {
   EXPECT_THAT(ErrorOf({"--listen", "0.0.0.0:9", "--insecure"}), HasSubstr("--advertise "));
   EXPECT_THAT(ErrorOf({"--peer-listen", "[::]:9", "--insecure"}), HasSubstr("--advertise-peer "));

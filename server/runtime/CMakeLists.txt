@@ -25,12 +25,17 @@ quorate_test(runtime_test
 
 # Apart, because of what it costs to compile: for the gRPC adapters only.
 quorate_library(quorate_runtime_grpc
-  SOURCES grpc_acceptor.cc grpc_completion_loop.cc grpc_listen.cc grpc_unknown_methods.cc
+  SOURCES grpc_acceptor.cc grpc_completion_loop.cc grpc_listen.cc grpc_log.cc grpc_unknown_methods.cc
+          silent_connections.cc
   DEPENDS quorate_runtime gRPC::grpc++)
+quorate_test(silent_connections_test ONE_THREAD SOURCES silent_connections_test.cc DEPENDS quorate_runtime_grpc)
 
+if(NOT QUORATE_WITH_NODE)
+  return()
+endif()
 # Peer messages over gRPC.
 quorate_library(quorate_peer_transport_grpc
   SOURCES peer_stream_grpc.cc peer_transport_grpc.cc
-  DEPENDS quorate_runtime_grpc quorate_proto_peer absl::statusor)
+  DEPENDS quorate_tls_dial quorate_tls_port quorate_proto_peer absl::statusor)
 quorate_test(peer_transport_grpc_test LABELS integration SOURCES peer_transport_grpc_test.cc
   DEPENDS quorate_peer_transport_grpc)

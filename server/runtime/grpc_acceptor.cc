@@ -14,6 +14,7 @@
 #include <cerrno>
 #include <chrono>
 
+#include "server/runtime/address.h"
 #include "server/runtime/check.h"
 #include "server/runtime/grpc_listen.h"
 
@@ -27,29 +28,14 @@ constexpr int kUserTimeoutMs = 5'000;
 constexpr int kNoDescriptorPauseMs = 50;
 // A full table is looked through for closed connections this often at most: a flood of attempts
 // must not make each of them cost a walk.
-constexpr int64_t kLookIntervalMs = 100;
-
-int64_t NowMs() {
-  return std::chrono::duration_cast<std::chrono::milliseconds>(
-             std::chrono::steady_clock::now().time_since_epoch())
-      .count();
-}
+constexpr Duration kLookInterval = std::chrono::milliseconds(100);
+// Then those that have spoken have their turn, however many more come.
+constexpr int kAcceptsTogether = 64;
+constexpr Duration kHeardTurn = std::chrono::milliseconds(50);
+constexpr size_t kHeardInATurn = 10;
 
 void Set(int descriptor, int level, int option, int value) {
   setsockopt(descriptor, level, option, &value, sizeof(value));
-}
-
-// "[::1]:7400" → "::1" and "7400".
-std::pair<std::string, std::string> SplitAddress(const std::string& address) {
-  const size_t colon = address.rfind(':');
-  if (colon == std::string::npos) {
-    return {address, ""};
-  }
-  std::string host = address.substr(0, colon);
-  if (host.size() > 2 && host.front() == '[') {
-    host = host.substr(1, host.size() - 2);
-  }
-  return {host, address.substr(colon + 1)};
 }
 
 int PortOf(int listener) {
@@ -73,12 +59,13 @@ absl::StatusOr<std::unique_ptr<GrpcAcceptor>> GrpcAcceptor::Listen(const std::st
                                                                    const std::string& flag,
                                                                    size_t connections_max) {
   std::unique_ptr<GrpcAcceptor> acceptor(new GrpcAcceptor(connections_max));
-  const auto [host, port] = SplitAddress(address);
+  const auto [host, port] = HostAndPortOf(address);
   if (acceptor->Bind(host, port) != 0) {
+    acceptor.reset();  // or an address that it did get would seem taken
     return ExplainListenFailure(address, flag);
   }
   acceptor->wake_ = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-  if (acceptor->wake_ < 0) {
+  if (acceptor->wake_ < 0 || acceptor->silent_.descriptor() < 0) {
     return absl::UnavailableError("no file descriptor is left; raise `ulimit -n`");
   }
   return acceptor;
@@ -96,7 +83,7 @@ int GrpcAcceptor::Bind(const std::string& host, const std::string& port) {
   for (const addrinfo* each = found; each != nullptr && error == 0; each = each->ai_next) {
     error = BindOne(*each, found->ai_next == nullptr);
     // A machine without IPv6 still resolves names to it.
-    if (error == EAFNOSUPPORT || (error == EADDRNOTAVAIL && each->ai_next != nullptr)) {
+    if (error == EAFNOSUPPORT || error == EADDRNOTAVAIL) {
       error = 0;
     }
   }
@@ -144,9 +131,10 @@ GrpcAcceptor::~GrpcAcceptor() {
   }
 }
 
-void GrpcAcceptor::Start(Take take) {
+void GrpcAcceptor::Start(Take take, When when) {
   QUORATE_CHECK(!thread_.joinable());
   take_ = std::move(take);
+  when_ = when;
   thread_ = std::thread([this] {
     pthread_setname_np(pthread_self(), "grpc_accept");
     Run();
@@ -163,6 +151,7 @@ void GrpcAcceptor::Stop() {
     close(listener);
   }
   listeners_.clear();
+  silent_.CloseOverdue(MonotonicTime::max());
 }
 
 void GrpcAcceptor::Run() {
@@ -170,19 +159,41 @@ void GrpcAcceptor::Run() {
   for (const int listener : listeners_) {
     waits.push_back({.fd = listener, .events = POLLIN, .revents = 0});
   }
+  waits.push_back({.fd = silent_.descriptor(), .events = POLLIN, .revents = 0});
   waits.push_back({.fd = wake_, .events = POLLIN, .revents = 0});
   while (true) {
-    if (poll(waits.data(), waits.size(), -1) < 0 && errno != EINTR) {
+    const int wait_ms = HandOverHeard();
+    waits[listeners_.size()].events = left_in_turn_ == 0 ? 0 : POLLIN;
+    if (poll(waits.data(), waits.size(), wait_ms) < 0 && errno != EINTR) {
       return;
     }
     if (waits.back().revents != 0) {
       return;
     }
-    for (size_t i = 0; i + 1 < waits.size(); ++i) {
-      while (waits[i].revents != 0 && AcceptOne(waits[i].fd)) {
+    for (size_t i = 0; i < listeners_.size(); ++i) {
+      for (int n = 0; waits[i].revents != 0 && n < kAcceptsTogether && AcceptOne(waits[i].fd);
+           ++n) {
       }
     }
   }
+}
+
+int GrpcAcceptor::HandOverHeard() {
+  const MonotonicTime now = clock_.Now();
+  if (now >= turn_ends_) {
+    turn_ends_ = now + kHeardTurn;
+    left_in_turn_ = kHeardInATurn;
+  }
+  for (const AcceptedConnection& heard : silent_.TakeHeard(left_in_turn_)) {
+    --left_in_turn_;
+    take_(heard.listener, heard.descriptor);
+  }
+  std::optional<MonotonicTime> next = silent_.CloseOverdue(now);
+  if (left_in_turn_ == 0) {
+    next = turn_ends_;
+  }
+  return next ? static_cast<int>(std::chrono::ceil<std::chrono::milliseconds>(*next - now).count())
+              : -1;
 }
 
 bool GrpcAcceptor::AcceptOne(int listener) {
@@ -190,11 +201,13 @@ bool GrpcAcceptor::AcceptOne(int listener) {
   if (descriptor >= 0) {
     // Notes which file it is before gRPC has it, which may close it at once; its number may be
     // another's then.
-    if (Admit(descriptor)) {
-      take_(listener, descriptor);
-    } else {
+    if (!Admit(descriptor)) {
       refused_.fetch_add(1, std::memory_order_relaxed);
       CloseAtOnce(descriptor);
+    } else if (when_ == When::kHeard) {
+      silent_.Add({.listener = listener, .descriptor = descriptor}, clock_.Now());
+    } else {
+      take_(listener, descriptor);
     }
     return true;
   }
@@ -214,20 +227,28 @@ bool GrpcAcceptor::Admit(int descriptor) {
     return false;
   }
   MutexLock lock(&mutex_);
-  if (connections_.size() >= connections_max_) {
-    const int64_t now = NowMs();
-    if (now - looked_at_ms_ < kLookIntervalMs) {
-      return false;
-    }
-    looked_at_ms_ = now;
-    ForgetClosed();
-    if (connections_.size() >= connections_max_) {
-      return false;
-    }
+  if (connections_.size() >= connections_max_ && !MakeRoom()) {
+    return false;
   }
   connections_.push_back(
       {.descriptor = descriptor, .device = status.st_dev, .inode = status.st_ino});
   return true;
+}
+
+bool GrpcAcceptor::MakeRoom() {
+  if (const MonotonicTime now = clock_.Now(); now - looked_at_ >= kLookInterval) {
+    looked_at_ = now;
+    ForgetClosed();
+    if (connections_.size() < connections_max_) {
+      return true;
+    }
+  }
+  const std::optional<int> closed = silent_.CloseOldest();
+  if (closed) {
+    refused_.fetch_add(1, std::memory_order_relaxed);
+    std::erase_if(connections_, [&](const Connection& each) { return each.descriptor == *closed; });
+  }
+  return closed.has_value();
 }
 
 void GrpcAcceptor::ForgetClosed() {

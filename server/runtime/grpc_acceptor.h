@@ -5,6 +5,7 @@
 #include <sys/types.h>
 
 #include <atomic>
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -13,7 +14,9 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "server/runtime/clock.h"
 #include "server/runtime/mutex.h"
+#include "server/runtime/silent_connections.h"
 
 struct addrinfo;  // NOLINT(readability-identifier-naming): the C library's own
 
@@ -32,6 +35,12 @@ class GrpcAcceptor {
  public:
   // Takes ownership of a connected descriptor.
   using Take = std::function<void(int listener, int descriptor)>;
+  enum class When : uint8_t {
+    kAccepted,
+    // Once it has said a byte, and 200 a second at most: handshakes of TLS take the thread that
+    // carries Raft's heartbeats too. Until then it gives way to a new one at the bound.
+    kHeard,
+  };
 
   // Listens on host:port (all addresses that the host has; port 0 takes a free one). Fails as
   // ExplainListenFailure says, naming `flag`.
@@ -44,7 +53,7 @@ class GrpcAcceptor {
 
   [[nodiscard]] int port() const { return port_; }
   // Once.
-  void Start(Take take);
+  void Start(Take take, When when = When::kAccepted);
   // Closes the port; no Take runs after it. A second call does nothing.
   void Stop();
 
@@ -59,27 +68,37 @@ class GrpcAcceptor {
     ino_t inode;
   };
 
+  static constexpr Duration kSilenceMax = std::chrono::seconds(10);
+
   explicit GrpcAcceptor(size_t connections_max) : connections_max_(connections_max) {}
   // 0, or the errno of what failed.
   int Bind(const std::string& host, const std::string& port);
   int BindOne(const addrinfo& address, bool only_one);
   void Run();
+  // Returns how long to wait at most before the next call, for poll.
+  int HandOverHeard();
   // False: there was none to take, or none can be taken now.
   bool AcceptOne(int listener);
   bool Admit(int descriptor) ABSL_LOCKS_EXCLUDED(mutex_);
+  bool MakeRoom() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void ForgetClosed() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const size_t connections_max_;
   int port_ = 0;
   std::vector<int> listeners_;
   int wake_ = -1;  // an eventfd; readable: stop
+  const KernelClock clock_;
   Take take_;
+  When when_ = When::kAccepted;
+  SilentConnections silent_{kSilenceMax};
+  MonotonicTime turn_ends_{};
+  size_t left_in_turn_ = 0;  // of those that are heard
   std::thread thread_;
   std::atomic<uint64_t> refused_{0};
 
   Mutex mutex_;
   std::vector<Connection> connections_ ABSL_GUARDED_BY(mutex_);
-  int64_t looked_at_ms_ ABSL_GUARDED_BY(mutex_) = 0;
+  MonotonicTime looked_at_ ABSL_GUARDED_BY(mutex_){};
 };
 
 }  // namespace quorate

@@ -8,6 +8,8 @@
 #include <cerrno>
 #include <cstring>
 
+#include "server/runtime/address.h"
+
 namespace quorate {
 namespace {
 
@@ -35,12 +37,7 @@ int TryBind(const std::string& host, const std::string& port) {
 }  // namespace
 
 absl::Status ExplainListenFailure(const std::string& address, const std::string& flag) {
-  const size_t colon = address.rfind(':');
-  std::string host = address.substr(0, colon);
-  const std::string port = colon == std::string::npos ? "" : address.substr(colon + 1);
-  if (host.size() > 2 && host.front() == '[') {
-    host = host.substr(1, host.size() - 2);
-  }
+  const auto [host, port] = HostAndPortOf(address);
   const int error = TryBind(host, port);
   if (error == -1) {
     return absl::InvalidArgumentError(fmt::format(

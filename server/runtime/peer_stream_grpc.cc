@@ -1,7 +1,5 @@
 #include "server/runtime/peer_stream_grpc.h"
 
-#include <grpcpp/create_channel.h>
-#include <grpcpp/security/credentials.h>
 #include <grpcpp/support/channel_arguments.h>
 
 #include <chrono>
@@ -9,6 +7,9 @@
 #include "server/runtime/check.h"
 #include "server/runtime/lent_thread.h"
 #include "server/runtime/log.h"
+#include "server/runtime/tls/grpc_dial.h"
+#include "server/runtime/tls/grpc_port.h"
+#include "server/runtime/tls/node_tls.h"
 
 namespace quorate {
 namespace {
@@ -28,13 +29,16 @@ constexpr Duration kShortLife = std::chrono::seconds(1);
 constexpr size_t kFrameOverhead = 64;
 
 std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address,
-                                           const GrpcPeerTransportOptions& options) {
+                                           const GrpcPeerTransportOptions& options,
+                                           const NodeKeys* keys) {
+  const GrpcDial dial = keys == nullptr ? GrpcDial() : GrpcDial::With(keys->texts);
   grpc::ChannelArguments arguments;
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, kKeepaliveTimeMs);
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, kKeepaliveTimeoutMs);
   arguments.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
   arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, kReconnectBackoffMinMs);
-  arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, kConnectTimeoutMs);
+  arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS,
+                   kConnectTimeoutMs * dial.connect_time_factor());
   arguments.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, kReconnectBackoffMaxMs);
   arguments.SetInt(GRPC_ARG_DNS_MIN_TIME_BETWEEN_RESOLUTIONS_MS, kReconnectBackoffMaxMs);
   arguments.SetInt(GRPC_ARG_DNS_ARES_QUERY_TIMEOUT_MS, kResolveTimeoutMs);
@@ -42,20 +46,20 @@ std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address,
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
   arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
   arguments.SetMaxSendMessageSize(static_cast<int>(options.receive_bytes_max));
-  return grpc::CreateCustomChannel(address, grpc::InsecureChannelCredentials(), arguments);
+  return dial.ChannelTo(address, arguments);
 }
 
 }  // namespace
 
 PeerSendStream::PeerSendStream(std::string address, const GrpcPeerTransportOptions& options,
-                               const Clock* clock, GrpcWork* work, PeerTransportCounters* counters)
+                               const Clock* clock, GrpcWork* work, PeerTransportCounters* counters,
+                               ConnectionProbes* probes)
     : address_(std::move(address)),
       options_(options),
       clock_(clock),
       work_(work),
       counters_(counters),
-      channel_(MakeChannel(address_, options_)),
-      stub_(internal::v1::Peer::NewStub(channel_)) {}
+      probes_(probes) {}
 
 void PeerSendStream::Send(std::string bytes) {
   const MonotonicTime now = clock_->Now();
@@ -153,6 +157,11 @@ void PeerSendStream::Step() {
 }
 
 void PeerSendStream::StartCall() {
+  auto keys = ModeOf(options_.tls) < TlsMode::kPrefer ? nullptr : options_.tls->keys();
+  if (stub_ == nullptr || keys != keys_) {
+    keys_ = std::move(keys);
+    stub_ = internal::v1::Peer::NewStub(MakeChannel(address_, options_, keys_.get()));
+  }
   auto call = std::make_shared<Call>();
   call->opened = clock_->Now();
   call->writer = stub_->PrepareAsyncDeliver(&call->context, &call->end, work_->queue());
@@ -186,6 +195,7 @@ void PeerSendStream::Proceed(bool ok) {
   }
   if (phase_ == Phase::kStarting) {
     was_open_ = true;
+    cause_told_.clear();
     LogInfo("peer/connected", {{"address", address_}});
     MutexLock lock(&mutex_);
     broken_ = false;
@@ -209,8 +219,18 @@ void PeerSendStream::CallEnded() {
   }
   if (was_open_) {
     LogInfo("peer/disconnected", {{"address", address_}, {"cause", ended->status.error_message()}});
+  } else {
+    TellWhyNotConnected();
   }
   Step();
+}
+
+void PeerSendStream::TellWhyNotConnected() {
+  std::string cause = probes_->Ask(address_).cause;
+  if (!cause.empty() && cause != cause_told_) {
+    LogWarning("peer/cannot_connect", {{"address", address_}, {"cause", cause}});
+    cause_told_ = std::move(cause);
+  }
 }
 
 void PeerReceiveStream::Accept(Environment* environment) {
@@ -260,9 +280,15 @@ void PeerReceiveStream::Proceed(bool ok) {
 
 void PeerReceiveStream::Begin() {
   phase_ = Phase::kReading;
+  grpc::Status refusal;
   if (++environment_->streams > environment_->streams_max) {
+    refusal = {grpc::StatusCode::RESOURCE_EXHAUSTED, "too many peer streams"};
+  } else if (IsTlsOfAnotherThanANode(context_)) {
+    refusal = {grpc::StatusCode::PERMISSION_DENIED, "this port is for certificates named node"};
+  }
+  if (!refusal.ok()) {
     phase_ = Phase::kFinishing;
-    reader_.FinishWithError({grpc::StatusCode::RESOURCE_EXHAUSTED, "too many peer streams"}, this);
+    reader_.FinishWithError(refusal, this);
     return;
   }
   reader_.Read(&frame_, this);

@@ -17,8 +17,11 @@
 #include "server/runtime/grpc_completion_loop.h"
 #include "server/runtime/mutex.h"
 #include "server/runtime/peer_transport_options.h"
+#include "server/runtime/tls/connection_probes.h"
 
 namespace quorate {
+
+struct NodeKeys;
 
 // Counts of both directions; any thread.
 struct PeerTransportCounters {
@@ -36,7 +39,7 @@ struct PeerTransportCounters {
 class PeerSendStream final : public GrpcTag, public std::enable_shared_from_this<PeerSendStream> {
  public:
   PeerSendStream(std::string address, const GrpcPeerTransportOptions& options, const Clock* clock,
-                 GrpcWork* work, PeerTransportCounters* counters);
+                 GrpcWork* work, PeerTransportCounters* counters, ConnectionProbes* probes);
 
   // Any thread.
   void Send(std::string bytes) ABSL_LOCKS_EXCLUDED(mutex_);
@@ -71,6 +74,7 @@ class PeerSendStream final : public GrpcTag, public std::enable_shared_from_this
   // For the owner: gives the next operation, or gives up ownership when nothing waits.
   void Step() ABSL_LOCKS_EXCLUDED(mutex_);
   void StartCall() ABSL_LOCKS_EXCLUDED(mutex_);
+  void TellWhyNotConnected();
   void CallEnded() ABSL_LOCKS_EXCLUDED(mutex_);
   internal::v1::Frame TakeFrame() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void DropQueue() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
@@ -80,10 +84,12 @@ class PeerSendStream final : public GrpcTag, public std::enable_shared_from_this
   const Clock* const clock_;
   GrpcWork* const work_;
   PeerTransportCounters* const counters_;
-  const std::shared_ptr<grpc::Channel> channel_;
-  const std::unique_ptr<internal::v1::Peer::Stub> stub_;
+  ConnectionProbes* const probes_;
 
   // The owner's.
+  std::unique_ptr<internal::v1::Peer::Stub> stub_;  // from the first call on
+  std::shared_ptr<const NodeKeys> keys_;            // of its channel; null: plaintext
+  std::string cause_told_;                          // why it cannot connect
   Phase phase_ = Phase::kStarting;
   bool was_open_ = false;
 

@@ -8,8 +8,10 @@
 #include <optional>
 #include <vector>
 
-#include "server/runtime/grpc_listen.h"
+#include "server/runtime/address.h"
 #include "server/runtime/peer_stream_grpc.h"
+#include "server/runtime/tls/grpc_port.h"
+#include "server/runtime/tls/node_tls.h"
 
 namespace quorate {
 namespace {
@@ -18,13 +20,44 @@ constexpr size_t kAccepts = 8;
 constexpr int kPingIntervalMinMs = 200;
 constexpr int kServerKeepaliveTimeMs = 10'000;
 constexpr int kServerKeepaliveTimeoutMs = 5'000;
+// A node keeps a stream open for as long as it wants its connection.
+constexpr int kWithoutStreamMs = 10'000;
 // Lets a whole frame arrive before gRPC has measured what the link can hold.
 constexpr int kLookaheadBytes = 4 << 20;
+
+// Either wildcard stands for every address that the machine has, with IPv6 or without.
+absl::StatusOr<std::unique_ptr<GrpcPort>> ListenForPeers(const GrpcPeerTransportOptions& options) {
+  const auto listen = [&](const std::string& address) {
+    return GrpcPort::Listen({.address = address,
+                             .option = "peer-listen",
+                             .connections_max = options.connections_max,
+                             .tls = options.tls,
+                             .needs_certificate = true});
+  };
+  if (const auto [host, port] = HostAndPortOf(options.listen); host == "0.0.0.0" || host == "::") {
+    for (const char* wildcard : {"[::]:", "0.0.0.0:"}) {
+      if (auto listening = listen(wildcard + port); listening.ok()) {
+        return listening;
+      }
+    }
+  }
+  return listen(options.listen);
+}
+
+ConnectionProbes::Source DialledWith(const NodeTls* tls) {
+  if (ModeOf(tls) < TlsMode::kPrefer) {
+    return nullptr;
+  }
+  return [tls] { return tls->keys()->material; };
+}
 
 class GrpcPeerTransportImpl final : public GrpcPeerTransport {
  public:
   GrpcPeerTransportImpl(const GrpcPeerTransportOptions& options, const Clock* clock)
-      : options_(options), clock_(clock), next_sweep_(clock->Now() + options.sweep_interval) {}
+      : options_(options),
+        clock_(clock),
+        probes_(clock, DialledWith(options.tls)),
+        next_sweep_(clock->Now() + options.sweep_interval) {}
   ~GrpcPeerTransportImpl() override;
 
   absl::Status Listen();
@@ -35,7 +68,7 @@ class GrpcPeerTransportImpl final : public GrpcPeerTransport {
     receiver_ = std::move(receiver);
   }
   [[nodiscard]] Way WayTo(const std::string& address) const override;
-  [[nodiscard]] int port() const override { return port_; }
+  [[nodiscard]] int port() const override { return port_->acceptor().port(); }
   [[nodiscard]] PeerTransportStats stats() const override;
 
  private:
@@ -54,7 +87,7 @@ class GrpcPeerTransportImpl final : public GrpcPeerTransport {
 
   const GrpcPeerTransportOptions options_;
   const Clock* const clock_;
-  int port_ = 0;
+  ConnectionProbes probes_;
   PeerTransportCounters counters_;
 
   Mutex receiver_mutex_;
@@ -70,6 +103,7 @@ class GrpcPeerTransportImpl final : public GrpcPeerTransport {
   std::unique_ptr<GrpcCompletionLoop> own_loop_;
   std::optional<GrpcWork> work_;
   std::unique_ptr<grpc::Server> server_;
+  std::unique_ptr<GrpcPort> port_;
   // Last: they read what is above.
   std::vector<std::shared_ptr<void>> collectors_;
 };
@@ -79,6 +113,7 @@ GrpcPeerTransportImpl::~GrpcPeerTransportImpl() {
   if (!server_) {
     return;
   }
+  port_->Stop();
   SetReceiver(nullptr);
   Streams streams;
   {
@@ -99,19 +134,23 @@ GrpcPeerTransportImpl::~GrpcPeerTransportImpl() {
 }
 
 absl::Status GrpcPeerTransportImpl::Listen() {
+  auto port = ListenForPeers(options_);
+  if (!port.ok()) {
+    return port.status();
+  }
+  port_ = *std::move(port);
   grpc::ServerBuilder builder;
   builder.SetMaxReceiveMessageSize(static_cast<int>(options_.receive_bytes_max));
-  // Else a second node could listen on the same port, and each would get some of the connections.
-  builder.AddChannelArgument(GRPC_ARG_ALLOW_REUSEPORT, 0);
   // Ends what a vanished sender left open; the sending end looks for dead links more eagerly.
   builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_TIME_MS, kServerKeepaliveTimeMs);
   builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, kServerKeepaliveTimeoutMs);
+  builder.AddChannelArgument(GRPC_ARG_MAX_CONNECTION_IDLE_MS, kWithoutStreamMs);
   // That end pings more than gRPC allows by default, and would lose its connection for it.
   builder.AddChannelArgument(GRPC_ARG_HTTP2_MIN_RECV_PING_INTERVAL_WITHOUT_DATA_MS,
                              kPingIntervalMinMs);
   builder.AddChannelArgument(GRPC_ARG_HTTP2_MAX_PING_STRIKES, 0);
   builder.AddChannelArgument(GRPC_ARG_HTTP2_STREAM_LOOKAHEAD_BYTES, kLookaheadBytes);
-  builder.AddListeningPort(options_.listen, grpc::InsecureServerCredentials(), &port_);
+  port_->AddTo(builder);
   builder.RegisterService(&service_);
   if (options_.loop == nullptr) {
     own_loop_ = std::make_unique<GrpcCompletionLoop>(builder, 1, "grpc_peers");
@@ -119,7 +158,7 @@ absl::Status GrpcPeerTransportImpl::Listen() {
   work_.emplace(own_loop_ ? own_loop_.get() : options_.loop);
   server_ = work_->loop()->Start(builder, &*work_);
   if (!server_) {
-    return ExplainListenFailure(options_.listen, "--peer-listen");
+    return absl::InternalError("gRPC refused the options of its server for peers");
   }
   environment_.service = &service_;
   environment_.work = &*work_;
@@ -129,6 +168,7 @@ absl::Status GrpcPeerTransportImpl::Listen() {
   for (size_t i = 0; i < kAccepts; ++i) {
     PeerReceiveStream::Accept(&environment_);
   }
+  port_->Start();
   return absl::OkStatus();
 }
 
@@ -199,7 +239,8 @@ std::shared_ptr<PeerSendStream> GrpcPeerTransportImpl::StreamTo(const std::strin
   if (streams_.size() >= options_.streams_max) {
     return nullptr;
   }
-  auto stream = std::make_shared<PeerSendStream>(address, options_, clock_, &*work_, &counters_);
+  auto stream =
+      std::make_shared<PeerSendStream>(address, options_, clock_, &*work_, &counters_, &probes_);
   return streams_.emplace(address, std::move(stream)).first->second;
 }
 

@@ -12,6 +12,7 @@
 namespace quorate {
 
 class GrpcCompletionLoop;
+class NodeTls;
 
 struct GrpcPeerTransportOptions {
   // host:port; port 0 takes a free one.
@@ -20,6 +21,8 @@ struct GrpcPeerTransportOptions {
   size_t queue_bytes_max = size_t{64} << 20;
   // Addresses sent to at a time; a node answers whoever asks it. What is for more is dropped.
   size_t streams_max = 4096;
+  // Connections of others at a time; more are closed at once.
+  size_t connections_max = 4096;
   // Envelopes that gathered go out together in frames of about this size.
   size_t frame_bytes = size_t{4} << 20;
   // Largest frame taken. An envelope that does not fit into one is dropped.
@@ -33,6 +36,8 @@ struct GrpcPeerTransportOptions {
   Duration sweep_interval = std::chrono::seconds(30);
   // What carries all of it, beside others; outlives the transport. Null: a loop of its own.
   GrpcCompletionLoop* loop = nullptr;
+  // Outlives the transport. Null: plaintext. Over TLS both ends have to be nodes.
+  NodeTls* tls = nullptr;
   // Where its figures are told.
   std::shared_ptr<MetricsRegistry> metrics = std::make_shared<MetricsRegistry>();
 };

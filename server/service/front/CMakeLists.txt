@@ -9,7 +9,7 @@ quorate_test(front_test SOURCES pending_writes_test.cc request_metrics_test.cc
 quorate_library(quorate_service_grpc
   SOURCES grpc_call_context.cc grpc_pipeline_call.cc grpc_reflection.cc grpc_scan_call.cc
           grpc_server.cc grpc_watch_call.cc
-  DEPENDS quorate_front quorate_runtime_grpc quorate_proto_kv_service quorate_proto_health
+  DEPENDS quorate_front quorate_tls_port quorate_proto_kv_service quorate_proto_health
           quorate_known_fields quorate_proto_reflection quorate_errors absl::statusor)
 quorate_test(grpc_server_test LABELS integration SOURCES grpc_server_test.cc
   DEPENDS quorate_service_grpc)
@@ -20,18 +20,11 @@ quorate_test(grpc_watch_call_test LABELS integration SOURCES grpc_watch_call_tes
 quorate_test(grpc_loop_test LABELS integration SOURCES grpc_loop_test.cc
   DEPENDS quorate_service_grpc)
 
-# The HTTP port, which only kvd has.
+# The HTTP ports, which only kvd has.
 if(NOT QUORATE_WITH_PROGRAMS)
   return()
 endif()
-quorate_library(quorate_service_http
-  SOURCES http_ready_check.cc http_server.cc
-  DEPENDS quorate_runtime_grpc quorate_proto_kv_service absl::statusor fmt::fmt
-          PkgConfig::HTTPLIB)
-quorate_test(http_server_test LABELS integration SOURCES http_server_test.cc
-  DEPENDS quorate_service_http)
-
-# The HTTP port for data: what its requests and answers mean, and the adapter.
+# What requests and answers mean.
 quorate_library(quorate_http_translation
   SOURCES http_answer.cc http_head.cc http_request.cc http_text.cc http_watch_events.cc
   DEPENDS quorate_service quorate_cluster_state quorate_errors fmt::fmt)
@@ -39,10 +32,11 @@ quorate_test(http_translation_test ONE_THREAD
   SOURCES http_answer_test.cc http_head_test.cc http_request_test.cc http_text_test.cc
           http_watch_events_test.cc
   DEPENDS quorate_http_translation)
-quorate_library(quorate_service_http_data
+quorate_library(quorate_service_http
   SOURCES http_connection.cc http_connections.cc http_data_server.cc http_exchange.cc
-          http_watch_call.cc
-  DEPENDS quorate_http_translation quorate_front quorate_runtime_grpc PkgConfig::HTTPLIB)
+          http_ready_check.cc http_server.cc http_watch_call.cc
+  DEPENDS quorate_http_translation quorate_front quorate_runtime_grpc quorate_tls_node PkgConfig::HTTPLIB)
 # A unit test in spite of its sockets, so that the sanitizers see these threads.
 quorate_test(http_data_server_test SOURCES http_data_server_test.cc http_watch_call_test.cc
-  DEPENDS quorate_service_http_data)
+  DEPENDS quorate_service_http)
+quorate_test(http_server_test SOURCES http_server_test.cc DEPENDS quorate_service_http)

@@ -12,9 +12,9 @@
 #include "grpc/health/v1/health.grpc.pb.h"
 #include "kv/v1/admin.grpc.pb.h"
 #include "kv/v1/key_value.grpc.pb.h"
-#include "server/runtime/grpc_acceptor.h"
 #include "server/runtime/grpc_completion_loop.h"
 #include "server/runtime/log.h"
+#include "server/runtime/tls/grpc_port.h"
 #include "server/service/front/admission_metrics.h"
 #include "server/service/front/grpc_call.h"
 #include "server/service/front/grpc_pipeline_call.h"
@@ -35,8 +35,6 @@ constexpr size_t kAcceptsPerRareMethod = 2;
 constexpr int kKeepaliveTimeMs = 10'000;
 constexpr int kKeepaliveTimeoutMs = 5'000;
 constexpr int kPingIntervalMinMs = 1'000;
-// A connection must have said that it speaks HTTP/2 by then.
-constexpr int kHandshakeTimeoutMs = 10'000;
 // A connection without requests for so long is ended in good order.
 constexpr int kConnectionIdleMs = 600'000;
 constexpr int kHeaderBytesMax = 16 << 10;
@@ -90,11 +88,11 @@ class GrpcServerImpl final : public GrpcServer {
 
   absl::Status Listen();
 
-  [[nodiscard]] int port() const override { return port_; }
+  [[nodiscard]] int port() const override { return port_->acceptor().port(); }
   void SetServing(bool serving) override { serving_.store(serving); }
   [[nodiscard]] size_t requests_inflight() const override { return admission_.requests(); }
   [[nodiscard]] RequestMetrics* request_metrics() override { return &metrics_; }
-  [[nodiscard]] size_t connections() const override { return acceptor_->connections(); }
+  [[nodiscard]] size_t connections() const override { return port_->acceptor().connections(); }
 
   void EndWatches() override { watches_.EndAll(); }
 
@@ -104,7 +102,7 @@ class GrpcServerImpl final : public GrpcServer {
     }
     drained_ = true;
     SetServing(false);
-    acceptor_->Stop();
+    port_->Stop();
     EndWatches();
     // Shutdown waits for open calls, and clients keep their pipelines open until they are asked.
     pipelines_.Drain();
@@ -172,7 +170,6 @@ class GrpcServerImpl final : public GrpcServer {
   OpenWatches watches_;
   std::atomic<bool> serving_{false};
   bool drained_ = false;
-  int port_ = 0;
 
   kv::v1::KeyValue::AsyncService key_value_;
   kv::v1::Admin::AsyncService admin_;
@@ -219,8 +216,7 @@ class GrpcServerImpl final : public GrpcServer {
   std::unique_ptr<GrpcTicker> ticker_;
   // Destroyed first: it knows the services above and the loop's queue.
   std::unique_ptr<grpc::Server> server_;
-  std::unique_ptr<grpc::experimental::ExternalConnectionAcceptor> connections_;
-  std::unique_ptr<GrpcAcceptor> acceptor_;
+  std::unique_ptr<GrpcPort> port_;
 };
 
 void Configure(grpc::ServerBuilder& builder, const GrpcServerOptions& options) {
@@ -234,7 +230,6 @@ void Configure(grpc::ServerBuilder& builder, const GrpcServerOptions& options) {
   builder.AddChannelArgument(GRPC_ARG_MAX_CONCURRENT_STREAMS,
                              static_cast<int>(options.streams_per_connection_max));
   builder.AddChannelArgument(GRPC_ARG_MAX_METADATA_SIZE, kHeaderBytesMax);
-  builder.AddChannelArgument(GRPC_ARG_SERVER_HANDSHAKE_TIMEOUT_MS, kHandshakeTimeoutMs);
   builder.AddChannelArgument(GRPC_ARG_MAX_CONNECTION_IDLE_MS, kConnectionIdleMs);
   builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_TIME_MS, kKeepaliveTimeMs);
   builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, kKeepaliveTimeoutMs);
@@ -245,17 +240,17 @@ void Configure(grpc::ServerBuilder& builder, const GrpcServerOptions& options) {
 }
 
 absl::Status GrpcServerImpl::Listen() {
-  auto acceptor = GrpcAcceptor::Listen(options_.listen, "--listen", options_.connections_max);
-  if (!acceptor.ok()) {
-    return acceptor.status();
+  auto port = GrpcPort::Listen({.address = options_.listen,
+                                .option = "listen",
+                                .connections_max = options_.connections_max,
+                                .tls = options_.tls});
+  if (!port.ok()) {
+    return port.status();
   }
-  acceptor_ = *std::move(acceptor);
-  port_ = acceptor_->port();
+  port_ = *std::move(port);
   grpc::ServerBuilder builder;
   Configure(builder, options_);
-  using Type = grpc::ServerBuilder::experimental_type::ExternalConnectionType;
-  connections_ = builder.experimental().AddExternalConnectionAcceptor(
-      Type::FROM_FD, grpc::InsecureServerCredentials());
+  port_->AddTo(builder);
   builder.RegisterService(&key_value_);
   builder.RegisterService(&admin_);
   builder.RegisterService(&health_);
@@ -279,12 +274,7 @@ absl::Status GrpcServerImpl::Listen() {
   reflection_.Accept(&*work_);
   ticker_ = std::make_unique<GrpcTicker>(&*work_, kTickInterval, [this] { return Tick(); });
   // Last: a call of a method that nobody has accepted yet would wait.
-  acceptor_->Start([this](int listener, int descriptor) {
-    grpc::experimental::ExternalConnectionAcceptor::NewConnectionParameters connection;
-    connection.listener_fd = listener;
-    connection.fd = descriptor;
-    connections_->HandleNewConnection(&connection);
-  });
+  port_->Start();
   return absl::OkStatus();
 }
 
@@ -333,9 +323,9 @@ void GrpcServerImpl::AddCollectors() {
     }));
   };
   add("quorate_connections", "Connections of clients that are open.", "gauge",
-      [this] { return acceptor_->connections(); });
+      [this] { return port_->acceptor().connections(); });
   add("quorate_connections_refused_total", "Connections closed because there were too many.",
-      "counter", [this] { return acceptor_->refused(); });
+      "counter", [this] { return port_->acceptor().refused(); });
   add("quorate_unread_answers_total", "Requests ended because nobody took their answer.", "counter",
       [this] { return unread_answers_.load(std::memory_order_relaxed); });
 }

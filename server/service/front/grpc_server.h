@@ -14,6 +14,7 @@
 namespace quorate {
 
 class GrpcCompletionLoop;
+class NodeTls;
 
 inline constexpr Duration kCrowdedReaderTimeout = std::chrono::seconds(2);
 
@@ -25,6 +26,8 @@ struct GrpcServerOptions {
   size_t polling_threads = 1;
   // Has these threads instead, if there is one that carries more than this server; outlives it.
   GrpcCompletionLoop* loop = nullptr;
+  // Outlives the server. Null: plaintext.
+  NodeTls* tls = nullptr;
   // Largest message taken or sent. Room for a value of 16 MiB and its key.
   size_t message_bytes_max = size_t{20} << 20;
   // Connections open at a time; more are closed at once.

@@ -80,6 +80,8 @@ int StatusOfNotDone(absl::StatusCode code, const kv::v1::ErrorDetail& detail) {
   switch (code) {
     case absl::StatusCode::kInvalidArgument:
       return StatusOfInvalid(detail.field());
+    case absl::StatusCode::kPermissionDenied:
+      return 403;
     case absl::StatusCode::kNotFound:
       return 404;
     case absl::StatusCode::kAlreadyExists:

@@ -12,6 +12,7 @@
 #include <cerrno>
 #include <utility>
 
+#include "server/runtime/tls/node_tls.h"
 #include "server/service/front/http_head.h"
 
 namespace quorate {
@@ -19,6 +20,7 @@ namespace {
 
 // Read at a time; and what is smaller is gathered, so that head and body leave as one packet.
 constexpr size_t kBufferBytes = size_t{16} << 10;
+static_assert(kBufferBytes >= TlsSocket::kRecordBytesMax);
 
 std::string PeerOfDescriptor(int descriptor) {
   sockaddr_storage storage{};
@@ -37,11 +39,13 @@ std::string PeerOfDescriptor(int descriptor) {
 }  // namespace
 
 HttpConnection::HttpConnection(int descriptor, const Clock* clock,
-                               std::function<HttpPatience()> patience)
+                               std::function<HttpPatience()> patience, HttpPort port)
     : descriptor_(descriptor),
       clock_(clock),
       patience_(std::move(patience)),
-      peer_(PeerOfDescriptor(descriptor)) {
+      peer_(PeerOfDescriptor(descriptor)),
+      port_(port),
+      knows_kind_(ModeOf(port.tls) == TlsMode::kOff) {
   // The listener's would end a reader that pauses, long before the patience does.
   const int none = 0;
   setsockopt(descriptor_, IPPROTO_TCP, TCP_USER_TIMEOUT, &none, sizeof(none));
@@ -55,9 +59,26 @@ HttpConnection::~HttpConnection() {
   close(descriptor_);
 }
 
+ssize_t HttpConnection::ReceiveSome(char* into, size_t bytes_max) {
+  if (!knows_kind_) {
+    const Opening opening = OpeningOf(descriptor_);
+    if (opening == Opening::kNothingYet || opening == Opening::kEnded) {
+      errno = EAGAIN;
+      return opening == Opening::kEnded ? 0 : -1;
+    }
+    knows_kind_ = true;
+    port_.tls->Count(port_.option, opening);
+    if (opening == Opening::kTls) {
+      tls_ = std::make_unique<TlsSocket>(port_.tls->keys()->serving, descriptor_);
+    }
+  }
+  // What is dropped need not be deciphered.
+  return tls_ && sends_ ? tls_->Receive(into, bytes_max) : recv(descriptor_, into, bytes_max, 0);
+}
+
 bool HttpConnection::Fill() {
   char buffer[kBufferBytes];
-  const ssize_t count = recv(descriptor_, buffer, sizeof(buffer), 0);
+  const ssize_t count = ReceiveSome(buffer, sizeof(buffer));
   if (count <= 0) {
     return count < 0 && (errno == EAGAIN || errno == EINTR);
   }
@@ -100,6 +121,9 @@ std::string HttpConnection::TakeHead() {
 
 void HttpConnection::EndSending() {
   sends_ = false;
+  if (tls_ && !broken_) {
+    tls_->SayEnd();
+  }
   shutdown(descriptor_, SHUT_WR);
 }
 
@@ -133,7 +157,8 @@ bool HttpConnection::Flush() { return Send(std::exchange(unsent_, {})); }
 
 bool HttpConnection::Send(std::string_view bytes) {
   while (!broken_ && !bytes.empty()) {
-    const ssize_t count = send(descriptor_, bytes.data(), bytes.size(), MSG_NOSIGNAL);
+    const ssize_t count =
+        tls_ ? tls_->Send(bytes) : send(descriptor_, bytes.data(), bytes.size(), MSG_NOSIGNAL);
     if (count >= 0) {
       bytes.remove_prefix(static_cast<size_t>(count));
       Credit(static_cast<size_t>(count));
@@ -164,6 +189,10 @@ void HttpConnection::Credit(size_t bytes) {
         static_cast<int64_t>(uint64_t{1'000'000} * bytes / patience_().bytes_per_second));
     behind_ -= std::min<Duration>(earned, behind_);
   }
+}
+
+bool HttpConnection::LacksTls() const {
+  return tls_ == nullptr && ModeOf(port_.tls) == TlsMode::kRequire;
 }
 
 bool HttpConnection::ClientIsGone() const {

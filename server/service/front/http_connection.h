@@ -1,17 +1,23 @@
-// One connection to the HTTP port for data: its bytes, and how long its client is waited for.
+// One connection to an HTTP port: its bytes, and how long its client is waited for.
 #ifndef SERVER_SERVICE_FRONT_HTTP_CONNECTION_H_
 #define SERVER_SERVICE_FRONT_HTTP_CONNECTION_H_
+
+#include <sys/types.h>
 
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
 #include <string_view>
 
 #include "server/runtime/runtime.h"
 
 namespace quorate {
+
+class NodeTls;
+class TlsSocket;
 
 // How often a thread that waits looks whether that is still of use.
 inline constexpr Duration kHttpLookInterval = std::chrono::milliseconds(100);
@@ -23,11 +29,19 @@ struct HttpPatience {
   size_t bytes_per_second;
 };
 
+struct HttpPort {
+  // Of kvd, without dashes: names the port in errors and metrics.
+  const char* option = "";
+  // Outlives the port. Null: plaintext.
+  NodeTls* tls = nullptr;
+};
+
 // Owned by HttpConnections, and by one thread at a time. Closes its descriptor.
 class HttpConnection {
  public:
   // `descriptor` does not block. `patience` is asked again and again during a wait.
-  HttpConnection(int descriptor, const Clock* clock, std::function<HttpPatience()> patience);
+  HttpConnection(int descriptor, const Clock* clock, std::function<HttpPatience()> patience,
+                 HttpPort port = {});
   ~HttpConnection();
   HttpConnection(const HttpConnection&) = delete;
   HttpConnection& operator=(const HttpConnection&) = delete;
@@ -49,6 +63,8 @@ class HttpConnection {
 
   // It has closed its side at least.
   [[nodiscard]] bool ClientIsGone() const;
+  // It is in plaintext, and the node requires TLS.
+  [[nodiscard]] bool LacksTls() const;
   // When the head was whole.
   [[nodiscard]] MonotonicTime arrived() const { return arrived_; }
   [[nodiscard]] const std::string& peer() const { return peer_; }
@@ -57,6 +73,7 @@ class HttpConnection {
  private:
   // False: the client sends no more.
   bool Fill();
+  ssize_t ReceiveSome(char* into, size_t bytes_max);
   bool FindHead();
   bool Send(std::string_view bytes);
   bool Await(int16_t events);
@@ -66,6 +83,9 @@ class HttpConnection {
   const Clock* const clock_;
   const std::function<HttpPatience()> patience_;
   const std::string peer_;
+  const HttpPort port_;
+  bool knows_kind_;                 // whether it is TLS
+  std::unique_ptr<TlsSocket> tls_;  // null: plaintext
   std::string received_;
   size_t taken_ = 0;       // of received_
   size_t searched_ = 0;    // of received_, for the end of a head

@@ -2,6 +2,7 @@
 
 #include <httplib.h>
 #include <sys/epoll.h>
+#include <sys/eventfd.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -14,8 +15,6 @@ namespace {
 constexpr size_t kSlowBytesPerSecond = size_t{16} << 10;
 constexpr HttpPatience kCrowdedPatience{.behind_max = std::chrono::seconds(2),
                                         .bytes_per_second = size_t{1} << 20};
-// How often idle connections are looked at, and the end.
-constexpr int kWatchIntervalMs = 250;
 // The acceptor learns late which connections have ended, and short ones come by thousands. This
 // bounds its list; what bounds connections is in Take.
 constexpr size_t kAcceptorEntries = 65536;
@@ -23,26 +22,36 @@ constexpr size_t kAcceptorEntries = 65536;
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<HttpConnections>> HttpConnections::Listen(
-    const std::string& address, const HttpConnectionLimits& limits, const Clock* clock) {
-  auto acceptor = GrpcAcceptor::Listen(address, "--http-data", kAcceptorEntries);
+    const std::string& address, const HttpConnectionLimits& limits, const Clock* clock,
+    HttpPort port) {
+  auto acceptor = GrpcAcceptor::Listen(address, std::string("--") + port.option, kAcceptorEntries);
   if (!acceptor.ok()) {
     return acceptor.status();
   }
-  std::unique_ptr<HttpConnections> connections(new HttpConnections(limits, clock));
+  std::unique_ptr<HttpConnections> connections(new HttpConnections(limits, clock, port));
   connections->acceptor_ = *std::move(acceptor);
-  if (connections->epoll_ < 0) {
+  epoll_event end{};  // its number, 0, is no connection's
+  end.events = EPOLLIN;
+  if (epoll_ctl(connections->epoll_, EPOLL_CTL_ADD, connections->wake_, &end) != 0) {
     return absl::UnavailableError("no file descriptor is left; raise `ulimit -n`");
   }
   return connections;
 }
 
-HttpConnections::HttpConnections(const HttpConnectionLimits& limits, const Clock* clock)
-    : limits_(limits), clock_(clock), epoll_(epoll_create1(EPOLL_CLOEXEC)) {}
+HttpConnections::HttpConnections(const HttpConnectionLimits& limits, const Clock* clock,
+                                 HttpPort port)
+    : limits_(limits),
+      clock_(clock),
+      port_(port),
+      epoll_(epoll_create1(EPOLL_CLOEXEC)),
+      wake_(eventfd(0, EFD_CLOEXEC)) {}
 
 HttpConnections::~HttpConnections() {
   Drain(Duration::zero());
-  if (epoll_ >= 0) {
-    close(epoll_);
+  for (const int descriptor : {epoll_, wake_}) {
+    if (descriptor >= 0) {
+      close(descriptor);
+    }
   }
 }
 
@@ -66,6 +75,7 @@ void HttpConnections::Drain(Duration grace) {
     idle_.clear();
   }
   if (pool_) {
+    eventfd_write(wake_, 1);
     pool_->shutdown();
   }
 }
@@ -85,7 +95,7 @@ HttpPatience HttpConnections::Patience() const {
 
 void HttpConnections::Take(int descriptor) {
   auto connection =
-      std::make_shared<HttpConnection>(descriptor, clock_, [this] { return Patience(); });
+      std::make_shared<HttpConnection>(descriptor, clock_, [this] { return Patience(); }, port_);
   const HttpConnection::Arrival arrival = connection->Receive();
   MutexLock lock(&mutex_);
   if (idle_.size() + busy_.load() >= limits_.connections_max) {
@@ -99,9 +109,13 @@ void HttpConnections::Take(int descriptor) {
 
 void HttpConnections::Watch() {
   std::array<epoll_event, 64> events{};
+  // One that becomes idle meanwhile is due no sooner.
+  Duration wait = limits_.client_timeout;
   while (!draining()) {
-    const int count =
-        epoll_wait(epoll_, events.data(), static_cast<int>(events.size()), kWatchIntervalMs);
+    const auto wait_ms = std::chrono::ceil<std::chrono::milliseconds>(
+        std::min<Duration>(wait, std::chrono::hours(1)));
+    const int count = epoll_wait(epoll_, events.data(), static_cast<int>(events.size()),
+                                 static_cast<int>(wait_ms.count()));
     MutexLock lock(&mutex_);
     for (int i = 0; i < count; ++i) {
       const uint64_t number = events[static_cast<size_t>(i)].data.u64;
@@ -118,6 +132,7 @@ void HttpConnections::Watch() {
     while (!idle_.empty() && idle_.begin()->second.until <= now) {
       Remove(idle_.begin());
     }
+    wait = idle_.empty() ? limits_.client_timeout : idle_.begin()->second.until - now;
   }
 }
 

@@ -1,4 +1,4 @@
-// All connections to the HTTP port for data, and the threads that serve them.
+// All connections to an HTTP port, and the threads that serve them.
 #ifndef SERVER_SERVICE_FRONT_HTTP_CONNECTIONS_H_
 #define SERVER_SERVICE_FRONT_HTTP_CONNECTIONS_H_
 
@@ -36,7 +36,7 @@ struct HttpConnectionLimits {
 // few silent or kept ones shut out all others. Here one thread watches all that are between
 // requests, and a connection gets a thread once a head has arrived whole.
 //
-// Owned by the HttpDataServer. Start and Drain from one thread, all else from any.
+// Owned by its server. Start and Drain from one thread, all else from any.
 class HttpConnections {
  public:
   // Takes the head and answers it. False: no further request can be read from this connection.
@@ -44,7 +44,7 @@ class HttpConnections {
 
   static absl::StatusOr<std::unique_ptr<HttpConnections>> Listen(const std::string& address,
                                                                  const HttpConnectionLimits& limits,
-                                                                 const Clock* clock);
+                                                                 const Clock* clock, HttpPort port);
   ~HttpConnections();
 
   [[nodiscard]] int port() const { return acceptor_->port(); }
@@ -67,7 +67,7 @@ class HttpConnections {
   // By a number that rises, so the oldest comes first.
   using IdleOnes = std::map<uint64_t, Idle>;
 
-  HttpConnections(const HttpConnectionLimits& limits, const Clock* clock);
+  HttpConnections(const HttpConnectionLimits& limits, const Clock* clock, HttpPort port);
   [[nodiscard]] HttpPatience Patience() const;
   void Take(int descriptor) ABSL_LOCKS_EXCLUDED(mutex_);
   void Watch() ABSL_LOCKS_EXCLUDED(mutex_);
@@ -79,7 +79,9 @@ class HttpConnections {
 
   const HttpConnectionLimits limits_;
   const Clock* const clock_;
+  const HttpPort port_;
   const int epoll_;
+  const int wake_;  // an eventfd; readable: it drains
   std::unique_ptr<GrpcAcceptor> acceptor_;
   Serve serve_;
   std::function<bool()> short_of_room_;

@@ -477,12 +477,8 @@ class HttpDataServerImpl final : public HttpDataServer {
  private:
   bool Serve(HttpConnection* connection) {
     const auto head = ParseHttpHead(connection->TakeHead());
-    if (!head.ok()) {
-      HttpHead unread;
-      unread.closes = true;
-      return ExchangeHttp(connection, unread, [&](const HttpBodyReader&) {
-        return HttpReply{.answer = HttpErrorAnswer(head.status(), /*writes=*/false)};
-      });
+    if (!head.ok() || connection->LacksTls()) {
+      return RefuseHttp(connection, head.ok() ? TlsIsRequired() : head.status());
     }
     DataCall call(&port_, connection, &*head);
     return ExchangeHttp(connection, *head,
@@ -497,8 +493,10 @@ class HttpDataServerImpl final : public HttpDataServer {
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<HttpDataServer>> HttpDataServer::Listen(
-    const std::string& address, const HttpConnectionLimits& limits, const Clock* clock) {
-  auto connections = HttpConnections::Listen(address, limits, clock);
+    const std::string& address, const HttpConnectionLimits& limits, const Clock* clock,
+    NodeTls* tls) {
+  auto connections =
+      HttpConnections::Listen(address, limits, clock, {.option = "http-data", .tls = tls});
   if (!connections.ok()) {
     return connections.status();
   }

@@ -21,10 +21,11 @@ namespace quorate {
 class HttpDataServer {
  public:
   // Listens on host:port; port 0 takes a free one. Connections wait until Start. Fails with the
-  // address in the message when it is taken. `clock` outlives the server.
+  // address in the message when it is taken. `clock` and `tls` outlive the server.
   static absl::StatusOr<std::unique_ptr<HttpDataServer>> Listen(const std::string& address,
                                                                 const HttpConnectionLimits& limits,
-                                                                const Clock* clock);
+                                                                const Clock* clock,
+                                                                NodeTls* tls = nullptr);
   virtual ~HttpDataServer() = default;
 
   // The port listened on.

@@ -185,4 +185,16 @@ bool ExchangeHttp(HttpConnection* connection, const HttpHead& head,
   return server.Run(&stream) && stream.keeps();
 }
 
+bool RefuseHttp(HttpConnection* connection, const absl::Status& error) {
+  HttpHead unread;
+  unread.closes = true;
+  return ExchangeHttp(connection, unread, [&](const HttpBodyReader&) {
+    return HttpReply{.answer = HttpErrorAnswer(error, /*writes=*/false)};
+  });
+}
+
+absl::Status TlsIsRequired() {
+  return absl::PermissionDeniedError("this node requires TLS: ask with https://");
+}
+
 }  // namespace quorate

@@ -38,6 +38,13 @@ struct HttpReply {
 [[nodiscard]] bool ExchangeHttp(HttpConnection* connection, const HttpHead& head,
                                 const std::function<HttpReply(const HttpBodyReader&)>& handle);
 
+// Answers the request whose head was taken with this error, as not done. Returns false, as
+// ExchangeHttp would.
+bool RefuseHttp(HttpConnection* connection, const absl::Status& error);
+
+// The error for a connection that LacksTls.
+[[nodiscard]] absl::Status TlsIsRequired();
+
 }  // namespace quorate
 
 #endif  // SERVER_SERVICE_FRONT_HTTP_EXCHANGE_H_

@@ -5,6 +5,8 @@
 
 #include <cstdlib>
 
+#include "server/runtime/address.h"
+
 namespace quorate {
 namespace {
 
@@ -16,18 +18,14 @@ std::string ReachableHost(const std::string& host) {
   if (host == "0.0.0.0" || host == "*") {
     return "127.0.0.1";
   }
-  if (host == "[::]") {
-    return "::1";
-  }
-  return host.size() > 2 && host.front() == '[' ? host.substr(1, host.size() - 2) : host;
+  return host == "::" ? "::1" : host;
 }
 
 }  // namespace
 
 absl::Status CheckReadyOverHttp(const std::string& address) {
-  const size_t colon = address.rfind(':');
-  httplib::Client client(ReachableHost(address.substr(0, colon)),
-                         std::atoi(address.substr(colon + 1).c_str()));
+  const auto [host, port] = HostAndPortOf(address);
+  httplib::Client client(ReachableHost(host), std::atoi(port.c_str()));
   client.set_connection_timeout(kConnectTimeoutSeconds);
   client.set_read_timeout(kReadTimeoutSeconds);
   const auto answer = client.Get("/readyz");

@@ -8,8 +8,12 @@
 
 #include "absl/status/statusor.h"
 #include "server/cluster/node_readiness.h"
+#include "server/runtime/runtime.h"
 
 namespace quorate {
+
+class HttpConnections;
+class NodeTls;
 
 // What the pages tell; asked for at each request, on a thread of the server, which may wait for it.
 struct HttpSources {
@@ -23,22 +27,28 @@ struct HttpSources {
 // GET /readyz   200 when the node serves; else 503 and a line for each cause, with its mend.
 // GET /metrics  Prometheus text.
 //
-// An adapter of its own, off the data path: two threads serve, one connection after the other.
-// Owned by main().
+// The first two answer in plaintext too where TLS is required: supervisors have no certificates.
+//
+// An adapter of its own, off the data path, with two threads. Owned by main(); the destructor
+// closes the port, and waits for the requests that are being answered.
 class HttpServer {
  public:
-  // Listens on host:port; port 0 takes a free one. Fails with the address in the message when it is
-  // taken.
+  // Listens on host:port; port 0 takes a free one. Connections wait until Start. Fails with the
+  // address in the message when it is taken. `clock` and `tls` outlive the server.
   static absl::StatusOr<std::unique_ptr<HttpServer>> Listen(const std::string& address,
-                                                            HttpSources sources);
-  virtual ~HttpServer() = default;
+                                                            const Clock* clock,
+                                                            NodeTls* tls = nullptr);
+  ~HttpServer();
 
   // The port listened on.
-  [[nodiscard]] virtual int port() const = 0;
-  // Serves until Stop; blocks, so on a thread that main() gives. Once.
-  virtual void Serve() = 0;
-  // Any thread, also before Serve.
-  virtual void Stop() = 0;
+  [[nodiscard]] int port() const;
+  // Once.
+  void Start(HttpSources sources);
+
+ private:
+  explicit HttpServer(std::unique_ptr<HttpConnections> connections);
+
+  const std::unique_ptr<HttpConnections> connections_;
 };
 
 }  // namespace quorate

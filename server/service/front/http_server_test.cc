@@ -5,8 +5,12 @@
 #include <gtest/gtest.h>
 #include <httplib.h>
 
-#include <thread>
+#include <atomic>
+#include <csignal>
 
+#include "server/runtime/clock.h"
+#include "server/runtime/tls/node_tls.h"
+#include "server/runtime/tls/test_authority.h"
 #include "server/service/front/http_ready_check.h"
 
 namespace quorate {
@@ -17,27 +21,27 @@ using testing::HasSubstr;
 TEST(HttpServerTest, TellsHealthReadinessAndMetrics) {
   std::atomic<bool> ready{false};
   std::atomic<bool> healthy{true};
-  auto server = HttpServer::Listen(
-      "127.0.0.1:0", {.readiness =
-                          [&] {
-                            NodeReadiness readiness;
-                            if (!ready) {
-                              readiness.causes = {{"no cluster yet", "run it"}, {"no disk", ""}};
-                            }
-                            return readiness;
-                          },
-                      .health =
-                          [&] {
-                            NodeReadiness health;
-                            if (!healthy) {
-                              health.causes = {{"the store failed", "restart"}};
-                            }
-                            return health;
-                          },
-                      .metrics = [] { return std::string("more 3\n"); }});
+  const KernelClock clock;
+  auto server = HttpServer::Listen("127.0.0.1:0", &clock);
   ASSERT_TRUE(server.ok()) << server.status();
+  (*server)->Start({.readiness =
+                        [&] {
+                          NodeReadiness readiness;
+                          if (!ready) {
+                            readiness.causes = {{"no cluster yet", "run it"}, {"no disk", ""}};
+                          }
+                          return readiness;
+                        },
+                    .health =
+                        [&] {
+                          NodeReadiness health;
+                          if (!healthy) {
+                            health.causes = {{"the store failed", "restart"}};
+                          }
+                          return health;
+                        },
+                    .metrics = [] { return std::string("more 3\n"); }});
   const std::string address = fmt::format("127.0.0.1:{}", (*server)->port());
-  std::thread thread([&] { (*server)->Serve(); });
   httplib::Client client("http://" + address);
   client.set_read_timeout(60);
   EXPECT_EQ(client.Get("/healthz")->status, 200);
@@ -58,11 +62,58 @@ TEST(HttpServerTest, TellsHealthReadinessAndMetrics) {
   EXPECT_EQ(client.Get("/metrics")->body, "more 3\n");
   EXPECT_EQ(client.Get("/other")->status, 404);
 
-  const auto second = HttpServer::Listen(address, {});
+  const auto second = HttpServer::Listen(address, &clock);
   ASSERT_FALSE(second.ok());
   EXPECT_THAT(std::string(second.status().message()), HasSubstr("is taken"));
-  (*server)->Stop();
-  thread.join();
+}
+
+// A node's HTTP port with TLS, whose metrics are larger than the sockets hold.
+class HttpServerTlsTest : public testing::Test {
+ protected:
+  void Start(TlsMode mode) {
+    tls_ = *NodeTls::Open(mode, authority_.Node("node"), &clock_, &metrics_);
+    server_ = *HttpServer::Listen("127.0.0.1:0", &clock_, tls_.get());
+    server_->Start({.readiness = [] { return NodeReadiness(); },
+                    .health = [] { return NodeReadiness(); },
+                    .metrics = [this] { return page_; }});
+  }
+  // Status 0: no answer.
+  httplib::Response Ask(const char* scheme, const char* path, const TlsPaths& files = {}) {
+    httplib::Client client(fmt::format("{}://127.0.0.1:{}", scheme, server_->port()), files.cert,
+                           files.key);
+    client.set_ca_cert_path(files.ca.c_str());
+    client.set_read_timeout(60);
+    const auto answer = client.Get(path);
+    httplib::Response none;
+    none.status = 0;
+    return answer ? *answer : none;
+  }
+
+  const KernelClock clock_;
+  MetricsRegistry metrics_;
+  const TestAuthority authority_;
+  const std::string page_ = std::string(size_t{8} << 20, 'm') + "end";
+  std::unique_ptr<NodeTls> tls_;
+  std::unique_ptr<HttpServer> server_;
+};
+
+TEST_F(HttpServerTlsTest, WhereTlsIsRequiredPlaintextGetsHealthAndNoMetrics) {
+  Start(TlsMode::kRequire);
+  EXPECT_EQ(Ask("http", "/healthz").status, 200);
+  EXPECT_EQ(Ask("http", "/readyz?full").status, 200);
+  EXPECT_EQ(Ask("http", "/metrics").status, 403);
+  EXPECT_TRUE(Ask("https", "/metrics", authority_.Trusting()).body == page_);
+}
+
+TEST_F(HttpServerTlsTest, ACertificateThatIsShownHasToBeTrusted) {
+  std::signal(SIGPIPE, SIG_IGN);  // the library's client writes to who has refused it
+  Start(TlsMode::kAllow);
+  EXPECT_EQ(Ask("http", "/metrics").status, 200);
+  EXPECT_EQ(Ask("https", "/healthz", authority_.User("anna")).status, 200);
+  const TestAuthority other;
+  TlsPaths foreign = other.User("eve");
+  foreign.ca = authority_.Trusting().ca;
+  EXPECT_EQ(Ask("https", "/healthz", foreign).status, 0);
 }
 
 }  // namespace

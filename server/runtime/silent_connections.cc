@@ -1,0 +1,71 @@
+#include "server/runtime/silent_connections.h"
+
+#include <sys/epoll.h>
+#include <unistd.h>
+
+namespace quorate {
+
+SilentConnections::SilentConnections(Duration patience)
+    : patience_(patience), epoll_(epoll_create1(EPOLL_CLOEXEC)) {}
+
+SilentConnections::~SilentConnections() {
+  CloseOverdue(MonotonicTime::max());
+  if (epoll_ >= 0) {
+    close(epoll_);
+  }
+}
+
+void SilentConnections::Add(AcceptedConnection connection, MonotonicTime now) {
+  epoll_event event{};
+  event.events = EPOLLIN | EPOLLRDHUP;
+  event.data.u64 = ++last_number_;
+  if (epoll_ctl(epoll_, EPOLL_CTL_ADD, connection.descriptor, &event) != 0) {
+    close(connection.descriptor);
+    return;
+  }
+  waiting_.emplace(last_number_, Waiting{.connection = connection, .until = now + patience_});
+}
+
+std::vector<AcceptedConnection> SilentConnections::TakeHeard(size_t most) {
+  std::vector<epoll_event> events(most);
+  const int count = most == 0 ? 0 : epoll_wait(epoll_, events.data(), static_cast<int>(most), 0);
+  std::vector<AcceptedConnection> heard;
+  for (int i = 0; i < count; ++i) {
+    const epoll_event event = events[static_cast<size_t>(i)];
+    const AcceptedConnection connection = Remove(waiting_.find(uint64_t{event.data.u64}));
+    if (event.events == EPOLLIN) {
+      heard.push_back(connection);
+    } else {
+      close(connection.descriptor);
+    }
+  }
+  return heard;
+}
+
+std::optional<int> SilentConnections::CloseOldest() {
+  if (waiting_.empty()) {
+    return std::nullopt;
+  }
+  const int descriptor = Remove(waiting_.begin()).descriptor;
+  close(descriptor);
+  return descriptor;
+}
+
+std::optional<MonotonicTime> SilentConnections::CloseOverdue(MonotonicTime now) {
+  while (!waiting_.empty()) {
+    if (const MonotonicTime until = waiting_.begin()->second.until; until > now) {
+      return until;
+    }
+    CloseOldest();
+  }
+  return std::nullopt;
+}
+
+AcceptedConnection SilentConnections::Remove(Table::iterator waiting) {
+  const AcceptedConnection connection = waiting->second.connection;
+  waiting_.erase(waiting);
+  epoll_ctl(epoll_, EPOLL_CTL_DEL, connection.descriptor, nullptr);
+  return connection;
+}
+
+}  // namespace quorate

@@ -1,0 +1,48 @@
+#include "server/runtime/tls/grpc_dial.h"
+
+#include <grpc/grpc.h>
+#include <grpcpp/create_channel.h>
+#include <grpcpp/security/tls_credentials_options.h>
+
+#include "server/runtime/tls/tls_material.h"
+
+namespace quorate {
+
+GrpcDial GrpcDial::With(const TlsTexts& texts) {
+  GrpcDial dial;
+  dial.tls_ = grpc::SslCredentials(
+      {.pem_root_certs = texts.ca, .pem_private_key = texts.key, .pem_cert_chain = texts.cert});
+  return dial;
+}
+
+GrpcDial GrpcDial::Following(const TlsPaths& paths) {
+  GrpcDial dial;
+  if (paths.ca.empty()) {
+    return dial;
+  }
+  grpc_init();  // the options, unlike the credentials, do not see to that
+  {
+    grpc::experimental::TlsChannelCredentialsOptions options;
+    options.set_certificate_provider(
+        std::make_shared<grpc::experimental::FileWatcherCertificateProvider>(
+            paths.key, paths.cert, paths.ca, /*refresh_interval_sec=*/1));
+    options.watch_root_certs();
+    if (!paths.cert.empty()) {
+      options.watch_identity_key_cert_pairs();
+    }
+    dial.tls_ = grpc::experimental::TlsCredentials(options);
+  }
+  grpc_shutdown();
+  return dial;
+}
+
+std::shared_ptr<grpc::Channel> GrpcDial::ChannelTo(const std::string& address,
+                                                   grpc::ChannelArguments arguments) const {
+  if (tls_ == nullptr) {
+    return grpc::CreateCustomChannel(address, grpc::InsecureChannelCredentials(), arguments);
+  }
+  arguments.SetSslTargetNameOverride(kNodeName);
+  return grpc::CreateCustomChannel(address, tls_, arguments);
+}
+
+}  // namespace quorate

@@ -1,0 +1,123 @@
+#include "server/runtime/tls/grpc_port.h"
+
+#include <grpc/grpc_security.h>
+#include <grpcpp/security/server_credentials.h>
+#include <unistd.h>
+
+#include "server/runtime/tls/node_tls.h"
+
+namespace quorate {
+namespace {
+
+// A connection must have finished its handshakes by then.
+constexpr int kPortHandshakeTimeoutMs = 10'000;
+
+// Asks for the node's keys at each handshake. gRPC's own watcher of files takes up whatever they
+// hold, and then fails all handshakes until they fit together again.
+class FreshCredentials final : public grpc::ServerCredentials {
+ public:
+  FreshCredentials(const NodeTls* tls, bool needs_certificate)
+      : tls_(tls), needs_certificate_(needs_certificate) {}
+
+  void SetAuthMetadataProcessor(
+      const std::shared_ptr<grpc::AuthMetadataProcessor>& /*processor*/) override {}
+
+ private:
+  int AddPortToServer(const std::string& address, grpc_server* server) override {
+    grpc_server_credentials* const credentials = grpc_ssl_server_credentials_create_with_options(
+        grpc_ssl_server_credentials_create_options_using_config_fetcher(
+            needs_certificate_ ? GRPC_SSL_REQUEST_AND_REQUIRE_CLIENT_CERTIFICATE_AND_VERIFY
+                               : GRPC_SSL_REQUEST_CLIENT_CERTIFICATE_AND_VERIFY,
+            Fetch, this));
+    const int port = grpc_server_add_http2_port(server, address.c_str(), credentials);
+    grpc_server_credentials_release(credentials);
+    return port;
+  }
+
+  // When the server is built, and then within each handing over of a connection.
+  static grpc_ssl_certificate_config_reload_status Fetch(
+      void* data, grpc_ssl_server_certificate_config** config) {
+    auto* const self = static_cast<FreshCredentials*>(data);
+    auto keys = self->tls_->keys();
+    if (keys == self->given_) {
+      return GRPC_SSL_CERTIFICATE_CONFIG_RELOAD_UNCHANGED;
+    }
+    const grpc_ssl_pem_key_cert_pair own{.private_key = keys->texts.key.c_str(),
+                                         .cert_chain = keys->texts.cert.c_str()};
+    *config = grpc_ssl_server_certificate_config_create(keys->texts.ca.c_str(), &own, 1);
+    self->given_ = std::move(keys);
+    return GRPC_SSL_CERTIFICATE_CONFIG_RELOAD_NEW;
+  }
+
+  const NodeTls* const tls_;
+  const bool needs_certificate_;
+  std::shared_ptr<const NodeKeys> given_;
+};
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<GrpcPort>> GrpcPort::Listen(const GrpcPortOptions& options) {
+  auto acceptor =
+      GrpcAcceptor::Listen(options.address, "--" + options.option, options.connections_max);
+  if (!acceptor.ok()) {
+    return acceptor.status();
+  }
+  std::unique_ptr<GrpcPort> port(new GrpcPort(options));
+  port->acceptor_ = *std::move(acceptor);
+  return port;
+}
+
+void GrpcPort::AddTo(grpc::ServerBuilder& builder) {
+  constexpr auto kFromDescriptor =
+      grpc::ServerBuilder::experimental_type::ExternalConnectionType::FROM_FD;
+  builder.AddChannelArgument(GRPC_ARG_SERVER_HANDSHAKE_TIMEOUT_MS, kPortHandshakeTimeoutMs);
+  if (ModeOf(options_.tls) != TlsMode::kRequire) {
+    plaintext_ = builder.experimental().AddExternalConnectionAcceptor(
+        kFromDescriptor, grpc::InsecureServerCredentials());
+  }
+  if (ModeOf(options_.tls) != TlsMode::kOff) {
+    credentials_ = std::make_shared<FreshCredentials>(options_.tls, options_.needs_certificate);
+    tls_ = builder.experimental().AddExternalConnectionAcceptor(kFromDescriptor, credentials_);
+  }
+}
+
+void GrpcPort::Start() {
+  const auto take = [this](int listener, int descriptor) {
+    Entrance* const entrance = EntranceOf(descriptor);
+    if (entrance == nullptr) {
+      close(descriptor);
+      return;
+    }
+    Entrance::NewConnectionParameters connection;
+    connection.listener_fd = listener;
+    connection.fd = descriptor;
+    entrance->HandleNewConnection(&connection);
+  };
+  acceptor_->Start(take, tls_ ? GrpcAcceptor::When::kHeard : GrpcAcceptor::When::kAccepted);
+}
+
+GrpcPort::Entrance* GrpcPort::EntranceOf(int descriptor) {
+  if (tls_ == nullptr) {
+    return plaintext_.get();
+  }
+  const Opening opening = OpeningOf(descriptor);
+  if (opening != Opening::kTls && opening != Opening::kPlaintext) {
+    return nullptr;
+  }
+  options_.tls->Count(options_.option, opening);
+  return opening == Opening::kTls ? tls_.get() : plaintext_.get();
+}
+
+bool IsTlsOfAnotherThanANode(const grpc::ServerContext& context) {
+  const auto is = [auth = context.auth_context()](const char* property, const char* wanted) {
+    const std::vector<grpc::string_ref> values = auth->FindPropertyValues(property);
+    return values.size() == 1 && values.front() == wanted;
+  };
+  // A session that is resumed shows no certificate, which may have expired since. Nodes resume
+  // none.
+  const bool is_node =
+      is(GRPC_X509_CN_PROPERTY_NAME, kNodeName) && !is(GRPC_SSL_SESSION_REUSED_PROPERTY, "true");
+  return !is_node && !is(GRPC_TRANSPORT_SECURITY_TYPE_PROPERTY_NAME, "insecure");
+}
+
+}  // namespace quorate
