@@ -11,7 +11,7 @@ target_include_directories(quorate_client_core PUBLIC include)
 quorate_library(quorate_client
   SOURCES src/call_future.cc src/client.cc src/grpc_call.cc src/grpc_pipeline.cc src/grpc_transport.cc src/keyspace.cc
           src/grpc_watch.cc src/election.cc src/lock.cc src/scanned_entries.cc src/watch.cc
-  DEPENDS quorate_client_core absl::btree absl::flat_hash_map)
+  DEPENDS quorate_client_core quorate_tls_dial absl::btree absl::flat_hash_map)
 
 quorate_test(client_test
   SOURCES src/alter_call_test.cc src/batch_call_test.cc src/client_core_test.cc src/direct_call_test.cc

@@ -10,6 +10,7 @@
 #include "server/runtime/clock.h"
 #include "server/runtime/event_loop.h"
 #include "server/runtime/random.h"
+#include "server/runtime/tls/tls_material.h"
 
 namespace quorate::client {
 namespace {
@@ -40,10 +41,12 @@ absl::Status CheckEndpoint(const std::string& endpoint) {
 
 // In the order of their making; the destructor of Client takes them down in its own order.
 struct Client::Parts {
+  explicit Parts(const TlsPaths& tls) : transport(GrpcTransport::Create(&clock, &poller, tls)) {}
+
   KernelClock clock;
   EventLoop timers{"client-timers", &clock};
   EventLoop poller{"client-poller", &clock};
-  std::unique_ptr<GrpcTransport> transport = GrpcTransport::Create(&clock, &poller);
+  std::unique_ptr<GrpcTransport> transport;
   std::unique_ptr<ClientCore> core;
 };
 
@@ -58,6 +61,11 @@ Client::~Client() {
 }
 
 absl::StatusOr<std::unique_ptr<Client>> Client::Connect(const ClientOptions& options) {
+  return Connect(options, Credentials());
+}
+
+absl::StatusOr<std::unique_ptr<Client>> Client::Connect(const ClientOptions& options,
+                                                        const Credentials& credentials) {
   if (options.endpoints.empty()) {
     return absl::InvalidArgumentError("no endpoint is given");
   }
@@ -69,7 +77,15 @@ absl::StatusOr<std::unique_ptr<Client>> Client::Connect(const ClientOptions& opt
   if (options.default_timeout <= Duration::zero()) {
     return absl::InvalidArgumentError("default_timeout must be more than zero");
   }
-  auto parts = std::make_shared<Parts>();
+  const TlsPaths tls{
+      .ca = credentials.ca_file, .cert = credentials.cert_file, .key = credentials.key_file};
+  if (!tls.empty()) {
+    if (auto status = ReadClientMaterial(tls, WallSecondsOf(KernelClock())).status();
+        !status.ok()) {
+      return status;
+    }
+  }
+  auto parts = std::make_shared<Parts>(tls);
   ClientCoreOptions core;
   core.endpoints = options.endpoints;
   core.transport = parts->transport.get();

@@ -16,6 +16,8 @@ gpr_timespec FromNow(Duration left) {
 constexpr Duration kConnectWait = std::chrono::milliseconds(100);
 // Sooner than Patience loses it: that a request never left is worth knowing.
 constexpr Duration kConnectTimeMax = std::chrono::milliseconds(900);
+// The same for one that waits to hear why it cannot connect.
+constexpr Duration kFindingWait = std::chrono::milliseconds(2);
 
 }  // namespace
 
@@ -95,9 +97,15 @@ bool GrpcCall::Begin(grpc::CompletionQueue* queue, MonotonicTime now, absl::Stat
       Start(queue);
       return true;
     case GRPC_CHANNEL_TRANSIENT_FAILURE:
-    case GRPC_CHANNEL_SHUTDOWN:
-      *failure = NeverSent("cannot connect");
+    case GRPC_CHANNEL_SHUTDOWN: {
+      const ConnectionProbes::Finding finding = node_->probes->Ask(node_->address);
+      if (finding.is_pending && AwaitsCause() && now + 2 * kFindingWait < connect_until_) {
+        node_->channel->NotifyOnStateChange(state, FromNow(kFindingWait), queue, tag());
+        return true;
+      }
+      *failure = NeverSent("cannot connect" + (finding.cause.empty() ? "" : ": " + finding.cause));
       return false;
+    }
     default:
       node_->channel->NotifyOnStateChange(
           state, FromNow(std::min(connect_until_ - now, kConnectWait)), queue, tag());

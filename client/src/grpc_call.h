@@ -9,6 +9,7 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <type_traits>
 #include <utility>
 
 #include "absl/functional/any_invocable.h"
@@ -21,11 +22,13 @@
 #include "proto/error_detail.h"
 #include "proto/grpc_status.h"
 #include "server/runtime/mutex.h"
+#include "server/runtime/tls/connection_probes.h"
 
 namespace quorate::client {
 
 struct GrpcNode {
   std::string address;
+  ConnectionProbes* probes = nullptr;  // the transport's
   std::shared_ptr<grpc::Channel> channel;
   std::unique_ptr<kv::v1::KeyValue::Stub> key_value;
   std::unique_ptr<kv::v1::Admin::Stub> admin;
@@ -94,6 +97,9 @@ class GrpcCall : public GrpcEvent {
   virtual void Start(grpc::CompletionQueue* queue) = 0;
   // An event of the started request. True: another follows, after BreakOff at the latest.
   virtual bool Proceed(bool ok) = 0;
+  // Where it cannot connect, it waits to hear why. Others go to the next node at once, and a later
+  // attempt of theirs has the cause.
+  [[nodiscard]] virtual bool AwaitsCause() const { return false; }
 
   [[nodiscard]] void* tag() { return static_cast<GrpcEvent*>(this); }
   [[nodiscard]] GrpcNode& node() { return *node_; }
@@ -134,6 +140,10 @@ class GrpcUnaryCall final : public GrpcCall {
     reader_->Finish(&response_, &status_, tag());
   }
   bool Proceed(bool /*ok*/) override { return false; }
+  // An init is tried once, and is the first that meets a mistake in the files.
+  [[nodiscard]] bool AwaitsCause() const override {
+    return std::is_same_v<Response, kv::v1::InitResponse>;
+  }
 
   StartFunction start_;
   Done<Response> done_;

@@ -11,6 +11,7 @@
 #include "client/src/node_error.h"
 #include "proto/pipeline_fields.h"
 #include "server/runtime/mutex.h"
+#include "server/runtime/tls/grpc_dial.h"
 
 namespace quorate::client {
 namespace {
@@ -21,14 +22,14 @@ constexpr size_t kPipelinedBytesMax = size_t{256} << 10;
 // Servers bound the streams of a connection; those beyond would wait, and look like silence.
 constexpr size_t kWatchesPerConnectionMax = 512;
 
-grpc::ChannelArguments ChannelArgs() {
+grpc::ChannelArguments ChannelArgs(const GrpcDial& dial) {
   grpc::ChannelArguments args;
   args.SetMaxReceiveMessageSize(kMessageBytesMax);
   args.SetMaxSendMessageSize(kMessageBytesMax);
   // Retries are ours: gRPC does not know which requests are safe to repeat.
   args.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);
   args.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, 100);
-  args.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, 500);
+  args.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, 500 * dial.connect_time_factor());
   args.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, 1000);
   // A lost packet to a name server costs this and not the resolver's own many seconds; and a node
   // that comes back at another address of its name is looked for at once, not every 30 seconds.
@@ -45,9 +46,17 @@ grpc::ChannelArguments ChannelArgs() {
   return args;
 }
 
+ConnectionProbes::Source SourceOf(const TlsPaths& tls, const Clock* clock) {
+  if (tls.empty()) {
+    return nullptr;
+  }
+  return [tls, clock] { return ReadClientMaterial(tls, WallSecondsOf(*clock)); };
+}
+
 class Impl final : public GrpcTransport {
  public:
-  Impl(const Clock* clock, Executor* poller) : clock_(clock) {
+  Impl(const Clock* clock, Executor* poller, const TlsPaths& tls)
+      : clock_(clock), dial_(GrpcDial::Following(tls)), probes_(clock, SourceOf(tls, clock)) {
     poller->Post([this] { Poll(); });
   }
   ~Impl() override { Shutdown(); }
@@ -297,6 +306,8 @@ class Impl final : public GrpcTransport {
   void Poll();
 
   const Clock* const clock_;
+  const GrpcDial dial_;
+  ConnectionProbes probes_;
   grpc::CompletionQueue queue_;
   GrpcCalls calls_{clock_, &queue_};
 
@@ -317,8 +328,8 @@ std::shared_ptr<GrpcNode> Impl::NodeAt(const std::string& address, const std::st
   }
   auto node = std::make_shared<GrpcNode>();
   node->address = address;
-  node->channel =
-      grpc::CreateCustomChannel(address, grpc::InsecureChannelCredentials(), ChannelArgs());
+  node->probes = &probes_;
+  node->channel = dial_.ChannelTo(address, ChannelArgs(dial_));
   node->key_value = kv::v1::KeyValue::NewStub(node->channel);
   node->admin = kv::v1::Admin::NewStub(node->channel);
   node->pipeline = std::make_shared<GrpcPipeline>(clock_, &queue_, node->channel);
@@ -365,8 +376,9 @@ void Impl::Shutdown() {
 
 }  // namespace
 
-std::unique_ptr<GrpcTransport> GrpcTransport::Create(const Clock* clock, Executor* poller) {
-  return std::make_unique<Impl>(clock, poller);
+std::unique_ptr<GrpcTransport> GrpcTransport::Create(const Clock* clock, Executor* poller,
+                                                     const TlsPaths& tls) {
+  return std::make_unique<Impl>(clock, poller, tls);
 }
 
 }  // namespace quorate::client

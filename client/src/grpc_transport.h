@@ -6,6 +6,7 @@
 
 #include "client/src/transport.h"
 #include "server/runtime/runtime.h"
+#include "server/runtime/tls/tls_settings.h"
 
 namespace quorate::client {
 
@@ -18,8 +19,9 @@ namespace quorate::client {
 // costs more than an answer).
 class GrpcTransport : public Transport {
  public:
-  // Both outlive the transport.
-  static std::unique_ptr<GrpcTransport> Create(const Clock* clock, Executor* poller);
+  // `clock` and `poller` outlive the transport. `tls` empty: plaintext.
+  static std::unique_ptr<GrpcTransport> Create(const Clock* clock, Executor* poller,
+                                               const TlsPaths& tls = {});
 
   // Cancels all requests, waits until each has been answered, and refuses new ones (never sent).
   // Not from an answer. Idempotent. Must come before the destructor.

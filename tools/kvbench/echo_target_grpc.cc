@@ -38,7 +38,7 @@ class EchoOperation final
 class EchoTarget final : public Target {
  public:
   explicit EchoTarget(const Options& options) : value_bytes_(options.value_bytes) {
-    for (auto& channel : OpenChannels(options.endpoints.front(), options.connections)) {
+    for (auto& channel : OpenChannels(options, options.endpoints.front(), options.connections)) {
       stubs_.push_back(bench::Echo::NewStub(std::move(channel)));
     }
   }

@@ -65,7 +65,7 @@ class EtcdTarget final : public Target {
  public:
   EtcdTarget(const Options& options, const std::string& leader)
       : value_bytes_(options.value_bytes) {
-    for (auto& channel : OpenChannels(leader, options.connections)) {
+    for (auto& channel : OpenChannels(options, leader, options.connections)) {
       stubs_.push_back(etcdserverpb::KV::NewStub(std::move(channel)));
     }
   }
@@ -83,8 +83,8 @@ class EtcdTarget final : public Target {
   std::vector<std::unique_ptr<EtcdStub>> stubs_;
 };
 
-bool Leads(const std::string& address, std::string* why) {
-  const auto stub = etcdserverpb::Maintenance::NewStub(OpenChannels(address, 1).front());
+bool Leads(const Options& options, const std::string& address, std::string* why) {
+  const auto stub = etcdserverpb::Maintenance::NewStub(OpenChannels(options, address, 1).front());
   grpc::ClientContext context;
   SetDeadline(&context, std::chrono::seconds(5));
   context.set_wait_for_ready(true);
@@ -101,7 +101,7 @@ bool Leads(const std::string& address, std::string* why) {
 absl::StatusOr<std::unique_ptr<Target>> ConnectEtcd(const Options& options) {
   std::string why = "no member says that it leads";
   for (const std::string& address : options.endpoints) {
-    if (Leads(address, &why)) {
+    if (Leads(options, address, &why)) {
       return std::make_unique<EtcdTarget>(options, address);
     }
   }

@@ -41,6 +41,8 @@ void AddCommon(CLI::App* app, Options* options) {
       ->delimiter(',')
       ->required();
   app->add_option("--keyspace", options->keyspace, "Quorate's keyspace")->capture_default_str();
+  app->add_option("--cacert", options->cacert, "with TLS, trusting nodes of these authorities")
+      ->check(CLI::ExistingFile);
   app->add_option("--clients", options->clients, "requests in flight")
       ->check(CLI::Range(size_t{1}, kClientsMax))
       ->capture_default_str();

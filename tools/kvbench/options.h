@@ -22,6 +22,7 @@ struct Options {
   TargetKind target = TargetKind::kQuorate;
   std::vector<std::string> endpoints;
   std::string keyspace = "bench";  // of Quorate; others have none
+  std::string cacert;              // the authorities of servers with TLS; empty: plaintext
   size_t clients = 64;             // requests in flight
   size_t connections = 1;          // to each server
   bool pipeline = false;  // Quorate: operations share a stream, as the client library does it

@@ -211,7 +211,7 @@ QuorateTarget::QuorateTarget(const Options& options, const kv::v1::GetClusterSta
     server_of_node_[node.node_id()] = servers_.size();
     Server& server = servers_.emplace_back();
     server.address = node.address();
-    server.channels = OpenChannels(node.address(), options.connections);
+    server.channels = OpenChannels(options, node.address(), options.connections);
     for (const auto& channel : server.channels) {
       server.stubs.push_back(kv::v1::KeyValue::NewStub(channel));
     }
@@ -285,7 +285,7 @@ std::unique_ptr<Operation> QuorateTarget::NewOperation(OperationKind kind, size_
 absl::StatusOr<std::unique_ptr<Target>> ConnectQuorate(const Options& options) {
   absl::Status failure;
   for (const std::string& address : options.endpoints) {
-    const auto stub = kv::v1::Admin::NewStub(OpenChannels(address, 1).front());
+    const auto stub = kv::v1::Admin::NewStub(OpenChannels(options, address, 1).front());
     grpc::ClientContext context;
     SetDeadline(&context, std::chrono::seconds(5));
     kv::v1::GetClusterStateResponse state;

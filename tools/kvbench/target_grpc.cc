@@ -1,6 +1,7 @@
 #include "tools/kvbench/target_grpc.h"
 
 #include "fmt/format.h"
+#include "server/runtime/tls/grpc_dial.h"
 
 namespace quorate::kvbench {
 
@@ -18,15 +19,16 @@ absl::StatusOr<std::unique_ptr<Target>> Connect(const Options& options) {
 
 std::string KeyName(size_t number) { return fmt::format("key-{:012}", number); }
 
-std::vector<std::shared_ptr<grpc::Channel>> OpenChannels(const std::string& address, size_t count) {
+std::vector<std::shared_ptr<grpc::Channel>> OpenChannels(const Options& options,
+                                                         const std::string& address, size_t count) {
   grpc::ChannelArguments arguments;
   // Each channel is a connection of its own.
   arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
   arguments.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);
+  const GrpcDial dial = GrpcDial::Following({.ca = options.cacert});
   std::vector<std::shared_ptr<grpc::Channel>> channels;
   for (size_t i = 0; i < count; ++i) {
-    channels.push_back(
-        grpc::CreateCustomChannel(address, grpc::InsecureChannelCredentials(), arguments));
+    channels.push_back(dial.ChannelTo(address, arguments));
   }
   return channels;
 }

@@ -87,7 +87,8 @@ absl::StatusOr<std::unique_ptr<Target>> Connect(const Options& options);
 // 16 bytes each.
 [[nodiscard]] std::string KeyName(size_t number);
 // The connections to one server.
-[[nodiscard]] std::vector<std::shared_ptr<grpc::Channel>> OpenChannels(const std::string& address,
+[[nodiscard]] std::vector<std::shared_ptr<grpc::Channel>> OpenChannels(const Options& options,
+                                                                       const std::string& address,
                                                                        size_t count);
 // For questions asked before the measurement.
 void SetDeadline(grpc::ClientContext* context, std::chrono::seconds timeout);

@@ -73,7 +73,8 @@ Watchers::Watchers() : tally_(std::make_shared<Tally>()), parts_(std::make_uniqu
 Watchers::~Watchers() = default;
 
 absl::StatusOr<std::unique_ptr<Watchers>> Watchers::Open(const Options& options) {
-  auto connection = client::Client::Connect({.endpoints = options.endpoints});
+  auto connection =
+      client::Client::Connect({.endpoints = options.endpoints}, {.ca_file = options.cacert});
   if (!connection.ok()) {
     return connection.status();
   }

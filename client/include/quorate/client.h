@@ -15,6 +15,7 @@
 
 #include "absl/status/statusor.h"
 #include "quorate/cluster.h"
+#include "quorate/credentials.h"
 #include "quorate/keyspace.h"
 #include "quorate/options.h"
 #include "quorate/result.h"
@@ -32,6 +33,12 @@ class Client {
   // Checks the options and returns at once; nodes are contacted by the first call. INVALID_ARGUMENT
   // when no endpoint is given or one is not host:port, or default_timeout is not above zero.
   static absl::StatusOr<std::unique_ptr<Client>> Connect(const ClientOptions& options);
+  // The same with TLS. Also INVALID_ARGUMENT when a file cannot be used, and UNAUTHENTICATED when
+  // the client's certificate is not valid now. Where TLS keeps a connection from coming about,
+  // calls are kUnreachable and not done, and their message says why: whose certificate has expired
+  // or is foreign, or that one side speaks TLS and the other does not.
+  static absl::StatusOr<std::unique_ptr<Client>> Connect(const ClientOptions& options,
+                                                         const Credentials& credentials);
   ~Client();
   Client(const Client&) = delete;
   Client& operator=(const Client&) = delete;
