@@ -67,6 +67,7 @@ quorate_python_test(sigkill_test SECONDS 70)
 quorate_python_test(sigstop_test SECONDS 50)
 quorate_python_test(snapshot_test)
 quorate_python_test(tasks_test SECONDS 30)
+quorate_python_test(tls_test GRPC SECONDS 30)
 quorate_python_test(watch_http_test)
 quorate_python_test(threads_test ALONE)
 # Of all programs that use gRPC these are the ones that the thread sanitizer watches.

@@ -11,11 +11,12 @@ quorate_library(quorate_kvctl
           policy_text.cc progress.cc receipt_text.cc record.cc recover_command.cc conflicts_command.cc repair_commands.cc resolve.cc session_file.cc settings.cc status_command.cc table.cc
           prose.cc task_rows.cc tasks_command.cc ttl_text.cc
           caught_signals.cc event_text.cc keeper.cc lock_command.cc resume_file.cc watch_command.cc
+          cert_commands.cc cert_folder.cc
   DEPENDS quorate_client quorate_man CLI11::CLI11 nlohmann_json::nlohmann_json PkgConfig::XXHASH
           absl::flat_hash_map fmt::fmt)
 target_compile_definitions(quorate_kvctl PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")
 
-quorate_binary(kvctl SOURCES main.cc DEPENDS quorate_kvctl absl::synchronization)
+quorate_binary(kvctl SOURCES main.cc DEPENDS quorate_kvctl quorate_runtime_grpc absl::synchronization)
 
 quorate_test(kvctl_test ONE_THREAD SOURCES batch_input_test.cc cli_test.cc importer_test.cc kvctl_test.cc
           cluster_survivor_test.cc node_answers_test.cc resolve_test.cc task_rows_test.cc ttl_text_test.cc

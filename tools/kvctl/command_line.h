@@ -42,6 +42,7 @@ struct CommandLine {
   LockFlags lock;
   ImportFlags import;
   LoadFlags load;
+  CertFlags cert;
   DemoFlags demo;
   std::string shell;
   std::vector<std::string> help_path;

@@ -207,8 +207,21 @@ struct ImportFlags {
 int RunImport(Context& context, const ImportFlags& flags);
 int RunExport(Context& context, const ScanFlags& flags);
 
+struct CertFlags {
+  std::string folder = "certs";
+  std::string name;   // show: a file
+  std::string hosts;  // with commas; empty: this machine's loopback
+  std::string valid;  // empty: as is usual
+  bool replace = false;
+};
+int RunCertCa(Context& context, const CertFlags& flags);
+int RunCertNode(Context& context, const CertFlags& flags);
+int RunCertUser(Context& context, const CertFlags& flags);
+int RunCertShow(Context& context, const CertFlags& flags);
+
 struct DemoFlags {
   uint32_t nodes = 3;
+  bool secure = false;
   bool keep = false;
   std::vector<std::string> program;  // with its arguments; empty: wait for a signal
 };

@@ -28,7 +28,8 @@ std::vector<Candidate> ContextNames(const std::string& path) {
 }
 
 std::vector<Candidate> NamesOfCluster(Completion::Names wanted, const GlobalOptions& options) {
-  const auto client = client::Client::Connect({.endpoints = options.endpoints});
+  const auto client =
+      client::Client::Connect({.endpoints = options.endpoints}, options.credentials);
   if (!client.ok()) {
     return {};
   }

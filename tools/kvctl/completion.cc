@@ -30,7 +30,7 @@ void OfferByMeaning(std::string_view placeholder, Completion* completion) {
     Offer("never", "or a time such as 30m", completion);
   } else if (placeholder == "TIME|off") {
     Offer("off", "or a time such as 24h", completion);
-  } else if (placeholder == "FILE" || placeholder == "PROGRAM") {
+  } else if (placeholder == "FILE" || placeholder == "DIR" || placeholder == "PROGRAM") {
     completion->files = Completion::Files::kPlain;
   } else if ((placeholder == "KEY" || placeholder == "VALUE") &&
              completion->typed.starts_with('@') && !completion->typed.starts_with("@@")) {

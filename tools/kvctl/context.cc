@@ -65,7 +65,8 @@ client::Client* Context::Connect(std::string_view command, bool short_lived) {
         {.endpoints = options_.endpoints,
          .on_breach = [json = json()](const client::Breach& found) { PrintBreach(json, found); },
          .short_lived = short_lived,
-         .default_timeout = options_.timeout});
+         .default_timeout = options_.timeout},
+        options_.credentials);
     if (!client.ok()) {
       FailUsage(command, std::string(client.status().message()));
       return nullptr;

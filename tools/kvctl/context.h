@@ -29,8 +29,8 @@ class Context {
   [[nodiscard]] bool colour() const;
   [[nodiscard]] client::AdminOptions admin_options() const;
 
-  // Makes the client at first use. Null: the endpoints are malformed, which was reported as usage.
-  // `short_lived`: as in client::ClientOptions.
+  // Makes the client at first use. Null: the endpoints or the files for TLS cannot be used, which
+  // was reported as usage. `short_lived`: as in client::ClientOptions.
   [[nodiscard]] client::Client* Connect(std::string_view command, bool short_lived = false);
 
   // One answer in the wished format. `list`: the member of `json` that holds the rows, which jsonl

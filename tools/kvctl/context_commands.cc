@@ -1,5 +1,8 @@
 // context list, use, show, set, remove.
+#include <algorithm>
+#include <filesystem>
 #include <string>
+#include <system_error>
 #include <utility>
 
 #include "fmt/format.h"
@@ -53,20 +56,41 @@ Json ContextJson(const Config& config, const std::string& name, const Settings& 
   return json;
 }
 
-Table ContextTable() {
-  std::vector<std::string> columns = {"current", "context"};
+// The settings that a table shows: files only where a context names them.
+std::vector<std::string> ShownSettings(const Config& config) {
+  std::vector<std::string> names;
   for (const SettingInfo& setting : SettingTable()) {
-    columns.push_back(setting.name);
+    const auto has_it = [&](const auto& context) { return context.second.contains(setting.name); };
+    if (!setting.is_file() || std::any_of(config.contexts.begin(), config.contexts.end(), has_it)) {
+      names.push_back(setting.name);
+    }
   }
+  return names;
+}
+
+Table ContextTable(const Config& config) {
+  std::vector<std::string> columns = ShownSettings(config);
+  columns.insert(columns.begin(), {"current", "context"});
   return Table(columns);
 }
 
 void AddRow(const Config& config, const std::string& name, const Settings& settings, Table* table) {
   std::vector<std::string> row = {name == config.current ? "*" : "", name};
-  for (const SettingInfo& setting : SettingTable()) {
-    row.push_back(ValueOf(settings, setting.name));
+  for (const std::string& setting : ShownSettings(config)) {
+    row.push_back(ValueOf(settings, setting));
   }
   table->Add(std::move(row));
+}
+
+// A context is used from any folder, so a file gets its whole path.
+std::string ValueToKeep(const std::string& name, const std::string& typed) {
+  const bool is_file = std::any_of(
+      SettingTable().begin(), SettingTable().end(),
+      [&](const SettingInfo& setting) { return setting.name == name && setting.is_file(); });
+  std::error_code error;
+  return is_file && !typed.empty() && typed != kNoAuthority
+             ? std::filesystem::absolute(typed, error).string()
+             : typed;
 }
 
 // Writes the file; prints the context `name` as it is now.
@@ -77,7 +101,7 @@ int SaveConfig(Context& context, std::string_view command, const Config& config,
     return context.FailAs(command, kExitRefused, "refused", std::string(status.message()));
   }
   const auto found = config.contexts.find(name);
-  Table table = ContextTable();
+  Table table = ContextTable(config);
   if (found == config.contexts.end()) {
     Table removed({"context", "removed"});
     removed.Add({name, "yes"});
@@ -97,7 +121,7 @@ int RunContextList(Context& context) {
   if (!LoadConfig(context, "context list", &config, &code)) {
     return code;
   }
-  Table table = ContextTable();
+  Table table = ContextTable(config);
   Json contexts = Json::array();
   for (const auto& [name, settings] : config.contexts) {
     AddRow(config, name, settings, &table);
@@ -159,7 +183,7 @@ int RunContextSet(Context& context, const ContextFlags& flags) {
                                fmt::format("'{}' is not SETTING=VALUE, such as timeout=10s", pair));
     }
     const std::string name = pair.substr(0, equals);
-    const std::string value = pair.substr(equals + 1);
+    const std::string value = ValueToKeep(name, pair.substr(equals + 1));
     GlobalOptions scratch;
     if (value.empty() && settings.erase(name) > 0) {
       continue;

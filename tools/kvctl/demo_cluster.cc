@@ -15,6 +15,7 @@
 #include <thread>
 
 #include "fmt/format.h"
+#include "tools/kvctl/cert_folder.h"
 
 namespace quorate::kvctl {
 namespace {
@@ -72,13 +73,32 @@ DemoCluster::~DemoCluster() {
   }
 }
 
-absl::Status DemoCluster::Start(uint32_t count) {
+absl::StatusOr<std::vector<std::string>> DemoCluster::MakeCertificates() {
+  const CertFolder certs(folder_ + "/certs");
+  absl::Status status = certs.MakeAuthority(std::chrono::days(365));
+  status.Update(certs.MakeNode({.name = kNodeName}, {}));
+  status.Update(certs.MakeUser({.name = "admin"}));
+  if (!status.ok()) {
+    return status;
+  }
+  const TlsPaths user = certs.PathsOf("admin");
+  credentials_ = {.ca_file = user.ca, .cert_file = user.cert, .key_file = user.key};
+  const TlsPaths node = certs.PathsOf(kNodeName);
+  return std::vector<std::string>{"--tls-ca", node.ca,     "--tls-cert",
+                                  node.cert,  "--tls-key", node.key};
+}
+
+absl::Status DemoCluster::Start(uint32_t count, bool secure) {
   std::error_code error;
   folder_ = (std::filesystem::temp_directory_path(error) / "kvctl-demo-XXXXXX").string();
   if (mkdtemp(folder_.data()) == nullptr) {
     const std::string wanted = std::move(folder_);
     folder_.clear();
     return absl::InternalError(fmt::format("no folder {} can be made", wanted));
+  }
+  const auto tls_flags = secure ? MakeCertificates() : std::vector<std::string>();
+  if (!tls_flags.ok()) {
+    return tls_flags.status();
   }
   const std::vector<uint16_t> ports = FreePorts(3 * static_cast<size_t>(count));
   if (ports.size() < 3 * static_cast<size_t>(count)) {
@@ -92,13 +112,13 @@ absl::Status DemoCluster::Start(uint32_t count) {
   for (uint32_t i = 0; i < count; ++i) {
     const std::string data_dir = fmt::format("{}/node-{}", folder_, i + 1);
     const std::string log = data_dir + ".log";
+    std::vector<std::string> command = {
+        kvd_,     "--data-dir",       data_dir,        "--listen",         address(3 * i),
+        "--http", address(3 * i + 1), "--peer-listen", address(3 * i + 2), "--join",
+        peers,    "--cache-bytes",    "32MiB"};
+    command.insert(command.end(), tls_flags->begin(), tls_flags->end());
     auto process = ChildProcess::Start(
-        {.command = {kvd_, "--data-dir", data_dir, "--listen", address(3 * i), "--http",
-                     address(3 * i + 1), "--peer-listen", address(3 * i + 2), "--join", peers,
-                     "--cache-bytes", "32MiB"},
-         .environment = {},
-         .dropped = "KVD_",
-         .log_file = log});
+        {.command = std::move(command), .environment = {}, .dropped = "KVD_", .log_file = log});
     if (!process.ok()) {
       return process.status();
     }

@@ -7,7 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "quorate/credentials.h"
 #include "tools/kvctl/child_process.h"
 
 namespace quorate::kvctl {
@@ -35,11 +36,14 @@ class DemoCluster {
   DemoCluster& operator=(const DemoCluster&) = delete;
 
   // Makes the folder, starts the nodes on free loopback ports. They answer some time later.
-  absl::Status Start(uint32_t count);
+  // `secure`: they require TLS, with an authority in the folder.
+  absl::Status Start(uint32_t count, bool secure);
 
   [[nodiscard]] const std::string& folder() const { return folder_; }
   [[nodiscard]] const std::vector<DemoNode>& nodes() const { return nodes_; }
   [[nodiscard]] std::vector<std::string> endpoints() const;
+  // Of the user admin; none without TLS.
+  [[nodiscard]] const client::Credentials& credentials() const { return credentials_; }
 
   // OK while all run; else says which ended, and the last line of its log.
   absl::Status CheckAlive();
@@ -47,9 +51,13 @@ class DemoCluster {
   void Stop();
 
  private:
+  // Returns the flags that tell a node of them.
+  absl::StatusOr<std::vector<std::string>> MakeCertificates();
+
   const std::string kvd_;
   const bool keep_;
   std::string folder_;
+  client::Credentials credentials_;
   std::vector<DemoNode> nodes_;
 };
 

@@ -156,11 +156,13 @@ Demo::Step Demo::Load() {
 }
 
 void Demo::Print() {
+  const auto variables = VariablesFor(cluster_.endpoints(), cluster_.credentials());
   Table table({"node", "address", "metrics", "pid", "log"});
   Json nodes = Json::array();
   for (size_t i = 0; i < cluster_.nodes().size(); ++i) {
     const DemoNode& node = cluster_.nodes()[i];
-    const std::string metrics = fmt::format("http://{}/metrics", node.http_address);
+    const std::string metrics =
+        fmt::format("http{}://{}/metrics", flags_.secure ? "s" : "", node.http_address);
     table.Add({fmt::to_string(i + 1), node.address, metrics, fmt::to_string(node.process.pid()),
                node.log});
     nodes.push_back({{"address", node.address},
@@ -173,29 +175,31 @@ void Demo::Print() {
   }
   context_.Print(table, {{"folder", cluster_.folder()},
                          {"endpoints", cluster_.endpoints()},
+                         {"environment", variables},
                          {"keyspace", kKeyspace},
                          {"records", kRecords.size()},
                          {"nodes", std::move(nodes)}});
   std::fflush(stdout);  // a program that reads this waits for it
-  Say(
-      fmt::format("\nTalk to it from another terminal:\n"
-                  "  export KVCTL_ENDPOINTS={}\n"
-                  "  kvctl status\n"
-                  "  kvctl get {} greeting\n"
-                  "  kvctl scan {}\n"
-                  "Kill a node by its pid and go on: nothing that was acknowledged is lost.\n"
-                  "Ctrl-C stops all nodes and {} {}.",
-                  fmt::join(cluster_.endpoints(), ","), kKeyspace, kKeyspace,
-                  flags_.keep ? "keeps" : "removes", cluster_.folder()));
+  std::string exports;
+  for (const auto& [name, value] : variables) {
+    exports += fmt::format("  export {}={}\n", name, value);
+  }
+  Say(fmt::format(
+      "\nTalk to it from another terminal:\n"
+      "{}"
+      "  kvctl status\n"
+      "  kvctl get {} greeting\n"
+      "  kvctl scan {}\n"
+      "Kill a node by its pid and go on: nothing that was acknowledged is lost.\n"
+      "Ctrl-C stops all nodes and {} {}.",
+      exports, kKeyspace, kKeyspace, flags_.keep ? "keeps" : "removes", cluster_.folder()));
 }
 
 int Demo::RunProgram() {
+  auto variables = VariablesFor(cluster_.endpoints(), cluster_.credentials());
+  variables.emplace("KVCTL_CACERT", kNoAuthority);  // or a context's would count
   auto program = ChildProcess::Start(
-      {.command = flags_.program,
-       .environment = {{"KVCTL_ENDPOINTS",
-                        fmt::format("{}", fmt::join(cluster_.endpoints(), ","))}},
-       .dropped = "",
-       .log_file = ""});
+      {.command = flags_.program, .environment = variables, .dropped = "", .log_file = ""});
   if (!program.ok()) {
     return context_.FailUsage("demo", std::string(program.status().message()));
   }
@@ -229,10 +233,11 @@ int Demo::WaitForTheEnd() {
 
 int Demo::RunSteps() {
   Say(fmt::format("starting {} node{} …", flags_.nodes, flags_.nodes == 1 ? "" : "s"));
-  if (const absl::Status status = cluster_.Start(flags_.nodes); !status.ok()) {
+  if (const absl::Status status = cluster_.Start(flags_.nodes, flags_.secure); !status.ok()) {
     return Fail(std::string(status.message()));
   }
-  auto connected = client::Client::Connect({.endpoints = cluster_.endpoints()});
+  auto connected =
+      client::Client::Connect({.endpoints = cluster_.endpoints()}, cluster_.credentials());
   if (!connected.ok()) {
     return Fail(std::string(connected.status().message()));
   }

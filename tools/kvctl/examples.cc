@@ -43,6 +43,17 @@ void AddClusterExamples(ExampleTable* table) {
   (*table)["context remove"] = {{"kvctl context remove prod", "the cluster is not touched"}};
 }
 
+void AddCertExamples(ExampleTable* table) {
+  (*table)["cert ca"] = {
+      {"kvctl cert ca", "certs/ca.crt for everybody; certs/ca.key for nobody else"}};
+  (*table)["cert node"] = {
+      {"kvctl cert node db1 --host db1.example.com,10.0.0.1", "certs/db1.crt and certs/db1.key"},
+      {"kvctl cert node db1 --host db1.example.com --replace", "new ones, before those expire"}};
+  (*table)["cert user"] = {
+      {"kvctl cert user anna --valid 90d", "certs/anna.crt and certs/anna.key"}};
+  (*table)["cert show"] = {{"kvctl cert show certs/db1.crt", "its name, issuer, hosts and end"}};
+}
+
 void AddKeyspaceExamples(ExampleTable* table) {
   (*table)["node drain"] = {
       {"kvctl node drain 3 --dry-run", "what would go where"},
@@ -155,6 +166,7 @@ const std::vector<Example>& ExamplesOf(const std::string& command) {
   static const auto* const kTable = [] {
     auto* table = new ExampleTable;
     AddClusterExamples(table);
+    AddCertExamples(table);
     AddKeyspaceExamples(table);
     AddDataExamples(table);
     AddWatchExamples(table);

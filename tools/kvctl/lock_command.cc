@@ -176,11 +176,10 @@ class LockedRun {
   [[nodiscard]] ChildOptions CommandOf(const client::Lock& lock) const {
     ChildOptions command{
         .command = flags_.program,
-        .environment = {{"KVCTL_ENDPOINTS",
-                         fmt::format("{}", fmt::join(context_.options().endpoints, ","))},
-                        {"KVCTL_LOCK_KEYSPACE", flags_.keyspace},
-                        {"KVCTL_LOCK_TOKEN", lock.token().ToHex()}},
+        .environment = VariablesFor(context_.options().endpoints, context_.options().credentials),
         .dropped = "KVCTL_LOCK_"};
+    command.environment["KVCTL_LOCK_KEYSPACE"] = flags_.keyspace;
+    command.environment["KVCTL_LOCK_TOKEN"] = lock.token().ToHex();
     SetBytesVariable("KVCTL_LOCK_KEY", lock.key(), &command.environment);
     SetBytesVariable("KVCTL_LOCK_PREFIX", lock.KeyBeside(""), &command.environment);
     return command;

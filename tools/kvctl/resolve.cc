@@ -109,6 +109,9 @@ absl::StatusOr<GlobalOptions> ResolveSettings(const std::map<std::string, std::s
     }
     options.origins.push_back({setting.name, said.value, said.from});
   }
+  if (options.credentials.ca_file == kNoAuthority) {
+    options.credentials = {};
+  }
   return options;
 }
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <cctype>
 #include <charconv>
+#include <filesystem>
+#include <system_error>
 
 #include "fmt/format.h"
 #include "fmt/ranges.h"
@@ -64,6 +66,16 @@ absl::Status SetKeyspace(const std::string& value, GlobalOptions* options) {
   return absl::OkStatus();
 }
 
+// What is refused is not shown: it may be the key itself.
+absl::Status SetFile(const std::string& value, std::string* path) {
+  const auto is_control = [](unsigned char c) { return std::iscntrl(c) != 0; };
+  if (value.empty() || !IsUtf8(value) || std::any_of(value.begin(), value.end(), is_control)) {
+    return absl::InvalidArgumentError("it takes the name of a file, in printable characters");
+  }
+  *path = value;
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 const std::vector<std::string>& FormatNames() {
@@ -75,10 +87,16 @@ const std::vector<std::string>& FormatNames() {
 const std::vector<SettingInfo>& SettingTable() {
   static const auto* const kTable = new std::vector<SettingInfo>{
       {"endpoints", "127.0.0.1:7400",
-       "HOST:PORT of one or more nodes, separated by commas; one that answers is enough"},
-      {"timeout", "5s", "how long each request may take, retries included"},
-      {"output", "auto", "table (on a terminal), plain (piped), json, jsonl, csv, raw"},
-      {"keyspace", "", "the keyspace of commands that are typed without KEYSPACE"}};
+       "HOST:PORT of one or more nodes, separated by commas; one that answers is enough",
+       "HOST:PORT,…"},
+      {"timeout", "5s", "how long each request may take, retries included", "TIME"},
+      {"output", "auto", "table (on a terminal), plain (piped), json, jsonl, csv, raw", "FORMAT"},
+      {"keyspace", "", "the keyspace of commands that are typed without KEYSPACE", "KEYSPACE"},
+      {"cacert", "",
+       "use TLS, and trust nodes whose certificates come from these authorities; none: do not",
+       "FILE"},
+      {"cert", "", "with --cacert: this user's certificate", "FILE"},
+      {"key", "", "the key of that certificate", "FILE"}};
   return *kTable;
 }
 
@@ -95,12 +113,34 @@ absl::Status ApplySetting(std::string_view name, const std::string& value, Globa
   if (name == "keyspace") {
     return SetKeyspace(value, options);
   }
+  client::Credentials& files = options->credentials;
+  for (const auto& [setting, path] :
+       {std::pair("cacert", &files.ca_file), std::pair("cert", &files.cert_file),
+        std::pair("key", &files.key_file)}) {
+    if (name == setting) {
+      return SetFile(value, path);
+    }
+  }
   std::vector<std::string> names;
   for (const SettingInfo& setting : SettingTable()) {
     names.push_back(setting.name);
   }
   return absl::InvalidArgumentError(
       fmt::format("there is no setting '{}'; there are {}", name, fmt::join(names, ", ")));
+}
+
+std::map<std::string, std::string> VariablesFor(const std::vector<std::string>& endpoints,
+                                                const client::Credentials& credentials) {
+  std::map<std::string, std::string> variables = {
+      {"KVCTL_ENDPOINTS", fmt::format("{}", fmt::join(endpoints, ","))}};
+  for (const auto& [name, path] : {std::pair("KVCTL_CACERT", credentials.ca_file),
+                                   std::pair("KVCTL_CERT", credentials.cert_file),
+                                   std::pair("KVCTL_KEY", credentials.key_file)}) {
+    if (std::error_code error; !path.empty()) {
+      variables[name] = std::filesystem::absolute(path, error).string();
+    }
+  }
+  return variables;
 }
 
 std::vector<std::string> SplitList(std::string_view text) {

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "quorate/credentials.h"
 #include "tools/kvctl/encoding.h"
 
 namespace quorate::kvctl {
@@ -40,6 +41,7 @@ struct GlobalOptions {
   Format format = Format::kAuto;
   std::chrono::nanoseconds timeout = std::chrono::seconds(5);
   std::string keyspace;  // of commands that are typed without one; empty: none
+  client::Credentials credentials;
   Encoding encoding = Encoding::kText;
   std::string context;      // its name; empty: none
   std::string config_file;  // its path, whether it exists or not; empty: no home folder either
@@ -53,14 +55,24 @@ struct SettingInfo {
   std::string name;      // of the key in a context; the flag is "--" + name
   std::string standard;  // the default
   std::string help;
+  std::string value;  // what is to be typed
+
+  [[nodiscard]] bool is_file() const { return value == "FILE"; }
 };
 
-// endpoints, timeout, output, keyspace.
+// endpoints, timeout, output, keyspace, cacert, cert, key.
 const std::vector<SettingInfo>& SettingTable();
 
 // Sets what `name` says, all but the origin. INVALID_ARGUMENT saying what is wrong with the value,
 // or that there is no such setting; *options is unchanged then.
 absl::Status ApplySetting(std::string_view name, const std::string& value, GlobalOptions* options);
+
+// As cacert: no TLS, whatever a context or the environment says of the three files.
+inline constexpr char kNoAuthority[] = "none";
+
+// What lets a kvctl that another one starts, in any folder, talk to the same nodes in the same way.
+std::map<std::string, std::string> VariablesFor(const std::vector<std::string>& endpoints,
+                                                const client::Credentials& credentials);
 
 // "a,b" → {"a", "b"}; empty parts are left out.
 std::vector<std::string> SplitList(std::string_view text);

@@ -253,8 +253,8 @@ class WatchRun {
                              "no room for the value: " + std::generic_category().message(errno));
     }
     options.environment["KVCTL_EVENT_KEYSPACE"] = flags_.keyspace;
-    options.environment["KVCTL_ENDPOINTS"] =
-        fmt::format("{}", fmt::join(context_.options().endpoints, ","));
+    options.environment.merge(
+        VariablesFor(context_.options().endpoints, context_.options().credentials));
     auto program = ChildProcess::Start(options);
     close(options.input);
     if (!program.ok()) {
