@@ -23,7 +23,7 @@ x-node: &node
     start_period: 30s
 
 x-environment: &environment
-  # There is no TLS in this version: whoever is on the network `default` below can read and write
+  # There are no users in this version: whoever is on the network `default` below can read and write
   # everything. kvd wants to be told that this is meant.
   KVD_INSECURE: "true"
   KVD_JOIN: node-1:7402,node-2:7402,node-3:7402

@@ -244,3 +244,16 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of the files it may open"
           action: "Raise LimitNOFILE (or ulimit -n) of the service; each connection and each RocksDB file takes one."
+      - alert: QuorateCertificateExpires
+        expr: quorate_tls_valid_seconds < 21 * 24 * 3600
+        labels: {severity: warning}
+        annotations:
+          summary: "The certificate of {{ $labels.instance }}, or its authority, has {{ $value | humanizeDuration }} left"
+          action: "Renew it (kvctl cert node --replace); the node takes the files up by itself. After the end nobody can connect to it."
+      - alert: QuorateTlsFilesRefused
+        expr: quorate_tls_files_refused == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot use its files for TLS, and would not start again"
+          action: "Its log says which file and why, at tls/files_refused. It goes on with the earlier ones meanwhile."

@@ -9,6 +9,9 @@ rule_files:
 
 scrape_configs:
   - job_name: quorate
+    # Where nodes have TLS:
+    # scheme: https
+    # tls_config: {ca_file: ca.crt}
     static_configs:
       - targets:
           - node-1:7401
