@@ -117,15 +117,17 @@ HttpConnectionLimits HttpDataLimits(const KvdOptions& options, size_t connection
   return limits;
 }
 
-void BoundClientPort(const KvdOptions& options, size_t connections_max, GrpcServerOptions* port) {
+void BoundClientPort(const KvdOptions& options, const ConnectionBounds& connections,
+                     GrpcServerOptions* port) {
   const size_t memory = port->admission->limits().memory_bytes_max;
   port->memory_bytes = ResidentBytes;
   port->network_bytes_max = NetworkBytes(memory);
-  port->connections_max = connections_max;
+  port->connections_max = connections.clients;
   port->slow_reader_timeout = options.slow_reader_timeout;
   LogInfo("kvd/bounds", {{"memory_limit_bytes", memory},
                          {"network_bytes_max", port->network_bytes_max},
-                         {"connections_max", port->connections_max}});
+                         {"connections_max", port->connections_max},
+                         {"peer_connections_max", connections.peers}});
 }
 
 // One paragraph, whatever the log goes to.
@@ -282,7 +284,7 @@ GrpcServerOptions Process::ClientPortOptions() {
   };
   options.admission = &admission_;
   options.watches = node_->watch_service();
-  BoundClientPort(options_, connections_.clients, &options);
+  BoundClientPort(options_, connections_, &options);
   options.return_memory = [background = runtime_.runtime().background] {
     background->Post(ReturnFreeMemory);
   };

@@ -3,6 +3,8 @@
 #include <sys/epoll.h>
 #include <unistd.h>
 
+#include <algorithm>
+
 namespace quorate {
 
 SilentConnections::SilentConnections(Duration patience)
@@ -27,16 +29,24 @@ void SilentConnections::Add(AcceptedConnection connection, MonotonicTime now) {
 }
 
 std::vector<AcceptedConnection> SilentConnections::TakeHeard(size_t most) {
-  std::vector<epoll_event> events(most);
-  const int count = most == 0 ? 0 : epoll_wait(epoll_, events.data(), static_cast<int>(most), 0);
+  if (most == 0 || waiting_.empty()) {
+    return {};
+  }
+  std::vector<epoll_event> events(waiting_.size());
+  const int count = epoll_wait(epoll_, events.data(), static_cast<int>(events.size()), 0);
+  events.resize(static_cast<size_t>(std::max(count, 0)));
+  // The newest first. Where many wait, the oldest are about to give up and to come again, and each
+  // turn would be spent on one of those.
+  std::sort(events.begin(), events.end(), [](const epoll_event& one, const epoll_event& other) {
+    return one.data.u64 > other.data.u64;
+  });
   std::vector<AcceptedConnection> heard;
-  for (int i = 0; i < count; ++i) {
-    const epoll_event event = events[static_cast<size_t>(i)];
-    const AcceptedConnection connection = Remove(waiting_.find(uint64_t{event.data.u64}));
-    if (event.events == EPOLLIN) {
-      heard.push_back(connection);
-    } else {
-      close(connection.descriptor);
+  for (const epoll_event& event : events) {
+    const auto waiting = waiting_.find(uint64_t{event.data.u64});
+    if (event.events != EPOLLIN) {
+      close(Remove(waiting).descriptor);
+    } else if (heard.size() < most) {
+      heard.push_back(Remove(waiting));
     }
   }
   return heard;

@@ -51,20 +51,24 @@ TEST_F(SilentConnectionsTest, HandsOutWhoHasSpokenOnceAndLeavesItOpen) {
   close(second);
 }
 
-TEST_F(SilentConnectionsTest, HandsOutNoMoreThanIsAskedAndNobodyWhoHasHungUp) {
+TEST_F(SilentConnectionsTest, HandsOutTheNewestFirstAndNobodyWhoHasHungUp) {
+  std::vector<int> ends;
   for (size_t i = 0; i < 4; ++i) {
-    Connect(start_);
+    ends.push_back(Connect(start_));
     ASSERT_EQ(write(clients_[i], "x", 1), 1);
   }
   shutdown(clients_[3], SHUT_WR);
-  EXPECT_TRUE(silent_.TakeHeard(0).empty());
-  for (const auto& [most, there] : {std::pair(2U, 2U), std::pair(8U, 1U)}) {
-    const auto heard = silent_.TakeHeard(most);
-    EXPECT_EQ(heard.size(), there);
-    for (const AcceptedConnection& each : heard) {
+  const auto take = [this](size_t most) {
+    std::vector<int> taken;
+    for (const AcceptedConnection& each : silent_.TakeHeard(most)) {
+      taken.push_back(each.descriptor);
       close(each.descriptor);
     }
-  }
+    return taken;
+  };
+  EXPECT_EQ(take(0), std::vector<int>());
+  EXPECT_EQ(take(2), (std::vector<int>{ends[2], ends[1]}));
+  EXPECT_EQ(take(8), std::vector<int>{ends[0]});
   EXPECT_FALSE(silent_.CloseOldest());
 }
 

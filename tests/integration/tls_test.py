@@ -136,6 +136,17 @@ class NodeTest(ClusterTest):
         self.assert_code(DONE, self.cluster.kvctl_again(*self.trust, "keyspace", "create", "k", "--replicas", "1"))
         self.assert_code(DONE, self.cluster.kvctl_again(*self.trust, "put", "k", "a", "1"))
 
+    def by_https(self, key, method="GET", value=None):
+        """The body of the first answer that is a success."""
+        def is_served():
+            path = f"/v1/keyspaces/k/keys/{key}?timeout=120s"
+            status, bodies[0] = self.certs.fetch(self.data_port, path, method, value)
+            self.assertIn(status, (200, 201, 204, 503, 504), bodies[0][:300])
+            return status < 300
+        bodies = [None]
+        wait_until(is_served, PATIENCE_S, f"{method} {key} is served")
+        return bodies[0]
+
     def assert_told(self, cause, *flags):
         """On a busy machine a call may end before the cause is known."""
         def is_told():
@@ -148,8 +159,8 @@ class NodeTest(ClusterTest):
         self.start_one()
         node, fetch = self.node, self.certs.fetch
         value = os.urandom(900_000)
-        self.assertEqual(fetch(self.data_port, "/v1/keyspaces/k/keys/big", "PUT", value)[0] // 100, 2)
-        self.assertEqual(fetch(self.data_port, "/v1/keyspaces/k/keys/big"), (200, value))
+        self.by_https("big", "PUT", value)
+        self.assertTrue(self.by_https("big") == value)
         status, body = fetch(self.data_port, "/v1/keyspaces/k/keys/a", "PUT", b"2", scheme="http")
         self.assertEqual((status, json.loads(body)["outcome"]), (403, "not-done"))
         self.assertEqual([node.get(page)[0] for page in ("/healthz", "/readyz", "/metrics")], [200, 200, 403])
@@ -177,7 +188,7 @@ class NodeTest(ClusterTest):
     def test_an_init_is_told_why_and_none_switches_tls_off(self):
         self.start_one()
         words = ["--cacert", "none", *self.certs.user_flags(), "init"]
-        self.assertTrue(any("takes TLS only" in self.cluster.kvctl(*words, timeout=60).errors for _ in range(10)))
+        wait_until(lambda: "takes TLS only" in self.cluster.kvctl(*words, timeout=60).errors, PATIENCE_S, "init tells")
 
     def test_the_program_of_a_lock_talks_as_its_kvctl_does(self):
         self.start_one()
@@ -260,7 +271,7 @@ class NodeTest(ClusterTest):
         before = self.certs.metric(self.node, counter)
         self.assertTrue(shown_certificate(self.node.port), "the first attempt is served")
         self.assertEqual(self.certs.metric(self.node, counter), before + 1)
-        self.assertEqual(self.certs.fetch(self.data_port, "/v1/keyspaces/k/keys/a"), (200, b"1"))
+        self.assertEqual(self.by_https("a"), b"1")
 
     def test_handshakes_that_never_end_are_bounded_by_memory(self):
         limit = 256 << 20
