@@ -16,7 +16,7 @@ from cluster import DONE, NOT_FOUND, UNREACHABLE, USAGE, ClusterTest, run, until
 KVCTL = os.path.join(cluster.BIN, "kvctl")
 FORMATS = ("table", "plain", "json", "jsonl", "csv", "raw")
 
-# Words that make each command succeed. FOLDER is replaced.
+# Words that make each command succeed. FOLDER and FORMAT are replaced.
 COMMANDS = {
     "init": ["init"],
     "status": ["status"],
@@ -27,6 +27,10 @@ COMMANDS = {
     "context show": ["context", "show"],
     "context set": ["context", "set", "one", "timeout=3s"],
     "context remove": ["context", "remove", "gone"],
+    "cert ca": ["cert", "ca", "--dir", "FOLDER/FORMAT"],
+    "cert node": ["cert", "node", "--dir", "FOLDER/FORMAT"],
+    "cert user": ["cert", "user", "anna", "--dir", "FOLDER/FORMAT"],
+    "cert show": ["cert", "show", "FOLDER/FORMAT/node.crt"],
     "keyspace create": ["keyspace", "create", "t", "--replicas", "1"],
     "keyspace alter": ["keyspace", "alter", "t", "--lease", "on", "--dry-run"],
     "keyspace describe": ["keyspace", "describe", "t"],
@@ -129,12 +133,12 @@ class KvctlTest(ClusterTest):
         self.assertEqual(set(verbs) - set(COMMANDS) - set(TEXTS) - ELSEWHERE, set(),
                          "each command of kvctl is tried here")
         for name, words in COMMANDS.items():
-            words = [word.replace("FOLDER", self.folder) for word in words]
             for form in FORMATS:
+                line = [word.replace("FORMAT", form).replace("FOLDER", self.folder) for word in words]
                 with self.subTest(command=name, format=form):
                     for prepared in ("one", "gone") if name.startswith("context") else ():
                         self.kvctl_run("context", "set", prepared, "timeout=3s")
-                    result = self.kvctl_run(*words, "--output", form)
+                    result = self.kvctl_run(*line, "--output", form)
                     self.assertEqual(result.code, DONE, result.errors)
                     self.assertNotEqual(result.output, "")
                     self.assertNotIn("\x1b", result.output, "no colours but on a terminal")
@@ -166,7 +170,7 @@ class KvctlTest(ClusterTest):
                     self.check_error(result, form, USAGE)
 
     def test_errors_when_nobody_answers(self):
-        offline = {"version", "load", "import"} | {each for each in COMMANDS if "context" in each}
+        offline = {"version", "load", "import"} | {each for each in COMMANDS if each.startswith(("cert", "context"))}
         for name, words in COMMANDS.items():
             if name in offline:
                 continue
