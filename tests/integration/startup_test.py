@@ -138,9 +138,11 @@ class StartupTest(ClusterTest):
             print(f"{node.name}: ready {node.wait_ready():.2f} s after a restart elsewhere")
             result = nodes.kvctl("put", "t", f"after-{node.name}", "v")
             self.assert_code(DONE, result)
-        addresses = {node.address for node in nodes.nodes}
-        wait_until(lambda: {node["address"] for node in nodes.status()["nodes"]} == addresses,
-                   PATIENCE_S, "the new addresses are told")
+            # Or the last to move could know none of the others' new addresses, nor they its.
+            addresses = {each.address for each in nodes.nodes}
+            for asked in nodes.nodes:
+                wait_until(lambda: {each["address"] for each in nodes.status(asked)["nodes"]} == addresses,
+                           PATIENCE_S, f"{asked.name} is told the new address")
         self.assertEqual(nodes.kvctl("get", "t", "k", output="raw").output, "v")
 
     def test_whole_cluster_restart_keeps_data(self):
