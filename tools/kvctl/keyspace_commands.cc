@@ -45,8 +45,8 @@ void PrintDescription(Context& context, const client::KeyspaceInfo& keyspace, Js
 }
 
 // Or the exit code, when there is none of this name or nobody answered; that was told then.
-std::variant<int, client::KeyspaceInfo> FindKeyspace(Context& context, const std::string& command,
-                                                     const std::string& name) {
+std::variant<int, client::KeyspaceInfo> AskForKeyspace(Context& context, const std::string& command,
+                                                       const std::string& name) {
   client::Client* client = context.Connect(command);
   if (client == nullptr) {
     return kExitUsage;
@@ -143,7 +143,7 @@ int RunKeyspaceCreate(Context& context, const KeyspaceFlags& flags) {
 }
 
 int RunKeyspaceDescribe(Context& context, const KeyspaceFlags& flags) {
-  const auto found = FindKeyspace(context, "keyspace describe", flags.name);
+  const auto found = AskForKeyspace(context, "keyspace describe", flags.name);
   if (const int* exit_code = std::get_if<int>(&found)) {
     return *exit_code;
   }
