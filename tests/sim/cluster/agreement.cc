@@ -167,9 +167,6 @@ Agreement FindAgreement(
       Compare(replica, &groups, &agreement);
     }
   }
-  if (cluster->repairs()) {
-    CompareOwners(*answers, &agreement);
-  }
   for (const auto& [group, seen] : groups) {
     if (agreement.missing.empty() && seen.leaders != 1) {
       agreement.missing = fmt::format("group {} has {} leaders", group.first, seen.leaders);
@@ -179,6 +176,10 @@ Agreement FindAgreement(
     std::set<GroupKey> may_come;
     const std::set<GroupKey> wanted = GroupsWanted(cluster, running, &may_come);
     agreement.missing = DifferenceOf(wanted, may_come, groups);
+  }
+  if (agreement.missing.empty() && cluster->repairs()) {
+    CompareOwners(*answers, &agreement);
+    agreement.waits_for_repair = !agreement.missing.empty();
   }
   return agreement;
 }

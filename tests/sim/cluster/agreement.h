@@ -14,6 +14,8 @@ namespace quorate::sim {
 struct Agreement {
   // What is not as it shall be yet; empty: all is.
   std::string missing;
+  // Nothing but that owners of a quorum partition differ.
+  bool waits_for_repair = false;
   // What never may be, whatever goes on: replicas that differ at equal applied indexes.
   std::vector<std::string> violations;
 };

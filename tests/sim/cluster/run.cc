@@ -285,11 +285,14 @@ class Runner {
     }
   }
 
-  // Within 10 virtual seconds each group has one leader and all replicas are equal.
+  // Within 10 virtual seconds each group has one leader and all replicas are equal. Owners of
+  // quorum partitions have 17: questions to a node that has just died hold repair up for 5, the
+  // next look comes within 3, and what is written after the first look of a DigestWatch is left to
+  // a second one, of 4.5 each.
   void AwaitAgreement() {
-    const MonotonicTime limit = healed_at_ + seconds(10);
+    seconds allowed(10);
     std::string missing = "never asked";
-    while (scheduler_.Now() < limit && Fine()) {
+    while (scheduler_.Now() < healed_at_ + allowed && Fine()) {
       Agreement agreement = FindAgreement(&cluster_, &admin_,
                                           [this](const std::function<bool()>& done, Duration time) {
                                             return RunUntil(done, time);
@@ -301,10 +304,11 @@ class Runner {
       if (missing.empty()) {
         return;
       }
+      allowed = seconds(agreement.waits_for_repair ? 17 : 10);
       scheduler_.RunFor(milliseconds(250));
     }
     if (Fine()) {
-      Fail("no agreement 10 s after the faults: " + missing);
+      Fail(fmt::format("no agreement {} s after the faults: {}", allowed.count(), missing));
     }
   }
 
