@@ -52,7 +52,12 @@ absl::StatusCode CodeOf(kv::v1::Reason reason) {
     case kv::v1::REASON_MEMORY_PRESSURE:
     case kv::v1::REASON_ANSWER_TOO_LARGE:
     case kv::v1::REASON_TOO_MANY_SIBLINGS:
+    case kv::v1::REASON_QUOTA_EXCEEDED:
       return absl::StatusCode::kResourceExhausted;
+    case kv::v1::REASON_NO_NAME:
+      return absl::StatusCode::kUnauthenticated;
+    case kv::v1::REASON_NO_GRANT:
+      return absl::StatusCode::kPermissionDenied;
     case kv::v1::REASON_REQUEST_ID_EXPIRED:
     case kv::v1::REASON_BATCH_NOT_APPLIED:
       return absl::StatusCode::kAborted;

@@ -16,6 +16,7 @@ add_subdirectory(replication)
 add_subdirectory(watch)
 add_subdirectory(service)
 add_subdirectory(service/passing)
+add_subdirectory(service/guard)
 add_subdirectory(service/admin)
 add_subdirectory(service/front)
 
@@ -38,7 +39,7 @@ quorate_test(node_options_test ONE_THREAD SOURCES connection_bounds_test.cc node
   DEFINES QUORATE_SAMPLE_CONFIG="${PROJECT_SOURCE_DIR}/deploy/kvd.toml")
 
 quorate_binary(kvd SOURCES main.cc
-  DEPENDS quorate_node quorate_node_options quorate_peer_transport_grpc quorate_service_grpc
+  DEPENDS quorate_audit_files quorate_node quorate_node_options quorate_peer_transport_grpc quorate_service_grpc
           quorate_service_http absl::synchronization)
 target_compile_definitions(kvd PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")
 # What one thread allocates another frees, in batches, which the C library's allocator is slow at: a

@@ -17,11 +17,14 @@
 #include <thread>
 
 #include "absl/synchronization/mutex.h"
+#include "server/cluster/state/access.h"
 #include "server/cluster/state/cluster_state.h"
 #include "server/cluster/state/cluster_view.h"
 #include "server/connection_bounds.h"
 #include "server/node.h"
 #include "server/node_options.h"
+#include "server/runtime/audit_files.h"
+#include "server/runtime/event_loop.h"
 #include "server/runtime/grpc_completion_loop.h"
 #include "server/runtime/grpc_log.h"
 #include "server/runtime/log.h"
@@ -136,7 +139,7 @@ int Refuse(int code, const absl::Status& status) {
   return code;
 }
 
-NodeOptions ToNodeOptions(const KvdOptions& options, Admission* admission) {
+NodeOptions ToNodeOptions(const KvdOptions& options, Admission* admission, AuditLog* audit) {
   NodeOptions node;
   node.data_dir = options.data_dir;
   node.client_address = options.advertise;
@@ -153,6 +156,9 @@ NodeOptions ToNodeOptions(const KvdOptions& options, Admission* admission) {
   node.replication.snapshot_bytes_per_second = options.snapshot_bytes_per_second;
   node.replication.snapshots_max = options.snapshots_max;
   node.admission = admission;
+  node.requires_tls = options.tls == TlsMode::kRequire;
+  node.closed = options.closed;
+  node.audit = audit;
   node.version = QUORATE_VERSION;
   return node;
 }
@@ -166,6 +172,10 @@ class Process {
         admission_(AdmissionLimits::For(MemoryLimit(options))),
         runtime_({.workers = options.workers}),
         process_metrics_(AddProcessMetrics(*runtime_.runtime().metrics)),
+        audit_writer_("audit", runtime_.runtime().clock),
+        audit_(
+            {.folder = options.audit_dir.empty() ? options.data_dir + "/audit" : options.audit_dir},
+            &audit_writer_, runtime_.runtime().metrics.get()),
         grpc_(options.grpc_threads, "grpc") {}
   // After a start that failed, too: the loops end before what lives on them.
   ~Process() {
@@ -173,14 +183,16 @@ class Process {
       peers_->SetReceiver(nullptr);
     }
     runtime_.Stop();
+    audit_writer_.Stop();
   }
   Process(const Process&) = delete;
   Process& operator=(const Process&) = delete;
 
   // An error says why and what may help; the process then only wants to be destroyed.
   absl::Status Start();
-  // Follows the node's readiness, and its files for TLS, until a signal comes.
-  void RunUntil(const sigset_t& signals);
+  // Follows the node's readiness, and its files for TLS, until a signal comes. An error: the node
+  // may not go on as it was started.
+  absl::Status RunUntil(const sigset_t& signals);
   void Stop();
 
  private:
@@ -194,6 +206,8 @@ class Process {
   Admission admission_;           // for requests by whichever way they come
   ProductionRuntime runtime_;
   const std::vector<std::shared_ptr<void>> process_metrics_;
+  EventLoop audit_writer_;
+  AuditFiles audit_;
   std::unique_ptr<NodeTls> tls_;
   GrpcCompletionLoop grpc_;  // for clients and peers
   std::unique_ptr<GrpcPeerTransport> peers_;
@@ -212,6 +226,10 @@ absl::Status Process::Start() {
     return tls.status();
   }
   tls_ = *std::move(tls);
+  if (absl::Status status = options_.audit_dir.empty() ? absl::OkStatus() : audit_.Prepare();
+      !status.ok()) {
+    return status;
+  }
   auto peers = GrpcPeerTransport::Start({.listen = options_.peer_listen,
                                          .connections_max = connections_.peers,
                                          .loop = &grpc_,
@@ -235,7 +253,7 @@ absl::Status Process::Start() {
     return status;
   }
 
-  node_ = std::make_unique<Node>(runtime_.runtime(), ToNodeOptions(options_, &admission_));
+  node_ = std::make_unique<Node>(runtime_.runtime(), ToNodeOptions(options_, &admission_, &audit_));
   if (absl::Status status = node_->Start(); !status.ok()) {
     return status;
   }
@@ -251,9 +269,11 @@ absl::Status Process::Start() {
     http_data_->Start(node_->key_value_service(), node_->watch_service(), &admission_,
                       clients_->request_metrics());
   }
-  http_->Start({.readiness = [this] { return node_->readiness(); },
-                .health = [this] { return node_->health(); },
-                .metrics = [this] { return runtime_.runtime().metrics->Expose(); }});
+  http_->Start(
+      {.readiness = [this] { return node_->readiness(); },
+       .health = [this] { return node_->health(); },
+       .metrics = [this] { return runtime_.runtime().metrics->Expose(); },
+       .judge = [this](auto caller) { return node_->JudgeForMetrics(std::move(caller)); }});
   return absl::OkStatus();
 }
 
@@ -311,9 +331,16 @@ void Process::FollowReadiness() {
   readiness_told_ = now.Reason();
 }
 
-void Process::RunUntil(const sigset_t& signals) {
+absl::Status Process::RunUntil(const sigset_t& signals) {
   int signal = -1;
   while (signal < 0) {
+    // Names became required while this node was down, and its last start had said `require`.
+    if (const auto view = node_->cluster_view()) {
+      absl::Status fits = CheckTlsOfNode(view->state().access(), tls_->mode() == TlsMode::kRequire);
+      if (!fits.ok()) {
+        return fits;
+      }
+    }
     FollowReadiness();
     tls_->Refresh();
     const Duration pause = readiness_told_ == "" ? kReadyInterval : kStartingInterval;
@@ -321,6 +348,7 @@ void Process::RunUntil(const sigset_t& signals) {
     signal = sigtimedwait(&signals, nullptr, &interval);
   }
   LogInfo("kvd/stopping", {{"signal", signal}});
+  return absl::OkStatus();
 }
 
 // Clients of the groups led here would else wait for elections.
@@ -396,12 +424,12 @@ int Run(const KvdCommand& command) {
   if (absl::Status status = process->Start(); !status.ok()) {
     return Refuse(kExitRefused, status);
   }
-  process->RunUntil(signals);
+  const absl::Status ran = process->RunUntil(signals);
   LimitStopTime();
   process->Stop();
   process.reset();
   LogInfo("kvd/stopped");
-  return 0;
+  return ran.ok() ? 0 : Refuse(kExitRefused, ran);
 }
 
 int Main(const std::vector<std::string>& arguments, const Environment& environment) {

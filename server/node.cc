@@ -16,6 +16,7 @@
 #include "server/cluster/state/meta_group.h"
 #include "server/cluster/state/state_keeper.h"
 #include "server/cluster/state/stored_state.h"
+#include "server/cluster/stored_fit.h"
 #include "server/exchange/page_exchange.h"
 #include "server/exchange/read_index_exchange.h"
 #include "server/exchange/replica_reader.h"
@@ -28,6 +29,7 @@
 #include "server/service/admin/admin_service.h"
 #include "server/service/admin/task_keeper.h"
 #include "server/service/admission.h"
+#include "server/service/guard/guarded_services.h"
 #include "server/service/key_value_service.h"
 #include "server/service/passing/any_node_service.h"
 #include "server/service/passing/request_exchange.h"
@@ -47,10 +49,23 @@ namespace {
 
 constexpr size_t kLogCacheBytes = size_t{64} << 20;
 
+kv::v1::Node AnnouncedBy(const NodeOptions& options) {
+  kv::v1::Node node;
+  node.set_address(options.client_address);
+  node.set_peer_address(options.peer_address);
+  node.set_http_address(options.http_address);
+  node.set_zone(options.zone);
+  node.set_weight(options.weight);
+  node.set_feature_level(options.replication.feature_level);
+  node.set_requires_tls(options.requires_tls);
+  return node;
+}
+
 }  // namespace
 
 // In the order of need: what stands below is destroyed before what it uses.
 struct Node::Parts {
+  OpenWrites open_writes;  // whatever holds a call holds a place in it
   std::unique_ptr<LogStore> log;
   std::unique_ptr<DataStore> data;
   std::unique_ptr<LogWriter> writer;
@@ -68,6 +83,7 @@ struct Node::Parts {
   std::unique_ptr<AddressBook> addresses;
   std::unique_ptr<PeerMessenger> messenger;
   PublishedView view;
+  std::unique_ptr<Guard> guard;
   std::unique_ptr<StateKeeper> state_keeper;
   std::unique_ptr<Liveness> liveness;
   ServiceContext context;
@@ -98,11 +114,16 @@ struct Node::Parts {
   std::unique_ptr<NodeKeyValueService> served_here;
   ServiceContext context_of_loops;
   std::unique_ptr<NodeKeyValueService> served_on_loops;
+  std::unique_ptr<KeyValueService> for_nodes;
   std::unique_ptr<RequestExchange> requests;
   std::unique_ptr<AnyNodeService> key_value;
   std::unique_ptr<Watches> watches;
   std::unique_ptr<NodeWatchService> watch;
   std::unique_ptr<NodeAdminService> admin;
+  // What the ports get.
+  std::unique_ptr<KeyValueService> guarded_key_value;
+  std::unique_ptr<WatchService> guarded_watch;
+  std::unique_ptr<AdminService> guarded_admin;
   std::unique_ptr<NodeMetrics> metrics;
   std::atomic<bool> started = false;  // readiness is asked from any thread, at any time
   bool stopped = false;
@@ -205,18 +226,9 @@ absl::Status Node::LoadRecords() {
                     options_.data_dir, std::string(stored.status().message())));
   }
   parts.stored = *stored;
-  if (parts.cached.format() > kClusterStateFormat) {
-    return absl::FailedPreconditionError(
-        fmt::format("the cluster state stored in {} has format {}, this version knows {}: start a "
-                    "newer version",
-                    options_.data_dir, parts.cached.format(), kClusterStateFormat));
-  }
-  if (const uint32_t level = FeatureLevelIn(parts.cached);
-      level > options_.replication.feature_level) {
-    return absl::FailedPreconditionError(fmt::format(
-        "all nodes of the cluster of {} know feature level {}, this version knows {}: start a "
-        "newer version",
-        options_.data_dir, level, options_.replication.feature_level));
+  if (auto fits = CheckFitsStored(parts.cached, AnnouncedBy(options_), options_.data_dir);
+      !fits.ok()) {
+    return fits;
   }
   if (const auto rolled_back = parts.records->LoadRolledBack(); !rolled_back.ok()) {
     return rolled_back.status();
@@ -256,6 +268,13 @@ void Node::Compose() {
   parts.messenger =
       std::make_unique<PeerMessenger>(runtime_.network, parts.addresses.get(), parts.writer.get());
   parts.liveness = std::make_unique<Liveness>(runtime_.clock, options_.membership.dead_after);
+  parts.guard = std::make_unique<Guard>(Guard::Parts{.clock = runtime_.clock,
+                                                     .view = &parts.view,
+                                                     .open_writes = &parts.open_writes,
+                                                     .metrics = runtime_.metrics.get(),
+                                                     .audit = options_.audit,
+                                                     .closed = options_.closed,
+                                                     .requires_tls = options_.requires_tls});
   ComposeReplicas();
   ComposeMembership();
   ComposeExchanges();
@@ -298,6 +317,7 @@ void Node::ComposeKeyValue() {
   parts.context_of_loops = parts.context;
   parts.context_of_loops.reads_in_place = false;
   parts.served_on_loops = std::make_unique<NodeKeyValueService>(&parts.context_of_loops);
+  parts.for_nodes = Guarded(parts.guard.get(), parts.served_on_loops.get(), ComesFrom::kNode);
   Admission* admission = options_.admission;
   if (admission == nullptr) {
     parts.own_admission = std::make_unique<Admission>(AdmissionLimits());
@@ -310,7 +330,7 @@ void Node::ComposeKeyValue() {
                              .addresses = parts.addresses.get(),
                              .liveness = parts.liveness.get(),
                              .view = &parts.view,
-                             .here = parts.served_on_loops.get(),
+                             .here = parts.for_nodes.get(),
                              .admission = admission,
                              .metrics = runtime_.metrics.get(),
                              .nonce = parts.identity.nonce,
@@ -320,6 +340,7 @@ void Node::ComposeKeyValue() {
                                                      .control = parts.context.control,
                                                      .view = &parts.view,
                                                      .line = parts.requests.get()});
+  parts.guarded_key_value = Guarded(parts.guard.get(), parts.key_value.get(), ComesFrom::kClient);
 }
 
 void Node::ComposeWatches() {
@@ -335,6 +356,7 @@ void Node::ComposeWatches() {
                                                            .nonce = parts.identity.nonce},
                                             options_.watches);
   parts.watch = std::make_unique<NodeWatchService>(&parts.context, parts.watches.get());
+  parts.guarded_watch = Guarded(parts.guard.get(), parts.watch.get());
 }
 
 void Node::ComposeServices() {
@@ -358,9 +380,12 @@ void Node::ComposeServices() {
                               .data_checks = parts.data_checks.get(),
                               .conflicts = parts.conflicts.get(),
                               .tasks = parts.tasks.get(),
+                              .guard = parts.guard.get(),
+                              .open_writes = &parts.open_writes,
                               .version = options_.version,
                               .started = runtime_.clock->Now(),
                               .metrics = runtime_.metrics.get()});
+  parts.guarded_admin = Guarded(parts.guard.get(), parts.admin.get());
 }
 
 void Node::ComposeMetrics() {
@@ -489,16 +514,10 @@ void Node::ComposePolicies() {
 
 void Node::ComposeMembership() {
   Parts& parts = *parts_;
-  MembershipOptions options{.announced = {},
+  MembershipOptions options{.announced = AnnouncedBy(options_),
                             .join = options_.join,
                             .timing = options_.membership,
                             .data_dir = options_.data_dir};
-  options.announced.set_address(options_.client_address);
-  options.announced.set_peer_address(options_.peer_address);
-  options.announced.set_http_address(options_.http_address);
-  options.announced.set_zone(options_.zone);
-  options.announced.set_weight(options_.weight);
-  options.announced.set_feature_level(options_.replication.feature_level);
   parts.membership =
       std::make_unique<Membership>(runtime_,
                                    Membership::Parts{.messenger = parts.messenger.get(),
@@ -510,7 +529,8 @@ void Node::ComposeMembership() {
                                                      .liveness = parts.liveness.get(),
                                                      .meta = parts.meta_link.get(),
                                                      .readiness = parts.readiness.get(),
-                                                     .data = parts.data.get()},
+                                                     .data = parts.data.get(),
+                                                     .open_writes = &parts.open_writes},
                                    options, parts.identity);
 }
 
@@ -543,11 +563,16 @@ void Node::Stop() {
   LogInfo("node/stopped", {{"data_dir", options_.data_dir}});
 }
 
-KeyValueService* Node::key_value_service() { return parts_->key_value.get(); }
+KeyValueService* Node::key_value_service() { return parts_->guarded_key_value.get(); }
 
-WatchService* Node::watch_service() { return parts_->watch.get(); }
+WatchService* Node::watch_service() { return parts_->guarded_watch.get(); }
 
-AdminService* Node::admin_service() { return parts_->admin.get(); }
+AdminService* Node::admin_service() { return parts_->guarded_admin.get(); }
+
+absl::Status Node::JudgeForMetrics(std::shared_ptr<const internal::v1::Caller> caller) {
+  Guard::Passage passage(std::move(caller), ComesFrom::kClient, AskedForMetrics());
+  return parts_->guard->Enter(&passage, nullptr);
+}
 
 ReplicaHost* Node::replica_host() { return parts_->host.get(); }
 

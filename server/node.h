@@ -33,6 +33,7 @@ struct Options;
 namespace quorate {
 
 class Admission;
+class AuditLog;
 class ClusterView;
 class LogWriter;
 
@@ -77,6 +78,12 @@ struct NodeOptions {
   // The bounds of the node's front door, which hold for what other nodes pass on too; outlives the
   // node. Null: that has bounds of its own.
   Admission* admission = nullptr;
+  // Its ports take no plaintext. A cluster that requires names has no other nodes.
+  bool requires_tls = false;
+  // Clients need a name here even while the cluster does not require one.
+  bool closed = false;
+  // Outlives the node. Null: none is kept.
+  AuditLog* audit = nullptr;
   // The program's version, as told by GetNodeStatus.
   std::string version;
 };
@@ -109,6 +116,8 @@ class Node {
   [[nodiscard]] KeyValueService* key_value_service();
   [[nodiscard]] WatchService* watch_service();
   [[nodiscard]] AdminService* admin_service();
+  // Whether that caller may see the node's metrics; only after Start.
+  [[nodiscard]] absl::Status JudgeForMetrics(std::shared_ptr<const internal::v1::Caller> caller);
 
   [[nodiscard]] NodeReadiness readiness() const;
   // Only what a restart of the process mends.

@@ -112,7 +112,8 @@ absl::Status SettleTls(KvdOptions* options) {
   return absl::OkStatus();
 }
 
-absl::Status CheckPorts(const KvdOptions& options) {
+absl::Status SettlePorts(KvdOptions* settled) {
+  const KvdOptions& options = *settled;
   std::vector<std::pair<std::string, std::string>> listens = {
       {"--listen", options.listen},
       {"--http", options.http},
@@ -122,16 +123,16 @@ absl::Status CheckPorts(const KvdOptions& options) {
   }
   for (size_t i = 0; i < listens.size(); ++i) {
     const auto& [flag, address] = listens[i];
-    const bool is_for_peers = flag == "--peer-listen";
-    const bool is_guarded = is_for_peers && options.tls == TlsMode::kRequire;
-    if (!options.insecure && !IsLoopback(address) && !is_guarded) {
+    const bool is_exposed = !options.insecure && !IsLoopback(address);
+    if (is_exposed && options.tls != TlsMode::kRequire) {
       return Refuse(fmt::format(
-          "{} {} would serve other machines, and {}: whoever reaches the port could read and write "
-          "everything. Listen on 127.0.0.1, or accept it with --insecure",
-          flag, address,
-          is_for_peers ? "TLS is not required"
-                       : "clients are asked for no name, with TLS or without"));
+          "{} {} would serve other machines, and TLS is not required: whoever reaches the port "
+          "could read and write everything. Listen on 127.0.0.1, give the node certificates "
+          "(`kvctl "
+          "cert`), or accept it with --insecure",
+          flag, address));
     }
+    settled->closed = settled->closed || (is_exposed && flag != "--peer-listen");
     for (size_t other = 0; other < i; ++other) {
       if (listens[other].second == address) {
         return Refuse(fmt::format("{} and {} are both {}; give each a port of its own",
@@ -150,7 +151,7 @@ absl::Status CheckTogether(KvdOptions* options) {
         "as --data-dir /var/lib/quorate");
   }
   absl::Status status = SettleTls(options);
-  status.Update(CheckPorts(*options));
+  status.Update(SettlePorts(options));
   if (!status.ok()) {
     return status;
   }

@@ -84,8 +84,9 @@ std::vector<OptionSpec> AddressOptions() {
        "behind address translation. May be given several times.",
        AddPeerAddress, true},
       {"insecure", "", "",
-       "Serve addresses beyond this machine to anybody: whoever reaches them can read and write "
-       "everything, with TLS too. Only the peer port with tls = require does without.",
+       "Serve addresses beyond this machine to anybody, until the cluster requires names: whoever "
+       "reaches them can read and write everything. Without it they need tls = require, and "
+       "clients a name.",
        [](const auto&, auto* options) {
          options->insecure = true;
          return Problem();
@@ -113,6 +114,14 @@ std::vector<OptionSpec> TlsOptions() {
        "taken up within a second.",
        file(&TlsPaths::cert)},
       {"tls-key", "FILE", "", "The key of that certificate.", file(&TlsPaths::key)},
+      {"audit-dir", "DIR", "audit in the data folder",
+       "Where the audit log goes: admin.jsonl, refused.jsonl and data.jsonl, each rotated at 32 "
+       "MiB, "
+       "four old ones kept.",
+       [](const auto& value, auto* options) {
+         options->audit_dir = value;
+         return Problem();
+       }},
   };
 }
 

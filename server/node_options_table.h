@@ -48,7 +48,10 @@ struct KvdOptions {
   LogLevel log_level = LogLevel::kInfo;
   std::string log_file;
   uint32_t slow_request_ms = 500;
+  std::string audit_dir;  // empty: in data_dir
   bool insecure = false;
+  // Clients reach it from other machines, and `insecure` does not let them in without a name.
+  bool closed = false;
   std::optional<TlsMode> tls;  // never unset after parsing
   TlsPaths tls_paths;
 };

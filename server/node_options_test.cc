@@ -160,11 +160,15 @@ TEST(NodeOptionsTest, FilesForTlsMeanThatItIsRequiredUnlessAnotherModeIsNamed) {
   EXPECT_THAT(ErrorOf({"--tls-ca", "a", "--tls-cert", "c"}), HasSubstr("--tls-key is missing"));
 }
 
-TEST(NodeOptionsTest, RequiredTlsGuardsThePeerPortAlone) {
+TEST(NodeOptionsTest, RequiredTlsOpensPortsToOtherMachinesAndThenClientsNeedNames) {
   const std::string files = "tls-ca = 'a'\ntls-cert = 'c'\ntls-key = 'k'";
-  EXPECT_TRUE(Parse({"--peer-listen", "10.0.0.1:9"}, files).ok());
+  EXPECT_FALSE(Parse({"--peer-listen", "10.0.0.1:9"}, files).value().options.closed);
   EXPECT_FALSE(Parse({"--peer-listen", "10.0.0.1:9", "--tls", "prefer"}, files).ok());
-  EXPECT_THAT(ErrorOf({"--listen", "10.0.0.1:9"}, files), HasSubstr("asked for no name"));
+  for (const std::string flag : {"--listen", "--http", "--http-data"}) {
+    EXPECT_TRUE(Parse({flag, "10.0.0.1:9"}, files).value().options.closed);
+    EXPECT_FALSE(Parse({flag, "10.0.0.1:9", "--insecure"}, files).value().options.closed);
+    EXPECT_FALSE(Parse({flag, "10.0.0.1:9", "--tls", "prefer"}, files).ok());
+  }
 }
 
 TEST(NodeOptionsTest, WildcardNeedsAnAdvertisedAddress) {

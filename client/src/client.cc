@@ -11,6 +11,7 @@
 #include "server/runtime/event_loop.h"
 #include "server/runtime/random.h"
 #include "server/runtime/tls/tls_material.h"
+#include "server/runtime/tls/token.h"
 
 namespace quorate::client {
 namespace {
@@ -37,11 +38,22 @@ absl::Status CheckEndpoint(const std::string& endpoint) {
   return absl::OkStatus();
 }
 
+absl::Status CheckTokenFile(const Credentials& credentials) {
+  if (credentials.token_file.empty()) {
+    return absl::OkStatus();
+  }
+  return credentials.ca_file.empty()
+             ? absl::InvalidArgumentError(
+                   "a token is never sent without TLS: name the file of the authorities too")
+             : ReadTokenFile(credentials.token_file).status();
+}
+
 }  // namespace
 
 // In the order of their making; the destructor of Client takes them down in its own order.
 struct Client::Parts {
-  explicit Parts(const TlsPaths& tls) : transport(GrpcTransport::Create(&clock, &poller, tls)) {}
+  Parts(const TlsPaths& tls, const std::string& token_file)
+      : transport(GrpcTransport::Create(&clock, &poller, tls, token_file)) {}
 
   KernelClock clock;
   EventLoop timers{"client-timers", &clock};
@@ -85,7 +97,10 @@ absl::StatusOr<std::unique_ptr<Client>> Client::Connect(const ClientOptions& opt
       return status;
     }
   }
-  auto parts = std::make_shared<Parts>(tls);
+  if (auto status = CheckTokenFile(credentials); !status.ok()) {
+    return status;
+  }
+  auto parts = std::make_shared<Parts>(tls, credentials.token_file);
   ClientCoreOptions core;
   core.endpoints = options.endpoints;
   core.transport = parts->transport.get();
@@ -213,6 +228,18 @@ ExplainPartitionResult Client::ExplainPartition(const std::string& keyspace, uin
                                                 const AdminOptions& options) {
   return Wait<ExplainPartitionResult>(*parts_->core, [&](Handler<ExplainPartitionResult> handler) {
     parts_->core->ExplainPartition(keyspace, partition, options, std::move(handler));
+  });
+}
+
+AccessResult Client::GetAccess(const AdminOptions& options) {
+  return Wait<AccessResult>(*parts_->core, [&](Handler<AccessResult> handler) {
+    parts_->core->GetAccess(options, std::move(handler));
+  });
+}
+
+ChangeAccessResult Client::ChangeAccess(const AccessChange& change, const AdminOptions& options) {
+  return Wait<ChangeAccessResult>(*parts_->core, [&](Handler<ChangeAccessResult> handler) {
+    parts_->core->ChangeAccess(change, options, std::move(handler));
   });
 }
 

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "client/src/transport.h"
+#include "quorate/access.h"
 #include "quorate/batch.h"
 #include "quorate/cluster.h"
 #include "quorate/options.h"
@@ -113,6 +114,9 @@ class ClientCore {
   void ListTasks(const AdminOptions& options, Handler<ListTasksResult> handler);
   void ExplainPartition(const std::string& keyspace, uint32_t partition,
                         const AdminOptions& options, Handler<ExplainPartitionResult> handler);
+  void GetAccess(const AdminOptions& options, Handler<AccessResult> handler);
+  void ChangeAccess(const AccessChange& change, const AdminOptions& options,
+                    Handler<ChangeAccessResult> handler);
 
   // At one node; see DirectCall.
   void TransferLeader(const std::string& address, const PartitionMove& to,

@@ -2,6 +2,7 @@
 #include <string_view>
 #include <utility>
 
+#include "client/src/access_convert.h"
 #include "client/src/alter_call.h"
 #include "client/src/call.h"
 #include "client/src/client_core.h"
@@ -253,6 +254,48 @@ void ClientCore::ExplainPartition(const std::string& keyspace, uint32_t partitio
                                   .why = node.why()});
         }
         result.outlook = response.outlook();
+        handler(std::move(result));
+      });
+}
+
+void ClientCore::GetAccess(const AdminOptions& options, Handler<AccessResult> handler) {
+  OperationSpec spec;
+  spec.scope = Scope::kMeta;
+  spec.deadline = DeadlineAfter(options.timeout);
+  StartCall<kv::v1::GetAccessRequest, kv::v1::GetAccessResponse>(
+      parts_, std::move(spec), {}, &Transport::GetAccess,
+      [handler = std::move(handler)](const Ended& ended,
+                                     const kv::v1::GetAccessResponse& response) mutable {
+        auto result = ResultOf<AccessResult>(ended);
+        TellEarlierVersion(kAskedAsMetaLeader, "have users", &result);
+        FillAccess(response, &result);
+        handler(std::move(result));
+      });
+}
+
+void ClientCore::ChangeAccess(const AccessChange& change, const AdminOptions& options,
+                              Handler<ChangeAccessResult> handler) {
+  auto wire = WireChangeOf(change);
+  if (!wire.ok()) {
+    handler(Refused<ChangeAccessResult>(wire.status()));
+    return;
+  }
+  kv::v1::ChangeAccessRequest request;
+  *request.mutable_change() = *std::move(wire);
+  request.set_dry_run(options.dry_run);
+  OperationSpec spec;
+  spec.scope = Scope::kMeta;
+  spec.deadline = DeadlineAfter(options.timeout);
+  spec.write = !options.dry_run;
+  // A late repeat could give back what somebody has revoked since. And the answer takes its time.
+  spec.repeatable = options.dry_run;
+  StartCall<kv::v1::ChangeAccessRequest, kv::v1::ChangeAccessResponse>(
+      parts_, std::move(spec), std::move(request), &Transport::ChangeAccess,
+      [handler = std::move(handler)](const Ended& ended,
+                                     const kv::v1::ChangeAccessResponse& response) mutable {
+        auto result = ResultOf<ChangeAccessResult>(ended);
+        TellEarlierVersion(kAskedAsMetaLeader, "have users", &result);
+        FillAccess(response, &result);
         handler(std::move(result));
       });
 }

@@ -94,6 +94,9 @@ bool GrpcCall::Begin(grpc::CompletionQueue* queue, MonotonicTime now, absl::Stat
       if (deadline_ != MonotonicTime::max()) {
         context_.set_deadline(FromNow(left));
       }
+      if (token_ = node_->token->Current(); token_ != nullptr) {
+        context_.AddMetadata("authorization", *token_);
+      }
       Start(queue);
       return true;
     case GRPC_CHANNEL_TRANSIENT_FAILURE:

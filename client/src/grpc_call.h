@@ -29,6 +29,7 @@ namespace quorate::client {
 struct GrpcNode {
   std::string address;
   ConnectionProbes* probes = nullptr;  // the transport's
+  TokenFile* token = nullptr;          // likewise
   std::shared_ptr<grpc::Channel> channel;
   std::unique_ptr<kv::v1::KeyValue::Stub> key_value;
   std::unique_ptr<kv::v1::Admin::Stub> admin;
@@ -105,6 +106,8 @@ class GrpcCall : public GrpcEvent {
   [[nodiscard]] GrpcNode& node() { return *node_; }
   [[nodiscard]] grpc::ClientContext* context() { return &context_; }
   [[nodiscard]] bool cancelled() const { return cancelled_.load(); }
+  // It was sent with a token that has been replaced since.
+  [[nodiscard]] bool HasOldToken() const { return token_ != node_->token->Current(); }
 
  private:
   const std::shared_ptr<GrpcNode> node_;
@@ -113,6 +116,7 @@ class GrpcCall : public GrpcEvent {
   GrpcCalls* owner_ = nullptr;
   std::atomic<bool> cancelled_{false};
   bool started_ = false;
+  TokenFile::Header token_;
   grpc::ClientContext context_;
 };
 

@@ -27,10 +27,11 @@ size_t ValueBytesIn(const kv::v1::PipelineOperation& operation) {
 }  // namespace
 
 GrpcPipeline::GrpcPipeline(const Clock* clock, grpc::CompletionQueue* queue,
-                           std::shared_ptr<grpc::Channel> channel)
+                           std::shared_ptr<grpc::Channel> channel, TokenFile* token)
     : clock_(clock),
       queue_(queue),
       channel_(std::move(channel)),
+      token_(token),
       stub_(kv::v1::KeyValue::NewStub(channel_)) {}
 
 GrpcPipeline::~GrpcPipeline() = default;
@@ -79,18 +80,33 @@ void GrpcPipeline::AwaitIdle() {
 // ---- The stream's life.
 
 bool GrpcPipeline::IsOpen() {
-  MutexLock lock(&mutex_);
-  if (state_ == State::kNone && !cancelled_ && clock_->Now() >= open_again_ &&
-      channel_->GetState(/*try_to_connect=*/false) == GRPC_CHANNEL_READY) {
-    OpenStream();
+  TokenFile::Header token = token_ == nullptr ? nullptr : token_->Current();
+  {
+    MutexLock lock(&mutex_);
+    if (state_ != State::kOpen) {
+      if (state_ == State::kNone && !cancelled_ && clock_->Now() >= open_again_ &&
+          channel_->GetState(/*try_to_connect=*/false) == GRPC_CHANNEL_READY) {
+        OpenStream(std::move(token));
+      }
+      return false;
+    }
+    if (stream_->token == token) {
+      return true;
+    }
+    state_ = State::kEnding;  // in good order; the next one has the new token
   }
-  return state_ == State::kOpen;
+  WriteGathered();
+  return false;
 }
 
-void GrpcPipeline::OpenStream() {
+void GrpcPipeline::OpenStream(TokenFile::Header token) {
   state_ = State::kOpening;
   said_all_given_ = false;
   stream_ = std::make_unique<Stream>();
+  if (token != nullptr) {
+    stream_->context.AddMetadata("authorization", *token);
+  }
+  stream_->token = std::move(token);
   // Prepared first: the event of a call that is started may come before its reader is returned.
   stream_->calls = stub_->PrepareAsyncPipeline(&stream_->context, queue_);
   Expect();

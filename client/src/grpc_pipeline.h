@@ -17,6 +17,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "client/src/grpc_event.h"
+#include "client/src/token_file.h"
 #include "kv/v1/key_value.grpc.pb.h"
 #include "server/runtime/mutex.h"
 #include "server/runtime/runtime.h"
@@ -35,9 +36,9 @@ class GrpcPipeline final : public std::enable_shared_from_this<GrpcPipeline> {
  public:
   using Done = absl::AnyInvocable<void(absl::StatusOr<kv::v1::PipelineAnswer>)>;
 
-  // All outlive its events. Made by std::make_shared.
+  // All outlive its events. Made by std::make_shared. Without a `token` none is shown.
   GrpcPipeline(const Clock* clock, grpc::CompletionQueue* queue,
-               std::shared_ptr<grpc::Channel> channel);
+               std::shared_ptr<grpc::Channel> channel, TokenFile* token = nullptr);
   ~GrpcPipeline();
   GrpcPipeline(const GrpcPipeline&) = delete;
   GrpcPipeline& operator=(const GrpcPipeline&) = delete;
@@ -71,6 +72,7 @@ class GrpcPipeline final : public std::enable_shared_from_this<GrpcPipeline> {
   };
   struct Stream {
     grpc::ClientContext context;
+    TokenFile::Header token;  // counts for all its operations
     std::unique_ptr<
         grpc::ClientAsyncReaderWriter<kv::v1::PipelineRequest, kv::v1::PipelineResponse>>
         calls;
@@ -89,7 +91,7 @@ class GrpcPipeline final : public std::enable_shared_from_this<GrpcPipeline> {
 
   // An event is about to be asked of gRPC.
   void Expect() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void OpenStream() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void OpenStream(TokenFile::Header token) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void WriteGathered() ABSL_LOCKS_EXCLUDED(mutex_);
   void FinishIfDone() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void SetAlarm() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
@@ -98,6 +100,7 @@ class GrpcPipeline final : public std::enable_shared_from_this<GrpcPipeline> {
   const Clock* const clock_;
   grpc::CompletionQueue* const queue_;
   const std::shared_ptr<grpc::Channel> channel_;
+  TokenFile* const token_;
   const std::unique_ptr<kv::v1::KeyValue::Stub> stub_;
   Event started_{this, &GrpcPipeline::OnStarted};
   Event read_{this, &GrpcPipeline::OnRead};

@@ -55,8 +55,11 @@ ConnectionProbes::Source SourceOf(const TlsPaths& tls, const Clock* clock) {
 
 class Impl final : public GrpcTransport {
  public:
-  Impl(const Clock* clock, Executor* poller, const TlsPaths& tls)
-      : clock_(clock), dial_(GrpcDial::Following(tls)), probes_(clock, SourceOf(tls, clock)) {
+  Impl(const Clock* clock, Executor* poller, const TlsPaths& tls, const std::string& token_file)
+      : clock_(clock),
+        token_(clock, token_file),
+        dial_(GrpcDial::Following(tls)),
+        probes_(clock, SourceOf(tls, clock)) {
     poller->Post([this] { Poll(); });
   }
   ~Impl() override { Shutdown(); }
@@ -112,150 +115,111 @@ class Impl final : public GrpcTransport {
   }
   void Init(const std::string& address, const kv::v1::InitRequest& request, MonotonicTime deadline,
             Done<kv::v1::InitResponse> done) override {
-    Unary<kv::v1::InitResponse>(
-        address, deadline, std::move(done),
-        [request](GrpcNode& node, grpc::ClientContext* context, grpc::CompletionQueue* queue) {
-          return node.admin->AsyncInit(context, request, queue);
-        });
+    Administer(NodeAt(address), request, deadline, std::move(done), &AdminStub::AsyncInit);
   }
   void GetClusterState(const std::string& address, const kv::v1::GetClusterStateRequest& request,
                        MonotonicTime deadline,
                        Done<kv::v1::GetClusterStateResponse> done) override {
-    Unary<kv::v1::GetClusterStateResponse>(
-        address, deadline, std::move(done),
-        [request](GrpcNode& node, grpc::ClientContext* context, grpc::CompletionQueue* queue) {
-          return node.admin->AsyncGetClusterState(context, request, queue);
-        });
+    Administer(NodeAt(address), request, deadline, std::move(done),
+               &AdminStub::AsyncGetClusterState);
   }
   void GetNodeStatus(const std::string& address, const kv::v1::GetNodeStatusRequest& request,
                      MonotonicTime deadline, Done<kv::v1::GetNodeStatusResponse> done) override {
     // Over a connection of its own: whether a node lives is asked while large values are on their
     // way to it.
-    UnaryAt<kv::v1::GetNodeStatusResponse>(
-        NodeAt(address, "status of " + address), deadline, std::move(done),
-        [request](GrpcNode& node, grpc::ClientContext* context, grpc::CompletionQueue* queue) {
-          return node.admin->AsyncGetNodeStatus(context, request, queue);
-        });
+    Administer(NodeAt(address, "status of " + address), request, deadline, std::move(done),
+               &AdminStub::AsyncGetNodeStatus);
   }
   void CreateKeyspace(const std::string& address, const kv::v1::CreateKeyspaceRequest& request,
                       MonotonicTime deadline, Done<kv::v1::CreateKeyspaceResponse> done) override {
-    Unary<kv::v1::CreateKeyspaceResponse>(
-        address, deadline, std::move(done),
-        [request](GrpcNode& node, grpc::ClientContext* context, grpc::CompletionQueue* queue) {
-          return node.admin->AsyncCreateKeyspace(context, request, queue);
-        });
+    Administer(NodeAt(address), request, deadline, std::move(done),
+               &AdminStub::AsyncCreateKeyspace);
   }
   void AlterKeyspace(const std::string& address, const kv::v1::AlterKeyspaceRequest& request,
                      MonotonicTime deadline, Done<kv::v1::AlterKeyspaceResponse> done) override {
-    Unary<kv::v1::AlterKeyspaceResponse>(
-        address, deadline, std::move(done),
-        [request](GrpcNode& node, grpc::ClientContext* context, grpc::CompletionQueue* queue) {
-          return node.admin->AsyncAlterKeyspace(context, request, queue);
-        });
+    Administer(NodeAt(address), request, deadline, std::move(done), &AdminStub::AsyncAlterKeyspace);
   }
   void DropKeyspace(const std::string& address, const kv::v1::DropKeyspaceRequest& request,
                     MonotonicTime deadline, Done<kv::v1::DropKeyspaceResponse> done) override {
-    Unary<kv::v1::DropKeyspaceResponse>(
-        address, deadline, std::move(done),
-        [request](GrpcNode& node, grpc::ClientContext* context, grpc::CompletionQueue* queue) {
-          return node.admin->AsyncDropKeyspace(context, request, queue);
-        });
+    Administer(NodeAt(address), request, deadline, std::move(done), &AdminStub::AsyncDropKeyspace);
   }
   void ListReplicas(const std::string& address, const kv::v1::ListReplicasRequest& request,
                     MonotonicTime deadline, Done<kv::v1::ListReplicasResponse> done) override {
-    Unary<kv::v1::ListReplicasResponse>(
-        address, deadline, std::move(done),
-        [request](GrpcNode& node, grpc::ClientContext* context, grpc::CompletionQueue* queue) {
-          return node.admin->AsyncListReplicas(context, request, queue);
-        });
+    Administer(NodeAt(address), request, deadline, std::move(done), &AdminStub::AsyncListReplicas);
   }
   void MovePartition(const std::string& address, const kv::v1::MovePartitionRequest& request,
                      MonotonicTime deadline, Done<kv::v1::MovePartitionResponse> done) override {
-    Unary<kv::v1::MovePartitionResponse>(
-        address, deadline, std::move(done),
-        [request](GrpcNode& node, grpc::ClientContext* context, grpc::CompletionQueue* queue) {
-          return node.admin->AsyncMovePartition(context, request, queue);
-        });
+    Administer(NodeAt(address), request, deadline, std::move(done), &AdminStub::AsyncMovePartition);
   }
   void RecoverPartition(const std::string& address, const kv::v1::RecoverPartitionRequest& request,
                         MonotonicTime deadline,
                         Done<kv::v1::RecoverPartitionResponse> done) override {
-    Unary<kv::v1::RecoverPartitionResponse>(
-        address, deadline, std::move(done),
-        [request](GrpcNode& node, grpc::ClientContext* context, grpc::CompletionQueue* queue) {
-          return node.admin->AsyncRecoverPartition(context, request, queue);
-        });
+    Administer(NodeAt(address), request, deadline, std::move(done),
+               &AdminStub::AsyncRecoverPartition);
   }
   void TransferLeader(const std::string& address, const kv::v1::TransferLeaderRequest& request,
                       MonotonicTime deadline, Done<kv::v1::TransferLeaderResponse> done) override {
-    Unary<kv::v1::TransferLeaderResponse>(
-        address, deadline, std::move(done),
-        [request](GrpcNode& node, grpc::ClientContext* context, grpc::CompletionQueue* queue) {
-          return node.admin->AsyncTransferLeader(context, request, queue);
-        });
+    Administer(NodeAt(address), request, deadline, std::move(done),
+               &AdminStub::AsyncTransferLeader);
   }
   void DrainNode(const std::string& address, const kv::v1::DrainNodeRequest& request,
                  MonotonicTime deadline, Done<kv::v1::DrainNodeResponse> done) override {
-    Unary<kv::v1::DrainNodeResponse>(
-        address, deadline, std::move(done),
-        [request](GrpcNode& node, grpc::ClientContext* context, grpc::CompletionQueue* queue) {
-          return node.admin->AsyncDrainNode(context, request, queue);
-        });
+    Administer(NodeAt(address), request, deadline, std::move(done), &AdminStub::AsyncDrainNode);
   }
   void RunRepair(const std::string& address, const kv::v1::RunRepairRequest& request,
                  MonotonicTime deadline, Done<kv::v1::RunRepairResponse> done) override {
-    Unary<kv::v1::RunRepairResponse>(
-        address, deadline, std::move(done),
-        [request](GrpcNode& node, grpc::ClientContext* context, grpc::CompletionQueue* queue) {
-          return node.admin->AsyncRunRepair(context, request, queue);
-        });
+    Administer(NodeAt(address), request, deadline, std::move(done), &AdminStub::AsyncRunRepair);
   }
   void GetRepairStatus(const std::string& address, const kv::v1::GetRepairStatusRequest& request,
                        MonotonicTime deadline,
                        Done<kv::v1::GetRepairStatusResponse> done) override {
-    Unary<kv::v1::GetRepairStatusResponse>(
-        address, deadline, std::move(done),
-        [request](GrpcNode& node, grpc::ClientContext* context, grpc::CompletionQueue* queue) {
-          return node.admin->AsyncGetRepairStatus(context, request, queue);
-        });
+    Administer(NodeAt(address), request, deadline, std::move(done),
+               &AdminStub::AsyncGetRepairStatus);
   }
   void ListConflicts(const std::string& address, const kv::v1::ListConflictsRequest& request,
                      MonotonicTime deadline, Done<kv::v1::ListConflictsResponse> done) override {
-    Unary<kv::v1::ListConflictsResponse>(
-        address, deadline, std::move(done),
-        [request](GrpcNode& node, grpc::ClientContext* context, grpc::CompletionQueue* queue) {
-          return node.admin->AsyncListConflicts(context, request, queue);
-        });
+    Administer(NodeAt(address), request, deadline, std::move(done), &AdminStub::AsyncListConflicts);
   }
   void ListTasks(const std::string& address, const kv::v1::ListTasksRequest& request,
                  MonotonicTime deadline, Done<kv::v1::ListTasksResponse> done) override {
-    Unary<kv::v1::ListTasksResponse>(
-        address, deadline, std::move(done),
-        [request](GrpcNode& node, grpc::ClientContext* context, grpc::CompletionQueue* queue) {
-          return node.admin->AsyncListTasks(context, request, queue);
-        });
+    Administer(NodeAt(address), request, deadline, std::move(done), &AdminStub::AsyncListTasks);
   }
   void ExplainPartition(const std::string& address, const kv::v1::ExplainPartitionRequest& request,
                         MonotonicTime deadline,
                         Done<kv::v1::ExplainPartitionResponse> done) override {
-    Unary<kv::v1::ExplainPartitionResponse>(
-        address, deadline, std::move(done),
-        [request](GrpcNode& node, grpc::ClientContext* context, grpc::CompletionQueue* queue) {
-          return node.admin->AsyncExplainPartition(context, request, queue);
-        });
+    Administer(NodeAt(address), request, deadline, std::move(done),
+               &AdminStub::AsyncExplainPartition);
   }
   void RecoverCluster(const std::string& address, const kv::v1::RecoverClusterRequest& request,
                       MonotonicTime deadline, Done<kv::v1::RecoverClusterResponse> done) override {
-    Unary<kv::v1::RecoverClusterResponse>(
-        address, deadline, std::move(done),
-        [request](GrpcNode& node, grpc::ClientContext* context, grpc::CompletionQueue* queue) {
-          return node.admin->AsyncRecoverCluster(context, request, queue);
-        });
+    Administer(NodeAt(address), request, deadline, std::move(done),
+               &AdminStub::AsyncRecoverCluster);
+  }
+  void GetAccess(const std::string& address, const kv::v1::GetAccessRequest& request,
+                 MonotonicTime deadline, Done<kv::v1::GetAccessResponse> done) override {
+    Administer(NodeAt(address), request, deadline, std::move(done), &AdminStub::AsyncGetAccess);
+  }
+  void ChangeAccess(const std::string& address, const kv::v1::ChangeAccessRequest& request,
+                    MonotonicTime deadline, Done<kv::v1::ChangeAccessResponse> done) override {
+    Administer(NodeAt(address), request, deadline, std::move(done), &AdminStub::AsyncChangeAccess);
   }
 
   void Shutdown() override;
 
  private:
+  using AdminStub = kv::v1::Admin::Stub;
+
+  template <class Request, class Response>
+  void Administer(std::shared_ptr<GrpcNode> at, const Request& request, MonotonicTime deadline,
+                  Done<Response> done,
+                  std::unique_ptr<grpc::ClientAsyncResponseReader<Response>> (AdminStub::*method)(
+                      grpc::ClientContext*, const Request&, grpc::CompletionQueue*)) {
+    UnaryAt<Response>(std::move(at), deadline, std::move(done),
+                      [request, method](GrpcNode& node, grpc::ClientContext* context,
+                                        grpc::CompletionQueue* queue) {
+                        return (node.admin.get()->*method)(context, request, queue);
+                      });
+  }
   template <class Response, class StartFunction>
   void Unary(const std::string& address, MonotonicTime deadline, Done<Response> done,
              StartFunction start) {
@@ -306,6 +270,7 @@ class Impl final : public GrpcTransport {
   void Poll();
 
   const Clock* const clock_;
+  TokenFile token_;
   const GrpcDial dial_;
   ConnectionProbes probes_;
   grpc::CompletionQueue queue_;
@@ -329,10 +294,11 @@ std::shared_ptr<GrpcNode> Impl::NodeAt(const std::string& address, const std::st
   auto node = std::make_shared<GrpcNode>();
   node->address = address;
   node->probes = &probes_;
+  node->token = &token_;
   node->channel = dial_.ChannelTo(address, ChannelArgs(dial_));
   node->key_value = kv::v1::KeyValue::NewStub(node->channel);
   node->admin = kv::v1::Admin::NewStub(node->channel);
-  node->pipeline = std::make_shared<GrpcPipeline>(clock_, &queue_, node->channel);
+  node->pipeline = std::make_shared<GrpcPipeline>(clock_, &queue_, node->channel, &token_);
   MutexLock lock(&mutex_);
   return nodes_.try_emplace(name, std::move(node)).first->second;
 }
@@ -377,8 +343,9 @@ void Impl::Shutdown() {
 }  // namespace
 
 std::unique_ptr<GrpcTransport> GrpcTransport::Create(const Clock* clock, Executor* poller,
-                                                     const TlsPaths& tls) {
-  return std::make_unique<Impl>(clock, poller, tls);
+                                                     const TlsPaths& tls,
+                                                     const std::string& token_file) {
+  return std::make_unique<Impl>(clock, poller, tls, token_file);
 }
 
 }  // namespace quorate::client

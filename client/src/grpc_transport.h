@@ -3,6 +3,7 @@
 #define CLIENT_SRC_GRPC_TRANSPORT_H_
 
 #include <memory>
+#include <string>
 
 #include "client/src/transport.h"
 #include "server/runtime/runtime.h"
@@ -21,7 +22,8 @@ class GrpcTransport : public Transport {
  public:
   // `clock` and `poller` outlive the transport. `tls` empty: plaintext.
   static std::unique_ptr<GrpcTransport> Create(const Clock* clock, Executor* poller,
-                                               const TlsPaths& tls = {});
+                                               const TlsPaths& tls = {},
+                                               const std::string& token_file = "");
 
   // Cancels all requests, waits until each has been answered, and refuses new ones (never sent).
   // Not from an answer. Idempotent. Must come before the destructor.

@@ -50,6 +50,9 @@ class GrpcWatchCall final : public GrpcCall {
 
   void Deliver(const absl::Status& failure) override {
     node().watches.fetch_sub(1);
+    if (status_.error_code() == grpc::StatusCode::UNAUTHENTICATED && HasOldToken()) {
+      status_ = grpc::Status::OK;  // it goes on with the new one
+    }
     const absl::Status end = !failure.ok()  ? failure
                              : status_.ok() ? absl::UnavailableError("the watch was ended there")
                                             : StatusOfCall(status_);

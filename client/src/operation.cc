@@ -115,6 +115,8 @@ Reason PublicReason(const absl::Status& status) {
     case kv::v1::REASON_LOG_FULL:
     case kv::v1::REASON_MEMORY_PRESSURE:
       return Reason::kOverloaded;
+    case kv::v1::REASON_QUOTA_EXCEEDED:  // programs wait where they are told kOverloaded
+      return DetailOf(status)->retry_delay_ms() > 0 ? Reason::kOverloaded : Reason::kRefused;
     case kv::v1::REASON_REQUEST_ID_EXPIRED:
       return Reason::kRequestIdExpired;
     case kv::v1::REASON_CORRUPT:
@@ -447,7 +449,7 @@ void Operation::AwaitRefresh() {
         }
         self->keyspace_lookups_ = 0;  // nobody has said that there is none
         const kv::v1::Reason reason = ReasonOf(status);
-        if (reason == kv::v1::REASON_WRONG_CLUSTER ||
+        if (reason == kv::v1::REASON_WRONG_CLUSTER || reason == kv::v1::REASON_NO_NAME ||
             (reason == kv::v1::REASON_NOT_INITIALISED && !self->KnowsCluster())) {
           self->EndRefused(status, false);
         } else {

@@ -49,6 +49,9 @@ constexpr std::pair<ExactReason, std::string_view> kExactReasonWords[] = {
     {ExactReason::kTooStale, "too-stale"},
     {ExactReason::kTooManySiblings, "too-many-siblings"},
     {ExactReason::kChangesGone, "changes-gone"},
+    {ExactReason::kNoName, "no-name"},
+    {ExactReason::kNoGrant, "no-grant"},
+    {ExactReason::kQuotaExceeded, "quota-exceeded"},
 };
 
 // `words` in the order of the enumerators; what has none is printed as its number.

@@ -29,6 +29,7 @@ struct Refresher::Progress {
   size_t foreign = 0;
   absl::Status uninitialised_status;
   absl::Status foreign_status;
+  absl::Status nameless_status;
   absl::Status last_status = absl::UnavailableError("no endpoint");
 };
 
@@ -174,6 +175,8 @@ void Refresher::OnFailure(std::shared_ptr<Progress> progress, const Target& targ
   if (reason == kv::v1::REASON_NOT_INITIALISED) {
     ++progress->uninitialised;
     progress->uninitialised_status = status;
+  } else if (reason == kv::v1::REASON_NO_NAME) {
+    progress->nameless_status = status;
   } else if (reason == kv::v1::REASON_WRONG_CLUSTER) {
     ++progress->foreign;
     progress->foreign_status =
@@ -193,7 +196,7 @@ absl::Status Refresher::Verdict(const Progress& progress) {
   if (progress.foreign > 0 && progress.foreign == progress.asked.size()) {
     return progress.foreign_status;
   }
-  return progress.last_status;
+  return progress.nameless_status.ok() ? progress.last_status : progress.nameless_status;
 }
 
 void Refresher::Complete(const Progress& progress, const absl::Status& status) {

@@ -89,6 +89,7 @@ Decision DecideTyped(const AttemptEnd& end) {
     case kv::v1::REASON_MEMORY_PRESSURE:
       return {.action = Action::kLater};
     case kv::v1::REASON_LOG_FULL:
+    case kv::v1::REASON_QUOTA_EXCEEDED:
       // Without a delay there is no hope that waiting helps.
       return {.action = end.retry_delay_ms > 0 ? Action::kLater : Action::kGiveUp};
     case kv::v1::REASON_REQUEST_ID_EXPIRED:

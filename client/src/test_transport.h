@@ -198,6 +198,14 @@ class TestTransport final : public Transport {
                       MonotonicTime deadline, Done<kv::v1::RecoverClusterResponse> done) override {
     Answer({}, address, request, deadline, std::move(done));
   }
+  void GetAccess(const std::string& address, const kv::v1::GetAccessRequest& request,
+                 MonotonicTime deadline, Done<kv::v1::GetAccessResponse> done) override {
+    Answer({}, address, request, deadline, std::move(done));
+  }
+  void ChangeAccess(const std::string& address, const kv::v1::ChangeAccessRequest& request,
+                    MonotonicTime deadline, Done<kv::v1::ChangeAccessResponse> done) override {
+    Answer({}, address, request, deadline, std::move(done));
+  }
 
  private:
   class ClientEnd final : public WatchLine {

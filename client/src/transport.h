@@ -103,6 +103,10 @@ class Transport {
   virtual void RecoverCluster(const std::string& address,
                               const kv::v1::RecoverClusterRequest& request, MonotonicTime deadline,
                               Done<kv::v1::RecoverClusterResponse> done) = 0;
+  virtual void GetAccess(const std::string& address, const kv::v1::GetAccessRequest& request,
+                         MonotonicTime deadline, Done<kv::v1::GetAccessResponse> done) = 0;
+  virtual void ChangeAccess(const std::string& address, const kv::v1::ChangeAccessRequest& request,
+                            MonotonicTime deadline, Done<kv::v1::ChangeAccessResponse> done) = 0;
 };
 
 }  // namespace quorate::client

@@ -295,7 +295,7 @@ void WatchCall::OnRefreshed(const absl::Status& status) {
     return;
   }
   const kv::v1::Reason reason = ReasonOf(status);
-  if (reason == kv::v1::REASON_WRONG_CLUSTER ||
+  if (reason == kv::v1::REASON_WRONG_CLUSTER || reason == kv::v1::REASON_NO_NAME ||
       (reason == kv::v1::REASON_NOT_INITIALISED && parts_->router->epoch() == 0)) {
     EndRefused(status);
     return;

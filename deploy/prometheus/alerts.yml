@@ -257,3 +257,9 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot use its files for TLS, and would not start again"
           action: "Its log says which file and why, at tls/files_refused. It goes on with the earlier ones meanwhile."
+      - alert: QuorateAuditLinesLost
+        expr: increase(quorate_audit_lines_lost_total[15m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} loses lines of its audit log"
+          action: "Its log says why at audit/not_written; without such a line the disk of --audit-dir is too slow for what is audited."

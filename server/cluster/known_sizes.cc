@@ -24,12 +24,16 @@ internal::v1::ReplicaSizes SizesToTell(const ReplicaBytes& sizes) {
   return told;
 }
 
-void KnownSizes::Told(NodeId node, const internal::v1::ReplicaSizes& sizes) {
-  auto bytes = std::make_shared<ReplicaBytes>();
+ReplicaBytes SizesTold(const internal::v1::ReplicaSizes& sizes) {
+  ReplicaBytes bytes;
   for (int i = 0; i < std::min(sizes.incarnations_size(), sizes.bytes_size()); ++i) {
-    (*bytes)[sizes.incarnations(i)] = sizes.bytes(i);
+    bytes[sizes.incarnations(i)] = sizes.bytes(i);
   }
-  told_[node] = std::move(bytes);
+  return bytes;
+}
+
+void KnownSizes::Told(NodeId node, const internal::v1::ReplicaSizes& sizes) {
+  told_[node] = std::make_shared<ReplicaBytes>(SizesTold(sizes));
 }
 
 void KnownSizes::Arrives(const kv::v1::PartitionPlacement& move, uint64_t bytes,

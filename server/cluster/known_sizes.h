@@ -15,6 +15,7 @@ namespace quorate {
 
 // For a message.
 [[nodiscard]] internal::v1::ReplicaSizes SizesToTell(const ReplicaBytes& sizes);
+[[nodiscard]] ReplicaBytes SizesTold(const internal::v1::ReplicaSizes& sizes);
 
 // What a node told stays until it tells more. Owned by the Steward; control loop.
 class KnownSizes {

@@ -22,14 +22,16 @@ class Liveness {
     // What its last heartbeat said.
     uint64_t epoch = 0;
     bool ready = false;
+    uint64_t access_epoch = 0;
   };
 
   Liveness(const Clock* clock, Duration dead_after) : clock_(clock), dead_after_(dead_after) {}
 
   // Its heartbeat came just now.
-  void Heard(NodeId node_id, uint64_t epoch, bool ready) {
+  void Heard(NodeId node_id, uint64_t epoch, bool ready, uint64_t access_epoch = 0) {
     const MutexLock lock(&mutex_);
-    peers_[node_id] = {.last_heard = clock_->Now(), .epoch = epoch, .ready = ready};
+    peers_[node_id] = {
+        .last_heard = clock_->Now(), .epoch = epoch, .ready = ready, .access_epoch = access_epoch};
   }
   // That there is such another node; only the first time counts.
   void Knows(NodeId node_id) {

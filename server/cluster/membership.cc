@@ -52,7 +52,8 @@ Membership::Membership(const Runtime& runtime, const Parts& parts, const Members
              .meta = parts.meta,
              .readiness = parts.readiness,
              .liveness = parts.liveness,
-             .keeper = parts.keeper},
+             .keeper = parts.keeper,
+             .open_writes = parts.open_writes},
             options.timing),
       quiet_talk_(runtime, parts.messenger, parts.host, options.timing),
       start_questions_({.own = &own_,
@@ -66,6 +67,7 @@ Membership::Membership(const Runtime& runtime, const Parts& parts, const Members
                 .meta = parts.meta,
                 .gauge = &gauge_},
                options.timing),
+      quotas_(runtime, {.liveness = parts.liveness, .meta = parts.meta, .data = parts.data}),
       recovery_(runtime, {.own = &own_,
                           .host = parts.host,
                           .view = parts.view,
@@ -121,6 +123,7 @@ void Membership::Tick() {
       start_questions_.Ask(*view);
       joining_.Announce(*view, addresses);
       recovery_.BeginLine(*view);
+      quotas_.Tick(*view);
     }
     gauge_.Tick();
     news_.SendHeartbeats(view.get(), addresses);
@@ -180,6 +183,8 @@ void Membership::Dispatch(const Envelope& envelope) {
       return start_questions_.OnAnswer(envelope);
     case Envelope::kDamageReport:
       return steward_.OnDamageReport(envelope);
+    case Envelope::kStoredReport:
+      return quotas_.OnReport(envelope);
     default:
       return;
   }

@@ -23,6 +23,7 @@
 #include "server/cluster/own_node.h"
 #include "server/cluster/peer_messenger.h"
 #include "server/cluster/quiet_talk.h"
+#include "server/cluster/quota_steward.h"
 #include "server/cluster/readiness.h"
 #include "server/cluster/start_questions.h"
 #include "server/cluster/state/cluster_view.h"
@@ -64,7 +65,8 @@ class Membership : public EnvelopeReceiver, public ReplicaListener, public ViewL
     Liveness* liveness;
     MetaLink* meta;
     const Readiness* readiness;
-    const DataStore* data = nullptr;  // null: the disk is not measured
+    const DataStore* data = nullptr;    // null: the disk is not measured
+    OpenWrites* open_writes = nullptr;  // null: which access holds is not told
   };
 
   Membership(const Runtime& runtime, const Parts& parts, const MembershipOptions& options,
@@ -85,6 +87,7 @@ class Membership : public EnvelopeReceiver, public ReplicaListener, public ViewL
   [[nodiscard]] std::shared_ptr<const StewardLook> NewestLook() const {
     return steward_.NewestLook();
   }
+  [[nodiscard]] const QuotaSteward& quotas() const { return quotas_; }
   // Any thread. Answers by the deadline.
   void Recover(const kv::v1::RecoverClusterRequest& request, MonotonicTime deadline,
                Callback<kv::v1::RecoverClusterResponse> done) {
@@ -130,6 +133,7 @@ class Membership : public EnvelopeReceiver, public ReplicaListener, public ViewL
   QuietTalk quiet_talk_;
   StartQuestions start_questions_;
   Steward steward_;
+  QuotaSteward quotas_;
   MetaRecovery recovery_;
 };
 

@@ -28,6 +28,9 @@ void StateNews::SendHeartbeats(const ClusterView* view, std::set<std::string> ad
   heartbeat->mutable_disk()->set_failed(disk.failed);
   if (view != nullptr) {
     *heartbeat->mutable_mark() = MarkOf(view->state());
+    if (parts_.open_writes != nullptr) {
+      heartbeat->set_access_epoch(parts_.open_writes->HeldEpoch(view->state().access()));
+    }
     for (const internal::v1::NodeRecord& record : view->state().nodes()) {
       const NodeId node_id(record.node().node_id());
       if (node_id != parts_.own->id()) {
@@ -76,7 +79,7 @@ void StateNews::OnHeartbeat(const internal::v1::Envelope& envelope, const Cluste
     }
     return;
   }
-  parts_.liveness->Heard(sender, heartbeat.epoch(), heartbeat.ready());
+  parts_.liveness->Heard(sender, heartbeat.epoch(), heartbeat.ready(), heartbeat.access_epoch());
   if (heartbeat.epoch() > EpochOf(view) && !IsAskedFor(envelope, view)) {
     PullFrom(envelope, view);
   }

@@ -45,6 +45,9 @@ bool CameWithExpiry(const internal::v1::Command& command) {
 }  // namespace
 
 uint32_t FeatureLevelOf(const ClusterCommand& command) {
+  if (command.has_change_access() || command.has_set_full_keyspaces()) {
+    return kAccessFrom;
+  }
   if (command.create_keyspace().keyspace().policy().changes_ms() != 0 ||
       command.alter_keyspace().policy().changes_ms() != 0) {
     return kWatchesFrom;

@@ -33,6 +33,10 @@ quorate_test(silent_connections_test ONE_THREAD SOURCES silent_connections_test.
 if(NOT QUORATE_WITH_NODE)
   return()
 endif()
+quorate_library(quorate_audit_files SOURCES audit_files.cc DEPENDS quorate_runtime)
+quorate_test(audit_files_test ONE_THREAD SOURCES audit_files_test.cc
+  DEPENDS quorate_audit_files quorate_runtime_testing)
+
 # Peer messages over gRPC.
 quorate_library(quorate_peer_transport_grpc
   SOURCES peer_stream_grpc.cc peer_transport_grpc.cc

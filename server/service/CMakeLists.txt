@@ -1,5 +1,5 @@
 quorate_library(quorate_service
-  SOURCES authorize.cc batch.cc batch_plan.cc batch_result.cc key_value_service.cc
+  SOURCES batch.cc batch_plan.cc batch_result.cc json_text.cc key_value_service.cc
           key_value_service_quorum.cc key_value_service_replica.cc quorum_batch.cc quorum_values.cc
           read_ahead.cc receipt.cc routing.cc scan.cc scan_merger.cc scan_token.cc
           service_context.cc validate.cc watch_service.cc

@@ -93,8 +93,7 @@ absl::Status CheckEras(const kv::v1::SessionToken& token, const kv::v1::Keyspace
 }  // namespace
 
 absl::StatusOr<NodeKeyValueService::Admitted> NodeKeyValueService::Admit(
-    const absl::Status& valid, const CallContext& call, Action action,
-    const kv::v1::RequestHeader& header) const {
+    const absl::Status& valid, const CallContext& call, const kv::v1::RequestHeader& header) const {
   if (!valid.ok()) {
     return valid;
   }
@@ -110,7 +109,7 @@ absl::StatusOr<NodeKeyValueService::Admitted> NodeKeyValueService::Admit(
     return view.status();
   }
   admitted.view = *std::move(view);
-  const auto keyspace = KeyspaceOfRequest(*admitted.view, call, action, header);
+  const auto keyspace = KeyspaceOfRequest(*admitted.view, header);
   if (!keyspace.ok()) {
     return keyspace.status();
   }
@@ -127,9 +126,9 @@ absl::StatusOr<NodeKeyValueService::Admitted> NodeKeyValueService::Admit(
 }
 
 absl::StatusOr<NodeKeyValueService::Admitted> NodeKeyValueService::AdmitKey(
-    const absl::Status& valid, const CallContext& call, Action action,
+    const absl::Status& valid, const CallContext& call, Use use,
     const kv::v1::RequestHeader& header, std::string_view key) const {
-  auto admitted = Admit(FirstError({valid, CheckKey(key)}), call, action, header);
+  auto admitted = Admit(FirstError({valid, CheckKey(key)}), call, header);
   if (!admitted.ok()) {
     return admitted;
   }
@@ -145,7 +144,7 @@ absl::StatusOr<NodeKeyValueService::Admitted> NodeKeyValueService::AdmitKey(
     admitted->trace = call.trace;
   }
   // Reads may be served at once.
-  if (action == Action::kWrite) {
+  if (use == Use::kWrite) {
     if (absl::Status room = WaitForPartition(call.ticket, admitted->group()); !room.ok()) {
       return room;
     }
@@ -183,7 +182,7 @@ void NodeKeyValueService::Get(const CallContext& call, const kv::v1::GetRequest&
                               Reply<kv::v1::GetResponse> reply) {
   const auto admitted =
       AdmitKey(FirstError({CheckAllKnown(request), CheckReadHeader(request.header())}), call,
-               Action::kRead, request.header(), request.key());
+               Use::kRead, request.header(), request.key());
   if (!admitted.ok()) {
     reply(admitted.status());
     return;
@@ -250,7 +249,7 @@ void NodeKeyValueService::Put(const CallContext& call, const kv::v1::PutRequest&
   const auto admitted =
       AdmitKey(FirstError({CheckAllKnown(request), CheckWriteHeader(request.header()),
                            CheckCondition(request.condition())}),
-               call, Action::kWrite, request.header(), request.key());
+               call, Use::kWrite, request.header(), request.key());
   if (!admitted.ok()) {
     reply(admitted.status());
     return;
@@ -285,7 +284,7 @@ void NodeKeyValueService::Delete(const CallContext& call, const kv::v1::DeleteRe
   const auto admitted =
       AdmitKey(FirstError({CheckAllKnown(request), CheckWriteHeader(request.header()),
                            CheckDeleteCondition(request.condition())}),
-               call, Action::kWrite, request.header(), request.key());
+               call, Use::kWrite, request.header(), request.key());
   if (!admitted.ok()) {
     reply(admitted.status());
     return;
@@ -311,7 +310,7 @@ void NodeKeyValueService::Increment(const CallContext& call,
                                     Reply<kv::v1::IncrementResponse> reply) {
   const auto admitted =
       AdmitKey(FirstError({CheckAllKnown(request), CheckWriteHeader(request.header())}), call,
-               Action::kWrite, request.header(), request.key());
+               Use::kWrite, request.header(), request.key());
   if (!admitted.ok()) {
     reply(admitted.status());
     return;
@@ -337,7 +336,7 @@ void NodeKeyValueService::Touch(const CallContext& call, const kv::v1::TouchRequ
   const auto admitted =
       AdmitKey(FirstError({CheckAllKnown(request), CheckWriteHeader(request.header()),
                            CheckDeleteCondition(request.condition())}),
-               call, Action::kWrite, request.header(), request.key());
+               call, Use::kWrite, request.header(), request.key());
   if (!admitted.ok()) {
     reply(admitted.status());
     return;
@@ -386,20 +385,15 @@ kv::v1::BatchResponse NodeKeyValueService::BatchResponseOf(const ClusterView& vi
 void NodeKeyValueService::Batch(const CallContext& call, const kv::v1::BatchRequest& request,
                                 Reply<kv::v1::BatchResponse> reply) {
   const auto& operations = request.operations();
-  const bool writes = std::any_of(operations.begin(), operations.end(), IsWrite);
-  const bool reads = !std::all_of(operations.begin(), operations.end(), IsWrite);
-  const auto admitted = Admit(FirstError({CheckAllKnown(request), CheckBatch(request)}), call,
-                              writes ? Action::kWrite : Action::kRead, request.header());
+  const auto admitted =
+      Admit(FirstError({CheckAllKnown(request), CheckBatch(request)}), call, request.header());
   if (!admitted.ok()) {
     reply(admitted.status());
     return;
   }
-  absl::Status allowed =
-      FirstError({reads && writes ? Authorize(call, Action::kRead, request.header().keyspace())
-                                  : absl::OkStatus(),
-                  CheckBatchIn(request, RoutingRuleOf(*admitted->keyspace),
-                               admitted->keyspace->policy().value_bytes_max()),
-                  CheckTtlsIn(request, admitted->keyspace->policy())});
+  absl::Status allowed = FirstError({CheckBatchIn(request, RoutingRuleOf(*admitted->keyspace),
+                                                  admitted->keyspace->policy().value_bytes_max()),
+                                     CheckTtlsIn(request, admitted->keyspace->policy())});
   if (!allowed.ok()) {
     reply(std::move(allowed));
     return;
@@ -481,8 +475,8 @@ absl::StatusOr<ScanPlan> NodeKeyValueService::PlanScan(const Admitted& admitted,
 
 void NodeKeyValueService::ScanPage(const CallContext& call, const kv::v1::ScanRequest& request,
                                    Reply<kv::v1::ScanResponse> reply) {
-  const auto admitted = Admit(FirstError({CheckAllKnown(request), CheckScan(request)}), call,
-                              Action::kRead, request.header());
+  const auto admitted =
+      Admit(FirstError({CheckAllKnown(request), CheckScan(request)}), call, request.header());
   if (!admitted.ok()) {
     reply(admitted.status());
     return;

@@ -7,7 +7,6 @@
 #include <string>
 #include <string_view>
 
-#include "server/service/authorize.h"
 #include "server/service/batch.h"
 #include "server/service/read_ahead.h"
 #include "server/service/routing.h"
@@ -40,6 +39,8 @@ class NodeKeyValueService final : public KeyValueService {
                 Reply<kv::v1::ScanResponse> reply) override;
 
  private:
+  enum class Use : uint8_t { kRead, kWrite };
+
   // A request that may go on: where to, and until when.
   struct Admitted {
     SharedView view;
@@ -56,10 +57,9 @@ class NodeKeyValueService final : public KeyValueService {
 
   // `valid`: how the fields of the request were found; all else is looked at only if they are.
   [[nodiscard]] absl::StatusOr<Admitted> Admit(const absl::Status& valid, const CallContext& call,
-                                               Action action,
                                                const kv::v1::RequestHeader& header) const;
   [[nodiscard]] absl::StatusOr<Admitted> AdmitKey(const absl::Status& valid,
-                                                  const CallContext& call, Action action,
+                                                  const CallContext& call, Use use,
                                                   const kv::v1::RequestHeader& header,
                                                   std::string_view key) const;
   // Puts, deletes, increments and touches, once the command is made.

@@ -66,13 +66,11 @@ absl::StatusOr<const kv::v1::Keyspace*> RequireKeyspace(const ClusterView& view,
 }
 
 absl::StatusOr<const kv::v1::Keyspace*> KeyspaceOfRequest(const ClusterView& view,
-                                                          const CallContext& call, Action action,
                                                           const kv::v1::RequestHeader& header) {
   auto keyspace = RequireKeyspace(view, header.keyspace());
   absl::Status status = RequireCluster(view, header);
   status.Update(RequireLevel(view, header));
   status.Update(keyspace.status());
-  status.Update(Authorize(call, action, header.keyspace()));
   if (!status.ok()) {
     return status;
   }

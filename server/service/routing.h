@@ -10,7 +10,6 @@
 #include "kv/v1/key_value.pb.h"
 #include "raft/types.h"
 #include "server/cluster/state/cluster_view.h"
-#include "server/service/authorize.h"
 
 namespace quorate {
 
@@ -23,8 +22,7 @@ using SharedView = std::shared_ptr<const ClusterView>;
 // The same for a request on data, if that may be served. WRONG_CLUSTER: it is meant for another
 // cluster. NOT_AVAILABLE_YET: it is marked as needing a feature level that some node lacks.
 [[nodiscard]] absl::StatusOr<const kv::v1::Keyspace*> KeyspaceOfRequest(
-    const ClusterView& view, const CallContext& call, Action action,
-    const kv::v1::RequestHeader& header);
+    const ClusterView& view, const kv::v1::RequestHeader& header);
 
 // The partition of `key`. Errors: STALE_EPOCH when the sender routed by an older placement,
 // WRONG_NODE when this node owns no replica of it; both carry the placement and whom to ask. Quorum

@@ -14,6 +14,10 @@
 #include "server/replication/request_trace.h"
 #include "server/runtime/runtime.h"
 
+namespace internal::v1 {
+class Caller;
+}  // namespace internal::v1
+
 namespace quorate {
 
 class AdmissionTicket;
@@ -29,6 +33,8 @@ struct CallContext {
   // Set when nobody waits for the reply any more: by the caller that goes away, and by the service
   // where it ends the request with an error. Null: nobody would tell.
   std::shared_ptr<std::atomic<bool>> given_up{};
+  // Null: nobody, from nowhere.
+  std::shared_ptr<const internal::v1::Caller> caller{};
 };
 
 template <class T>
@@ -127,6 +133,10 @@ class AdminService {
   virtual void RecoverCluster(const CallContext& context,
                               const kv::v1::RecoverClusterRequest& request,
                               Reply<kv::v1::RecoverClusterResponse> reply) = 0;
+  virtual void GetAccess(const CallContext& context, const kv::v1::GetAccessRequest& request,
+                         Reply<kv::v1::GetAccessResponse> reply) = 0;
+  virtual void ChangeAccess(const CallContext& context, const kv::v1::ChangeAccessRequest& request,
+                            Reply<kv::v1::ChangeAccessResponse> reply) = 0;
 };
 
 }  // namespace quorate

@@ -6,7 +6,6 @@
 #include "proto/error_detail.h"
 #include "server/cluster/state/cluster_state.h"
 #include "server/cluster/state/keyspace_policy.h"
-#include "server/service/authorize.h"
 #include "server/service/known_fields.h"
 #include "server/service/routing.h"
 #include "server/service/validate.h"
@@ -61,13 +60,12 @@ absl::Status RequireWatches(const ClusterView& view, const kv::v1::Keyspace& key
 
 }  // namespace
 
-std::unique_ptr<WatchStream> NodeWatchService::Watch(const CallContext& call,
+std::unique_ptr<WatchStream> NodeWatchService::Watch(const CallContext& /*call*/,
                                                      const kv::v1::WatchRequest& request) {
-  return std::make_unique<NodeWatchStream>(context_, watches_, Open(call, request));
+  return std::make_unique<NodeWatchStream>(context_, watches_, Open(request));
 }
 
-absl::StatusOr<uint64_t> NodeWatchService::Open(const CallContext& call,
-                                                const kv::v1::WatchRequest& request) const {
+absl::StatusOr<uint64_t> NodeWatchService::Open(const kv::v1::WatchRequest& request) const {
   const auto served = context_->view->Served();
   for (const absl::Status& status :
        {CheckAllKnown(request), CheckWatch(request), served.status()}) {
@@ -76,7 +74,7 @@ absl::StatusOr<uint64_t> NodeWatchService::Open(const CallContext& call,
     }
   }
   const ClusterView& view = **served;
-  const auto keyspace = KeyspaceOfRequest(view, call, Action::kRead, request.header());
+  const auto keyspace = KeyspaceOfRequest(view, request.header());
   if (!keyspace.ok()) {
     return keyspace.status();
   }

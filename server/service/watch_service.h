@@ -24,8 +24,7 @@ class NodeWatchService final : public WatchService {
                                                    const kv::v1::WatchRequest& request) override;
 
  private:
-  [[nodiscard]] absl::StatusOr<uint64_t> Open(const CallContext& call,
-                                              const kv::v1::WatchRequest& request) const;
+  [[nodiscard]] absl::StatusOr<uint64_t> Open(const kv::v1::WatchRequest& request) const;
 
   const ServiceContext* const context_;
   Watches* const watches_;

@@ -41,6 +41,7 @@ endfunction()
 
 quorate_python_test(startup_test)
 quorate_python_test(cluster_recover_test SECONDS 30)
+quorate_python_test(access_test GRPC SECONDS 40)
 quorate_python_test(any_node_test GRPC)
 quorate_python_test(completion_test)
 quorate_python_test(data_test)

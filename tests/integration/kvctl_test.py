@@ -31,6 +31,9 @@ COMMANDS = {
     "cert node": ["cert", "node", "--dir", "FOLDER/FORMAT"],
     "cert user": ["cert", "user", "anna", "--dir", "FOLDER/FORMAT"],
     "cert show": ["cert", "show", "FOLDER/FORMAT/node.crt"],
+    "quota set": ["quota", "set", "other*", "--stored", "1GiB"],
+    "quota list": ["quota", "list"],
+    "audit": ["audit", "other*", "writes"],
     "keyspace create": ["keyspace", "create", "t", "--replicas", "1"],
     "keyspace alter": ["keyspace", "alter", "t", "--lease", "on", "--dry-run"],
     "keyspace describe": ["keyspace", "describe", "t"],
@@ -53,10 +56,11 @@ COMMANDS = {
 # Print one text whatever the format; help prints JSON where JSON is asked for.
 TEXTS = {"man": ["man"], "completion": ["completion", "bash"], "help": ["help", "put"]}
 # Tested where what they need is: demo_test.py, data_test.py, move_test.py,
-# policy_test.py, repair_test.py, tasks_test.py, cluster_recover_test.py, kvctl_watch_test.py.
+# policy_test.py, repair_test.py, tasks_test.py, cluster_recover_test.py, kvctl_watch_test.py, access_test.py.
 ELSEWHERE = {"demo", "batch", "partition move", "partition recover",
              "partition transfer-leader", "node drain", "node remove", "repair run", "repair status",
-             "conflicts", "tasks", "cluster recover", "watch", "lock"}
+             "conflicts", "tasks", "cluster recover", "watch", "lock", "whoami", "user create", "user list", "user drop",
+             "token create", "token drop", "grant", "revoke", "names require", "names waive"}
 # One object a line under json, too.
 STREAMS = {"scan", "export"}
 # Values of any bytes: a cell may hold a tab or a line end under plain, table and raw.

@@ -41,6 +41,9 @@ void AddCommon(CLI::App* app, Options* options) {
       ->delimiter(',')
       ->required();
   app->add_option("--keyspace", options->keyspace, "Quorate's keyspace")->capture_default_str();
+  app->add_option("--cert", options->cert, "with --cacert: a user's certificate")
+      ->check(CLI::ExistingFile);
+  app->add_option("--key", options->key, "the key of that certificate")->check(CLI::ExistingFile);
   app->add_option("--cacert", options->cacert, "with TLS, trusting nodes of these authorities")
       ->check(CLI::ExistingFile);
   app->add_option("--clients", options->clients, "requests in flight")

@@ -23,10 +23,12 @@ struct Options {
   std::vector<std::string> endpoints;
   std::string keyspace = "bench";  // of Quorate; others have none
   std::string cacert;              // the authorities of servers with TLS; empty: plaintext
-  size_t clients = 64;             // requests in flight
-  size_t connections = 1;          // to each server
-  bool pipeline = false;  // Quorate: operations share a stream, as the client library does it
-  bool passed = false;    // Quorate: to a node that has to pass them on
+  std::string cert;                // of the user that it is to them; empty: none
+  std::string key;
+  size_t clients = 64;     // requests in flight
+  size_t connections = 1;  // to each server
+  bool pipeline = false;   // Quorate: operations share a stream, as the client library does it
+  bool passed = false;     // Quorate: to a node that has to pass them on
   size_t keys = 10'000;
   size_t value_bytes = 100;
   std::optional<std::chrono::milliseconds> ttl;  // Quorate: of puts; unset: the keyspace's

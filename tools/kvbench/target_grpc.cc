@@ -25,7 +25,8 @@ std::vector<std::shared_ptr<grpc::Channel>> OpenChannels(const Options& options,
   // Each channel is a connection of its own.
   arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
   arguments.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);
-  const GrpcDial dial = GrpcDial::Following({.ca = options.cacert});
+  const GrpcDial dial =
+      GrpcDial::Following({.ca = options.cacert, .cert = options.cert, .key = options.key});
   std::vector<std::shared_ptr<grpc::Channel>> channels;
   for (size_t i = 0; i < count; ++i) {
     channels.push_back(dial.ChannelTo(address, arguments));

@@ -73,8 +73,9 @@ Watchers::Watchers() : tally_(std::make_shared<Tally>()), parts_(std::make_uniqu
 Watchers::~Watchers() = default;
 
 absl::StatusOr<std::unique_ptr<Watchers>> Watchers::Open(const Options& options) {
-  auto connection =
-      client::Client::Connect({.endpoints = options.endpoints}, {.ca_file = options.cacert});
+  auto connection = client::Client::Connect(
+      {.endpoints = options.endpoints},
+      {.ca_file = options.cacert, .cert_file = options.cert, .key_file = options.key});
   if (!connection.ok()) {
     return connection.status();
   }

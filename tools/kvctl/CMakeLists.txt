@@ -1,6 +1,6 @@
-# The first four read CLI11, which takes a compiler seconds: so they are compiled as one.
+# The first five read CLI11, which takes a compiler seconds: so they are compiled as one.
 quorate_library(quorate_kvctl
-  SOURCES cli.cc command_line.cc data_line.cc keyspace_line.cc
+  SOURCES cli.cc command_line.cc data_line.cc keyspace_line.cc access_line.cc
           batch_command.cc batch_input.cc byte_argument.cc child_process.cc
           cluster_commands.cc cluster_recover_command.cc cluster_survivor.cc command_info.cc complete_command.cc completion.cc
           config_file.cc context.cc context_commands.cc
@@ -11,7 +11,7 @@ quorate_library(quorate_kvctl
           policy_text.cc progress.cc receipt_text.cc record.cc recover_command.cc conflicts_command.cc repair_commands.cc resolve.cc session_file.cc settings.cc status_command.cc table.cc
           prose.cc task_rows.cc tasks_command.cc ttl_text.cc
           caught_signals.cc event_text.cc keeper.cc lock_command.cc resume_file.cc watch_command.cc
-          cert_commands.cc cert_folder.cc
+          cert_commands.cc cert_folder.cc access_commands.cc access_list_commands.cc access_text.cc
   DEPENDS quorate_client quorate_man CLI11::CLI11 nlohmann_json::nlohmann_json PkgConfig::XXHASH
           absl::flat_hash_map fmt::fmt)
 target_compile_definitions(quorate_kvctl PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")

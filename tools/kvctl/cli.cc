@@ -16,6 +16,7 @@
 #include "fmt/format.h"
 #include "fmt/ranges.h"
 #include "nlohmann/json.hpp"
+#include "tools/kvctl/access_line.h"
 #include "tools/kvctl/command_line.h"
 #include "tools/kvctl/commands.h"
 #include "tools/kvctl/complete_command.h"
@@ -117,7 +118,8 @@ void AddContextCommands(CLI::App& app, CommandLine& line) {
   add_name(set, "1 to 64 of a-z A-Z 0-9 - _ .");
   // CLI11 2.4 allows no = in a name.
   set->add_option("SETTING", flags.settings,
-                  "SETTING=VALUE, of endpoints, timeout, output, keyspace, cacert, cert, key; no "
+                  "SETTING=VALUE, of endpoints, timeout, output, keyspace, cacert, cert, key, "
+                  "token-file; no "
                   "value takes it away")
       ->required()
       ->expected(1, 16);
@@ -195,39 +197,6 @@ void AddRepairCommands(CLI::App& app, CommandLine& line) {
       ->required();
 }
 
-void AddCertCommands(CLI::App& app, CommandLine& line) {
-  CertFlags& flags = line.cert;
-  CLI::App* cert = Noun(app, "cert", "Certificates for TLS; asks no cluster");
-  const auto add = [&](const std::string& verb, const std::string& help,
-                       int (*run)(Context&, const CertFlags&)) {
-    line.offline.insert("cert " + verb);
-    return Command(*cert, line, verb, help,
-                   [run, &flags](Context& context) { return run(context, flags); });
-  };
-  CLI::App* ca = add("ca", "Makes an authority: ca.crt, and ca.key, which signs", RunCertCa);
-  CLI::App* node = add("node", "Makes a node's certificate and key", RunCertNode);
-  CLI::App* user = add("user", "Makes a user's certificate and key", RunCertUser);
-  CLI::App* show = add("show", "Whose the certificates in a file are, and until when", RunCertShow);
-  node->add_option("NAME", flags.name, "of its files; default: node");
-  node->add_option("--host", flags.hosts,
-                   "names and addresses by which it is asked, for curl and gRPC's own clients")
-      ->type_name("HOST,…")
-      ->default_str("localhost,127.0.0.1,::1");
-  user->add_option("NAME", flags.name, "of the user, and of the files")->required();
-  show->add_option("FILE", flags.name)->required();
-  for (CLI::App* command : {ca, node, user}) {
-    command->add_option("--dir", flags.folder, "where the authority lies, and the files go")
-        ->type_name("DIR")
-        ->capture_default_str();
-    command->add_option("--valid", flags.valid, "for how long")
-        ->type_name("TIME")
-        ->default_str(command == ca ? "3650d" : "365d");
-    if (command != ca) {
-      NotFromEnvironment(line, command->add_flag("--replace", flags.replace, "files of that name"));
-    }
-  }
-}
-
 void AddDemoCommand(CLI::App& app, CommandLine& line) {
   CLI::App* demo =
       OfflineCommand(app, line, "demo", "A throw-away cluster on this machine, until Ctrl-C",
@@ -236,7 +205,8 @@ void AddDemoCommand(CLI::App& app, CommandLine& line) {
       ->type_name("N")
       ->check(CLI::Range(1, 9))
       ->capture_default_str();
-  demo->add_flag("--secure", line.demo.secure, "with TLS required, and an authority of its own");
+  demo->add_flag("--secure", line.demo.secure,
+                 "with TLS and names required, and an authority of its own");
   demo->add_flag("--keep", line.demo.keep, "leave the folder with data and logs at the end");
   Meaning(line,
           demo->add_option("PROGRAM", line.demo.program,
@@ -367,7 +337,7 @@ class Parser {
     AddPartitionCommands(app_, line_);
     AddRepairCommands(app_, line_);
     AddDataCommands(app_, line_);
-    AddCertCommands(app_, line_);
+    AddAccessCommands(app_, line_);
     AddDemoCommand(app_, line_);
     AddHelpCommands();
     ClearTypes(&app_);

@@ -43,6 +43,7 @@ struct CommandLine {
   ImportFlags import;
   LoadFlags load;
   CertFlags cert;
+  AccessFlags access;
   DemoFlags demo;
   std::string shell;
   std::vector<std::string> help_path;

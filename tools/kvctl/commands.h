@@ -219,6 +219,33 @@ int RunCertNode(Context& context, const CertFlags& flags);
 int RunCertUser(Context& context, const CertFlags& flags);
 int RunCertShow(Context& context, const CertFlags& flags);
 
+struct AccessFlags {
+  std::string user;
+  std::string keyspaces;  // a pattern
+  std::string right;
+  std::string token_id;
+  std::string save;  // where a new token goes; empty: it is printed
+  bool no_token = false;
+  std::optional<uint64_t> operations{};
+  std::optional<uint64_t> bytes{};
+  std::optional<uint64_t> stored{};
+  std::string audit;
+  bool dry_run = false;
+};
+int RunWhoAmI(Context& context);
+int RunUserList(Context& context);
+int RunQuotaList(Context& context);
+int RunUserCreate(Context& context, const AccessFlags& flags);
+int RunUserDrop(Context& context, const AccessFlags& flags);
+int RunTokenCreate(Context& context, const AccessFlags& flags);
+int RunTokenDrop(Context& context, const AccessFlags& flags);
+int RunGrant(Context& context, const AccessFlags& flags);
+int RunRevoke(Context& context, const AccessFlags& flags);
+int RunNamesRequire(Context& context, const AccessFlags& flags);
+int RunNamesWaive(Context& context, const AccessFlags& flags);
+int RunQuotaSet(Context& context, const AccessFlags& flags);
+int RunAudit(Context& context, const AccessFlags& flags);
+
 struct DemoFlags {
   uint32_t nodes = 3;
   bool secure = false;

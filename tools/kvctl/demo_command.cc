@@ -138,6 +138,12 @@ Demo::Step Demo::Initialise() {
 }
 
 Demo::Step Demo::Load() {
+  if (flags_.secure) {
+    const auto required = client_->ChangeAccess(client::RequireNames(), {.timeout = kRequestTime});
+    if (!required.ok()) {
+      return context_.Fail("demo", required);
+    }
+  }
   client::Policy policy;
   policy.replicas = flags_.nodes >= 3 ? 3 : 1;
   const auto created = client_->CreateKeyspace(kKeyspace, policy, {.timeout = kRequestTime});
@@ -196,8 +202,7 @@ void Demo::Print() {
 }
 
 int Demo::RunProgram() {
-  auto variables = VariablesFor(cluster_.endpoints(), cluster_.credentials());
-  variables.emplace("KVCTL_CACERT", kNoAuthority);  // or a context's would count
+  const auto variables = VariablesOfProgram(cluster_.endpoints(), cluster_.credentials());
   auto program = ChildProcess::Start(
       {.command = flags_.program, .environment = variables, .dropped = "", .log_file = ""});
   if (!program.ok()) {

@@ -54,6 +54,30 @@ void AddCertExamples(ExampleTable* table) {
   (*table)["cert show"] = {{"kvctl cert show certs/db1.crt", "its name, issuer, hosts and end"}};
 }
 
+void AddAccessExamples(ExampleTable* table) {
+  (*table)["whoami"] = {
+      {"kvctl --token-file shop.token whoami", "its user, and that one's grants"}};
+  (*table)["user list"] = {{"kvctl user list", "also names nodes that lack the last change"}};
+  (*table)["user create"] = {
+      {"kvctl user create shop --save shop.token", "a program's user; it has no grant yet"},
+      {"kvctl user create anna --no-token", "for the certificates of `kvctl cert user anna`"}};
+  (*table)["user drop"] = {{"kvctl user drop anna", "returns when no live node serves her"}};
+  (*table)["token create"] = {{"kvctl token create shop --save shop.token",
+                               "programs that follow the file go on with the new one"}};
+  (*table)["token drop"] = {{"kvctl token drop shop 1f3a09c4", "the old one, when nobody uses it"}};
+  (*table)["grant"] = {{"kvctl grant shop write orders", "one keyspace"},
+                       {"kvctl grant anna admin 'team-a-*'", "she makes and drops these herself"},
+                       {"kvctl grant ops admin '*'", "the whole cluster"}};
+  (*table)["revoke"] = {{"kvctl revoke shop orders", "other patterns that match it still count"}};
+  (*table)["names require"] = {{"kvctl names require", "with the certificate of admin"}};
+  (*table)["names waive"] = {{"kvctl names waive", "users and grants are kept"}};
+  (*table)["quota list"] = {{"kvctl quota list", "with what is stored"}};
+  (*table)["quota set"] = {
+      {"kvctl quota set 'team-a-*' --operations 5000 --stored 20GiB", "for each of them"},
+      {"kvctl quota set 'team-a-*' --stored 0", "takes that quota away"}};
+  (*table)["audit"] = {{"kvctl audit orders writes", "who wrote which key; never values"}};
+}
+
 void AddKeyspaceExamples(ExampleTable* table) {
   (*table)["node drain"] = {
       {"kvctl node drain 3 --dry-run", "what would go where"},
@@ -167,6 +191,7 @@ const std::vector<Example>& ExamplesOf(const std::string& command) {
     auto* table = new ExampleTable;
     AddClusterExamples(table);
     AddCertExamples(table);
+    AddAccessExamples(table);
     AddKeyspaceExamples(table);
     AddDataExamples(table);
     AddWatchExamples(table);

@@ -174,10 +174,10 @@ class LockedRun {
   }
 
   [[nodiscard]] ChildOptions CommandOf(const client::Lock& lock) const {
-    ChildOptions command{
-        .command = flags_.program,
-        .environment = VariablesFor(context_.options().endpoints, context_.options().credentials),
-        .dropped = "KVCTL_LOCK_"};
+    ChildOptions command{.command = flags_.program,
+                         .environment = VariablesOfProgram(context_.options().endpoints,
+                                                           context_.options().credentials),
+                         .dropped = "KVCTL_LOCK_"};
     command.environment["KVCTL_LOCK_KEYSPACE"] = flags_.keyspace;
     command.environment["KVCTL_LOCK_TOKEN"] = lock.token().ToHex();
     SetBytesVariable("KVCTL_LOCK_KEY", lock.key(), &command.environment);

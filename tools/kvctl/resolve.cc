@@ -71,6 +71,15 @@ absl::StatusOr<Settings> FindContext(const std::map<std::string, std::string>& f
   return found->second;
 }
 
+// Of where the setting comes from.
+int WeightOf(std::string_view name, const GlobalOptions& options) {
+  const std::string& from =
+      std::find_if(options.origins.begin(), options.origins.end(), [name](const auto& origin) {
+        return origin.name == name;
+      })->from;
+  return from == "flag" ? 3 : from == "environment" ? 2 : from == "context" ? 1 : 0;
+}
+
 }  // namespace
 
 std::string ConfigPath(const std::map<std::string, std::string>& flags,
@@ -111,6 +120,11 @@ absl::StatusOr<GlobalOptions> ResolveSettings(const std::map<std::string, std::s
   }
   if (options.credentials.ca_file == kNoAuthority) {
     options.credentials = {};
+  }
+  // Nodes go by the token where both are shown.
+  if (options.credentials.token_file == kNoAuthority ||
+      WeightOf("cert", options) > WeightOf("token-file", options)) {
+    options.credentials.token_file.clear();
   }
   return options;
 }

@@ -116,6 +116,14 @@ TEST_F(ResolveTest, FlagBeforeEnvironmentBeforeContextBeforeDefault) {
   EXPECT_EQ(from["output"], "default");
 }
 
+TEST_F(ResolveTest, ACertificateThatIsNamedLaterCountsBeforeAToken) {
+  variables_["KVCTL_TOKEN_FILE"] = "shop.token";
+  variables_["KVCTL_CERT"] = "shop.crt";
+  EXPECT_EQ(Resolve()->credentials.token_file, "shop.token");
+  EXPECT_EQ(Resolve({{"--cert", "admin.crt"}})->credentials.token_file, "");
+  EXPECT_EQ(Resolve({{"--token-file", "none"}})->credentials.token_file, "");
+}
+
 TEST_F(ResolveTest, ContextByFlagBeforeEnvironmentBeforeCurrent) {
   EXPECT_EQ(Resolve()->context, "prod");
   variables_["KVCTL_CONTEXT"] = "test";

@@ -8,6 +8,7 @@
 
 #include "fmt/format.h"
 #include "fmt/ranges.h"
+#include "server/runtime/tls/token.h"
 #include "tools/kvctl/duration.h"
 
 namespace quorate::kvctl {
@@ -72,9 +73,24 @@ absl::Status SetFile(const std::string& value, std::string* path) {
   if (value.empty() || !IsUtf8(value) || std::any_of(value.begin(), value.end(), is_control)) {
     return absl::InvalidArgumentError("it takes the name of a file, in printable characters");
   }
+  if (!UserOfToken(value).empty()) {
+    return absl::InvalidArgumentError(
+        "it takes the name of a file, and this is a token, which others may have seen by now");
+  }
   *path = value;
   return absl::OkStatus();
 }
+
+struct FileSetting {
+  const char* name;
+  const char* variable;
+  std::string client::Credentials::* path;
+};
+constexpr FileSetting kFileSettings[] = {
+    {"cacert", "KVCTL_CACERT", &client::Credentials::ca_file},
+    {"cert", "KVCTL_CERT", &client::Credentials::cert_file},
+    {"key", "KVCTL_KEY", &client::Credentials::key_file},
+    {"token-file", "KVCTL_TOKEN_FILE", &client::Credentials::token_file}};
 
 }  // namespace
 
@@ -96,7 +112,8 @@ const std::vector<SettingInfo>& SettingTable() {
        "use TLS, and trust nodes whose certificates come from these authorities; none: do not",
        "FILE"},
       {"cert", "", "with --cacert: this user's certificate", "FILE"},
-      {"key", "", "the key of that certificate", "FILE"}};
+      {"key", "", "the key of that certificate", "FILE"},
+      {"token-file", "", "with --cacert: holds this user's token; none: show none", "FILE"}};
   return *kTable;
 }
 
@@ -113,12 +130,9 @@ absl::Status ApplySetting(std::string_view name, const std::string& value, Globa
   if (name == "keyspace") {
     return SetKeyspace(value, options);
   }
-  client::Credentials& files = options->credentials;
-  for (const auto& [setting, path] :
-       {std::pair("cacert", &files.ca_file), std::pair("cert", &files.cert_file),
-        std::pair("key", &files.key_file)}) {
-    if (name == setting) {
-      return SetFile(value, path);
+  for (const FileSetting& file : kFileSettings) {
+    if (name == file.name) {
+      return SetFile(value, &(options->credentials.*file.path));
     }
   }
   std::vector<std::string> names;
@@ -133,13 +147,19 @@ std::map<std::string, std::string> VariablesFor(const std::vector<std::string>& 
                                                 const client::Credentials& credentials) {
   std::map<std::string, std::string> variables = {
       {"KVCTL_ENDPOINTS", fmt::format("{}", fmt::join(endpoints, ","))}};
-  for (const auto& [name, path] : {std::pair("KVCTL_CACERT", credentials.ca_file),
-                                   std::pair("KVCTL_CERT", credentials.cert_file),
-                                   std::pair("KVCTL_KEY", credentials.key_file)}) {
-    if (std::error_code error; !path.empty()) {
-      variables[name] = std::filesystem::absolute(path, error).string();
+  for (const FileSetting& file : kFileSettings) {
+    if (std::error_code error; !(credentials.*file.path).empty()) {
+      variables[file.variable] = std::filesystem::absolute(credentials.*file.path, error).string();
     }
   }
+  return variables;
+}
+
+std::map<std::string, std::string> VariablesOfProgram(const std::vector<std::string>& endpoints,
+                                                      const client::Credentials& credentials) {
+  auto variables = VariablesFor(endpoints, credentials);
+  variables.emplace("KVCTL_CACERT", kNoAuthority);
+  variables.emplace("KVCTL_TOKEN_FILE", kNoAuthority);
   return variables;
 }
 

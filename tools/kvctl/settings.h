@@ -60,19 +60,22 @@ struct SettingInfo {
   [[nodiscard]] bool is_file() const { return value == "FILE"; }
 };
 
-// endpoints, timeout, output, keyspace, cacert, cert, key.
+// endpoints, timeout, output, keyspace, cacert, cert, key, token-file.
 const std::vector<SettingInfo>& SettingTable();
 
 // Sets what `name` says, all but the origin. INVALID_ARGUMENT saying what is wrong with the value,
 // or that there is no such setting; *options is unchanged then.
 absl::Status ApplySetting(std::string_view name, const std::string& value, GlobalOptions* options);
 
-// As cacert: no TLS, whatever a context or the environment says of the three files.
+// As cacert: no TLS, whatever a context or the environment says of the other files.
 inline constexpr char kNoAuthority[] = "none";
 
 // What lets a kvctl that another one starts, in any folder, talk to the same nodes in the same way.
 std::map<std::string, std::string> VariablesFor(const std::vector<std::string>& endpoints,
                                                 const client::Credentials& credentials);
+// The same, and nothing else that it inherits or finds in a context makes it somebody else.
+std::map<std::string, std::string> VariablesOfProgram(const std::vector<std::string>& endpoints,
+                                                      const client::Credentials& credentials);
 
 // "a,b" → {"a", "b"}; empty parts are left out.
 std::vector<std::string> SplitList(std::string_view text);

@@ -254,7 +254,7 @@ class WatchRun {
     }
     options.environment["KVCTL_EVENT_KEYSPACE"] = flags_.keyspace;
     options.environment.merge(
-        VariablesFor(context_.options().endpoints, context_.options().credentials));
+        VariablesOfProgram(context_.options().endpoints, context_.options().credentials));
     auto program = ChildProcess::Start(options);
     close(options.input);
     if (!program.ok()) {

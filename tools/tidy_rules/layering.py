@@ -8,7 +8,7 @@ from tidy_rules import cpp_source
 # directly in server/ form the layer on top.
 LAYERS = ("runtime", "storage", "placement", "replication", "replication/applying", "replication/snapshots",
           "replication/raft_groups", "replication/testing", "cluster/state", "cluster", "exchange", "quorum",
-          "upkeep", "watch", "service", "service/passing", "service/admin", "service/front")
+          "upkeep", "watch", "service", "service/passing", "service/guard", "service/admin", "service/front")
 
 # gRPC's types stay in adapters: files with `grpc` in their name in these folders, and nowhere else.
 GRPC_FOLDERS = ("proto/", "server/service/front/", "server/runtime/",

@@ -14,6 +14,7 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
+#include "quorate/access.h"
 #include "quorate/cluster.h"
 #include "quorate/credentials.h"
 #include "quorate/keyspace.h"
@@ -115,6 +116,14 @@ class Client {
   [[nodiscard]] RecoverClusterResult RecoverCluster(const std::string& address,
                                                     const ClusterRecovery& recovery,
                                                     const AdminOptions& options = {});
+
+  // Who this client is, and what it may see of users, grants and quotas.
+  [[nodiscard]] AccessResult GetAccess(const AdminOptions& options = {});
+  // Done when it is written down and holds at every node that is alive, or shortly before the
+  // time-out; `behind` names the others. Never repeated after an unknown outcome, though that is
+  // harmless unless somebody has changed the same since.
+  [[nodiscard]] ChangeAccessResult ChangeAccess(const AccessChange& change,
+                                                const AdminOptions& options = {});
 
   // The next five ask one node and are sent once, as Init. Node status: what it says of itself.
   void NodeStatusAsync(const std::string& address, const AdminOptions& options,

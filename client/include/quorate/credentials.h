@@ -6,8 +6,8 @@
 
 namespace quorate::client {
 
-// Names of files in PEM. What they hold a second before a connection is made counts for it, so
-// they can be replaced under a running program. None is named: plaintext.
+// Names of files, the first three in PEM. What they hold a second before a connection is made
+// counts for it, so they can be replaced under a running program. None is named: plaintext.
 struct Credentials {
   // The authorities that are trusted. With it every connection is TLS, and only to who shows a
   // node's certificate from one of them, at whichever address.
@@ -16,6 +16,9 @@ struct Credentials {
   // trust.
   std::string cert_file{};
   std::string key_file{};
+  // Holds a user's token (quorate/access.h), which then says who the client is. Needs ca_file. What
+  // it holds counts for requests from a second later on.
+  std::string token_file{};
 };
 
 }  // namespace quorate::client

@@ -55,7 +55,7 @@ enum class Reason : uint8_t {
   kDeadline,          // nodes were at work on it when the deadline passed
   kCannotServe,       // nodes answered, but none could keep the keyspace's promise: no leader, too
                       // few replicas reachable (in quorum keyspaces told before the time-out)
-  kOverloaded,        // a bounded queue or log is full
+  kOverloaded,        // a bounded queue or log is full, or a quota used up
   kRequestIdExpired,  // the request id is older than what the servers remember
   kCorrupt,           // stored data failed its checksum
   kNotAuthorised,     // not allowed, or not known who asks
@@ -100,6 +100,9 @@ enum class ExactReason : int32_t {
   kTooStale = 30,
   kTooManySiblings = 31,
   kChangesGone = 32,
+  kNoName = 33,
+  kNoGrant = 34,
+  kQuotaExceeded = 35,
 };
 
 // "key-not-found" and the like: stable names for scripts and logs.

@@ -170,12 +170,18 @@ std::optional<ClusterDelta> DeltaOf(const ClusterCommand& command, const Cluster
     case ClusterCommand::kRecoverPartition:
       AddPartition(after, command.recover_partition().group_id(), &delta);
       break;
+    case ClusterCommand::kChangeAccess:
+    case ClusterCommand::kSetFullKeyspaces:
+      break;
     default:
       return std::nullopt;
   }
   delta.set_from_epoch(after.epoch() - 1);
   *delta.mutable_head() = HeadOf(after);
   delta.mutable_head()->mutable_descent()->DeleteSubrange(0, std::max(after.descent_size() - 1, 0));
+  if (!command.has_change_access()) {
+    delta.mutable_head()->clear_access();
+  }
   return delta;
 }
 
@@ -187,6 +193,9 @@ bool ApplyDelta(ClusterState* state, const ClusterDelta& delta) {
   changed.mutable_nodes()->Swap(state->mutable_nodes());
   changed.mutable_keyspaces()->Swap(state->mutable_keyspaces());
   changed.mutable_descent()->Swap(state->mutable_descent());
+  if (!changed.has_access() && state->has_access()) {
+    changed.mutable_access()->Swap(state->mutable_access());
+  }
   state->Swap(&changed);
   for (const internal::v1::Stretch& stretch : delta.head().descent()) {
     AddStretch(stretch, state);

@@ -9,6 +9,7 @@
 #include "fmt/format.h"
 #include "fmt/ranges.h"
 #include "proto/error_detail.h"
+#include "server/cluster/state/access.h"
 #include "server/cluster/state/cluster_state_moves.h"
 #include "server/cluster/state/cluster_state_policy.h"
 #include "server/cluster/state/descent.h"
@@ -91,6 +92,10 @@ absl::Status ApplyUpsertNode(ClusterState* state, const NodeRecord& record) {
         fmt::format("this version knows up to {}, and all nodes of the cluster know {}: start a "
                     "newer version",
                     record.node().feature_level(), level));
+  }
+  if (absl::Status status = CheckTlsOfNode(state->access(), record.node().requires_tls());
+      !status.ok()) {
+    return status;
   }
   const auto found = std::find_if(
       state->mutable_nodes()->begin(), state->mutable_nodes()->end(),
@@ -254,6 +259,11 @@ absl::Status ApplyChange(ClusterState* state, const ClusterCommand& command) {
       return ApplySetNodeState(state, command.set_node_state());
     case ClusterCommand::kRecoverPartition:
       return ApplyRecoverPartition(state, command.recover_partition());
+    case ClusterCommand::kChangeAccess:
+      return ApplyChangeAccess(state, command.change_access());
+    case ClusterCommand::kSetFullKeyspaces:
+      ApplySetFullKeyspaces(state, command.set_full_keyspaces());
+      return absl::OkStatus();
     default:
       // A kind that is added needs a new level (feature_level.cc): else builds that refuse it here
       // end up with another state than the others.
@@ -322,7 +332,8 @@ absl::Status CheckAllKnow(const ClusterState& state, const ClusterCommand& comma
 }
 
 bool SameAnnouncement(const NodeRecord& a, const NodeRecord& b) {
-  // A field that is missing here is not told anew when it changes.
+  // A field that is missing here is not told anew when it changes without a start. One that is
+  // added makes replicas of two versions differ.
   return a.boot() == b.boot() && a.node().address() == b.node().address() &&
          a.node().peer_address() == b.node().peer_address() &&
          a.node().http_address() == b.node().http_address() && a.node().zone() == b.node().zone() &&

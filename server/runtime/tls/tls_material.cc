@@ -28,10 +28,6 @@ absl::StatusOr<std::string> ReadWhole(int file) {
   if (read(file, text.data(), text.size()) != status.st_size) {
     return absl::InvalidArgumentError("cannot be read to its end");
   }
-  if (text.find('\0') != std::string::npos) {
-    return absl::InvalidArgumentError(
-        "is not PEM, which is text; `openssl x509` and `openssl pkey` convert with -inform der");
-  }
   return text;
 }
 
@@ -46,6 +42,15 @@ absl::StatusOr<std::string> ReadPemFile(const std::string& path) {
     return absl::InvalidArgumentError(
         "a key or certificate stands where the name of its file is wanted");
   }
+  auto text = ReadSmallFile(path);
+  if (text.ok() && text->find('\0') != std::string::npos) {
+    return InFile(path, absl::InvalidArgumentError("is not PEM, which is text; `openssl x509` and "
+                                                   "`openssl pkey` convert with -inform der"));
+  }
+  return text;
+}
+
+absl::StatusOr<std::string> ReadSmallFile(const std::string& path) {
   // Opening a pipe would else wait for its writer.
   const int file = open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
   if (file < 0) {

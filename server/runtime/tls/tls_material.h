@@ -27,6 +27,7 @@ struct TlsMaterial {
 };
 
 // All errors are INVALID_ARGUMENT, name the file, and show nothing of what it holds.
+[[nodiscard]] absl::StatusOr<std::string> ReadSmallFile(const std::string& path);
 [[nodiscard]] absl::StatusOr<std::string> ReadPemFile(const std::string& path);
 [[nodiscard]] absl::StatusOr<TlsTexts> ReadTlsTexts(const TlsPaths& paths);
 [[nodiscard]] absl::StatusOr<TlsMaterial> ParseTlsTexts(const TlsTexts& texts,

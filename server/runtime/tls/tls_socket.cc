@@ -165,6 +165,11 @@ void TlsSocket::SayEnd() {
   }
 }
 
+std::string TlsSocket::ClientName() const {
+  const X509* const shown = SSL_get0_peer_certificate(ssl_);
+  return shown == nullptr ? "" : CommonNameText(X509_get_subject_name(shown));
+}
+
 Certificates TlsSocket::ServerChain() const {
   const STACK_OF(X509)* const shown = SSL_get_peer_cert_chain(ssl_);
   Certificates chain;

@@ -48,6 +48,9 @@ class TlsSocket {
   // Tells the other side, if there is room, that nothing was cut off.
   void SayEnd();
 
+  // In the certificate that a client has shown, as Certificate::name; empty: it has shown none.
+  [[nodiscard]] std::string ClientName() const;
+
   // What a server has shown, however the handshake ended; and the names of those it trusts.
   [[nodiscard]] Certificates ServerChain() const;
   [[nodiscard]] std::vector<std::string> ServerAuthorities() const;

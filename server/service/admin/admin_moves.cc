@@ -13,7 +13,6 @@
 #include "server/service/admin/admin_change.h"
 #include "server/service/admin/admin_service.h"
 #include "server/service/admin/last_copies.h"
-#include "server/service/authorize.h"
 #include "server/service/routing.h"
 #include "server/service/validate.h"
 
@@ -233,11 +232,6 @@ NodeSights NodeAdminService::SightsOf(const ClusterView& view) const {
 void NodeAdminService::MovePartition(const CallContext& call,
                                      const kv::v1::MovePartitionRequest& request,
                                      Reply<kv::v1::MovePartitionResponse> reply) {
-  if (absl::Status status = Authorize(call, Action::kChangeCluster, request.keyspace());
-      !status.ok()) {
-    reply(std::move(status));
-    return;
-  }
   RunPartitionChange(call, request, std::move(reply),
                      [request](const ClusterView& view, const PartitionPlacement& placement) {
                        return PlanMove(view.state(), placement, request);
@@ -247,11 +241,6 @@ void NodeAdminService::MovePartition(const CallContext& call,
 void NodeAdminService::RecoverPartition(const CallContext& call,
                                         const kv::v1::RecoverPartitionRequest& request,
                                         Reply<kv::v1::RecoverPartitionResponse> reply) {
-  if (absl::Status status = Authorize(call, Action::kChangeCluster, request.keyspace());
-      !status.ok()) {
-    reply(std::move(status));
-    return;
-  }
   RunPartitionChange(call, request, std::move(reply),
                      [this, request](const ClusterView& view, const PartitionPlacement& placement) {
                        const NodeId leader =
@@ -262,10 +251,6 @@ void NodeAdminService::RecoverPartition(const CallContext& call,
 
 void NodeAdminService::DrainNode(const CallContext& call, const kv::v1::DrainNodeRequest& request,
                                  Reply<kv::v1::DrainNodeResponse> reply) {
-  if (absl::Status status = Authorize(call, Action::kChangeCluster, ""); !status.ok()) {
-    reply(std::move(status));
-    return;
-  }
   auto change = std::make_shared<AdminChange>();
   change->dry_run = request.dry_run();
   change->deadline = DeadlineOf(call, 0, context_->clock->Now()) - kChangeAnswerMargin;
@@ -295,9 +280,7 @@ void NodeAdminService::DrainNode(const CallContext& call, const kv::v1::DrainNod
 void NodeAdminService::TransferLeader(const CallContext& call,
                                       const kv::v1::TransferLeaderRequest& request,
                                       Reply<kv::v1::TransferLeaderResponse> reply) {
-  absl::Status status = Authorize(call, Action::kChangeCluster, request.keyspace());
-  const auto view =
-      status.ok() ? context_->view->Served() : absl::StatusOr<View>(std::move(status));
+  const auto view = context_->view->Served();
   const auto placement = view.ok()
                              ? RequirePartition(**view, request.keyspace(), request.partition())
                              : absl::StatusOr<PartitionPlacement>(view.status());

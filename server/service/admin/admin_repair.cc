@@ -8,7 +8,6 @@
 #include "proto/error_detail.h"
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/service/admin/admin_service.h"
-#include "server/service/authorize.h"
 #include "server/service/routing.h"
 
 namespace quorate {
@@ -36,12 +35,12 @@ absl::Status CheckHasOwners(const ClusterView& view, const std::string& name) {
 
 }  // namespace
 
-void NodeAdminService::RunRepair(const CallContext& call, const kv::v1::RunRepairRequest& request,
+void NodeAdminService::RunRepair(const CallContext& /*call*/,
+                                 const kv::v1::RunRepairRequest& request,
                                  Reply<kv::v1::RunRepairResponse> reply) {
-  absl::Status status = Authorize(call, Action::kChangeCluster, request.keyspace());
-  const auto view =
-      status.ok() ? context_->view->Served() : absl::StatusOr<View>(std::move(status));
-  status = view.ok() ? CheckHasOwners(**view, request.keyspace()) : view.status();
+  const auto view = context_->view->Served();
+  const absl::Status status =
+      view.ok() ? CheckHasOwners(**view, request.keyspace()) : view.status();
   if (!status.ok()) {
     reply(status);
     return;
@@ -53,13 +52,12 @@ void NodeAdminService::RunRepair(const CallContext& call, const kv::v1::RunRepai
   });
 }
 
-void NodeAdminService::GetRepairStatus(const CallContext& call,
+void NodeAdminService::GetRepairStatus(const CallContext& /*call*/,
                                        const kv::v1::GetRepairStatusRequest& request,
                                        Reply<kv::v1::GetRepairStatusResponse> reply) {
-  absl::Status status = Authorize(call, Action::kSeeCluster, request.keyspace());
-  const auto view =
-      status.ok() ? context_->view->Served() : absl::StatusOr<View>(std::move(status));
-  status = view.ok() ? CheckHasOwners(**view, request.keyspace()) : view.status();
+  const auto view = context_->view->Served();
+  const absl::Status status =
+      view.ok() ? CheckHasOwners(**view, request.keyspace()) : view.status();
   if (!status.ok()) {
     reply(status);
     return;
@@ -74,12 +72,10 @@ void NodeAdminService::GetRepairStatus(const CallContext& call,
                               });
 }
 
-void NodeAdminService::ListConflicts(const CallContext& call,
+void NodeAdminService::ListConflicts(const CallContext& /*call*/,
                                      const kv::v1::ListConflictsRequest& request,
                                      Reply<kv::v1::ListConflictsResponse> reply) {
-  absl::Status status = Authorize(call, Action::kRead, request.keyspace());
-  const auto view =
-      status.ok() ? context_->view->Served() : absl::StatusOr<View>(std::move(status));
+  const auto view = context_->view->Served();
   const auto keyspace = view.ok() ? RequireKeyspace(**view, request.keyspace())
                                   : absl::StatusOr<const kv::v1::Keyspace*>(view.status());
   if (!keyspace.ok()) {

@@ -13,7 +13,6 @@
 #include "server/service/admin/admin_change.h"
 #include "server/service/admin/plan_keyspace.h"
 #include "server/service/admin/state_answer.h"
-#include "server/service/authorize.h"
 #include "server/service/routing.h"
 #include "server/service/validate.h"
 
@@ -97,10 +96,6 @@ absl::StatusOr<std::optional<ClusterCommand>> PlanCreation(const ClusterView& vi
 
 void NodeAdminService::Init(const CallContext& call, const kv::v1::InitRequest& request,
                             Reply<kv::v1::InitResponse> reply) {
-  if (absl::Status status = Authorize(call, Action::kChangeCluster, ""); !status.ok()) {
-    reply(std::move(status));
-    return;
-  }
   parts_.membership->Init(request.force(), DeadlineOf(call, 0, context_->clock->Now()),
                           [reply = std::move(reply)](absl::StatusOr<InitAnswer> answer) mutable {
                             if (!answer.ok()) {
@@ -115,12 +110,10 @@ void NodeAdminService::Init(const CallContext& call, const kv::v1::InitRequest& 
                           });
 }
 
-void NodeAdminService::GetClusterState(const CallContext& call,
+void NodeAdminService::GetClusterState(const CallContext& /*call*/,
                                        const kv::v1::GetClusterStateRequest& request,
                                        Reply<kv::v1::GetClusterStateResponse> reply) {
-  absl::Status status = Authorize(call, Action::kSeeCluster, "");
-  const auto view =
-      status.ok() ? context_->view->Served() : absl::StatusOr<View>(std::move(status));
+  const auto view = context_->view->Served();
   if (!view.ok()) {
     reply(view.status());
     return;
@@ -130,13 +123,9 @@ void NodeAdminService::GetClusterState(const CallContext& call,
   reply(std::move(response));
 }
 
-void NodeAdminService::GetNodeStatus(const CallContext& call,
+void NodeAdminService::GetNodeStatus(const CallContext& /*call*/,
                                      const kv::v1::GetNodeStatusRequest& /*request*/,
                                      Reply<kv::v1::GetNodeStatusResponse> reply) {
-  if (absl::Status status = Authorize(call, Action::kSeeCluster, ""); !status.ok()) {
-    reply(std::move(status));
-    return;
-  }
   const MonotonicTime now = context_->clock->Now();
   const PeerSelf self = parts_.messenger->self();
   const NodeReadiness readiness = parts_.readiness->Get();
@@ -182,10 +171,7 @@ void NodeAdminService::GetNodeStatus(const CallContext& call,
 void NodeAdminService::CreateKeyspace(const CallContext& call,
                                       const kv::v1::CreateKeyspaceRequest& request,
                                       Reply<kv::v1::CreateKeyspaceResponse> reply) {
-  absl::Status status = Authorize(call, Action::kChangeCluster, request.name());
-  if (status.ok()) {
-    status = CheckKeyspaceName("name", request.name());
-  }
+  absl::Status status = CheckKeyspaceName("name", request.name());
   auto policy = status.ok() ? PolicyAskedFor(request.policy())
                             : absl::StatusOr<kv::v1::KeyspacePolicy>(std::move(status));
   if (!policy.ok()) {
@@ -226,10 +212,7 @@ void NodeAdminService::CreateKeyspace(const CallContext& call,
 void NodeAdminService::DropKeyspace(const CallContext& call,
                                     const kv::v1::DropKeyspaceRequest& request,
                                     Reply<kv::v1::DropKeyspaceResponse> reply) {
-  absl::Status status = Authorize(call, Action::kChangeCluster, request.name());
-  if (status.ok()) {
-    status = CheckKeyspaceName("name", request.name());
-  }
+  absl::Status status = CheckKeyspaceName("name", request.name());
   if (!status.ok()) {
     reply(std::move(status));
     return;
@@ -272,9 +255,7 @@ void NodeAdminService::DropKeyspace(const CallContext& call,
 void NodeAdminService::ListReplicas(const CallContext& call,
                                     const kv::v1::ListReplicasRequest& request,
                                     Reply<kv::v1::ListReplicasResponse> reply) {
-  absl::Status status = Authorize(call, Action::kSeeCluster, request.keyspace());
-  const auto view =
-      status.ok() ? context_->view->Served() : absl::StatusOr<View>(std::move(status));
+  const auto view = context_->view->Served();
   if (!view.ok()) {
     reply(view.status());
     return;
@@ -287,7 +268,7 @@ void NodeAdminService::ListReplicas(const CallContext& call,
   }
   context_->host->ListReplicasFor(
       {.keyspace = request.keyspace(), .checksum = request.checksum(), .deadline = call.deadline},
-      [view = *view, keyspace = request.keyspace(),
+      [this, call, view = *view, keyspace = request.keyspace(),
        reply = std::move(reply)](absl::StatusOr<std::vector<kv::v1::ReplicaStatus>> all) mutable {
         if (!all.ok()) {
           reply(all.status());
@@ -303,6 +284,10 @@ void NodeAdminService::ListReplicas(const CallContext& call,
         for (kv::v1::ReplicaStatus& status_of : *all) {
           if (status_of.role() == kv::v1::REPLICA_ROLE_OWNER) {
             status_of.set_group_id(GroupOfPartition(*view, status_of));
+          }
+          // By it a guess at what was written could be tried.
+          if (!Has(call, *view, kv::v1::RIGHT_READ, status_of.keyspace())) {
+            status_of.clear_applied_hash();
           }
           // The group of the node's hints is no partition's.
           if (!IsHintOwner(ReplicaId(status_of.incarnation())) &&

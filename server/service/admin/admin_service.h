@@ -16,6 +16,7 @@
 #include "server/runtime/metrics.h"
 #include "server/service/admin/admin_change.h"
 #include "server/service/admin/task_keeper.h"
+#include "server/service/guard/guard.h"
 #include "server/service/service_context.h"
 #include "server/service/services.h"
 #include "server/upkeep/data_check_keeper.h"
@@ -43,6 +44,8 @@ class NodeAdminService final : public AdminService {
     const DataCheckKeeper* data_checks;
     const ConflictLedger* conflicts;
     TaskKeeper* tasks;
+    const Guard* guard;
+    OpenWrites* open_writes;
     std::string version;
     MonotonicTime started;
     const MetricsRegistry* metrics;
@@ -84,6 +87,10 @@ class NodeAdminService final : public AdminService {
                         Reply<kv::v1::ExplainPartitionResponse> reply) override;
   void RecoverCluster(const CallContext& call, const kv::v1::RecoverClusterRequest& request,
                       Reply<kv::v1::RecoverClusterResponse> reply) override;
+  void GetAccess(const CallContext& call, const kv::v1::GetAccessRequest& request,
+                 Reply<kv::v1::GetAccessResponse> reply) override;
+  void ChangeAccess(const CallContext& call, const kv::v1::ChangeAccessRequest& request,
+                    Reply<kv::v1::ChangeAccessResponse> reply) override;
 
  private:
   using View = std::shared_ptr<const ClusterView>;
@@ -93,6 +100,12 @@ class NodeAdminService final : public AdminService {
   void RunPartitionChange(const CallContext& call, const Request& request, Reply<Response> reply,
                           Plan plan);
   [[nodiscard]] NodeSights SightsOf(const ClusterView& view) const;
+  [[nodiscard]] bool Has(const CallContext& call, const ClusterView& view, kv::v1::Right right,
+                         const std::string& keyspace) const;
+  // Where the access of that epoch does not hold yet.
+  [[nodiscard]] kv::v1::NodesBehind NodesBehind(uint64_t access_epoch) const;
+  void AwaitHeld(uint64_t access_epoch, MonotonicTime deadline,
+                 kv::v1::ChangeAccessResponse response, Reply<kv::v1::ChangeAccessResponse> reply);
 
   const Parts parts_;
   const ServiceContext* const context_;

@@ -3,7 +3,6 @@
 
 #include "proto/error_detail.h"
 #include "server/service/admin/admin_service.h"
-#include "server/service/authorize.h"
 #include "server/service/routing.h"
 #include "server/service/validate.h"
 
@@ -17,13 +16,10 @@ absl::Status NoLookYet() {
 
 }  // namespace
 
-void NodeAdminService::ListTasks(const CallContext& call,
+void NodeAdminService::ListTasks(const CallContext& /*call*/,
                                  const kv::v1::ListTasksRequest& /*request*/,
                                  Reply<kv::v1::ListTasksResponse> reply) {
-  absl::Status status = Authorize(call, Action::kSeeCluster, "");
-  if (status.ok()) {
-    status = changes_.ViewOfLeader().status();
-  }
+  absl::Status status = changes_.ViewOfLeader().status();
   if (!status.ok()) {
     reply(std::move(status));
     return;
@@ -41,8 +37,7 @@ void NodeAdminService::ListTasks(const CallContext& call,
 void NodeAdminService::ExplainPartition(const CallContext& call,
                                         const kv::v1::ExplainPartitionRequest& request,
                                         Reply<kv::v1::ExplainPartitionResponse> reply) {
-  absl::Status status = Authorize(call, Action::kSeeCluster, request.keyspace());
-  const auto view = status.ok() ? changes_.ViewOfLeader() : absl::StatusOr<View>(std::move(status));
+  const auto view = changes_.ViewOfLeader();
   const auto placement = view.ok()
                              ? RequirePartition(**view, request.keyspace(), request.partition())
                              : absl::StatusOr<kv::v1::PartitionPlacement>(view.status());
@@ -68,10 +63,6 @@ void NodeAdminService::ExplainPartition(const CallContext& call,
 void NodeAdminService::RecoverCluster(const CallContext& call,
                                       const kv::v1::RecoverClusterRequest& request,
                                       Reply<kv::v1::RecoverClusterResponse> reply) {
-  if (absl::Status status = Authorize(call, Action::kChangeCluster, ""); !status.ok()) {
-    reply(std::move(status));
-    return;
-  }
   parts_.membership->Recover(
       request, DeadlineOf(call, 0, context_->clock->Now()) - kChangeAnswerMargin, std::move(reply));
 }

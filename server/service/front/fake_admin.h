@@ -50,6 +50,10 @@ class FakeAdmin : public AdminService {
                         Reply<kv::v1::ExplainPartitionResponse>) override {}
   void RecoverCluster(const Call&, const kv::v1::RecoverClusterRequest&,
                       Reply<kv::v1::RecoverClusterResponse>) override {}
+  void GetAccess(const Call&, const kv::v1::GetAccessRequest&,
+                 Reply<kv::v1::GetAccessResponse>) override {}
+  void ChangeAccess(const Call&, const kv::v1::ChangeAccessRequest&,
+                    Reply<kv::v1::ChangeAccessResponse>) override {}
 };
 
 }  // namespace quorate

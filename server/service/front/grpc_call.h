@@ -146,6 +146,7 @@ class GrpcUnaryCall final : public GrpcTag, public PendingWrites::Write {
                                           method_->default_timeout, *environment_.clock);
     context.trace = observation_.trace();
     context.ticket = &ticket_;
+    context.caller = CallerOf(server_context_);
     method_->serve(context, request_, GrpcReplyOnce<GrpcUnaryCall, Response>(this));
   }
 

@@ -1,11 +1,13 @@
 #include "server/service/front/grpc_call_context.h"
 
 #include <grpc/grpc.h>
+#include <grpc/grpc_security_constants.h>
 
 #include <algorithm>
 #include <chrono>
 
 #include "proto/error_detail.h"
+#include "server/service/front/shown.h"
 
 namespace quorate {
 namespace {
@@ -41,6 +43,24 @@ std::optional<MonotonicTime> ExplicitDeadline(const grpc::ServerContext& server_
     return std::nullopt;
   }
   return now + *left;
+}
+
+std::shared_ptr<const internal::v1::Caller> CallerOf(const grpc::ServerContext& server_context) {
+  const auto property = [auth = server_context.auth_context()](const char* name) {
+    const std::vector<grpc::string_ref> values = auth->FindPropertyValues(name);
+    return values.size() == 1 ? std::string(values[0].begin(), values[0].end()) : "";
+  };
+  Shown shown{.address = server_context.peer(),
+              .has_tls = property(GRPC_TRANSPORT_SECURITY_TYPE_PROPERTY_NAME) ==
+                         GRPC_SSL_TRANSPORT_SECURITY_TYPE};
+  if (shown.has_tls) {
+    shown.certificate_name = property(GRPC_X509_CN_PROPERTY_NAME);
+  }
+  const auto& metadata = server_context.client_metadata();
+  if (const auto found = metadata.find("authorization"); found != metadata.end()) {
+    shown.authorization.emplace(found->second.data(), found->second.size());
+  }
+  return CallerOf(std::move(shown));
 }
 
 CallContext MakeCallContext(const grpc::ServerContext& server_context,

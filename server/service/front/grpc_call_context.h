@@ -39,6 +39,10 @@ std::optional<MonotonicTime> ExplicitDeadline(const grpc::ServerContext& server_
                                               const kv::v1::RequestHeader* header,
                                               MonotonicTime now);
 
+[[nodiscard]] std::shared_ptr<const internal::v1::Caller> CallerOf(
+    const grpc::ServerContext& server_context);
+
+// Without its caller, who is the same for all operations of a stream.
 CallContext MakeCallContext(const grpc::ServerContext& server_context,
                             const kv::v1::RequestHeader* header, Duration default_timeout,
                             const Clock& clock);

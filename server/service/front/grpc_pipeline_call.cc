@@ -86,6 +86,7 @@ class GrpcPipelineCall::Operation {
                                           self.method_->default_timeout, clock);
     context.trace = self.observation_.trace();
     context.ticket = &self.ticket_;
+    context.caller = self.call_->caller_;
     self.method_->serve(context, self.request_, Replier(operation));
   }
 
@@ -166,6 +167,7 @@ void GrpcPipelineCall::OnAccepted(bool ok) {
     return;
   }
   Accept(pipelines_, environment_);
+  caller_ = CallerOf(server_context_);
   last_used_.store(environment_.clock->Now());
   {
     MutexLock lock(&mutex_);

@@ -117,6 +117,7 @@ class GrpcPipelineCall final : public std::enable_shared_from_this<GrpcPipelineC
   GrpcPipelines* const pipelines_;
   const GrpcCallEnvironment environment_;
   grpc::ServerContext server_context_;
+  std::shared_ptr<const internal::v1::Caller> caller_;  // constant once the stream is accepted
   GrpcPipelines::Stream stream_;
   Event accepted_{this, &GrpcPipelineCall::OnAccepted};
   Event read_{this, &GrpcPipelineCall::OnRead};

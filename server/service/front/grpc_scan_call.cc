@@ -116,6 +116,7 @@ void GrpcScanCall::AskForPage() {
   context.deadline = deadline_.value_or(environment_.clock->Now() + kPageTimeout);
   context.trace_id = request_.header().trace().trace_id();
   context.given_up = given_up_;
+  context.caller = CallerOf(server_context_);
   method_->serve_page(context, request_, GrpcReplyOnce<GrpcScanCall, kv::v1::ScanResponse>(this));
 }
 

@@ -208,6 +208,8 @@ class GrpcServerImpl final : public GrpcServer {
   GrpcUnaryMethod<kv::v1::ExplainPartitionRequest, kv::v1::ExplainPartitionResponse>
       explain_partition_;
   GrpcUnaryMethod<kv::v1::RecoverClusterRequest, kv::v1::RecoverClusterResponse> recover_cluster_;
+  GrpcUnaryMethod<kv::v1::GetAccessRequest, kv::v1::GetAccessResponse> get_access_;
+  GrpcUnaryMethod<kv::v1::ChangeAccessRequest, kv::v1::ChangeAccessResponse> change_access_;
   GrpcUnaryMethod<health::HealthCheckRequest, health::HealthCheckResponse> check_;
 
   GrpcCallEnvironment environment_{};
@@ -420,9 +422,11 @@ void GrpcServerImpl::BindAdmin() {
   bind(&list_tasks_, &GrpcService::RequestListTasks, &AdminService::ListTasks);
   bind(&explain_partition_, &GrpcService::RequestExplainPartition, &AdminService::ExplainPartition);
   bind(&recover_cluster_, &GrpcService::RequestRecoverCluster, &AdminService::RecoverCluster);
+  bind(&get_access_, &GrpcService::RequestGetAccess, &AdminService::GetAccess);
+  bind(&change_access_, &GrpcService::RequestChangeAccess, &AdminService::ChangeAccess);
   get_cluster_state_.writes = get_node_status_.writes = list_replicas_.writes =
       get_repair_status_.writes = list_conflicts_.writes = list_tasks_.writes =
-          explain_partition_.writes = false;
+          explain_partition_.writes = get_access_.writes = false;
 }
 
 void GrpcServerImpl::BindHealth() {

@@ -32,7 +32,7 @@ void GrpcWatchCall::Proceed(bool ok) {
     }
     accepted_ = true;
     Accept(method_, environment_);
-    watch_.Begin(&request_, server_context_.peer());
+    watch_.Begin(&request_, CallerOf(server_context_));
     AskForMessage();
     return;
   }

@@ -8,6 +8,7 @@
 
 #include "proto/error_detail.h"
 #include "server/service/front/http_text.h"
+#include "server/service/json_text.h"
 
 namespace quorate {
 namespace {
@@ -80,6 +81,8 @@ int StatusOfNotDone(absl::StatusCode code, const kv::v1::ErrorDetail& detail) {
   switch (code) {
     case absl::StatusCode::kInvalidArgument:
       return StatusOfInvalid(detail.field());
+    case absl::StatusCode::kUnauthenticated:
+      return 401;
     case absl::StatusCode::kPermissionDenied:
       return 403;
     case absl::StatusCode::kNotFound:
@@ -180,6 +183,13 @@ HttpAnswer HttpErrorAnswer(const absl::Status& error, bool writes) {
   HttpAnswer answer = AnswerWith(unknown ? 504 : StatusOfNotDone(error.code(), detail), outcome);
   answer.headers["Content-Type"] = kJsonType;
   answer.body = ErrorJson(error, detail, outcome) + "\n";
+  if (answer.status == 401) {
+    answer.headers["WWW-Authenticate"] = "Bearer";
+  }
+  // Waiting does not empty a keyspace.
+  if (detail.reason() == kv::v1::REASON_QUOTA_EXCEEDED && detail.retry_delay_ms() == 0) {
+    answer.status = 507;
+  }
   if (answer.status == 429 || answer.status == 503) {
     const uint64_t seconds = (uint64_t{detail.retry_delay_ms()} + 999) / 1000;
     answer.headers["Retry-After"] = std::to_string(std::max<uint64_t>(seconds, 1));

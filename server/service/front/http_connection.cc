@@ -14,6 +14,7 @@
 
 #include "server/runtime/tls/node_tls.h"
 #include "server/service/front/http_head.h"
+#include "server/service/front/shown.h"
 
 namespace quorate {
 namespace {
@@ -193,6 +194,16 @@ void HttpConnection::Credit(size_t bytes) {
 
 bool HttpConnection::LacksTls() const {
   return tls_ == nullptr && ModeOf(port_.tls) == TlsMode::kRequire;
+}
+
+std::shared_ptr<const internal::v1::Caller> HttpConnection::CallerWith(const HttpHead& head) const {
+  Shown shown{.address = peer_,
+              .has_tls = tls_ != nullptr,
+              .certificate_name = tls_ == nullptr ? "" : tls_->ClientName()};
+  if (const std::string* const header = head.Header("authorization")) {
+    shown.authorization = *header;
+  }
+  return CallerOf(std::move(shown));
 }
 
 bool HttpConnection::ClientIsGone() const {

@@ -14,10 +14,15 @@
 
 #include "server/runtime/runtime.h"
 
+namespace internal::v1 {
+class Caller;
+}  // namespace internal::v1
+
 namespace quorate {
 
 class NodeTls;
 class TlsSocket;
+struct HttpHead;
 
 // How often a thread that waits looks whether that is still of use.
 inline constexpr Duration kHttpLookInterval = std::chrono::milliseconds(100);
@@ -65,6 +70,8 @@ class HttpConnection {
   [[nodiscard]] bool ClientIsGone() const;
   // It is in plaintext, and the node requires TLS.
   [[nodiscard]] bool LacksTls() const;
+  // Who asks with that head. Never null.
+  [[nodiscard]] std::shared_ptr<const internal::v1::Caller> CallerWith(const HttpHead& head) const;
   // When the head was whole.
   [[nodiscard]] MonotonicTime arrived() const { return arrived_; }
   [[nodiscard]] const std::string& peer() const { return peer_; }

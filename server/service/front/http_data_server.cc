@@ -237,7 +237,7 @@ class DataCall {
       return {.answer = Touch(*touch)};
     }
     if (auto* watch = std::get_if<kv::v1::WatchRequest>(&request_.call)) {
-      return watch_.emplace(port_->watches.get(), connection_, std::move(*watch)).Begin();
+      return watch_.emplace(port_->watches.get(), connection_, std::move(*watch)).Begin(*head_);
     }
     return Scan();
   }
@@ -265,7 +265,8 @@ class DataCall {
     }
     // Without a timeout a scan may take any time, and each of its pages as long as a get.
     const MonotonicTime from = is_scanning_ && !request_.timeout ? now : begun_;
-    const CallContext context = flight->Begin(from + request_.timeout.value_or(kTimeoutDefault));
+    CallContext context = flight->Begin(from + request_.timeout.value_or(kTimeoutDefault));
+    context.caller = connection_->CallerWith(*head_);
     if (context.deadline <= now) {
       allowed.Update(EndedEarly(kv::v1::REASON_DEADLINE, /*maybe_done=*/false,
                                 "the timeout passed before the request's turn came"));

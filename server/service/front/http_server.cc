@@ -26,7 +26,8 @@ HttpAnswer ReadinessPage(const NodeReadiness& readiness, const char* good, const
   return TextPage(readiness.ready() ? 200 : 503, std::move(text));
 }
 
-HttpAnswer PageFor(const HttpHead& head, bool lacks_tls, const HttpSources& sources) {
+HttpAnswer PageFor(const HttpHead& head, const HttpConnection& connection,
+                   const HttpSources& sources) {
   const bool reads = head.method == "GET" || head.method == "HEAD";
   const std::string path = reads ? head.target.substr(0, head.target.find('?')) : "";
   if (path == "/healthz") {
@@ -38,8 +39,13 @@ HttpAnswer PageFor(const HttpHead& head, bool lacks_tls, const HttpSources& sour
   if (path != "/metrics") {
     return TextPage(404, "this port has GET /healthz, /readyz and /metrics\n");
   }
-  if (lacks_tls) {
+  if (connection.LacksTls()) {
     return TextPage(403, std::string(TlsIsRequired().message()) + "\n");
+  }
+  const absl::Status may =
+      sources.judge ? sources.judge(connection.CallerWith(head)) : absl::OkStatus();
+  if (!may.ok()) {
+    return HttpErrorAnswer(may, /*writes=*/false);
   }
   return TextPage(200, sources.metrics(), "text/plain; version=0.0.4; charset=utf-8");
 }
@@ -51,7 +57,7 @@ bool ServePage(HttpConnection* connection, const HttpSources& sources) {
   }
   return ExchangeHttp(connection, *head, [&](const HttpBodyReader&) {
     // Those who ask here come again after longer than a connection is kept.
-    return HttpReply{.answer = PageFor(*head, connection->LacksTls(), sources), .closes = true};
+    return HttpReply{.answer = PageFor(*head, *connection, sources), .closes = true};
   });
 }
 

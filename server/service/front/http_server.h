@@ -10,6 +10,10 @@
 #include "server/cluster/node_readiness.h"
 #include "server/runtime/runtime.h"
 
+namespace internal::v1 {
+class Caller;
+}  // namespace internal::v1
+
 namespace quorate {
 
 class HttpConnections;
@@ -21,6 +25,8 @@ struct HttpSources {
   std::function<NodeReadiness()> health;
   // In Prometheus' text format.
   std::function<std::string()> metrics;
+  // Whether that caller may have them. Empty: anybody may.
+  std::function<absl::Status(std::shared_ptr<const internal::v1::Caller>)> judge{};
 };
 
 // GET /healthz  200 while the process runs; 503 and why when only a restart helps.

@@ -1,4 +1,4 @@
-// Bytes as URLs, headers and JSON carry them. Pure functions.
+// Bytes as URLs and headers carry them. Pure functions.
 #ifndef SERVER_SERVICE_FRONT_HTTP_TEXT_H_
 #define SERVER_SERVICE_FRONT_HTTP_TEXT_H_
 
@@ -22,11 +22,6 @@ namespace quorate {
 [[nodiscard]] std::string_view WithoutBlanks(std::string_view text);
 // One more than there are separators.
 [[nodiscard]] std::vector<std::string_view> PartsOf(std::string_view text, char separator);
-
-// With its quotes. What is not UTF-8 becomes U+FFFD, so this is for messages, not for data.
-void AppendJsonString(std::string_view text, std::string* json);
-// "NAME":"…" where the bytes are UTF-8, else "NAME_b64":"…": as `kvctl export` writes them.
-void AppendJsonBytes(std::string_view name, std::string_view bytes, std::string* json);
 
 }  // namespace quorate
 

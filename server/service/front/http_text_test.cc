@@ -1,4 +1,5 @@
 #include "server/service/front/http_text.h"
+#include "server/service/json_text.h"
 
 #include <gtest/gtest.h>
 

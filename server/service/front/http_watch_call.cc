@@ -45,11 +45,11 @@ absl::Status HttpWatchCall::TakeThread() {
                                        watches_->threads_max));
 }
 
-HttpReply HttpWatchCall::Begin() {
+HttpReply HttpWatchCall::Begin(const HttpHead& head) {
   if (const absl::Status thread = TakeThread(); !thread.ok()) {
     watch_.End(thread);  // and so it is counted as refused
   }
-  watch_.Begin(&request_, connection_->peer());
+  watch_.Begin(&request_, connection_->CallerWith(head));
   if (const absl::Status first = AwaitMessage(); !first.ok()) {
     return {.answer = HttpErrorAnswer(first, /*writes=*/false)};
   }

@@ -36,7 +36,7 @@ class HttpWatchCall {
 
   // Once. Waits for the first message, so that a watch that cannot begin has the status for it. The
   // call outlives the reply.
-  [[nodiscard]] HttpReply Begin();
+  [[nodiscard]] HttpReply Begin(const HttpHead& head);
 
  private:
   [[nodiscard]] absl::Status TakeThread();

@@ -8,6 +8,7 @@
 #include "proto/error_detail.h"
 #include "server/service/front/http_head.h"
 #include "server/service/front/http_text.h"
+#include "server/service/json_text.h"
 
 namespace quorate {
 namespace {

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "internal/v1/caller.pb.h"
 #include "proto/error_detail.h"
 
 namespace quorate {
@@ -81,13 +82,15 @@ OpenWatch::~OpenWatch() {
   all_->watches_.erase(this);
 }
 
-void OpenWatch::Begin(const kv::v1::WatchRequest* request, std::string peer) {
+void OpenWatch::Begin(const kv::v1::WatchRequest* request,
+                      std::shared_ptr<const internal::v1::Caller> caller) {
   request_ = request;
-  peer_ = std::move(peer);
+  peer_ = caller->address();
   observation_.Begin(all_->metrics_, &request->header(), all_->clock_->Now());
   CallContext context;
   context.deadline = MonotonicTime::max();
   context.trace_id = request->header().trace().trace_id();
+  context.caller = std::move(caller);
   MutexLock lock(&mutex_);
   if (end_.ok()) {
     stream_ = all_->service_->Watch(context, *request);

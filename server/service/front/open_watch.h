@@ -53,7 +53,8 @@ class OpenWatch {
   OpenWatch& operator=(const OpenWatch&) = delete;
 
   // Once, before Next. `request` outlives the watch.
-  void Begin(const kv::v1::WatchRequest* request, std::string peer) ABSL_LOCKS_EXCLUDED(mutex_);
+  void Begin(const kv::v1::WatchRequest* request,
+             std::shared_ptr<const internal::v1::Caller> caller) ABSL_LOCKS_EXCLUDED(mutex_);
   // As WatchStream::Next, but the reply comes even if the service drops it, and it must not call
   // the watch: it may run under its lock.
   void Next(Reply<kv::v1::WatchResponse> reply) ABSL_LOCKS_EXCLUDED(mutex_);

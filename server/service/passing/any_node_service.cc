@@ -36,7 +36,7 @@ Reply<Response> AnyNodeService::Passing(const CallContext& call, const Request& 
       reply(std::move(own));
       return;
     }
-    PassedRequest passed;
+    PassedRequest passed = PassedFor(timed);
     *(passed.*places.request)() = std::move(kept);
     PassedCall::Start(
         &context_, std::move(timed), std::move(passed), own.status(),

@@ -129,7 +129,7 @@ void PassedBatch::Step(const Shares& shares) {
 }
 
 void PassedBatch::Ask(NodeId node_id, Shares shares) {
-  internal::v1::PassedRequest passed;
+  internal::v1::PassedRequest passed = PassedFor(call_);
   kv::v1::BatchRequest& part = *passed.mutable_batch();
   *part.mutable_header() = request_.header();
   for (const Share* share : shares) {

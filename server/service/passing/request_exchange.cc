@@ -59,7 +59,7 @@ void RequestExchange::Ask(NodeId node_id, internal::v1::PassedRequest request,
   if (node_id == parts_.messenger->node_id()) {
     CallContext call;
     call.deadline = deadline;
-    ServePassed(parts_.here, call, request, std::move(done));
+    ServePassed(parts_.here, std::move(call), request, std::move(done));
     return;
   }
   if (absl::Status room = CheckRoomTo(node_id); !room.ok()) {
@@ -267,7 +267,7 @@ void RequestExchange::Serve(NodeId asker, const internal::v1::PassedRequest& req
     Answer(asker, number, std::move(answer));
   };
   if (room.ok()) {
-    ServePassed(parts_.here, call, request, std::move(reply));
+    ServePassed(parts_.here, std::move(call), request, std::move(reply));
   } else {
     reply(room);
   }

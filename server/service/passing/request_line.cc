@@ -1,6 +1,7 @@
 #include "server/service/passing/request_line.h"
 
 #include <algorithm>
+#include <memory>
 #include <utility>
 
 #include "proto/error_detail.h"
@@ -31,11 +32,22 @@ bool Writes(const internal::v1::PassedRequest& request) {
                              : !request.has_get();
 }
 
-void ServePassed(KeyValueService* service, const CallContext& call,
+internal::v1::PassedRequest PassedFor(const CallContext& call) {
+  internal::v1::PassedRequest request;
+  if (call.caller != nullptr) {
+    *request.mutable_caller() = *call.caller;
+  }
+  return request;
+}
+
+void ServePassed(KeyValueService* service, CallContext call,
                  const internal::v1::PassedRequest& request,
                  Callback<internal::v1::PassedAnswer> done) {
   using internal::v1::PassedAnswer;
   using internal::v1::PassedRequest;
+  if (request.has_caller()) {
+    call.caller = std::make_shared<const internal::v1::Caller>(request.caller());
+  }
   switch (request.request_case()) {
     case PassedRequest::kGet:
       service->Get(call, request.get(), ReplyInto(&PassedAnswer::mutable_get, std::move(done)));

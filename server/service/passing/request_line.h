@@ -25,8 +25,11 @@ class RequestLine {
 // Whether it may change something, so that without an answer its outcome is unknown.
 [[nodiscard]] bool Writes(const internal::v1::PassedRequest& request);
 
-// The call of `service` that the request names.
-void ServePassed(KeyValueService* service, const CallContext& call,
+// A request that says whose it is, and nothing else yet.
+[[nodiscard]] internal::v1::PassedRequest PassedFor(const CallContext& call);
+
+// The call of `service` that the request names, by the caller that it names.
+void ServePassed(KeyValueService* service, CallContext call,
                  const internal::v1::PassedRequest& request,
                  Callback<internal::v1::PassedAnswer> done);
 

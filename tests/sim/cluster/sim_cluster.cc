@@ -62,6 +62,7 @@ absl::Status SimCluster::Start(uint32_t node) {
   options.join = Addresses();
   options.join.resize(founders_);
   options.version = "simulated";
+  options.requires_tls = requires_tls_;
   options.repair = repair_;
   options.purge = purge_;
   options.data_checks = {.interval = std::chrono::seconds(15),
@@ -242,8 +243,12 @@ SimServer SimCluster::Resolve(const std::string& address) {
     if (front_ && service != nullptr) {
       service = front_(service);
     }
-    return {service, process.admin_service(), &machine(node).clock(), At(node).admission,
-            At(node).watches.get()};
+    return {service,
+            process.admin_service(),
+            &machine(node).clock(),
+            At(node).admission,
+            At(node).watches.get(),
+            caller_};
   }
   return {};
 }

@@ -144,7 +144,13 @@ class SimCluster {
   // The same: of each of a node's stores. Small by default: more flushes and compactions to crash
   // in, and less to search; where much is written that is most of the work.
   void SetWriteBuffer(size_t bytes) { write_buffer_bytes_ = bytes; }
-  // The same. Owners are equal soon after the faults, or long after the run.
+  // The same: what they say of their ports.
+  void SetRequiresTls(bool on) { requires_tls_ = on; }
+  // Whom all nodes take clients for from now on.
+  void SetCaller(std::shared_ptr<const internal::v1::Caller> caller) {
+    caller_ = std::move(caller);
+  }
+  // Of nodes that start from now on. Owners are equal soon after the faults, or long after the run.
   void SetRepair(bool on) { repair_.interval = std::chrono::seconds(on ? 2 : 100'000); }
   [[nodiscard]] bool repairs() const { return repair_.interval < std::chrono::minutes(1); }
   // A counter of the nodes' metrics, summed up over all nodes and lives; one of kSummed.
@@ -238,6 +244,8 @@ class SimCluster {
   std::map<std::string, uint64_t> of_past_lives_;
   Front front_;
   bool unrouted_ = false;
+  bool requires_tls_ = false;
+  std::shared_ptr<const internal::v1::Caller> caller_;
 };
 
 }  // namespace quorate::sim

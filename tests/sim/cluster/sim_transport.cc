@@ -94,6 +94,7 @@ void SimTransport::Call(const std::string& address, const Request& request, Mono
     CallContext context;
     context.deadline = server.clock->Now() + left;
     context.ticket = &ticket->place;
+    context.caller = server.caller;
     (server.*service->*method)(
         context, request,
         [this, address, call, held = std::move(ticket)](absl::StatusOr<Response> result) mutable {
@@ -304,6 +305,17 @@ void SimTransport::RecoverCluster(const std::string& address,
                                   client::Done<kv::v1::RecoverClusterResponse> done) {
   Call(address, request, deadline, std::move(done), &SimServer::admin,
        &AdminService::RecoverCluster);
+}
+
+void SimTransport::GetAccess(const std::string& address, const kv::v1::GetAccessRequest& request,
+                             MonotonicTime deadline, client::Done<kv::v1::GetAccessResponse> done) {
+  Call(address, request, deadline, std::move(done), &SimServer::admin, &AdminService::GetAccess);
+}
+
+void SimTransport::ChangeAccess(const std::string& address,
+                                const kv::v1::ChangeAccessRequest& request, MonotonicTime deadline,
+                                client::Done<kv::v1::ChangeAccessResponse> done) {
+  Call(address, request, deadline, std::move(done), &SimServer::admin, &AdminService::ChangeAccess);
 }
 
 }  // namespace quorate::sim

@@ -29,6 +29,8 @@ struct SimServer {
   std::shared_ptr<Admission> admission{};
   // Where watches are opened (sim_watch_line.h).
   ServedWatches* watches = nullptr;
+  // Whom it takes its clients for, but those of watches.
+  std::shared_ptr<const internal::v1::Caller> caller{};
 };
 
 // One client process. As with gRPC: a refused connection certainly carried nothing, so it is
@@ -115,6 +117,11 @@ class SimTransport final : public client::Transport {
   void RecoverCluster(const std::string& address, const kv::v1::RecoverClusterRequest& request,
                       MonotonicTime deadline,
                       client::Done<kv::v1::RecoverClusterResponse> done) override;
+  void GetAccess(const std::string& address, const kv::v1::GetAccessRequest& request,
+                 MonotonicTime deadline, client::Done<kv::v1::GetAccessResponse> done) override;
+  void ChangeAccess(const std::string& address, const kv::v1::ChangeAccessRequest& request,
+                    MonotonicTime deadline,
+                    client::Done<kv::v1::ChangeAccessResponse> done) override;
 
   // Answers of nodes that had no room for the request.
   [[nodiscard]] uint64_t refused_as_full() const { return refused_as_full_; }

@@ -1,0 +1,79 @@
+#include "server/cluster/state/authorize.h"
+
+#include <algorithm>
+#include <array>
+
+#include "fmt/format.h"
+#include "proto/error_detail.h"
+#include "server/cluster/state/access.h"
+#include "server/cluster/state/keyspace_policy.h"
+#include "server/runtime/tls/user_names.h"
+
+namespace quorate {
+namespace {
+
+absl::Status NoName(const std::string& why) {
+  return MakeError(kv::v1::REASON_NO_NAME, kv::v1::OUTCOME_NOT_DONE, why);
+}
+
+absl::StatusOr<std::string_view> NameByToken(const kv::v1::Access& access,
+                                             const internal::v1::Caller& caller) {
+  if (caller.token_user().empty()) {
+    return NoName("what was sent as a token is none: one is `Bearer quorate.USER.SECRET`");
+  }
+  const kv::v1::User* const user = FindUser(access, caller.token_user());
+  // The same words for both: a stranger learns no user's name.
+  if (user == nullptr || std::find(user->tokens().begin(), user->tokens().end(),
+                                   caller.token_hash()) == user->tokens().end()) {
+    return NoName(
+        fmt::format("this token of {} is not known: it was dropped, or is of another cluster",
+                    caller.token_user()));
+  }
+  return caller.token_user();
+}
+
+}  // namespace
+
+absl::StatusOr<std::string_view> NameOfCaller(const kv::v1::Access& access,
+                                              const internal::v1::Caller& caller) {
+  if (caller.plaintext()) {
+    return NoName("a name is needed for this, and none is believed without TLS");
+  }
+  if (caller.has_token()) {
+    return NameByToken(access, caller);
+  }
+  const std::string& name = caller.certificate_name();
+  if (name.empty()) {
+    return NoName("a name is needed for this: show a user's certificate, or a token");
+  }
+  if (name == kAdminName || FindUser(access, name) != nullptr) {
+    return name;
+  }
+  return NoName(IsUserName(name) && name != kNodeName
+                    ? fmt::format("the certificate names {0}, and there is no such user: `kvctl "
+                                  "user create {0} --no-token` makes it",
+                                  name)
+                    : "the certificate has a name that no user can have");
+}
+
+absl::Status Authorize(const kv::v1::Access& access, const internal::v1::Caller& caller,
+                       const Need& need) {
+  const auto name = NameOfCaller(access, caller);
+  if (!name.ok() || *name == kAdminName || need.right == kv::v1::RIGHT_UNSPECIFIED) {
+    return name.status();
+  }
+  for (const kv::v1::Grant& grant : FindUser(access, *name)->grants()) {
+    if (grant.right() >= need.right && PatternMatches(grant.keyspaces(), need.keyspace)) {
+      return absl::OkStatus();
+    }
+  }
+  constexpr std::array<std::string_view, 4> kRights = {"", "read", "write", "admin"};
+  const bool is_name = CheckKeyspaceName("keyspace", need.keyspace).ok();
+  return MakeError(kv::v1::REASON_NO_GRANT, kv::v1::OUTCOME_NOT_DONE,
+                   fmt::format("{0} lacks {1} on {2}; an administrator gives it with `kvctl grant "
+                               "{0} {1} {2}`",
+                               *name, kRights.at(static_cast<size_t>(need.right)),
+                               is_name ? need.keyspace : "'*'"));
+}
+
+}  // namespace quorate

@@ -1,0 +1,265 @@
+#include "server/service/guard/guard.h"
+
+#include <chrono>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "proto/error_detail.h"
+#include "proto/result_status.h"
+#include "server/cluster/state/access.h"
+#include "server/cluster/state/test_access.h"
+#include "server/runtime/testing/manual_loops.h"
+
+namespace quorate {
+namespace {
+
+using testing::AllOf;
+using testing::ElementsAre;
+using testing::HasSubstr;
+using testing::Not;
+
+// anna may write k, and names are required.
+class GuardTest : public testing::Test, public AuditLog {
+ protected:
+  using Rule = kv::v1::KeyspaceRule;
+
+  GuardTest() {
+    state_.add_keyspaces()->set_name("k");
+    state_.mutable_keyspaces(0)->set_keyspace_id(5);
+    Make(fakes::NewUser("anna"));
+    Make(fakes::Granting("anna", kv::v1::RIGHT_WRITE, "k"));
+    Make(fakes::RequiringNames());
+  }
+
+  void Append(AuditKind kind, std::string line) override {
+    lines_[kind].push_back(std::move(line));
+  }
+
+  void Publish() { view_.Set(std::make_shared<const ClusterView>(state_, NodeId(2))); }
+  void Make(const kv::v1::AccessChange& change) {
+    internal::v1::ChangeAccess command;
+    *command.mutable_change() = change;
+    command.set_access_epoch(state_.access().epoch());
+    EXPECT_TRUE(ApplyChangeAccess(&state_, command).ok());
+    Publish();
+  }
+  void Waive() {
+    state_.mutable_access()->set_names_required(false);
+    Publish();
+  }
+  [[nodiscard]] bool Holds() {
+    return writes_.HeldEpoch(state_.access()) == state_.access().epoch();
+  }
+
+  template <class Request>
+  static Request Of(const std::string& key = "a") {
+    Request request;
+    request.mutable_header()->set_keyspace("k");
+    request.set_key(key);
+    return request;
+  }
+  template <class Request>
+  std::unique_ptr<Guard::Passage> Open(const std::string& name, const Request& request) {
+    auto passage =
+        std::make_unique<Guard::Passage>(fakes::WithCertificate(name), from_, AskedBy(request));
+    entered_ = guard_->Enter(passage.get(), &request);
+    return passage;
+  }
+  // From its beginning to its end.
+  template <class Request>
+  kv::v1::Reason Ask(const std::string& name, const Request& request,
+                     const absl::Status& end = {}) {
+    const auto passage = Open(name, request);
+    return ReasonOf(entered_.ok() ? guard_->Leave(passage.get(), end, nullptr) : entered_);
+  }
+
+  static constexpr kv::v1::Reason kServed = kv::v1::REASON_UNSPECIFIED;
+  ManualScheduler clock_;
+  MetricsRegistry metrics_;
+  internal::v1::ClusterState state_;
+  PublishedView view_;
+  OpenWrites writes_;
+  std::map<AuditKind, std::vector<std::string>> lines_;
+  Guard::Parts parts_{.clock = &clock_,
+                      .view = &view_,
+                      .open_writes = &writes_,
+                      .metrics = &metrics_,
+                      .audit = this};
+  std::optional<Guard> guard_{std::in_place, parts_};
+  ComesFrom from_ = ComesFrom::kClient;
+  absl::Status entered_;
+};
+
+TEST_F(GuardTest, AReadIsJudgedAgainWhenItIsAnswered) {
+  const auto read = Open("anna", Of<kv::v1::GetRequest>());
+  ASSERT_TRUE(entered_.ok());
+  Make(fakes::Revoking("anna", "k"));
+  EXPECT_TRUE(Holds());
+  EXPECT_EQ(ReasonOf(guard_->Leave(read.get(), absl::OkStatus(), nullptr)),
+            kv::v1::REASON_NO_GRANT);
+}
+
+TEST_F(GuardTest, ARevocationHoldsWhenTheWritesThatItWouldRefuseHaveEnded) {
+  const auto of_admin = Open("admin", Of<kv::v1::PutRequest>());
+  const auto of_anna = Open("anna", Of<kv::v1::PutRequest>());
+  Make(fakes::NewUser("ben"));
+  EXPECT_TRUE(Holds());
+  Make(fakes::Revoking("anna", "k"));
+  EXPECT_FALSE(Holds());
+  EXPECT_TRUE(guard_->Leave(of_anna.get(), absl::OkStatus(), nullptr).ok())
+      << "done is told as done";
+  EXPECT_TRUE(Holds());
+}
+
+TEST_F(GuardTest, RequiringNamesWaitsForWritesWithoutOneAndOtherChangesDoNot) {
+  parts_.requires_tls = true;
+  guard_.emplace(parts_);
+  state_.clear_access();
+  Publish();
+  EXPECT_FALSE(guard_->IsIdle());
+  auto nameless = Open("", Of<kv::v1::PutRequest>());
+  Make(fakes::NewUser("ben"));
+  EXPECT_TRUE(Holds());
+  Make(fakes::RequiringNames());
+  EXPECT_FALSE(Holds());
+  nameless.reset();
+  EXPECT_TRUE(Holds());
+}
+
+TEST_F(GuardTest, AStreamKeepsNoViewAndStaysRefused) {
+  const auto watch = Open("anna", Of<kv::v1::WatchRequest>());
+  ASSERT_TRUE(guard_->Leave(watch.get(), absl::OkStatus(), nullptr).ok());
+  const std::weak_ptr<const ClusterView> before = view_.Get();
+  Make(fakes::Revoking("anna", "k"));
+  EXPECT_TRUE(before.expired());
+  EXPECT_FALSE(guard_->JudgeAgain(watch.get()).ok());
+  EXPECT_FALSE(guard_->JudgeAgain(watch.get()).ok());
+}
+
+TEST_F(GuardTest, WhileNamesAreWaivedRefusalsAreOnlyToldButUsersAreGuarded) {
+  Waive();
+  EXPECT_EQ(Ask("", Of<kv::v1::PutRequest>()), kServed);
+  EXPECT_EQ(Ask("anna", Of<kv::v1::PutRequest>()), kServed);
+  EXPECT_EQ(metrics_.Sum("quorate_requests_unenforced_total"), 1);
+  EXPECT_THAT(lines_[AuditKind::kRefused], ElementsAre(HasSubstr(R"("outcome":"served")")));
+  kv::v1::ChangeAccessRequest change;
+  *change.mutable_change() = fakes::NewUser("planted");
+  EXPECT_EQ(Ask("", change), kv::v1::REASON_NO_NAME);
+  EXPECT_EQ(Ask("anna", change), kv::v1::REASON_NO_GRANT);
+  EXPECT_EQ(Ask("admin", change), kServed);
+}
+
+TEST_F(GuardTest, AClosedNodeAsksItsClientsForNamesFromItsFirstMoment) {
+  parts_.closed = true;
+  guard_.emplace(parts_);
+  state_.clear_access();
+  Publish();
+  EXPECT_FALSE(guard_->IsIdle());
+  EXPECT_EQ(Ask("", Of<kv::v1::GetRequest>()), kv::v1::REASON_NO_NAME);
+  from_ = ComesFrom::kNode;
+  EXPECT_EQ(Ask("", Of<kv::v1::GetRequest>()), kServed) << "the other node was open to it";
+  from_ = ComesFrom::kClient;
+  view_.Set(nullptr);
+  EXPECT_EQ(Ask("", kv::v1::InitRequest()), kv::v1::REASON_NO_NAME);
+  EXPECT_EQ(Ask("admin", kv::v1::InitRequest()), kServed);
+  EXPECT_EQ(Ask("anna", Of<kv::v1::GetRequest>()), kv::v1::REASON_NOT_INITIALISED);
+}
+
+TEST_F(GuardTest, WhatIsPassedOnIsJudgedAndNeitherCountedNorLoggedTwice) {
+  Make(fakes::Ruling("k", &Rule::set_operations_per_second, 1));
+  Make(fakes::Ruling("k", &Rule::set_audit, kv::v1::AUDIT_ALL));
+  from_ = ComesFrom::kNode;
+  EXPECT_EQ(Ask("", Of<kv::v1::PutRequest>()), kv::v1::REASON_NO_NAME);
+  EXPECT_EQ(Ask("anna", Of<kv::v1::PutRequest>()), kServed);
+  EXPECT_EQ(Ask("anna", Of<kv::v1::PutRequest>()), kServed);
+  EXPECT_TRUE(lines_.empty());
+}
+
+TEST_F(GuardTest, WhoIsRefusedUsesUpNoQuotaAndABatchCountsItsOperations) {
+  Make(fakes::Ruling("k", &Rule::set_operations_per_second, 3));
+  kv::v1::BatchRequest batch;
+  batch.mutable_header()->set_keyspace("k");
+  for (int i = 0; i < 3; ++i) {
+    batch.add_operations()->mutable_get()->set_key("a");
+  }
+  EXPECT_EQ(Ask("", batch), kv::v1::REASON_NO_NAME);
+  EXPECT_EQ(Ask("anna", batch), kServed);
+  EXPECT_EQ(Ask("anna", Of<kv::v1::GetRequest>()), kv::v1::REASON_QUOTA_EXCEEDED);
+}
+
+TEST_F(GuardTest, AFullKeyspaceTakesAllThatDoesNotMakeItGrow) {
+  Make(fakes::Ruling("k", &Rule::set_stored_bytes, 1));
+  state_.add_full_keyspaces(5);
+  Make(fakes::Ruling("k", &Rule::set_bytes_per_second, 1000));
+  EXPECT_EQ(Ask("anna", Of<kv::v1::PutRequest>()), kv::v1::REASON_QUOTA_EXCEEDED);
+  EXPECT_EQ(Ask("anna", Of<kv::v1::IncrementRequest>()), kv::v1::REASON_QUOTA_EXCEEDED);
+  EXPECT_EQ(Ask("anna", Of<kv::v1::DeleteRequest>()), kServed);
+  EXPECT_EQ(Ask("anna", Of<kv::v1::TouchRequest>()), kServed);
+  kv::v1::BatchRequest batch;
+  batch.mutable_header()->set_keyspace("k");
+  batch.add_operations()->mutable_delete_()->set_key("a");
+  EXPECT_EQ(Ask("anna", batch), kServed);
+  batch.add_operations()->mutable_put()->set_key("a");
+  EXPECT_EQ(Ask("anna", batch), kv::v1::REASON_QUOTA_EXCEEDED);
+  Make(fakes::Ruling("k", &Rule::set_stored_bytes, 2));
+  EXPECT_EQ(Ask("anna", batch), kServed);
+}
+
+TEST_F(GuardTest, TheAuditLogHasKeysAndOutcomesAndNoValues) {
+  auto put = Of<kv::v1::PutRequest>("a\"\n\x01=1");
+  put.set_value("secret");
+  put.mutable_condition()->set_if_value("secret");
+  (void)Ask("anna", put);
+  EXPECT_TRUE(lines_.empty());
+  Make(fakes::Ruling("k", &Rule::set_audit, kv::v1::AUDIT_WRITES));
+  (void)Ask("anna", put);
+  (void)Ask("anna", Of<kv::v1::GetRequest>());
+  (void)Ask("anna", put, MakeError(kv::v1::REASON_NOT_LEADER, kv::v1::OUTCOME_NOT_DONE, ""));
+  (void)Ask("anna", Of<kv::v1::DeleteRequest>("\xff"),
+            MakeError(kv::v1::REASON_LEADER_LOST, kv::v1::OUTCOME_UNKNOWN, ""));
+  kv::v1::BatchRequest batch;
+  batch.mutable_header()->set_keyspace("k");
+  batch.add_operations()->mutable_put()->set_key("b");
+  batch.mutable_operations(0)->mutable_put()->set_value("secret");
+  batch.add_operations()->mutable_delete_()->set_key(std::string(129, 'c'));
+  kv::v1::BatchResponse results;
+  results.add_results();
+  PutStatus(MakeError(kv::v1::REASON_CONDITION_FALSE, kv::v1::OUTCOME_NOT_DONE, ""),
+            results.add_results());
+  (void)guard_->Leave(Open("anna", batch).get(), absl::OkStatus(), &results);
+  EXPECT_THAT(
+      lines_[AuditKind::kData],
+      ElementsAre(
+          R"({"time":"2023-11-14T23:13:20.000000Z","node":2,"user":"anna","from":"10.0.0.9:1",)"
+          R"("call":"Put","keyspace":"k","key":"a\"\n\u0001=1","outcome":"done"})",
+          HasSubstr(R"("key_b64":"/w==","outcome":"unknown","reason":"LEADER_LOST"})"),
+          AllOf(HasSubstr(R"("operations":[{"op":"put","key":"b"},{"op":"delete","key":"cc)"),
+                HasSubstr(R"("key_bytes":129}],"outcomes":["done","not-done"],"outcome":"mixed"})"),
+                Not(HasSubstr("secret")))));
+}
+
+TEST_F(GuardTest, AdministrationIsAlwaysLoggedAndPaddingDoesNotHideIt) {
+  kv::v1::DropKeyspaceRequest drop;
+  drop.set_name("k");
+  drop.GetReflection()->MutableUnknownFields(&drop)->AddLengthDelimited(99, std::string(9000, 'x'));
+  (void)Ask("admin", drop);
+  (void)Ask("admin", kv::v1::ListTasksRequest());
+  EXPECT_THAT(lines_[AuditKind::kAdmin], ElementsAre(HasSubstr(R"("request":{"name":"k"})")));
+}
+
+TEST_F(GuardTest, AFloodOfRefusalsIsCountedAndNotWritten) {
+  for (int i = 0; i < 1000; ++i) {
+    (void)Ask("\"x\n", Of<kv::v1::GetRequest>());
+  }
+  clock_.RunFor(std::chrono::seconds(1));
+  (void)Ask("\"x\n", Of<kv::v1::GetRequest>());
+  ASSERT_EQ(lines_[AuditKind::kRefused].size(), AuditTrail::kRefusalsPerSecond + 1);
+  EXPECT_THAT(lines_[AuditKind::kRefused].back(),
+              AllOf(HasSubstr(R"("claims":"\"x\n")"), HasSubstr(R"("left_out":900})")));
+}
+
+}  // namespace
+}  // namespace quorate

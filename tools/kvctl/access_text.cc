@@ -1,0 +1,86 @@
+#include "tools/kvctl/access_text.h"
+
+#include <charconv>
+#include <utility>
+
+#include "fmt/format.h"
+#include "fmt/ranges.h"
+#include "nlohmann/json.hpp"
+
+namespace quorate::kvctl {
+
+std::optional<uint64_t> ParseAmount(std::string_view text, bool is_size) {
+  constexpr std::pair<std::string_view, uint64_t> kUnits[] = {{"", 1},
+                                                              {"B", 1},
+                                                              {"KB", 1'000},
+                                                              {"MB", 1'000'000},
+                                                              {"GB", 1'000'000'000},
+                                                              {"TB", 1'000'000'000'000},
+                                                              {"KiB", uint64_t{1} << 10},
+                                                              {"MiB", uint64_t{1} << 20},
+                                                              {"GiB", uint64_t{1} << 30},
+                                                              {"TiB", uint64_t{1} << 40}};
+  uint64_t number = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  const std::string_view typed = text.substr(static_cast<size_t>(end - text.data()));
+  for (const auto& [unit, factor] : kUnits) {
+    if (error == std::errc() && typed == unit && (is_size || unit.empty()) &&
+        number <= UINT64_MAX / factor) {
+      return number * factor;
+    }
+  }
+  return std::nullopt;
+}
+
+std::string GrantsText(const client::UserInfo& user) {
+  std::string text;
+  for (const client::Grant& grant : user.grants) {
+    text += fmt::format("{}{} on {}", text.empty() ? "" : ", ",
+                        kRightNames.at(static_cast<size_t>(grant.right)), grant.keyspaces);
+  }
+  return text.empty() ? "-" : text;
+}
+
+nlohmann::ordered_json UserJson(const client::UserInfo& user) {
+  auto grants = nlohmann::ordered_json::array();
+  for (const client::Grant& grant : user.grants) {
+    grants.push_back({{"keyspaces", grant.keyspaces},
+                      {"right", kRightNames.at(static_cast<size_t>(grant.right))}});
+  }
+  return {{"user", user.name}, {"grants", std::move(grants)}, {"token_ids", user.token_ids}};
+}
+
+nlohmann::ordered_json RuleJson(const client::KeyspaceRule& rule) {
+  nlohmann::ordered_json json = {{"keyspaces", rule.keyspaces}};
+  for (const auto& [name, quota] : {std::pair("operations_per_second", rule.operations_per_second),
+                                    std::pair("bytes_per_second", rule.bytes_per_second),
+                                    std::pair("stored_bytes", rule.stored_bytes)}) {
+    if (quota) {
+      json[name] = *quota;
+    }
+  }
+  if (rule.audit) {
+    json["audit"] = kAuditNames.at(static_cast<size_t>(*rule.audit));
+  }
+  return json;
+}
+
+std::string BehindText(const client::NodesBehind& behind) {
+  std::string text;
+  if (!behind.unreached.empty()) {
+    text = fmt::format("node {} cannot be reached, and if it runs goes by what it knew",
+                       fmt::join(behind.unreached, ", "));
+  }
+  if (!behind.busy.empty()) {
+    text += fmt::format("{}node {} has not learnt of it, or is still at a write from before",
+                        text.empty() ? "" : "; ", fmt::join(behind.busy, ", "));
+  }
+  return text;
+}
+
+void AddBehind(const client::NodesBehind& behind, nlohmann::ordered_json* json) {
+  (*json)["unreached_nodes"] = behind.unreached;
+  (*json)["busy_nodes"] = behind.busy;
+}
+
+}  // namespace quorate::kvctl
