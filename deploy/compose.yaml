@@ -23,8 +23,8 @@ x-node: &node
     start_period: 30s
 
 x-environment: &environment
-  # There are no users in this version: whoever is on the network `default` below can read and write
-  # everything. kvd wants to be told that this is meant.
+  # Whoever is on the network `default` below can read and write everything; kvd wants to be told that
+  # this is meant. With TLS and names instead: add -f deploy/compose.secure.yaml.
   KVD_INSECURE: "true"
   KVD_JOIN: node-1:7402,node-2:7402,node-3:7402
   # For kvctl inside the containers.

@@ -26,6 +26,7 @@ _TAG = "localhost/quorate-test:latest"
 _PROMETHEUS_TAG = "localhost/quorate-test-prometheus:latest"
 _FILES = ("compose.yaml",)
 _FILES_WITH_MONITORING = ("compose.yaml", "compose.monitoring.yaml")
+_FILES_WITH_TLS = ("compose.yaml", "compose.secure.yaml")
 _BUILD = os.path.join("build", "release")
 _NODES = ("node-1", "node-2", "node-3")
 
@@ -136,6 +137,7 @@ class Cluster:
         self._variables["QUORATE_IMAGE"] = _TAG
         self._variables["PROMETHEUS_IMAGE"] = _PROMETHEUS_TAG
         self._variables["PROMETHEUS_PORT"] = str(self.prometheus_port)
+        self.secrets = self._variables["QUORATE_SECRETS"] = os.path.abspath(os.path.join(engines.STORE, "secrets"))
 
     def compose(self, *arguments, files=_FILES):
         return self.engine.compose(_PROJECT, files, self._variables, *arguments)
@@ -146,8 +148,8 @@ class Cluster:
             raise shell.Failure(f"compose made no {service}; it made {sorted(names.values())}")
         return names[service]
 
-    def up(self):
-        self.compose("up", "-d")
+    def up(self, files=_FILES):
+        self.compose("up", "-d", files=files)
         wait_for("init has ended well", _PATIENCE_SECONDS, lambda: self._has_ended("init"))
         for node in _NODES:
             self.wait_ready(node)
@@ -226,7 +228,28 @@ def _check_metrics(cluster):
     expect(True, "Prometheus has the alert rules")
 
 
+def _check_secure(cluster: Cluster) -> None:
+    cluster.compose("down", "-v", files=_FILES_WITH_MONITORING)
+    shutil.rmtree(cluster.secrets, ignore_errors=True)
+    os.makedirs(cluster.secrets)
+    certs = os.path.join(cluster.secrets, "certs")
+    for words in (["ca"], ["node", "--host", ",".join(_NODES)], ["user", "admin"]):
+        cluster.engine.run("run", "--rm", "--network", "none", "--user", "0", "-v", f"{cluster.secrets}:/secrets",
+                           "--entrypoint", "kvctl", _TAG, "cert", *words, "--dir", "/secrets/certs")
+    for who in ("node", "admin"):
+        shell.run(["install", "-D", "-o", "7400", "-m", "400", "-t", os.path.join(cluster.secrets, who),
+                   *(os.path.join(certs, name) for name in ("ca.crt", f"{who}.crt", f"{who}.key"))])
+    cluster.up(_FILES_WITH_TLS)
+    nameless = ["exec", cluster.container("node-2"), "kvctl", "--timeout", "30s", "keyspace", "list"]
+    wait_for("who has no name is refused", _PATIENCE_SECONDS,
+             lambda: cluster.engine.run(*nameless, check=False).returncode == 7)
+    cluster.kvctl("names", "require", at="admin")
+    expect(cluster.kvctl("whoami", at="admin").startswith("admin"), "with TLS only who has a name is served")
+
+
 def _remove(engine, cluster):
+    with contextlib.suppress(shell.Failure):
+        cluster.compose("down", "-v", files=_FILES_WITH_TLS)
     with contextlib.suppress(shell.Failure):
         cluster.compose("down", "-v", files=_FILES_WITH_MONITORING)
     with contextlib.suppress(shell.Failure):
@@ -248,6 +271,7 @@ def run(full):
         cluster.up()
         _check_failures(cluster)
         _check_metrics(cluster)
+        _check_secure(cluster)
     except shell.Failure:
         with contextlib.suppress(shell.Failure):
             cluster.logs()

@@ -29,7 +29,9 @@ class Cluster:
         self._children = {}
         self.numbers = range(1, folder.nodes + 1)
         self.endpoints = [address(folder.base_port, node) for node in self.numbers]
-        self.kvctl = Kvctl(os.path.join(binaries, "kvctl"), self.endpoints)
+        self.credentials = {"KVCTL_CACERT": folder.file("certs/ca.crt"), "KVCTL_CERT": folder.file("certs/admin.crt"),
+                            "KVCTL_KEY": folder.file("certs/admin.key")} if folder.secure else {}
+        self.kvctl = Kvctl(os.path.join(binaries, "kvctl"), self.endpoints, self.credentials)
 
     def refuse_taken_ports(self):
         """Names every port that a process of someone else holds, before anything is started."""
@@ -46,6 +48,10 @@ class Cluster:
         command = [self._kvd, "--data-dir", self._folder.file(f"node-{node}"),
                    "--listen", address(base, node), "--http", address(base, node, 1),
                    "--peer-listen", address(base, node, 2)]
+        if self._folder.secure:
+            certs = self._folder.file("certs")
+            command += ["--tls-ca", f"{certs}/ca.crt", "--tls-cert", f"{certs}/node.crt",
+                        "--tls-key", f"{certs}/node.key"]
         others = [address(base, other, 2) for other in self.numbers if other != node]
         return command + (["--join", ",".join(others)] if others else [])
 
@@ -59,8 +65,15 @@ class Cluster:
     def _log(self, node):
         return self._folder.file(f"node-{node}.log")
 
+    def _make_certificates(self) -> None:
+        for words in (["ca"], ["node"], ["user", "admin"]):
+            if not os.path.exists(self._folder.file(f"certs/{words[-1]}.crt")):
+                self.kvctl.json("cert", *words, "--dir", self._folder.file("certs"))
+
     def start_missing(self):
         """Starts the nodes that do not run; returns which."""
+        if self._folder.secure:
+            self._make_certificates()
         alive = self._folder.alive()
         missing = [node for node in self.numbers if node not in alive]
         self._started.update(missing)
@@ -97,6 +110,8 @@ class Cluster:
         if done is None:
             raise QuickstartError(f"kvctl init failed: {error}")
         self.wait_ready()
+        if self._folder.secure:
+            self.kvctl.json("names", "require")
 
     def wait_ready(self):
         self._wait(lambda: self._ready() == self._folder.nodes, "become ready")

@@ -10,12 +10,13 @@ from screen import QuickstartError
 class Kvctl:
     """kvctl of one cluster. Its calls block; the error of a failed one carries kvctl's own words."""
 
-    def __init__(self, binary, endpoints):
+    def __init__(self, binary, endpoints, credentials):
         self._binary = binary
         self._endpoints = ",".join(endpoints)
         # The caller's own KVCTL_… settings are for another cluster.
         self._environment = {name: value for name, value in os.environ.items()
                              if not name.startswith("KVCTL_")}
+        self._environment |= {"KVCTL_CACERT": "none", "KVCTL_TOKEN_FILE": "none", **credentials}
 
     def command(self, *arguments, timeout="60s", endpoints=None, output="json"):
         return [self._binary, "--endpoints", endpoints or self._endpoints, "--output", output,

@@ -23,6 +23,7 @@ def options(arguments):
     parser.add_argument("--action", choices=("run", "stop", "clean"), required=True)
     parser.add_argument("--base-port", type=int)
     parser.add_argument("--nodes", type=int)
+    parser.add_argument("--secure", action="store_true")
     parser.add_argument("--data-dir", required=True)
     return parser.parse_args(arguments)
 
@@ -129,9 +130,10 @@ def run(folder):
 def farewell(folder, cluster):
     where = "" if folder.path == default_data_dir() else f" --data-dir {folder.path}"
     binary = os.path.relpath(os.path.join(ROOT, "build", "release", "bin"))
+    credentials = "".join(f"\n   export {name}={path}" for name, path in cluster.credentials.items())
     screen.step("All equal. The cluster goes on running; try:")
     print(f"""
-   export PATH=$PWD/{binary}:$PATH KVCTL_ENDPOINTS={cluster.endpoints[0]}
+   export PATH=$PWD/{binary}:$PATH KVCTL_ENDPOINTS={cluster.endpoints[0]}{credentials}
    kvctl status
    kvctl get {KEYSPACE} bash
    kvctl scan {KEYSPACE} --prefix python3-num --limit 5 --keys-only
@@ -167,7 +169,7 @@ def main(arguments):
     choice.data_dir = os.path.abspath(choice.data_dir)
     try:
         if choice.action == "run":
-            run(state.open_folder(choice.data_dir, choice.base_port, choice.nodes))
+            run(state.open_folder(choice.data_dir, choice.base_port, choice.nodes, choice.secure))
         else:
             stop_or_clean(choice)
     except (QuickstartError, catalogue.CatalogueError) as error:

@@ -3,6 +3,7 @@
     DATA_DIR/quickstart.json   our mark; nothing is started in or deleted from a folder without it
     DATA_DIR/lock              held while quickstart works on the folder
     DATA_DIR/catalogue.ndjson  the records of the first import
+    DATA_DIR/certs/            with --secure: the authority, and the keys of the nodes and of admin
     DATA_DIR/node-1/           kvd's own folder, and node-1.log beside it
 """
 
@@ -25,6 +26,7 @@ class DataFolder:
         self.path = path
         self.base_port = content["base_port"]
         self.nodes = content["nodes"]
+        self.secure = content.get("secure", False)
         self.imported = content.get("imported")
         # Node number (from 1) → record of its process.
         self.running = {int(node): entry for node, entry in content.get("running", {}).items()}
@@ -35,7 +37,7 @@ class DataFolder:
 
     def save(self):
         content = {"mark": _MARK, "format": 1, "base_port": self.base_port, "nodes": self.nodes,
-                   "imported": self.imported, "running": self.running}
+                   "secure": self.secure, "imported": self.imported, "running": self.running}
         with open(self.file(_FILE + ".new"), "w", encoding="utf-8") as out:
             json.dump(content, out, indent=2)
             out.flush()
@@ -60,6 +62,8 @@ class DataFolder:
         for node in range(1, 10):
             shutil.rmtree(self.file(f"node-{node}"), ignore_errors=True)
             _remove(self.file(f"node-{node}.log"))
+        if self.secure:
+            shutil.rmtree(self.file("certs"), ignore_errors=True)
         for name in ("catalogue.ndjson", "writer.ndjson", "writer.log", "lock", _FILE):
             _remove(self.file(name))
         try:
@@ -100,7 +104,7 @@ def find_folder(path):
     return folder
 
 
-def open_folder(path, base_port, nodes):
+def open_folder(path, base_port, nodes, secure=False):
     """The folder to work in: a new one, or one whose cluster has the wanted shape.
 
     base_port and nodes are None where the user named none: an existing cluster then keeps its own.
@@ -114,8 +118,11 @@ def open_folder(path, base_port, nodes):
         content = {}
     if not os.path.isdir(os.path.join(path, "node-1")):
         # No node has run here yet, so nothing holds the user to an earlier choice.
-        content |= {"base_port": base_port or 7400, "nodes": nodes or 3}
+        content |= {"base_port": base_port or 7400, "nodes": nodes or 3, "secure": secure}
     folder = DataFolder(path, content)
+    if secure and not folder.secure:
+        raise QuickstartError(f"{path} holds a cluster made without --secure; use another --data-dir, "
+                              "or --clean it first")
     for name, wanted, present in (("--base-port", base_port, folder.base_port),
                                   ("--nodes", nodes, folder.nodes)):
         if wanted is not None and wanted != present:
