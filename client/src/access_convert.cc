@@ -30,8 +30,9 @@ absl::Status SetPattern(const std::string& pattern, std::string* wire) {
   *wire = pattern;
   return std::all_of(pattern.begin(), pattern.end(), [](char c) { return c > ' ' && c <= '~'; })
              ? absl::OkStatus()
-             : InvalidField("keyspaces",
-                            "is the name of a keyspace, or a beginning of names with one * behind");
+             : InvalidField(
+                   "keyspaces",
+                   "must be the name of a keyspace, or a beginning of names with one * behind");
 }
 
 absl::Status SetToken(const std::string& token, std::string_view user, kv::v1::UserToken* wire) {

@@ -214,6 +214,8 @@ class OneNodeTest(Secured):
         self.assert_refused("`kvctl grant shop write k`", self.kvctl("shop", "put", "k", "a", "2"))
         self.assert_refused("shop lacks write", self.kvctl("shop", "lock", "k", "job", "--", "true"))
         self.assert_code(NOT_AUTHORISED, self.kvctl("shop", "import", "k", "-", stdin=b'{"key":"a","value":"2"}\n'))
+        self.add_user("none")
+        self.assert_refused("none lacks read", self.kvctl("none", "partition", "list", "k", "--checksum"))
         self.assert_refused("shop lacks admin on '*'", self.kvctl("shop", "grant", "shop", "admin", "*"))
         self.assert_refused("`kvctl user create anna --no-token`", self.kvctl("anna", "get", "k", "a"))
         self.admin("user", "create", "anna", "--no-token")
@@ -235,6 +237,8 @@ class OneNodeTest(Secured):
         self.assertRegex(printed.output, r"\Aquorate\.shop\.[0-9a-f]{64}\n\Z")
         self.add_user("saved")
         self.assertEqual(stat.S_IMODE(os.stat(self.certs.path("saved.token")).st_mode), 0o600)
+        for path in ("saved.token", "admin.key", "no-folder/token"):
+            self.assert_code(USAGE, self.kvctl("admin", "token", "create", "shop", "--save", self.certs.path(path)))
         self.admin("names", "require")
         typed = self.cluster.kvctl("--cacert", self.certs.ca, "--token-file", token, "whoami")
         in_plaintext = self.cluster.kvctl("--token-file", self.certs.path("saved.token"), "whoami")
@@ -263,7 +267,8 @@ class OneNodeTest(Secured):
                 if form.startswith("json"):
                     self.assertIsInstance(json.loads(output), dict)
                 elif form == "csv":
-                    self.assertEqual([len(row) for row in csv.reader(io.StringIO(output, newline=""))], [3, 3])
+                    head, row = csv.reader(io.StringIO(output, newline=""))
+                    self.assertEqual(len(row), len(head))
         for name in ("=1+1", "a,b", "a\nb", "admin", "node"):
             self.assert_code(REFUSED, self.kvctl("admin", "user", "create", name))
 

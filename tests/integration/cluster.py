@@ -303,12 +303,16 @@ class ClusterTest(unittest.TestCase):
 
     def new_cluster(self, nodes=3):
         cluster = Cluster(nodes)
-        self.addCleanup(self._end, cluster)
+        self.addCleanup(self._end, cluster, self._troubles())
         return cluster
 
-    def _end(self, cluster):
-        outcome = getattr(self, "_outcome", None)
-        if outcome is not None and not outcome.success:
+    def _troubles(self):
+        """unittest tells a clean-up nothing of its test, but has counted it by then."""
+        result = getattr(getattr(self, "_outcome", None), "result", None)
+        return len(getattr(result, "failures", ())) + len(getattr(result, "errors", ()))
+
+    def _end(self, cluster, troubles_before):
+        if self._troubles() > troubles_before:
             cluster.show_logs()
         cluster.close()
 

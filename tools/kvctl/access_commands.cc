@@ -3,6 +3,7 @@
 #include <cerrno>
 #include <chrono>
 #include <cstdio>
+#include <filesystem>
 #include <string>
 #include <system_error>
 #include <thread>
@@ -10,6 +11,7 @@
 
 #include "fmt/format.h"
 #include "nlohmann/json.hpp"
+#include "server/runtime/tls/token.h"
 #include "tools/kvctl/access_text.h"
 #include "tools/kvctl/commands.h"
 #include "tools/kvctl/config_file.h"
@@ -22,6 +24,22 @@ constexpr std::chrono::milliseconds kTokenTakenUpWithin(1100);
 template <class Enum, size_t kCount>
 Enum EnumNamed(const std::array<const char*, kCount>& names, const std::string& name) {
   return static_cast<Enum>(std::find(names.begin(), names.end(), name) - names.begin());
+}
+
+// A token that is overwritten by mistake cannot be shown again.
+absl::Status CheckTokenMayGoTo(const std::string& path, const std::string& user) {
+  std::error_code error;
+  if (!std::filesystem::is_directory(std::filesystem::absolute(path, error).parent_path(), error)) {
+    return absl::InvalidArgumentError(fmt::format("--save: the folder of {} does not exist", path));
+  }
+  const bool is_free =
+      !std::filesystem::exists(path, error) ||
+      (std::filesystem::is_regular_file(path, error) && std::filesystem::is_empty(path, error));
+  return is_free || UserOfToken(ReadTokenFile(path).value_or("")) == user
+             ? absl::OkStatus()
+             : absl::InvalidArgumentError(fmt::format(
+                   "--save: {} holds something else than a token of {}, and is left alone", path,
+                   user));
 }
 
 // One run of one such command.
@@ -40,13 +58,16 @@ class AccessChanger {
       (void)TellBehind();
       return context_.FailAs(command_, kExitNotFound, "not-found", absent);
     }
-    Table table({"changed", "user", "grants"});
-    table.Add({!result_.changed ? "no"
-               : flags_.dry_run ? "would be"
-                                : "yes",
-               flags_.user.empty() ? "-" : flags_.user,
-               result_.user ? GrantsText(*result_.user) : "-"});
+    const char* const changed = !result_.changed ? "no" : flags_.dry_run ? "would be" : "yes";
+    Table table({"changed"});
+    table.Add({changed});
+    if (result_.user) {
+      table = table.WithFirst("grants", GrantsText(*result_.user)).WithFirst("user", flags_.user);
+    }
     context_.Print(table, Json());
+    if (Lifts()) {
+      context_.Remark("the rules of other patterns that match still hold: see `kvctl quota list`");
+    }
     return TellBehind();
   }
 
@@ -55,8 +76,9 @@ class AccessChanger {
     const bool saves = !flags_.save.empty() && !flags_.dry_run;
     const std::string id = client::IdOfToken(token);
     const std::string fresh = fmt::format("{}.{}", flags_.save, id);
-    if (const auto status = saves ? WriteWhole(token + "\n", fresh) : absl::OkStatus();
-        !status.ok()) {
+    absl::Status status = saves ? CheckTokenMayGoTo(flags_.save, flags_.user) : absl::OkStatus();
+    status = saves && status.ok() ? WriteWhole(token + "\n", fresh) : status;
+    if (!status.ok()) {
       return context_.FailUsage(command_, std::string(status.message()));
     }
     if (const int code = Send(change); code != kExitDone) {
@@ -89,6 +111,11 @@ class AccessChanger {
   }
 
  private:
+  [[nodiscard]] bool Lifts() const {
+    return flags_.operations == 0U || flags_.bytes == 0U || flags_.stored == 0U ||
+           flags_.audit == "none";
+  }
+
   int Send(const client::AccessChange& change) {
     client::Client* client = context_.Connect(command_);
     if (client == nullptr) {

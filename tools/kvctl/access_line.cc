@@ -100,16 +100,17 @@ void AddRuleCommands(CLI::App& app, CommandLine& line) {
   AccessFlags& flags = line.access;
   CLI::App* quota = Noun(app, "quota", "How much keyspaces may take");
   Command(*quota, line, "list", "Rules, and what holds for each keyspace", RunQuotaList);
-  CLI::App* set =
-      AccessCommand(*quota, line, "set", "Limits each keyspace that matches; 0 lifts", RunQuotaSet);
+  CLI::App* set = AccessCommand(
+      *quota, line, "set", "Limits each keyspace that matches; 0 takes this pattern's limit away",
+      RunQuotaSet);
   AddPattern(set, flags);
   const auto add = [&](const char* name, std::optional<uint64_t>& value, const char* help,
                        bool is_size) {
     const auto take = [name, is_size, &value](const std::string& text) {
       value = ParseAmount(text, is_size);
       if (!value) {
-        throw CLI::ValidationError(name,
-                                   is_size ? "is a size such as 500KB or 20GiB" : "is a number");
+        throw CLI::ValidationError(
+            name, is_size ? "must be a size such as 500KB or 20GiB" : "must be a whole number");
       }
     };
     NotFromEnvironment(

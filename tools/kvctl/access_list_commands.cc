@@ -78,7 +78,8 @@ int RunUserList(Context& context) {
     AddBehind(access.behind, &json);
     context.Print(table, json, "users");
     if (!access.names_required) {
-      context.Remark("the cluster does not require names: `kvctl names require` has it do so");
+      context.Remark(
+          "until `kvctl names require`, nodes on loopback or with --insecure serve anybody");
     }
   });
 }

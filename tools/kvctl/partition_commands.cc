@@ -153,6 +153,11 @@ int RunPartitionList(Context& context, const PartitionFlags& flags) {
   }
   const ReplicaAnswers answers =
       AskReplicas(context, client, state.state.nodes, flags.keyspace, flags.checksum);
+  for (const auto& [node, answer] : answers) {
+    if (answer.reason == client::Reason::kNotAuthorised) {  // it would look like an outage
+      return context.Fail("partition list", answer);
+    }
+  }
   Json partitions = Json::array();
   Table table({"partition", "group", "leader", "term",
                flags.checksum ? "replicas (node:applied/checksum)" : "replicas (node:applied)"});

@@ -57,16 +57,15 @@ absl::Status CheckPattern(std::string pattern) {
   }
   return CheckKeyspaceName("keyspaces", pattern).ok()
              ? absl::OkStatus()
-             : InvalidField("keyspaces",
-                            "is the name of a keyspace, or a beginning of names with one * behind");
+             : InvalidField(
+                   "keyspaces",
+                   "must be the name of a keyspace, or a beginning of names with one * behind");
 }
 
 absl::Status CheckUserName(std::string_view name) {
   if (name == kAdminName || name == kNodeName) {
-    return InvalidField("user",
-                        fmt::format("{} is the name of a certificate, and no user's: choose "
-                                    "another",
-                                    name));
+    return InvalidField(
+        "user", fmt::format("{} is the name of a certificate, and cannot be a user's", name));
   }
   return IsUserName(name) ? absl::OkStatus() : InvalidField("user", kUserNameRule);
 }
@@ -198,10 +197,11 @@ absl::Status CheckAllRequireTls(const internal::v1::ClusterState& state) {
   }
   return without.empty()
              ? absl::OkStatus()
-             : InvalidField("require_names",
-                            fmt::format("not before all nodes run with --tls require: node {} does "
-                                        "not",
-                                        fmt::join(without, ", ")));
+             : InvalidField(
+                   "require_names",
+                   fmt::format("not before all nodes run with --tls require, and node {} does not; "
+                               "one that is gone for good is given up with `kvctl node remove`",
+                               fmt::join(without, ", ")));
 }
 
 }  // namespace

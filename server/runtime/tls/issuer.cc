@@ -11,20 +11,19 @@
 #include "server/runtime/random.h"
 #include "server/runtime/tls/openssl.h"
 #include "server/runtime/tls/tls_settings.h"
+#include "server/runtime/tls/user_names.h"
 
 namespace quorate {
 namespace {
 
 constexpr int kSerialBits = 127;
-constexpr size_t kUserNameBytesMax = 64;
 constexpr size_t kHostBytesMax = 253;
 
-bool IsMadeOf(std::string_view text, std::string_view others, size_t bytes_max) {
-  const auto allowed = [others](char c) {
-    return std::isalnum(static_cast<unsigned char>(c)) != 0 ||
-           others.find(c) != std::string_view::npos;
+bool IsHostName(std::string_view text) {
+  const auto allowed = [](unsigned char c) {
+    return std::isalnum(c) != 0 || c == '-' || c == '_' || c == '.';
   };
-  return !text.empty() && text.size() <= bytes_max &&
+  return !text.empty() && text.size() <= kHostBytesMax &&
          std::isalnum(static_cast<unsigned char>(text.front())) != 0 &&
          std::all_of(text.begin(), text.end(), allowed);
 }
@@ -36,7 +35,7 @@ absl::StatusOr<std::string> AlternativeName(const std::string& host) {
       inet_pton(AF_INET6, host.c_str(), &address) == 1) {
     return "IP:" + host;
   }
-  if (IsMadeOf(host.starts_with("*.") ? host.substr(2) : host, "-_.", kHostBytesMax)) {
+  if (IsHostName(host.starts_with("*.") ? host.substr(2) : host)) {
     return "DNS:" + host;
   }
   return absl::InvalidArgumentError(fmt::format(
@@ -126,9 +125,8 @@ absl::StatusOr<Issued> Issuer::ForNode(const std::vector<std::string>& hosts,
 }
 
 absl::StatusOr<Issued> Issuer::ForUser(const std::string& name, Validity validity) const {
-  if (!IsMadeOf(name, "-_.@", kUserNameBytesMax)) {
-    return absl::InvalidArgumentError(
-        "a user's name is 1 to 64 of a-z A-Z 0-9 - _ . @, and begins with a letter or a digit");
+  if (!IsUserName(name)) {
+    return absl::InvalidArgumentError(kUserNameRule);
   }
   // As host names are compared, for a common name may be taken for one.
   if (strcasecmp(name.substr(0, name.find_last_not_of('.') + 1).c_str(), kNodeName) == 0) {

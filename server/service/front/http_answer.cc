@@ -75,6 +75,8 @@ int StatusOfNotDone(absl::StatusCode code, const kv::v1::ErrorDetail& detail) {
       return 409;
     case kv::v1::REASON_CHANGES_GONE:
       return 410;
+    case kv::v1::REASON_QUOTA_EXCEEDED:  // waiting does not empty a keyspace
+      return detail.retry_delay_ms() == 0 ? 507 : 429;
     default:
       break;
   }
@@ -185,10 +187,6 @@ HttpAnswer HttpErrorAnswer(const absl::Status& error, bool writes) {
   answer.body = ErrorJson(error, detail, outcome) + "\n";
   if (answer.status == 401) {
     answer.headers["WWW-Authenticate"] = "Bearer";
-  }
-  // Waiting does not empty a keyspace.
-  if (detail.reason() == kv::v1::REASON_QUOTA_EXCEEDED && detail.retry_delay_ms() == 0) {
-    answer.status = 507;
   }
   if (answer.status == 429 || answer.status == 503) {
     const uint64_t seconds = (uint64_t{detail.retry_delay_ms()} + 999) / 1000;

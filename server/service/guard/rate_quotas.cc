@@ -54,10 +54,12 @@ absl::Status RateQuotas::Take(const std::string& keyspace, const kv::v1::Keyspac
   const Debt& larger = by_bytes ? debts.bytes : debts.operations;
   if (larger.per_second != 0 && larger.paid_at - now >= kAheadOfQuotaMax) {
     const char* const what = by_bytes ? "bytes" : "operations";
-    return QuotaExceeded(fmt::format("{}_per_second", what),
-                         larger.paid_at - now - kAheadOfQuotaMax + Duration(1),
-                         fmt::format("{} is over its quota of {} {} a second at this node",
-                                     keyspace, larger.per_second, what));
+    const Duration delay = larger.paid_at - now - kAheadOfQuotaMax + Duration(1);
+    return QuotaExceeded(
+        fmt::format("{}_per_second", what), delay,
+        fmt::format("{} is over its quota of {} {} a second at this node for {} ms more", keyspace,
+                    larger.per_second, what,
+                    std::chrono::ceil<std::chrono::milliseconds>(delay).count()));
   }
   debts.operations.Add(use.operations, now);
   debts.bytes.Add(use.bytes, now);
