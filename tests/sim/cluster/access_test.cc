@@ -70,12 +70,12 @@ class NamesTest : public testing::Test, protected WholeNodes {
   static CallContext OfAnna() {
     return {.deadline = {}, .trace_id = "", .caller = fakes::WithCertificate("anna")};
   }
-  Awaited<kv::v1::PutResponse> BeginPut(uint32_t machine, const std::string& value = "1") {
+  Awaited<kv::v1::PutResponse> BeginPut(uint32_t machine, const std::string& keyspace = "k") {
     kv::v1::PutRequest request;
-    request.mutable_header()->set_keyspace("k");
+    request.mutable_header()->set_keyspace(keyspace);
     request.mutable_header()->set_timeout_ms(8000);
     request.set_key("a");
-    request.set_value(value);
+    request.set_value("1");
     auto put = std::make_shared<std::optional<absl::StatusOr<kv::v1::PutResponse>>>();
     cluster_.node(machine)->key_value_service()->Put(
         OfAnna(), request, [put](auto answer) { *put = std::move(answer); });
@@ -106,10 +106,18 @@ TEST_F(NamesTest, WhenAChangeReturnsItHoldsAtEveryNode) {
 }
 
 TEST_F(NamesTest, ARevocationWaitsForAWriteThatIsUnderWay) {
-  const uint32_t leader = MachineThat([this](uint32_t each) { return Leads(each, Partition()); });
-  network_.SetDefaultRule({.bytes_per_second = 700'000});
-  const auto put = BeginPut(leader, std::string(900'000, 'v'));
-  const auto revoked = Change(Grant(client::Right::kNone));
+  client::Policy policy;
+  policy.replicas = policy.partitions = 1;
+  const auto created = Await<client::CreateKeyspaceResult>(
+      [&](auto done) { client_.core().CreateKeyspace("one", policy, {}, done); });
+  Change(client::SetGrant{"anna", {.keyspaces = "one", .right = client::Right::kWrite}});
+  const NodeId holder(created.keyspace.partitions.at(0).replicas.at(0).node_id);
+  const uint32_t down =
+      MachineThat([&](uint32_t each) { return cluster_.node(each)->identity().node_id == holder; });
+  cluster_.Crash(down, CrashKind::kProcess);
+  scheduler_.RunFor(std::chrono::seconds(10));
+  const auto put = BeginPut(down % 4 + 1, "one");  // looks for a leader, for seconds
+  const auto revoked = Change(client::SetGrant{"anna", {.keyspaces = "one"}});
   EXPECT_TRUE(revoked.behind.busy.empty());
   EXPECT_TRUE(put->has_value());
 }
