@@ -1,9 +1,9 @@
-// Between quorate/access.h and kv/v1/access.proto. Pure.
+// Between quorate/access.h and kv/v1/admin.proto. Pure.
 #ifndef CLIENT_SRC_ACCESS_CONVERT_H_
 #define CLIENT_SRC_ACCESS_CONVERT_H_
 
 #include "absl/status/statusor.h"
-#include "kv/v1/access.pb.h"
+#include "kv/v1/admin.pb.h"
 #include "quorate/access.h"
 
 namespace quorate::client {

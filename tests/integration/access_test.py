@@ -53,7 +53,7 @@ def request_for(call):
     """One about the keyspace k that harms nothing."""
     service, name = call.split(".")
     request = getattr(messages("key_value" if service == "KeyValue" else
-                               "access" if name.endswith("Access") else "admin"), name + "Request")()
+                               "admin"), name + "Request")()
     inner = request.operations.add().put if name == "Pipeline" else request
     fields = inner.DESCRIPTOR.fields_by_name
     if "header" in fields:

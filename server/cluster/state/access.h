@@ -8,7 +8,7 @@
 
 #include "absl/status/statusor.h"
 #include "internal/v1/cluster_state.pb.h"
-#include "kv/v1/access.pb.h"
+#include "kv/v1/admin.pb.h"
 
 namespace quorate {
 

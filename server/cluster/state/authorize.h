@@ -7,7 +7,7 @@
 
 #include "absl/status/statusor.h"
 #include "internal/v1/caller.pb.h"
-#include "kv/v1/access.pb.h"
+#include "kv/v1/admin.pb.h"
 
 namespace quorate {
 

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "internal/v1/caller.pb.h"
-#include "kv/v1/access.pb.h"
+#include "kv/v1/admin.pb.h"
 
 namespace quorate::fakes {
 

@@ -1,4 +1,4 @@
-// What users are called, and the form of their tokens (proto/kv/v1/access.proto).
+// What users are called, and the form of their tokens (proto/kv/v1/admin.proto).
 #ifndef SERVER_RUNTIME_TLS_USER_NAMES_H_
 #define SERVER_RUNTIME_TLS_USER_NAMES_H_
 

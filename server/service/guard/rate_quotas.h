@@ -8,7 +8,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/status/status.h"
-#include "kv/v1/access.pb.h"
+#include "kv/v1/admin.pb.h"
 #include "server/runtime/mutex.h"
 #include "server/runtime/runtime.h"
 
