@@ -9,8 +9,8 @@
 x-node: &node
   image: ${QUORATE_IMAGE:-localhost/quorate:latest}
   restart: unless-stopped
-  # kvd drains for up to 5 seconds and breaks itself off after 20.
-  stop_grace_period: 30s
+  # kvd breaks a stop off by itself after 60 s.
+  stop_grace_period: 70s
   mem_limit: ${QUORATE_MEMORY:-1g}
   # It writes its volume and nothing else, and needs no privilege.
   read_only: true

@@ -20,7 +20,7 @@ add_subdirectory(service/guard)
 add_subdirectory(service/admin)
 add_subdirectory(service/front)
 
-quorate_library(quorate_node SOURCES node.cc node_metrics.cc
+quorate_library(quorate_node SOURCES node.cc node_metrics.cc node_stores.cc
   DEPENDS quorate_admin quorate_passing quorate_upkeep quorate_replication quorate_storage quorate_runtime
           RocksDB::rocksdb-shared fmt::fmt)
 quorate_test(node_metrics_test ONE_THREAD SOURCES node_metrics_test.cc

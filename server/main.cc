@@ -1,5 +1,5 @@
 // kvd: one node as a process. Composes the parts, tells apart start-up refusals, and stops cleanly
-// on SIGTERM or SIGINT.
+// on SIGTERM or SIGINT. SIGHUP opens the log file anew.
 #include <fmt/format.h>
 #include <pthread.h>
 #include <sys/resource.h>
@@ -64,6 +64,7 @@ sigset_t BlockSignals() {
   sigemptyset(&signals);
   sigaddset(&signals, SIGTERM);
   sigaddset(&signals, SIGINT);
+  sigaddset(&signals, SIGHUP);
   pthread_sigmask(SIG_BLOCK, &signals, nullptr);
   std::signal(SIGPIPE, SIG_IGN);
   return signals;
@@ -160,6 +161,14 @@ NodeOptions ToNodeOptions(const KvdOptions& options, Admission* admission, Audit
   node.closed = options.closed;
   node.audit = audit;
   node.version = QUORATE_VERSION;
+  KvdOptions settled = options;
+  settled.memory_limit_bytes = MemoryLimit(options);
+  for (const KvdSetting& setting : SettingsOf(settled)) {
+    kv::v1::NodeSetting& told = node.settings.emplace_back();
+    told.set_name(setting.name);
+    told.set_value(setting.value);
+    told.set_source(setting.source);
+  }
   return node;
 }
 
@@ -176,12 +185,14 @@ class Process {
         audit_(
             {.folder = options.audit_dir.empty() ? options.data_dir + "/audit" : options.audit_dir},
             &audit_writer_, runtime_.runtime().metrics.get()),
+        reclaimer_("reclaimer", runtime_.runtime().clock),
         grpc_(options.grpc_threads, "grpc") {}
   // After a start that failed, too: the loops end before what lives on them.
   ~Process() {
     if (peers_) {
       peers_->SetReceiver(nullptr);
     }
+    reclaimer_.Stop();
     runtime_.Stop();
     audit_writer_.Stop();
   }
@@ -208,6 +219,7 @@ class Process {
   const std::vector<std::shared_ptr<void>> process_metrics_;
   EventLoop audit_writer_;
   AuditFiles audit_;
+  EventLoop reclaimer_;
   std::unique_ptr<NodeTls> tls_;
   GrpcCompletionLoop grpc_;  // for clients and peers
   std::unique_ptr<GrpcPeerTransport> peers_;
@@ -253,7 +265,9 @@ absl::Status Process::Start() {
     return status;
   }
 
-  node_ = std::make_unique<Node>(runtime_.runtime(), ToNodeOptions(options_, &admission_, &audit_));
+  NodeOptions node = ToNodeOptions(options_, &admission_, &audit_);
+  node.reclaimer = &reclaimer_;
+  node_ = std::make_unique<Node>(runtime_.runtime(), std::move(node));
   if (absl::Status status = node_->Start(); !status.ok()) {
     return status;
   }
@@ -346,6 +360,11 @@ absl::Status Process::RunUntil(const sigset_t& signals) {
     const Duration pause = readiness_told_ == "" ? kReadyInterval : kStartingInterval;
     const timespec interval = {0, std::chrono::nanoseconds(pause).count()};
     signal = sigtimedwait(&signals, nullptr, &interval);
+    if (signal == SIGHUP) {
+      const absl::Status reopened = ReopenLog();
+      LogInfo("kvd/log_reopened", {{"result", reopened.ToString()}});
+      signal = -1;
+    }
   }
   LogInfo("kvd/stopping", {{"signal", signal}});
   return absl::OkStatus();

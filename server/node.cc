@@ -1,133 +1,13 @@
 #include "server/node.h"
 
-#include <atomic>
 #include <utility>
 
-#include "fmt/format.h"
-#include "proto/error_detail.h"
-#include "rocksdb/env.h"
-#include "server/cluster/address_book.h"
-#include "server/cluster/identity.h"
-#include "server/cluster/liveness.h"
-#include "server/cluster/membership.h"
-#include "server/cluster/meta_link.h"
 #include "server/cluster/state/cluster_state.h"
-#include "server/cluster/state/cluster_view.h"
-#include "server/cluster/state/meta_group.h"
-#include "server/cluster/state/state_keeper.h"
-#include "server/cluster/state/stored_state.h"
-#include "server/cluster/stored_fit.h"
-#include "server/exchange/page_exchange.h"
-#include "server/exchange/read_index_exchange.h"
-#include "server/exchange/replica_reader.h"
-#include "server/node_metrics.h"
-#include "server/quorum/owner_exchange.h"
-#include "server/quorum/placed_owners.h"
-#include "server/runtime/call_time.h"
+#include "server/node_parts.h"
 #include "server/runtime/log.h"
 #include "server/runtime/run_and_wait.h"
-#include "server/service/admin/admin_service.h"
-#include "server/service/admin/task_keeper.h"
-#include "server/service/admission.h"
-#include "server/service/guard/guarded_services.h"
-#include "server/service/key_value_service.h"
-#include "server/service/passing/any_node_service.h"
-#include "server/service/passing/request_exchange.h"
-#include "server/service/service_context.h"
-#include "server/service/watch_service.h"
-#include "server/storage/data_store.h"
-#include "server/storage/log_store.h"
-#include "server/storage/log_writer.h"
-#include "server/storage/node_records.h"
-#include "server/upkeep/data_check_keeper.h"
-#include "server/upkeep/owner_stream.h"
-#include "server/upkeep/policy_keeper.h"
-#include "server/watch/watches.h"
 
 namespace quorate {
-namespace {
-
-constexpr size_t kLogCacheBytes = size_t{64} << 20;
-
-kv::v1::Node AnnouncedBy(const NodeOptions& options) {
-  kv::v1::Node node;
-  node.set_address(options.client_address);
-  node.set_peer_address(options.peer_address);
-  node.set_http_address(options.http_address);
-  node.set_zone(options.zone);
-  node.set_weight(options.weight);
-  node.set_feature_level(options.replication.feature_level);
-  node.set_requires_tls(options.requires_tls);
-  return node;
-}
-
-}  // namespace
-
-// In the order of need: what stands below is destroyed before what it uses.
-struct Node::Parts {
-  OpenWrites open_writes;  // whatever holds a call holds a place in it
-  std::unique_ptr<LogStore> log;
-  std::unique_ptr<DataStore> data;
-  std::unique_ptr<LogWriter> writer;
-  std::unique_ptr<NodeRecords> records;
-  NodeIdentity identity;  // as of this start
-  ReplicaHost::Options replication;
-  internal::v1::ClusterState cached;
-  StoredState stored;                        // where that was read from
-  std::unique_ptr<Admission> own_admission;  // where the options name none
-
-  // What serves calls goes by it, and by `calls`, which has it in the place of the clock and of the
-  // control loop's timers: a stop ends them all.
-  std::unique_ptr<CallTime> call_time;
-  Runtime calls;
-  std::unique_ptr<AddressBook> addresses;
-  std::unique_ptr<PeerMessenger> messenger;
-  PublishedView view;
-  std::unique_ptr<Guard> guard;
-  std::unique_ptr<StateKeeper> state_keeper;
-  std::unique_ptr<Liveness> liveness;
-  ServiceContext context;
-  std::unique_ptr<MetaGroup> meta;
-  std::unique_ptr<ConflictLedger> conflicts;
-  std::unique_ptr<ChangeFeed> feed;
-  std::unique_ptr<ReplicaHost> host;
-  std::unique_ptr<MetaLink> meta_link;
-  std::unique_ptr<Readiness> readiness;
-  std::unique_ptr<Membership> membership;
-  std::unique_ptr<ReadIndexExchange> read_indexes;
-  std::unique_ptr<ReplicaReader> replica_reader;
-  std::unique_ptr<PageExchange> pages;
-  std::unique_ptr<HintStore> hint_store;
-  std::unique_ptr<OwnerExchange> owners;
-  std::unique_ptr<PlacedOwners> placed_owners;
-  std::unique_ptr<OwnerStream> owner_stream;
-  AnswerTimes read_times;
-  QuorumContext quorum;
-  std::unique_ptr<Coordinator> coordinator;
-  std::unique_ptr<RepairKeeper> repair;
-  std::unique_ptr<HintKeeper> hints;
-  std::unique_ptr<PolicyKeeper> policies;
-  std::unique_ptr<PurgeKeeper> purges;
-  std::unique_ptr<DataCheckKeeper> data_checks;
-  std::unique_ptr<TaskKeeper> tasks;
-  // What the node serves itself: for clients' threads, and for its own.
-  std::unique_ptr<NodeKeyValueService> served_here;
-  ServiceContext context_of_loops;
-  std::unique_ptr<NodeKeyValueService> served_on_loops;
-  std::unique_ptr<KeyValueService> for_nodes;
-  std::unique_ptr<RequestExchange> requests;
-  std::unique_ptr<AnyNodeService> key_value;
-  std::unique_ptr<Watches> watches;
-  std::unique_ptr<NodeWatchService> watch;
-  std::unique_ptr<NodeAdminService> admin;
-  // What the ports get.
-  std::unique_ptr<KeyValueService> guarded_key_value;
-  std::unique_ptr<WatchService> guarded_watch;
-  std::unique_ptr<AdminService> guarded_admin;
-  std::unique_ptr<NodeMetrics> metrics;
-  std::atomic<bool> started = false;  // readiness is asked from any thread, at any time
-  bool stopped = false;
-};
 
 Node::Node(const Runtime& runtime, NodeOptions options)
     : runtime_(runtime), options_(std::move(options)), parts_(std::make_unique<Parts>()) {}
@@ -179,78 +59,16 @@ absl::Status Node::Start() {
     parts.data_checks->Start();
     parts.tasks->Start();
   });
+  if (options_.reclaimer != nullptr) {
+    parts.reclaimer =
+        std::make_unique<SpaceReclaimer>(SpaceReclaimer::Parts{.clock = runtime_.clock,
+                                                               .loop = options_.reclaimer,
+                                                               .data = parts.data.get(),
+                                                               .log = parts.log.get(),
+                                                               .env = runtime_.env,
+                                                               .folder = options_.data_dir});
+  }
   parts.started = true;
-  return absl::OkStatus();
-}
-
-absl::Status Node::OpenStores() {
-  rocksdb::Env* env = runtime_.env != nullptr ? runtime_.env : rocksdb::Env::Default();
-  if (const rocksdb::Status made = env->CreateDirIfMissing(options_.data_dir); !made.ok()) {
-    return absl::UnavailableError(
-        fmt::format("the data folder {} cannot be made: {}; check --data-dir "
-                    "and its parent's permissions",
-                    options_.data_dir, made.ToString()));
-  }
-  StoreOptions store{.path = options_.data_dir + "/log",
-                     .env = runtime_.env,
-                     .cache_bytes = kLogCacheBytes,
-                     .write_buffer_bytes = options_.write_buffer_bytes,
-                     .adjust = options_.adjust_storage};
-  auto log = LogStore::Open(store);
-  if (!log.ok()) {
-    return log.status();
-  }
-  parts_->log = *std::move(log);
-  store.path = options_.data_dir + "/data";
-  store.cache_bytes = options_.cache_bytes;
-  auto data = DataStore::Open(store);
-  if (!data.ok()) {
-    return data.status();
-  }
-  parts_->data = *std::move(data);
-  return absl::OkStatus();
-}
-
-absl::Status Node::LoadRecords() {
-  Parts& parts = *parts_;
-  parts.records = std::make_unique<NodeRecords>(parts.log.get());
-  auto cached = parts.records->LoadClusterCache();
-  if (!cached.ok()) {
-    return cached.status();
-  }
-  const auto stored = StoredState::Read(*cached, &parts.cached);
-  if (!stored.ok()) {
-    return absl::DataLossError(
-        fmt::format("the cluster state stored in {} cannot be read ({}): wipe the folder and let "
-                    "the node join anew",
-                    options_.data_dir, std::string(stored.status().message())));
-  }
-  parts.stored = *stored;
-  if (auto fits = CheckFitsStored(parts.cached, AnnouncedBy(options_), options_.data_dir);
-      !fits.ok()) {
-    return fits;
-  }
-  if (const auto rolled_back = parts.records->LoadRolledBack(); !rolled_back.ok()) {
-    return rolled_back.status();
-  }
-  const auto power_losses = CountPowerLosses(parts.log.get(), runtime_.boot_id);
-  if (!power_losses.ok()) {
-    return power_losses.status();
-  }
-  parts.replication = options_.replication;
-  parts.replication.power_losses = *power_losses;
-  parts.replication.known_before = ReplicaId(parts.cached.next_incarnation());
-  auto identity = BeginBoot(parts.records.get(), runtime_.seed);
-  if (!identity.ok()) {
-    return identity.status();
-  }
-  parts.identity = *std::move(identity);
-  if (parts.cached.epoch() != 0 && parts.cached.cluster_id() != parts.identity.cluster_id) {
-    return absl::FailedPreconditionError(fmt::format(
-        "{} belongs to cluster {} but holds the state of cluster {}: two folders were mixed; "
-        "restore the right one, or wipe it and let the node join anew",
-        options_.data_dir, HexId(parts.identity.cluster_id), HexId(parts.cached.cluster_id())));
-  }
   return absl::OkStatus();
 }
 
@@ -382,6 +200,9 @@ void Node::ComposeServices() {
                               .tasks = parts.tasks.get(),
                               .guard = parts.guard.get(),
                               .open_writes = &parts.open_writes,
+                              .data = parts.data.get(),
+                              .background = runtime_.background,
+                              .settings = options_.settings,
                               .version = options_.version,
                               .started = runtime_.clock->Now(),
                               .metrics = runtime_.metrics.get()});
@@ -401,7 +222,8 @@ void Node::ComposeMetrics() {
                                    .view = &parts.view,
                                    .data_dir = options_.data_dir,
                                    .version = options_.version,
-                                   .power_losses = parts.replication.power_losses});
+                                   .power_losses = parts.replication.power_losses,
+                                   .log_bytes_max = parts.replication.log_bytes_max});
 }
 
 void Node::ComposeContext() {
@@ -544,6 +366,9 @@ void Node::Stop() {
     return;
   }
   parts.stopped = true;
+  if (parts.reclaimer) {
+    parts.reclaimer->Stop();
+  }
   parts.view.Stop();
   parts.messenger->Stop();
   parts.watches->Stop();

@@ -36,6 +36,7 @@ class Admission;
 class AuditLog;
 class ClusterView;
 class LogWriter;
+struct NodeParts;
 
 struct NodeOptions {
   // The node's folder; made when missing. One node at a time uses it.
@@ -84,8 +85,12 @@ struct NodeOptions {
   bool closed = false;
   // Outlives the node. Null: none is kept.
   AuditLog* audit = nullptr;
-  // The program's version, as told by GetNodeStatus.
+  // A loop for the SpaceReclaimer alone, to be stopped as the runtime's are. Null: disk comes back
+  // only as more is written.
+  Executor* reclaimer = nullptr;
+  // The program's version and options, as told by GetNodeStatus.
   std::string version;
+  std::vector<kv::v1::NodeSetting> settings{};
 };
 
 // Life: construct, Start, serve, Stop, stop the runtime's loops, destroy. A node whose loops are
@@ -132,7 +137,7 @@ class Node {
   [[nodiscard]] size_t call_timers() const;
 
  private:
-  struct Parts;
+  using Parts = NodeParts;
 
   absl::Status OpenStores();
   absl::Status LoadRecords();

@@ -7,6 +7,7 @@
 #include "fmt/format.h"
 #include "rocksdb/env.h"
 #include "server/cluster/state/partition_counts.h"
+#include "server/runtime/volume.h"
 #include "server/storage/rocks_figures.h"
 
 namespace quorate {
@@ -54,6 +55,7 @@ NodeMetrics::NodeMetrics(const Runtime& runtime, Parts parts)
   AddStores();
   AddLoops();
   AddCluster();
+  AddPeers();
 }
 
 NodeMetrics::Summary NodeMetrics::Look() const {
@@ -239,6 +241,12 @@ void NodeMetrics::AddStores() {
              const auto oldest = parts_.writer->OldestPending();
              return oldest ? SecondsOf(runtime_.clock->Now() - *oldest) : 0;
            });
+  AddGauge("quorate_raft_log_limit_bytes", "Size of a group's log from which it refuses writes.",
+           [this] { return static_cast<double>(parts_.log_bytes_max); });
+  AddGauge("quorate_disk_total_bytes", "Size of the volume of the data folder; 0: unknown.",
+           [this] {
+             return static_cast<double>(SpaceOfVolume(runtime_.env, parts_.data_dir).total_bytes);
+           });
   AddGauge("quorate_disk_free_bytes", "Room left where the data folder is.", [this] {
     rocksdb::Env* env = runtime_.env != nullptr ? runtime_.env : rocksdb::Env::Default();
     uint64_t bytes = 0;
@@ -297,8 +305,6 @@ void NodeMetrics::AddCluster() {
           [](const ClusterView& view) { return view.epoch(); });
   of_view("quorate_keyspaces", "Keyspaces of the cluster.",
           [](const ClusterView& view) { return view.state().keyspaces_size(); });
-  of_view("quorate_peers", "Other nodes of the cluster.",
-          [](const ClusterView& view) { return std::max(0, view.state().nodes_size() - 1); });
   Add({.name = "quorate_partitions",
        .help =
            "Partitions of all keyspaces by how many of their replicas are on nodes that this one "
@@ -315,15 +321,28 @@ void NodeMetrics::AddCluster() {
                        {{"some"}, static_cast<double>(counts.short_of_some)},
                        {{"none"}, static_cast<double>(counts.without_any)}};
       });
-  of_view("quorate_peers_alive", "Other nodes heard of lately.", [this](const ClusterView& view) {
-    size_t alive = 0;
-    for (const internal::v1::NodeRecord& record : view.state().nodes()) {
-      const NodeId node(record.node().node_id());
-      const bool heard = parts_.liveness->IsAlive(node);
-      alive += node != view.self() && heard ? 1 : 0;
+}
+
+void NodeMetrics::AddPeers() {
+  // A node that was drained or removed is switched off sooner or later, and nobody misses it.
+  const auto count = [this](bool alive_only) {
+    const auto view = parts_.view->Get();
+    double peers = 0;
+    for (int i = 0; view != nullptr && i < view->state().nodes_size(); ++i) {
+      const kv::v1::Node& node = view->state().nodes(i).node();
+      const NodeId id(node.node_id());
+      const bool counts = id != view->self() && !node.drained() && !node.removed();
+      peers += counts && (!alive_only || parts_.liveness->IsAlive(id)) ? 1 : 0;
     }
-    return alive;
-  });
+    return peers;
+  };
+  AddGauge("quorate_peers", "Other nodes of the cluster, but those that are drained or removed.",
+           [count] { return count(false); });
+  AddGauge("quorate_peers_alive", "Of those, the ones heard of lately.",
+           [count] { return count(true); });
+  AddGauge("quorate_clock_offset_seconds",
+           "How far the clock here is ahead of the median of the nodes heard of lately.",
+           [this] { return SecondsOf(parts_.liveness->OwnClockOffset().value_or(Duration())); });
 }
 
 }  // namespace quorate

@@ -47,6 +47,7 @@ class NodeMetrics {
     std::string data_dir;
     std::string version;
     uint64_t power_losses;  // MachineRecord's
+    uint64_t log_bytes_max = 0;
   };
 
   // All of `parts` outlives it.
@@ -96,6 +97,7 @@ class NodeMetrics {
   void AddStores();
   void AddLoops();
   void AddCluster();
+  void AddPeers();
 
   const Runtime runtime_;
   const Parts parts_;

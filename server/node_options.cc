@@ -6,21 +6,18 @@
 #include <cctype>
 #include <fstream>
 #include <iterator>
-#include <sstream>
 #include <string_view>
 #include <utility>
 
 #include "server/node_options_config.h"
 #include "server/node_options_values.h"
+#include "server/runtime/address.h"
+#include "server/runtime/typed_text.h"
 
 namespace quorate {
 namespace {
 
-// Option name → values and where each set was given, for errors.
-struct Given {
-  std::string where;
-  std::vector<std::string> values;
-};
+using Given = KvdOptions::Typed;
 using GivenOptions = std::map<std::string, Given>;
 
 struct Arguments {
@@ -30,6 +27,17 @@ struct Arguments {
 };
 
 absl::Status Refuse(const std::string& what) { return absl::InvalidArgumentError(what); }
+
+// For a refusal of `name`, which is none; `dashes` as the options are written there.
+std::string AdviceOnOption(std::string_view name, std::string_view dashes) {
+  std::vector<std::string> names;
+  for (const KvdOptionInfo& option : KvdOptionTable()) {
+    names.push_back(option.name);
+  }
+  name.remove_prefix(std::min(name.find_first_not_of('-'), name.size()));
+  const std::string nearest = NearestWord(name, names);
+  return nearest.empty() ? "" : fmt::format(" (did you mean {}{}?)", dashes, nearest);
+}
 
 absl::StatusOr<Arguments> SplitArguments(const std::vector<std::string>& arguments) {
   using Action = KvdCommand::Action;
@@ -55,7 +63,8 @@ absl::StatusOr<Arguments> SplitArguments(const std::vector<std::string>& argumen
     const OptionSpec* spec = FindOption(name);
     const bool takes_value = spec == nullptr || !spec->value.empty();
     if (spec == nullptr && name != "config") {
-      return Refuse(fmt::format("{} is not an option of kvd; `kvd --help` lists them", argument));
+      return Refuse(fmt::format("{} is not an option of kvd{}; `kvd --help` lists them", argument,
+                                AdviceOnOption(flag, "--")));
     }
     if (!takes_value && equals != std::string::npos) {
       return Refuse(fmt::format("{} takes no value; write it alone", flag));
@@ -84,15 +93,9 @@ absl::StatusOr<Arguments> SplitArguments(const std::vector<std::string>& argumen
   return split;
 }
 
-bool HostIs(const std::string& address, std::initializer_list<std::string_view> hosts) {
-  const std::string host = SplitAddress(address).first;
-  return std::find(hosts.begin(), hosts.end(), host) != hosts.end();
-}
-
-bool IsWildcard(const std::string& address) { return HostIs(address, {"0.0.0.0", "[::]", "*"}); }
-
-bool IsLoopback(const std::string& address) {
-  return HostIs(address, {"localhost", "[::1]"}) || address.starts_with("127.");
+bool IsWildcard(const std::string& address) {
+  const std::string host = HostAndPortOf(address).host;
+  return host == "0.0.0.0" || host == "::" || host == "*";
 }
 
 absl::Status SettleTls(KvdOptions* options) {
@@ -160,7 +163,7 @@ absl::Status CheckTogether(KvdOptions* options) {
     return Refuse(fmt::format(
         "--log-bytes-max {} is less than four times --log-keep-bytes {}; raise the one or lower "
         "the other",
-        BytesText(options->log_bytes_max), BytesText(options->log_keep_bytes)));
+        SizeText(options->log_bytes_max), SizeText(options->log_keep_bytes)));
   }
   if (options->advertise.empty()) {
     options->advertise = options->listen;
@@ -170,8 +173,8 @@ absl::Status CheckTogether(KvdOptions* options) {
   }
   options->advertise_http = options->http;
   if (IsWildcard(options->http)) {
-    options->advertise_http = fmt::format("{}:{}", SplitAddress(options->advertise).first,
-                                          SplitAddress(options->http).second);
+    options->advertise_http = options->advertise.substr(0, options->advertise.rfind(':') + 1) +
+                              HostAndPortOf(options->http).port;
   }
   for (const auto& [flag, address] : {std::pair("--advertise", options->advertise),
                                       std::pair("--advertise-peer", options->advertise_peer)}) {
@@ -194,6 +197,7 @@ absl::StatusOr<KvdOptions> Combine(const std::vector<GivenOptions>& layers) {
     }
   }
   KvdOptions options;
+  options.typed = all;
   for (const auto& [name, given] : all) {
     for (const std::string& value : given.values) {
       if (const Problem problem = FindOption(name)->set(value, &options); !problem.empty()) {
@@ -207,10 +211,11 @@ absl::StatusOr<KvdOptions> Combine(const std::vector<GivenOptions>& layers) {
 // A switch that is switched off: no value, which hides the layers below.
 absl::StatusOr<std::vector<std::string>> SwitchValues(const std::string& where,
                                                       const std::vector<std::string>& values) {
-  if (values == std::vector<std::string>{"true"}) {
+  const std::string value = values.size() == 1 ? values.front() : "";
+  if (value == "true" || value == "True" || value == "TRUE") {
     return values;
   }
-  if (values == std::vector<std::string>{"false"}) {
+  if (value == "false" || value == "False" || value == "FALSE") {
     return std::vector<std::string>();
   }
   return Refuse(fmt::format("{}: write true or false", where));
@@ -226,8 +231,8 @@ absl::StatusOr<GivenOptions> FromConfig(const std::string& config, const std::st
     const std::string where = fmt::format("{}:{}: {}", source, key.line, key.name);
     const OptionSpec* spec = FindOption(key.name);
     if (spec == nullptr) {
-      return Refuse(
-          fmt::format("{} is not an option of kvd; `kvd --print-config` lists them", where));
+      return Refuse(fmt::format("{} is not an option of kvd{}; `kvd --print-config` lists them",
+                                where, AdviceOnOption(key.name, "")));
     }
     if (spec->value.empty()) {
       auto values = SwitchValues(where, key.values);
@@ -260,15 +265,6 @@ std::string OptionOfVariable(std::string_view variable) {
   return name;
 }
 
-std::vector<std::string> SplitAtCommas(const std::string& value) {
-  std::vector<std::string> parts;
-  std::stringstream list(value);
-  for (std::string part; std::getline(list, part, ',');) {
-    parts.push_back(part);
-  }
-  return parts;
-}
-
 absl::StatusOr<GivenOptions> FromEnvironment(const Environment& environment,
                                              std::vector<std::string>* ignored) {
   GivenOptions given;
@@ -288,7 +284,7 @@ absl::StatusOr<GivenOptions> FromEnvironment(const Environment& environment,
       }
       given[name] = {variable, *std::move(values)};
     } else {
-      given[name] = {variable, spec->repeatable ? SplitAtCommas(value) : std::vector{value}};
+      given[name] = {variable, spec->repeatable ? SplitList(value) : std::vector{value}};
     }
   }
   return given;
@@ -364,6 +360,32 @@ absl::StatusOr<KvdCommand> ParseKvdCommandLine(const std::vector<std::string>& a
     config.assign(std::istreambuf_iterator<char>(file), {});
   }
   return Finish(*split, environment, config, path);
+}
+
+std::vector<KvdSetting> SettingsOf(const KvdOptions& options) {
+  // Defaults that follow from other things.
+  const std::map<std::string, std::string> settled = {
+      {"advertise", options.advertise},
+      {"advertise-peer", options.advertise_peer},
+      {"audit-dir", options.data_dir + "/audit"},
+      {"memory-limit-bytes", SizeText(options.memory_limit_bytes.value_or(0))},
+      {"tls",
+       std::string(kTlsModeNames.at(static_cast<size_t>(options.tls.value_or(TlsMode::kOff))))}};
+  std::vector<KvdSetting> settings;
+  for (const OptionSpec& spec : OptionSpecs()) {
+    KvdSetting& setting = settings.emplace_back(KvdSetting{.name = spec.name});
+    const auto given = options.typed.find(spec.name);
+    const bool is_given = given != options.typed.end();
+    if (spec.value.empty()) {
+      setting.value = is_given && !given->second.values.empty() ? "true" : "false";
+    } else if (is_given) {
+      setting.value = fmt::format("{}", fmt::join(given->second.values, ","));
+    } else {
+      setting.value = settled.contains(spec.name) ? settled.at(spec.name) : spec.standard;
+    }
+    setting.source = is_given ? given->second.where : "";
+  }
+  return settings;
 }
 
 std::vector<KvdOptionInfo> KvdOptionTable() {

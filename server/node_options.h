@@ -35,6 +35,15 @@ absl::StatusOr<KvdCommand> ParseKvdOptions(const std::vector<std::string>& argum
                                            const Environment& environment,
                                            const std::string& config, const std::string& source);
 
+// As kv.v1.NodeSetting.
+struct KvdSetting {
+  std::string name;
+  std::string value{};
+  std::string source{};
+};
+// Every option of a node that runs with these, in the order of the help.
+std::vector<KvdSetting> SettingsOf(const KvdOptions& options);
+
 // One option for people: a flag, and a key of the configuration file.
 struct KvdOptionInfo {
   std::string name;      // without dashes

@@ -30,6 +30,11 @@ std::optional<std::string> ScalarText(const toml::node& node) {
 
 absl::StatusOr<std::vector<ConfigKey>> ReadConfigKeys(const std::string& config,
                                                       const std::string& source) {
+  if (config.starts_with("\xff\xfe") || config.starts_with("\xfe\xff") ||
+      config.substr(0, 2).find('\0') != std::string::npos) {
+    return absl::InvalidArgumentError(
+        fmt::format("{}: not TOML: it is saved as UTF-16 or UTF-32; save it as UTF-8", source));
+  }
   const toml::parse_result parsed = toml::parse(std::string_view(config));
   if (!parsed) {
     return absl::InvalidArgumentError(fmt::format("{}:{}: not TOML: {}", source,

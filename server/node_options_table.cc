@@ -5,7 +5,9 @@
 #include <algorithm>
 #include <cctype>
 #include <chrono>
-#include <sstream>
+
+#include "server/runtime/address.h"
+#include "server/runtime/typed_text.h"
 
 namespace quorate {
 namespace {
@@ -15,13 +17,10 @@ constexpr uint64_t kGiB = uint64_t{1} << 30;
 constexpr uint64_t kBytesMax = 1024 * kGiB;
 
 Problem AddJoin(const std::string& value, KvdOptions* options) {
-  std::stringstream list(value);
-  std::string address;
-  while (std::getline(list, address, ',')) {
-    if (Problem problem = CheckAddress(address); !problem.empty()) {
+  for (const std::string& address : SplitList(value)) {
+    if (Problem problem = SetAddress(address, &options->join.emplace_back()); !problem.empty()) {
       return problem;
     }
-    options->join.push_back(address);
   }
   return options->join.empty() ? "it names no address" : "";
 }
@@ -156,10 +155,12 @@ std::vector<OptionSpec> OtherOptions() {
       {"slow-request-ms", "N", "500",
        "Log requests that take at least so long, with where the time went. 0: none.",
        [](const auto& value, auto* options) {
-         return SetNumber<uint32_t>(value, 0, 3'600'000, &options->slow_request_ms);
+         const auto typed = ParseMilliseconds(value);
+         return SetNumber<uint32_t>(typed ? fmt::format("{}", *typed) : value, 0, 3'600'000,
+                                    &options->slow_request_ms);
        }},
       {"log-file", "FILE", "standard error",
-       "Log to a file, rotated at 64 MiB, four old ones kept.",
+       "Log to a file, rotated at 64 MiB, four old ones kept. SIGHUP opens it anew.",
        [](const auto& value, auto* options) {
          options->log_file = value;
          return Problem();

@@ -54,6 +54,13 @@ struct KvdOptions {
   bool closed = false;
   std::optional<TlsMode> tls;  // never unset after parsing
   TlsPaths tls_paths;
+
+  struct Typed {
+    std::string where;  // the flag, the variable, or file, line and key
+    std::vector<std::string> values;
+  };
+  // By the option's name: what the fields above were made of.
+  std::map<std::string, Typed> typed;
 };
 
 struct OptionSpec {

@@ -42,6 +42,18 @@ TEST(NodeOptionsTest, DefaultsServeThisMachineOnly) {
   EXPECT_FALSE(options.insecure);
 }
 
+TEST(NodeOptionsTest, ListsSizesAndTimesAreTakenAsPeopleTypeThem) {
+  const auto parsed =
+      Parse({"--join", "http://a:1, b:2", "--cache-bytes", "1.5 GiB", "--slow-request-ms", "2s"});
+  ASSERT_TRUE(parsed.ok()) << parsed.status();
+  EXPECT_THAT(parsed->options.join, ElementsAre("a:1", "b:2"));
+  EXPECT_EQ(parsed->options.cache_bytes, uint64_t{3} << 29);
+  EXPECT_EQ(parsed->options.slow_request_ms, 2000U);
+  EXPECT_THAT(ErrorOf({"--lisen", "a:1"}), HasSubstr("did you mean --listen?"));
+  EXPECT_THAT(ErrorOf({}, "data_dir = 'x'"), HasSubstr("did you mean data-dir?"));
+  EXPECT_THAT(ErrorOf({}, "\xff\xfez"), HasSubstr("UTF-16"));
+}
+
 TEST(NodeOptionsTest, HttpForDataIsOffUntilItIsGivenAPortOfItsOwn) {
   const std::string config = "http-data = \"127.0.0.1:9\"";
   EXPECT_EQ(Parse({})->options.http_data, "");
@@ -103,12 +115,12 @@ TEST(NodeOptionsTest, ErrorsNameTheFlagAndTheFix) {
   EXPECT_THAT(ErrorOf({"--weight", "0"}), AllOf(HasSubstr("--weight"), HasSubstr("1 to 1000")));
   EXPECT_THAT(ErrorOf({"--weight", "2x"}), HasSubstr("--weight"));
   EXPECT_THAT(ErrorOf({"--weight", "1", "--weight", "2"}), HasSubstr("twice"));
-  EXPECT_THAT(ErrorOf({"--cache-bytes", "1TB"}), HasSubstr("--cache-bytes"));
+  EXPECT_THAT(ErrorOf({"--cache-bytes", "1XB"}), HasSubstr("--cache-bytes"));
   EXPECT_THAT(ErrorOf({"--cache-bytes", "-1"}), HasSubstr("--cache-bytes"));
   EXPECT_THAT(ErrorOf({"--log-level", "loud"}), HasSubstr("debug, info, warning or error"));
   EXPECT_THAT(ErrorOf({"--peer-address", "10.0.0.1:7"}), HasSubstr("ID=HOST:PORT"));
   EXPECT_THAT(ErrorOf({"--join", ""}), HasSubstr("--join"));
-  EXPECT_THAT(ErrorOf({"--join", "a:1,,b:2"}), HasSubstr("--join"));
+  EXPECT_THAT(ErrorOf({"--join", "a:1,b"}), HasSubstr("--join"));
   EXPECT_THAT(ErrorOf({"--zone", "a b"}), HasSubstr("--zone"));
   EXPECT_THAT(ErrorOf({"--insecure=yes"}), HasSubstr("takes no value"));
 }

@@ -29,18 +29,10 @@ Problem SetNumber(const std::string& text, T least, T most, T* number) {
   return "";
 }
 
-// "[::1]:7400" → "[::1]", "7400".
-std::pair<std::string, std::string> SplitAddress(const std::string& address);
-Problem CheckAddress(const std::string& address);
+// These three as server/runtime/address.h and typed_text.h read them.
 Problem SetAddress(const std::string& value, std::string* address);
-
-// Bytes, or with a unit: 512KiB, 256MiB, 4GiB.
 Problem SetBytes(const std::string& text, uint64_t least, uint64_t most, uint64_t* bytes);
-// 500ms, 30s, 2m.
 Problem SetDuration(const std::string& text, Duration least, Duration* duration);
-
-// "1 MiB" for people, of a number that the largest unit divides.
-std::string BytesText(uint64_t bytes);
 
 }  // namespace quorate
 

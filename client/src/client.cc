@@ -7,6 +7,7 @@
 #include "client/src/grpc_transport.h"
 #include "client/src/wait.h"
 #include "fmt/format.h"
+#include "server/runtime/address.h"
 #include "server/runtime/clock.h"
 #include "server/runtime/event_loop.h"
 #include "server/runtime/random.h"
@@ -28,14 +29,45 @@ std::array<uint8_t, 16> RandomClientId() {
   return id;
 }
 
-absl::Status CheckEndpoint(const std::string& endpoint) {
-  const size_t colon = endpoint.rfind(':');
-  if (colon == std::string::npos || colon == 0 || colon + 1 == endpoint.size() ||
-      endpoint.find_first_not_of("0123456789", colon + 1) != std::string::npos) {
-    return absl::InvalidArgumentError(
-        fmt::format("endpoint \"{}\" is not HOST:PORT, such as 127.0.0.1:7400", endpoint));
+bool EndsInPort(std::string_view text) {
+  const size_t colon = text.find_last_not_of("0123456789");
+  return colon != 0 && colon != std::string_view::npos && colon + 1 < text.size() &&
+         text[colon] == ':';
+}
+
+// One that can be used is enough, beside such as "host:0" for a node that has no port yet.
+absl::StatusOr<std::vector<std::string>> AddressesOf(const std::vector<std::string>& endpoints,
+                                                     bool has_tls) {
+  std::vector<std::string> addresses;
+  absl::Status none = absl::InvalidArgumentError("no endpoint is given");
+  for (const std::string& list : endpoints) {
+    for (std::string& text : SplitList(list)) {
+      auto typed = ParseAddress(text);
+      // gRPC's own ways to name a target are its to judge.
+      if (!typed.ok() &&
+          (text.starts_with("dns:") || text.starts_with("ipv4:") || text.starts_with("ipv6:"))) {
+        addresses.push_back(std::move(text));
+        continue;
+      }
+      if (!typed.ok()) {
+        none = absl::InvalidArgumentError("endpoint " + std::string(typed.status().message()));
+        if (!EndsInPort(text)) {
+          return none;
+        }
+        continue;
+      }
+      if (typed->wants_tls && !has_tls) {
+        return absl::InvalidArgumentError(fmt::format(
+            "endpoint '{}' asks for TLS: name the file of the authorities too (kvctl: --cacert)",
+            text));
+      }
+      addresses.push_back(std::move(typed->address));
+    }
   }
-  return absl::OkStatus();
+  if (addresses.empty()) {
+    return none;
+  }
+  return addresses;
 }
 
 absl::Status CheckTokenFile(const Credentials& credentials) {
@@ -78,13 +110,9 @@ absl::StatusOr<std::unique_ptr<Client>> Client::Connect(const ClientOptions& opt
 
 absl::StatusOr<std::unique_ptr<Client>> Client::Connect(const ClientOptions& options,
                                                         const Credentials& credentials) {
-  if (options.endpoints.empty()) {
-    return absl::InvalidArgumentError("no endpoint is given");
-  }
-  for (const std::string& endpoint : options.endpoints) {
-    if (auto status = CheckEndpoint(endpoint); !status.ok()) {
-      return status;
-    }
+  auto addresses = AddressesOf(options.endpoints, !credentials.ca_file.empty());
+  if (!addresses.ok()) {
+    return addresses.status();
   }
   if (options.default_timeout <= Duration::zero()) {
     return absl::InvalidArgumentError("default_timeout must be more than zero");
@@ -102,7 +130,7 @@ absl::StatusOr<std::unique_ptr<Client>> Client::Connect(const ClientOptions& opt
   }
   auto parts = std::make_shared<Parts>(tls, credentials.token_file);
   ClientCoreOptions core;
-  core.endpoints = options.endpoints;
+  core.endpoints = *std::move(addresses);
   core.transport = parts->transport.get();
   core.clock = &parts->clock;
   core.executor = &parts->timers;
@@ -254,6 +282,17 @@ RecoverClusterResult Client::RecoverCluster(const std::string& address,
 void Client::NodeStatusAsync(const std::string& address, const AdminOptions& options,
                              Handler<NodeStatusResult> handler) {
   parts_->core->GetNodeStatus(address, options, std::move(handler));
+}
+
+void Client::NodeSettingsAsync(const std::string& address, const AdminOptions& options,
+                               Handler<NodeStatusResult> handler) {
+  parts_->core->GetNodeStatus(address, options, std::move(handler), /*with_settings=*/true);
+}
+
+void Client::ReplicaSizesAsync(const std::string& address, const std::string& keyspace,
+                               const AdminOptions& options, Handler<ListReplicasResult> handler) {
+  parts_->core->ListReplicas(address, keyspace, /*checksum=*/false, options, std::move(handler),
+                             /*with_sizes=*/true);
 }
 
 void Client::ListReplicasAsync(const std::string& address, const std::string& keyspace,

@@ -382,6 +382,7 @@ void ClientCore::Scan(const std::string& keyspace, const ScanRange& range,
   request.set_limit(options.limit);
   request.set_page_bytes(options.page_bytes);
   request.set_keys_only(options.keys_only);
+  request.set_reverse(options.reverse);
   request.set_page_token(options.page_token);
   request.set_single_page(true);
   OperationSpec spec;

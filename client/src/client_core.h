@@ -124,9 +124,10 @@ class ClientCore {
   void Init(const std::string& address, bool force, const AdminOptions& options,
             Handler<InitResult> handler);
   void GetNodeStatus(const std::string& address, const AdminOptions& options,
-                     Handler<NodeStatusResult> handler);
+                     Handler<NodeStatusResult> handler, bool with_settings = false);
   void ListReplicas(const std::string& address, const std::string& keyspace, bool checksum,
-                    const AdminOptions& options, Handler<ListReplicasResult> handler);
+                    const AdminOptions& options, Handler<ListReplicasResult> handler,
+                    bool with_sizes = false);
   void RunRepair(const std::string& address, const std::string& keyspace,
                  const AdminOptions& options, Handler<RunRepairResult> handler);
   void GetRepairStatus(const std::string& address, const std::string& keyspace,

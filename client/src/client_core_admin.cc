@@ -239,7 +239,6 @@ void ClientCore::ExplainPartition(const std::string& keyspace, uint32_t partitio
   OperationSpec spec;
   spec.scope = Scope::kMeta;
   spec.deadline = DeadlineAfter(options.timeout);
-  spec.takes_not_found = true;
   StartCall<kv::v1::ExplainPartitionRequest, kv::v1::ExplainPartitionResponse>(
       parts_, std::move(spec), std::move(request), &Transport::ExplainPartition,
       [handler = std::move(handler)](const Ended& ended,
@@ -368,12 +367,14 @@ void ClientCore::Init(const std::string& address, bool force, const AdminOptions
 }
 
 void ClientCore::GetNodeStatus(const std::string& address, const AdminOptions& options,
-                               Handler<NodeStatusResult> handler) {
+                               Handler<NodeStatusResult> handler, bool with_settings) {
   using Response = kv::v1::GetNodeStatusResponse;
+  kv::v1::GetNodeStatusRequest request;
+  request.set_settings(with_settings);
   StartDirect<kv::v1::GetNodeStatusRequest, Response, NodeStatusResult>(
       parts_,
       {.address = address,
-       .request = {},
+       .request = std::move(request),
        .method = &Transport::GetNodeStatus,
        .deadline = DeadlineAfter(options.timeout)},
       std::move(handler), [](const Response& response, NodeStatusResult& result) {
@@ -383,11 +384,12 @@ void ClientCore::GetNodeStatus(const std::string& address, const AdminOptions& o
 
 void ClientCore::ListReplicas(const std::string& address, const std::string& keyspace,
                               bool checksum, const AdminOptions& options,
-                              Handler<ListReplicasResult> handler) {
+                              Handler<ListReplicasResult> handler, bool with_sizes) {
   using Response = kv::v1::ListReplicasResponse;
   kv::v1::ListReplicasRequest request;
   request.set_keyspace(keyspace);
   request.set_checksum(checksum);
+  request.set_sizes(with_sizes);
   StartDirect<kv::v1::ListReplicasRequest, Response, ListReplicasResult>(
       parts_,
       {.address = address,

@@ -190,6 +190,13 @@ NodeStatus NodeStatusOf(const kv::v1::GetNodeStatusResponse& status) {
   out.hints_uncounted = status.hints_uncounted();
   out.line = status.line();
   out.leads_meta = status.leads_meta();
+  if (status.has_clock_offset_ms()) {
+    out.clock_offset = std::chrono::milliseconds(status.clock_offset_ms());
+  }
+  for (const auto& setting : status.settings()) {
+    out.settings.push_back(
+        {.name = setting.name(), .value = setting.value(), .source = setting.source()});
+  }
   for (const auto& replica : status.differing()) {
     out.differing.push_back({.keyspace = replica.keyspace(),
                              .partition = replica.partition(),
@@ -263,6 +270,11 @@ ReplicaStatus ReplicaOf(const kv::v1::ReplicaStatus& replica) {
   out.learners.assign(replica.learners().begin(), replica.learners().end());
   out.returning = replica.returning();
   out.last_term = replica.last_term();
+  if (replica.has_size()) {
+    out.size = ReplicaSize{.keys = replica.size().keys(),
+                           .bytes = replica.size().bytes(),
+                           .exact = replica.size().exact()};
+  }
   return out;
 }
 

@@ -10,6 +10,7 @@ namespace {
 
 constexpr uint64_t kLevelThatExpires = 12;
 constexpr uint64_t kLevelThatWatches = 13;
+constexpr uint64_t kLevelThatReverses = 15;
 constexpr uint64_t kMarkOfLevels = uint64_t{1} << 63;
 
 bool IsNovel(const kv::v1::Condition& condition) {
@@ -79,6 +80,14 @@ Novelty MarkNovelty(kv::v1::BatchRequest* request) {
                 request->mutable_header());
 }
 
+Novelty MarkNovelty(kv::v1::ScanRequest* request) {
+  if (!request->reverse()) {
+    return Novelty::kNone;
+  }
+  request->mutable_header()->set_fence(kMarkOfLevels + kLevelThatReverses);
+  return Novelty::kReverse;
+}
+
 Novelty MarkNovelty(kv::v1::CreateKeyspaceRequest* request) { return NoveltyOf(request->policy()); }
 
 Novelty MarkNovelty(kv::v1::AlterKeyspaceRequest* request) { return NoveltyOf(request->policy()); }
@@ -102,6 +111,9 @@ absl::Status WithUpgradeAdvice(Novelty novelty, const absl::Status& error) {
     detail.set_field("policy.changes_ms");
     what = "keeping a keyspace's changes";
     level = kLevelThatWatches;
+  } else if (novelty == Novelty::kReverse) {
+    what = "a scan in reverse";
+    level = kLevelThatReverses;
   }
   return MakeError(detail, fmt::format("{} needs feature level {}, which not all nodes have yet: "
                                        "upgrade the nodes",

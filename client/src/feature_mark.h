@@ -20,14 +20,17 @@ enum class Novelty : uint8_t {
   kTouchCall,    // the call itself; marked too
   kTtlKnob,      // a setting of a policy, where nodes refuse what they do not know without a mark
   kChangesKnob,  // the same, of feature level 13
+  kReverse,      // the order of a scan; marked with feature level 15
 };
 
-// Marks the request if it needs feature level 12. A ttl of 0 does not: nothing expires below it.
+// Marks the request if it needs feature level 12 or more. A ttl of 0 does not: nothing expires
+// below it.
 [[nodiscard]] Novelty MarkNovelty(kv::v1::PutRequest* request);
 [[nodiscard]] Novelty MarkNovelty(kv::v1::DeleteRequest* request);
 [[nodiscard]] Novelty MarkNovelty(kv::v1::IncrementRequest* request);
 [[nodiscard]] Novelty MarkNovelty(kv::v1::TouchRequest* request);
 [[nodiscard]] Novelty MarkNovelty(kv::v1::BatchRequest* request);
+[[nodiscard]] Novelty MarkNovelty(kv::v1::ScanRequest* request);
 [[nodiscard]] Novelty MarkNovelty(kv::v1::CreateKeyspaceRequest* request);
 [[nodiscard]] Novelty MarkNovelty(kv::v1::AlterKeyspaceRequest* request);
 template <class Request>

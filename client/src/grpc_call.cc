@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "fmt/format.h"
+#include "server/runtime/address.h"
 
 namespace quorate::client {
 namespace {
@@ -18,6 +19,11 @@ constexpr Duration kConnectWait = std::chrono::milliseconds(100);
 constexpr Duration kConnectTimeMax = std::chrono::milliseconds(900);
 // The same for one that waits to hear why it cannot connect.
 constexpr Duration kFindingWait = std::chrono::milliseconds(2);
+
+std::string ProxyAdvice(const std::string& address) {
+  const std::string variable = IsLoopback(address) ? "" : ProxyVariable();
+  return variable.empty() ? "" : variable + " is set, and is used unless no_proxy names the host";
+}
 
 }  // namespace
 
@@ -106,7 +112,8 @@ bool GrpcCall::Begin(grpc::CompletionQueue* queue, MonotonicTime now, absl::Stat
         node_->channel->NotifyOnStateChange(state, FromNow(kFindingWait), queue, tag());
         return true;
       }
-      *failure = NeverSent("cannot connect" + (finding.cause.empty() ? "" : ": " + finding.cause));
+      const std::string cause = finding.cause.empty() ? ProxyAdvice(node_->address) : finding.cause;
+      *failure = NeverSent("cannot connect" + (cause.empty() ? "" : ": " + cause));
       return false;
     }
     default:

@@ -10,6 +10,7 @@
 #include "client/src/grpc_watch.h"
 #include "client/src/node_error.h"
 #include "proto/pipeline_fields.h"
+#include "server/runtime/address.h"
 #include "server/runtime/mutex.h"
 #include "server/runtime/tls/grpc_dial.h"
 
@@ -22,7 +23,7 @@ constexpr size_t kPipelinedBytesMax = size_t{256} << 10;
 // Servers bound the streams of a connection; those beyond would wait, and look like silence.
 constexpr size_t kWatchesPerConnectionMax = 512;
 
-grpc::ChannelArguments ChannelArgs(const GrpcDial& dial) {
+grpc::ChannelArguments ChannelArgs(const GrpcDial& dial, const std::string& address) {
   grpc::ChannelArguments args;
   args.SetMaxReceiveMessageSize(kMessageBytesMax);
   args.SetMaxSendMessageSize(kMessageBytesMax);
@@ -41,6 +42,8 @@ grpc::ChannelArguments ChannelArgs(const GrpcDial& dial) {
   args.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, 3000);
   // However long an answer takes: that the node lives is asked all the time.
   args.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
+  // A proxy's loopback is not ours.
+  args.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, IsLoopback(address) ? 0 : 1);
   // Two clients in one process do not share connections.
   args.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
   return args;
@@ -295,7 +298,7 @@ std::shared_ptr<GrpcNode> Impl::NodeAt(const std::string& address, const std::st
   node->address = address;
   node->probes = &probes_;
   node->token = &token_;
-  node->channel = dial_.ChannelTo(address, ChannelArgs(dial_));
+  node->channel = dial_.ChannelTo(address, ChannelArgs(dial_, address));
   node->key_value = kv::v1::KeyValue::NewStub(node->channel);
   node->admin = kv::v1::Admin::NewStub(node->channel);
   node->pipeline = std::make_shared<GrpcPipeline>(clock_, &queue_, node->channel, &token_);

@@ -362,8 +362,9 @@ void Operation::OnFailure(const Target& target, const absl::Status& status) {
   if (end.code == absl::StatusCode::kDeadlineExceeded) {
     ++timeouts_;
   }
+  // That the leader of the meta group knows no such keyspace is the last word.
   if ((spec_.planned && end.reason == kv::v1::REASON_STALE_EPOCH) ||
-      (spec_.takes_not_found && end.reason == kv::v1::REASON_KEYSPACE_NOT_FOUND)) {
+      (spec_.scope == Scope::kMeta && end.reason == kv::v1::REASON_KEYSPACE_NOT_FOUND)) {
     EndRefused(status, false);
     return;
   }

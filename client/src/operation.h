@@ -102,9 +102,6 @@ struct OperationSpec {
   // The request names the state that it was planned on: that this is out of date is an answer, and
   // to be told.
   bool planned = false;
-  // It only looks, and at the leader of the meta group: that this one knows no such keyspace is an
-  // answer.
-  bool takes_not_found = false;
   // How many sequences a request id takes, from its own on: one for each write of a batch.
   uint64_t names = 1;
   // Keys and values, for the client's own bound.

@@ -97,6 +97,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not hear from all other nodes"
           action: "kvctl status shows which. If that node runs, look at the network between the peer ports (7402)."
+      - alert: QuorateClockOff
+        expr: abs(quorate_clock_offset_seconds) > 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clock of {{ $labels.instance }} is {{ $value | humanizeDuration }} off the others'"
+          action: "Mend its time service (chronyc tracking, timedatectl). In quorum keyspaces the wrong write may win, and keys expire early or late."
       - alert: QuorateClusterStateStale
         expr: max by (job) (quorate_cluster_epoch) - on (job) group_right quorate_cluster_epoch > 0
         for: 2m
@@ -196,10 +203,10 @@ groups:
           summary: "Watches on {{ $labels.instance }} keep missing changes"
           action: "A watcher reads more slowly than its keys are written (quorate_watches_lagging). Let it watch fewer keys; for bursts, keep changes: kvctl keyspace alter --changes."
       - alert: QuorateRaftLogNearlyFull
-        expr: quorate_raft_log_bytes_max > 0.8 * 1024 * 1024 * 1024
+        expr: quorate_raft_log_bytes_max > 0.8 * quorate_raft_log_limit_bytes
         labels: {severity: critical}
         annotations:
-          summary: "A partition's log on {{ $labels.instance }} has {{ $value | humanize1024 }}B; at 1 GiB it refuses writes"
+          summary: "A partition's log on {{ $labels.instance }} has {{ $value | humanize1024 }}B; at --log-bytes-max it refuses writes"
           action: "A log is cut behind what is applied and flushed, which stands still here: quorate_raft_group_apply_lag_entries names partitions that apply too slowly; else see the RocksDB panels of the data store (write_stopped, immutable memtables, background errors) and the disk."
       - alert: QuoratePeerMessagesDropped
         expr: rate(quorate_peer_envelopes_dropped_total[5m]) > 10
@@ -218,7 +225,7 @@ groups:
   - name: quorate-resources
     rules:
       - alert: QuorateDiskNearlyFull
-        expr: quorate_disk_free_bytes < 5 * 1024 * 1024 * 1024 or predict_linear(quorate_disk_free_bytes[2h], 12 * 3600) < 0
+        expr: quorate_disk_free_bytes < 0.1 * quorate_disk_total_bytes or predict_linear(quorate_disk_free_bytes[2h], 12 * 3600) < 0
         for: 10m
         labels: {severity: critical}
         annotations:

@@ -1,10 +1,13 @@
-// Which nodes were heard from lately, and what they said of their disks.
+// Which nodes were heard from lately, and what they said of their disks and clocks.
 #ifndef SERVER_CLUSTER_LIVENESS_H_
 #define SERVER_CLUSTER_LIVENESS_H_
 
+#include <algorithm>
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <optional>
+#include <vector>
 
 #include "raft/types.h"
 #include "server/cluster/state/disk_sight.h"
@@ -60,6 +63,32 @@ class Liveness {
     return known == known_.end() || now - known->second <= dead_after_;
   }
 
+  // A heartbeat says that its clock is so far ahead of this node's, less its time on the way.
+  void HeardClock(NodeId node_id, Duration ahead) {
+    const MutexLock lock(&mutex_);
+    std::deque<Duration>& heard = clocks_[node_id];
+    heard.push_back(ahead);
+    if (heard.size() > kClockSamples) {
+      heard.pop_front();
+    }
+  }
+  // How far this node's clock is ahead of the median of all that are alive, itself among them.
+  // Nothing: no other has told its own.
+  [[nodiscard]] std::optional<Duration> OwnClockOffset() const {
+    const MonotonicTime now = clock_->Now();
+    std::vector<Duration> ahead = {Duration::zero()};
+    const MutexLock lock(&mutex_);
+    for (const auto& [node_id, heard] : clocks_) {
+      const auto peer = peers_.find(node_id);
+      if (peer != peers_.end() && now - peer->second.last_heard <= dead_after_) {
+        ahead.push_back(*std::max_element(heard.begin(), heard.end()));  // the fastest heartbeat
+      }
+    }
+    std::sort(ahead.begin(), ahead.end());
+    const Duration median = ahead[(ahead.size() - 1) / 2] / 2 + ahead[ahead.size() / 2] / 2;
+    return ahead.size() == 1 ? std::nullopt : std::optional(-median);
+  }
+
   // Of this node too.
   void SetDisk(NodeId node_id, const DiskSight& disk) {
     const MutexLock lock(&mutex_);
@@ -73,11 +102,14 @@ class Liveness {
   }
 
  private:
+  static constexpr size_t kClockSamples = 8;
+
   const Clock* const clock_;
   const Duration dead_after_;
   mutable Mutex mutex_;
   std::map<NodeId, Peer> peers_ ABSL_GUARDED_BY(mutex_);
   std::map<NodeId, MonotonicTime> known_ ABSL_GUARDED_BY(mutex_);
+  std::map<NodeId, std::deque<Duration>> clocks_ ABSL_GUARDED_BY(mutex_);
   std::map<NodeId, DiskSight> disks_ ABSL_GUARDED_BY(mutex_);
 };
 

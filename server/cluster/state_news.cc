@@ -1,5 +1,6 @@
 #include "server/cluster/state_news.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "server/cluster/state/cluster_state.h"
@@ -22,6 +23,7 @@ void StateNews::SendHeartbeats(const ClusterView* view, std::set<std::string> ad
   heartbeat->set_ready(parts_.readiness->Get().ready());
   heartbeat->set_meta_leader(parts_.meta->leader().value());
   heartbeat->set_leads_meta(parts_.meta->CanChange());
+  heartbeat->set_wall_us(static_cast<int64_t>(clock_->WallNow()));
   const DiskSight disk = parts_.liveness->DiskOf(parts_.own->id());
   heartbeat->mutable_disk()->set_total_bytes(disk.total_bytes);
   heartbeat->mutable_disk()->set_free_bytes(disk.free_bytes);
@@ -80,6 +82,12 @@ void StateNews::OnHeartbeat(const internal::v1::Envelope& envelope, const Cluste
     return;
   }
   parts_.liveness->Heard(sender, heartbeat.epoch(), heartbeat.ready(), heartbeat.access_epoch());
+  if (heartbeat.wall_us() > 0) {
+    constexpr int64_t kCenturyUs = int64_t{3'155'760'000} * 1'000'000;  // fits a Duration
+    const int64_t ahead_us = heartbeat.wall_us() - static_cast<int64_t>(clock_->WallNow());
+    parts_.liveness->HeardClock(
+        sender, std::chrono::microseconds(std::clamp(ahead_us, -kCenturyUs, kCenturyUs)));
+  }
   if (heartbeat.epoch() > EpochOf(view) && !IsAskedFor(envelope, view)) {
     PullFrom(envelope, view);
   }

@@ -56,6 +56,7 @@ ReadPageRequest PageRequestOf(GroupId group, const PageQuery& query) {
   request.set_limit(query.limit);
   request.set_page_bytes(static_cast<uint32_t>(query.bytes_max));
   request.set_keys_only(query.keys_only);
+  request.set_reverse(query.order.reverse);
   request.set_reading_ms_max(static_cast<uint32_t>(
       std::chrono::ceil<std::chrono::milliseconds>(query.reading_max).count()));
   return request;
@@ -142,7 +143,8 @@ void PageExchange::Serve(const ReadPageRequest& request, Reply reply) {
                   .limit = std::max<uint64_t>(1, request.limit()),
                   .bytes_max = std::min<size_t>(kPageBytesMax, request.page_bytes()),
                   .keys_only = request.keys_only(),
-                  .reading_max = std::chrono::milliseconds(request.reading_ms_max())};
+                  .reading_max = std::chrono::milliseconds(request.reading_ms_max()),
+                  .order = {.reverse = request.reverse()}};
   const auto deadline =
       clock_->Now() + std::chrono::milliseconds(std::min(kTimeoutMsMax, request.timeout_ms()));
   if (request.from_replica()) {

@@ -69,10 +69,11 @@ PageQuery WithValues(PageQuery query, bool siblings) {
 
 }  // namespace
 
-absl::StatusOr<PageAnswer> MergePages(std::vector<PageAnswer> pages, bool siblings) {
+absl::StatusOr<PageAnswer> MergePages(std::vector<PageAnswer> pages, bool siblings,
+                                      KeyOrder order) {
   PageAnswer merged;
   for (const PageAnswer& page : pages) {
-    if (page.more && (!merged.more || page.LastLookedAt() < merged.through)) {
+    if (page.more && (!merged.more || order(page.LastLookedAt(), merged.through))) {
       merged.more = true;
       merged.through = page.LastLookedAt();
     }
@@ -81,11 +82,11 @@ absl::StatusOr<PageAnswer> MergePages(std::vector<PageAnswer> pages, bool siblin
     kv::v1::ScanEntry* entry = nullptr;
     bool deleted = false;
   };
-  std::map<std::string, Newest> newest;
+  std::map<std::string, Newest, KeyOrder> newest(order);
   for (PageAnswer& page : pages) {
     for (size_t i = 0; i < page.entries.size(); ++i) {
       kv::v1::ScanEntry& entry = page.entries[i];
-      if (merged.more && entry.key() > merged.through) {
+      if (merged.more && order(merged.through, entry.key())) {
         break;
       }
       Newest& known = newest[entry.key()];
@@ -259,7 +260,7 @@ void PageRead::Take(std::vector<Answered> answers, bool up_to_date) {
       pages.push_back(*std::move(each.page));
     }
   }
-  absl::StatusOr<PageAnswer> merged = MergePages(std::move(pages), siblings_);
+  absl::StatusOr<PageAnswer> merged = MergePages(std::move(pages), siblings_, query_.order);
   if (!merged.ok()) {
     Finish(merged.status());
     return;

@@ -23,7 +23,7 @@ namespace quorate {
 // values are records of siblings then, and come out as what these hold. Errors: kDataLoss, one of
 // them cannot be read; a page without its key would say that there is none.
 [[nodiscard]] absl::StatusOr<PageAnswer> MergePages(std::vector<PageAnswer> pages,
-                                                    bool siblings = false);
+                                                    bool siblings = false, KeyOrder order = {});
 
 // Asks all owners that seem alive; in sloppy partitions, where these are too few, also those that
 // stand in for the others. Takes the first `read_quorum` answers of each set of owners; what it

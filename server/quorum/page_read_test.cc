@@ -199,5 +199,16 @@ TEST_F(PageReadTest, AnAnswerLeavesNothingInMemoryUntilTheDeadline) {
   EXPECT_EQ(held.use_count(), 1);
 }
 
+TEST(MergePagesTest, InReverseThePageEndsAtTheHighestKeyOfWhichAnOwnerHasMore) {
+  const auto merged =
+      MergePages({Page({{"d", "1", "x"}, {"c", "1", "x"}}, /*more=*/true),
+                  Page({{"e", "1", "x"}, {"d", "2", ""}, {"a", "1", "x"}}, /*more=*/true)},
+                 /*siblings=*/false, {.reverse = true})
+          .value();
+  ASSERT_EQ(merged.entries.size(), 2U);
+  EXPECT_EQ(merged.entries[0].key() + merged.entries[1].key(), "ec");
+  EXPECT_EQ(merged.through, "c");
+}
+
 }  // namespace
 }  // namespace quorate

@@ -16,7 +16,7 @@
 namespace quorate {
 
 // This build's. The table is in feature_level.cc.
-inline constexpr uint32_t kFeatureLevelKnown = 14;
+inline constexpr uint32_t kFeatureLevelKnown = 15;
 // What builds know that do not say what they know.
 inline constexpr uint32_t kFeatureLevelBase = 4;
 // From here on a drain is refused where it is applied, if the other nodes have no room. The command
@@ -32,6 +32,8 @@ inline constexpr uint32_t kExpiryFrom = 12;
 inline constexpr uint32_t kWatchesFrom = 13;
 // From here on there are users, grants and quotas.
 inline constexpr uint32_t kAccessFrom = 14;
+// From here on replicas read pages from the last key to the first.
+inline constexpr uint32_t kReverseFrom = 15;
 
 // The lowest level that can apply it.
 [[nodiscard]] uint32_t FeatureLevelOf(const internal::v1::Command& command);

@@ -16,6 +16,7 @@
 #include "kv/v1/key_value.pb.h"
 #include "raft/types.h"
 #include "server/runtime/runtime.h"
+#include "server/storage/key_order.h"
 #include "server/storage/version.h"
 
 namespace quorate {
@@ -63,6 +64,7 @@ struct PageQuery {
   // deadline alone tells.
   std::shared_ptr<const std::atomic<bool>> given_up{};
   bool tells_stamp = false;
+  KeyOrder order{};
 };
 
 struct PageAnswer {

@@ -8,8 +8,8 @@ if(QUORATE_WITH_NODE)
   set(spdlog spdlog::spdlog)
 endif()
 quorate_library(quorate_runtime
-  SOURCES burst.cc call_time.cc clock.cc event_loop.cc free_port.cc lent_thread.cc metrics.cc
-          process_figures.cc process_memory.cc random.cc step_pump.cc
+  SOURCES address.cc burst.cc call_time.cc clock.cc event_loop.cc free_port.cc lent_thread.cc metrics.cc
+          process_figures.cc process_memory.cc random.cc step_pump.cc typed_text.cc
   ALONE ${node_sources}
   DEPENDS absl::flat_hash_map absl::btree absl::any_invocable absl::inlined_vector absl::status
           absl::statusor ${rocksdb} fmt::fmt ${spdlog} Threads::Threads)
@@ -20,7 +20,7 @@ quorate_test(runtime_test
   SOURCES burst_test.cc byte_rate_test.cc call_time_test.cc clock_test.cc event_loop_test.cc fair_share_test.cc
           lent_thread_test.cc log_test.cc metrics_test.cc process_figures_test.cc
           process_memory_test.cc production_runtime_test.cc random_test.cc step_pump_test.cc
-          timer_table_test.cc volume_test.cc testing/manual_loops_test.cc
+          address_test.cc timer_table_test.cc typed_text_test.cc volume_test.cc testing/manual_loops_test.cc
   DEPENDS quorate_runtime quorate_runtime_testing)
 
 # Apart, because of what it costs to compile: for the gRPC adapters only.

@@ -1,8 +1,12 @@
-// "host:port" in its parts.
+// Addresses as people type them, and "host:port" in its parts.
 #ifndef SERVER_RUNTIME_ADDRESS_H_
 #define SERVER_RUNTIME_ADDRESS_H_
 
 #include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/statusor.h"
 
 namespace quorate {
 
@@ -13,14 +17,23 @@ struct HostAndPort {
 };
 
 // "[::1]:7400" → "::1" and "7400".
-inline HostAndPort HostAndPortOf(const std::string& address) {
-  const size_t colon = address.rfind(':');
-  std::string host = address.substr(0, colon);
-  if (host.size() > 2 && host.front() == '[') {
-    host = host.substr(1, host.size() - 2);
-  }
-  return {.host = host, .port = colon == std::string::npos ? "" : address.substr(colon + 1)};
-}
+[[nodiscard]] HostAndPort HostAndPortOf(const std::string& address);
+// Of this machine, by its text alone.
+[[nodiscard]] bool IsLoopback(const std::string& address);
+
+struct TypedAddress {
+  std::string address;     // host:port
+  bool wants_tls = false;  // it was typed as https://…
+};
+
+// HOST:PORT, perhaps within spaces, behind http:// or the like, and before a slash.
+// INVALID_ARGUMENT names the text, what is wrong with it, and what to write.
+absl::StatusOr<TypedAddress> ParseAddress(std::string_view text);
+// The parts of a list: between commas, semicolons or white space.
+[[nodiscard]] std::vector<std::string> SplitList(std::string_view text);
+
+// The variable of the environment that may send gRPC through a proxy; empty: none is set.
+[[nodiscard]] std::string ProxyVariable();
 
 }  // namespace quorate
 

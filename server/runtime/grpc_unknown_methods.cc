@@ -15,7 +15,12 @@ class GrpcUnknownMethods::Call final : public GrpcTag {
     if (ok && !accepted_) {
       accepted_ = true;
       new Call(methods_, work_);
-      stream_.Finish({grpc::StatusCode::UNIMPLEMENTED, "no method " + context_.method()}, this);
+      const std::string advice =
+          context_.method().starts_with("/kv.v1.")
+              ? ": this may be a node's peer port, and clients use the address of kvd's --listen"
+              : "";
+      stream_.Finish({grpc::StatusCode::UNIMPLEMENTED, "no method " + context_.method() + advice},
+                     this);
       return;
     }
     GrpcWork* const work = work_;

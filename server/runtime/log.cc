@@ -1,6 +1,7 @@
 #include "server/runtime/log.h"
 
 #include <fmt/format.h>
+#include <spdlog/sinks/dist_sink.h>
 #include <spdlog/sinks/rotating_file_sink.h>
 #include <spdlog/sinks/stdout_sinks.h>
 #include <spdlog/spdlog.h>
@@ -22,6 +23,9 @@ std::atomic<LogLevel> g_level{LogLevel::kWarning};
 struct Target {
   std::shared_ptr<spdlog::logger> logger;
   LogSink sink;
+  // With a file: it has one sink, which can be exchanged while others log.
+  std::shared_ptr<spdlog::sinks::dist_sink_mt> file{};
+  LogOptions options{};
 };
 
 // Never destroyed: threads may log while the process ends.
@@ -110,14 +114,32 @@ absl::Status StartLog(const LogOptions& options) {
   if (options.file.empty()) {
     return absl::OkStatus();
   }
+  Target& target = TheTarget();
+  target.options = options;
+  target.file = std::make_shared<spdlog::sinks::dist_sink_mt>();
+  if (absl::Status status = ReopenLog(); !status.ok()) {
+    target.file = nullptr;
+    return status;
+  }
+  target.logger = std::make_shared<spdlog::logger>("quorate", target.file);
+  target.logger->set_level(spdlog::level::trace);
+  target.logger->flush_on(spdlog::level::info);
+  return absl::OkStatus();
+}
+
+absl::Status ReopenLog() {
+  const Target& target = TheTarget();
+  const LogOptions& options = target.options;
+  if (target.file == nullptr) {
+    return absl::OkStatus();
+  }
   try {
-    auto logger = std::make_shared<spdlog::logger>(
-        "quorate", std::make_shared<spdlog::sinks::rotating_file_sink_mt>(
-                       options.file, options.file_bytes_max, options.files_max));
-    logger->set_pattern(kPattern, spdlog::pattern_time_type::utc);
-    logger->set_level(spdlog::level::trace);
-    logger->flush_on(spdlog::level::info);
-    TheTarget().logger = std::move(logger);
+    target.file->flush();
+    auto sink = std::make_shared<spdlog::sinks::rotating_file_sink_mt>(
+        options.file, options.file_bytes_max, options.files_max);
+    sink->set_formatter(
+        std::make_unique<spdlog::pattern_formatter>(kPattern, spdlog::pattern_time_type::utc));
+    target.file->set_sinks({std::move(sink)});
   } catch (const spdlog::spdlog_ex& error) {
     return absl::InvalidArgumentError(
         fmt::format("cannot log to '{}': {}", options.file, error.what()));

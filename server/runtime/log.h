@@ -64,6 +64,10 @@ struct LogOptions {
 // file, when it cannot be opened; the log then goes on as before.
 absl::Status StartLog(const LogOptions& options);
 
+// Opens StartLog's file anew, as after somebody has moved it away. Any thread. Where that fails the
+// old one is written on.
+absl::Status ReopenLog();
+
 // Takes every line at or above the level instead of StartLog's target: "level=… msg=… key=value …",
 // without the time, which the sink knows better (virtual time in the simulator). Null brings the
 // target back. Not while other threads log.

@@ -5,9 +5,11 @@
 
 #include "fmt/format.h"
 #include "proto/error_detail.h"
+#include "server/cluster/state/cluster_state.h"
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/cluster/state/replica_specs.h"
 #include "server/placement/routing_key.h"
+#include "server/replication/feature_level.h"
 #include "server/service/admission.h"
 #include "server/service/batch_result.h"
 #include "server/service/known_fields.h"
@@ -448,12 +450,18 @@ absl::StatusOr<ScanPlan> NodeKeyValueService::PlanScan(const Admitted& admitted,
   plan.limit = request.limit() == 0 ? kPageEntriesMax : std::min(request.limit(), kPageEntriesMax);
   plan.page_bytes = request.page_bytes() == 0 ? kPageBytesDefault : request.page_bytes();
   plan.keys_only = request.keys_only();
+  plan.order.reverse = request.reverse();
+  if (const uint32_t level = request.reverse() ? FeatureLevelIn(plan.view->state()) : kReverseFrom;
+      level < kReverseFrom) {
+    return NotAvailableYet(
+        "reverse", fmt::format("feature level {} (the cluster has {})", kReverseFrom, level));
+  }
   if (!request.page_token().empty()) {
     auto last_key = DecodeScanToken(bounds_hash, request.page_token());
     if (!last_key.ok()) {
       return last_key.status();
     }
-    plan.begin = std::max(plan.begin, *last_key + '\0');
+    plan.order.GoOnBehind(*last_key, &plan);
   }
   if (!plan.end.empty() && plan.begin >= plan.end) {
     return plan;  // of no partition: an empty page

@@ -24,6 +24,17 @@ size_t ShareBytes(const ScanPlan& plan, size_t bytes_min) {
   return std::min(plan.page_bytes, std::max(bytes_min, even));
 }
 
+// A partition that cannot serve is told as a get tells it; all else as the time that it has cost.
+kv::v1::Reason ReasonOfLastRefusal(const absl::Status& why) {
+  const kv::v1::Reason reason = DetailOf(why).value_or(kv::v1::ErrorDetail()).reason();
+  if (reason == kv::v1::REASON_NO_LEADER || reason == kv::v1::REASON_NOT_LEADER) {
+    return kv::v1::REASON_NO_LEADER;
+  }
+  return reason == kv::v1::REASON_TOO_FEW_OWNERS || reason == kv::v1::REASON_TOO_STALE
+             ? reason
+             : kv::v1::REASON_DEADLINE;
+}
+
 }  // namespace
 
 void ScanOperation::Run(const ServiceContext* context, ScanPlan plan, Callback<PageAnswer> done) {
@@ -49,7 +60,7 @@ ScanOperation::ScanOperation(const ServiceContext* context, ScanPlan plan,
       search_until_(context->clock->Now() +
                     std::min(kSearchTime, (plan_.deadline - context->clock->Now()) / 2)),
       given_up_(plan_.given_up ? plan_.given_up : std::make_shared<std::atomic<bool>>(false)),
-      merger_({.entries_max = plan_.limit, .bytes_max = plan_.page_bytes}),
+      merger_({.entries_max = plan_.limit, .bytes_max = plan_.page_bytes}, plan_.order),
       done_(std::move(done)) {}
 
 void ScanOperation::Pump() {
@@ -136,17 +147,20 @@ PageQuery ScanOperation::QueryOf(const Share& share) {
   // Owners count values that have expired, so a small limit would get past a few at a time.
   constexpr uint64_t kLimitOfSearch = 1024;
   const bool searches = !plan_.quorum.empty() && !share.after.empty();
-  PageQuery query{.begin = share.after.empty() ? plan_.begin : share.after + '\0',
+  PageQuery query{.begin = plan_.begin,
                   .end = plan_.end,
                   .limit = searches ? std::max(plan_.limit, kLimitOfSearch) : plan_.limit,
                   .bytes_max = share_bytes_,
                   .keys_only = plan_.keys_only,
                   .reading_max = reading,
-                  .given_up = given_up_};
+                  .given_up = given_up_,
+                  .order = plan_.order};
+  if (!share.after.empty()) {
+    plan_.order.GoOnBehind(share.after, &query);
+  }
   const MutexLock lock(&mutex_);
   if (merger_.horizon()) {
-    // Up to and with the last key that the page can hold.
-    query.end = *merger_.horizon() + '\0';
+    plan_.order.EndWith(*merger_.horizon(), &query);
   }
   return query;
 }
@@ -211,7 +225,8 @@ void ScanOperation::FetchFromNode(const Share& share, ReadPageRequest request,
           self->Retry(share, NodeId(), response.status());
         } else if (!response->served()) {
           self->Retry(share, NodeId(response->leader_node()),
-                      absl::UnavailableError("it does not lead the partition"));
+                      MakeError(kv::v1::REASON_NOT_LEADER, kv::v1::OUTCOME_NOT_DONE,
+                                "it does not lead the partition"));
         } else {
           self->OnPage(share, PageAnswerOf(*std::move(response)));
         }
@@ -264,8 +279,9 @@ void ScanOperation::OnPage(Share share, absl::StatusOr<PageAnswer> page) {
 }
 
 bool ScanOperation::GoesOn(const Share& share, const PageAnswer& page) const {
-  return !plan_.quorum.empty() && page.more && page.entries.empty() && page.through > share.after &&
-         !(merger_.horizon() && page.through >= *merger_.horizon()) &&
+  return !plan_.quorum.empty() && page.more && page.entries.empty() && !page.through.empty() &&
+         (share.after.empty() || plan_.order(share.after, page.through)) &&
+         (!merger_.horizon() || plan_.order(page.through, *merger_.horizon())) &&
          context_->clock->Now() < share.search_until;
 }
 
@@ -278,9 +294,10 @@ void ScanOperation::Retry(Share share, NodeId leader, const absl::Status& why) {
                    : OwnerFrom(placement, static_cast<int>(share.attempts));
   const MonotonicTime now = context_->clock->Now();
   if (now + kRetryDelay >= plan_.deadline) {
-    Finish(MakeError(kv::v1::REASON_DEADLINE, kv::v1::OUTCOME_NOT_DONE,
-                     fmt::format("partition {} did not answer in time; node {} said last: {}",
-                                 placement.partition(), asked.value(), why.ToString())));
+    Finish(
+        MakeError(ReasonOfLastRefusal(why), kv::v1::OUTCOME_NOT_DONE,
+                  fmt::format("partition {} did not answer in time; node {} said last: {}",
+                              placement.partition(), asked.value(), std::string(why.message()))));
     return;
   }
   // A first hint is followed at once. Through the loop, so that answers on the calling thread do

@@ -29,6 +29,7 @@ struct ScanPlan {
   uint64_t limit = 1;
   size_t page_bytes = 1;
   bool keys_only = false;
+  KeyOrder order{};
   MonotonicTime deadline;
   // Raft keyspaces: any replica may serve, the one on this node first, with pages that are at most
   // so old. Unset `bound`: however old.

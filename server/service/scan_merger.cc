@@ -22,19 +22,19 @@ bool ScanMerger::Add(PageAnswer page) {
     if (last.empty()) {
       return false;
     }
-    if (!horizon_ || last < *horizon_) {
+    if (!horizon_ || order_(last, *horizon_)) {
       horizon_ = last;
     }
   }
   for (kv::v1::ScanEntry& entry : page.entries) {
-    if (horizon_ && entry.key() > *horizon_) {
+    if (horizon_ && order_(*horizon_, entry.key())) {
       break;
     }
     bytes_ += ByteSize(entry);
     std::string key = entry.key();
     entries_.insert_or_assign(std::move(key), std::move(entry));
   }
-  while (horizon_ && !entries_.empty() && entries_.rbegin()->first > *horizon_) {
+  while (horizon_ && !entries_.empty() && order_(*horizon_, entries_.rbegin()->first)) {
     DropLast();
   }
   while (entries_.size() > 1 &&

@@ -15,7 +15,7 @@
 namespace quorate {
 
 // Partitions hold disjoint keys. A partition that has more than it gave has said nothing of keys
-// behind the last one that it looked at, so the page ends at the smallest such key: the horizon,
+// behind the last one that it looked at, so the page ends at the first such key: the horizon,
 // which may lie before any entry. What lies behind it is dropped, and so is what exceeds the page's
 // bounds, as soon as it comes: at most one page and the page that is being added are in memory.
 //
@@ -27,12 +27,13 @@ class ScanMerger {
     size_t bytes_max = 0;      // one entry always fits
   };
 
-  explicit ScanMerger(Bounds bounds) : bounds_(bounds) {}
+  explicit ScanMerger(Bounds bounds, KeyOrder order = {})
+      : bounds_(bounds), order_(order), entries_(order) {}
 
   // False, and nothing is changed, for a page that has more but looked at nothing.
   [[nodiscard]] bool Add(PageAnswer page);
 
-  // The last key that the page can still hold; nothing: no end yet. Never grows.
+  // The last key that the page can still hold; nothing: no end yet. Never goes on.
   [[nodiscard]] const std::optional<std::string>& horizon() const { return horizon_; }
   // The page in key order, and whether keys may follow, and then behind which. Once.
   [[nodiscard]] PageAnswer Take();
@@ -43,7 +44,8 @@ class ScanMerger {
   void DropLast();
 
   const Bounds bounds_;
-  std::map<std::string, kv::v1::ScanEntry> entries_;
+  const KeyOrder order_;
+  std::map<std::string, kv::v1::ScanEntry, KeyOrder> entries_;
   size_t bytes_ = 0;
   std::optional<std::string> horizon_;
   bool taken_ = false;

@@ -41,6 +41,7 @@ uint64_t ScanBoundsHash(uint64_t keyspace_id, const kv::v1::ScanRequest& request
     Append64(&bounds, part->size());
     bounds += *part;
   }
+  bounds += request.reverse() ? "r" : "";
   return XXH3_64bits(bounds.data(), bounds.size());
 }
 

@@ -50,6 +50,9 @@ void ApplyBatch::PutValue(ReplicaId replica, std::string_view key, const NewValu
                                                .value = value.value,
                                                .deleted = value.deleted});
   batch_->Put(record_key, envelope);
+  if (value.deleted) {
+    ++removed_[replica];
+  }
   // RocksDB ends each record with its value: that is the format of its logs.
   values_[std::move(record_key)] = {.offset = batch_->GetDataSize() - envelope.size(),
                                     .size = envelope.size()};
@@ -58,6 +61,7 @@ void ApplyBatch::PutValue(ReplicaId replica, std::string_view key, const NewValu
 void ApplyBatch::DeleteValue(ReplicaId replica, std::string_view key) {
   std::string record_key = DataKey(replica, key);
   batch_->Delete(record_key);
+  ++removed_[replica];
   values_[std::move(record_key)] = {};
 }
 
@@ -136,6 +140,7 @@ void ApplyBatch::Clear() {
   batch_->Clear();
   values_.clear();
   applied_.clear();
+  removed_.clear();
   deleted_records_.clear();
   open_records_.clear();
 }

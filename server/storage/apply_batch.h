@@ -87,6 +87,8 @@ class ApplyBatch {
   // Of each key this batch changes, by record key.
   absl::flat_hash_map<std::string, Place> values_;
   FlushMarks::Indexes applied_;
+  // Values that are deleted, or replaced by the mark of a deletion.
+  absl::btree_map<ReplicaId, uint64_t> removed_;
   // Keys of deleted request records. They follow all else, since what goes in turns between the
   // newest rows and the oldest is searched for anew each time (rocks.cc).
   std::vector<std::string> deleted_records_;

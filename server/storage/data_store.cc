@@ -54,6 +54,10 @@ absl::Status Locate(const absl::Status& status, ReplicaId replica, std::string_v
                       std::string_view(status.message().data(), status.message().size()))};
 }
 
+std::string DataEnd(ReplicaId replica, std::string_view end) {
+  return end.empty() ? RecordKindEnd(replica, RecordKind::kData) : DataKey(replica, end);
+}
+
 rocksdb::WriteOptions WithoutWal() {
   rocksdb::WriteOptions options;
   options.disableWAL = true;
@@ -326,6 +330,9 @@ absl::Status DataStore::Apply(ApplyBatch& batch) {
     return StatusFromRocks(status, "apply to the data store");
   }
   marks_->Applied(db_->GetLatestSequenceNumber(), batch.ByteSize(), batch.applied_);
+  for (const auto& [replica, values] : batch.removed_) {
+    NoteRemovals(replica, values);
+  }
   return absl::OkStatus();
 }
 
@@ -344,11 +351,13 @@ absl::StatusOr<DataPage> DataStore::ReadPage(const DataSnapshot& snapshot, Repli
   rocksdb::ReadOptions options;
   options.snapshot = snapshot.snapshot_;
   options.max_skippable_internal_keys = request.is_time_up ? kDeletedAtOnce : 0;
-  RangeIterator it(db_.get(),
-                   request.end.empty() ? RecordKindEnd(replica, RecordKind::kData)
-                                       : DataKey(replica, request.end),
-                   options);
-  it.Seek(DataKey(replica, request.begin));
+  const std::string begin = DataKey(replica, request.begin);
+  const std::string end = DataEnd(replica, request.end);
+  const rocksdb::Slice lower_bound = begin;
+  options.iterate_lower_bound = &lower_bound;
+  RangeIterator it(db_.get(), end, options);
+  const bool reverse = request.order.reverse;
+  reverse ? it->SeekForPrev(end) : it->Seek(begin);
   while (true) {
     if (it->Valid()) {
       const std::string_view key = it.key().substr(kRecordPrefixSize);
@@ -359,7 +368,7 @@ absl::StatusOr<DataPage> DataStore::ReadPage(const DataSnapshot& snapshot, Repli
       if (!page.Add(key, *envelope)) {
         return page.Take();
       }
-      it->Next();
+      reverse ? it->Prev() : it->Next();
       continue;
     }
     const auto stopped = it.StoppedAt();
@@ -377,7 +386,7 @@ absl::StatusOr<DataPage> DataStore::ReadPage(const DataSnapshot& snapshot, Repli
         return page.TakeThrough(key);
       }
     }
-    it.Seek(*stopped);
+    reverse ? it->SeekForPrev(*stopped) : it->Seek(*stopped);
   }
   if (!it->status().ok()) {
     return Locate(StatusFromRocks(it->status(), "scan"), replica, request.begin);
@@ -564,6 +573,7 @@ absl::Status DataStore::DestroyReplica(ReplicaId replica) {
     return StatusFromRocks(status, "destroy a replica");
   }
   marks_->Forget(replica);
+  NoteRemovals(replica, kAllRemoved);
   return Flush();
 }
 

@@ -12,6 +12,7 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -23,8 +24,10 @@
 #include "absl/status/statusor.h"
 #include "internal/v1/command.pb.h"
 #include "raft/types.h"
+#include "server/runtime/mutex.h"
 #include "server/storage/apply_batch.h"
 #include "server/storage/flush_marks.h"
+#include "server/storage/key_order.h"
 #include "server/storage/store_options.h"
 #include "server/storage/version.h"
 
@@ -92,6 +95,7 @@ struct DataPageRequest {
   // Set: the page may end early (DataPage::through), behind very many deleted keys and as soon as
   // this says so; it is asked now and then.
   std::function<bool()> is_time_up{};
+  KeyOrder order{};
 };
 
 struct DataPage {
@@ -100,7 +104,7 @@ struct DataPage {
     StoredValue stored{};  // value empty with keys_only
   };
   std::vector<Entry> entries;
-  // There are further keys below `end`, or may be.
+  // There are further keys within the bounds, or may be.
   bool more = false;
   // The page ended early: all keys up to this one were looked at. Empty: up to the last entry.
   std::string through{};
@@ -120,6 +124,25 @@ struct ChecksumProgress {
   ReplicaChecksum sum;  // of what was read
   std::string next;     // the key to go on from
   bool complete = false;
+};
+
+// What a look at the first records of a replica has shown.
+struct ReplicaSample {
+  // Of the whole replica: its keys, and the bytes of these and their values.
+  uint64_t keys = 0;
+  uint64_t bytes = 0;
+  // All were read. Else both are scaled by the share of its files that was.
+  bool exact = false;
+};
+struct SampleBounds {
+  uint64_t keys_max = UINT64_MAX;
+  uint64_t bytes_max = UINT64_MAX;
+  // Deleted keys that may be passed over in a row; 0: any number.
+  uint64_t deleted_max = 0;
+  // What expires by then does not count; 0: all does.
+  uint64_t now_us = 0;
+  // Ends it early once set. Null: nothing does.
+  const std::atomic<bool>* cancelled = nullptr;
 };
 
 // Owned by the node, which closes it (destructor) after everything that uses it. Any thread may
@@ -209,6 +232,15 @@ class DataStore {
   // What the replica takes in sorted files, to a block, or in a snapshot that is arriving. May read
   // from the disk: background loop.
   [[nodiscard]] uint64_t ApproximateBytes(ReplicaId replica) const;
+  // Reads up to the bounds: not on a loop that serves requests.
+  [[nodiscard]] absl::StatusOr<ReplicaSample> Sample(ReplicaId replica,
+                                                     const SampleBounds& bounds) const;
+  // Since the last call: how many values each replica has lost. Of one that was destroyed:
+  // kAllRemoved.
+  static constexpr uint64_t kAllRemoved = uint64_t{1} << 48;
+  [[nodiscard]] std::map<ReplicaId, uint64_t> TakeRemovals();
+  // For the SpaceReclaimer, which changes how the records lie and never what they are.
+  [[nodiscard]] rocksdb::DB* rocks() const { return db_.get(); }
   // One of rocks_figures.h's.
   [[nodiscard]] uint64_t RocksProperty(const std::string& property) const;
 
@@ -223,11 +255,14 @@ class DataStore {
   [[nodiscard]] absl::StatusOr<std::optional<std::string>> GetRecord(const std::string& key) const;
 
   absl::Status ClearStage() const;
+  void NoteRemovals(ReplicaId replica, uint64_t values);
 
   StoreOptions options_;
   std::shared_ptr<rocksdb::Cache> cache_;
   std::shared_ptr<FlushMarks> marks_;
   std::atomic<uint64_t> staged_{0};  // files begun, for their names
+  Mutex removals_mutex_;
+  std::map<ReplicaId, uint64_t> removals_ ABSL_GUARDED_BY(removals_mutex_);
   std::unique_ptr<rocksdb::DB> db_;
 };
 

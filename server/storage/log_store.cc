@@ -261,6 +261,15 @@ void LogStore::ShowAppends(absl::Span<const LogAppend> appends) {
   }
 }
 
+uint64_t LogStore::EntryBytes() const {
+  MutexLock lock(&write_mutex_);
+  uint64_t bytes = 0;
+  for (const auto& [group, log] : groups_) {
+    bytes += log->ByteSize();
+  }
+  return bytes;
+}
+
 size_t LogStore::CachedRuns() const {
   MutexLock lock(&write_mutex_);
   return cached_runs_.size();

@@ -130,6 +130,10 @@ class LogStore {
   // Any thread. Range deletions in RocksDB's memory, through which every read has to look: fewer
   // than 256, but for those of one Append.
   [[nodiscard]] size_t RangeDeletionsInMemory() const;
+  // Any thread; waits for a write that is under way. Of the entries of all open groups.
+  [[nodiscard]] uint64_t EntryBytes() const;
+  // For the SpaceReclaimer, which changes how the records lie and never what they are.
+  [[nodiscard]] rocksdb::DB* rocks() const { return db_.get(); }
   // Any thread. One of rocks_figures.h's.
   [[nodiscard]] uint64_t RocksProperty(const std::string& property) const;
 

@@ -4,9 +4,11 @@
 #include <rocksdb/env.h>
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/flush_block_policy.h>
+#include <rocksdb/listener.h>
 #include <rocksdb/slice_transform.h>
 #include <rocksdb/table.h>
 
+#include <algorithm>
 #include <charconv>
 #include <utility>
 #include <vector>
@@ -15,6 +17,15 @@
 
 namespace quorate {
 namespace {
+
+// After a full disk RocksDB would go on once there is room, whatever max_bgerror_resume_count says.
+class StayStopped final : public rocksdb::EventListener {
+ public:
+  void OnErrorRecoveryBegin(rocksdb::BackgroundErrorReason /*reason*/, rocksdb::Status /*error*/,
+                            bool* auto_recovery) override {
+    *auto_recovery = false;
+  }
+};
 
 rocksdb::Options CommonOptions(const StoreOptions& options) {
   rocksdb::Options rocks;
@@ -25,6 +36,7 @@ rocksdb::Options CommonOptions(const StoreOptions& options) {
   rocks.paranoid_checks = true;
   // RocksDB must not go on by itself after a failed write or flush: what the disk holds is unknown.
   rocks.max_bgerror_resume_count = 0;
+  rocks.listeners.push_back(std::make_shared<StayStopped>());
   rocks.write_buffer_size = options.write_buffer_bytes;
   rocks.compression = rocksdb::kLZ4Compression;
   rocks.bytes_per_sync = 1 << 20;
@@ -135,15 +147,19 @@ rocksdb::Status MakeDurableFolder(rocksdb::Env* env, const std::string& path) {
   std::string folder = path;
   // Two: the node's data folder, which holds this one, may be as new.
   for (int above = 0; status.ok() && above < 2; ++above) {
-    const size_t slash = folder.find_last_of('/');
-    if (slash == std::string::npos || folder == "/") {
+    folder.erase(folder.find_last_not_of('/') + 1);
+    if (folder.empty()) {
       break;
     }
-    folder = slash == 0 ? "/" : folder.substr(0, slash);
+    const size_t slash = folder.find_last_of('/');
+    folder = slash == std::string::npos ? "." : folder.substr(0, std::max<size_t>(slash, 1));
     std::unique_ptr<rocksdb::Directory> directory;
     status = env->NewDirectory(folder, &directory);
     if (status.ok()) {
       status = directory->Fsync();
+    } else if (above == 1 && status.ToString().ends_with("Permission denied")) {
+      // A parent that may only be passed through: somebody else made the data folder in it.
+      return rocksdb::Status::OK();
     }
   }
   return status;
@@ -262,6 +278,15 @@ absl::Status CheckFormatText(std::string_view text, std::string_view kind, int n
                     path, kind, format, newest));
   }
   return absl::OkStatus();
+}
+
+uint64_t ApproximateBytesOf(rocksdb::DB* db, std::string_view begin, std::string_view end) {
+  rocksdb::SizeApproximationOptions options;
+  options.include_memtables = true;
+  const rocksdb::Range range(ToSlice(begin), ToSlice(end));
+  uint64_t bytes = 0;
+  (void)db->GetApproximateSizes(options, db->DefaultColumnFamily(), &range, 1, &bytes);
+  return bytes;
 }
 
 RangeIterator::RangeIterator(rocksdb::DB* db, std::string end, const rocksdb::Snapshot* snapshot,

@@ -51,6 +51,10 @@ absl::StatusOr<std::unique_ptr<rocksdb::DB>> OpenRocks(const rocksdb::Options& o
 absl::Status CheckFormatText(std::string_view text, std::string_view kind, int newest,
                              const std::string& path);
 
+// Of files, to a block, and of memory, as RocksDB guesses it: runs of one seed may differ in that.
+[[nodiscard]] uint64_t ApproximateBytesOf(rocksdb::DB* db, std::string_view begin,
+                                          std::string_view end);
+
 // An iterator over [begin, end) that owns its bound. Not positioned at first.
 class RangeIterator {
  public:

@@ -34,6 +34,18 @@ class StartupTest(ClusterTest):
             self.assert_refused(run(command), flag, "--insecure", code=2)
         self.assertFalse(os.path.exists(node.data_dir))
 
+    def test_sighup_opens_the_log_file_anew(self):
+        node = self.new_cluster(1).nodes[0]
+        path = node.log_path + ".own"
+        node.start("--log-file", path)
+        node.wait_up()
+        os.rename(path, path + ".rotated")
+        node.signal(signal.SIGHUP)
+        wait_until(lambda: os.path.exists(path), PATIENCE_S, "there is a new log file")
+        self.assertEqual(node.stop()[0], 0)
+        with open(path, encoding="utf-8") as log:
+            self.assertIn("kvd/stopping", log.read())
+
     def test_refuses_folder_in_use(self):
         nodes = self.new_cluster(1)
         nodes.start()

@@ -125,12 +125,18 @@ class Client {
   [[nodiscard]] ChangeAccessResult ChangeAccess(const AccessChange& change,
                                                 const AdminOptions& options = {});
 
-  // The next five ask one node and are sent once, as Init. Node status: what it says of itself.
+  // The rest ask one node and are sent once, as Init. Node status: what it says of itself.
   void NodeStatusAsync(const std::string& address, const AdminOptions& options,
                        Handler<NodeStatusResult> handler);
+  // The same with the options that it runs with.
+  void NodeSettingsAsync(const std::string& address, const AdminOptions& options,
+                         Handler<NodeStatusResult> handler);
   // The replicas at this node; of one keyspace, or of all when `keyspace` is empty. `checksum`
   // reads all their data.
   void ListReplicasAsync(const std::string& address, const std::string& keyspace, bool checksum,
+                         const AdminOptions& options, Handler<ListReplicasResult> handler);
+  // The same with how much each holds, for which the node reads a bounded sample.
+  void ReplicaSizesAsync(const std::string& address, const std::string& keyspace,
                          const AdminOptions& options, Handler<ListReplicasResult> handler);
   // Has the node compare what it owns of a quorum keyspace, or of all when `keyspace` is empty,
   // with the other owners; and how far that has come.

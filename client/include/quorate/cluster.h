@@ -156,6 +156,13 @@ struct DifferingReplica {
   uint64_t index = 0;  // of that entry
 };
 
+// One option of a running node.
+struct NodeSetting {
+  std::string name;    // as its flag, without the dashes
+  std::string value;   // as it would be typed
+  std::string source;  // the flag, variable, or file and line that set it; empty: the default
+};
+
 struct NodeStatus {
   std::string cluster_id;  // empty before it joined a cluster
   uint64_t node_id = 0;    // 0 before it joined a cluster
@@ -179,10 +186,20 @@ struct NodeStatus {
   std::vector<DifferingReplica> differing;  // found in partitions that it leads
   uint64_t line = 0;        // how often its cluster state was recovered (Client::RecoverCluster)
   bool leads_meta = false;  // it leads the meta group, and that can make changes
+  // How far its clock is ahead of the median of all nodes that it hears; nothing: it hears none.
+  std::optional<std::chrono::milliseconds> clock_offset{};
+  // Client::NodeSettingsAsync; none from a node of a version that does not tell.
+  std::vector<NodeSetting> settings{};
 };
 
 // kOwner: of a quorum keyspace, where nobody leads.
 enum class ReplicaRole : uint8_t { kUnspecified, kFollower, kCandidate, kLeader, kOwner };
+
+struct ReplicaSize {
+  uint64_t keys = 0;
+  uint64_t bytes = 0;  // of keys and values
+  bool exact = false;  // both were counted; else estimated from a sample
+};
 
 struct ReplicaStatus {
   std::string keyspace;  // empty: the meta group
@@ -212,6 +229,8 @@ struct ReplicaStatus {
   // Of the entry at last_index. Of two logs the one that ends in the later term holds more of what
   // was committed; of equal terms the longer one.
   uint64_t last_term = 0;
+  // Client::ReplicaSizesAsync; nothing: it cannot be read, or the node's version does not tell.
+  std::optional<ReplicaSize> size{};
 };
 
 // Which replica goes where.

@@ -30,10 +30,10 @@ inline constexpr std::chrono::milliseconds kTtlMax{3'155'760'000'000};
 inline constexpr std::chrono::nanoseconds kDefaultTimeout = std::chrono::seconds(5);
 
 struct ClientOptions {
-  // host:port of the client ports of one or more nodes. One that answers is enough: the others are
-  // learned from it. More help when that one is down at the start. All are of one cluster: calls
-  // are kRefused where two answer. The client stays with it, also when another one is founded
-  // there.
+  // host:port of the client ports of one or more nodes; each may be a list, as KVCTL_ENDPOINTS is,
+  // and http:// before one is ignored. One that answers is enough: the others are learned from it.
+  // More help when that one is down at the start. All are of one cluster: calls are kRefused where
+  // two answer. The client stays with it, also when another one is founded there.
   std::vector<std::string> endpoints{};
   // Operations begun and not ended, over all threads, and the bytes of keys and values that they
   // carry. More are refused at once as kOverloaded and not done, and cost no memory; waiting for
@@ -169,6 +169,9 @@ struct ScanOptions {
   ReadMode read = ReadMode::kDefault;
   // As ReadOptions::staleness_bound.
   std::chrono::milliseconds staleness_bound{0};
+  // From the last key of the range to the first. kNotAvailableYet until all nodes have feature
+  // level 15.
+  bool reverse = false;
 };
 
 struct AdminOptions {

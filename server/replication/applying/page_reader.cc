@@ -186,13 +186,15 @@ std::optional<PageReader::Work> PageReader::Read(Work work) {
     const MonotonicTime now = context_->Now();
     work.data = std::make_shared<const DataSnapshot>(context_->data->Snapshot());
     work.begin = query.begin;
+    work.end = query.end;
     work.until = now + std::min(query.reading_max, (work.read->deadline() - now) / 2);
   }
   DataPageRequest request{.begin = work.begin,
-                          .end = query.end,
+                          .end = work.end,
                           .limit = query.limit,
                           .bytes_max = query.bytes_max,
-                          .keys_only = query.keys_only};
+                          .keys_only = query.keys_only,
+                          .order = query.order};
   if (query.reading_max > Duration::zero()) {
     const MonotonicTime until = std::min(context_->Now() + kTurnMax, work.until);
     request.is_time_up = [this, until] { return context_->Now() >= until; };
@@ -200,7 +202,7 @@ std::optional<PageReader::Work> PageReader::Read(Work work) {
   auto page = context_->data->ReadPage(*work.data, work.replica, request);
   if (page.ok() && page->more && page->entries.empty() &&
       context_->Now() + kTurnMin <= work.until) {
-    work.begin = std::move(page->through) + '\0';
+    query.order.GoOnBehind(page->through, &work);
     return work;
   }
   const auto meta = query.tells_stamp ? context_->data->ReadMeta(*work.data, work.replica)

@@ -47,6 +47,7 @@ class PageReader {
     // Of a page that has had a turn: the data that it is of, where it goes on, and how long it may.
     std::shared_ptr<const DataSnapshot> data{};
     std::string begin{};
+    std::string end{};
     MonotonicTime until{};
   };
   // Of all groups. Each holds the two keys that it reads between, 8 KiB at most.

@@ -94,6 +94,15 @@ class ProbeAttempt {
            head[3] == kGreeting[27];
   }
 
+  // Whether a server of HTTP/1 answers.
+  bool AskForPage() {
+    constexpr std::string_view kQuestion = "GET / HTTP/1.0\r\n\r\n";
+    std::string head(kFrameHeadBytes, '\0');
+    return connected_ && send(descriptor_, kQuestion.data(), kQuestion.size(), MSG_NOSIGNAL) > 0 &&
+           Await(POLLIN) && recv(descriptor_, head.data(), head.size(), 0) > 0 &&
+           head.starts_with("HTTP/1.");
+  }
+
   // Until the server's first bytes, or its refusal.
   const TlsSocket& ShakeHands(const TlsContext& context) {
     TlsSocket& tls = tls_.emplace(context, descriptor_);
@@ -157,10 +166,16 @@ std::optional<std::string> ProbeOne(const addrinfo& to, const TlsMaterial& own, 
     return std::string(context.status().message());
   }
   if (own.authorities.empty()) {
-    const bool wants_tls =
-        !first.GreetInPlaintext() &&
-        !ProbeAttempt(to, clock, stopping).ShakeHands(*context).ServerChain().empty();
-    return wants_tls ? "it takes TLS only, and was dialled in plaintext" : "";
+    if (first.GreetInPlaintext()) {
+      return "";
+    }
+    if (!ProbeAttempt(to, clock, stopping).ShakeHands(*context).ServerChain().empty()) {
+      return "it takes TLS only, and was dialled in plaintext";
+    }
+    return ProbeAttempt(to, clock, stopping).AskForPage()
+               ? "it is a port for plain HTTP, such as kvd's --http; clients use the address of "
+                 "--listen, other nodes that of --peer-listen"
+               : "";
   }
   const TlsSocket& tls = first.ShakeHands(*context);
   if (!tls.ServerChain().empty()) {

@@ -124,7 +124,7 @@ void NodeAdminService::GetClusterState(const CallContext& /*call*/,
 }
 
 void NodeAdminService::GetNodeStatus(const CallContext& /*call*/,
-                                     const kv::v1::GetNodeStatusRequest& /*request*/,
+                                     const kv::v1::GetNodeStatusRequest& request,
                                      Reply<kv::v1::GetNodeStatusResponse> reply) {
   const MonotonicTime now = context_->clock->Now();
   const PeerSelf self = parts_.messenger->self();
@@ -146,6 +146,12 @@ void NodeAdminService::GetNodeStatus(const CallContext& /*call*/,
   response.set_errors_total(sum("quorate_request_errors_total"));
   response.set_memory_bytes(sum("process_resident_memory_bytes"));
   response.set_disk_bytes(sum("quorate_rocksdb_sst_bytes"));
+  if (const auto offset = parts_.liveness->OwnClockOffset()) {
+    response.set_clock_offset_ms(std::chrono::round<std::chrono::milliseconds>(*offset).count());
+  }
+  if (request.settings()) {
+    response.mutable_settings()->Assign(parts_.settings.begin(), parts_.settings.end());
+  }
   response.set_hints(parts_.hints->hints());
   response.set_hints_uncounted(!parts_.hints->AreCounted());
   const GroupId hints = GroupOfOwner(HintOwnerOf(self.node_id));
@@ -268,7 +274,7 @@ void NodeAdminService::ListReplicas(const CallContext& call,
   }
   context_->host->ListReplicasFor(
       {.keyspace = request.keyspace(), .checksum = request.checksum(), .deadline = call.deadline},
-      [this, call, view = *view, keyspace = request.keyspace(),
+      [this, call, view = *view, keyspace = request.keyspace(), sizes = request.sizes(),
        reply = std::move(reply)](absl::StatusOr<std::vector<kv::v1::ReplicaStatus>> all) mutable {
         if (!all.ok()) {
           reply(all.status());
@@ -295,7 +301,8 @@ void NodeAdminService::ListReplicas(const CallContext& call,
             *response.add_replicas() = std::move(status_of);
           }
         }
-        reply(std::move(response));
+        sizes ? sizer_.Add(call.deadline, std::move(response), std::move(reply))
+              : reply(std::move(response));
       });
 }
 

@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "server/cluster/liveness.h"
 #include "server/cluster/membership.h"
@@ -15,6 +16,7 @@
 #include "server/quorum/conflict_ledger.h"
 #include "server/runtime/metrics.h"
 #include "server/service/admin/admin_change.h"
+#include "server/service/admin/replica_sizer.h"
 #include "server/service/admin/task_keeper.h"
 #include "server/service/guard/guard.h"
 #include "server/service/service_context.h"
@@ -46,6 +48,9 @@ class NodeAdminService final : public AdminService {
     TaskKeeper* tasks;
     const Guard* guard;
     OpenWrites* open_writes;
+    const DataStore* data = nullptr;
+    Executor* background = nullptr;
+    std::vector<kv::v1::NodeSetting> settings{};
     std::string version;
     MonotonicTime started;
     const MetricsRegistry* metrics;
@@ -109,6 +114,7 @@ class NodeAdminService final : public AdminService {
 
   const Parts parts_;
   const ServiceContext* const context_;
+  ReplicaSizer sizer_{context_->clock, parts_.background, parts_.data};
   AdminChanges changes_{context_, parts_.meta, parts_.applied_epoch};
 };
 

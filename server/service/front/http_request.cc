@@ -335,6 +335,10 @@ void GoOnAfter(const std::string& key, kv::v1::ScanRequest* scan) {
     scan->set_end(BehindAllWith(scan->prefix()));
     scan->clear_prefix();
   }
+  if (scan->reverse()) {
+    scan->set_end(std::max(scan->begin(), scan->end().empty() ? key : std::min(key, scan->end())));
+    return;
+  }
   const std::string next = key.size() < kKeyBytesMax ? key + '\0' : BehindAllWith(key);
   if (next.empty()) {  // it is the last key that there can be
     scan->set_end(key);
@@ -352,6 +356,7 @@ absl::Status TakeScanParameters(QueryParameters* query, kv::v1::ScanRequest* sca
   scan->set_routing_key(query->Bytes("routing_key").value_or(""));
   scan->set_limit(query->Count("limit"));
   scan->set_keys_only(query->Flag("keys_only"));
+  scan->set_reverse(query->Flag("reverse"));
   const std::string after = query->Bytes("after").value_or("");
   if (after.size() > kKeyBytesMax) {
     return InvalidField(

@@ -86,8 +86,8 @@ Asked AskedBy(const kv::v1::ListConflictsRequest& request) {
 }
 
 Asked AskedBy(const kv::v1::ListReplicasRequest& request) {
-  return request.checksum() ? Reading("ListReplicas", request.keyspace())
-                            : Asked{.call = "ListReplicas"};
+  return request.checksum() || request.sizes() ? Reading("ListReplicas", request.keyspace())
+                                               : Asked{.call = "ListReplicas"};
 }
 
 Asked AskedBy(const kv::v1::GetClusterStateRequest& /*request*/) {
@@ -106,8 +106,10 @@ Asked AskedBy(const kv::v1::ExplainPartitionRequest& /*request*/) {
 
 Asked AskedBy(const kv::v1::GetAccessRequest& /*request*/) { return {.call = "GetAccess"}; }
 
-Asked AskedBy(const kv::v1::GetNodeStatusRequest& /*request*/) {
-  return {.call = "GetNodeStatus", .kind = Asked::Kind::kLookAtNode};
+Asked AskedBy(const kv::v1::GetNodeStatusRequest& request) {
+  return {.call = "GetNodeStatus",
+          .kind = Asked::Kind::kLookAtNode,
+          .need = request.settings() ? Need{.right = RIGHT_ADMIN} : Need()};
 }
 
 Asked AskedForMetrics() { return {.call = "/metrics", .kind = Asked::Kind::kLookAtNode}; }

@@ -1,0 +1,119 @@
+// What a node consists of; for the files of Node alone.
+#ifndef SERVER_NODE_PARTS_H_
+#define SERVER_NODE_PARTS_H_
+
+#include <atomic>
+#include <memory>
+
+#include "server/cluster/address_book.h"
+#include "server/cluster/liveness.h"
+#include "server/cluster/membership.h"
+#include "server/cluster/meta_link.h"
+#include "server/cluster/state/cluster_view.h"
+#include "server/cluster/state/meta_group.h"
+#include "server/cluster/state/state_keeper.h"
+#include "server/cluster/state/stored_state.h"
+#include "server/exchange/page_exchange.h"
+#include "server/exchange/read_index_exchange.h"
+#include "server/exchange/replica_reader.h"
+#include "server/node_metrics.h"
+#include "server/quorum/owner_exchange.h"
+#include "server/quorum/placed_owners.h"
+#include "server/runtime/call_time.h"
+#include "server/service/admin/admin_service.h"
+#include "server/service/admin/task_keeper.h"
+#include "server/service/admission.h"
+#include "server/service/guard/guarded_services.h"
+#include "server/service/key_value_service.h"
+#include "server/service/passing/any_node_service.h"
+#include "server/service/passing/request_exchange.h"
+#include "server/service/service_context.h"
+#include "server/service/watch_service.h"
+#include "server/storage/data_store.h"
+#include "server/storage/log_store.h"
+#include "server/storage/log_writer.h"
+#include "server/storage/node_records.h"
+#include "server/storage/space_reclaimer.h"
+#include "server/upkeep/data_check_keeper.h"
+#include "server/upkeep/owner_stream.h"
+#include "server/upkeep/policy_keeper.h"
+#include "server/upkeep/purge_keeper.h"
+#include "server/watch/watches.h"
+
+namespace quorate {
+
+struct NodeOptions;
+
+// What the cluster is told of a node that runs with these.
+[[nodiscard]] kv::v1::Node AnnouncedBy(const NodeOptions& options);
+
+// In the order of need: what stands below is destroyed before what it uses.
+struct NodeParts {
+  OpenWrites open_writes;  // whatever holds a call holds a place in it
+  std::unique_ptr<LogStore> log;
+  std::unique_ptr<DataStore> data;
+  std::unique_ptr<LogWriter> writer;
+  std::unique_ptr<SpaceReclaimer> reclaimer;  // null: NodeOptions::reclaimer is
+  std::unique_ptr<NodeRecords> records;
+  NodeIdentity identity;  // as of this start
+  ReplicaHost::Options replication;
+  internal::v1::ClusterState cached;
+  StoredState stored;                        // where that was read from
+  std::unique_ptr<Admission> own_admission;  // where the options name none
+
+  // What serves calls goes by it, and by `calls`, which has it in the place of the clock and of the
+  // control loop's timers: a stop ends them all.
+  std::unique_ptr<CallTime> call_time;
+  Runtime calls;
+  std::unique_ptr<AddressBook> addresses;
+  std::unique_ptr<PeerMessenger> messenger;
+  PublishedView view;
+  std::unique_ptr<Guard> guard;
+  std::unique_ptr<StateKeeper> state_keeper;
+  std::unique_ptr<Liveness> liveness;
+  ServiceContext context;
+  std::unique_ptr<MetaGroup> meta;
+  std::unique_ptr<ConflictLedger> conflicts;
+  std::unique_ptr<ChangeFeed> feed;
+  std::unique_ptr<ReplicaHost> host;
+  std::unique_ptr<MetaLink> meta_link;
+  std::unique_ptr<Readiness> readiness;
+  std::unique_ptr<Membership> membership;
+  std::unique_ptr<ReadIndexExchange> read_indexes;
+  std::unique_ptr<ReplicaReader> replica_reader;
+  std::unique_ptr<PageExchange> pages;
+  std::unique_ptr<HintStore> hint_store;
+  std::unique_ptr<OwnerExchange> owners;
+  std::unique_ptr<PlacedOwners> placed_owners;
+  std::unique_ptr<OwnerStream> owner_stream;
+  AnswerTimes read_times;
+  QuorumContext quorum;
+  std::unique_ptr<Coordinator> coordinator;
+  std::unique_ptr<RepairKeeper> repair;
+  std::unique_ptr<HintKeeper> hints;
+  std::unique_ptr<PolicyKeeper> policies;
+  std::unique_ptr<PurgeKeeper> purges;
+  std::unique_ptr<DataCheckKeeper> data_checks;
+  std::unique_ptr<TaskKeeper> tasks;
+  // What the node serves itself: for clients' threads, and for its own.
+  std::unique_ptr<NodeKeyValueService> served_here;
+  ServiceContext context_of_loops;
+  std::unique_ptr<NodeKeyValueService> served_on_loops;
+  std::unique_ptr<KeyValueService> for_nodes;
+  std::unique_ptr<RequestExchange> requests;
+  std::unique_ptr<AnyNodeService> key_value;
+  std::unique_ptr<Watches> watches;
+  std::unique_ptr<NodeWatchService> watch;
+  std::unique_ptr<NodeAdminService> admin;
+  // What the ports get.
+  std::unique_ptr<KeyValueService> guarded_key_value;
+  std::unique_ptr<WatchService> guarded_watch;
+  std::unique_ptr<AdminService> guarded_admin;
+  std::unique_ptr<NodeMetrics> metrics;
+  std::atomic<bool> started = false;  // readiness is asked from any thread, at any time
+  bool stopped = false;
+};
+
+}  // namespace quorate
+
+#endif  // SERVER_NODE_PARTS_H_

@@ -1,0 +1,102 @@
+// Node: opening its folder, and what it reads there before any part is made.
+#include <utility>
+
+#include "fmt/format.h"
+#include "rocksdb/env.h"
+#include "server/cluster/identity.h"
+#include "server/cluster/state/cluster_state.h"
+#include "server/cluster/stored_fit.h"
+#include "server/node.h"
+#include "server/node_parts.h"
+
+namespace quorate {
+namespace {
+
+constexpr size_t kLogCacheBytes = size_t{64} << 20;
+
+}  // namespace
+
+kv::v1::Node AnnouncedBy(const NodeOptions& options) {
+  kv::v1::Node node;
+  node.set_address(options.client_address);
+  node.set_peer_address(options.peer_address);
+  node.set_http_address(options.http_address);
+  node.set_zone(options.zone);
+  node.set_weight(options.weight);
+  node.set_feature_level(options.replication.feature_level);
+  node.set_requires_tls(options.requires_tls);
+  return node;
+}
+
+absl::Status Node::OpenStores() {
+  rocksdb::Env* env = runtime_.env != nullptr ? runtime_.env : rocksdb::Env::Default();
+  if (const rocksdb::Status made = env->CreateDirIfMissing(options_.data_dir); !made.ok()) {
+    return absl::UnavailableError(
+        fmt::format("the data folder {} cannot be made: {}; check --data-dir "
+                    "and its parent's permissions",
+                    options_.data_dir, made.ToString()));
+  }
+  StoreOptions store{.path = options_.data_dir + "/log",
+                     .env = runtime_.env,
+                     .cache_bytes = kLogCacheBytes,
+                     .write_buffer_bytes = options_.write_buffer_bytes,
+                     .adjust = options_.adjust_storage};
+  auto log = LogStore::Open(store);
+  if (!log.ok()) {
+    return log.status();
+  }
+  parts_->log = *std::move(log);
+  store.path = options_.data_dir + "/data";
+  store.cache_bytes = options_.cache_bytes;
+  auto data = DataStore::Open(store);
+  if (!data.ok()) {
+    return data.status();
+  }
+  parts_->data = *std::move(data);
+  return absl::OkStatus();
+}
+
+absl::Status Node::LoadRecords() {
+  Parts& parts = *parts_;
+  parts.records = std::make_unique<NodeRecords>(parts.log.get());
+  auto cached = parts.records->LoadClusterCache();
+  if (!cached.ok()) {
+    return cached.status();
+  }
+  const auto stored = StoredState::Read(*cached, &parts.cached);
+  if (!stored.ok()) {
+    return absl::DataLossError(
+        fmt::format("the cluster state stored in {} cannot be read ({}): wipe the folder and let "
+                    "the node join anew",
+                    options_.data_dir, std::string(stored.status().message())));
+  }
+  parts.stored = *stored;
+  if (auto fits = CheckFitsStored(parts.cached, AnnouncedBy(options_), options_.data_dir);
+      !fits.ok()) {
+    return fits;
+  }
+  if (const auto rolled_back = parts.records->LoadRolledBack(); !rolled_back.ok()) {
+    return rolled_back.status();
+  }
+  const auto power_losses = CountPowerLosses(parts.log.get(), runtime_.boot_id);
+  if (!power_losses.ok()) {
+    return power_losses.status();
+  }
+  parts.replication = options_.replication;
+  parts.replication.power_losses = *power_losses;
+  parts.replication.known_before = ReplicaId(parts.cached.next_incarnation());
+  auto identity = BeginBoot(parts.records.get(), runtime_.seed);
+  if (!identity.ok()) {
+    return identity.status();
+  }
+  parts.identity = *std::move(identity);
+  if (parts.cached.epoch() != 0 && parts.cached.cluster_id() != parts.identity.cluster_id) {
+    return absl::FailedPreconditionError(fmt::format(
+        "{} belongs to cluster {} but holds the state of cluster {}: two folders were mixed; "
+        "restore the right one, or wipe it and let the node join anew",
+        options_.data_dir, HexId(parts.identity.cluster_id), HexId(parts.cached.cluster_id())));
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace quorate

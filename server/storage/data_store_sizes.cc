@@ -1,0 +1,90 @@
+// DataStore: how much replicas hold, and how much they have lost.
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "server/storage/data_store.h"
+#include "server/storage/envelope.h"
+#include "server/storage/key_format.h"
+#include "server/storage/rocks.h"
+
+namespace quorate {
+namespace {
+
+constexpr uint64_t kSampledKeysMin = 1024;
+
+// From the first key of the range on, or from the last one back.
+absl::StatusOr<ReplicaSample> SampleOfRange(rocksdb::DB* db, const std::string& begin,
+                                            const std::string& end, const SampleBounds& bounds,
+                                            bool backwards) {
+  const rocksdb::Slice lower = begin;
+  const rocksdb::Slice upper = end;
+  rocksdb::ReadOptions options;
+  options.fill_cache = false;
+  options.total_order_seek = true;
+  options.max_skippable_internal_keys = bounds.deleted_max;
+  options.iterate_lower_bound = &lower;
+  options.iterate_upper_bound = &upper;
+  const std::unique_ptr<rocksdb::Iterator> it(db->NewIterator(options));
+  ReplicaSample sample;
+  uint64_t bytes_read = 0;
+  for (backwards ? it->SeekToLast() : it->Seek(begin);
+       it->Valid() && sample.keys < bounds.keys_max && bytes_read < bounds.bytes_max &&
+       !(bounds.cancelled != nullptr && *bounds.cancelled);
+       backwards ? it->Prev() : it->Next()) {
+    const auto envelope = DecodeEnvelope(it->value().ToStringView());
+    if (!envelope.ok()) {
+      return envelope.status();
+    }
+    bytes_read += it->key().size() + it->value().size();
+    if (!envelope->deleted && (envelope->expiry_us == 0 || envelope->expiry_us > bounds.now_us)) {
+      ++sample.keys;
+      sample.bytes += it->key().size() - kRecordPrefixSize + envelope->value.size();
+    }
+  }
+  // Incomplete: amid deleted keys, behind which nothing says that there are others.
+  if (!it->Valid()) {
+    sample.exact = it->status().ok();
+    if (!sample.exact && !it->status().IsIncomplete()) {
+      return StatusFromRocks(it->status(), "read the data store");
+    }
+    return sample;
+  }
+  // Overwritten and deleted records lie in both ranges, and so cancel out.
+  const std::string reached = it->key().ToString();
+  const auto read = static_cast<double>(backwards ? ApproximateBytesOf(db, reached, end)
+                                                  : ApproximateBytesOf(db, begin, reached));
+  const auto all = static_cast<double>(ApproximateBytesOf(db, begin, end));
+  const double scale = read == 0 ? 1 : std::max(1.0, all / read);
+  sample.keys = static_cast<uint64_t>(static_cast<double>(sample.keys) * scale);
+  sample.bytes = static_cast<uint64_t>(static_cast<double>(sample.bytes) * scale);
+  return sample;
+}
+
+}  // namespace
+
+absl::StatusOr<ReplicaSample> DataStore::Sample(ReplicaId replica,
+                                                const SampleBounds& bounds) const {
+  const std::string begin = DataKey(replica, "");
+  const std::string end = RecordKindEnd(replica, RecordKind::kData);
+  auto first = SampleOfRange(db_.get(), begin, end, bounds, /*backwards=*/false);
+  if (!first.ok() || first->exact || first->keys >= kSampledKeysMin) {
+    return first;
+  }
+  // A queue, or keys by time that expire: what is left is at the other end.
+  auto last = SampleOfRange(db_.get(), begin, end, bounds, /*backwards=*/true);
+  return last.ok() && last->keys < first->keys ? first : last;
+}
+
+void DataStore::NoteRemovals(ReplicaId replica, uint64_t values) {
+  const MutexLock lock(&removals_mutex_);
+  uint64_t& noted = removals_[replica];
+  noted = std::min(noted + values, kAllRemoved);
+}
+
+std::map<ReplicaId, uint64_t> DataStore::TakeRemovals() {
+  const MutexLock lock(&removals_mutex_);
+  return std::exchange(removals_, {});
+}
+
+}  // namespace quorate

@@ -1,0 +1,221 @@
+#include "server/storage/space_reclaimer.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <utility>
+
+#include "server/runtime/log.h"
+#include "server/runtime/volume.h"
+#include "server/storage/data_store.h"
+#include "server/storage/key_format.h"
+#include "server/storage/log_store.h"
+#include "server/storage/rocks.h"
+#include "server/storage/rocks_figures.h"
+
+namespace quorate {
+namespace {
+
+constexpr int kRestPerWork = 9;
+constexpr int kLooksUnflushedMax = 4;
+// A log store that takes more records between two looks is soon compacted by RocksDB.
+constexpr uint64_t kCalmLogRecords = 60'000;
+// A replica is judged by reading no more than four keys for each that it has lost, or so many.
+constexpr uint64_t kJudgedKeysMin = 1024;
+// Files reach beyond the records that are compacted, on each level.
+constexpr uint64_t kOverlapBytesMax = uint64_t{1} << 30;
+// Replicas are compacted together up to this, so that a large store needs little room for it.
+constexpr uint64_t kJoinedBytesMax = uint64_t{1} << 30;
+// For the writes that go on meanwhile.
+constexpr uint64_t kSpareBytes = uint64_t{128} << 20;
+
+std::string ValuesBegin(ReplicaId replica) { return DataKey(replica, ""); }
+std::string ValuesEnd(ReplicaId replica) { return RecordKindEnd(replica, RecordKind::kData); }
+
+// Kept changes and the like are no garbage while the replica lives, however few values it has.
+std::pair<std::string, std::string> RangeOfLoss(ReplicaId replica, uint64_t values) {
+  return values >= DataStore::kAllRemoved ? std::pair(ReplicaBegin(replica), ReplicaEnd(replica))
+                                          : std::pair(ValuesBegin(replica), ValuesEnd(replica));
+}
+
+uint64_t MemoryBytesOf(rocksdb::DB* db) {
+  return ReadRocksProperty(db, rocksdb::DB::Properties::kCurSizeAllMemTables);
+}
+
+// What is in the log store's memory is in its write-ahead files too.
+uint64_t HeldBytesOf(rocksdb::DB* db) {
+  return ReadRocksProperty(db, rocksdb::DB::Properties::kLiveSstFilesSize) + MemoryBytesOf(db);
+}
+
+}  // namespace
+
+SpaceReclaimer::SpaceReclaimer(Parts parts) : parts_(std::move(parts)) {
+  parts_.loop->PostAt(parts_.clock->Now() + kLookEvery, [this] { Look(); });
+}
+
+void SpaceReclaimer::Look() {
+  if (stopped_) {
+    return;
+  }
+  const MonotonicTime begun = parts_.clock->Now();
+  FlushOldData();
+  CompactInherited();
+  CompactReplicas();
+  CompactLog();
+  const MonotonicTime now = parts_.clock->Now();
+  parts_.loop->PostAt(now + std::max(kLookEvery, kRestPerWork * (now - begun)), [this] { Look(); });
+}
+
+void SpaceReclaimer::FlushOldData() {
+  const uint64_t bytes = MemoryBytesOf(parts_.data->rocks());
+  const bool was_flushed = bytes < std::exchange(memory_bytes_, bytes);
+  looks_unflushed_ = was_flushed || bytes < kGainMin ? 0 : looks_unflushed_ + 1;
+  const VolumeSpace space = SpaceOfVolume(parts_.env, parts_.folder);
+  if (looks_unflushed_ >= kLooksUnflushedMax &&
+      (space.total_bytes == 0 || space.free_bytes > bytes + kSpareBytes)) {
+    (void)parts_.data->Flush();  // a failure is the next write's, too
+  }
+}
+
+std::vector<SpaceReclaimer::Span> SpaceReclaimer::InheritedSpans() const {
+  rocksdb::DB* const db = parts_.data->rocks();
+  std::map<std::string, std::string> sums;
+  const auto replicas = parts_.data->ListReplicas();
+  if (!replicas.ok() ||
+      !db->GetMapProperty(rocksdb::DB::Properties::kAggregatedTableProperties, &sums)) {
+    return {};
+  }
+  const bool has_lost_much = std::strtod(sums["num_deletions"].c_str(), nullptr) >
+                             std::strtod(sums["num_entries"].c_str(), nullptr) / 4;
+  std::vector<Span> spans;
+  const auto add = [&](const std::string& begin, const std::string& end, uint64_t share) {
+    AddSpan({.begin = begin, .end = end, .gain = ApproximateBytesOf(db, begin, end) / share},
+            &spans);
+  };
+  // Between replicas lie those that were destroyed.
+  std::string behind = ReplicaEnd(kStoreRecords);
+  for (const ReplicaId replica : *replicas) {
+    add(std::exchange(behind, ReplicaEnd(replica)), ReplicaBegin(replica), 1);
+    if (has_lost_much) {
+      add(ValuesBegin(replica), ValuesEnd(replica), 2);
+    }
+  }
+  add(behind, std::string(kRecordPrefixSize, '\xff'), 1);
+  return spans;
+}
+
+void SpaceReclaimer::CompactInherited() {
+  if (!inherited_) {
+    inherited_ = InheritedSpans();
+  }
+  std::erase_if(*inherited_, [this](const Span& span) {
+    return span.gain < kGainMin || Compact(parts_.data->rocks(), span);
+  });
+}
+
+void SpaceReclaimer::AddSpan(Span span, std::vector<Span>* spans) const {
+  if (span.gain == 0) {
+    return;
+  }
+  rocksdb::DB* const db = parts_.data->rocks();
+  span.bytes = ApproximateBytesOf(db, span.begin, span.end);
+  if (!spans->empty()) {
+    Span& last = spans->back();
+    const uint64_t bytes = ApproximateBytesOf(db, last.begin, span.end);
+    if (bytes <= kJoinedBytesMax && last.gain + span.gain >= bytes / 5) {
+      last = {.begin = last.begin, .end = span.end, .bytes = bytes, .gain = last.gain + span.gain};
+      return;
+    }
+  }
+  spans->push_back(std::move(span));
+}
+
+uint64_t SpaceReclaimer::GainOf(ReplicaId replica, Loss* loss) const {
+  const auto [begin, end] = RangeOfLoss(replica, loss->values);
+  const uint64_t held = ApproximateBytesOf(parts_.data->rocks(), begin, end);
+  const uint64_t keys_max = std::max(4 * loss->values, kJudgedKeysMin);
+  const auto left = parts_.data->Sample(replica, {.keys_max = keys_max, .cancelled = &stopped_});
+  loss->judged_at = loss->values;
+  if (!left.ok() || !left->exact) {
+    return 0;
+  }
+  const double lost =
+      static_cast<double>(loss->values) / static_cast<double>(loss->values + left->keys);
+  const uint64_t by_keys = lost < 0.2 ? 0 : static_cast<uint64_t>(lost * static_cast<double>(held));
+  // Keys that come and go count each time, though RocksDB may have dropped them long since. Files
+  // are compressed, so this is no bound on what stays; but it is rarely less than a tenth.
+  const uint64_t most = held - std::min(held, left->bytes / 10);
+  return std::min(most, std::max(by_keys, held / 2 > left->bytes ? held - left->bytes : 0));
+}
+
+void SpaceReclaimer::CompactReplicas() {
+  rocksdb::DB* const db = parts_.data->rocks();
+  for (const auto& [replica, values] : parts_.data->TakeRemovals()) {
+    losses_[replica].values += values;
+  }
+  std::vector<Span> spans;
+  for (auto& [replica, loss] : losses_) {
+    if (loss.values >= loss.judged_at + (loss.judged_at + 3) / 4 && !stopped_) {
+      loss.gain = GainOf(replica, &loss);
+    }
+    const auto [begin, end] = RangeOfLoss(replica, loss.values);
+    AddSpan({.begin = begin, .end = end, .gain = loss.gain}, &spans);
+  }
+  for (const Span& span : spans) {
+    if (span.gain >= kGainMin && Compact(db, span)) {
+      std::erase_if(losses_, [&span](const auto& entry) {
+        const std::string begin = ValuesBegin(entry.first);
+        return begin >= span.begin && begin < span.end;
+      });
+    }
+  }
+  // Else every replica that ever was here would be remembered.
+  std::erase_if(losses_, [db](const auto& entry) {
+    return entry.second.values >= DataStore::kAllRemoved &&
+           ApproximateBytesOf(db, ReplicaBegin(entry.first), ReplicaEnd(entry.first)) == 0;
+  });
+}
+
+void SpaceReclaimer::CompactLog() {
+  rocksdb::DB* const db = parts_.log->rocks();
+  const uint64_t sequence = db->GetLatestSequenceNumber();
+  const bool is_calm = sequence - std::exchange(log_sequence_, sequence) < kCalmLogRecords;
+  const uint64_t held = HeldBytesOf(db);
+  const uint64_t needed = parts_.log->EntryBytes();
+  if (is_calm && held > 2 * needed + log_excess_ + kGainMin && parts_.log->Health().ok() &&
+      Compact(db, {.bytes = held, .gain = held - needed})) {
+    const uint64_t left = HeldBytesOf(db);
+    log_excess_ = left - std::min(left, parts_.log->EntryBytes());
+  }
+}
+
+bool SpaceReclaimer::Compact(rocksdb::DB* db, const Span& span) {
+  const uint64_t before = HeldBytesOf(db);
+  const uint64_t read = std::min(before, span.bytes + kOverlapBytesMax);
+  const uint64_t written = read - std::min(read, span.gain) + MemoryBytesOf(db);
+  const VolumeSpace space = SpaceOfVolume(parts_.env, parts_.folder);
+  const uint64_t room = 2 * written + kSpareBytes;
+  const bool lacks_room = space.total_bytes != 0 && space.free_bytes < room;
+  if (lacks_room && !lacks_room_) {
+    LogInfo("space_reclaimer/lacks_room", {{"gain_bytes", span.gain}, {"needs_free_bytes", room}});
+  }
+  lacks_room_ = lacks_room;
+  if (stopped_ || lacks_room) {
+    return false;
+  }
+  rocksdb::CompactRangeOptions options;
+  options.exclusive_manual_compaction = false;
+  // Else a file may be moved down whole, with its tombstones.
+  options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
+  options.canceled = &stopped_;
+  const rocksdb::Slice begin = span.begin;
+  const rocksdb::Slice end = span.end;
+  const rocksdb::Status status = span.end.empty() ? db->CompactRange(options, nullptr, nullptr)
+                                                  : db->CompactRange(options, &begin, &end);
+  LogInfo("space_reclaimer/compacted", {{"store", db == parts_.log->rocks() ? "log" : "data"},
+                                        {"bytes_before", before},
+                                        {"bytes_after", HeldBytesOf(db)},
+                                        {"result", status.ToString()}});
+  return status.ok();
+}
+
+}  // namespace quorate
