@@ -12,6 +12,7 @@ import time
 
 import builds
 import figures
+import imports
 import servers
 import tables
 from servers import CompareError
@@ -54,6 +55,8 @@ def parse(arguments):
                         help="instead of other servers: puts to a keyspace that keeps its changes")
     parser.add_argument("--watchers", type=numbers, default=[], metavar="N,…",
                         help="instead of other servers: puts that so many watch; goes with --changes")
+    parser.add_argument("--import", dest="import_file", metavar="FILE",
+                        help="instead of gets and puts: kvctl import of this file; needs --against")
     parser.add_argument("--series", type=lambda text: text.split(","), metavar="NAME,…",
                         help="only these of what would be measured")
     parser.add_argument("--json", default=os.path.join("build", "compare", "figures.json"))
@@ -68,6 +71,8 @@ def parse(arguments):
         parser.error("--modes and --expiry are two comparisons; run one after the other")
     if watching_series(options) and (options.modes or options.expiry or options.against or options.against_programs):
         parser.error("--changes and --watchers go with no other comparison")
+    if options.import_file and (options.expiry or not (options.against or options.against_programs)):
+        parser.error("--import needs --against or --against-programs, and goes with no other comparison")
     return options
 
 
@@ -298,6 +303,9 @@ def main(arguments):
         return 1
     keep = False
     try:
+        if options.import_file:
+            print(imports.compare(BINARIES, comparison.before.binaries, options.import_file, options.rounds, folder))
+            return 0
         for each in comparison.all():
             each.start()
         runs = measure(comparison, options)
