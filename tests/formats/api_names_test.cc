@@ -107,6 +107,9 @@ void AddFlag(const kvctl::FlagInfo& flag, const std::string& command, Names* nam
 void AddCommand(const kvctl::CommandInfo& command, const std::string& name, Names* names) {
   std::string line = name;
   for (const kvctl::ArgumentInfo& argument : command.arguments) {
+    if (!argument.required) {
+      names->insert(line);
+    }
     line += argument.repeated ? " VALUES" : argument.required ? " VALUE" : " [VALUE]";
   }
   names->insert(line);

@@ -10,13 +10,18 @@ set(raft ${PROJECT_SOURCE_DIR}/raft)
 set(client ${PROJECT_SOURCE_DIR}/client)
 
 quorate_fuzz(client_text SOURCES client_text_fuzz.cc ${client}/src/result.cc ${kvctl}/duration.cc
-  DEPENDS absl::status fmt::fmt quorate_errors)
+  DEPENDS absl::status fmt::fmt quorate_errors quorate_runtime)
 target_include_directories(client_text_fuzz PRIVATE ${client}/include)
 quorate_fuzz(envelope SOURCES envelope_fuzz.cc DEPENDS quorate_storage)
 quorate_fuzz(key_format SOURCES key_format_fuzz.cc DEPENDS quorate_storage)
 quorate_fuzz(kvctl_encoding
   SOURCES kvctl_encoding_fuzz.cc ${kvctl}/encoding.cc ${kvctl}/record.cc ${kvctl}/ttl_text.cc
-  DEPENDS absl::statusor fmt::fmt nlohmann_json::nlohmann_json)
+          ${kvctl}/byte_source.cc ${kvctl}/csv_row.cc ${kvctl}/import_input.cc ${kvctl}/json_pieces.cc
+          ${kvctl}/record_reader_json.cc ${kvctl}/record_reader_redis.cc
+          ${kvctl}/record_reader_table.cc ${kvctl}/text_stream.cc ${kvctl}/byte_filter.cc
+          ${kvctl}/prose.cc ${kvctl}/table.cc
+  DEPENDS quorate_runtime absl::flat_hash_map nlohmann_json::nlohmann_json PkgConfig::XXHASH
+          PkgConfig::UNPACKERS BZip2::BZip2)
 target_include_directories(kvctl_encoding_fuzz PRIVATE ${client}/include)
 quorate_fuzz(log_record SOURCES log_record_fuzz.cc DEPENDS quorate_storage)
 quorate_fuzz(node_records SOURCES node_records_fuzz.cc DEPENDS quorate_storage)

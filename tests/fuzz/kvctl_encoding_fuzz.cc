@@ -1,13 +1,47 @@
 // What kvctl reads and writes keys and values as: any text is read or refused; what is written is
 // read back, byte for byte.
+#include <algorithm>
+#include <optional>
 #include <string>
+#include <utility>
 
 #include "raft/check.h"
 #include "tools/kvctl/encoding.h"
-#include "tools/kvctl/record.h"
+#include "tools/kvctl/import_input.h"
 
 namespace quorate::kvctl {
 namespace {
+
+class BytesSource final : public ByteSource {
+ public:
+  explicit BytesSource(std::string_view all) : rest_(all) {}
+  absl::StatusOr<bool> ReadMore(std::string* bytes) override {
+    bytes->append(rest_);
+    return !std::exchange(rest_, "").empty();
+  }
+
+ private:
+  std::string_view rest_;
+};
+
+// The last one before the end, or before a mistake.
+std::optional<Record> LastRecord(std::string_view text, const ImportForm& form = {}) {
+  BytesSource source(text);
+  ImportInput input(&source, form, size_t{1} << 20);
+  std::optional<Record> last;
+  for (auto next = input.Next(); next.ok() && next->has_value(); next = input.Next()) {
+    last = *std::move(next);
+  }
+  return last;
+}
+
+void ExpectReadBack(const Record& record) {
+  for (const std::string& text :
+       {RecordLine(record), std::string(kRecordCsvHead) + RecordCsvLine(record)}) {
+    const auto again = LastRecord(text);
+    QUORATE_CHECK(again && again->key == record.key && again->value == record.value);
+  }
+}
 
 void TryText(std::string_view text) {
   if (const auto bytes = FromHex(text); bytes.ok()) {
@@ -16,23 +50,24 @@ void TryText(std::string_view text) {
   if (const auto bytes = FromBase64(text); bytes.ok()) {
     QUORATE_CHECK(ToBase64(*bytes) == text);
   }
-  const auto record = ParseRecord(text);
-  if (!record.ok()) {
-    return;
+  for (const ImportForm& form :
+       {ImportForm(), ImportForm{.format = "map"}, ImportForm{.format = "redis"},
+        ImportForm{.key_column = "a"}, ImportForm{.has_head = false}}) {
+    if (const auto record = LastRecord(text, form)) {
+      ExpectReadBack(*record);
+    }
   }
-  const auto again = ParseRecord(RecordLine(*record));
-  QUORATE_CHECK(again.ok() && again->key == record->key && again->value == record->value);
 }
 
 void TryBytes(std::string_view bytes) {
   QUORATE_CHECK(*FromHex(ToHex(bytes)) == bytes);
   QUORATE_CHECK(*FromBase64(ToBase64(bytes)) == bytes);
   QUORATE_CHECK(IsUtf8(Printable(bytes)));
-  const size_t half = bytes.size() / 2;
-  const Record record{.key = std::string(bytes.substr(0, half)),
-                      .value = std::string(bytes.substr(half))};
-  const auto again = ParseRecord(RecordLine(record));
-  QUORATE_CHECK(again.ok() && again->key == record.key && again->value == record.value);
+  const size_t half = std::min<size_t>(bytes.size() / 2, 4096);
+  if (half > 0) {
+    ExpectReadBack(
+        {.key = std::string(bytes.substr(0, half)), .value = std::string(bytes.substr(half))});
+  }
 }
 
 }  // namespace

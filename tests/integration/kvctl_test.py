@@ -22,6 +22,8 @@ COMMANDS = {
     "status": ["status"],
     "version": ["version"],
     "node list": ["node", "list"],
+    "node settings": ["node", "settings"],
+    "health": ["health", "--wait", "50s"],
     "context list": ["context", "list"],
     "context use": ["context", "use", "one"],
     "context show": ["context", "show"],
@@ -39,6 +41,7 @@ COMMANDS = {
     "keyspace describe": ["keyspace", "describe", "t"],
     "keyspace list": ["keyspace", "list"],
     "keyspace drop": ["keyspace", "drop", "t", "--dry-run"],
+    "keyspace stats": ["keyspace", "stats"],
     "partition list": ["partition", "list", "t", "--checksum"],
     "partition describe": ["partition", "describe", "t", "0"],
     "partition explain": ["partition", "explain", "t", "0"],
@@ -49,15 +52,16 @@ COMMANDS = {
     "incr": ["incr", "t", "zz/counter"],
     "touch": ["touch", "t", "k", "--ttl", "never"],
     "scan": ["scan", "t"],
+    "count": ["count", "t"],
     "import": ["import", "t", "FOLDER/records.jsonl"],
     "export": ["export", "t"],
     "load": ["load", "t", "--seconds", "0.1", "--clients", "1", "--prefix", "zz/"],
 }
 # Print one text whatever the format; help prints JSON where JSON is asked for.
 TEXTS = {"man": ["man"], "completion": ["completion", "bash"], "help": ["help", "put"]}
-# Tested where what they need is: demo_test.py, data_test.py, move_test.py,
+# Tested where what they need is: demo_test.py, data_test.py, everyday_test.py, move_test.py,
 # policy_test.py, repair_test.py, tasks_test.py, cluster_recover_test.py, kvctl_watch_test.py, access_test.py.
-ELSEWHERE = {"demo", "batch", "partition move", "partition recover",
+ELSEWHERE = {"demo", "shell", "batch", "partition move", "partition recover",
              "partition transfer-leader", "node drain", "node remove", "repair run", "repair status",
              "conflicts", "tasks", "cluster recover", "watch", "lock", "whoami", "user create", "user list", "user drop",
              "token create", "token drop", "grant", "revoke", "names require", "names waive"}
@@ -82,6 +86,7 @@ class KvctlTest(ClusterTest):
         cls.environment = {
             **{name: value for name, value in os.environ.items() if not name.startswith("KVCTL_")},
             "KVCTL_ENDPOINTS": cls.cluster.nodes[0].address, "XDG_CONFIG_HOME": cls.folder,
+            "XDG_STATE_HOME": cls.folder,
             "KVCTL_TIMEOUT": "50s"}  # a node on a busy machine may lose its leaderships for a while
         for key, value in ((b'a,"b"\n{tag}', b"x\ty\n"), (b"\xff\0", b"\xfe\n"), (b"", None)):
             if value is not None:
@@ -175,7 +180,7 @@ class KvctlTest(ClusterTest):
 
     def test_errors_when_nobody_answers(self):
         offline = {"version", "load", "import"} | {each for each in COMMANDS if each.startswith(("cert", "context"))}
-        for name, words in COMMANDS.items():
+        for name, words in {**COMMANDS, "health": ["health"]}.items():
             if name in offline:
                 continue
             for form in ("json", "plain"):

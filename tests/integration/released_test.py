@@ -228,14 +228,16 @@ class ReleasedTest(ClusterTest):
         self.users[OLD].create_keyspace("upgraded", "--partitions", "1")
 
     def assert_expiry_is_refused(self, name):
-        """An old node would store for ever what it was given with a ttl. In the keyspaces that change() has made."""
+        """An old node would store for ever what it was given with a ttl, and scan upwards when asked for the
+        reverse. In the keyspaces that change() has made."""
         raft, quorum = f"{name}-{OLD}", f"{name}-{NEW}"
         for node in self.cluster.nodes:
             # The client goes on to the leader, whichever node it begins with.
             self.kvctl(NEW, "partition", "transfer-leader", raft, "0", "--to", str(self.ids[node]))
             for words in (("put", raft, "brief", "value"), ("put", quorum, "brief", "value"), ("touch", raft, "key"),
-                          ("keyspace", "create", "brief"), ("keyspace", "alter", raft)):
-                refused = self.kvctl(NEW, *words, "--ttl", "1h", endpoints=[node], code=REFUSED)
+                          ("keyspace", "create", "brief"), ("keyspace", "alter", raft), ("scan", raft), ("scan", quorum)):
+                flag = ("--reverse",) if words[0] == "scan" else ("--ttl", "1h")
+                refused = self.kvctl(NEW, *words, *flag, endpoints=[node], code=REFUSED)
                 error = json.loads(refused.errors)["error"]
                 self.assertEqual((error["outcome"], error["reason"]), ("not-done", "not-available-yet"), refused)
         for keyspace in (raft, quorum):

@@ -12,13 +12,17 @@ quorate_library(quorate_kvctl
           prose.cc task_rows.cc tasks_command.cc ttl_text.cc
           caught_signals.cc event_text.cc keeper.cc lock_command.cc resume_file.cc watch_command.cc
           cert_commands.cc cert_folder.cc access_commands.cc access_list_commands.cc access_text.cc
+          byte_filter.cc byte_source.cc csv_row.cc import_mark.cc json_pieces.cc put_batcher.cc
+          record_reader_json.cc record_reader_redis.cc record_reader_table.cc text_stream.cc
+          entry_printer.cc health.cc health_command.cc key_flags.cc many_keys_commands.cc
+          range_commands.cc shell_command.cc stats_command.cc typing_advice.cc wait_notice.cc
   DEPENDS quorate_client quorate_man CLI11::CLI11 nlohmann_json::nlohmann_json PkgConfig::XXHASH
-          absl::flat_hash_map fmt::fmt)
+          PkgConfig::LIBEDIT PkgConfig::UNPACKERS BZip2::BZip2 absl::flat_hash_map fmt::fmt)
 target_compile_definitions(quorate_kvctl PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")
 
 quorate_binary(kvctl SOURCES main.cc DEPENDS quorate_kvctl quorate_runtime_grpc absl::synchronization)
 
 quorate_test(kvctl_test ONE_THREAD SOURCES batch_input_test.cc cli_test.cc importer_test.cc kvctl_test.cc
           cluster_survivor_test.cc node_answers_test.cc resolve_test.cc task_rows_test.cc ttl_text_test.cc
-          watch_test.cc
+          watch_test.cc health_test.cc import_input_test.cc put_batcher_test.cc
   DEPENDS quorate_kvctl)

@@ -6,30 +6,14 @@
 #include "fmt/format.h"
 #include "fmt/ranges.h"
 #include "nlohmann/json.hpp"
+#include "server/runtime/typed_text.h"
 
 namespace quorate::kvctl {
 
 std::optional<uint64_t> ParseAmount(std::string_view text, bool is_size) {
-  constexpr std::pair<std::string_view, uint64_t> kUnits[] = {{"", 1},
-                                                              {"B", 1},
-                                                              {"KB", 1'000},
-                                                              {"MB", 1'000'000},
-                                                              {"GB", 1'000'000'000},
-                                                              {"TB", 1'000'000'000'000},
-                                                              {"KiB", uint64_t{1} << 10},
-                                                              {"MiB", uint64_t{1} << 20},
-                                                              {"GiB", uint64_t{1} << 30},
-                                                              {"TiB", uint64_t{1} << 40}};
-  uint64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  const std::string_view typed = text.substr(static_cast<size_t>(end - text.data()));
-  for (const auto& [unit, factor] : kUnits) {
-    if (error == std::errc() && typed == unit && (is_size || unit.empty()) &&
-        number <= UINT64_MAX / factor) {
-      return number * factor;
-    }
-  }
-  return std::nullopt;
+  const auto amount = ParseSize(text);
+  const bool has_unit = text.find_first_not_of("0123456789") != std::string_view::npos;
+  return amount.ok() && (is_size || !has_unit) ? std::optional(*amount) : std::nullopt;
 }
 
 std::string GrantsText(const client::UserInfo& user) {

@@ -6,6 +6,7 @@
 #include "fmt/format.h"
 #include "fmt/ranges.h"
 #include "nlohmann/json.hpp"
+#include "server/runtime/address.h"
 #include "server/runtime/clock.h"
 #include "server/runtime/tls/tls_material.h"
 #include "tools/kvctl/cert_folder.h"

@@ -26,6 +26,8 @@
 #include "tools/kvctl/keyspace_line.h"
 #include "tools/kvctl/man_page.h"
 #include "tools/kvctl/resolve.h"
+#include "tools/kvctl/shell_command.h"
+#include "tools/kvctl/typing_advice.h"
 
 namespace quorate::kvctl {
 namespace {
@@ -71,10 +73,21 @@ void AddClusterCommands(CLI::App& app, CommandLine& line) {
       ->expected(0, 1);
   status->add_option("--count", line.status.count, "with --watch: end after so many times")
       ->type_name("N");
+  CLI::App* health = Command(app, line, "health", "Whether all is well, as an exit code: 0, 11, 8",
+                             [&line](Context& context) { return RunHealth(context, line.health); });
+  NotFromEnvironment(line, OptionalText(health, "--wait", line.health.wait,
+                                        "until it is healthy, for so long at most"))
+      ->type_name("TIME");
   Command(app, line, "tasks", "What is under way, how far, and what it waits for", RunTasks);
   OfflineCommand(app, line, "version", "This program's version", RunVersion);
+}
+
+void AddNodeCommands(CLI::App& app, CommandLine& line) {
   CLI::App* node = Noun(app, "node", "The cluster's nodes");
   Command(*node, line, "list", "All nodes, and whether they serve", RunNodeList);
+  Command(*node, line, "settings", "The options that a node runs with, and what set each",
+          [&line](Context& context) { return RunNodeSettings(context, line.node); })
+      ->add_option("NODE", line.node, "default: the first endpoint's");
   DrainFlags& flags = line.drain;
   CLI::App* drain = Command(*node, line, "drain", "Moves all replicas of a node to other nodes",
                             [&flags](Context& context) { return RunNodeDrain(context, flags); });
@@ -332,6 +345,7 @@ class Parser {
     app_.get_formatter()->column_width(34);
     AddGlobal(app_, line_);
     AddClusterCommands(app_, line_);
+    AddNodeCommands(app_, line_);
     AddContextCommands(app_, line_);
     AddKeyspaceCommands(app_, line_);
     AddPartitionCommands(app_, line_);
@@ -339,6 +353,8 @@ class Parser {
     AddDataCommands(app_, line_);
     AddAccessCommands(app_, line_);
     AddDemoCommand(app_, line_);
+    Command(app_, line_, "shell", "Commands line by line, with history and completion",
+            [this](Context& context) { return RunShell(context, info_, typed_flags_); });
     AddHelpCommands();
     ClearTypes(&app_);
     AddExamples(app_, "");
@@ -363,6 +379,9 @@ class Parser {
       line_.watch.program = line_.lock.program = *program;
       app_.get_subcommand("lock")->get_option("PROGRAM")->required(false);
     }
+    const TypedLine typed = ReadWords(info_, words);
+    typed_flags_ = typed.flags;
+    PrepareKeys(app_, typed, &words);
     std::reverse(words.begin(), words.end());
     app_.parse(std::move(words));
     RefuseBadEnvironment(&app_);
@@ -396,6 +415,12 @@ class Parser {
     help->add_option("COMMAND", line_.help_path, "none: of kvctl")->expected(0, 8);
   }
 
+  // Its own help() would tell of the command that was typed, which is "help".
+  static std::string HelpOf(CLI::App* app, const std::string& parents) {
+    const std::string name = parents + (parents.empty() ? "" : " ") + app->get_name();
+    return app->get_formatter()->make_help(app, name, CLI::AppFormatMode::Normal);
+  }
+
   int RunHelp(Context& context) {
     CLI::App* app = &app_;
     const CommandInfo* info = &info_;
@@ -411,7 +436,7 @@ class Parser {
       parents += (parents.empty() ? "" : " ") + app->get_name();
       app = app->get_subcommand(name);
     }
-    context.Write(context.json() ? CommandJson(*info).dump() + "\n" : app->help(parents));
+    context.Write(context.json() ? CommandJson(*info).dump() + "\n" : HelpOf(app, parents));
     return kExitDone;
   }
 
@@ -430,11 +455,24 @@ class Parser {
   CLI::App app_;
   CommandLine line_;
   CommandInfo info_;
+  std::map<std::string, std::string> typed_flags_;
 };
 
 std::string FromEnvironment(const std::string& name) {
   const char* value = std::getenv(name.c_str());
   return value == nullptr ? "" : value;
+}
+
+std::string MistakeOf(const TypedLine& typed, const CLI::Error& error) {
+  const auto code = static_cast<CLI::ExitCodes>(error.get_exit_code());
+  // Its other errors are about a word that it knows.
+  const bool is_vague =
+      code == CLI::ExitCodes::ExtrasError || code == CLI::ExitCodes::RequiredError;
+  if (std::string advice = is_vague ? TypingAdvice(typed) : ""; !advice.empty()) {
+    return advice;
+  }
+  const auto& examples = typed.command().examples;
+  return error.what() + (is_vague && !examples.empty() ? "; as in: " + examples[0].line : "");
 }
 
 // Does the user want errors as JSON, as far as can be told when the settings are not good?
@@ -458,7 +496,7 @@ absl::Status CheckCommandLine(const std::vector<std::string>& words) {
   try {
     parser.Parse(own, program);
   } catch (const CLI::Error& error) {
-    return absl::InvalidArgumentError(error.what());
+    return absl::InvalidArgumentError(MistakeOf(ReadWords(parser.info(), own), error));
   }
   return absl::OkStatus();
 }
@@ -467,6 +505,9 @@ int RunCommandLine(int argc, char** argv) {
   std::vector<std::string> words(argv + std::min(argc, 1), argv + argc);
   if (!words.empty() && words[0] == kKeeperWord) {
     return RunKeeper({words.begin() + 1, words.end()});
+  }
+  if (!words.empty() && (words[0] == "--version" || words[0] == "-V")) {
+    words[0] = "version";
   }
   Parser parser;
   parser.ReadEnvironment();
@@ -491,7 +532,7 @@ int RunCommandLine(int argc, char** argv) {
     return parser.app().exit(success);
   } catch (const CLI::ParseError& error) {
     // Without its settings a line may lack the context's keyspace; that is not the mistake to tell.
-    return refuse(options.ok() ? error.what() : std::string(options.status().message()));
+    return refuse(options.ok() ? MistakeOf(typed, error) : std::string(options.status().message()));
   }
   if (!options.ok()) {
     return refuse(std::string(options.status().message()));

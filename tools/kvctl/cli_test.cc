@@ -100,13 +100,34 @@ TEST(CommandTableTest, WrongCommandLinesAreRefused) {
         {"nope"},
         {"get"},
         {"get", "a"},
-        {"get", "a", "b", "c"},
+        {"incr", "a", "b", "c"},
+        {"del", "a"},
+        {"del", "a", "b", "--prefix", "c"},
+        {"del", "a", "b", "--dry-run"},
+        {"del", "a", "--prefix", "c", "--if-present"},
+        {"keyspace", "create", "x", "--value-bytes-max", "4GiB"},
         {"keyspace"},
         {"put", "a", "b", "c", "--nope"},
         {"--hex", "--base64", "version"},
         {"completion", "tcsh"},
         {"keyspace", "create", "x", "--replication", "paxos"}}) {
     EXPECT_FALSE(CheckCommandLine(words).ok()) << testing::PrintToString(words);
+  }
+}
+
+TEST(CommandTableTest, AWrongWordIsNamedWithTheOneThatWasMeant) {
+  const std::pair<std::vector<std::string>, std::string> table[] = {
+      {{"stauts"}, "no command 'stauts'; did you mean 'status'?"},
+      {{"ls"}, "did you mean 'scan'?"},
+      {{"keyspace", "ls"}, "did you mean 'keyspace list'?"},
+      {{"drain", "3", "--wait"}, "did you mean 'node drain'?"},
+      {{"node", "xyzzy"}, "node takes list, "},
+      {{"--endpoint", "a:1", "status"}, "did you mean --endpoints?"},
+      {{"scan", "k", "--prefx", "a"}, "scan has no flag --prefx; did you mean --prefix?"},
+      {{"put", "k"}, "KEY is required; as in: kvctl put "},
+      {{"load", "k", "--value-bytes", "much"}, "'much'"}};
+  for (const auto& [words, advice] : table) {
+    EXPECT_THAT(std::string(CheckCommandLine(words).message()), HasSubstr(advice));
   }
 }
 
@@ -128,6 +149,11 @@ client::PolicyKnobs KnobsTypedAs(std::vector<std::string> words) {
   std::vector<std::string> reversed(words.rbegin(), words.rend());
   app.parse(std::move(reversed));
   return *KnobsOf(line.keyspace);
+}
+
+TEST(KeyspaceAlterTest, SizesHaveUnits) {
+  EXPECT_EQ(KnobsTypedAs({"--value-bytes-max", "16MiB"}).value_bytes_max, 16u << 20);
+  EXPECT_EQ(KnobsTypedAs({"--value-bytes-max", "0x100"}).value_bytes_max, 256u);
 }
 
 // Fails to compile when a knob is new: then it belongs here.

@@ -1,7 +1,11 @@
-// init, version, node list.
+// init, version, node list, node settings.
+#include <algorithm>
+
 #include "fmt/format.h"
 #include "nlohmann/json.hpp"
+#include "tools/kvctl/ask_all.h"
 #include "tools/kvctl/commands.h"
+#include "tools/kvctl/encoding.h"
 #include "tools/kvctl/node_answers.h"
 
 namespace quorate::kvctl {
@@ -13,7 +17,7 @@ int RunInit(Context& context, const InitFlags& flags) {
   }
   // Only ever one node: an init without an answer that is carried to another one could make two
   // clusters.
-  const std::string& address = context.options().endpoints.front();
+  const std::string address = FirstAddress(context.options());
   const auto result = client->Init(address, flags.force, context.admin_options());
   if (!result.ok()) {
     return context.Fail("init", result);
@@ -32,7 +36,62 @@ int RunNodeList(Context& context) {
   if (!AskNodes(context, "node list", &answers, &code)) {
     return code;
   }
-  context.Print(NodeTable(answers), {{"nodes", NodesJson(answers)}}, "nodes");
+  context.Print(context.format() == Format::kTable
+                    ? NodeTableForTerminal(answers, nullptr, /*with_removed=*/true)
+                    : NodeTable(answers),
+                {{"nodes", NodesJson(answers)}}, "nodes");
+  return kExitDone;
+}
+
+namespace {
+
+void PrintSettings(Context& context, const client::NodeStatus& node) {
+  Table table({"setting", "value", "from"});
+  auto all = nlohmann::ordered_json::array();
+  for (const client::NodeSetting& setting : node.settings) {
+    const std::string from = setting.source.empty() ? "default" : setting.source;
+    table.Add({Printable(setting.name), Printable(setting.value), Printable(from)});
+    all.push_back({{"setting", setting.name}, {"value", setting.value}, {"from", from}});
+  }
+  context.Print(table, {{"node", node.node_id}, {"settings", std::move(all)}}, "settings");
+}
+
+}  // namespace
+
+int RunNodeSettings(Context& context, uint64_t node_id) {
+  constexpr char kCommand[] = "node settings";
+  client::Client* client = context.Connect(kCommand);
+  if (client == nullptr) {
+    return kExitUsage;
+  }
+  std::string address = FirstAddress(context.options());
+  if (node_id != 0) {
+    const auto state = client->GetClusterState(context.admin_options());
+    const auto& nodes = state.state.nodes;
+    const auto node = std::find_if(nodes.begin(), nodes.end(),
+                                   [node_id](const auto& each) { return each.id == node_id; });
+    if (node == nodes.end()) {
+      return state.ok() ? context.FailAs(kCommand, kExitNotFound, "not-found",
+                                         fmt::format("there is no node {}", node_id))
+                        : context.Fail(kCommand, state);
+    }
+    address = node->address;
+  }
+  const auto answer = AskAll<client::NodeStatusResult>(1, [&](size_t, auto handler) {
+    client->NodeSettingsAsync(address, context.admin_options(), std::move(handler));
+  })[0];
+  if (!answer.ok()) {
+    return context.Fail(kCommand, answer);
+  }
+  if (node_id != 0 && answer.node.node_id != node_id) {
+    return context.FailAs(kCommand, kExitUnreachable, "unreachable",
+                          fmt::format("node {} answers at its address", answer.node.node_id));
+  }
+  if (answer.node.settings.empty()) {
+    return context.FailAs(kCommand, kExitRefused, "not-available-yet",
+                          "the node runs an earlier version, which does not tell them");
+  }
+  PrintSettings(context, answer.node);
   return kExitDone;
 }
 

@@ -4,6 +4,7 @@
 #include <map>
 #include <set>
 #include <tuple>
+#include <utility>
 #include <vector>
 
 #include "fmt/format.h"
@@ -59,10 +60,10 @@ std::map<uint64_t, std::set<uint64_t>> RefusedBy(const NodeAnswers& answers) {
   return refused;
 }
 
-std::string OtherHistoryNotes(const NodeAnswers& answers) {
-  std::string notes;
+std::vector<std::string> OtherHistoryNotes(const NodeAnswers& answers) {
+  std::vector<std::string> notes;
   for (const auto& [node_id, others] : RefusedBy(answers)) {
-    notes += Wrapped(
+    notes.push_back(
         fmt::format("OTHER HISTORY: the cluster state of node {} does not fit that of node {}",
                     node_id, fmt::join(others, ", ")));
   }
@@ -70,7 +71,10 @@ std::string OtherHistoryNotes(const NodeAnswers& answers) {
 }
 
 std::string WhoHoldsWhat(const NodeAnswers& answers) {
-  std::string text = "\n" + OtherHistoryNotes(answers);
+  std::string text = "\n";
+  for (const std::string& note : OtherHistoryNotes(answers)) {
+    text += Wrapped(note);
+  }
   text.pop_back();
   for (const client::NodeStatusResult& answer : answers.statuses) {
     if (answer.ok()) {
@@ -94,9 +98,12 @@ std::string WhyNoMetaMajority(const NodeAnswers& answers) {
       fmt::join(lost, ", "));
 }
 
-std::string ClusterStateNotes(const NodeAnswers& answers) {
-  const std::string why = WhyNoMetaMajority(answers);
-  return OtherHistoryNotes(answers) + (why.empty() ? "" : Wrapped(why));
+std::vector<std::string> ClusterStateNotes(const NodeAnswers& answers) {
+  std::vector<std::string> notes = OtherHistoryNotes(answers);
+  if (std::string why = WhyNoMetaMajority(answers); !why.empty()) {
+    notes.push_back(std::move(why));
+  }
+  return notes;
 }
 
 Survivor ChooseSurvivor(const NodeAnswers& answers, uint64_t wished) {

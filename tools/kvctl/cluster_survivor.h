@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "tools/kvctl/node_answers.h"
 
@@ -13,8 +14,8 @@ namespace quorate::kvctl {
 // meta group, or a majority of the voters answers.
 [[nodiscard]] std::string WhyNoMetaMajority(const NodeAnswers& answers);
 
-// For status: the same, and the nodes whose cluster state others do not take. Whole lines.
-[[nodiscard]] std::string ClusterStateNotes(const NodeAnswers& answers);
+// For status: the same, and the nodes whose cluster state others do not take.
+[[nodiscard]] std::vector<std::string> ClusterStateNotes(const NodeAnswers& answers);
 
 struct Survivor {
   uint64_t node_id = 0;  // 0: there is none, and the rest says why

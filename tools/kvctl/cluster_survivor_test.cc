@@ -45,7 +45,7 @@ TEST_F(ClusterSurvivorTest, TheNewestStateGoesOn) {
 
 TEST_F(ClusterSurvivorTest, NothingIsGivenUpWhileTheMetaGroupHasAMajority) {
   EXPECT_THAT(WhyNoMetaMajority(answers_), HasSubstr("node 4, 5, 6"));
-  EXPECT_THAT(ClusterStateNotes(answers_), HasSubstr("state cannot be changed"));
+  EXPECT_THAT(ClusterStateNotes(answers_), testing::Contains(HasSubstr("state cannot be changed")));
   Node(2).leads_meta = true;
   EXPECT_EQ(WhyNoMetaMajority(answers_), "");
   EXPECT_EQ(Chosen(1).reason, "NOT_LOST");
@@ -62,7 +62,8 @@ TEST_F(ClusterSurvivorTest, BetweenHistoriesTheOperatorChooses) {
   Node(2).peers.push_back({.node_id = 1, .other_history = true});
   EXPECT_EQ(Chosen().node_id, 0);
   EXPECT_THAT(Chosen().why_not, HasSubstr("node 1 holds line 0, epoch 99"));
-  EXPECT_THAT(ClusterStateNotes(answers_), HasSubstr("OTHER HISTORY: the cluster state of node 1"));
+  EXPECT_THAT(ClusterStateNotes(answers_),
+              testing::Contains(HasSubstr("OTHER HISTORY: the cluster state of node 1")));
   EXPECT_EQ(Chosen(2).node_id, 2);
 }
 

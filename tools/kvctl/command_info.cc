@@ -98,7 +98,9 @@ TypedLine ReadWords(const CommandInfo& root, const std::vector<std::string>& wor
   line.path = {&root};
   for (size_t i = 0; i < words.size(); ++i) {
     const std::string& word = words[i];
-    const bool looks_like_flag = word.size() > 1 && word[0] == '-' && !line.flags_ended;
+    // As the parser has it, -5 is a number.
+    const bool looks_like_flag =
+        word.size() > 1 && word[0] == '-' && !line.flags_ended && (word[1] < '0' || word[1] > '9');
     if (line.open_flag != nullptr && !(line.open_flag->value_optional && looks_like_flag)) {
       line.flags[line.open_flag->name] = word;
       line.open_flag = nullptr;
@@ -107,6 +109,7 @@ TypedLine ReadWords(const CommandInfo& root, const std::vector<std::string>& wor
     line.open_flag = nullptr;
     if (looks_like_flag && word == "--") {
       line.flags_ended = true;
+      line.dashes_place = i;
       continue;
     }
     if (looks_like_flag) {

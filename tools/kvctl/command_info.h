@@ -53,6 +53,7 @@ struct TypedLine {
   std::map<std::string, std::string> flags;  // by long name; "" for a switch; the last one counts
   const FlagInfo* open_flag = nullptr;       // the last word was a flag that still wants its value
   bool flags_ended = false;                  // "--" was seen
+  size_t dashes_place = 0;                   // of that among the words
 
   [[nodiscard]] const CommandInfo& command() const { return *path.back(); }
   // "keyspace create"; empty at the root.

@@ -4,6 +4,7 @@
 
 #include "fmt/format.h"
 #include "fmt/ranges.h"
+#include "server/runtime/typed_text.h"
 
 namespace quorate::kvctl {
 
@@ -29,6 +30,18 @@ CLI::Option* OptionalText(CLI::App* command, const std::string& name,
                           std::optional<std::string>& text, const std::string& help) {
   return command->add_option_function<std::string>(
       name, [&text](const std::string& given) { text = given; }, help);
+}
+
+CLI::Option* AsSize(CLI::Option* option) {
+  const auto in_bytes = [](std::string& text) {
+    const auto bytes = ParseSize(text);
+    if (bytes.ok()) {
+      text = fmt::to_string(*bytes);
+    }
+    // Hexadecimal is the parser's to read.
+    return text.starts_with("0x") ? "" : std::string(bytes.status().message());
+  };
+  return option->transform(CLI::Validator(in_bytes, ""))->type_name("SIZE");
 }
 
 CLI::Option* TtlOption(CLI::App* command, std::optional<std::string>& text,

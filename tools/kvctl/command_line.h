@@ -27,6 +27,8 @@ struct CommandLine {
   std::string unread;  // settings: ResolveSettings takes them from the words
   InitFlags init;
   StatusFlags status;
+  HealthFlags health;
+  uint64_t node = 0;
   ClusterRecoverFlags cluster_recover;
   ContextFlags context;
   KeyspaceFlags keyspace;
@@ -64,6 +66,8 @@ CLI::Option* NotFromEnvironment(CommandLine& line, CLI::Option* option);
 // A flag for which an empty text is another thing than none.
 CLI::Option* OptionalText(CLI::App* command, const std::string& name,
                           std::optional<std::string>& text, const std::string& help);
+// Lets a number of bytes be typed with a unit.
+CLI::Option* AsSize(CLI::Option* option);
 // --ttl with a value.
 CLI::Option* TtlOption(CLI::App* command, std::optional<std::string>& text,
                        const std::string& help);

@@ -22,6 +22,14 @@ struct StatusFlags {
   uint64_t count = 0;  // 0: without end
 };
 int RunStatus(Context& context, const StatusFlags& flags);
+
+struct HealthFlags {
+  std::optional<std::string> wait{};
+};
+int RunHealth(Context& context, const HealthFlags& flags);
+
+// 0: the first endpoint's node.
+int RunNodeSettings(Context& context, uint64_t node_id);
 int RunVersion(Context& context);
 int RunNodeList(Context& context);
 int RunTasks(Context& context);
@@ -68,6 +76,7 @@ struct KeyspaceFlags {
 int RunKeyspaceAlter(Context& context, const KeyspaceFlags& flags);
 int RunKeyspaceCreate(Context& context, const KeyspaceFlags& flags);
 int RunKeyspaceDescribe(Context& context, const KeyspaceFlags& flags);
+int RunKeyspaceStats(Context& context, const KeyspaceFlags& flags);
 int RunKeyspaceList(Context& context);
 int RunKeyspaceDrop(Context& context, const KeyspaceFlags& flags);
 
@@ -122,6 +131,10 @@ int RunNodeRemove(Context& context, const DrainFlags& flags);
 struct DataFlags {
   std::string keyspace;
   std::string key;
+  std::vector<std::string> more_keys;   // get, del
+  std::optional<std::string> prefix{};  // del
+  bool yes = false;
+  bool dry_run = false;
   std::string value;
   int64_t delta = 1;
   bool if_absent = false;
@@ -141,6 +154,10 @@ struct DataFlags {
 int RunGet(Context& context, const DataFlags& flags);
 int RunPut(Context& context, const DataFlags& flags);
 int RunDelete(Context& context, const DataFlags& flags);
+// Where those two go on with more keys, or a prefix.
+int RunGetMany(Context& context, const DataFlags& flags);
+int RunDeleteMany(Context& context, const DataFlags& flags);
+int RunDeletePrefix(Context& context, const DataFlags& flags);
 int RunIncrement(Context& context, const DataFlags& flags);
 int RunTouch(Context& context, const DataFlags& flags);
 
@@ -160,6 +177,8 @@ struct ScanFlags {
   std::string end;
   std::string routing_key;
   uint64_t limit = 0;
+  bool reverse = false;
+  std::string format;  // export
   bool keys_only = false;
   bool show_ttl = false;
   std::string read;
@@ -167,6 +186,8 @@ struct ScanFlags {
   bool receipt = false;
 };
 int RunScan(Context& context, const ScanFlags& flags);
+int RunCount(Context& context, ScanFlags flags);
+int RunExport(Context& context, const ScanFlags& flags);
 
 struct WatchFlags {
   std::string keyspace;
@@ -202,10 +223,18 @@ int RunLock(Context& context, const LockFlags& flags);
 struct ImportFlags {
   std::string keyspace;
   std::string file;
-  uint32_t inflight = 128;
+  std::optional<uint32_t> inflight{};
+  uint32_t batch = 0;  // 0: not given
+  bool no_quotes = false;
+  std::string format;
+  std::string encoding;
+  std::string key_column;
+  std::string value_column;
+  std::string delimiter;
+  std::optional<bool> has_head{};
+  bool resume = false;
 };
 int RunImport(Context& context, const ImportFlags& flags);
-int RunExport(Context& context, const ScanFlags& flags);
 
 struct CertFlags {
   std::string folder = "certs";

@@ -54,8 +54,8 @@ std::vector<Candidate> NamesOfCluster(Completion::Names wanted, const GlobalOpti
 
 }  // namespace
 
-int RunComplete(const CommandInfo& root, const std::vector<std::string>& words,
-                const Environment& environment) {
+Completion CompleteWithNames(const CommandInfo& root, const std::vector<std::string>& words,
+                             const Environment& environment) {
   Completion completion = CompleteWords(root, words);
   if (completion.names != Completion::Names::kNone) {
     std::vector<std::string> before = words;
@@ -68,6 +68,12 @@ int RunComplete(const CommandInfo& root, const std::vector<std::string>& words,
       AddNames(NamesOfCluster(completion.names, *options), &completion);
     }
   }
+  return completion;
+}
+
+int RunComplete(const CommandInfo& root, const std::vector<std::string>& words,
+                const Environment& environment) {
+  const Completion completion = CompleteWithNames(root, words, environment);
   for (const Candidate& candidate : completion.candidates) {
     fmt::print("{}{}{}\n", candidate.word, candidate.help.empty() ? "" : "\t", candidate.help);
   }

@@ -6,12 +6,16 @@
 #include <vector>
 
 #include "tools/kvctl/command_info.h"
+#include "tools/kvctl/completion.h"
 #include "tools/kvctl/resolve.h"
 
 namespace quorate::kvctl {
 
 // Asks the cluster for names where they are wanted, for 200 ms at most. Says nothing of failures:
-// the user is typing. Returns the exit code.
+// the user is typing.
+Completion CompleteWithNames(const CommandInfo& root, const std::vector<std::string>& words,
+                             const Environment& environment);
+// Prints that. Returns the exit code.
 int RunComplete(const CommandInfo& root, const std::vector<std::string>& words,
                 const Environment& environment);
 

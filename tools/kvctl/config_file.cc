@@ -14,6 +14,7 @@
 #include <system_error>
 
 #include "fmt/format.h"
+#include "server/runtime/address.h"
 
 #define TOML_EXCEPTIONS 0
 #include <toml++/toml.h>
@@ -116,6 +117,11 @@ bool IsContextName(std::string_view name) {
 }
 
 absl::StatusOr<Config> ParseConfig(std::string_view text, const std::string& source) {
+  if (text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff") ||
+      text.substr(0, 2).find('\0') != std::string::npos) {
+    return absl::InvalidArgumentError(
+        fmt::format("{}: not TOML: it is saved as UTF-16 or UTF-32; save it as UTF-8", source));
+  }
   const toml::parse_result parsed = toml::parse(text);
   if (!parsed) {
     return absl::InvalidArgumentError(fmt::format("{}:{}: not TOML: {}", source,
@@ -192,6 +198,15 @@ absl::StatusOr<Config> ReadConfig(const std::string& path) {
 
 absl::Status WriteConfig(const Config& config, const std::string& path) {
   return WriteWhole(FormatConfig(config), path);
+}
+
+std::string StatePath(const std::string& name) {
+  if (const char* xdg = std::getenv("XDG_STATE_HOME"); xdg != nullptr && *xdg == '/') {
+    return fmt::format("{}/kvctl/{}", xdg, name);
+  }
+  const char* home = std::getenv("HOME");
+  return home == nullptr || *home == '\0' ? ""
+                                          : fmt::format("{}/.local/state/kvctl/{}", home, name);
 }
 
 absl::Status WriteWhole(const std::string& text, const std::string& path) {

@@ -39,6 +39,10 @@ absl::Status WriteConfig(const Config& config, const std::string& path);
 // The same with any text.
 absl::Status WriteWhole(const std::string& text, const std::string& path);
 
+// Of a file that kvctl keeps for itself: in $XDG_STATE_HOME/kvctl, or ~/.local/state/kvctl. Empty:
+// neither is known.
+std::string StatePath(const std::string& name);
+
 }  // namespace quorate::kvctl
 
 #endif  // TOOLS_KVCTL_CONFIG_FILE_H_

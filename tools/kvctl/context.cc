@@ -2,12 +2,14 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstdio>
 #include <cstdlib>
 #include <utility>
 
 #include "fmt/format.h"
 #include "nlohmann/json.hpp"
+#include "server/runtime/typed_text.h"
 #include "tools/kvctl/prose.h"
 #include "tools/kvctl/receipt_text.h"
 #include "tools/kvctl/record.h"
@@ -22,13 +24,23 @@ std::string Dump(const Json& json, int indent) {
   return json.dump(indent, ' ', false, Json::error_handler_t::replace);
 }
 
-ErrorReport ReportOf(std::string_view command, const client::Result& result) {
-  return {.command = command,
-          .code = ExitCodeOf(result),
-          .reason = ReasonName(result.reason),
-          .outcome = OutcomeName(result.outcome),
-          .message = std::string(result.status.message()),
-          .attempts = result.attempts};
+// Behind a message that ends in the name of a keyspace which is not there.
+std::string OtherKeyspaces(std::string_view message, client::Client* client) {
+  const auto state = client->GetClusterState({.timeout = std::chrono::milliseconds(300)});
+  const std::string_view typed = message.substr(message.rfind(' ') + 1);
+  std::vector<std::string> names;
+  for (const client::KeyspaceInfo& keyspace : state.state.keyspaces) {
+    names.push_back(keyspace.name);
+  }
+  if (!state.ok() || !message.starts_with("no keyspace is ") ||
+      std::find(names.begin(), names.end(), typed) != names.end()) {
+    return "";
+  }
+  if (const std::string nearest = NearestWord(typed, names); !nearest.empty()) {
+    return fmt::format("; did you mean {}?", nearest);
+  }
+  return names.empty() ? "; kvctl keyspace create NAME makes the first"
+                       : "; the cluster has " + FirstOf(names, 5, names.size());
 }
 
 void AddReceipt(bool wanted, const client::Receipt& receipt, ErrorReport* report) {
@@ -125,6 +137,19 @@ void Context::Notify(std::string_view command, std::string_view state,
                                   : fmt::format("kvctl {}: {}\n", command, message);
   // Not fmt::print, which throws where nobody reads any more.
   std::fwrite(line.data(), 1, line.size(), stderr);
+}
+
+ErrorReport Context::ReportOf(std::string_view command, const client::Result& result) {
+  std::string message(result.status.message());
+  if (result.reason == client::Reason::kKeyspaceNotFound && client_ != nullptr && !json()) {
+    message += OtherKeyspaces(message, client_.get());
+  }
+  return {.command = command,
+          .code = ExitCodeOf(result),
+          .reason = ReasonName(result.reason),
+          .outcome = OutcomeName(result.outcome),
+          .message = std::move(message),
+          .attempts = result.attempts};
 }
 
 int Context::Fail(std::string_view command, const client::Result& result) {

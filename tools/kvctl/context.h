@@ -16,6 +16,8 @@
 
 namespace quorate::kvctl {
 
+struct ErrorReport;
+
 // Results go to standard output, everything else to standard error. Main thread only.
 class Context {
  public:
@@ -58,6 +60,8 @@ class Context {
              std::string_view message);
 
  private:
+  [[nodiscard]] ErrorReport ReportOf(std::string_view command, const client::Result& result);
+
   GlobalOptions options_;
   std::unique_ptr<client::Client> client_;
 };

@@ -7,6 +7,7 @@
 
 #include "fmt/format.h"
 #include "nlohmann/json.hpp"
+#include "server/runtime/address.h"
 #include "tools/kvctl/commands.h"
 #include "tools/kvctl/config_file.h"
 

@@ -1,5 +1,6 @@
 #include "tools/kvctl/data_line.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <limits>
 #include <string>
@@ -63,13 +64,36 @@ void AddReadFlags(CLI::App* command, Flags& flags, CommandLine& line) {
       ->type_name("TIME");
 }
 
+// The parser takes "[a,b]" and "{}" in a list for lists of its own. No word has a NUL, so one in
+// front keeps a key whole.
+std::string Unguarded(std::string word) { return word.erase(0, word.starts_with('\0') ? 1 : 0); }
+
+void AddMoreKeys(CLI::App* command, DataFlags& flags, CommandLine& line) {
+  command->get_option("KEY")->transform(Unguarded);
+  Meaning(line, command->add_option("KEYS", flags.more_keys, "more of them")->transform(Unguarded),
+          "KEY");
+}
+
+void AddPrefixFlags(CLI::App* del, DataFlags& flags, CommandLine& line) {
+  CLI::Option* prefix =
+      OptionalText(del, "--prefix", flags.prefix, "all keys that begin so; counts them, and asks");
+  NotFromEnvironment(line, prefix)->type_name("TEXT");
+  for (const char* other : {"KEY", "--if-present", "--if-value", "--if-version", "--replaces",
+                            "--request-id", "--session-file", "--quorum"}) {
+    prefix->excludes(del->get_option(other));
+  }
+  NotFromEnvironment(line, del->add_flag("--yes", flags.yes, "do not ask for their number"))
+      ->needs(prefix);
+  del->add_flag("--dry-run", flags.dry_run, "only count them")->needs(prefix);
+}
+
 void AddKeyCommands(CLI::App& app, CommandLine& line) {
   DataFlags& flags = line.data;
   CLI::App* put = Command(app, line, "put", "Writes a value: text, @FILE, or - (standard input)",
                           [&flags](Context& context) { return RunPut(context, flags); });
-  CLI::App* get = Command(app, line, "get", "Prints a key's value",
+  CLI::App* get = Command(app, line, "get", "Prints a key's value, or several keys with theirs",
                           [&flags](Context& context) { return RunGet(context, flags); });
-  CLI::App* del = Command(app, line, "del", "Removes a key",
+  CLI::App* del = Command(app, line, "del", "Removes keys, or all with a prefix",
                           [&flags](Context& context) { return RunDelete(context, flags); });
   CLI::App* incr = Command(app, line, "incr", "Adds to the number that a key holds; absent is 0",
                            [&flags](Context& context) { return RunIncrement(context, flags); });
@@ -90,6 +114,9 @@ void AddKeyCommands(CLI::App& app, CommandLine& line) {
     AddPromiseFlags(command, flags, line);
   }
   AddWriteFlags(del, flags, /*is_put=*/false);
+  AddMoreKeys(get, flags, line);
+  AddMoreKeys(del, flags, line);
+  AddPrefixFlags(del, flags, line);
   incr->add_option("--by", flags.delta, "what to add, perhaps negative")->default_str("1");
   TtlOption(incr, flags.ttl, "only where this creates the key: it expires after this time");
   AddRepeatFlags(incr, flags);
@@ -120,6 +147,44 @@ void AddScanFlags(CLI::App* command, ScanFlags& flags, CommandLine& line) {
   AddReadFlags(command, flags, line);
 }
 
+void AddImportCommand(CLI::App& app, CommandLine& line) {
+  ImportFlags& flags = line.import;
+  CLI::App* import =
+      Command(app, line, "import", "Writes the records of a file: JSON, CSV, from etcd or Redis",
+              [&flags](Context& context) { return RunImport(context, flags); });
+  import->add_option("KEYSPACE", flags.keyspace)->required();
+  import->add_option("FILE", flags.file, "perhaps compressed; - for standard input")->required();
+  import
+      ->add_option_function<uint32_t>(
+          "--inflight", [&flags](uint32_t given) { flags.inflight = given; },
+          "requests on their way at once")
+      ->check(CLI::Range(1, 65536))
+      ->default_str("128");
+  import->add_option("--batch", flags.batch, "records in a request: 1024; with --inflight 1")
+      ->check(CLI::Range(1, 1024));
+  // They tell of one file.
+  const auto add = [&](const char* name, std::string& text, const char* help, const char* value) {
+    return NotFromEnvironment(line, import->add_option(name, text, help))->type_name(value);
+  };
+  OneOf(line,
+        add("--format", flags.format, "json, jsonl, map, csv, tsv, etcd or redis; else as it looks",
+            ""),
+        {"json", "jsonl", "map", "csv", "tsv", "etcd", "redis"}, "FORM");
+  add("--key-column", flags.key_column, "its name, or its number from 1", "COLUMN");
+  add("--value-column", flags.value_column,
+      "the same; else 'value', the other of two, or the row as JSON", "COLUMN");
+  add("--delimiter", flags.delimiter, "between cells, where it cannot be seen", "CHAR");
+  add("--encoding", flags.encoding, "such as windows-1252, or binary; else UTF-8 or by its mark",
+      "NAME");
+  NotFromEnvironment(
+      line, import->add_flag_function(
+                "--header,!--no-header", [&flags](int64_t given) { flags.has_head = given > 0; },
+                "the first row names the columns, or is a record"));
+  NotFromEnvironment(line, import->add_flag("--no-quotes", flags.no_quotes,
+                                            "a quote in a table is a character like any other"));
+  import->add_flag("--resume", flags.resume, "go on where a run with this file was broken off");
+}
+
 void AddBulkCommands(CLI::App& app, CommandLine& line) {
   CLI::App* scan = Command(app, line, "scan", "Prints keys and values in key order",
                            [&line](Context& context) { return RunScan(context, line.scan); });
@@ -129,18 +194,18 @@ void AddBulkCommands(CLI::App& app, CommandLine& line) {
   NotFromEnvironment(line, scan->add_flag("--ttl", line.scan.show_ttl, "also the time left"));
   scan->add_option("--routing-key", line.scan.routing_key, "only keys of this hash tag");
   scan->add_flag("--receipt", line.scan.receipt, "say how each page was served");
-  CLI::App* import =
-      Command(app, line, "import", "Writes records from lines of JSON: {\"key\":…,\"value\":…}",
-              [&line](Context& context) { return RunImport(context, line.import); });
-  import->add_option("KEYSPACE", line.import.keyspace)->required();
-  import->add_option("FILE", line.import.file, "or - for standard input")->required();
-  import->add_option("--inflight", line.import.inflight, "puts on their way at once")
-      ->check(CLI::Range(1, 65536))
-      ->capture_default_str();
+  scan->add_flag("--reverse", line.scan.reverse, "the last key first");
+  CLI::App* count = Command(app, line, "count", "Counts keys, by reading each",
+                            [&line](Context& context) { return RunCount(context, line.scan); });
+  AddScanFlags(count, line.scan, line);
+  count->add_option("--routing-key", line.scan.routing_key, "only keys of this hash tag");
+  AddImportCommand(app, line);
   CLI::App* export_command =
-      Command(app, line, "export", "Prints records as lines of JSON, in key order",
+      Command(app, line, "export", "Prints records as lines of JSON or as CSV, in key order",
               [&line](Context& context) { return RunExport(context, line.scan); });
   AddScanFlags(export_command, line.scan, line);
+  auto* format = export_command->add_option("--format", line.scan.format, "import takes both back");
+  OneOf(line, NotFromEnvironment(line, format), {"jsonl", "csv"})->default_str("jsonl");
   LoadFlags& load = line.load;
   CLI::App* command =
       Command(app, line, "load", "Writes unique keys for a while and counts what became of them",
@@ -153,7 +218,7 @@ void AddBulkCommands(CLI::App& app, CommandLine& line) {
   command->add_option("--clients", load.clients, "writers, one write at a time each")
       ->check(CLI::Range(1, 65536))
       ->capture_default_str();
-  command->add_option("--value-bytes", load.value_bytes, "size of each value")
+  AsSize(command->add_option("--value-bytes", load.value_bytes, "size of each value"))
       ->check(CLI::Range(0, 16 << 20))
       ->capture_default_str();
   command->add_option("--journal", load.journal, "file for one line of JSON a write");
@@ -226,6 +291,29 @@ void AddLockCommand(CLI::App& app, CommandLine& line) {
 }
 
 }  // namespace
+
+void PrepareKeys(CLI::App& app, const TypedLine& typed, std::vector<std::string>* words) {
+  const std::string command = typed.command_name();
+  if (command != "get" && command != "del") {
+    return;
+  }
+  // Behind its last required argument the parser would end the command at "--".
+  const bool drops_dashes = typed.flags_ended && typed.arguments.size() > 2;
+  for (size_t i = 1; i < typed.argument_places.size(); ++i) {
+    (*words)[typed.argument_places[i]].insert(0, 1, '\0');
+  }
+  if (drops_dashes) {
+    words->erase(words->begin() + static_cast<ptrdiff_t>(typed.dashes_place));
+  }
+  if (std::find(words->begin(), words->end(), "--prefix=") != words->end()) {
+    throw CLI::ConversionError("--prefix is empty");  // the parser would take the next word
+  }
+  if (command == "del" && typed.flags.contains("--prefix")) {
+    app.get_subcommand("del")->get_option("KEY")->required(false);
+  } else if (command == "del") {
+    app.get_subcommand("del")->get_option("--dry-run")->envname("");
+  }
+}
 
 void AddDataCommands(CLI::App& app, CommandLine& line) {
   AddKeyCommands(app, line);

@@ -2,12 +2,16 @@
 #ifndef TOOLS_KVCTL_DATA_LINE_H_
 #define TOOLS_KVCTL_DATA_LINE_H_
 
+#include "tools/kvctl/command_info.h"
 #include "tools/kvctl/command_line.h"
 
 namespace quorate::kvctl {
 
-// put, get, del, incr, touch, batch, scan, import, export, load, watch, lock.
+// put, get, del, incr, touch, batch, scan, count, import, export, load, watch, lock.
 void AddDataCommands(CLI::App& app, CommandLine& line);
+// Before the parser sees the words of get and del, which were read as `typed`. Throws
+// CLI::Error.
+void PrepareKeys(CLI::App& app, const TypedLine& typed, std::vector<std::string>* words);
 
 }  // namespace quorate::kvctl
 

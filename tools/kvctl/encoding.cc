@@ -146,7 +146,11 @@ absl::StatusOr<std::string> Decode(std::string_view text, Encoding encoding) {
 }
 
 bool IsUtf8(std::string_view bytes) {
-  while (!bytes.empty()) {
+  uint8_t all = 0;
+  for (const char byte : bytes) {
+    all |= static_cast<uint8_t>(byte);
+  }
+  while (all >= 0x80 && !bytes.empty()) {
     const size_t length = SequenceLength(bytes);
     if (length == 0) {
       return false;

@@ -13,6 +13,10 @@ void AddClusterExamples(ExampleTable* table) {
   (*table)["status"] = {{"kvctl status", "the nodes and keyspaces"},
                         {"kvctl status --watch", "the same every two seconds, with rates"},
                         {"kvctl status --output json | jq .nodes", "the same for a program"}};
+  (*table)["health"] = {{"kvctl health", "0: healthy, 11: degraded, 8: some keys are not served"},
+                        {"kvctl health --wait 5m", "before the next node is restarted"}};
+  (*table)["shell"] = {{"kvctl --context prod shell", "each line goes to prod"}};
+  (*table)["node settings"] = {{"kvctl node settings 2", "and the flag or file that set each"}};
   (*table)["tasks"] = {
       {"kvctl tasks", "moves, drains, policy changes and repairs; what is stuck first"},
       {"kvctl tasks --output json | jq '.tasks[] | select(.stuck)'", "what needs somebody"}};
@@ -101,6 +105,7 @@ void AddKeyspaceExamples(ExampleTable* table) {
        "later writes stay; earlier ones still expire"}};
   (*table)["keyspace describe"] = {{"kvctl keyspace describe orders",
                                     "its policy, and what a partition of the network means to it"}};
+  (*table)["keyspace stats"] = {{"kvctl keyspace stats", "large ones are estimated"}};
   (*table)["keyspace list"] = {{"kvctl keyspace list", "one line a keyspace"}};
   (*table)["keyspace drop"] = {{"kvctl keyspace drop orders", "asks for the name to be typed"},
                                {"kvctl keyspace drop orders --yes", "does not ask; for scripts"}};
@@ -139,12 +144,15 @@ void AddDataExamples(ExampleTable* table) {
       {"kvctl put orders ff00 cafe --hex", "key and value in hexadecimal"}};
   (*table)["get"] = {
       {"kvctl get orders 'cart{anna}'", "the value and a line end"},
+      {"kvctl get orders a b c", "a line for each that exists; exit code 4 unless all do"},
       {"kvctl get orders picture --output raw > cat.jpg", "the value's bytes and nothing else"},
       {"kvctl get sessions anna --ttl", "the time until it expires, or never"},
       {"kvctl get orders stock --read bounded --staleness-bound 500ms --receipt",
        "any replica's that is at most so old; says how old"},
       {"kvctl get orders stock --session-file mine", "never older than what mine has seen"}};
   (*table)["del"] = {{"kvctl del orders 'cart{anna}'", "done as well when there is no such key"},
+                     {"kvctl del orders a b c", "each by itself"},
+                     {"kvctl del orders --prefix cart", "counts them, and asks for the number"},
                      {"kvctl del locks report --if-value anna", "only if it is still anna's"}};
   (*table)["touch"] = {
       {"kvctl touch sessions anna --ttl 30m", "it expires half an hour from now"},
@@ -154,17 +162,26 @@ void AddDataExamples(ExampleTable* table) {
       {"kvctl incr orders 'visits{anna}'", "one more; prints the sum"},
       {"kvctl incr orders stock --by -3", "three less"},
       {"kvctl incr limits anna --ttl 1m", "counts for a minute from the first, then begins anew"}};
+}
+
+void AddBulkExamples(ExampleTable* table) {
+  (*table)["count"] = {{"kvctl count orders --prefix cart", "the number alone"}};
   (*table)["batch"] = {
       {"kvctl batch orders changes.jsonl", "many operations in one request, a line of JSON each"},
       {"kvctl batch orders changes.jsonl --atomic", "all of them or none"}};
   (*table)["scan"] = {
       {"kvctl scan orders --prefix cart --limit 10", "the first ten keys, with their values"},
+      {"kvctl scan events --reverse --limit 1", "the last key"},
       {"kvctl scan orders --routing-key anna --keys-only", "what stands in anna's partition"},
       {"kvctl scan sessions --keys-only --ttl", "each key with the time that it has left"}};
   (*table)["import"] = {
       {"kvctl import orders orders.jsonl", "one record a line, checked before anything is written"},
-      {"zcat orders.jsonl.gz | kvctl import orders -", "from standard input"}};
-  (*table)["export"] = {{"kvctl export orders > orders.jsonl", "what import takes back"}};
+      {"kvctl import users users.csv.gz --key-column id", "each row as an object of JSON"},
+      {"kvctl import config settings.json --format map", "each member of one object"},
+      {"etcdctl get '' --prefix -w json | kvctl import config -", "all that etcd holds"},
+      {"kvctl import orders orders.jsonl --resume", "goes on where it was broken off"}};
+  (*table)["export"] = {{"kvctl export orders > orders.jsonl", "what import takes back"},
+                        {"kvctl export orders --format csv > orders.csv", "for a spreadsheet too"}};
   (*table)["load"] = {{"kvctl load orders --prefix try/ --seconds 30 --clients 8",
                        "eight writers, for half a minute"}};
 }
@@ -194,6 +211,7 @@ const std::vector<Example>& ExamplesOf(const std::string& command) {
     AddAccessExamples(table);
     AddKeyspaceExamples(table);
     AddDataExamples(table);
+    AddBulkExamples(table);
     AddWatchExamples(table);
     return table;
   }();

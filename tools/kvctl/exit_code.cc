@@ -44,6 +44,7 @@ const std::vector<ExitCodeInfo>& ExitCodeTable() {
        "nodes answered, but the keyspace cannot keep its promise now; nothing was applied"},
       {kExitLockHeld, "lock: another has the lock; the command was not run"},
       {kExitLockLost, "lock: the lock may have been lost; the command was stopped"},
+      {kExitDegraded, "health: all keys are served, but something needs attention"},
       {kExitCannotRun, "watch, lock: the command cannot be started"},
       {kExitInterrupted, "interrupted by SIGINT"}};
   return *kTable;

@@ -21,6 +21,7 @@ enum ExitCode : int {
   kExitCannotServe = 8,  // nodes answered, but the keyspace cannot keep its promise now
   kExitLockHeld = 9,     // another has the lock
   kExitLockLost = 10,    // the lock may have been lost while the command ran
+  kExitDegraded = 11,    // health: all is served, but something needs attention
   kExitCannotRun = 127,  // the command of watch or lock; as shells say it
   kExitInterrupted = 130,
 };

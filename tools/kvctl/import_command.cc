@@ -1,10 +1,8 @@
 // import.
-#include <sys/stat.h>
-
 #include <algorithm>
 #include <chrono>
-#include <fstream>
-#include <iostream>
+#include <cstdio>
+#include <deque>
 #include <string>
 #include <utility>
 
@@ -12,20 +10,27 @@
 #include "nlohmann/json.hpp"
 #include "tools/kvctl/commands.h"
 #include "tools/kvctl/import_input.h"
+#include "tools/kvctl/import_mark.h"
 #include "tools/kvctl/importer.h"
 #include "tools/kvctl/partition_answers.h"
 #include "tools/kvctl/progress.h"
+#include "tools/kvctl/put_batcher.h"
 
 namespace quorate::kvctl {
 namespace {
 
 using SteadyClock = std::chrono::steady_clock;
 
+constexpr uint32_t kRequestsUnderWay = 128;
+// Of batches together: enough to keep the disks busy, and half of what a client takes.
+constexpr uint32_t kRecordsUnderWayMax = 8192;
+constexpr uint64_t kRecordsBetweenMarks = 64;
+
 double SecondsSince(SteadyClock::time_point begin) {
   return std::chrono::duration<double>(SteadyClock::now() - begin).count();
 }
 
-int PrintSummary(Context& context, const ImportCounts& counts, double seconds) {
+void PrintSummary(Context& context, const ImportCounts& counts, double seconds) {
   const double rate = seconds > 0 ? static_cast<double>(counts.records) / seconds : 0;
   Table table({"records", "bytes", "seconds", "records_per_second", "unknown", "refused"});
   table.Add({fmt::to_string(counts.records), fmt::to_string(counts.bytes),
@@ -37,7 +42,6 @@ int PrintSummary(Context& context, const ImportCounts& counts, double seconds) {
                         {"records_per_second", rate},
                         {"unknown", counts.unknown},
                         {"refused", counts.refused}});
-  return kExitDone;
 }
 
 int FailInput(Context& context, const absl::Status& status, const ImportCounts& counts) {
@@ -52,112 +56,292 @@ int FailInput(Context& context, const absl::Status& status, const ImportCounts& 
   return code;
 }
 
-// Other values of a key are siblings again where the keyspace keeps such; elsewhere the latest
-// stays.
-bool PutAll(const Record& record, uint64_t line, bool keeps_siblings, Importer* importer) {
-  bool goes_on = importer->Put(record, line);
-  for (size_t i = 0; keeps_siblings && goes_on && i < record.siblings.size(); ++i) {
-    goes_on =
-        importer->Put({.key = record.key, .value = record.siblings[i], .ttl = record.ttl}, line);
+absl::StatusOr<ImportForm> FormOf(const ImportFlags& flags) {
+  const bool is_tab = flags.delimiter == "\\t" || flags.delimiter == "tab";
+  if (!is_tab && flags.delimiter.size() > 1) {
+    return absl::InvalidArgumentError("--delimiter: one character of ASCII, or tab");
   }
-  return goes_on;
+  const bool has_columns = !flags.key_column.empty() || !flags.value_column.empty();
+  if (has_columns && (flags.format == "map" || flags.format == "etcd" || flags.format == "redis")) {
+    return absl::InvalidArgumentError(
+        fmt::format("--format {} has no columns to name", flags.format));
+  }
+  return ImportForm{.format = flags.format == "jsonl" ? "json" : flags.format,
+                    .encoding = flags.encoding,
+                    .key_column = flags.key_column,
+                    .value_column = flags.value_column,
+                    .delimiter = is_tab ? "\t" : flags.delimiter,
+                    .has_head = flags.has_head,
+                    .no_quotes = flags.no_quotes};
 }
 
-bool KeepsSiblings(const client::ClusterStateResult& state, const std::string& name) {
-  const client::KeyspaceInfo* const keyspace = FindKeyspace(state.state, name);
-  return keyspace != nullptr && keyspace->policy.conflict == client::Conflict::kSiblings;
-}
-
-// Imports from the open input. `bytes_total`: its size, 0 when it is not known.
-int ImportFrom(Context& context, const client::Keyspace& keyspace, bool keeps_siblings,
-               uint32_t inflight, std::istream& in, uint64_t bytes_total) {
+// Reads all of a regular file, so that a mistake is found before anything is written. Returns the
+// size of the largest value.
+absl::StatusOr<size_t> CheckFile(const std::string& path, const ImportForm& form,
+                                 size_t value_bytes_max) {
+  const auto file = FileSource::Open(path);
+  if (!file.ok()) {
+    return file.status();
+  }
+  ImportInput input(file->get(), form, value_bytes_max);
   const auto began = SteadyClock::now();
-  ImportInput input(&in);
-  Progress progress;
-  const auto put = [&keyspace](const Record& record, const client::WriteOptions& options,
-                               client::Handler<client::WriteResult> handler) {
-    keyspace.PutAsync(record.key, record.value, options, std::move(handler));
-  };
-  const auto stalled = [&progress](const std::string& why) {
-    progress.Clear();
-    fmt::print(stderr, "{}\ntried again, for {} minutes at most without any record done\n", why,
-               Importer::kPatience.count());
-  };
-  Importer importer(put, {.timeout = context.options().timeout,
-                          .inflight = std::max(1u, inflight),
-                          .stalled = stalled});
-  absl::Status bad_input;
-  while (true) {
-    auto record = input.Next();
-    if (!record.ok()) {
-      bad_input = record.status();
-      break;
-    }
-    if (!record->has_value() || !PutAll(**record, input.line(), keeps_siblings, &importer)) {
-      break;
-    }
-    if (input.line() % 64 == 0) {
-      progress.Update({.records = importer.counts().records,
-                       .bytes = input.bytes(),
-                       .bytes_total = bytes_total,
-                       .seconds = SecondsSince(began)});
-    }
-  }
-  importer.WaitForAll();
-  progress.Clear();
-  const ImportCounts counts = importer.counts();
-  PrintSummary(context, counts, SecondsSince(began));
-  if (const auto failure = importer.failure(); !failure.ok()) {
-    return context.Fail("import", failure);
-  }
-  return bad_input.ok() ? kExitDone : FailInput(context, bad_input, counts);
-}
-
-// The size of a regular file; 0: it is none (a pipe, say), so it can be read only once.
-uint64_t RegularSize(const std::string& path) {
-  struct stat info{};
-  return stat(path.c_str(), &info) == 0 && S_ISREG(info.st_mode)
-             ? static_cast<uint64_t>(info.st_size)
-             : 0;
-}
-
-// Reads all of it, so that a mistake is found before anything is written.
-absl::Status CheckFile(const std::string& path) {
-  std::ifstream in(path, std::ios::binary);
-  ImportInput input(&in);
+  Progress progress("checked");
   while (true) {
     const auto record = input.Next();
     if (!record.ok() || !record->has_value()) {
-      return record.status();
+      progress.Clear();
+      return record.ok() ? absl::StatusOr<size_t>(input.value_bytes_most()) : record.status();
+    }
+    if (input.mark().records % kRecordsBetweenMarks == 0) {
+      progress.Update({.records = input.mark().records,
+                       .bytes = (*file)->bytes_read(),
+                       .bytes_total = (*file)->size(),
+                       .seconds = SecondsSince(began)});
     }
   }
+}
+
+// Who names how many requests are under way means to spare the nodes.
+uint32_t BatchOf(const ImportFlags& flags) {
+  return flags.batch != 0 ? flags.batch : flags.inflight ? 1 : client::kBatchOperationsMax;
+}
+
+// What of the keyspace concerns an import.
+struct ImportTarget {
+  bool keeps_siblings = false;
+  size_t value_bytes_max = client::kValueBytesMax;
+  std::string mark_path;  // empty: none is kept
+};
+
+// Where nobody knows the keyspace, the first put says why.
+ImportTarget TargetOf(const client::ClusterState& state, const ImportFlags& flags) {
+  const client::KeyspaceInfo* const keyspace = FindKeyspace(state, flags.keyspace);
+  if (keyspace == nullptr) {
+    return {};
+  }
+  return {.keeps_siblings = keyspace->policy.conflict == client::Conflict::kSiblings,
+          .value_bytes_max = keyspace->policy.value_bytes_max,
+          .mark_path = ImportMarkPath(state.cluster_id, keyspace->id, flags.file)};
+}
+
+// One pass that writes.
+class ImportRun {
+ public:
+  ImportRun(Context& context, client::Keyspace keyspace, const ImportFlags& flags,
+            ImportTarget target, FileSource* file, const ImportForm& form)
+      : context_(context),
+        keyspace_(std::move(keyspace)),
+        target_(std::move(target)),
+        file_(file),
+        input_(file, form, target_.value_bytes_max),
+        batcher_(std::bind_front(&ImportRun::SendBatch, this), BatchOf(flags)),
+        importer_(std::bind_front(&ImportRun::SendOne, this), OptionsFor(flags)) {}
+
+  int Run(bool resumes);
+
+ private:
+  Importer::Options OptionsFor(const ImportFlags& flags);
+  void SendBatch(const client::BatchOperations& operations,
+                 client::Handler<client::BatchResult> handler) const {
+    keyspace_.BatchAsync(operations, {.timeout = context_.options().timeout}, std::move(handler));
+  }
+  void SendOne(const Record& record, const client::WriteOptions& options,
+               client::Handler<client::WriteResult> handler) const {
+    keyspace_.PutAsync(record.key, record.value, options, std::move(handler));
+  }
+  absl::Status PassOver(const ImportMark& mark);
+  absl::Status PutAll();
+  bool Put(Record record);
+  void Look();
+  void SaveMark();
+
+  Context& context_;
+  const client::Keyspace keyspace_;
+  const ImportTarget target_;
+  FileSource* const file_;
+  const SteadyClock::time_point began_ = SteadyClock::now();
+  ImportInput input_;
+  Progress progress_;
+  PutBatcher batcher_;
+  Importer importer_;
+  uint64_t puts_ = 0;
+  ImportMark put_mark_;                                // of the records that were put whole
+  std::deque<std::pair<uint64_t, ImportMark>> marks_;  // each holds once so many puts are done
+  ImportMark saved_;
+  SteadyClock::time_point saved_at_ = began_;
+  size_t bytes_passed_over_ = 0;
+};
+
+Importer::Options ImportRun::OptionsFor(const ImportFlags& flags) {
+  const auto stalled = [this](const std::string& why) {
+    progress_.Clear();
+    SaveMark();
+    fmt::print(stderr, "{}\ntried again, for {} minutes at most without any record done\n", why,
+               Importer::kPatience.count());
+  };
+  const auto gather = [this](const Record& record, const client::WriteOptions& options,
+                             client::Handler<client::WriteResult> handler) {
+    record.value.size() >= PutBatcher::kBytesMax ? SendOne(record, options, std::move(handler))
+                                                 : batcher_.Put(record, std::move(handler));
+  };
+  const uint32_t requests = flags.inflight.value_or(kRequestsUnderWay);
+  return {.timeout = context_.options().timeout,
+          .inflight = std::max(requests, std::min(requests * BatchOf(flags), kRecordsUnderWayMax)),
+          .stalled = stalled,
+          .gather = BatchOf(flags) > 1 ? gather : Importer::PutAsync(),
+          .flush = [this] { batcher_.Flush(); }};
+}
+
+int ImportRun::Run(bool resumes) {
+  const std::optional<ImportMark> earlier = LoadImportMark(target_.mark_path);
+  if (earlier && resumes) {
+    if (const absl::Status status = PassOver(*earlier); !status.ok()) {
+      return FailInput(context_, status, {});
+    }
+  }
+  if (earlier) {
+    context_.Remark(
+        fmt::format("an earlier run was broken off behind {} records; {}", earlier->records,
+                    resumes ? "going on there" : "without --resume all are written anew"));
+  }
+  if (earlier && !resumes) {
+    std::remove(target_.mark_path.c_str());
+  }
+  const absl::Status input_status = PutAll();
+  importer_.WaitForAll();
+  progress_.Clear();
+  const ImportCounts counts = importer_.counts();
+  PrintSummary(context_, counts, SecondsSince(began_));
+  std::fflush(stdout);
+  for (const std::string& note : input_.left_out()) {
+    context_.Notify("import", "left-out", note);
+  }
+  const client::WriteResult failure = importer_.failure();
+  if (failure.ok() && input_status.ok()) {
+    std::remove(target_.mark_path.c_str());
+    return kExitDone;
+  }
+  marks_.emplace_back(puts_, put_mark_);
+  SaveMark();
+  const int code =
+      failure.ok() ? FailInput(context_, input_status, counts) : context_.Fail("import", failure);
+  if (saved_.records > 0 && !context_.json()) {
+    fmt::print(stderr, "with --resume it goes on behind record {}\n", saved_.records);
+  }
+  return code;
+}
+
+absl::Status ImportRun::PassOver(const ImportMark& mark) {
+  while (input_.mark().records < mark.records) {
+    const auto record = input_.Next();
+    if (!record.ok()) {
+      return record.status();
+    }
+    if (!record->has_value()) {
+      break;
+    }
+  }
+  if (input_.mark() != mark) {
+    return absl::InvalidArgumentError(
+        fmt::format("--resume: the first {} records are not those that the earlier run imported; "
+                    "without it all are written",
+                    mark.records));
+  }
+  saved_ = put_mark_ = mark;
+  bytes_passed_over_ = file_->bytes_read();
+  return absl::OkStatus();
+}
+
+absl::Status ImportRun::PutAll() {
+  // What has come through a slow pipe does not wait for more.
+  file_->WhileWaiting([this] {
+    batcher_.Flush();
+    importer_.SendResting();
+    Look();
+  });
+  while (true) {
+    auto record = input_.Next();
+    if (!record.ok() || !record->has_value()) {
+      return record.status();
+    }
+    if (!Put(**std::move(record))) {
+      return absl::OkStatus();
+    }
+    put_mark_ = input_.mark();
+    if (put_mark_.records % kRecordsBetweenMarks == 0) {
+      Look();
+    }
+  }
+}
+
+// Other values of a key are siblings again where the keyspace keeps such; elsewhere the latest
+// stays.
+bool ImportRun::Put(Record record) {
+  for (std::string& value : std::exchange(record.siblings, {})) {
+    puts_ += target_.keeps_siblings ? 1 : 0;
+    if (target_.keeps_siblings &&
+        !importer_.Put({.key = record.key, .value = std::move(value), .ttl = record.ttl},
+                       input_.line())) {
+      return false;
+    }
+  }
+  ++puts_;
+  return importer_.Put(std::move(record), input_.line());
+}
+
+void ImportRun::Look() {
+  if (marks_.empty() || marks_.back().first != puts_) {
+    marks_.emplace_back(puts_, put_mark_);
+  }
+  if (SteadyClock::now() - saved_at_ >= std::chrono::seconds(1)) {
+    SaveMark();
+  }
+  progress_.Update({.records = importer_.counts().records,
+                    .bytes = file_->bytes_read() - bytes_passed_over_,
+                    .bytes_total = file_->size() - std::min(file_->size(), bytes_passed_over_),
+                    .seconds = SecondsSince(began_)});
+}
+
+// Without a place for the mark an import works all the same.
+void ImportRun::SaveMark() {
+  ImportMark mark = saved_;
+  for (const uint64_t done = importer_.done_in_order();
+       !marks_.empty() && marks_.front().first <= done; marks_.pop_front()) {
+    mark = marks_.front().second;
+  }
+  if (mark != saved_ && SaveImportMark(target_.mark_path, mark).ok()) {
+    saved_ = mark;
+  }
+  saved_at_ = SteadyClock::now();
 }
 
 }  // namespace
 
 int RunImport(Context& context, const ImportFlags& flags) {
-  const bool from_stdin = flags.file == "-";
-  std::ifstream file;
-  uint64_t size = 0;
-  if (!from_stdin) {
-    file.open(flags.file, std::ios::binary);
-    if (!file.is_open()) {
-      return context.FailUsage("import", "cannot read " + flags.file);
-    }
-    size = RegularSize(flags.file);
-    const absl::Status checked = size > 0 ? CheckFile(flags.file) : absl::OkStatus();
-    if (!checked.ok()) {
-      return FailInput(context, checked, {});
-    }
+  const auto form = FormOf(flags);
+  const auto file = form.ok() ? FileSource::Open(flags.file) : form.status();
+  if (!file.ok()) {
+    return context.FailUsage("import", std::string(file.status().message()));
+  }
+  auto largest = (*file)->size() > 0 ? CheckFile(flags.file, *form, client::kValueBytesMax) : 0;
+  if (!largest.ok()) {
+    return FailInput(context, largest.status(), {});
   }
   client::Client* client = context.Connect("import");
   if (client == nullptr) {
     return kExitUsage;
   }
-  const bool keeps_siblings =
-      KeepsSiblings(client->GetClusterState(context.admin_options()), flags.keyspace);
-  return ImportFrom(context, client->UncheckedKeyspace(flags.keyspace), keeps_siblings,
-                    flags.inflight, from_stdin ? std::cin : file, size);
+  ImportTarget target = TargetOf(client->GetClusterState(context.admin_options()).state, flags);
+  // Once more, to name the record.
+  if (*largest > target.value_bytes_max) {
+    largest = CheckFile(flags.file, *form, target.value_bytes_max);
+  }
+  if (!largest.ok()) {
+    return FailInput(context, largest.status(), {});
+  }
+  return ImportRun(context, client->UncheckedKeyspace(flags.keyspace), flags, std::move(target),
+                   file->get(), *form)
+      .Run(flags.resume);
 }
 
 }  // namespace quorate::kvctl

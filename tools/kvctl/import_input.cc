@@ -2,6 +2,8 @@
 
 #include <xxhash.h>
 
+#include <algorithm>
+#include <cctype>
 #include <utility>
 
 #include "fmt/format.h"
@@ -10,54 +12,89 @@
 
 namespace quorate::kvctl {
 
+void ImportMark::Add(const Record& record) {
+  const auto add = [this](const std::string& bytes) {
+    sum = XXH3_64bits_withSeed(bytes.data(), bytes.size(), sum);
+  };
+  ++records;
+  add(record.key);
+  add(record.value);
+  add(record.ttl ? fmt::to_string(record.ttl->count()) : "");
+  for (const std::string& sibling : record.siblings) {
+    add(sibling);
+  }
+}
+
 uint64_t DuplicateKeys::Note(const std::string& key, uint64_t line) {
   const XXH128_hash_t hash = XXH3_128bits(key.data(), key.size());
   const auto [entry, is_new] = lines_.try_emplace(Hash(hash.low64, hash.high64), line);
   return is_new ? 0 : entry->second;
 }
 
-absl::StatusOr<std::optional<Record>> ImportInput::Next() {
-  std::string text;
-  while (std::getline(*in_, text)) {
-    ++line_;
-    bytes_ += text.size() + 1;
-    if (text.find_first_not_of(" \t\r") == std::string::npos) {
-      continue;
-    }
-    auto record = Judge(text);
-    if (!record.ok()) {
-      return record.status();
-    }
-    return std::optional(*std::move(record));
+absl::Status ImportInput::Open() {
+  auto decoded = DecodedText(file_, form_.encoding);
+  if (!decoded.ok()) {
+    return decoded.status();
   }
-  if (in_->bad()) {
-    return absl::DataLossError(fmt::format("the input cannot be read after line {}", line_));
+  decoded_ = *std::move(decoded);
+  TextStream* const text = &text_.emplace(decoded_.get());
+  const std::string& format = form_.format;
+  bool is_json = format == "json" || format == "map" || format == "etcd";
+  if (format.empty() && form_.delimiter.empty() && !form_.has_head) {
+    size_t first = 0;
+    while (text->Has(first + 1) && std::isspace(static_cast<uint8_t>(text->held()[first])) != 0) {
+      ++first;
+    }
+    is_json = !text->Has(first + 1) || text->held()[first] == '{' || text->held()[first] == '[';
   }
-  return std::optional<Record>();
+  reader_ = is_json             ? JsonRecordReader(text, form_)
+            : format == "redis" ? RedisRecordReader(text)
+                                : TableRecordReader(text, form_);
+  return absl::OkStatus();
 }
 
-absl::StatusOr<Record> ImportInput::Judge(const std::string& text) {
-  auto record = ParseRecord(text);
-  if (!record.ok()) {
-    return absl::InvalidArgumentError(
-        fmt::format("line {}: {}", line_, std::string(record.status().message())));
+absl::StatusOr<std::optional<Record>> ImportInput::Next() {
+  if (absl::Status status = reader_ == nullptr ? Open() : absl::OkStatus(); !status.ok()) {
+    return status;
   }
-  if (record->key.empty() || record->key.size() > client::kKeyBytesMax) {
-    return absl::InvalidArgumentError(
-        fmt::format("line {}: the key has {} bytes; 1 to {} are "
-                    "allowed",
-                    line_, record->key.size(), client::kKeyBytesMax));
-  }
-  if (record->value.size() > client::kValueBytesMax) {
-    return absl::InvalidArgumentError(
-        fmt::format("line {}: the value of key {} has {} bytes; no keyspace takes more than {}",
-                    line_, Printable(record->key), record->value.size(), client::kValueBytesMax));
-  }
-  if (const uint64_t earlier = keys_.Note(record->key, line_); earlier != 0) {
-    return absl::AlreadyExistsError(fmt::format("line {}: key {} was given on line {} already",
-                                                line_, Printable(record->key), earlier));
+  auto record = reader_->Next();
+  // First: a row that ends where the text broke off looks whole.
+  absl::Status status = text_->status();
+  status.Update(record.ok() && record->has_value() ? Judge(**record) : record.status());
+  if (!status.ok()) {
+    return absl::Status(status.code(),
+                        fmt::format("line {}: {}", line(), std::string(status.message())));
   }
   return record;
+}
+
+absl::Status ImportInput::Judge(const Record& record) {
+  if (record.key.empty() || record.key.size() > client::kKeyBytesMax) {
+    return absl::InvalidArgumentError(fmt::format("the key has {} bytes; 1 to {} are allowed",
+                                                  record.key.size(), client::kKeyBytesMax));
+  }
+  size_t bytes = record.value.size();
+  for (const std::string& sibling : record.siblings) {
+    bytes = std::max(bytes, sibling.size());
+  }
+  if (bytes > value_bytes_max_) {
+    return absl::InvalidArgumentError(fmt::format(
+        "the value of key {} has {} bytes; {} more than {}", Printable(record.key), bytes,
+        value_bytes_max_ < client::kValueBytesMax ? "the keyspace's --value-bytes-max allows no"
+                                                  : "no keyspace takes",
+        value_bytes_max_));
+  }
+  if (const uint64_t earlier = keys_.Note(record.key, line()); earlier != 0) {
+    return absl::AlreadyExistsError(
+        fmt::format("key {} was given on line {} already", Printable(record.key), earlier));
+  }
+  value_bytes_most_ = std::max(value_bytes_most_, bytes);
+  mark_.Add(record);
+  return absl::OkStatus();
+}
+
+std::vector<std::string> ImportInput::left_out() const {
+  return reader_ == nullptr ? std::vector<std::string>() : reader_->left_out();
 }
 
 }  // namespace quorate::kvctl

@@ -1,17 +1,30 @@
-// Reads the lines of an import and judges them one by one.
+// Reads the records of an import and judges them one by one.
 #ifndef TOOLS_KVCTL_IMPORT_INPUT_H_
 #define TOOLS_KVCTL_IMPORT_INPUT_H_
 
 #include <cstdint>
-#include <istream>
+#include <memory>
 #include <optional>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/status/statusor.h"
 #include "tools/kvctl/record.h"
+#include "tools/kvctl/record_reader.h"
 
 namespace quorate::kvctl {
+
+// The first records of an input. The sum is of what they hold, not of where they stand: it knows
+// them again in a pipe, or in a file whose later lines were mended.
+struct ImportMark {
+  uint64_t records = 0;
+  uint64_t sum = 0;
+
+  void Add(const Record& record);
+  friend bool operator==(const ImportMark&, const ImportMark&) = default;
+};
 
 // Remembers where each key stood, by a 128-bit hash: an import never overwrites what it has itself
 // imported. Takes about 40 bytes a key.
@@ -25,27 +38,38 @@ class DuplicateKeys {
   absl::flat_hash_map<Hash, uint64_t> lines_;
 };
 
-// Empty lines are skipped. Not for several threads.
+// Not for several threads.
 class ImportInput {
  public:
-  explicit ImportInput(std::istream* in) : in_(in) {}
+  // `file` outlives it, and is first read by Next. `value_bytes_max`: of the keyspace.
+  ImportInput(ByteSource* file, ImportForm form, size_t value_bytes_max)
+      : file_(file), form_(std::move(form)), value_bytes_max_(value_bytes_max) {}
 
   // Nothing at the end of the input. Errors name the line, and the key where it has one: malformed,
-  // a key or value beyond the limits of any keyspace, a key given twice, an unreadable input.
+  // a key or value beyond the limits, a key given twice, an unreadable input.
   absl::StatusOr<std::optional<Record>> Next();
 
   // Of the record returned last.
-  [[nodiscard]] uint64_t line() const { return line_; }
-  // Bytes read so far.
-  [[nodiscard]] uint64_t bytes() const { return bytes_; }
+  [[nodiscard]] uint64_t line() const { return reader_ == nullptr ? 1 : reader_->line(); }
+  // Of all records returned, and of their values the largest.
+  [[nodiscard]] ImportMark mark() const { return mark_; }
+  [[nodiscard]] size_t value_bytes_most() const { return value_bytes_most_; }
+  // As RecordReader's.
+  [[nodiscard]] std::vector<std::string> left_out() const;
 
  private:
-  absl::StatusOr<Record> Judge(const std::string& text);
+  absl::Status Open();
+  absl::Status Judge(const Record& record);
 
-  std::istream* const in_;
+  ByteSource* const file_;
+  const ImportForm form_;
+  const size_t value_bytes_max_;
+  std::unique_ptr<ByteSource> decoded_;
+  std::optional<TextStream> text_;
+  std::unique_ptr<RecordReader> reader_;
   DuplicateKeys keys_;
-  uint64_t line_ = 0;
-  uint64_t bytes_ = 0;
+  ImportMark mark_;
+  size_t value_bytes_most_ = 0;
 };
 
 }  // namespace quorate::kvctl

@@ -20,7 +20,8 @@ std::string NameOfRecord(const Record& record, uint64_t line, const client::Writ
 Importer::Importer(PutAsync put, Options options)
     : put_(std::move(put)), options_(std::move(options)), moved_(options_.now()) {}
 
-bool Importer::Put(const Record& record, uint64_t line) {
+bool Importer::Put(Record record, uint64_t line) {
+  uint64_t number = 0;
   {
     MutexLock lock(&mutex_);
     while (!HasPlaceFor(record) && !failed_) {
@@ -31,8 +32,13 @@ bool Importer::Put(const Record& record, uint64_t line) {
     }
     ++inflight_;
     inflight_bytes_ += BytesOf(record);
+    number = done_in_order_ + done_behind_.size();
+    done_behind_.push_back(false);
+    is_flushed_ = false;
   }
-  Send({.record = std::make_shared<const Record>(record), .line = line});
+  Send(
+      {.record = std::make_shared<const Record>(std::move(record)), .line = line, .number = number},
+      options_.gather ? options_.gather : put_);
   return true;
 }
 
@@ -43,18 +49,32 @@ void Importer::WaitForAll() {
   }
 }
 
+void Importer::SendResting() {
+  std::vector<Flight> rested;
+  {
+    MutexLock lock(&mutex_);
+    rested.swap(resting_);
+  }
+  for (Flight& flight : rested) {
+    Send(std::move(flight), put_);
+  }
+}
+
 void Importer::Wait() {
+  if (!std::exchange(is_flushed_, true)) {
+    mutex_.Unlock();
+    options_.flush();
+    mutex_.Lock();
+    return;
+  }
   if (!to_tell_) {
     if (resting_.empty()) {
       changed_.Wait(&mutex_);
       return;
     }
     changed_.WaitFor(&mutex_, kPause);
-    std::vector<Flight> rested = std::exchange(resting_, {});
     mutex_.Unlock();
-    for (Flight& flight : rested) {
-      Send(std::move(flight));
-    }
+    SendResting();
     mutex_.Lock();
     return;
   }
@@ -62,6 +82,11 @@ void Importer::Wait() {
   mutex_.Unlock();
   options_.stalled(why);
   mutex_.Lock();
+}
+
+uint64_t Importer::done_in_order() const {
+  MutexLock lock(&mutex_);
+  return done_in_order_;
 }
 
 ImportCounts Importer::counts() const {
@@ -74,14 +99,14 @@ client::WriteResult Importer::failure() const {
   return failure_;
 }
 
-void Importer::Send(Flight flight) {
+void Importer::Send(Flight flight, const PutAsync& put) {
   client::WriteOptions write;
   write.timeout = options_.timeout;
   write.request_id = flight.request_id;
   write.ttl = flight.record->ttl;
   flight.sent = options_.now();
   const std::shared_ptr<const Record> record = flight.record;
-  put_(*record, write, [this, flight = std::move(flight)](client::WriteResult result) mutable {
+  put(*record, write, [this, flight = std::move(flight)](client::WriteResult result) mutable {
     OnAnswer(std::move(result), std::move(flight));
   });
 }
@@ -111,7 +136,7 @@ void Importer::OnAnswer(client::WriteResult result, Flight flight) {
       return;
     }
   }
-  Send(std::move(flight));
+  Send(std::move(flight), put_);
 }
 
 bool Importer::MayGoOn(const client::WriteResult& result) const {
@@ -137,6 +162,10 @@ void Importer::Count(client::WriteResult result, const Flight& flight) {
   --inflight_;
   inflight_bytes_ -= BytesOf(*flight.record);
   if (result.ok()) {
+    done_behind_[flight.number - done_in_order_] = true;
+    for (; !done_behind_.empty() && done_behind_.front(); ++done_in_order_) {
+      done_behind_.pop_front();
+    }
     ++counts_.records;
     counts_.bytes += BytesOf(*flight.record);
     moved_ = options_.now();

@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -29,7 +30,7 @@ struct ImportCounts {
 // kPatience. A long import then outlives what a short one would be told as an error. Where no node
 // was ever reached the first failure is the last.
 //
-// Put, WaitForAll and `stalled` run on one thread; answers come on the client's.
+// Put, WaitForAll, `flush` and `stalled` run on one thread; answers come on the client's.
 class Importer {
  public:
   static constexpr std::chrono::minutes kPatience{5};
@@ -41,18 +42,27 @@ class Importer {
     std::chrono::nanoseconds timeout{};  // of one attempt
     uint32_t inflight = 1;
     // Of keys and values; one record always goes. Well below what a client takes.
-    uint64_t inflight_bytes = uint64_t{64} << 20;
+    uint64_t inflight_bytes = uint64_t{16} << 20;
     // Told once for each standstill, with what hinders a record that is being put again.
     std::function<void(const std::string& why)> stalled = [](const std::string&) {};
+    // Where set, it takes the first attempt at each record, and may hold it back until `flush`.
+    PutAsync gather{};
+    // Called before it waits for answers: puts that were gathered have to leave.
+    std::function<void()> flush = [] {};
     std::function<SteadyClock::time_point()> now = SteadyClock::now;
   };
 
   Importer(PutAsync put, Options options);
 
   // Waits for a free place. False once a put has failed: no more are taken.
-  bool Put(const Record& record, uint64_t line) ABSL_LOCKS_EXCLUDED(mutex_);
+  bool Put(Record record, uint64_t line) ABSL_LOCKS_EXCLUDED(mutex_);
   void WaitForAll() ABSL_LOCKS_EXCLUDED(mutex_);
 
+  // Puts again what rests, for a caller who has nothing to put for a while.
+  void SendResting() ABSL_LOCKS_EXCLUDED(mutex_);
+
+  // So many of the first puts are all done.
+  [[nodiscard]] uint64_t done_in_order() const ABSL_LOCKS_EXCLUDED(mutex_);
   [[nodiscard]] ImportCounts counts() const ABSL_LOCKS_EXCLUDED(mutex_);
   // The first failed put, its message naming line and key; OK when none failed.
   [[nodiscard]] client::WriteResult failure() const ABSL_LOCKS_EXCLUDED(mutex_);
@@ -62,6 +72,7 @@ class Importer {
   struct Flight {
     std::shared_ptr<const Record> record;
     uint64_t line = 0;
+    uint64_t number = 0;  // among the puts, from 0
     std::optional<client::RequestId> request_id{};
     SteadyClock::time_point sent{};
   };
@@ -77,7 +88,7 @@ class Importer {
     return inflight_ == 0 || (inflight_ < options_.inflight &&
                               inflight_bytes_ + BytesOf(record) <= options_.inflight_bytes);
   }
-  void Send(Flight flight) ABSL_LOCKS_EXCLUDED(mutex_);
+  void Send(Flight flight, const PutAsync& put) ABSL_LOCKS_EXCLUDED(mutex_);
   void OnAnswer(client::WriteResult result, Flight flight) ABSL_LOCKS_EXCLUDED(mutex_);
   [[nodiscard]] bool MayGoOn(const client::WriteResult& result) const
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
@@ -98,6 +109,9 @@ class Importer {
   bool stalled_ ABSL_GUARDED_BY(mutex_) = false;           // told since then
   std::optional<std::string> to_tell_ ABSL_GUARDED_BY(mutex_);
   std::vector<Flight> resting_ ABSL_GUARDED_BY(mutex_);  // each has a place
+  uint64_t done_in_order_ ABSL_GUARDED_BY(mutex_) = 0;
+  std::deque<bool> done_behind_ ABSL_GUARDED_BY(mutex_);  // of each put behind those
+  bool is_flushed_ ABSL_GUARDED_BY(mutex_) = true;        // nothing was put since
   ImportCounts counts_ ABSL_GUARDED_BY(mutex_);
   client::WriteResult failure_ ABSL_GUARDED_BY(mutex_);
 };

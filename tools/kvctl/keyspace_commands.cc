@@ -15,6 +15,7 @@
 #include "tools/kvctl/commands.h"
 #include "tools/kvctl/keyspace_knobs.h"
 #include "tools/kvctl/policy_text.h"
+#include "tools/kvctl/wait_notice.h"
 
 namespace quorate::kvctl {
 namespace {
@@ -73,14 +74,6 @@ std::string WaitingText(const client::KeyspaceInfo& keyspace) {
       keyspace.change->waits_for.empty()
           ? ""
           : fmt::format("; waits for node {}", fmt::join(keyspace.change->waits_for, ", ")));
-}
-
-void ShowWaiting(const client::KeyspaceInfo& keyspace) {
-  static std::string shown;
-  if (const std::string text = WaitingText(keyspace); text != shown && isatty(STDERR_FILENO) != 0) {
-    fmt::print(stderr, "{}: {}\n", keyspace.name, text);
-    shown = text;
-  }
 }
 
 void PrintChange(Context& context, const client::KeyspaceInfo& keyspace,
@@ -183,8 +176,9 @@ int RunKeyspaceAlter(Context& context, const KeyspaceFlags& flags) {
   const client::Policy to =
       result.keyspace.change ? result.keyspace.change->to : result.keyspace.policy;
   options.dry_run = true;
+  WaitNotice notice(context, kCommand);
   while (flags.wait && !flags.dry_run && result.keyspace.change) {
-    ShowWaiting(result.keyspace);
+    notice.Tell([&] { return flags.name + ": " + WaitingText(result.keyspace); });
     std::this_thread::sleep_for(kAlterLookInterval);
     auto look = client->AlterKeyspace(flags.name, to, 0, options);
     if (!look.ok() && !IsPassing(look.reason)) {
@@ -221,7 +215,15 @@ int RunKeyspaceList(Context& context) {
 }
 
 int RunKeyspaceDrop(Context& context, const KeyspaceFlags& flags) {
-  if (!flags.yes && !flags.dry_run && !Confirmed(flags.name)) {
+  const bool asks = !flags.yes && !flags.dry_run;
+  // Nobody is asked about what is not there.
+  if (asks && isatty(STDIN_FILENO) != 0) {
+    const auto found = AskForKeyspace(context, "keyspace drop", flags.name);
+    if (const int* exit_code = std::get_if<int>(&found)) {
+      return *exit_code;
+    }
+  }
+  if (asks && !Confirmed(flags.name)) {
     return context.FailUsage("keyspace drop",
                              "not confirmed; nothing was dropped (--yes goes on without asking)");
   }

@@ -37,7 +37,8 @@ void AddPolicyFlags(CLI::App* create, KeyspaceFlags& flags, CommandLine& line) {
         {"fsync", "buffered"});
   OneOf(line, create->add_option("--lease", flags.lease, "off: reads never trust clocks"),
         {"on", "off"});
-  create->add_option("--value-bytes-max", flags.value_bytes_max, "largest value, up to 16 MiB");
+  AsSize(
+      create->add_option("--value-bytes-max", flags.value_bytes_max, "largest value, up to 16MiB"));
   NotFromEnvironment(
       line, TtlOption(create, flags.ttl, "later writes that name no ttl expire after this time"));
   OptionalText(create, "--changes", flags.changes,
@@ -101,6 +102,10 @@ void AddKeyspaceCommands(CLI::App& app, CommandLine& line) {
               [&line](Context& context) { return RunKeyspaceDescribe(context, line.keyspace); });
   Meaning(line, describe->add_option("NAME", flags.name)->required(), "KEYSPACE");
   Command(*keyspace, line, "list", "All keyspaces", RunKeyspaceList);
+  CLI::App* stats =
+      Command(*keyspace, line, "stats", "How many keys and bytes each holds; cheap at any size",
+              [&line](Context& context) { return RunKeyspaceStats(context, line.keyspace); });
+  Meaning(line, stats->add_option("NAME", flags.name, "default: all"), "KEYSPACE");
   CLI::App* drop =
       Command(*keyspace, line, "drop", "Removes one and all its data",
               [&line](Context& context) { return RunKeyspaceDrop(context, line.keyspace); });

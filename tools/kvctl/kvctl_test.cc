@@ -1,8 +1,8 @@
-// What of kvctl can be tested without a cluster: exit codes, formats, encodings, the import parser.
+// What of kvctl can be tested without a cluster: exit codes, formats, encodings.
 #include <algorithm>
 #include <cstdio>
 #include <fstream>
-#include <sstream>
+#include <set>
 
 #include "gtest/gtest.h"
 #include "nlohmann/json.hpp"
@@ -10,11 +10,10 @@
 #include "tools/kvctl/context.h"
 #include "tools/kvctl/duration.h"
 #include "tools/kvctl/encoding.h"
+#include "tools/kvctl/entry_printer.h"
 #include "tools/kvctl/exit_code.h"
-#include "tools/kvctl/import_input.h"
 #include "tools/kvctl/progress.h"
 #include "tools/kvctl/receipt_text.h"
-#include "tools/kvctl/record.h"
 #include "tools/kvctl/table.h"
 
 namespace quorate::kvctl {
@@ -145,28 +144,21 @@ TEST(TableTest, PrintsEachForm) {
   EXPECT_EQ(table.Csv(), "id,free_text\r\n1,\"ä\n\"\r\n10,\"say \"\"x, y\"\"\"\r\n");
 }
 
-TEST(RecordTest, SurvivesBeingPrinted) {
-  for (const Record& record :
-       {Record{.key = "k", .value = ""}, Record{.key = "ä\n\"", .value = "\\"},
-        Record{.key = "\xff", .value = std::string("\0a", 2)}}) {
-    const auto parsed = ParseRecord(RecordLine(record));
-    ASSERT_TRUE(parsed.ok()) << parsed.status();
-    EXPECT_EQ(parsed->key, record.key);
-    EXPECT_EQ(parsed->value, record.value);
+TEST(KeyCellTest, NoTwoKeysLookAlikeInAPipe) {
+  GlobalOptions options;
+  options.format = Format::kPlain;
+  const Context context(options);
+  std::vector<std::string> keys = {""};
+  std::set<std::string> lines;
+  for (size_t i = 0; i < keys.size(); ++i) {
+    Table table({"key"});
+    table.Add({KeyCell(context, keys[i])});
+    EXPECT_TRUE(lines.insert(table.Tabbed(false)).second) << Printable(keys[i]);
+    for (const char byte : std::string_view(keys[i].size() < 4 ? "\\n\nt\tx" : "")) {
+      keys.push_back(keys[i] + byte);
+    }
   }
-  EXPECT_EQ(RecordLine({.key = "k", .value = "\xff"}), R"({"key":"k","value_b64":"/w=="})");
-}
-
-TEST(RecordTest, CarriesTheTimeLeft) {
-  const std::string line = RecordLine({.key = "k", .value = "v", .ttl = std::chrono::seconds(2)});
-  EXPECT_EQ(line, R"({"key":"k","value":"v","ttl_ms":2000})");
-  EXPECT_EQ(ParseRecord(line)->ttl, std::chrono::seconds(2));
-  EXPECT_EQ(ParseRecord(R"({"key":"k","value":"v","ttl_ms":0})")->ttl, client::kNeverExpires);
-  EXPECT_FALSE(ParseRecord(R"({"key":"k","value":"v"})")->ttl.has_value());
-  EXPECT_TRUE(ParseRecord(RecordLine({.key = "k", .value = "v", .ttl = client::kTtlMax * 2})).ok());
-  for (const std::string bad : {"-1", "1.5", "null", "\"1\"", "3155760000001"}) {
-    EXPECT_FALSE(ParseRecord(R"({"key":"k","value":"v","ttl_ms":)" + bad + "}").ok()) << bad;
-  }
+  EXPECT_EQ(KeyCell(context, "C:\\Users"), "C:\\Users");
 }
 
 TEST(ErrorReportTest, ShowsTheValueThatAConditionMetWithoutItsControlCharacters) {
@@ -180,61 +172,6 @@ TEST(ErrorReportTest, ShowsTheValueThatAConditionMetWithoutItsControlCharacters)
   EXPECT_EQ(printed(false, "", Encoding::kText), "its value is empty\nkvctl: false\n");
   const auto json = nlohmann::json::parse(printed(true, "\xff", Encoding::kText));
   EXPECT_EQ(json["error"]["current_value_b64"], "/w==");
-}
-
-TEST(RecordTest, SaysWhatIsWrongWithALine) {
-  const std::pair<const char*, const char*> table[] = {
-      {"", "not a JSON object"},
-      {"[1]", "not a JSON object"},
-      {R"({"key":"a","value":"b")", "not a JSON object"},
-      {R"({"value":"b"})", "neither \"key\" nor \"key_b64\""},
-      {R"({"key":"a"})", "neither \"value\" nor"},
-      {R"({"key":"a","key_b64":"YQ==","value":"b"})", "both \"key\""},
-      {R"({"key":1,"value":"b"})", "\"key\" is not a string"},
-      {R"({"key":"a","value_b64":"?"})", "\"value_b64\" is not base64"},
-      {R"({"key":"a","value":"b","vlaue":"c"})", "unknown field \"vlaue\""},
-  };
-  for (const auto& [line, error] : table) {
-    const auto parsed = ParseRecord(line);
-    ASSERT_FALSE(parsed.ok()) << line;
-    EXPECT_NE(std::string(parsed.status().message()).find(error), std::string::npos)
-        << parsed.status();
-  }
-  EXPECT_TRUE(ParseRecord(R"({"key":"a","value":"b","version":"00"})").ok());
-}
-
-// The records of a text and, where there is one, the error that ended it.
-std::pair<std::vector<std::string>, std::string> ReadAll(const std::string& text) {
-  std::istringstream in(text);
-  ImportInput input(&in);
-  std::vector<std::string> keys;
-  while (true) {
-    const auto record = input.Next();
-    if (!record.ok()) {
-      return {keys, std::string(record.status().message())};
-    }
-    if (!record->has_value()) {
-      return {keys, ""};
-    }
-    keys.push_back((*record)->key);
-  }
-}
-
-TEST(ImportInputTest, ReadsRecordsAndSkipsEmptyLines) {
-  const auto [keys, error] =
-      ReadAll("{\"key\":\"a\",\"value\":\"1\"}\r\n\n  \n{\"key\":\"b\",\"value\":\"2\"}");
-  EXPECT_EQ(keys, (std::vector<std::string>{"a", "b"}));
-  EXPECT_EQ(error, "");
-}
-
-TEST(ImportInputTest, ErrorsNameLineAndKey) {
-  const std::string good = "{\"key\":\"a\",\"value\":\"1\"}\n";
-  EXPECT_EQ(ReadAll(good + "\n{").second, "line 3: not a JSON object");
-  EXPECT_EQ(ReadAll(good + "{\"key\":\"\",\"value\":\"\"}").second,
-            "line 2: the key has 0 bytes; 1 to 4096 are allowed");
-  EXPECT_EQ(ReadAll(good + "{\"key\":\"b\",\"value\":\"\"}\n{\"key_b64\":\"YQ==\",\"value\":\"2\"}")
-                .second,
-            "line 3: key a was given on line 1 already");
 }
 
 TEST(DurationTest, ReadsUnits) {

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <functional>
 #include <iostream>
 #include <string>
 #include <string_view>
@@ -13,9 +14,11 @@
 #include "fmt/format.h"
 #include "nlohmann/json.hpp"
 #include "tools/kvctl/commands.h"
+#include "tools/kvctl/encoding.h"
 #include "tools/kvctl/node_answers.h"
 #include "tools/kvctl/partition_answers.h"
 #include "tools/kvctl/prose.h"
+#include "tools/kvctl/wait_notice.h"
 
 namespace quorate::kvctl {
 namespace {
@@ -25,12 +28,33 @@ using Json = nlohmann::ordered_json;
 // Between two looks whether what was begun is through.
 constexpr std::chrono::milliseconds kWaitInterval{300};
 
+// What the meta leader says of the first such task, behind a semicolon; empty: nothing.
+std::string HindranceOf(Context& context, client::Client* client,
+                        const std::function<bool(const client::ClusterTask&)>& is_meant) {
+  const auto listed = client->ListTasks(OptionsForEachNode(context));
+  if (listed.reason == client::Reason::kCannotServe) {
+    return "; " + std::string(listed.status.message());
+  }
+  const auto task = std::find_if(listed.tasks.begin(), listed.tasks.end(), is_meant);
+  return task == listed.tasks.end() || task->waits_for.empty() ? ""
+                                                               : "; " + Printable(task->waits_for);
+}
+
 // Until no move of the partition is open, going by a state at least as new as `begun`. False:
 // reported, the exit code is in *code.
 bool AwaitMove(Context& context, client::Client* client, const MoveFlags& flags,
                client::Partition* begun, int* code) {
   const uint64_t epoch = begun->epoch;
+  WaitNotice notice(context, "partition move");
   while (begun->epoch <= epoch || !begun->coming.empty()) {
+    notice.Tell([&] {
+      return fmt::format("{}/{} is on its way to nodes {}{}", flags.keyspace, flags.partition,
+                         NodesOf(begun->coming).dump(),
+                         HindranceOf(context, client, [&flags](const client::ClusterTask& task) {
+                           return task.keyspace == flags.keyspace &&
+                                  task.partition == flags.partition;
+                         }));
+    });
     std::this_thread::sleep_for(kWaitInterval);
     const auto state = client->GetClusterState(context.admin_options());
     if (!state.ok()) {
@@ -104,8 +128,16 @@ client::TransferLeaderResult AskLeader(Context& context, client::Client* client,
   return result;
 }
 
-// One that is silent for so many looks is lost.
+// One that other nodes hear, and kvctl does not, is given so many looks.
 constexpr int kSilentLooks = 100;
+
+bool IsHeardByOthers(const NodeAnswers& answers, uint64_t node_id) {
+  return std::any_of(answers.statuses.begin(), answers.statuses.end(), [node_id](const auto& each) {
+    return std::any_of(each.node.peers.begin(), each.node.peers.end(), [node_id](const auto& peer) {
+      return peer.node_id == node_id && peer.alive;
+    });
+  });
+}
 
 // Where a node's replicas go.
 void PrintMoves(Context& context, uint64_t node, const client::DrainNodeResult& result,
@@ -247,16 +279,17 @@ int RunNodeDrain(Context& context, const DrainFlags& flags) {
   if (!result.ok()) {
     return context.Fail("node drain", result);
   }
-  std::string left_before;
+  WaitNotice notice(context, "node drain");
   int silent = 0;
   while (flags.wait && !flags.undo && !flags.dry_run) {
     NodeAnswers answers;
     if (int code = kExitDone; !AskNodes(context, "node drain", &answers, &code)) {
       return code;
     }
-    std::string left = LeftAt(answers, flags.node);
+    const std::string left = LeftAt(answers, flags.node);
     silent = left == kSilentNode ? silent + 1 : 0;
-    if (left.empty() || silent == kSilentLooks) {
+    if (left.empty() || silent == kSilentLooks ||
+        (silent > 0 && !IsHeardByOthers(answers, flags.node))) {
       if (!left.empty()) {
         fmt::print(stderr,
                    "node {} does not answer: writes that it kept for others, if any, are not "
@@ -266,10 +299,12 @@ int RunNodeDrain(Context& context, const DrainFlags& flags) {
       result.moves.clear();
       break;
     }
-    if (left != left_before && isatty(STDERR_FILENO) != 0) {
-      fmt::print(stderr, "node {}: {}\n", flags.node, left);
-      left_before = std::move(left);
-    }
+    notice.Tell([&] {
+      return fmt::format("node {}: {}{}", flags.node, left,
+                         HindranceOf(context, client, [&flags](const client::ClusterTask& task) {
+                           return task.from_nodes == std::vector{flags.node};
+                         }));
+    });
     std::this_thread::sleep_for(kWaitInterval);
   }
   PrintMoves(context, flags.node, result, result.changed && !flags.dry_run);

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <optional>
-#include <set>
 #include <utility>
 
 #include "absl/status/status.h"
@@ -45,17 +44,26 @@ std::optional<Rates> RatesOf(uint64_t node_id, const NodeAnswers& answers,
       .errors = static_cast<double>(now->errors_total - then->errors_total) / seconds};
 }
 
-std::string StateOf(const client::Node& node, const client::NodeStatusResult& answer) {
+constexpr std::string_view kStrangerWords = " answers at this address";
+
+// `with_reason`: in the place of "not ready", and of "no answer" where another node does.
+std::string StateOf(const client::Node& node, const client::NodeStatusResult& answer, bool is_empty,
+                    bool with_reason) {
   if (node.removed) {
     return "removed";
   }
+  if (node.drained && is_empty) {
+    return "drained";
+  }
   if (!answer.ok()) {
-    return "no answer";
+    const std::string why(answer.status.message());
+    return with_reason && why.ends_with(kStrangerWords) ? why : "no answer";
   }
   const client::NodeStatus& status = answer.node;
-  return status.ready                      ? "ready"
-         : status.not_ready_reason.empty() ? "not ready"
-                                           : status.not_ready_reason;
+  if (status.ready) {
+    return node.drained ? "draining" : "ready";
+  }
+  return with_reason && !status.not_ready_reason.empty() ? status.not_ready_reason : "not ready";
 }
 
 // A node that is gone for good may have left its address to a new one, whose word is not its own.
@@ -66,7 +74,7 @@ void RefuseStranger(uint64_t node_id, client::NodeStatusResult* answer) {
   answer->outcome = client::Outcome::kNotDone;
   answer->reason = client::Reason::kUnreachable;
   answer->status =
-      absl::UnavailableError(fmt::format("node {} answers at this address", answer->node.node_id));
+      absl::UnavailableError(fmt::format("node {}{}", answer->node.node_id, kStrangerWords));
 }
 
 std::vector<uint64_t> PeersOfOtherHistory(const client::NodeStatus& status) {
@@ -105,98 +113,55 @@ Json NodeJson(const client::Node& node, const client::NodeStatusResult& answer) 
           {"memory_bytes", status.memory_bytes},
           {"disk_bytes", status.disk_bytes},
           {"hints", status.hints},
+          {"clock_offset_ms", status.clock_offset ? Json(status.clock_offset->count()) : Json()},
           {"line", status.line},
           {"leads_meta", status.leads_meta},
           {"other_history", PeersOfOtherHistory(status)}};
 }
 
-// Ids of those that know less than others do; empty: all know the same.
-std::string NodesBehind(const std::vector<client::Node>& nodes) {
-  uint32_t highest = 0;
-  for (const client::Node& node : nodes) {
-    highest = std::max(highest, node.feature_level);
+Table NodeRows(const NodeAnswers& answers, const NodeAnswers* before, bool for_terminal,
+               bool with_removed) {
+  std::vector<std::string> columns = {"id",   "address", "state", "leaders", "replicas",
+                                      "zone", "weight",  "epoch", "uptime",  "version"};
+  if (before != nullptr) {
+    columns.insert(columns.end(), {for_terminal ? "req/s" : "requests_per_second",
+                                   for_terminal ? "err/s" : "errors_per_second", "memory", "disk"});
   }
-  std::string behind;
-  for (const client::Node& node : nodes) {
-    if (!node.removed && node.feature_level < highest) {
-      behind += fmt::format("{}{}", behind.empty() ? "" : ", ", node.id);
-    }
-  }
-  return behind;
-}
-
-// Partitions that have no replica on a node that answers, no majority there, or fewer than they
-// should.
-std::string PartitionsShort(const NodeAnswers& answers) {
-  constexpr size_t kNamed = 5;
-  std::set<uint64_t> answering;
+  Table table(columns);
   for (size_t i = 0; i < answers.statuses.size(); ++i) {
-    if (answers.statuses[i].ok()) {
-      answering.insert(answers.state.nodes[i].id);
+    const client::Node& node = answers.state.nodes[i];
+    const client::NodeStatusResult& answer = answers.statuses[i];
+    const client::NodeStatus& status = answer.node;
+    if (node.removed && !with_removed) {
+      continue;
     }
-  }
-  size_t some = 0;
-  size_t none = 0;
-  std::string names;
-  std::vector<std::string> leaderless;
-  for (const auto& keyspace : answers.state.keyspaces) {
-    for (const auto& partition : keyspace.partitions) {
-      const auto there = std::count_if(
-          partition.replicas.begin(), partition.replicas.end(),
-          [&answering](const auto& replica) { return answering.contains(replica.node_id); });
-      if (there > 0 && keyspace.policy.replication == client::Replication::kRaft &&
-          2 * static_cast<size_t>(there) <= partition.replicas.size()) {
-        leaderless.push_back(fmt::format("{}/{}", keyspace.name, partition.partition));
-      }
-      if (there > 0) {
-        some += static_cast<size_t>(there) < keyspace.policy.replicas ? 1 : 0;
-      } else if (++none <= kNamed) {
-        names += fmt::format("{}{}/{}", none == 1 ? "" : ", ", keyspace.name, partition.partition);
-      }
+    const bool is_empty = node.drained && ReplicasAt(answers.state, node.id) == 0;
+    std::vector<std::string> row = {fmt::to_string(node.id), node.address,
+                                    StateOf(node, answer, is_empty, !for_terminal)};
+    const auto add = [&](const std::string& cell) { row.push_back(answer.ok() ? cell : "-"); };
+    add(fmt::to_string(status.leaders));
+    add(fmt::to_string(status.replicas));
+    row.insert(row.end(), {node.zone, fmt::to_string(node.weight)});
+    add(fmt::to_string(status.epoch));
+    add(DurationText(status.uptime_ms));
+    add(status.version);
+    if (before != nullptr) {
+      const auto rates = RatesOf(node.id, answers, before);
+      add(rates ? fmt::format("{:.1f}", rates->requests) : "-");
+      add(rates ? fmt::format("{:.1f}", rates->errors) : "-");
+      add(Bytes(status.memory_bytes));
+      add(Bytes(status.disk_bytes));
     }
+    table.Add(std::move(row), node.removed || is_empty ? Table::Mark::kNone
+                              : !answer.ok()           ? Table::Mark::kBad
+                              : !status.ready          ? Table::Mark::kWarning
+                                                       : Table::Mark::kNone);
   }
-  std::string notes;
-  if (none > 0) {
-    notes += fmt::format("\nNO REPLICA LEFT of {} partitions on nodes that answer: {}{}", none,
-                         names, none > kNamed ? ", ..." : "");
-  }
-  if (!leaderless.empty()) {
-    notes += "\n" + Wrapped(fmt::format(
-                        "NO MAJORITY, and so no leader, of {} partitions on nodes that answer: {}",
-                        leaderless.size(), FirstOf(leaderless, kNamed, leaderless.size())));
-    notes.pop_back();
-  }
-  if (some > 0) {
-    notes += fmt::format(
-        "\n{} partitions have fewer replicas than they should on nodes that answer", some);
-  }
-  return notes;
+  return table;
 }
 
-// What an operator should know of, a line each.
-std::string Notes(const NodeAnswers& answers) {
-  std::string notes = PartitionsShort(answers);
-  uint64_t hints = 0;
-  for (const client::NodeStatusResult& answer : answers.statuses) {
-    hints += answer.node.hints;
-    for (const client::DifferingReplica& replica : answer.node.differing) {
-      notes += fmt::format(
-          "\nDATA DIFFERS: {}/{} on node {} is not what the other replicas have as of entry {}",
-          replica.keyspace, replica.partition, replica.node_id, replica.index);
-    }
-  }
-  if (const std::string behind = NodesBehind(answers.state.nodes); !behind.empty()) {
-    notes += fmt::format(
-        "\nnode {} runs an earlier version: what that does not know waits until it is upgraded",
-        behind);
-  }
-  if (hints > 0) {
-    notes += fmt::format("\n{} writes are kept for owners that cannot be reached", hints);
-  }
-  return notes;
-}
+}  // namespace
 
-// How many replicas the node has, or is about to get.
 size_t ReplicasAt(const client::ClusterState& state, uint64_t node_id) {
   size_t count = Holds(state.meta.replicas, node_id) || Holds(state.meta.coming, node_id) ? 1 : 0;
   for (const auto& keyspace : state.keyspaces) {
@@ -206,8 +171,6 @@ size_t ReplicasAt(const client::ClusterState& state, uint64_t node_id) {
   }
   return count;
 }
-
-}  // namespace
 
 const client::NodeStatus* NodeAnswers::StatusOf(uint64_t node_id) const {
   for (size_t i = 0; i < statuses.size(); ++i) {
@@ -235,10 +198,16 @@ bool AskNodes(Context& context, std::string_view command, NodeAnswers* answers, 
     *code = context.Fail(command, state);
     return false;
   }
-  answers->state = std::move(state.state);
+  *answers = AskNodesOf(context, client, std::move(state.state));
+  return true;
+}
+
+NodeAnswers AskNodesOf(const Context& context, client::Client* client, client::ClusterState state) {
+  NodeAnswers answers;
+  answers.state = std::move(state);
   const client::AdminOptions options = OptionsForEachNode(context);
-  const auto& nodes = answers->state.nodes;
-  answers->statuses = AskAll<client::NodeStatusResult>(nodes.size(), [&](size_t i, auto handler) {
+  const auto& nodes = answers.state.nodes;
+  answers.statuses = AskAll<client::NodeStatusResult>(nodes.size(), [&](size_t i, auto handler) {
     if (nodes[i].removed) {
       client::NodeStatusResult answer;
       answer.outcome = client::Outcome::kNotDone;
@@ -249,11 +218,23 @@ bool AskNodes(Context& context, std::string_view command, NodeAnswers* answers, 
     }
     client->NodeStatusAsync(nodes[i].address, options, std::move(handler));
   });
-  answers->when = std::chrono::steady_clock::now();
+  answers.when = std::chrono::steady_clock::now();
   for (size_t i = 0; i < nodes.size(); ++i) {
-    RefuseStranger(nodes[i].id, &answers->statuses[i]);
+    RefuseStranger(nodes[i].id, &answers.statuses[i]);
   }
-  return true;
+  return answers;
+}
+
+std::vector<client::Node> NodesThatAnswer(const NodeAnswers& answers) {
+  std::vector<client::Node> nodes = answers.state.nodes;
+  std::erase_if(nodes,
+                [&answers](const auto& node) { return answers.StatusOf(node.id) == nullptr; });
+  return nodes;
+}
+
+void AskForReplicas(Context& context, NodeAnswers* answers) {
+  answers->replicas = AskReplicas(context, context.Connect(""), NodesThatAnswer(*answers), "",
+                                  /*checksum=*/false);
 }
 
 int FailAtMetaLeader(Context& context, std::string_view command, client::Result result) {
@@ -272,58 +253,21 @@ uint64_t MetaLeader(const client::ClusterState& state) {
   return leader == state.leaders.end() ? 0 : leader->second;
 }
 
-std::string HealthLine(const NodeAnswers& answers) {
-  size_t ready = 0;
-  size_t removed = 0;
-  std::string elsewhere;
-  for (size_t i = 0; i < answers.statuses.size(); ++i) {
-    const client::NodeStatusResult& answer = answers.statuses[i];
-    ready += answer.ok() && answer.node.ready ? 1 : 0;
-    removed += answers.state.nodes[i].removed ? 1 : 0;
-    if (answer.ok() && answer.node.epoch != answers.state.epoch) {
-      elsewhere += fmt::format("{}node {} at epoch {}", elsewhere.empty() ? "" : ", ",
-                               answers.state.nodes[i].id, answer.node.epoch);
-    }
-  }
-  return fmt::format("{} of {} nodes ready, {}{}", ready, answers.statuses.size() - removed,
-                     elsewhere.empty()
-                         ? fmt::format("all that answer at epoch {}", answers.state.epoch)
-                         : elsewhere,
-                     Notes(answers));
+Table NodeTable(const NodeAnswers& answers, const NodeAnswers* before) {
+  return NodeRows(answers, before, /*for_terminal=*/false, /*with_removed=*/true);
 }
 
-Table NodeTable(const NodeAnswers& answers, const NodeAnswers* before) {
-  std::vector<std::string> columns = {"id",   "address", "state", "leaders", "replicas",
-                                      "zone", "weight",  "epoch", "uptime",  "version"};
-  if (before != nullptr) {
-    columns.insert(columns.end(), {"requests_per_second", "errors_per_second", "memory", "disk"});
+Table NodeTableForTerminal(const NodeAnswers& answers, const NodeAnswers* before,
+                           bool with_removed) {
+  Table table = NodeRows(answers, before, /*for_terminal=*/true, with_removed).Without("epoch");
+  const auto& nodes = answers.state.nodes;
+  if (std::all_of(nodes.begin(), nodes.end(), [](const auto& node) { return node.zone.empty(); })) {
+    table = table.Without("zone");
   }
-  Table table(columns);
-  for (size_t i = 0; i < answers.statuses.size(); ++i) {
-    const client::Node& node = answers.state.nodes[i];
-    const client::NodeStatusResult& answer = answers.statuses[i];
-    const client::NodeStatus& status = answer.node;
-    std::vector<std::string> row = {fmt::to_string(node.id), node.address, StateOf(node, answer)};
-    const auto add = [&](const std::string& cell) { row.push_back(answer.ok() ? cell : "-"); };
-    add(fmt::to_string(status.leaders));
-    add(fmt::to_string(status.replicas));
-    row.insert(row.end(), {node.zone, fmt::to_string(node.weight)});
-    add(fmt::to_string(status.epoch));
-    add(DurationText(status.uptime_ms));
-    add(status.version);
-    if (before != nullptr) {
-      const auto rates = RatesOf(node.id, answers, before);
-      add(rates ? fmt::format("{:.1f}", rates->requests) : "-");
-      add(rates ? fmt::format("{:.1f}", rates->errors) : "-");
-      add(Bytes(status.memory_bytes));
-      add(Bytes(status.disk_bytes));
-    }
-    table.Add(std::move(row), node.removed    ? Table::Mark::kNone
-                              : !answer.ok()  ? Table::Mark::kBad
-                              : !status.ready ? Table::Mark::kWarning
-                                              : Table::Mark::kNone);
+  if (std::all_of(nodes.begin(), nodes.end(), [](const auto& node) { return node.weight == 1; })) {
+    table = table.Without("weight");
   }
-  return table;
+  return table.Fitted({"version", "uptime", "weight", "zone", "disk", "memory", "replicas"});
 }
 
 Json NodesJson(const NodeAnswers& answers, const NodeAnswers* before) {

@@ -10,6 +10,7 @@
 #include "nlohmann/json_fwd.hpp"
 #include "quorate/cluster.h"
 #include "tools/kvctl/context.h"
+#include "tools/kvctl/partition_answers.h"
 #include "tools/kvctl/table.h"
 
 namespace quorate::kvctl {
@@ -18,6 +19,7 @@ struct NodeAnswers {
   client::ClusterState state;
   std::vector<client::NodeStatusResult> statuses;  // as state.nodes
   std::chrono::steady_clock::time_point when;
+  ReplicaAnswers replicas;  // after AskForReplicas
 
   // Null: it did not answer.
   [[nodiscard]] const client::NodeStatus* StatusOf(uint64_t node_id) const;
@@ -28,6 +30,10 @@ client::AdminOptions OptionsForEachNode(const Context& context);
 
 // The cluster's state and each node's own word. False: reported, the exit code is in *code.
 bool AskNodes(Context& context, std::string_view command, NodeAnswers* answers, int* code);
+NodeAnswers AskNodesOf(const Context& context, client::Client* client, client::ClusterState state);
+// After one of those.
+void AskForReplicas(Context& context, NodeAnswers* answers);
+std::vector<client::Node> NodesThatAnswer(const NodeAnswers& answers);
 
 // Context::Fail for a call that the leader of the meta group answers: says what helps where there
 // is none.
@@ -36,10 +42,9 @@ int FailAtMetaLeader(Context& context, std::string_view command, client::Result 
 // The node that leads the meta group, 0: none known.
 uint64_t MetaLeader(const client::ClusterState& state);
 
-// "3 of 3 nodes ready, all at epoch 12", or who is not.
-std::string HealthLine(const NodeAnswers& answers);
-
 bool Holds(const std::vector<client::ReplicaRef>& replicas, uint64_t node_id);
+// How many replicas the node has, or is about to get.
+size_t ReplicasAt(const client::ClusterState& state, uint64_t node_id);
 
 // What a node that is drained still has, replicas and then writes that it keeps for others; empty:
 // nothing, it may go.
@@ -49,6 +54,9 @@ inline constexpr std::string_view kSilentNode = "no replicas left; it does not a
 
 // `before`: earlier answers to take rates from; null: without columns of rates.
 Table NodeTable(const NodeAnswers& answers, const NodeAnswers* before = nullptr);
+// Within 80 columns: without reasons, and without columns that say nothing or find no room.
+Table NodeTableForTerminal(const NodeAnswers& answers, const NodeAnswers* before,
+                           bool with_removed);
 nlohmann::ordered_json NodesJson(const NodeAnswers& answers, const NodeAnswers* before = nullptr);
 
 }  // namespace quorate::kvctl

@@ -37,7 +37,9 @@ std::string ProgressLine(const ProgressState& state) {
                      eta % 60);
 }
 
-Progress::Progress() : terminal_(isatty(STDERR_FILENO) != 0) {}
+Progress::Progress(std::string_view label)
+    : label_(label.empty() ? "" : std::string(label) + " "),
+      terminal_(isatty(STDERR_FILENO) != 0) {}
 
 void Progress::Update(const ProgressState& state) {
   if (state.seconds - last_seconds_ < (terminal_ ? kTerminalInterval : kLogInterval)) {
@@ -45,11 +47,11 @@ void Progress::Update(const ProgressState& state) {
   }
   last_seconds_ = state.seconds;
   if (terminal_) {
-    fmt::print(stderr, "\r\x1b[K{}", ProgressLine(state));
+    fmt::print(stderr, "\r\x1b[K{}{}", label_, ProgressLine(state));
     std::fflush(stderr);
     drawn_ = true;
   } else {
-    fmt::print(stderr, "{}\n", ProgressLine(state));
+    fmt::print(stderr, "{}{}\n", label_, ProgressLine(state));
   }
 }
 

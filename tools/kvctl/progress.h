@@ -5,6 +5,7 @@
 #include <chrono>
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 namespace quorate::kvctl {
 
@@ -22,13 +23,15 @@ std::string ProgressLine(const ProgressState& state);
 // A bar that redraws itself on a terminal, else a line every five seconds. Not for several threads.
 class Progress {
  public:
-  Progress();
+  // `label` stands before each line.
+  explicit Progress(std::string_view label = "");
   // Redraws at most ten times a second.
   void Update(const ProgressState& state);
   // Takes the bar away, so that a summary or an error starts on a clean line.
   void Clear();
 
  private:
+  const std::string label_;
   const bool terminal_;
   bool drawn_ = false;
   double last_seconds_ = 0;

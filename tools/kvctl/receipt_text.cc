@@ -55,4 +55,8 @@ nlohmann::ordered_json ReceiptJson(const client::Receipt& receipt) {
   return json;
 }
 
+void PrintReceipt(const client::Receipt& receipt, int attempts) {
+  fmt::print(stderr, "{}\n", ReceiptText(receipt, attempts));
+}
+
 }  // namespace quorate::kvctl

@@ -12,6 +12,8 @@ namespace quorate::kvctl {
 // One line, without its end.
 [[nodiscard]] std::string ReceiptText(const client::Receipt& receipt, int attempts);
 [[nodiscard]] nlohmann::ordered_json ReceiptJson(const client::Receipt& receipt);
+// The text, on standard error.
+void PrintReceipt(const client::Receipt& receipt, int attempts);
 
 }  // namespace quorate::kvctl
 

@@ -6,7 +6,9 @@
 #include "fmt/format.h"
 #include "nlohmann/json.hpp"
 #include "quorate/options.h"
+#include "server/runtime/typed_text.h"
 #include "tools/kvctl/encoding.h"
+#include "tools/kvctl/table.h"
 
 namespace quorate::kvctl {
 
@@ -88,62 +90,51 @@ std::string RecordLine(const Record& record) {
   return json.dump();
 }
 
-namespace {
-
-absl::StatusOr<std::vector<std::string>> TakeSiblings(nlohmann::ordered_json& json) {
-  std::vector<std::string> siblings;
-  const auto given = json.find("siblings");
-  if (given == json.end()) {
-    return siblings;
+std::string RecordCsvLine(const Record& record) {
+  const auto is_text = [](const std::string& bytes) {
+    return IsUtf8(bytes) && bytes.find('\0') == std::string::npos;
+  };
+  const auto is_formula = [](std::string_view text) {
+    const bool is_number = text.starts_with('-') && ParsePlainNumber(text.substr(1));
+    return !is_number && text.substr(0, 1).find_first_of("=+-@\t\r") == 0;
+  };
+  const bool base64 = !is_text(record.key) || !is_text(record.value);
+  std::vector<std::string> row = {record.key, record.value};
+  // Base64 may begin with a plus.
+  const auto escape = [&](const auto& change) {
+    std::transform(row.begin(), row.end(), row.begin(), change);
+  };
+  if (base64) {
+    escape(ToBase64);
   }
-  if (!given->is_array()) {
-    return absl::InvalidArgumentError("\"siblings\" is not an array");
+  const bool guarded = std::any_of(row.begin(), row.end(), is_formula);
+  if (guarded || base64) {
+    escape([&](const std::string& cell) {
+      return is_formula(cell) || cell.starts_with('\'') ? "'" + cell : cell;
+    });
   }
-  for (nlohmann::ordered_json& each : *given) {
-    auto value = each.is_object() ? TakeBytes(each, "value")
-                                  : absl::InvalidArgumentError("a sibling is not an object");
-    if (!value.ok()) {
-      return value.status();
-    }
-    siblings.push_back(*std::move(value));
-  }
-  return siblings;
+  row.push_back(record.ttl ? fmt::to_string(std::min(*record.ttl, client::kTtlMax).count()) : "");
+  row.emplace_back(base64 ? "base64" : guarded ? "apostrophe" : "");
+  return CsvLine(row);
 }
 
-}  // namespace
-
-absl::StatusOr<Record> ParseRecord(std::string_view line) {
-  nlohmann::ordered_json json =
-      nlohmann::ordered_json::parse(line.begin(), line.end(), nullptr, /*allow_exceptions=*/false);
-  if (json.is_discarded() || !json.is_object()) {
-    return absl::InvalidArgumentError("not a JSON object");
+absl::Status UnescapeCsv(std::string_view escaped, Record* record) {
+  if (escaped.empty()) {
+    return absl::OkStatus();
   }
-  for (const auto& [name, value] : json.items()) {
-    if (name != "key" && name != "key_b64" && name != "value" && name != "value_b64" &&
-        name != "version" && name != "siblings" && name != "ttl" && name != "ttl_ms") {
-      return absl::InvalidArgumentError(fmt::format("unknown field \"{}\"", name));
+  if (escaped != "base64" && escaped != "apostrophe") {
+    return absl::InvalidArgumentError(
+        fmt::format("\"escaped\" is {}, not base64, apostrophe or empty", Printable(escaped)));
+  }
+  for (std::string* cell : {&record->key, &record->value}) {
+    cell->erase(0, cell->starts_with('\'') ? 1 : 0);
+    auto bytes = escaped == "base64" ? FromBase64(*cell) : std::move(*cell);
+    if (!bytes.ok()) {
+      return bytes.status();
     }
+    *cell = *std::move(bytes);
   }
-  auto key = TakeBytes(json, "key");
-  if (!key.ok()) {
-    return key.status();
-  }
-  auto value = TakeBytes(json, "value");
-  if (!value.ok()) {
-    return value.status();
-  }
-  auto siblings = TakeSiblings(json);
-  if (!siblings.ok()) {
-    return siblings.status();
-  }
-  const auto ttl = TakeTtl(json);
-  if (!ttl.ok()) {
-    return ttl.status();
-  }
-  return Record{.key = *std::move(key),
-                .value = *std::move(value),
-                .siblings = *std::move(siblings),
-                .ttl = *ttl};
+  return absl::OkStatus();
 }
 
 }  // namespace quorate::kvctl

@@ -35,9 +35,13 @@ absl::StatusOr<Ttl> TakeTtl(const nlohmann::ordered_json& json);
 // it has one, or key_b64 and value_b64 for bytes that are not UTF-8; without a line end.
 std::string RecordLine(const Record& record);
 
-// INVALID_ARGUMENT saying what is wrong: not a JSON object, a field missing, given twice in both
-// forms, not a string, not base64, or unknown. A "version" (as scan prints) is allowed and ignored.
-absl::StatusOr<Record> ParseRecord(std::string_view line);
+// The same as a line of CSV under kRecordCsvHead, with its line end; without siblings. Where key or
+// value is not text both are base64, and where a spreadsheet would take one for a formula it gets
+// an apostrophe in front. The last column says which.
+inline constexpr std::string_view kRecordCsvHead = "key,value,ttl_ms,escaped\r\n";
+std::string RecordCsvLine(const Record& record);
+// Undoes that. INVALID_ARGUMENT: `escaped` is none of its words, or the text is not base64.
+absl::Status UnescapeCsv(std::string_view escaped, Record* record);
 
 }  // namespace quorate::kvctl
 

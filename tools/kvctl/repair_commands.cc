@@ -11,6 +11,7 @@
 #include "nlohmann/json.hpp"
 #include "tools/kvctl/ask_all.h"
 #include "tools/kvctl/commands.h"
+#include "tools/kvctl/wait_notice.h"
 
 namespace quorate::kvctl {
 namespace {
@@ -108,6 +109,7 @@ struct Sum {
   size_t comparisons = 0;
   size_t open = 0;
   uint64_t keys = 0;
+  std::string failure;  // of one of them
 };
 
 Sum SumOf(const Answers& answers) {
@@ -117,6 +119,7 @@ Sum SumOf(const Answers& answers) {
       ++sum.comparisons;
       sum.open += progress.due || progress.running ? 1 : 0;
       sum.keys += progress.keys_mended;
+      sum.failure = sum.failure.empty() ? progress.failure : sum.failure;
     }
   }
   return sum;
@@ -159,7 +162,12 @@ int RunRepairRun(Context& context, const RepairFlags& flags) {
   }
   Sum sum = SumOf(answers);
   sum.open = sum.comparisons;
+  WaitNotice notice(context, "repair run");
   while (flags.wait && sum.open > 0) {
+    notice.Tell([&sum] {
+      return fmt::format("{} of {} comparisons are open{}", sum.open, sum.comparisons,
+                         sum.failure.empty() ? "" : "; one is tried again: " + sum.failure);
+    });
     std::this_thread::sleep_for(kLookInterval);
     answers = AskAllNodes(context, client, flags.keyspace);
     if (!answers.failure.ok()) {

@@ -140,6 +140,9 @@ std::vector<std::string> WithKeyspace(const TypedLine& line, std::vector<std::st
   for (size_t i = 1; i < arguments.size(); ++i) {
     others += arguments[i].required && !arguments[i].repeated ? 1 : 0;
   }
+  if (line.command_name() == "del" && line.flags.contains("--prefix")) {
+    others = 0;
+  }
   if (line.arguments.size() != others) {
     return words;
   }

@@ -2,29 +2,32 @@
 
 #include <algorithm>
 #include <cctype>
-#include <charconv>
 #include <filesystem>
 #include <system_error>
 
 #include "fmt/format.h"
 #include "fmt/ranges.h"
+#include "server/runtime/address.h"
 #include "server/runtime/tls/token.h"
 #include "tools/kvctl/duration.h"
 
 namespace quorate::kvctl {
 namespace {
 
+bool IsGrpcTarget(std::string_view text) {
+  return text.starts_with("dns:") || text.starts_with("ipv4:") || text.starts_with("ipv6:");
+}
+
 absl::Status SetEndpoints(const std::string& value, GlobalOptions* options) {
   std::vector<std::string> endpoints = SplitList(value);
-  for (const std::string& endpoint : endpoints) {
-    const size_t colon = endpoint.rfind(':');
-    uint32_t port = 0;
-    const char* end = endpoint.data() + endpoint.size();
-    const char* begin = colon == std::string::npos ? end : endpoint.data() + colon + 1;
-    const auto parsed = std::from_chars(begin, end, port);
-    if (colon == 0 || parsed.ec != std::errc() || parsed.ptr != end || port < 1 || port > 65535) {
-      return absl::InvalidArgumentError(
-          fmt::format("'{}' is not HOST:PORT with a port from 1 to 65535", endpoint));
+  for (std::string& endpoint : endpoints) {
+    const auto typed = ParseAddress(endpoint);
+    if (!typed.ok() && !IsGrpcTarget(endpoint)) {
+      return typed.status();
+    }
+    // The library sees to it that there is TLS then.
+    if (typed.ok()) {
+      endpoint = (typed->wants_tls ? "https://" : "") + typed->address;
     }
   }
   if (endpoints.empty()) {
@@ -163,16 +166,9 @@ std::map<std::string, std::string> VariablesOfProgram(const std::vector<std::str
   return variables;
 }
 
-std::vector<std::string> SplitList(std::string_view text) {
-  std::vector<std::string> parts;
-  while (!text.empty()) {
-    const size_t comma = std::min(text.find(','), text.size());
-    if (comma > 0) {
-      parts.emplace_back(text.substr(0, comma));
-    }
-    text.remove_prefix(std::min(comma + 1, text.size()));
-  }
-  return parts;
+std::string FirstAddress(const GlobalOptions& options) {
+  const auto typed = ParseAddress(options.endpoints.front());
+  return typed.ok() ? typed->address : options.endpoints.front();
 }
 
 }  // namespace quorate::kvctl

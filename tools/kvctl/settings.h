@@ -77,8 +77,8 @@ std::map<std::string, std::string> VariablesFor(const std::vector<std::string>& 
 std::map<std::string, std::string> VariablesOfProgram(const std::vector<std::string>& endpoints,
                                                       const client::Credentials& credentials);
 
-// "a,b" → {"a", "b"}; empty parts are left out.
-std::vector<std::string> SplitList(std::string_view text);
+// Of the first endpoint, for what one node is asked.
+std::string FirstAddress(const GlobalOptions& options);
 
 }  // namespace quorate::kvctl
 

@@ -10,9 +10,9 @@
 #include "fmt/chrono.h"
 #include "fmt/format.h"
 #include "nlohmann/json.hpp"
-#include "tools/kvctl/cluster_survivor.h"
 #include "tools/kvctl/commands.h"
 #include "tools/kvctl/duration.h"
+#include "tools/kvctl/health.h"
 #include "tools/kvctl/node_answers.h"
 #include "tools/kvctl/partition_answers.h"
 #include "tools/kvctl/policy_text.h"
@@ -27,23 +27,30 @@ Json StatusJson(const NodeAnswers& answers, const NodeAnswers* before) {
   for (const auto& keyspace : answers.state.keyspaces) {
     keyspaces.push_back(KeyspaceJson(keyspace));
   }
-  return {{"cluster_id", answers.state.cluster_id},
-          {"epoch", answers.state.epoch},
-          {"meta_leader", MetaLeader(answers.state)},
-          {"meta_nodes", NodesOf(answers.state.meta.replicas)},
-          {"nodes", NodesJson(answers, before)},
-          {"keyspaces", std::move(keyspaces)}};
+  Json json = {{"cluster_id", answers.state.cluster_id},
+               {"epoch", answers.state.epoch},
+               {"meta_leader", MetaLeader(answers.state)},
+               {"meta_nodes", NodesOf(answers.state.meta.replicas)},
+               {"nodes", NodesJson(answers, before)},
+               {"keyspaces", std::move(keyspaces)}};
+  json.update(HealthJson(FindingsOf(answers)));
+  return json;
 }
 
 // What a terminal shows.
 std::string StatusText(const Context& context, const NodeAnswers& answers,
                        const NodeAnswers* before) {
   const uint64_t leader = MetaLeader(answers.state);
+  const std::vector<Finding> findings = FindingsOf(answers);
   return fmt::format(
-      "cluster {}, epoch {}, meta leader {}\n{}\n{}\n{}\n{}", answers.state.cluster_id,
-      answers.state.epoch, leader == 0 ? "unknown" : fmt::to_string(leader), HealthLine(answers),
-      ClusterStateNotes(answers), NodeTable(answers, before).Aligned(context.colour()),
-      KeyspaceTable(answers.state.keyspaces).Aligned(false));
+      "cluster {}, epoch {}, meta leader {}\n{}\n\n{}\n{}{}{}", answers.state.cluster_id,
+      answers.state.epoch, leader == 0 ? "unknown" : fmt::to_string(leader),
+      HealthLine(answers, HealthOf(findings)),
+      NodeTableForTerminal(answers, before, /*with_removed=*/false).Aligned(context.colour()),
+      FindingsText(findings), findings.empty() ? "" : "\n",
+      KeyspaceTable(answers.state.keyspaces)
+          .Fitted({"lease", "durability", "ttl", "read", "partitions", "replication"})
+          .Aligned(false));
 }
 
 std::string Now() { return fmt::format("{:%Y-%m-%dT%H:%M:%SZ}", fmt::gmtime(std::time(nullptr))); }
@@ -110,6 +117,7 @@ int Watch::Run(uint64_t count) {
     NodeAnswers answers;
     code = kExitDone;
     if (AskNodes(context_, "status", &answers, &code)) {
+      AskForReplicas(context_, &answers);
       Show(answers, before);
       before = std::move(answers);
       first_ = false;
@@ -141,10 +149,15 @@ int RunStatus(Context& context, const StatusFlags& flags) {
   if (!AskNodes(context, "status", &answers, &code)) {
     return code;
   }
+  AskForReplicas(context, &answers);
   if (context.format() == Format::kTable) {
     context.Write(StatusText(context, answers, nullptr));
-  } else {
-    context.Print(NodeTable(answers), StatusJson(answers, nullptr));
+    return kExitDone;
+  }
+  context.Print(NodeTable(answers), StatusJson(answers, nullptr));
+  std::fflush(stdout);
+  for (const Finding& finding : FindingsOf(answers)) {
+    context.Remark(finding.text);
   }
   return kExitDone;
 }

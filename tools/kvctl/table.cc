@@ -31,6 +31,16 @@ size_t Width(std::string_view text) {
   }));
 }
 
+bool Fits(std::string_view lines) {
+  constexpr size_t kTerminalWidth = 80;
+  for (; !lines.empty(); lines.remove_prefix(lines.find('\n') + 1)) {
+    if (Width(lines.substr(0, lines.find('\n'))) > kTerminalWidth) {
+      return false;
+    }
+  }
+  return true;
+}
+
 std::string Upper(std::string text) {
   std::transform(text.begin(), text.end(), text.begin(),
                  [](unsigned char c) { return static_cast<char>(std::toupper(c)); });
@@ -61,6 +71,29 @@ Table Table::WithFirst(const std::string& column, const std::string& value) cons
     row.insert(row.begin(), value);
   }
   return wider;
+}
+
+Table Table::Without(const std::string& column) const {
+  Table narrower = *this;
+  const auto place = std::find(columns_.begin(), columns_.end(), column) - columns_.begin();
+  if (place < std::ssize(columns_)) {
+    narrower.columns_.erase(narrower.columns_.begin() + place);
+    for (auto& row : narrower.rows_) {
+      row.erase(row.begin() + place);
+    }
+  }
+  return narrower;
+}
+
+Table Table::Fitted(const std::vector<std::string>& spare) const {
+  Table fitted = *this;
+  for (const std::string& column : spare) {
+    if (Fits(fitted.Aligned())) {
+      break;
+    }
+    fitted = fitted.Without(column);
+  }
+  return fitted;
 }
 
 std::string Table::Aligned(bool colour) const {
@@ -116,19 +149,20 @@ std::string Table::Tabbed(bool head) const {
 }
 
 std::string Table::Csv() const {
-  std::string out;
-  const auto add = [&](const std::vector<std::string>& cells) {
-    for (size_t i = 0; i < cells.size(); ++i) {
-      out += i == 0 ? "" : ",";
-      out += CsvCell(cells[i]);
-    }
-    out += "\r\n";
-  };
-  add(columns_);
+  std::string out = CsvLine(columns_);
   for (const auto& row : rows_) {
-    add(row);
+    out += CsvLine(row);
   }
   return out;
+}
+
+std::string CsvLine(const std::vector<std::string>& cells) {
+  std::string out;
+  for (size_t i = 0; i < cells.size(); ++i) {
+    out += i == 0 ? "" : ",";
+    out += CsvCell(cells[i]);
+  }
+  return out + "\r\n";
 }
 
 }  // namespace quorate::kvctl

@@ -24,6 +24,10 @@ class Table {
   // The same with one more column, the first, that says `value` in each row.
   [[nodiscard]] Table WithFirst(const std::string& column, const std::string& value) const;
 
+  // The same without as many of `spare`, the first first, as keep it wider than a terminal.
+  [[nodiscard]] Table Fitted(const std::vector<std::string>& spare) const;
+  [[nodiscard]] Table Without(const std::string& column) const;
+
   // For a terminal: aligned, two spaces between columns, head in capitals. Line ends and tabs in
   // cells are shown as "\n" and "\t". `colour`: marked rows are coloured.
   [[nodiscard]] std::string Aligned(bool colour = false) const;
@@ -37,6 +41,9 @@ class Table {
   std::vector<std::vector<std::string>> rows_;
   std::vector<Mark> marks_;  // as rows_
 };
+
+// One row as Table::Csv has it.
+[[nodiscard]] std::string CsvLine(const std::vector<std::string>& cells);
 
 }  // namespace quorate::kvctl
 

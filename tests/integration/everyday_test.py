@@ -1,0 +1,141 @@
+"""The small commands of every day with real nodes: many keys, ranges, sizes, settings, health, waits, the shell."""
+
+import json
+import os
+import pty
+import select
+import subprocess
+import unittest.mock
+
+import cluster
+from cluster import CANNOT_SERVE, DONE, NOT_FOUND, PATIENCE_S, USAGE, ClusterTest, wait_until
+
+DEGRADED = 11
+
+
+class Terminal:
+    """A program on a terminal of its own, or, with `piped`, whose standard error is a pipe."""
+
+    def __init__(self, test, command, piped=False):
+        self.near, far = os.pipe() if piped else pty.openpty()
+        streams = {"stderr": far} if piped else {"stdin": far, "stdout": far, "stderr": far}
+        self.process = subprocess.Popen(command, env={**os.environ, "TERM": "dumb", "LC_ALL": "C"}, **streams)
+        os.close(far)
+        test.addCleanup(os.close, self.near)
+        test.addCleanup(self.process.wait)
+        test.addCleanup(self.process.kill)
+        self.seen = b""
+
+    def type(self, text):
+        os.write(self.near, text.encode())
+
+    def expect(self, text):
+        def is_there():
+            if text.encode() not in self.seen and select.select([self.near], [], [], 0.1)[0]:
+                more = os.read(self.near, 65536)
+                assert more, f"it has ended without {text!r}: {self.seen!r}"
+                self.seen += more
+            return text.encode() in self.seen
+        wait_until(is_there, PATIENCE_S, f"it says {text!r}")
+        self.seen = self.seen.partition(text.encode())[2]
+
+
+class EverydayTest(ClusterTest):
+
+    def start(self, nodes, *more):
+        self.nodes = self.new_cluster(nodes)
+        self.nodes.start_and_init(*more)
+        self.nodes.create_keyspace("t", "--partitions", "4")
+        self.enterContext(unittest.mock.patch.dict(os.environ, XDG_STATE_HOME=self.nodes.folder))
+
+    def fill(self, keyspace, keys):
+        lines = "".join(json.dumps({"key": key, "value": "v" + key}) + "\n" for key in keys)
+        self.assert_code(DONE, self.nodes.kvctl_again("import", keyspace, "-", stdin=lines.encode()))
+
+    def test_many_keys_are_taken_as_typed(self):
+        self.start(1)
+        self.fill("t", ["a", "b", "[a,b]", "{}", "status"])
+        got = self.nodes.kvctl("get", "t", "b", "none", "[a,b]", "{}", output="plain")
+        self.assert_code(NOT_FOUND, got)
+        self.assertEqual(got.output, "b\tvb\n[a,b]\tv[a,b]\n{}\tv{}\n")
+        self.assertIn("key none", got.errors)
+        gone = self.nodes.kvctl("del", "t", "none", "[a,b]", "{}", "status").json()["results"]
+        self.assertEqual([each["existed"] for each in gone], [False, True, True, True])
+        self.assert_code(DONE, self.nodes.kvctl("del", "t", "x", "y", "--", "-z"))
+        self.assert_code(NOT_FOUND, self.nodes.kvctl("--keyspace", "t", "del", "a", "-5"))
+        self.assertEqual(set(self.nodes.export("t")), {"a", "b"})
+        self.assertEqual(self.nodes.kvctl("incr", "t", "n", output="raw").output, "1\n")
+        self.assertIn("did you mean t?", self.nodes.kvctl("get", "T", "a", "b", output="plain").errors)
+
+    def test_a_prefix_is_counted_and_confirmed_before_it_goes(self):
+        self.start(1)
+        self.fill("t", ["p", "p0", *(f"p/{number}" for number in range(2500))])
+        self.assert_code(USAGE, self.nodes.kvctl("del", "t", "--prefix", "", "--yes"))
+        with unittest.mock.patch.dict(os.environ, KVCTL_YES="1"):
+            self.assert_code(USAGE, self.nodes.kvctl("del", "t", "--prefix", "p/"))
+        self.assertEqual(self.nodes.kvctl("del", "t", "--prefix", "p/", "--dry-run", "--yes").json(),
+                         {"counted": 2500, "deleted": 0})
+        with unittest.mock.patch.dict(os.environ, KVCTL_PREFIX="p"):
+            self.assert_code(DONE, self.nodes.kvctl("del", "t", "none"))
+        for typed, code, left in (("y\n", USAGE, 2502), ("2500\n", DONE, 2)):
+            asking = Terminal(self, self.nodes.kvctl_command("del", "t", "--prefix", "p/", timeout=cluster.REQUEST_S))
+            asking.expect("the 2500 keys of t")
+            asking.type(typed)
+            self.assertEqual(asking.process.wait(PATIENCE_S), code)
+            self.assertEqual(self.nodes.kvctl("count", "t", output="plain").output, f"{left}\n")
+        self.assertEqual(self.nodes.kvctl("keyspace", "stats", "t").json()["keyspaces"],
+                         [{"name": "t", "keys": 2, "bytes": 8, "exact": True, "partitions_missing": 0}])
+
+    def test_a_reverse_scan_is_the_scan_backwards(self):
+        self.start(3)
+        self.nodes.create_keyspace("q", "--partitions", "4", "--replication", "quorum")
+        # Several pages.
+        keys = [f"{number:04}" + "x" * 1000 for number in range(1500)]
+        for keyspace in ("t", "q"):
+            self.fill(keyspace, keys)
+            self.assert_code(DONE, self.nodes.kvctl_again("del", keyspace, "--prefix", "07", "--yes"))
+            left = [key for key in keys if not key.startswith("07")][::-1]
+            for words, expected in (((), left), (("--limit", "3"), left[:3]), (("--prefix", "14"), left[:100]),
+                                    (("--begin", keys[698], "--end", keys[801]), [keys[800], keys[699], keys[698]])):
+                got = self.nodes.kvctl_again("scan", keyspace, "--reverse", *words, output="jsonl")
+                self.assertEqual([json.loads(line)["key"][:4] for line in got.output.splitlines()],
+                                 [key[:4] for key in expected], (keyspace, got.errors))
+
+    def test_health_follows_the_nodes_and_waits_say_why(self):
+        self.start(3, "--zone", "a")
+        self.nodes.create_keyspace("q", "--partitions", "1", "--replication", "quorum")
+        self.assertEqual(self.nodes.kvctl("health", "--wait", "5m").json()["health"], "healthy")
+        settings = self.nodes.kvctl("node", "settings", "2").json()["settings"]
+        self.assertIn({"setting": "zone", "value": "a", "from": "--zone"}, settings)
+        self.nodes.nodes[2].kill()
+        wait_until(lambda: self.nodes.kvctl("health").code == DEGRADED, PATIENCE_S, "it is degraded")
+        table = self.nodes.kvctl("status", output="table").output
+        self.assertLessEqual(max(map(len, table.splitlines())), 80, table)
+        self.assertIn("5 partitions have fewer replicas", table)
+        waiting = self.nodes.kvctl_command("keyspace", "alter", "q", "--write", "all", "--wait", output="plain",
+                                           timeout=cluster.REQUEST_S)
+        Terminal(self, waiting, piped=True).expect("waits for node")
+        self.nodes.nodes[1].kill()
+        found = self.nodes.kvctl("health")
+        self.assert_code(CANNOT_SERVE, found)
+        self.assertIn("NO MAJORITY", found.json()["findings"][0]["message"])
+
+    def test_the_shell_completes_remembers_and_stops_a_script_at_its_first_failure(self):
+        self.start(1)
+        script = b"use t\n# a remark\nput 'a b' -\nincr n\ndel t x # not n\nget none\nincr n\n"
+        self.assert_code(NOT_FOUND, self.nodes.kvctl("shell", stdin=script))
+        self.assertEqual(self.nodes.export("t"), {"a b": "", "n": "1"})
+        command = self.nodes.kvctl_command("shell", output="plain", timeout=cluster.REQUEST_S)
+        for line, answer in (("pu\tt ä ö\n", "version"), ("keyspace desc\tt\n", "pacelc"), ("\x10\x10\n", "version")):
+            shell = Terminal(self, command)
+            shell.expect("kvctl> ")
+            shell.type(line)
+            shell.expect(answer)
+            shell.expect("kvctl> ")
+            shell.type(" exit\n")
+            self.assertEqual(shell.process.wait(PATIENCE_S), DONE)
+        self.assertEqual(self.nodes.export("t")["ä"], "ö")
+
+
+if __name__ == "__main__":
+    cluster.main()

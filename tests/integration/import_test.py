@@ -1,0 +1,92 @@
+"""kvctl import and export with real nodes: forms of files, batches, and going on where a run was broken off."""
+
+import glob
+import gzip
+import json
+import os
+import subprocess
+import unittest.mock
+
+import cluster
+from cluster import DONE, PATIENCE_S, REFUSED, ClusterTest, wait_until
+
+
+def lines_of(records):
+    return "".join(json.dumps({"key": key, "value": value}) + "\n" for key, value in records.items()).encode()
+
+
+class ImportTest(ClusterTest):
+
+    def setUp(self):
+        self.nodes = self.new_cluster(1)
+        self.nodes.start_and_init()
+        self.nodes.create_keyspace("t", "--partitions", "4")
+        self.enterContext(unittest.mock.patch.dict(os.environ, XDG_STATE_HOME=self.nodes.folder))
+
+    def file(self, name, content):
+        path = os.path.join(self.nodes.folder, name)
+        with open(path, "wb") as file:
+            file.write(content)
+        return path
+
+    def marks(self):
+        """How many records each says; one that is being written has a dot in its name."""
+        found = []
+        for path in glob.glob(os.path.join(self.nodes.folder, "kvctl", "import-*")):
+            if "." not in os.path.basename(path):
+                with open(path, encoding="ascii") as file:
+                    found.append(int(file.read().split()[0]))
+        return found
+
+    def test_a_table_goes_in_and_comes_out_as_csv(self):
+        table = "id;name;note\r\n7;Jörg;\"=1;\r\n2\"\r\n".encode("utf-16")
+        done = self.nodes.kvctl("import", "t", self.file("t.csv.gz", gzip.compress(table)), "--key-column", "name",
+                                "--value-column", "note")
+        self.assert_code(DONE, done)
+        self.assertIn("columns that are left out: 'id'", done.errors)
+        self.assertEqual(self.nodes.export("t"), {"Jörg": "=1;\r\n2"})
+        self.nodes.create_keyspace("u", "--partitions", "1", "--replication", "quorum")
+        exported = self.nodes.kvctl("export", "t", "--format", "csv").bytes
+        self.assert_code(DONE, self.nodes.kvctl("import", "u", "-", stdin=exported))
+        self.assertEqual(self.nodes.export("u"), self.nodes.export("t"))
+
+    def test_siblings_come_back_as_siblings(self):
+        self.nodes.create_keyspace("s", "--partitions", "1", "--replication", "quorum", "--conflict", "siblings")
+        line = b'{"key":"k","value":"1","siblings":[{"value":"2"},{"value":"3"}]}'
+        self.assert_code(DONE, self.nodes.kvctl("import", "s", "-", stdin=line))
+        got = self.nodes.kvctl("get", "s", "k").json()
+        self.assertEqual({got["value"], *(each["value"] for each in got["siblings"])}, {"1", "2", "3"})
+        self.assert_code(REFUSED, self.nodes.kvctl("export", "s", "--format", "csv"))
+
+    def test_a_value_too_large_for_the_keyspace_is_found_before_anything_is_written(self):
+        path = self.file("large.jsonl", lines_of({"a": "1", "b": "x" * (3 << 20), "c": "3"}))
+        refused = self.nodes.kvctl("import", "t", path)
+        self.assert_code(REFUSED, refused)
+        self.assertIn("line 2: the value of key b", refused.errors)
+        self.assertEqual(self.nodes.export("t"), {})
+        self.assert_code(DONE, self.nodes.kvctl_again("keyspace", "alter", "t", "--value-bytes-max", "4MiB", "--wait"))
+        self.assertEqual(self.nodes.kvctl("import", "t", path).json()["records"], 3)
+
+    def test_a_killed_import_goes_on_where_it_was(self):
+        first = {f"k{number}": str(number) for number in range(3000)}
+        rest = {f"r{number}": str(number) for number in range(500)}
+        command = self.nodes.kvctl_command("import", "t", "-", timeout=cluster.REQUEST_S)
+        with subprocess.Popen(command, stdin=subprocess.PIPE) as importing:
+            try:
+                importing.stdin.write(lines_of(first))
+                importing.stdin.flush()
+                wait_until(lambda: self.marks() == [3000], PATIENCE_S, "all that came through the pipe is done")
+            finally:
+                importing.kill()
+        self.assertEqual(self.nodes.export("t"), first)
+        other = self.nodes.kvctl("import", "t", "-", "--resume", stdin=lines_of({**rest, **first}))
+        self.assert_code(REFUSED, other)
+        self.assertIn("not those that the earlier run imported", other.errors)
+        resumed = self.nodes.kvctl("import", "t", "-", "--resume", stdin=lines_of({**first, **rest}))
+        self.assertEqual(resumed.json()["records"], 500, resumed)
+        self.assertEqual(self.nodes.export("t"), {**first, **rest})
+        self.assertEqual(self.marks(), [])
+
+
+if __name__ == "__main__":
+    cluster.main()

@@ -1,0 +1,34 @@
+#include "tools/kvctl/import_mark.h"
+
+#include <xxhash.h>
+
+#include <filesystem>
+#include <fstream>
+#include <system_error>
+
+#include "fmt/format.h"
+#include "tools/kvctl/config_file.h"
+
+namespace quorate::kvctl {
+
+std::string ImportMarkPath(const std::string& cluster_id, uint64_t keyspace_id,
+                           const std::string& file) {
+  std::error_code error;
+  const std::string whole =
+      file == "-" ? file : std::filesystem::absolute(file, error).lexically_normal().string();
+  return StatePath(fmt::format("import-{}-{}-{:016x}", cluster_id, keyspace_id,
+                               XXH3_64bits(whole.data(), whole.size())));
+}
+
+std::optional<ImportMark> LoadImportMark(const std::string& path) {
+  ImportMark mark;
+  std::ifstream file(path);
+  return file >> mark.records >> mark.sum ? std::optional(mark) : std::nullopt;
+}
+
+absl::Status SaveImportMark(const std::string& path, const ImportMark& mark) {
+  return path.empty() ? absl::NotFoundError("there is no home folder")
+                      : WriteWhole(fmt::format("{} {}\n", mark.records, mark.sum), path);
+}
+
+}  // namespace quorate::kvctl

@@ -1,0 +1,24 @@
+// How far an import has come, kept in a file so that one that was broken off can go on.
+#ifndef TOOLS_KVCTL_IMPORT_MARK_H_
+#define TOOLS_KVCTL_IMPORT_MARK_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "absl/status/status.h"
+#include "tools/kvctl/import_input.h"
+
+namespace quorate::kvctl {
+
+// Where the mark is kept of importing `file` ("-": a pipe) into this life of a keyspace. Empty:
+// there is no home folder.
+[[nodiscard]] std::string ImportMarkPath(const std::string& cluster_id, uint64_t keyspace_id,
+                                         const std::string& file);
+// Nothing: there is none, or it is damaged.
+[[nodiscard]] std::optional<ImportMark> LoadImportMark(const std::string& path);
+absl::Status SaveImportMark(const std::string& path, const ImportMark& mark);
+
+}  // namespace quorate::kvctl
+
+#endif  // TOOLS_KVCTL_IMPORT_MARK_H_

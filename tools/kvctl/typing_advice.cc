@@ -1,0 +1,106 @@
+#include "tools/kvctl/typing_advice.h"
+
+#include <algorithm>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "fmt/format.h"
+#include "fmt/ranges.h"
+#include "server/runtime/typed_text.h"
+#include "tools/kvctl/encoding.h"
+
+namespace quorate::kvctl {
+namespace {
+
+// What other tools call a command, and what kvctl does. The first that exists counts.
+constexpr std::pair<std::string_view, std::string_view> kOtherNames[] = {
+    {"ls", "list"},         {"ls", "scan"},
+    {"list", "scan"},       {"keys", "scan"},
+    {"range", "scan"},      {"set", "put"},
+    {"mget", "get"},        {"mset", "batch"},
+    {"txn", "batch"},       {"rm", "del"},
+    {"rm", "drop"},         {"rm", "remove"},
+    {"delete", "del"},      {"delete", "drop"},
+    {"delete", "remove"},   {"remove", "del"},
+    {"remove", "drop"},     {"add", "create"},
+    {"update", "alter"},    {"show", "describe"},
+    {"dump", "export"},     {"backup", "export"},
+    {"restore", "import"},  {"info", "status"},
+    {"ring", "status"},     {"member", "node"},
+    {"ping", "health"},     {"endpoint", "health"},
+    {"dbsize", "count"},    {"expire", "touch"},
+    {"table", "keyspace"},  {"repl", "shell"},
+    {"config", "settings"}, {"decommission", "drain"},
+    {"status", "list"}};
+
+std::string MeantCommand(const CommandInfo& parent, const std::vector<std::string>& names,
+                         const std::string& word) {
+  for (const auto& [other, ours] : kOtherNames) {
+    if (other == word && std::find(names.begin(), names.end(), ours) != names.end()) {
+      return std::string(ours);
+    }
+  }
+  // "drain" for "node drain".
+  for (const CommandInfo& noun : parent.commands) {
+    for (const CommandInfo& verb : noun.commands) {
+      if (verb.name == word) {
+        return noun.name + " " + word;
+      }
+    }
+  }
+  return NearestWord(word, names);
+}
+
+std::string FlagAdvice(const TypedLine& typed, const std::string& flag) {
+  std::vector<std::string> known;
+  for (const CommandInfo* command : typed.path) {
+    for (const FlagInfo& each : command->flags) {
+      known.push_back(each.name);
+    }
+  }
+  const std::string name = typed.command_name();
+  const std::string nearest = NearestWord(flag, known);
+  return fmt::format("{} no flag {}; {}", name.empty() ? "there is" : name + " has",
+                     Printable(flag),
+                     !nearest.empty() ? fmt::format("did you mean {}?", nearest)
+                     : name.empty()   ? "kvctl help lists them"
+                                      : fmt::format("kvctl help {} lists them", name));
+}
+
+bool IsUnknownFlag(const TypedLine& typed, const std::string& flag) {
+  const bool is_negated =
+      flag.starts_with("--no-") && FindFlag(typed.path, "--" + flag.substr(5)) != nullptr;
+  return FindFlag(typed.path, flag) == nullptr && !is_negated;
+}
+
+}  // namespace
+
+std::string TypingAdvice(const TypedLine& typed) {
+  const CommandInfo& command = typed.command();
+  std::vector<std::string> names;
+  for (const CommandInfo& child : command.commands) {
+    names.push_back(child.name);
+  }
+  const std::string word = typed.arguments.empty() ? "" : typed.arguments[0];
+  const std::string meant = word.empty() ? "" : MeantCommand(command, names, word);
+  // Flags of a command that is misspelt are no mistake.
+  for (const auto& [flag, value] : typed.flags) {
+    if (meant.empty() && IsUnknownFlag(typed, flag)) {
+      return FlagAdvice(typed, flag);
+    }
+  }
+  if (names.empty()) {
+    return "";
+  }
+  const std::string noun = typed.path.size() == 1 ? "" : typed.command_name() + " ";
+  const std::string choice = noun.empty() ? "kvctl help lists them"
+                                          : fmt::format("{}takes {}", noun, fmt::join(names, ", "));
+  if (word.empty()) {
+    return "no command is given; " + choice;
+  }
+  return fmt::format("there is no command '{}{}'; {}", noun, Printable(word),
+                     meant.empty() ? choice : fmt::format("did you mean '{}{}'?", noun, meant));
+}
+
+}  // namespace quorate::kvctl

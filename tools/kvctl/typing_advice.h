@@ -1,0 +1,16 @@
+// What is wrong with a word of a command line, and what was likely meant. Pure.
+#ifndef TOOLS_KVCTL_TYPING_ADVICE_H_
+#define TOOLS_KVCTL_TYPING_ADVICE_H_
+
+#include <string>
+
+#include "tools/kvctl/command_info.h"
+
+namespace quorate::kvctl {
+
+// For a line that the parser has refused. Empty: all its commands and flags are known.
+[[nodiscard]] std::string TypingAdvice(const TypedLine& typed);
+
+}  // namespace quorate::kvctl
+
+#endif  // TOOLS_KVCTL_TYPING_ADVICE_H_
