@@ -125,8 +125,9 @@ class EverydayTest(ClusterTest):
         script = b"use t\n# a remark\nput 'a b' -\nincr n\ndel t x # not n\nget none\nincr n\n"
         self.assert_code(NOT_FOUND, self.nodes.kvctl("shell", stdin=script))
         self.assertEqual(self.nodes.export("t"), {"a b": "", "n": "1"})
-        command = self.nodes.kvctl_command("shell", output="plain", timeout=cluster.REQUEST_S)
-        for line, answer in (("pu\tt ä ö\n", "version"), ("keyspace desc\tt\n", "pacelc"), ("\x10\x10\n", "version")):
+        command = self.nodes.kvctl_command("shell", output="auto", timeout=cluster.REQUEST_S)
+        for line, answer in (("pu\tt ä ö\n", "OK"), ("keyspace desc\tt\n", "pacelc"), ("\x10\x10\n", "OK"),
+                             ("watch t ä --until-ready\n", "present\tä\tö"), ("del t n\n", "deleted")):
             shell = Terminal(self, command)
             shell.expect("kvctl> ")
             shell.type(line)

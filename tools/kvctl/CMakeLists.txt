@@ -21,6 +21,10 @@ quorate_library(quorate_kvctl
 target_compile_definitions(quorate_kvctl PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")
 
 quorate_binary(kvctl SOURCES main.cc DEPENDS quorate_kvctl quorate_runtime_grpc absl::synchronization)
+# As kvd: with the C library's allocator an import took a fifth more processor time.
+if(NOT QUORATE_SANITIZE)
+  target_link_libraries(kvctl PRIVATE PkgConfig::JEMALLOC)
+endif()
 
 quorate_test(kvctl_test ONE_THREAD SOURCES batch_input_test.cc cli_test.cc importer_test.cc kvctl_test.cc
           cluster_survivor_test.cc node_answers_test.cc resolve_test.cc task_rows_test.cc ttl_text_test.cc

@@ -85,9 +85,12 @@ void AddClusterCommands(CLI::App& app, CommandLine& line) {
 void AddNodeCommands(CLI::App& app, CommandLine& line) {
   CLI::App* node = Noun(app, "node", "The cluster's nodes");
   Command(*node, line, "list", "All nodes, and whether they serve", RunNodeList);
-  Command(*node, line, "settings", "The options that a node runs with, and what set each",
-          [&line](Context& context) { return RunNodeSettings(context, line.node); })
-      ->add_option("NODE", line.node, "default: the first endpoint's");
+  NodeSettingsFlags& wish = line.node_settings;
+  CLI::App* settings =
+      Command(*node, line, "settings", "The options that a node runs with, and what set each",
+              [&wish](Context& context) { return RunNodeSettings(context, wish); });
+  settings->add_option("NODE", wish.node, "default: the first endpoint's");
+  settings->add_option("TEXT", wish.part, "only those with this in their names");
   DrainFlags& flags = line.drain;
   CLI::App* drain = Command(*node, line, "drain", "Moves all replicas of a node to other nodes",
                             [&flags](Context& context) { return RunNodeDrain(context, flags); });

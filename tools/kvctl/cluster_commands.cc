@@ -45,20 +45,29 @@ int RunNodeList(Context& context) {
 
 namespace {
 
-void PrintSettings(Context& context, const client::NodeStatus& node) {
+int PrintSettings(Context& context, const client::NodeStatus& node, const std::string& part) {
   Table table({"setting", "value", "from"});
   auto all = nlohmann::ordered_json::array();
   for (const client::NodeSetting& setting : node.settings) {
+    if (setting.name.find(part) == std::string::npos) {
+      continue;
+    }
     const std::string from = setting.source.empty() ? "default" : setting.source;
     table.Add({Printable(setting.name), Printable(setting.value), Printable(from)});
     all.push_back({{"setting", setting.name}, {"value", setting.value}, {"from", from}});
   }
+  if (all.empty()) {
+    return context.FailAs("node settings", kExitNotFound, "not-found",
+                          fmt::format("no setting has '{}' in its name", Printable(part)));
+  }
   context.Print(table, {{"node", node.node_id}, {"settings", std::move(all)}}, "settings");
+  return kExitDone;
 }
 
 }  // namespace
 
-int RunNodeSettings(Context& context, uint64_t node_id) {
+int RunNodeSettings(Context& context, const NodeSettingsFlags& flags) {
+  const uint64_t node_id = flags.node;
   constexpr char kCommand[] = "node settings";
   client::Client* client = context.Connect(kCommand);
   if (client == nullptr) {
@@ -91,8 +100,7 @@ int RunNodeSettings(Context& context, uint64_t node_id) {
     return context.FailAs(kCommand, kExitRefused, "not-available-yet",
                           "the node runs an earlier version, which does not tell them");
   }
-  PrintSettings(context, answer.node);
-  return kExitDone;
+  return PrintSettings(context, answer.node, flags.part);
 }
 
 int RunVersion(Context& context) {

@@ -28,7 +28,7 @@ struct CommandLine {
   InitFlags init;
   StatusFlags status;
   HealthFlags health;
-  uint64_t node = 0;
+  NodeSettingsFlags node_settings;
   ClusterRecoverFlags cluster_recover;
   ContextFlags context;
   KeyspaceFlags keyspace;

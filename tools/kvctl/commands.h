@@ -28,8 +28,12 @@ struct HealthFlags {
 };
 int RunHealth(Context& context, const HealthFlags& flags);
 
-// 0: the first endpoint's node.
-int RunNodeSettings(Context& context, uint64_t node_id);
+struct NodeSettingsFlags {
+  uint64_t node = 0;  // 0: the first endpoint's
+  std::string part;   // of their names
+};
+int RunNodeSettings(Context& context, const NodeSettingsFlags& flags);
+
 int RunVersion(Context& context);
 int RunNodeList(Context& context);
 int RunTasks(Context& context);

@@ -53,7 +53,8 @@ void AddReceipt(bool wanted, const client::Receipt& receipt, ErrorReport* report
 
 Context::Context(GlobalOptions options) : options_(std::move(options)) {
   if (options_.format == Format::kAuto) {
-    options_.format = isatty(STDOUT_FILENO) != 0 ? Format::kTable : Format::kPlain;
+    brief_ = isatty(STDOUT_FILENO) != 0;
+    options_.format = brief_ ? Format::kTable : Format::kPlain;
   }
 }
 
@@ -248,6 +249,9 @@ void PrintError(bool as_json, const ErrorReport& report) {
              report.message);
   if (report.code == kExitUnknown) {
     fmt::print(stderr, "outcome unknown: it may have been applied, or may be applied later\n");
+  }
+  if (report.code == kExitCannotServe) {
+    fmt::print(stderr, "kvctl status tells what is missing\n");
   }
   if (!report.request_id.empty()) {
     fmt::print(stderr, "repeat it safely with: --request-id {}\n", report.request_id);

@@ -27,6 +27,8 @@ class Context {
   // Never kAuto.
   [[nodiscard]] Format format() const { return options_.format; }
   [[nodiscard]] bool json() const;
+  // No format was named and a person reads: a word may stand for a table.
+  [[nodiscard]] bool brief() const { return brief_; }
   // Results go to a terminal that shows colours, and NO_COLOR is not set.
   [[nodiscard]] bool colour() const;
   [[nodiscard]] client::AdminOptions admin_options() const;
@@ -63,6 +65,7 @@ class Context {
   [[nodiscard]] ErrorReport ReportOf(std::string_view command, const client::Result& result);
 
   GlobalOptions options_;
+  bool brief_ = false;
   std::unique_ptr<client::Client> client_;
 };
 

@@ -45,7 +45,13 @@ int FinishWrite(Context& context, std::string_view command, const client::WriteR
   } else if (receipt) {
     PrintReceipt(result.receipt, result.attempts);
   }
-  context.Print(table, json);
+  if (context.brief()) {
+    context.Write(command != "del" ? fmt::format("OK, version {}\n", result.version.ToHex())
+                  : result.existed ? "deleted\n"
+                                   : "there was no such key\n");
+  } else {
+    context.Print(table, json);
+  }
   return kExitDone;
 }
 
@@ -198,7 +204,7 @@ int RunIncrement(Context& context, const DataFlags& flags) {
   }
   const auto result =
       client->UncheckedKeyspace(flags.keyspace).Increment(key, flags.delta, options);
-  if (result.ok() && context.format() == Format::kRaw) {
+  if (result.ok() && (context.brief() || context.format() == Format::kRaw)) {
     context.Write(fmt::format("{}\n", result.value));
     if (flags.receipt) {
       PrintReceipt(result.receipt, result.attempts);

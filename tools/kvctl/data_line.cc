@@ -240,7 +240,7 @@ CLI::Option* AddProgram(CLI::App* command, const std::string& help) {
 void AddWatchCommand(CLI::App& app, CommandLine& line) {
   WatchFlags& flags = line.watch;
   CLI::App* watch =
-      Command(app, line, "watch", "Prints what keys hold, then each change, as lines of JSON",
+      Command(app, line, "watch", "Prints what keys hold, then each change; piped as lines of JSON",
               [&flags](Context& context) { return RunWatch(context, flags); });
   watch->add_option("KEYSPACE", flags.keyspace)->required();
   auto* key = OptionalText(watch, "KEY", flags.key, "only this key");

@@ -29,6 +29,18 @@ std::string EventLine(const client::WatchEvent& event, EventStyle style) {
   return json.dump() + "\n";
 }
 
+std::string EventWords(const client::WatchEvent& event, bool keys_only, Encoding encoding) {
+  using Kind = client::WatchEvent::Kind;
+  std::string words = client::PrintedText(event.kind);
+  if (IsOfAKey(event)) {
+    words += "\t" + Printable(Encode(event.key, encoding));
+  }
+  if (!keys_only && (event.kind == Kind::kPut || event.kind == Kind::kPresent)) {
+    words += "\t" + Printable(Encode(event.value, encoding));
+  }
+  return words + "\n";
+}
+
 std::map<std::string, std::string> EventVariables(const client::WatchEvent& event) {
   std::map<std::string, std::string> variables;
   variables["KVCTL_EVENT_KIND"] = client::PrintedText(event.kind);

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "quorate/watch.h"
+#include "tools/kvctl/encoding.h"
 
 namespace quorate::kvctl {
 
@@ -19,6 +20,8 @@ struct EventStyle {
 
 // One object of JSON, and a line end.
 std::string EventLine(const client::WatchEvent& event, EventStyle style);
+// For people: kind, key and value.
+std::string EventWords(const client::WatchEvent& event, bool keys_only, Encoding encoding);
 
 // KVCTL_EVENT_KIND and, of a key, KVCTL_EVENT_KEY (as SetBytesVariable has it) and
 // KVCTL_EVENT_VERSION.

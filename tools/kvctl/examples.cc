@@ -16,7 +16,8 @@ void AddClusterExamples(ExampleTable* table) {
   (*table)["health"] = {{"kvctl health", "0: healthy, 11: degraded, 8: some keys are not served"},
                         {"kvctl health --wait 5m", "before the next node is restarted"}};
   (*table)["shell"] = {{"kvctl --context prod shell", "each line goes to prod"}};
-  (*table)["node settings"] = {{"kvctl node settings 2", "and the flag or file that set each"}};
+  (*table)["node settings"] = {{"kvctl node settings 2", "and the flag or file that set each"},
+                               {"kvctl node settings 2 cache", "only cache-bytes"}};
   (*table)["tasks"] = {
       {"kvctl tasks", "moves, drains, policy changes and repairs; what is stuck first"},
       {"kvctl tasks --output json | jq '.tasks[] | select(.stuck)'", "what needs somebody"}};

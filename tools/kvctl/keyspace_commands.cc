@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <iostream>
+#include <sstream>
 #include <string>
 #include <thread>
 #include <utility>
@@ -15,6 +16,7 @@
 #include "tools/kvctl/commands.h"
 #include "tools/kvctl/keyspace_knobs.h"
 #include "tools/kvctl/policy_text.h"
+#include "tools/kvctl/prose.h"
 #include "tools/kvctl/wait_notice.h"
 
 namespace quorate::kvctl {
@@ -23,6 +25,9 @@ namespace {
 using Json = nlohmann::ordered_json;
 
 constexpr std::chrono::milliseconds kAlterLookInterval{300};
+
+// Beside the longest name of a property.
+constexpr size_t kValueWidth = 60;
 
 // The policy with what it means, one property a row.
 void PrintDescription(Context& context, const client::KeyspaceInfo& keyspace, Json json) {
@@ -40,7 +45,12 @@ void PrintDescription(Context& context, const client::KeyspaceInfo& keyspace, Js
   }
   Table table({"property", "value"});
   for (const auto& [name, value] : json.items()) {
-    table.Add({name, value.is_string() ? value.get<std::string>() : value.dump()});
+    const std::string text = value.is_string() ? value.get<std::string>() : value.dump();
+    std::istringstream lines(context.brief() ? Wrapped(text, kValueWidth) : text + "\n");
+    std::string property = name;
+    for (std::string line; std::getline(lines, line);) {
+      table.Add({std::exchange(property, ""), line});
+    }
   }
   context.Print(table, json);
 }

@@ -48,8 +48,8 @@ bool AwaitMove(Context& context, client::Client* client, const MoveFlags& flags,
   WaitNotice notice(context, "partition move");
   while (begun->epoch <= epoch || !begun->coming.empty()) {
     notice.Tell([&] {
-      return fmt::format("{}/{} is on its way to nodes {}{}", flags.keyspace, flags.partition,
-                         NodesOf(begun->coming).dump(),
+      return fmt::format("{}/{} is on its way to nodes {} (--cancel turns it back){}",
+                         flags.keyspace, flags.partition, NodesOf(begun->coming).dump(),
                          HindranceOf(context, client, [&flags](const client::ClusterTask& task) {
                            return task.keyspace == flags.keyspace &&
                                   task.partition == flags.partition;
@@ -351,6 +351,10 @@ int RunNodeRemove(Context& context, const DrainFlags& flags) {
     return FailAtMetaLeader(context, "node remove", result);
   }
   PrintMoves(context, flags.node, result, result.changed && !flags.dry_run, told);
+  if (context.format() == Format::kTable) {
+    context.Remark(fmt::format("node {} {} removed", flags.node,
+                               flags.dry_run && result.changed ? "would be" : "is"));
+  }
   return kExitDone;
 }
 

@@ -7,11 +7,6 @@
 #include "fmt/ranges.h"
 
 namespace quorate::kvctl {
-namespace {
-
-constexpr size_t kProseWidth = 80;
-
-}  // namespace
 
 std::string DurationText(uint64_t milliseconds) {
   const uint64_t seconds = milliseconds / 1000;
@@ -50,13 +45,13 @@ std::string Cut(std::string_view text, size_t width) {
   return std::string(text);
 }
 
-std::string Wrapped(std::string_view text) {
+std::string Wrapped(std::string_view text, size_t width) {
   std::string out;
   size_t column = 0;
   while (!text.empty()) {
     const std::string_view word = text.substr(0, text.find(' '));
     text.remove_prefix(std::min(text.size(), word.size() + 1));
-    if (column > 0 && column + 1 + word.size() > kProseWidth) {
+    if (column > 0 && column + 1 + word.size() > width) {
       out += "\n  ";
       column = 2;
     } else if (column > 0) {

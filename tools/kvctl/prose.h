@@ -18,7 +18,7 @@ std::string BytesText(uint64_t bytes);
 // At most `width` characters of UTF-8, the last of them "…" where some are missing.
 std::string Cut(std::string_view text, size_t width);
 // Broken between words, with the lines after the first indented, and a line end.
-std::string Wrapped(std::string_view text);
+std::string Wrapped(std::string_view text, size_t width = 80);
 // "a, b, c and 4 more": at most `most` of `names`, which are the first of `total`.
 std::string FirstOf(const std::vector<std::string>& names, size_t most, uint64_t total);
 

@@ -9,7 +9,9 @@ namespace {
 
 class RedisReader final : public RecordReader {
  public:
-  using RecordReader::RecordReader;
+  explicit RedisReader(TextStream* text) : RecordReader(text) {
+    left_out_.emplace_back("Redis does not print when keys expire: they get the keyspace's ttl");
+  }
 
   absl::StatusOr<std::optional<Record>> Next() override {
     if (text_->SkipSpace() < 0 && !is_amid_line_) {

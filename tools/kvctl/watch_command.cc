@@ -208,6 +208,9 @@ class WatchRun {
     if (signal_ != 0) {
       return kExitDone;
     }
+    if (flags_.program.empty() && context_.brief()) {
+      return Print(EventWords(event, flags_.keys_only, context_.options().encoding));
+    }
     if (flags_.program.empty()) {
       return Print(EventLine(event, {.keys_only = flags_.keys_only,
                                      .base64 = context_.options().encoding == Encoding::kBase64}));
