@@ -235,7 +235,8 @@ class ReleasedTest(ClusterTest):
             # The client goes on to the leader, whichever node it begins with.
             self.kvctl(NEW, "partition", "transfer-leader", raft, "0", "--to", str(self.ids[node]))
             for words in (("put", raft, "brief", "value"), ("put", quorum, "brief", "value"), ("touch", raft, "key"),
-                          ("keyspace", "create", "brief"), ("keyspace", "alter", raft), ("scan", raft), ("scan", quorum)):
+                          ("keyspace", "create", "brief"), ("keyspace", "alter", raft),
+                          ("scan", raft), ("scan", quorum)):
                 flag = ("--reverse",) if words[0] == "scan" else ("--ttl", "1h")
                 refused = self.kvctl(NEW, *words, *flag, endpoints=[node], code=REFUSED)
                 error = json.loads(refused.errors)["error"]

@@ -68,8 +68,8 @@ int PrintSettings(Context& context, const client::NodeStatus& node, const std::s
 
 int RunNodeSettings(Context& context, const NodeSettingsFlags& flags) {
   const uint64_t node_id = flags.node;
-  constexpr char kCommand[] = "node settings";
-  client::Client* client = context.Connect(kCommand);
+  constexpr char kSettings[] = "node settings";
+  client::Client* client = context.Connect(kSettings);
   if (client == nullptr) {
     return kExitUsage;
   }
@@ -80,9 +80,9 @@ int RunNodeSettings(Context& context, const NodeSettingsFlags& flags) {
     const auto node = std::find_if(nodes.begin(), nodes.end(),
                                    [node_id](const auto& each) { return each.id == node_id; });
     if (node == nodes.end()) {
-      return state.ok() ? context.FailAs(kCommand, kExitNotFound, "not-found",
+      return state.ok() ? context.FailAs(kSettings, kExitNotFound, "not-found",
                                          fmt::format("there is no node {}", node_id))
-                        : context.Fail(kCommand, state);
+                        : context.Fail(kSettings, state);
     }
     address = node->address;
   }
@@ -90,14 +90,14 @@ int RunNodeSettings(Context& context, const NodeSettingsFlags& flags) {
     client->NodeSettingsAsync(address, context.admin_options(), std::move(handler));
   })[0];
   if (!answer.ok()) {
-    return context.Fail(kCommand, answer);
+    return context.Fail(kSettings, answer);
   }
   if (node_id != 0 && answer.node.node_id != node_id) {
-    return context.FailAs(kCommand, kExitUnreachable, "unreachable",
+    return context.FailAs(kSettings, kExitUnreachable, "unreachable",
                           fmt::format("node {} answers at its address", answer.node.node_id));
   }
   if (answer.node.settings.empty()) {
-    return context.FailAs(kCommand, kExitRefused, "not-available-yet",
+    return context.FailAs(kSettings, kExitRefused, "not-available-yet",
                           "the node runs an earlier version, which does not tell them");
   }
   return PrintSettings(context, answer.node, flags.part);

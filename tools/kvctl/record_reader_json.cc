@@ -68,10 +68,11 @@ absl::Status TakeBytesOfMembers(JsonMembers& members, const std::string& name, s
   auto taken = text == nullptr ? Base64OfPiece(*base64, name_b64)
                : name == "key" ? KeyOfPiece(text, name)
                                : ValueOfPiece(text, name);
-  if (taken.ok()) {
-    *bytes = *std::move(taken);
+  if (!taken.ok()) {
+    return taken.status();
   }
-  return taken.status();
+  *bytes = *std::move(taken);
+  return absl::OkStatus();
 }
 
 // Siblings and ttl, which few records have.
@@ -300,10 +301,11 @@ class JsonReader final : public RecordReader {
   absl::Status TakeEntryOfMap(std::string key, std::optional<Record>* record) {
     auto piece = TakeJsonValue(text_);
     auto value = piece.ok() ? ValueOfPiece(&*piece, Printable(key)) : piece.status();
-    if (value.ok()) {
-      *record = Record{.key = std::move(key), .value = *std::move(value)};
+    if (!value.ok()) {
+      return value.status();
     }
-    return value.status();
+    *record = Record{.key = std::move(key), .value = *std::move(value)};
+    return absl::OkStatus();
   }
 
   absl::Status TakePartOfEtcd(const std::string& name) {

@@ -66,12 +66,12 @@ size_t PrintSizes(Context& context, const std::vector<client::KeyspaceInfo>& key
 }  // namespace
 
 int RunKeyspaceStats(Context& context, const KeyspaceFlags& flags) {
-  constexpr char kCommand[] = "keyspace stats";
+  constexpr char kStats[] = "keyspace stats";
   NodeAnswers answers;
-  if (int code = kExitDone; !AskNodes(context, kCommand, &answers, &code)) {
+  if (int code = kExitDone; !AskNodes(context, kStats, &answers, &code)) {
     return code;
   }
-  client::Client* client = context.Connect(kCommand);
+  client::Client* client = context.Connect(kStats);
   const std::vector<client::Node> nodes = NodesThatAnswer(answers);
   const auto sizes = AskAll<client::ListReplicasResult>(nodes.size(), [&](size_t i, auto handler) {
     client->ReplicaSizesAsync(nodes[i].address, flags.name, context.admin_options(),
@@ -79,7 +79,7 @@ int RunKeyspaceStats(Context& context, const KeyspaceFlags& flags) {
   });
   const auto failed = [](const client::ListReplicasResult& each) { return !each.ok(); };
   if (!sizes.empty() && std::all_of(sizes.begin(), sizes.end(), failed)) {
-    return context.Fail(kCommand, sizes.front());
+    return context.Fail(kStats, sizes.front());
   }
   std::erase_if(answers.state.keyspaces, [&flags](const client::KeyspaceInfo& keyspace) {
     return !flags.name.empty() && keyspace.name != flags.name;
@@ -87,7 +87,7 @@ int RunKeyspaceStats(Context& context, const KeyspaceFlags& flags) {
   const size_t missing = PrintSizes(context, answers.state.keyspaces, BestReplicas(sizes));
   std::fflush(stdout);
   return missing == 0 ? kExitDone
-                      : context.FailAs(kCommand, kExitCannotServe, "cannot-serve",
+                      : context.FailAs(kStats, kExitCannotServe, "cannot-serve",
                                        fmt::format("{} partitions are left out: their nodes do not "
                                                    "answer, or run an earlier version",
                                                    missing));
