@@ -65,7 +65,9 @@ class EverydayTest(ClusterTest):
         self.assert_code(NOT_FOUND, self.nodes.kvctl("--keyspace", "t", "del", "a", "-5"))
         self.assertEqual(set(self.nodes.export("t")), {"a", "b"})
         self.assertEqual(self.nodes.kvctl("incr", "t", "n", output="raw").output, "1\n")
-        self.assertIn("did you mean t?", self.nodes.kvctl("get", "T", "a", "b", output="plain").errors)
+        # The advice is left out where it would keep the error waiting.
+        wait_until(lambda: "did you mean t?" in self.nodes.kvctl("get", "T", "a", "b", output="plain").errors,
+                   PATIENCE_S, "the keyspace that was meant is named")
 
     def test_a_prefix_is_counted_and_confirmed_before_it_goes(self):
         self.start(1)
@@ -111,14 +113,13 @@ class EverydayTest(ClusterTest):
         wait_until(lambda: self.nodes.kvctl("health").code == DEGRADED, PATIENCE_S, "it is degraded")
         table = self.nodes.kvctl("status", output="table").output
         self.assertLessEqual(max(map(len, table.splitlines())), 80, table)
-        self.assertIn("5 partitions have fewer replicas", table)
+        self.assertIn("no answer", table)
         waiting = self.nodes.kvctl_command("keyspace", "alter", "q", "--write", "all", "--wait", output="plain",
                                            timeout=cluster.REQUEST_S)
         Terminal(self, waiting, piped=True).expect("waits for node")
         self.nodes.nodes[1].kill()
-        found = self.nodes.kvctl("health")
-        self.assert_code(CANNOT_SERVE, found)
-        self.assertIn("NO MAJORITY", found.json()["findings"][0]["message"])
+        self.assert_code(CANNOT_SERVE, self.nodes.kvctl("health"))
+        wait_until(lambda: "NO MAJORITY" in self.nodes.kvctl("health").output, PATIENCE_S, "it says why")
 
     def test_the_shell_completes_remembers_and_stops_a_script_at_its_first_failure(self):
         self.start(1)

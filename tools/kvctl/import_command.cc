@@ -25,6 +25,7 @@ constexpr uint32_t kRequestsUnderWay = 128;
 // Of batches together: enough to keep the disks busy, and half of what a client takes.
 constexpr uint32_t kRecordsUnderWayMax = 8192;
 constexpr uint64_t kRecordsBetweenMarks = 64;
+constexpr std::chrono::seconds kStandstillToldEvery{30};
 
 double SecondsSince(SteadyClock::time_point begin) {
   return std::chrono::duration<double>(SteadyClock::now() - begin).count();
@@ -169,11 +170,17 @@ class ImportRun {
   std::deque<std::pair<uint64_t, ImportMark>> marks_;  // each holds once so many puts are done
   ImportMark saved_;
   SteadyClock::time_point saved_at_ = began_;
+  SteadyClock::time_point quiet_until_ = began_;
   size_t bytes_passed_over_ = 0;
 };
 
 Importer::Options ImportRun::OptionsFor(const ImportFlags& flags) {
   const auto stalled = [this](const std::string& why) {
+    // Under a quota there is a standstill between any two records.
+    if (SteadyClock::now() < quiet_until_) {
+      return;
+    }
+    quiet_until_ = SteadyClock::now() + kStandstillToldEvery;
     progress_.Clear();
     SaveMark();
     fmt::print(stderr, "{}\ntried again, for {} minutes at most without any record done\n", why,
