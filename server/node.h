@@ -70,7 +70,7 @@ struct NodeOptions {
   // How owners of quorum partitions are kept equal, and what is kept for those out of reach.
   RepairOptions repair;
   HintOptions hints;
-  // How marks of deletions are removed there.
+  // How tombstones are removed there.
   PurgeOptions purge;
   // How replicas of raft partitions are compared.
   DataCheckOptions data_checks;

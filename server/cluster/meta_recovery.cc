@@ -21,7 +21,7 @@ absl::Status StopsBeforeRecovery(kv::v1::Outcome outcome) {
   return MakeError(kv::v1::REASON_SHUTTING_DOWN, outcome, "the node is stopping");
 }
 
-// The line began with this node's replica, which has not been moved or built anew since.
+// The line began with this node's replica, which has not been moved or rebuilt since.
 bool BeganHere(const ClusterView& view) {
   const kv::v1::ReplicaRef* const voter = ReplicaOn(view.self(), view.state().meta_replicas());
   return voter != nullptr && !voter->joined();

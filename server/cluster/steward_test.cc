@@ -57,7 +57,7 @@ TEST_F(StewardTest, WhoeverLeadsTheMetaGroupIsToldOfMovesAndDamage) {
   EXPECT_TRUE(node_->host.proposed.empty()) << "that is the leader's to do";
 }
 
-// Its replicas are silent, so a damaged one elsewhere must not be built anew on their account.
+// Its replicas are silent, so a damaged one elsewhere must not be rebuilt on their account.
 TEST_F(StewardTest, ANodeWhoseStoreFailedDoesNotCallItsReplicasSound) {
   Start(/*self=*/3);
   steward_->ReportDamage();

@@ -93,7 +93,7 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
         LatestStampIn(answer_.version.view(), found_.value, partition_.siblings && found_.deleted);
     if (GoesWithFloor({.stamp = stamp, .deleted = found_.deleted, .expiry_us = found_.expiry_us},
                       partition_.purged)) {
-      Answer();  // the mark is about to go everywhere
+      Answer();  // the tombstone is about to go everywhere
       return;
     }
     const size_t with = CountWith(voices, answer_.version);

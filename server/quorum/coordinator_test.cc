@@ -279,7 +279,7 @@ TEST_F(CoordinatorTest, causal_write_beats_fast_clock) {
   EXPECT_GT((*written)->version, ahead);
 }
 
-// Method: marks of deletions up to a stamp are gone everywhere, and the coordinator's clock is
+// Method: tombstones up to a stamp are gone everywhere, and the coordinator's clock is
 // behind it. Oracle: what it writes is above that all the same, deletions too, which others may
 // stand against.
 TEST_F(CoordinatorTest, late_put_below_purge_floor_restamped) {
@@ -289,8 +289,8 @@ TEST_F(CoordinatorTest, late_put_below_purge_floor_restamped) {
   EXPECT_GT(written->version.stamp(), partition_.floor);
 }
 
-// Method: one owner has not removed a mark yet that is gone on the others. Oracle: a read does not
-// put it back there.
+// Method: one owner has not removed a tombstone yet that is gone on the others. Oracle: a read does
+// not put it back there.
 TEST_F(CoordinatorTest, late_read_repair_below_floor_refused) {
   partition_.read_quorum = 3;
   ASSERT_TRUE(Write("v1").ok());

@@ -59,8 +59,8 @@ struct QuorumPartition {
   bool siblings = false;
   // Of writes that name none.
   uint64_t ttl_ms = 0;
-  // No new version has a stamp up to `floor`. Up to `purged` all owners are equal, and marks of
-  // deletions are gone or going (purge_keeper.h).
+  // No new version has a stamp up to `floor`. Up to `purged` all owners are equal, and tombstones
+  // are gone or going (purge_keeper.h).
   uint64_t floor = 0;
   uint64_t purged = 0;
   // What the request asked for beyond the policy.

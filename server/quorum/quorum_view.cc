@@ -66,7 +66,7 @@ QuorumPartition QuorumPartitionIn(const ClusterView& view, const kv::v1::Keyspac
       .sloppy = IsSloppy(policy),
       .siblings = KeepsSiblings(policy),
       .ttl_ms = policy.ttl_ms(),
-      // A purge that has begun forbids earlier stamps already; marks go once it is through.
+      // A purge that has begun forbids earlier stamps already; tombstones go once it is through.
       .floor = std::max(keyspace.purge_floor(), keyspace.change().purge_floor()),
       .purged = keyspace.purge_floor(),
       .asked = asked};

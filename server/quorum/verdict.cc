@@ -37,7 +37,7 @@ AnsweringNodes NodesWith(const OwnerVoices& voices, const Version& version) {
     }
   }
   std::sort(nodes.owners.begin(), nodes.owners.end());
-  // An owner that is built anew is there twice.
+  // An owner that is rebuilt is there twice.
   nodes.owners.erase(std::unique(nodes.owners.begin(), nodes.owners.end()), nodes.owners.end());
   std::sort(nodes.stand_ins.begin(), nodes.stand_ins.end());
   return nodes;

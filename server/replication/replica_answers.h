@@ -23,7 +23,7 @@ namespace quorate {
 
 struct ReadAnswer {
   bool found = false;
-  // 16 bytes when found, and where the key's deletion left a mark (quorum keyspaces); else empty.
+  // 16 bytes when found, and where the key has a tombstone (quorum keyspaces); else empty.
   std::string version;
   std::string value;
   kv::v1::ServedBy served_by = kv::v1::SERVED_BY_UNSPECIFIED;
@@ -69,7 +69,7 @@ struct PageQuery {
 
 struct PageAnswer {
   std::vector<kv::v1::ScanEntry> entries;
-  // Positions of those that are marks of deletions (owners of quorum keyspaces), ascending.
+  // Positions of those that are tombstones (owners of quorum keyspaces), ascending.
   std::vector<uint32_t> deleted{};
   bool more = false;
   // With `more`: all keys up to this one were looked at. Empty: up to the last entry.

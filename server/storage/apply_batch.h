@@ -87,7 +87,7 @@ class ApplyBatch {
   // Of each key this batch changes, by record key.
   absl::flat_hash_map<std::string, Place> values_;
   FlushMarks::Indexes applied_;
-  // Values that are deleted, or replaced by the mark of a deletion.
+  // Values that are deleted, or replaced by a tombstone.
   absl::btree_map<ReplicaId, uint64_t> removed_;
   // Keys of deleted request records. They follow all else, since what goes in turns between the
   // newest rows and the oldest is searched for anew each time (rocks.cc).

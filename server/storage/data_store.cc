@@ -26,7 +26,7 @@ constexpr std::string_view kDataStoreFormatName = "format";
 constexpr size_t kMarksInMemtable = 16;
 // Of a page without values.
 constexpr size_t kValuesReadMax = size_t{16} << 20;
-// What a mark of a deletion holds in memory beside its key and value, and how much all of a page
+// What a tombstone holds in memory beside its key and value, and how much all of a page
 // may, however small the page is to be.
 constexpr size_t kMarkBytes = 128;
 constexpr size_t kMarksBytesMin = size_t{16} << 10;

@@ -88,7 +88,7 @@ class DataSnapshot {
 struct DataPageRequest {
   std::string_view begin{};  // inclusive
   std::string_view end{};    // exclusive; empty: to the end
-  uint64_t limit = 0;        // entries but marks of deletions; 0 is taken as 1
+  uint64_t limit = 0;        // entries but tombstones; 0 is taken as 1
   size_t bytes_max = 0;      // of keys and values; one entry always fits
   // The values are read all the same, so that such a page ends behind 16 MiB of them too.
   bool keys_only = false;

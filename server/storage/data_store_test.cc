@@ -196,7 +196,7 @@ TEST_F(DataStoreTest, APageWithoutValuesReadsNoMoreThanItsShareOfThem) {
 }
 
 // Whoever looks for the first key behind many deletions asks for one entry, and would otherwise get
-// one mark at a time.
+// one tombstone at a time.
 TEST_F(DataStoreTest, MarksOfDeletionsCountByWhatTheyHoldAndNotForTheLimit) {
   constexpr size_t kMarks = 1000;
   ApplyBatch batch;

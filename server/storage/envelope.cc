@@ -7,7 +7,7 @@
 namespace quorate {
 namespace {
 
-// Marks of deletions are of the second, so that builds which know none refuse them by name.
+// Tombstones are of the second, so that builds which know none refuse them by name.
 constexpr uint64_t kEnvelopeFormat = 1;
 constexpr uint64_t kEnvelopeFormatOfDeletions = 2;
 constexpr uint64_t kDeletedFlag = 1;

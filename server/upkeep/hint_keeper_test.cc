@@ -132,7 +132,7 @@ class HintKeeperTest : public ::testing::Test {
   std::optional<HintKeeper> keeper_;
 };
 
-// Method: a hint comes to light after all marks of deletions of its time are gone, among them that
+// Method: a hint comes to light after all tombstones of its time are gone, among them that
 // of its key perhaps. Oracle: no owner gets it, and it is forgotten. With the floor below it, it is
 // brought.
 TEST_F(HintKeeperTest, late_hint_below_floor_refused) {

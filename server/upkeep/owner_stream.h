@@ -32,7 +32,7 @@ class LogWriter;
 // more. An owner that is quarantined refuses everybody, but has nothing to read; one whose data is
 // damaged may refuse and yet not be read to the end. Only then the move may end.
 //
-// An owner that takes its old place again, since the move was turned back, was asked for every
+// An owner that takes its old place again, since the move was cancelled, was asked for every
 // write meanwhile: it has nothing to fetch.
 //
 // Remembers nothing: after a crash it begins anew, and merges do no harm twice. Owned by the node;

@@ -115,7 +115,7 @@ void PurgeKeeper::BeginPass() {
           continue;
         }
         next = &owned->second;
-        // Deletions as of before the pass: marks that come during it are new.
+        // Deletions as of before the pass: tombstones that come during it are new.
         pass_ = std::make_unique<Pass>(Pass{.owner = ReplicaId(replica.incarnation()),
                                             .placement_epoch = placement.epoch(),
                                             .floor = keyspace.purge_floor(),
@@ -174,7 +174,7 @@ void PurgeKeeper::Lead(const ClusterView& view, const kv::v1::Keyspace& keyspace
                        });
 }
 
-// What is still on its way from before the floor was in force finds no mark to stop it afterwards.
+// What is still on its way from before the floor was in force finds no tombstone to stop it later.
 void PurgeKeeper::Fence() {
   internal::v1::Command command;
   command.mutable_fence()->set_placement_epoch(pass_->placement_epoch);

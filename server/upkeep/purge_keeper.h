@@ -1,4 +1,4 @@
-// Removes marks of deletions in quorum keyspaces, once nothing is left that they stand against.
+// Removes tombstones in quorum keyspaces, once nothing is left that they stand against.
 #ifndef SERVER_UPKEEP_PURGE_KEEPER_H_
 #define SERVER_UPKEEP_PURGE_KEEPER_H_
 
@@ -22,29 +22,29 @@
 namespace quorate {
 
 struct PurgeOptions {
-  // The marks of one keyspace go at most so often: each time its owners are compared as a whole.
+  // A keyspace's tombstones go at most so often: each time its owners are compared as a whole.
   Duration interval = std::chrono::hours(1);
-  // Younger marks stay. Nothing but cost hangs on it: no timer decides whether a mark may go.
+  // Younger tombstones stay. Nothing but cost hangs on it: no timer decides whether one may go.
   Duration keep = std::chrono::minutes(10);
   Duration look_every = std::chrono::seconds(10);
 };
 
-// A mark may go when no copy of what was removed is left anywhere that could come back. That is
-// brought about by a change of the keyspace (cluster_state_policy.h) that changes nothing but its
-// purge floor, a stamp F:
+// A tombstone may go when no copy of what was removed is left anywhere that could come back. That
+// is brought about by a change of the keyspace (cluster_state_policy.h) that changes nothing but
+// its purge floor, a stamp F:
 //
 //   begun         whoever coordinates gives only stamps above F, and owners refuse, durably, who
 //                 does not know of it. No hints are left.
 //   catching up   all owners are made equal: what F is above is on all of them, or on none.
-//   through       the floor is in force, and owners refuse once more who comes from before. Marks
-//                 up to F go, on each node by itself.
+//   through       the floor is in force, and owners refuse once more who comes from before.
+//                 Tombstones up to F go, on each node by itself.
 //
 // A node that is down holds it up, for however long; one that was given up does not (kvctl node
 // remove).
 //
-// A value that expired before F counts as the mark of its own deletion.
+// A value that expired before F counts as its own tombstone.
 //
-// Each node says when it has marks to remove; the leader of the meta group begins.
+// Each node says when it has tombstones to remove; the leader of the meta group begins.
 //
 // Owned by the node. Control loop, but for what says otherwise.
 class PurgeKeeper : public EnvelopeReceiver {
@@ -69,7 +69,7 @@ class PurgeKeeper : public EnvelopeReceiver {
  private:
   // An owner on this node.
   struct Owned {
-    uint64_t floor = 0;                    // marks up to there are gone
+    uint64_t floor = 0;                    // tombstones up to there are gone
     uint64_t deletions = 0;                // ReplicaFigures::deletions when they went
     bool left = false;                     // there were younger ones
     uint64_t expiry_us = UINT64_MAX;       // the first of the values that were left to expire
@@ -77,7 +77,7 @@ class PurgeKeeper : public EnvelopeReceiver {
     uint64_t stored_now = 0;               // ReplicaFigures::deletions as of the last look
     std::optional<MonotonicTime> since{};  // there is something to remove
   };
-  // Marks of one owner being removed.
+  // Tombstones of one owner being removed.
   struct Pass {
     ReplicaId owner{};
     uint64_t placement_epoch = 0;
@@ -90,10 +90,10 @@ class PurgeKeeper : public EnvelopeReceiver {
   };
 
   void Tick();
-  // Whether the keyspace has marks here that are worth a purge.
+  // Whether the keyspace has tombstones here that are worth a purge.
   bool Look(const ClusterView& view, const kv::v1::Keyspace& keyspace,
             const std::map<uint64_t, uint64_t>& deletions, std::map<uint64_t, Owned>* before);
-  // Of the owners whose marks are to go the one that was not tried for longest.
+  // Of the owners whose tombstones are to go the one that was not tried for longest.
   void BeginPass();
   void Lead(const ClusterView& view, const kv::v1::Keyspace& keyspace);
   [[nodiscard]] uint64_t FloorNow() const;

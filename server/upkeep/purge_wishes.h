@@ -1,4 +1,4 @@
-// Up to which stamp nodes would have marks of deletions removed.
+// Up to which stamp nodes would have tombstones removed.
 #ifndef SERVER_UPKEEP_PURGE_WISHES_H_
 #define SERVER_UPKEEP_PURGE_WISHES_H_
 

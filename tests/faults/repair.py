@@ -9,7 +9,7 @@ from cluster import BIN, PATIENCE_S, REFUSED, run as run_program, wait_until
 
 # By then a node has told all others how far its log has come, and they have told it.
 HEARD_MS = 3000
-# The cluster's state changes when a replica begins to be made anew, and when it is done. Of its own replicas,
+# The cluster's state changes when a replica begins to be rebuilt, and when it is done. Of its own replicas,
 # which are small, kvctl shows nothing in between.
 SETTLED_S = 3
 

@@ -91,7 +91,7 @@ def failing_syncs(run):
 
 
 def unreadable(run):
-    """When it starts, since later it has all in memory. It may build anew what it cannot read, which takes whole
+    """When it starts, since later it has all in memory. It may rebuild what it cannot read, which takes whole
     peers."""
     if not repair.has_all(run):
         return None

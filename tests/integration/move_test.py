@@ -196,7 +196,7 @@ class MoveTest(ClusterTest):
         self.assert_code(DONE, dry)
         self.assertIn(outside, dry.json()["coming"])
         self.assertFalse(self.describe(nodes, 0)["moving"])
-        # Nobody is there to take the replica: the move stays open until it is turned back.
+        # Nobody is there to take the replica: the move stays open until it is cancelled.
         self.process_of(nodes, outside).kill()
         self.assert_code(DONE, nodes.kvctl_again(*move, str(held[0]), "--to", str(outside)))
         wait_until(lambda: self.describe(nodes, 0)["moving"], PATIENCE_S, "the move is known")

@@ -59,7 +59,7 @@ bool HeldBy(const client::Partition& partition, uint64_t node_id) {
                      [node_id](const auto& replica) { return replica.node_id == node_id; });
 }
 
-// While a damaged replica is built anew its successor is on the same node, and the node's answer is
+// While a damaged replica is rebuilt its successor is on the same node, and the node's answer is
 // about one of the two.
 bool IsOfAnother(const client::ReplicaStatus& status, const client::ReplicaRef& ref,
                  const client::Partition& partition) {

@@ -85,7 +85,7 @@ class Client {
   // it was begun or through before; GetClusterState shows when it is through.
   [[nodiscard]] MovePartitionResult MovePartition(const PartitionMove& move,
                                                   const AdminOptions& options = {});
-  // Turns an open move back. Done when none is open any more that would have to be.
+  // Cancels an open move. Done when none is open any more that would have to be.
   [[nodiscard]] MovePartitionResult CancelMove(const std::string& keyspace, uint32_t partition,
                                                const AdminOptions& options = {});
   // Has a partition that lost its majority for good go on from one replica alone, which must be

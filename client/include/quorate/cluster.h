@@ -354,10 +354,10 @@ struct ListReplicasResult : Result {
 enum class ClusterTaskKind : uint8_t {
   kUnspecified,   // one that this version does not know
   kMove,          // a replica goes to another node, or is added
-  kRebuild,       // a damaged replica is built anew on its node
+  kRebuild,       // a damaged replica is rebuilt on its node
   kDrain,         // a node is emptied
   kPolicyChange,  // a keyspace's policy changes
-  kPurge,         // marks of deletions in a quorum keyspace are removed
+  kPurge,         // tombstones in a quorum keyspace are removed
   kHeldUp,        // a partition has to be mended, and no move can begin
 };
 

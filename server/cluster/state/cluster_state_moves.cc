@@ -240,7 +240,7 @@ absl::Status CheckRoomWithout(const ClusterState& state, const kv::v1::Node& nod
 
 // What a move is planned on: `placement`, without an open move that it takes the place of.
 //
-// Where a replica of a Raft group that is just being built anew is to leave, that one counts as
+// Where a replica of a Raft group that is just being rebuilt is to leave, that one counts as
 // there already, and the damaged one as gone: the new one has a log of its own and breaks no
 // promise, whether it votes by now or not.
 //

@@ -7,7 +7,7 @@
 //   BeginMove   `coming` says what the replicas shall be. Nodes make the new replicas, and the
 //               group's leader takes the group's voters there.
 //   CancelMove  exchanges `replicas` and `coming`: the voters go back to where they were.
-//               Not where a damaged replica is built anew (a rebuild: a node is on both sides): its
+//               Not where a damaged replica is rebuilt (a node is on both sides): its
 //               log is gone.
 //
 // Where one replica takes the place of another, a further BeginMove may let it give way to a third

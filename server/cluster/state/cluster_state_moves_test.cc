@@ -238,7 +238,7 @@ TEST_F(ClusterStateMovesTest, AReplicaIsBuiltAnewOnItsNodeAndThereIsNoWayBack) {
   EXPECT_NE(Placement().replicas(2).incarnation(), damaged);
 }
 
-// A node that is lost while it builds a replica anew must not hold up the partition for ever.
+// A node that is lost while it rebuilds a replica must not hold up the partition for ever.
 TEST_F(ClusterStateMovesTest, AReplicaThatIsBuiltAnewMayLeaveBeforeItVotes) {
   const uint64_t damaged = Placement().replicas(2).incarnation();
   const uint64_t sound = Placement().replicas(0).incarnation();
@@ -251,7 +251,7 @@ TEST_F(ClusterStateMovesTest, AReplicaThatIsBuiltAnewMayLeaveBeforeItVotes) {
   EXPECT_TRUE(Apply(away).ok()) << "a repeat";
   EXPECT_EQ(Placement().replicas(2).incarnation(), built);
   EXPECT_EQ(Placement().coming(2).node_id(), 4u);
-  // An ordinary move from now on. Where it turns back to is the new replica, never the damaged one.
+  // An ordinary move from now on. A cancel returns to the new replica, never the damaged one.
   ASSERT_TRUE(Apply(Cancel()).ok());
   EXPECT_EQ(Placement().coming(2).incarnation(), built);
 }
@@ -388,7 +388,7 @@ TEST_F(ClusterStateMovesTest, QuorumOwnerThatComesGivesWayToAnother) {
         complete.begin(), complete.end(), replicas.begin(), replicas.end(),
         [](const auto& a, const auto& b) { return a.incarnation() == b.incarnation(); });
   };
-  // Built anew on its own node, which is lost then.
+  // Rebuilt on its own node, which is lost then.
   ASSERT_TRUE(Apply(Begin({IncarnationOn(3)}, {3})).ok());
   EXPECT_EQ(SpecsOf(state_, NodeId(3)).size(), 2u) << "the new one stands beside the old one";
   ASSERT_TRUE(Apply(Begin({Placement().coming(2).incarnation()}, {4})).ok());
@@ -396,7 +396,7 @@ TEST_F(ClusterStateMovesTest, QuorumOwnerThatComesGivesWayToAnother) {
   EXPECT_TRUE(is_complete(Placement().replicas()));
   EXPECT_EQ(SpecsOf(state_, NodeId(3)).size(), 1u);
 
-  // Turned back, the complete ones are those that it goes to.
+  // After a cancel, the complete ones are those that it goes to.
   ASSERT_TRUE(Apply(Cancel()).ok());
   ASSERT_TRUE(is_complete(Placement().coming()));
   EXPECT_TRUE(IsTurnedBack(Placement()));

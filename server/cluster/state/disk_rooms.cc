@@ -76,7 +76,7 @@ void DiskRooms::Count(const kv::v1::PartitionPlacement& placement, const NodeSta
   const auto add_rest = [&](const kv::v1::ReplicaRef& replica) {
     Add(NodeId(replica.node_id()), bytes - BytesOfOne(nodes.BytesOf(replica).value_or(0)));
   };
-  // What has come by a move that is turned back lies there until that is through.
+  // What has come by a move that is cancelled lies there until that is through.
   const bool turned_back = placement.coming_size() > 0 && IsTurnedBack(placement);
   for (const kv::v1::ReplicaRef& replica : placement.replicas()) {
     if (nodes.SightOf(replica).arrived.contains(replica.incarnation()) ||

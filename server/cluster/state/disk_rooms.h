@@ -43,7 +43,7 @@ class DiskRooms {
   [[nodiscard]] DiskFit FitOn(NodeId node, uint64_t group_id) const {
     return RoomOn(node).FitOf(BytesOf(group_id), IsInNeed(group_id));
   }
-  // A replica that is built anew lies beside the damaged one only for a while, and leaves the disk
+  // A replica that is rebuilt lies beside the damaged one only for a while, and leaves the disk
   // as full as it was. For that it may take half of what is free.
   [[nodiscard]] bool FitsBesideItself(NodeId node, uint64_t group_id) const;
   // Those that have no room even for an empty replica.

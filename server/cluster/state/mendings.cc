@@ -122,14 +122,14 @@ class Mender {
       return;
     }
     // The successor of a single replica may vote alone already, and have what nobody else has: it
-    // is named until the group has settled where it is. Once it is gone, the move is turned back.
+    // is named until the group has settled where it is. Once it is gone, the move is cancelled.
     const auto& replicas = mending_.placement->replicas();
     if (replicas.size() == 1 && !IsQuorum(*mending_.keyspace)) {
       return;
     }
     // Whichever replica the place was meant for: others that leave do so later.
     for (const auto& [from, to] : need.leaving) {
-      // Of two replicas none can be built anew beside itself.
+      // Of two replicas none can be rebuilt beside itself.
       if (!mending_.begin && (replicas.size() > 2 || ReplicaOn(to, replicas) == nullptr)) {
         Try(newcomer, {to});
       }

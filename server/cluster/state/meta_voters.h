@@ -30,7 +30,7 @@ struct MetaChange {
   friend bool operator==(const MetaChange&, const MetaChange&) = default;
 };
 
-// The next change towards `wanted` voters; empty: none. Each is one that can be turned back or that
+// The next change towards `wanted` voters; empty: none. Each is one that can be cancelled or that
 // waits for nobody, whoever is lost meanwhile: one voter takes the place of another, or two come,
 // or two leave, so that the number stays odd. Whoever is leaving stays until there is somebody in
 // its place. In this order:

@@ -83,7 +83,7 @@ TEST(MetaVotersTest, ShrinksWhereTheZoneIsFullest) {
 }
 
 // Of two that change places at once one may be lost before it votes: then the move can neither end
-// nor be turned back.
+// nor be cancelled.
 TEST(MetaVotersTest, OneChangesPlacesAtATime) {
   const MetaNodes nodes{.voters = {In(1, "")},
                         .leaving = {In(2, ""), In(3, "")},

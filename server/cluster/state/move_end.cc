@@ -141,7 +141,7 @@ std::string WhyMoveCannotEnd(const Keyspace* keyspace, const PartitionPlacement&
     // An owner that takes its old place again has nothing to fetch.
     return IsTurnedBack(moving) ? "" : WhyTooFewOwners(*keyspace, moving, nodes);
   }
-  // Nothing here tells how far the group's log is. So where a move is turned back both majorities
+  // Nothing here tells how far the group's log is. So where a move is cancelled both majorities
   // are asked for as well, though it may get along without one.
   std::string why = WhyNoMajority(moving.coming(), moving.coming(), nodes);
   if (why.empty()) {

@@ -1,4 +1,4 @@
-// Which damaged replica is built anew next. Pure.
+// Which damaged replica is rebuilt next. Pure.
 #ifndef SERVER_CLUSTER_STATE_REBUILDS_H_
 #define SERVER_CLUSTER_STATE_REBUILDS_H_
 
@@ -22,8 +22,8 @@ struct Rebuild {
 // drained. One of a group at a time, silent ones first. A Raft group does so only while the others
 // that are alive and vote are a majority and one of them is sound, to lead and to be copied: what
 // is there of a group without is the last that there is. In a quorum keyspace only while there are
-// enough sound owners to fetch everything from. A new one that is damaged before it votes is built
-// anew in its turn.
+// enough sound owners to fetch everything from. A new one that is damaged before it votes is
+// rebuilt in its turn.
 //
 // `keyspace` is null for the meta group.
 [[nodiscard]] Rebuild RebuildOf(const kv::v1::Keyspace* keyspace,

@@ -50,7 +50,7 @@ int WorstOf(const std::vector<ReplicaRef>& replicas, const NodeStandings& nodes)
   return worst;
 }
 
-// A move turned back is a move too, so both of its sides are looked at: it must not be turned for
+// A cancelled move is a move too, so both of its sides are looked at: it must not be cancelled for
 // ever.
 //
 // `keyspace` is null for the meta group.

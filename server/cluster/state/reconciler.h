@@ -32,16 +32,16 @@ struct Outlook {
 // All that it goes by is in the state, so whoever leads the meta group next goes on where this one
 // stopped, and a change proposed twice is done once. In this order:
 //
-//   moves that cannot end well are turned back: the one that comes is gone or damaged, and more is
+//   moves that cannot end well are cancelled: the one that comes is gone or damaged, and more is
 //   there of the one that would leave; or its node is drained, and the other one is there and
-//   sound; damaged replicas are built anew (rebuilds.h); the meta group gets the voters that it
+//   sound; damaged replicas are rebuilt (rebuilds.h); the meta group gets the voters that it
 //   should have (meta_step.h); partitions get the replicas that they lack, drained nodes are
 //   emptied, and what is badly spread over zones is spread better (mendings.h).
 //
 // What cannot be done holds up nothing else: no move begins that cannot end (move_end.h), and one
 // that cannot go on any more counts for no node's share of moves. None begins that a disk has no
 // room for (disk_rooms.h); one that is open goes on however full the disk gets, so figures that
-// waver turn nothing back.
+// waver cancel nothing.
 [[nodiscard]] Outlook LookAhead(const internal::v1::ClusterState& state, const NodeSights& sights);
 
 // A part of it.

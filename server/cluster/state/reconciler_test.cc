@@ -130,7 +130,7 @@ TEST_F(ReconcilerTest, NothingIsRebuiltWithoutASoundMajority) {
   EXPECT_THAT(Step(), IsEmpty()) << "one member at a time";
 }
 
-// Replicas that miss a value each still vote. They are built anew in turn while there is one that
+// Replicas that miss a value each still vote. They are rebuilt in turn while there is one that
 // misses nothing.
 TEST_F(ReconcilerTest, ReplicasThatVoteMakeTheMajorityForARebuild) {
   Begin(3, 1);

@@ -112,7 +112,7 @@ TEST_F(ReconcilerWaitsTest, MovesThatCannotGoOnCountForNoNodesShare) {
   Step();
   Finish(0);
   ASSERT_EQ(Open(), kMovesPerNodeMax);
-  // Where they go is lost, and so is where they come from: they can neither end nor be turned back.
+  // Where they go is lost, and so is where they come from: they can neither end nor be cancelled.
   Lose(4);
   Lose(3);
   AddNode(5);

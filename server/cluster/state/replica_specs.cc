@@ -46,7 +46,7 @@ std::optional<ReplicaSpec> SpecOf(const PartitionPlacement& placement, size_t fo
   }
   std::sort(spec.joined.begin(), spec.joined.end());
   std::sort(spec.target_voters.begin(), spec.target_voters.end());
-  // The first: of two here, while a damaged one is built anew, that is the one that comes.
+  // The first: of two here, while a damaged one is rebuilt, that is the one that comes.
   const auto self = std::find_if(spec.members.begin(), spec.members.end(),
                                  [node_id](const auto& each) { return each.second == node_id; });
   if (self == spec.members.end()) {
@@ -68,7 +68,7 @@ std::optional<ReplicaSpec> SpecOf(const PartitionPlacement& placement, size_t fo
 }
 
 // Of a quorum keyspace's partition: one for each owner on the node. There are two while a damaged
-// one is built anew beside itself.
+// one is rebuilt beside itself.
 std::vector<ReplicaSpec> OwnerSpecsOf(const PartitionPlacement& placement, NodeId node_id,
                                       const std::set<NodeId>& removed) {
   std::map<ReplicaId, NodeId> owners;

@@ -20,7 +20,7 @@
 namespace quorate {
 
 // A value could not be read, and whoever asked is told. If that is damage, the replica serves the
-// others until its node is told to build it anew.
+// others until its node is told to rebuild it.
 void RefuseUnread(HostContext& context, ReplicaId replica, const absl::Status& why,
                   ReadRequest* read);
 

@@ -72,8 +72,8 @@ absl::StatusOr<std::shared_ptr<GroupLog>> OpenLog(HostContext& context, const Re
 // in time, and with it what this replica voted and acknowledged. Where entries are not all synced
 // that is no fault: the log lost its end to a power loss, and its replica neither votes nor counts
 // until it is cured. Votes and memberships it has kept, and what is applied was committed. Nor is
-// it a fault of a replica that only this node has: nobody rests on its votes, nobody can build it
-// anew, and its data is all that is left of what it held.
+// it a fault of a replica that only this node has: nobody rests on its votes, nobody can rebuild
+// it, and its data is all that is left of what it held.
 absl::Status MeetLog(HostContext& context, ReplicaId replica, const GroupLog& log,
                      const internal::v1::ReplicaMeta& meta) {
   const raft::LogIndex applied(meta.applied_index());

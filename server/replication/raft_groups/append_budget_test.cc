@@ -79,7 +79,7 @@ TEST(AppendBudgetTest, WhatAGroupDoesNotTellOfIsNoMoreUnderWay) {
   EXPECT_FALSE(budget.Next().has_value());
 }
 
-// While a damaged replica is built anew on its own node, both are members.
+// While a damaged replica is rebuilt on its own node, both are members.
 TEST(AppendBudgetTest, TwoReplicasOfAGroupOnOneNodeCountTogether) {
   AppendBudget budget(kOneSlice);
   budget.Tell(GroupId(1), {To(kNode, 5), To(kNode, 6, true)});

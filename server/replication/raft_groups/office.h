@@ -46,7 +46,7 @@ class Office {
   void Transfer(std::shared_ptr<TransferRequest> request, const ReplicaSpec& spec,
                 raft::RaftNode* node, MonotonicTime now);
   // Where damage was met here since the last look: another has what this replica cannot read, and
-  // can send it to one that is built anew. Each time once, so that replicas that are damaged in
+  // can send it to one that is rebuilt. Each time once, so that replicas that are damaged in
   // different places do not hand leadership around for nothing.
   void YieldIfDamaged(const ReplicaSpec& spec, raft::RaftNode* node, MonotonicTime now);
   // To the first member: it leads where the planner wants it, which spreads leaders over nodes.

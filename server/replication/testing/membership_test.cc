@@ -201,7 +201,7 @@ TEST_F(MembershipTest, AFinishedMoveCanBeTurnedBack) {
 }
 
 TEST_F(MembershipTest, ALeaderWithAnOldWishDoesNotUndoANewerOne) {
-  // All but node 2 hear of a move and that it was turned back; then 2 leads with the first wish.
+  // All but node 2 hear of a move and that it was cancelled; then 2 leads with the first wish.
   cluster_.node(2).SetReplicas({SpecOf(2, {1, 2, 3}, {1, 2, 4}, 2)});
   for (const uint64_t node : {1, 3}) {
     cluster_.node(node).SetReplicas({SpecOf(node, {1, 2, 4}, {1, 2, 3}, 3)});
@@ -251,7 +251,7 @@ TEST_F(MembershipTest, WhoIsNoLongerTheOnlyVoterKnowsItFromItsData) {
 }
 
 // Method: the group's only replica is to move. The newcomer is lost at the moment in which the
-// entry leaves by which both decide together. Oracle: turned back, the old one goes on with all it
+// entry leaves by which both decide together. Oracle: on a cancel, the old one goes on with all it
 // has, and the newcomer changes nothing when it returns.
 TEST(OneReplicaTest, KeepsItsVoteWhenTheMoveIsTurnedBackInTheMiddle) {
   TestCluster cluster(2);

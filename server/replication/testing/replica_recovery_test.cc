@@ -95,8 +95,8 @@ TEST_F(ReplicaRecoveryTest, ALogRolledBackBehindASnapshotThatWasFollowedIsQuaran
 }
 
 // Method: a replica that only its node has, as that of hints, finds its log as it was two starts
-// ago and all of its data. Oracle: it shows all of that, and takes more. Nobody could build it
-// anew.
+// ago and all of its data. Oracle: it shows all of that, and takes more. Nobody could rebuild
+// it.
 TEST(LastingReplicaTest, GoesOnFromItsDataWhereItsLogWentBack) {
   TestCluster cluster(1);
   TestNode& node = cluster.node(1);
@@ -140,7 +140,7 @@ TEST(LastingReplicaTest, GoesOnFromItsDataWhereItsLogWentBack) {
 }
 
 // Method: one record of node 3's log is damaged while it is down; then all nodes are told of the
-// placements that build it anew, as the cluster layer does.
+// placements that rebuild it, as the cluster layer does.
 class RebuildTest : public ReplicaRecoveryTest {
  protected:
   static constexpr ReplicaId kOld{103};
@@ -349,7 +349,7 @@ TEST_F(BufferedRecoveryTest, LogThatLostItsEndBeginsAnewBehindTheData) {
   EXPECT_EQ(cluster_.Status(3, true).at(0).checksum(), cluster_.Status(1, true).at(0).checksum());
 }
 
-// Else it would be counted as a voter where another is to be built anew.
+// Else it would be counted as a voter where another is to be rebuilt.
 TEST_F(BufferedRecoveryTest, NotAllHaveStartedUntilTheLastIsCured) {
   Begin(/*buffered=*/true);
   node().power_losses = 1;

@@ -40,7 +40,7 @@ absl::StatusOr<std::optional<ClusterCommand>> PlanMove(const ClusterState& state
     return command;
   }
   const Replicas& target = open ? placement.coming() : placement.replicas();
-  // A replica that is being built anew may leave, whatever becomes of it.
+  // A replica that is being rebuilt may leave, whatever becomes of it.
   const ReplicaRef* rebuilt = Rebuilt(placement);
   const bool leaves_rebuild = rebuilt != nullptr && rebuilt->node_id() == asked.from_node();
   const ReplicaRef* leaving =
@@ -133,7 +133,7 @@ absl::StatusOr<std::optional<ClusterCommand>> PlanNodeState(const ClusterState& 
     return status;
   }
   // A node whose replicas fit nowhere else would drain for ever. Of a lost one at least those are
-  // made anew that have a place.
+  // rebuilt that have a place.
   if (!asked.undo() && alive) {
     if (const auto moves = PlanMoves(tried, sights); !moves.ok()) {
       return InvalidField("node_id", std::string(moves.status().message()));

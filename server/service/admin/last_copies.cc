@@ -22,7 +22,7 @@ void AddLastCopies(const internal::v1::ClusterState& state, const NodeSights& si
     for (const kv::v1::PartitionPlacement& placement : keyspace.partitions()) {
       const bool has_one = ReplicaOn(node, placement.replicas()) != nullptr ||
                            ReplicaOn(node, placement.coming()) != nullptr;
-      // Turning a move back exchanges its two sides.
+      // Cancelling a move exchanges its two sides.
       const auto& copies = IsTurnedBack(placement) ? placement.coming() : placement.replicas();
       const kv::v1::ReplicaRef* const rebuilt = has_one ? Rebuilt(placement) : nullptr;
       const auto is_left = [&](const kv::v1::ReplicaRef& replica) {

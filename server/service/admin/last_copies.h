@@ -13,7 +13,7 @@ inline constexpr int kLastCopiesNamedMax = 1000;
 
 // Names the partitions that have a replica on `node` and on no other one that is not removed. One
 // that is only coming by a move is no copy yet: nothing in the state says how much it has. Nor is
-// one that is damaged, or being built anew.
+// one that is damaged, or being rebuilt.
 void AddLastCopies(const internal::v1::ClusterState& state, const NodeSights& sights, NodeId node,
                    kv::v1::DrainNodeResponse* response);
 

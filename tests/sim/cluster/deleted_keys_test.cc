@@ -17,7 +17,7 @@ class DeletedKeysScanTest : public testing::Test, protected WholeNodes {
  protected:
   DeletedKeysScanTest() : WholeNodes(31, 3) { Found("other", 1); }
 
-  // Of keys that were never there, too, each owner of a quorum keyspace keeps a mark.
+  // Of keys that were never there, too, each owner of a quorum keyspace keeps a tombstone.
   void DeleteKeys(const std::string& keyspace, int count) {
     for (int i = 0; i < count; i += 1000) {
       client::BatchOperations operations;
@@ -31,8 +31,8 @@ class DeletedKeysScanTest : public testing::Test, protected WholeNodes {
   }
 };
 
-// Method: a page of the smallest size, which owners answer with a hundred marks at a time, in far
-// less time than all of them take; keys are written behind the scan and in front of it. Oracle:
+// Method: a page of the smallest size, which owners answer with a hundred tombstones at a time, in
+// far less time than all of them take; keys are written behind the scan and in front of it. Oracle:
 // page by page the scan gets there, and shows each key once.
 TEST_F(DeletedKeysScanTest, AScanWithLittleTimeGetsBehindThem) {
   const auto created = Await<client::CreateKeyspaceResult>([&](auto done) {

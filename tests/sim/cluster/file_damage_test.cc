@@ -27,10 +27,10 @@ constexpr std::array<const char*, 5> kDamageNames = {"turned", "turned late", "h
 enum class FileOutcome : uint8_t {
   // The node starts, and all its replicas go on.
   kUnharmed,
-  // It starts, and replicas of it are built anew.
+  // It starts, and replicas of it are rebuilt.
   kRebuilt,
   // It starts and does not serve, since it makes a start again that others know of. When it is
-  // started once more, its replicas are built anew.
+  // started once more, its replicas are rebuilt.
   kRebuiltAfterRestart,
   // It does not start, and says which file or store it is and what helps. With the sound file put
   // back it does.

@@ -1,4 +1,4 @@
-// Marks of deletions in quorum keyspaces, which go when nothing is left that could come back.
+// Tombstones in quorum keyspaces, which go when nothing is left that could come back.
 #include <gtest/gtest.h>
 
 #include <string>
@@ -35,7 +35,7 @@ class PurgeTest : public testing::TestWithParam<client::Conflict>, protected Who
       ASSERT_TRUE(removed.ok()) << removed.status;
     }
   }
-  // Marks and values that all owners have.
+  // Tombstones and values that all owners have.
   uint64_t Records() {
     uint64_t records = 0;
     for (uint32_t machine = 1; machine <= cluster_.size(); ++machine) {
@@ -64,8 +64,8 @@ TEST_P(PurgeTest, MarksGoWhenAllOwnersAreEqual) {
   ExpectKeys(kPurged, 20, "again");
 }
 
-// Method: an owner is away while keys that it has are removed, for far longer than marks are kept.
-// Oracle: they are kept until it was there, and its values do not come back.
+// Method: an owner is away while keys that it has are removed, for far longer than tombstones are
+// kept. Oracle: they are kept until it was there, and its values do not come back.
 TEST_P(PurgeTest, tombstone_outlives_absent_owner_and_hints) {
   WriteKeys(kPurged, 10, "v");
   scheduler_.RunFor(seconds(5));
@@ -83,9 +83,9 @@ TEST_P(PurgeTest, tombstone_outlives_absent_owner_and_hints) {
   }
 }
 
-// Method: a copy of an owner's stores is taken, keys are removed, the marks of that go everywhere,
-// and the owner gets its copy back, which has the keys' values. Oracle: while it is found out and
-// built anew, and afterwards, all keys stay away.
+// Method: a copy of an owner's stores is taken, keys are removed, the tombstones of that go
+// everywhere, and the owner gets its copy back, which has the keys' values. Oracle: while it is
+// found out and rebuilt, and afterwards, all keys stay away.
 class RestoredDiskTest : public PurgeTest {
  protected:
   static constexpr int kKeys = 10;

@@ -1,4 +1,4 @@
-// Values of quorum keyspaces expire by wall clocks, and then count as marks of their own deletion.
+// Values of quorum keyspaces expire by wall clocks, and then count as their own tombstones.
 #include <gtest/gtest.h>
 
 #include <chrono>

@@ -1,4 +1,4 @@
-// Three whole nodes with acknowledged writes, of which replicas are built anew.
+// Three whole nodes with acknowledged writes, of which replicas are rebuilt.
 #ifndef TESTS_SIM_CLUSTER_REBUILD_NODES_H_
 #define TESTS_SIM_CLUSTER_REBUILD_NODES_H_
 

@@ -1,4 +1,4 @@
-// A replica whose disk does not hold what it promised is built anew from its peers, on whole nodes.
+// A replica whose disk does not hold what it promised is rebuilt from its peers, on whole nodes.
 #include <gtest/gtest.h>
 #include <rocksdb/db.h>
 #include <rocksdb/env.h>
@@ -107,7 +107,7 @@ TEST_P(RebuildTest, TheMetaGroupsReplicaIsRebuiltToo) {
   ExpectWhole();
 }
 
-// Two values are unreadable, in two replicas of three: both are built anew, one after the other,
+// Two values are unreadable, in two replicas of three: both are rebuilt, one after the other,
 // from the third.
 TEST_P(RebuildTest, TwoReplicasThatMissAValueEachAreRebuiltInTurn) {
   const std::map<uint32_t, ReplicaId> old = {{2, ReplicaOf(0, 2)}, {3, ReplicaOf(0, 3)}};

@@ -1,11 +1,11 @@
-// The `operator` workload: hands leadership from node to node, moves replicas between nodes, turns
-// moves back and drains nodes, while all else goes on. It looks at the cluster first, and then does
-// what it was told as far as that fits:
+// The `operator` workload: hands leadership from node to node, moves replicas between nodes,
+// cancels moves and drains nodes, while all else goes on. It looks at the cluster first, and then
+// does what it was told as far as that fits:
 //
 //   transfer P N           partition P is to be led by the N-th of its replicas
 //   move P N M wait        the N-th of its replicas goes to the M-th of the other nodes, unless a
 //                          move of that partition is open already
-//   move P N M cancel      the same, and an open one is turned back
+//   move P N M cancel      the same, and an open one is cancelled
 //   drain N                nothing stays on the N-th node; where a node is drained, it is let have
 //                          replicas again instead
 //
@@ -66,7 +66,7 @@ class MoveWorkload final : public Workload {
   uint64_t under_way_ = 0;
   bool settling_ = false;
   uint64_t finished_ = 0;        // moves of partitions that were seen to be through
-  uint64_t cancelled_ = 0;       // of these, turned back by the operator
+  uint64_t cancelled_ = 0;       // of these, cancelled by the operator
   uint64_t leader_removed_ = 0;  // of these, the replica that left was taken for the leader
   uint64_t owners_moved_ = 0;    // of these, in quorum keyspaces
   uint64_t meta_moves_ = 0;      // changes of the meta group's voters seen

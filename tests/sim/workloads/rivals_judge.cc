@@ -66,7 +66,7 @@ bool IsSo(const ClusterWish& wish, const AgreedState& state) {
 }
 
 // It became so between the two, and only a call with this wish can have made it so. The cluster
-// itself turns moves back and moves what is on drained nodes; lost nodes are drained by who
+// itself cancels moves and moves what is on drained nodes; lost nodes are drained by who
 // repairs.
 bool WasGranted(const ClusterWish& wish, const AgreedState& before, const AgreedState& after) {
   if (wish.kind == WishKind::kCancel || IsSo(wish, before) || !IsSo(wish, after)) {
@@ -214,7 +214,7 @@ std::string WhatIsUnfinished(const AgreedState& state) {
     return "the meta group " + meta;
   }
   for (const kv::v1::Keyspace& keyspace : state.keyspaces()) {
-    // Purges of marks come again and again, and change no policy.
+    // Purges of tombstones come again and again, and change no policy.
     if (keyspace.has_change() && !SamePolicy(keyspace.change().from(), keyspace.change().to())) {
       return fmt::format("the policy of {} is changing", keyspace.name());
     }

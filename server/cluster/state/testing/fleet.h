@@ -8,14 +8,14 @@
 //       joint change (next_membership.h, raft/membership_rules.h). That takes a majority of those
 //       who vote and one of those who will, and somebody whole to copy from. The joint change is
 //       one step here: no node is lost in the middle of it. The cluster state may hear of it later,
-//       and until then a move can be turned back.
+//       and until then a move can be cancelled.
 //   quorum partitions   The new owner fetches what it lacks from N-W+1 former owners whose data can
 //       be read, and max(N-W, N-R)+1 of them refuse who goes by the old placement; one that is
 //       quarantined can do that, too. Nobody waits for a node that was removed, and one that takes
 //       its old place again has nothing to fetch (owner_stream.h).
 //
 // A node deletes replicas that the state places there no more, and a damaged Raft replica as soon
-// as it is to be built anew (replica_specs.cc).
+// as it is to be rebuilt (replica_specs.cc).
 #ifndef SERVER_CLUSTER_STATE_TESTING_FLEET_H_
 #define SERVER_CLUSTER_STATE_TESTING_FLEET_H_
 
@@ -72,7 +72,7 @@ class Fleet {
   // The replica, counted from 0 over all that the node has, cannot read some value any more; or is
   // silent: takes no part in its group.
   bool Damage(NodeId node_id, size_t which, bool silent);
-  // A person turns back an open move, counted from 0.
+  // A person cancels an open move, counted from 0.
   bool CancelMove(size_t which);
   // A person lets a Raft partition that has no majority go on from one of its replicas.
   bool Recover(uint64_t group_id);
@@ -104,7 +104,7 @@ class Fleet {
   [[nodiscard]] bool CanChange(const FleetGroup& group) const;
   // Its open move would end, if no node changed.
   [[nodiscard]] bool CanEnd(const FleetGroup& group) const;
-  // It can be built anew: the others go on meanwhile, and somebody whole is among them.
+  // It can be rebuilt: the others go on meanwhile, and somebody whole is among them.
   [[nodiscard]] bool CanDoWithout(const FleetGroup& group, const kv::v1::ReplicaRef& replica) const;
   // There, and nothing wrong with it.
   [[nodiscard]] bool IsWhole(const kv::v1::ReplicaRef& replica) const;

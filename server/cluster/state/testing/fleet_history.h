@@ -10,7 +10,7 @@
 //   drain 3           `undrain 3`; `remove 3`, where it is not up
 //   damage 3 0        its first replica cannot read some value
 //   silence 3 0       its first replica takes no part any more
-//   cancel 0          a person turns back the first open move
+//   cancel 0          a person cancels the first open move
 //   late              what the reconciler plans now is applied in the next round, instead of what
 //                     it would plan then
 //   run 2 all         two rounds: its steps, then the groups (`even`, `odd`, `untold`, `none`:

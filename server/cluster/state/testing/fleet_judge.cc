@@ -220,8 +220,8 @@ void JudgeBegun(const internal::v1::BeginMove& begin, std::set<uint64_t>* moved,
   }
 }
 
-// An open move may wait for who may come back, or for another node, if there is nobody to turn back
-// to.
+// An open move may wait for who may come back, or for another node, if a cancel has nobody to
+// return to.
 bool MayWait(const Fleet& fleet, const Places& places, const FleetGroup& group) {
   if (!fleet.CanChange(group)) {
     return true;
@@ -272,7 +272,7 @@ void JudgeMeta(const Fleet& fleet, const Places& places, Findings* findings) {
   }
 }
 
-// One that could be built anew: the others can do without it, and there is somebody to copy.
+// One that could be rebuilt: the others can do without it, and there is somebody to copy.
 bool AnyCurable(const Fleet& fleet, const Places& places, const FleetGroup& group) {
   const Replicas& replicas = group.placement.replicas();
   return replicas.size() > 2 &&

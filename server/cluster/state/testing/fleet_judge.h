@@ -14,7 +14,7 @@ namespace quorate::fakes {
 enum class Fault : uint8_t {
   kLacksReplicas,    // and there are nodes for them
   kLeftOnDrained,    // and another node could take it
-  kLeftDamaged,      // and it could be built anew
+  kLeftDamaged,      // and it could be rebuilt
   kBadlySpread,      // and an exchange would do better
   kPlacedBadly,      // moved, or filled up, to a worse zone than was free
   kMovedTwice,       // while nothing happened

@@ -16,7 +16,7 @@ struct Copies {
   int64_t fewest = 0;
 };
 
-// Of partitions, from one node to another: what is built anew in its place is no move. Made when
+// Of partitions, from one node to another: what is rebuilt in its place is no move. Made when
 // nothing happens to the fleet any more; moves that are open then were planned for another fleet,
 // and count as they end. One thread.
 class MoveCount {
