@@ -102,7 +102,7 @@ void AddNodeCommands(CLI::App& app, CommandLine& line) {
                              [&flags](Context& context) { return RunNodeRemove(context, flags); });
   remove->add_option("NODE", flags.node)->required();
   remove->add_flag("--yes", flags.yes, "do not ask for the number, even for last copies");
-  remove->add_flag("--dry-run", flags.dry_run, "only say what would be lost, and made anew");
+  remove->add_flag("--dry-run", flags.dry_run, "only say what would be lost, and rebuilt");
   ClusterRecoverFlags& lost = line.cluster_recover;
   CLI::App* recover =
       Command(*Noun(app, "cluster", "The cluster as a whole"), line, "recover",
@@ -164,7 +164,7 @@ void AddMoveCommands(CLI::App& partition, CommandLine& line) {
   }
   move->add_option("--from", flags.from, "the node whose replica goes")->type_name("NODE");
   move->add_option("--to", flags.to, "the node that gets one instead")->type_name("NODE");
-  move->add_flag("--cancel", flags.cancel, "turn the partition's open move back");
+  move->add_flag("--cancel", flags.cancel, "cancel the partition's open move");
   move->add_flag("--wait", flags.wait, "until it is through, however long");
   transfer->add_option("--to", flags.to, "the node to lead")->type_name("NODE")->required();
   recover->add_option("--from", flags.from, "whose replica; else the fullest")->type_name("NODE");

@@ -89,7 +89,7 @@ void AddKeyspaceExamples(ExampleTable* table) {
       {"kvctl node drain 3 --wait", "then node 3 can be stopped for good"},
       {"kvctl node drain 3 --undo", "lets it have replicas again; none come back by themselves"}};
   (*table)["node remove"] = {
-      {"kvctl node remove 3 --dry-run", "what would be lost, and what made anew where"},
+      {"kvctl node remove 3 --dry-run", "what would be lost, and what is rebuilt where"},
       {"kvctl node remove 3", "its disk is gone; asks for the number to be typed"}};
   (*table)["keyspace create"] = {
       {"kvctl keyspace create orders --replication raft --replicas 3",
@@ -117,7 +117,7 @@ void AddKeyspaceExamples(ExampleTable* table) {
   (*table)["repair status"] = {
       {"kvctl repair status carts", "which owners differ, and since when"}};
   (*table)["partition list"] = {
-      {"kvctl partition list orders", "who leads, and how far each replica is"},
+      {"kvctl partition list orders", "the leader, and how far each replica is"},
       {"kvctl partition list orders --checksum", "compares the replicas' data"}};
   (*table)["partition describe"] = {
       {"kvctl partition describe orders 3", "its replicas, their votes, and where a move goes"}};

@@ -48,7 +48,7 @@ bool AwaitMove(Context& context, client::Client* client, const MoveFlags& flags,
   WaitNotice notice(context, "partition move");
   while (begun->epoch <= epoch || !begun->coming.empty()) {
     notice.Tell([&] {
-      return fmt::format("{}/{} is on its way to nodes {} (--cancel turns it back){}",
+      return fmt::format("{}/{} is on its way to nodes {} (--cancel cancels the move){}",
                          flags.keyspace, flags.partition, NodesOf(begun->coming).dump(),
                          HindranceOf(context, client, [&flags](const client::ClusterTask& task) {
                            return task.keyspace == flags.keyspace &&
@@ -232,7 +232,7 @@ int RunPartitionMove(Context& context, const MoveFlags& flags) {
     }
     if (!flags.cancel && !Holds(result.partition.replicas, flags.to)) {
       return context.FailAs("partition move", kExitRefused, "CANCELLED",
-                            "the move was turned back meanwhile");
+                            "the move was cancelled meanwhile");
     }
   }
   PrintMove(context, flags, result.partition, result.changed);

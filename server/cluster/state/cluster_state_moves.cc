@@ -389,8 +389,8 @@ absl::Status ApplyCancelMove(ClusterState* state, const internal::v1::CancelMove
   }
   if (Rebuilt(*placement) != nullptr) {
     return InvalidField("group_id",
-                        fmt::format("a damaged replica of group {} is being built anew: there is "
-                                    "nothing to turn back to",
+                        fmt::format("a damaged replica of group {} is being rebuilt: a rebuild "
+                                    "cannot be cancelled",
                                     cancel.group_id()));
   }
   placement->mutable_replicas()->Swap(placement->mutable_coming());

@@ -89,7 +89,7 @@ Rebuild RebuildOf(const kv::v1::Keyspace* keyspace, const PartitionPlacement& pl
   if (why.empty()) {
     return {.begin = std::move(begin)};
   }
-  return {.why_not = fmt::format("its replica on node {} is damaged, and cannot be built anew: {}",
+  return {.why_not = fmt::format("its replica on node {} is damaged, and cannot be rebuilt: {}",
                                  patient.replica->node_id(), why)};
 }
 

@@ -412,7 +412,7 @@ void ReplicaHostImpl::OnRemembered(const PeerMemory& memory) {
               {"batch_seen", memory.batch},
               {"what",
                "the disk holds less than this node had said was durable: its replicas are "
-               "built anew where their groups can do without them"}});
+               "rebuilt where their groups can do without them"}});
     applier_->Post([context = context_, found] {
       if (absl::Status status = NodeRecords(context->log).SaveRolledBack(found); !status.ok()) {
         context->Poison(status);

@@ -44,7 +44,7 @@ std::string OriginOf(const kv::v1::ReplicaRef& replica) {
   if (replica.recovered_from() != 0) {
     return "the partition went on from this replica alone (kvctl partition recover)";
   }
-  return replica.joined() ? "it came by a move or was built anew, by hand or by the planner"
+  return replica.joined() ? "it came by a move or was rebuilt, by hand or by the planner"
                           : "the planner chose it when the keyspace was created";
 }
 
@@ -117,11 +117,11 @@ class Explainer {
     } else if (then == nullptr) {
       told->set_role("leaves");
       told->set_why(IsTurnedBack(placement_)
-                        ? "the move that brought it was turned back" + Standing(*now)
+                        ? "the move that brought it was cancelled" + Standing(*now)
                         : OriginOf(*now) + "; an open move takes it away" + Standing(*now));
     } else if (now == nullptr) {
       told->set_role("comes");
-      told->set_why((IsTurnedBack(placement_) ? "the move that took it away was turned back"
+      told->set_why((IsTurnedBack(placement_) ? "the move that took it away was cancelled"
                                               : "an open move brings it") +
                     Standing(*then) + Company(id));
     } else {
@@ -144,7 +144,7 @@ class Explainer {
   [[nodiscard]] std::string Fate(const kv::v1::ReplicaRef& now,
                                  const kv::v1::ReplicaRef& then) const {
     if (now.incarnation() != then.incarnation()) {
-      return "; it is being built anew";
+      return "; it is being rebuilt";
     }
     if (standings_.IsDrained(now)) {
       return "; it is to leave";
@@ -253,7 +253,7 @@ class Explainer {
     if (std::any_of(replicas.begin(), replicas.end(), [this](const kv::v1::ReplicaRef& replica) {
           return standings_.IsDamaged(replica);
         })) {
-      return "a damaged replica is to be built anew";
+      return "a damaged replica is to be rebuilt";
     }
     return "no move is planned";
   }

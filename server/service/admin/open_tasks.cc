@@ -133,7 +133,7 @@ OpenTask TaskOfMove(const Keyspace* keyspace, const PartitionPlacement& move,
   }
   if (!task.stuck()) {
     task.set_waits_for(IsTurnedBack(move)
-                           ? "it was turned back: its replicas go back to as they were"
+                           ? "it was cancelled: its replicas return to where they were"
                        : to.empty() ? "the replicas that stay have to agree"
                                     : fmt::format("{} must catch up", NamesOf(to)));
   }
