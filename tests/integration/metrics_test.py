@@ -1,10 +1,14 @@
 """What a node tells of itself: metrics, health, readiness, and its slow requests; and that the
-table of metrics, the dashboard and the alerts fit what a live node exposes."""
+table of metrics, the dashboard and the alerts fit what a live node exposes.
+
+With QUORATE_WRITE_METRICS_PAGE=1 the test first rewrites the rows of docs/metrics.md that differ.
+The row of a new metric has to be put into one of the page's tables by hand."""
 
 import json
 import os
 import re
 import subprocess
+import textwrap
 import unittest
 
 import cluster
@@ -40,15 +44,39 @@ def parse(text):
 
 
 def table():
-    """The rows of docs/metrics.md: name → (type, labels, meaning)."""
+    """The rows of docs/metrics.md: name → (type, labels, meaning). A row without a name continues
+    the meaning above it."""
     rows = {}
+    name = None
     with open(TABLE, encoding="utf-8") as page:
         for line in page:
             cells = [cell.strip() for cell in line.strip().strip("|").split("|")]
             if len(cells) == 4 and cells[0].startswith("`"):
                 labels = [label for label in cells[2].replace("`", "").split(", ") if label]
-                rows[cells[0].strip("`")] = (cells[1], labels, cells[3])
+                name = cells[0].strip("`")
+                rows[name] = (cells[1], labels, cells[3])
+            elif len(cells) == 4 and not any(cells[:3]):
+                rows[name] = (*rows[name][:2], f"{rows[name][2]} {cells[3]}".strip())
     return rows
+
+
+def rows_of(name: str, kind: str, labels: list[str], meaning: str) -> str:
+    """A metric as the page has it: rows of at most 120 columns, broken between sentences if possible."""
+    shown = ", ".join(f"`{label}`" for label in labels)
+    rows = [f"| `{name}` | {kind} | {shown} |"]
+    for sentence in re.split(r"(?<=\.) ", meaning):
+        if len(f"{rows[-1]} {sentence} |") <= 120:
+            rows[-1] += f" {sentence}"
+        else:
+            rows += [f"| | | | {part}" for part in textwrap.wrap(sentence, 110, break_on_hyphens=False)]
+    return "".join(f"{row} |\n" for row in rows)
+
+
+def rewrite(name: str, rows: str) -> None:
+    with open(TABLE, encoding="utf-8") as page:
+        text = re.sub(rf"^\| `{name}` \|.*\n(\| \| \| \|.*\n)*", lambda _: rows, page.read(), flags=re.MULTILINE)
+    with open(TABLE, "w", encoding="utf-8") as page:
+        page.write(text)
 
 
 def promtool():
@@ -110,9 +138,12 @@ class MetricsTest(cluster.ClusterTest):
             row = wanted.get(name)
             if row is None or row[0] != family["type"] or row[2] != family["help"] or (
                     labels is not None and row[1] != labels):
-                shown = ", ".join(f"`{label}`" for label in labels or (row[1] if row else []))
-                rows.append(f"| `{name}` | {family['type']} | {shown} | {family['help']} |")
-        self.assertEqual("", "\n".join(rows), "rows of docs/metrics.md that are missing or wrong")
+                right = rows_of(name, family["type"], labels or (row[1] if row else []), family["help"])
+                if row and os.environ.get("QUORATE_WRITE_METRICS_PAGE") == "1":
+                    rewrite(name, right)
+                else:
+                    rows.append(right)
+        self.assertEqual("", "".join(rows), "rows of docs/metrics.md that are missing or wrong")
         self.assertEqual([], sorted(wanted.keys() - told.keys()), "in the table, but never told")
 
     def test_dashboard_and_alerts_name_only_what_there_is(self):
