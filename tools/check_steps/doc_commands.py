@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Runs the commands of a page as they stand, and holds the output that the page shows to theirs.
 
-    doc_commands.py alone PAGE…    each page in a network, process and folder of its own
+    doc_commands.py alone PAGE…    each page in its own network, processes and directory; two at a time
     doc_commands.py here PAGE…     in this tree's folder, with the network and environment as they are
     doc_commands.py shows FILE     0 if standard input has the lines of FILE; what `retry` uses
 
@@ -18,16 +18,19 @@ link to this tree. They may use any port of 127.0.0.1, and what they leave runni
 the exit code is 77.
 """
 
+import concurrent.futures
 import os
 import pathlib
 import re
 import subprocess
 import sys
 import tempfile
+import time
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 PAGE_SECONDS_MAX = 900
 RETRY_SECONDS = 60
+PAGES_AT_A_TIME = 2
 _MARK = re.compile(r"^<!-- check: (run|retry|expect) -->$")
 _LOOPBACK_UP = """
 import fcntl, socket, struct
@@ -178,7 +181,7 @@ def run_page(page, isolated):
             done = _run(["timeout", str(PAGE_SECONDS_MAX), "bash", str(script)], ROOT, environment)
         else:
             done = _run_alone(script, isolated)
-    print(done.stdout)
+    sys.stdout.write(f"==== {page}\n{done.stdout}\n")  # one write: another page may end at the same time
     printed, last = _by_block(done.stdout, banner, len(blocks))
     if done.returncode != 0:
         raise Mistake(f"{page}:{blocks[max(last, 0)].line}: the commands end with {done.returncode}")
@@ -186,7 +189,27 @@ def run_page(page, isolated):
         line = missing_line(block.expected, lines)
         if line is not None:
             raise Mistake(f"{page}:{block.line}: the page shows a line that does not come: {line}")
-    print(f"{page}: {len(blocks)} blocks, {sum(len(b.expected) for b in blocks)} lines shown")
+    return f"{page}: {len(blocks)} blocks, {sum(len(b.expected) for b in blocks)} lines shown"
+
+
+def run_pages(pages: list[pathlib.Path], isolated: list[str] | None) -> bool:
+    """Runs every page, even after one has failed, and ends with a line for each. True: all passed."""
+    def verdict(page: pathlib.Path) -> tuple[bool, str]:
+        started = time.monotonic()
+        try:
+            return True, f"{run_page(page, isolated)}, {time.monotonic() - started:.0f} s"
+        except Mistake as mistake:
+            where = "" if str(mistake).startswith(str(page)) else f"{page}: "
+            return False, f"doc_commands: {where}{mistake}"
+
+    # Pages that are not isolated share their ports. Long pages go first, so that none runs alone at the end.
+    with concurrent.futures.ThreadPoolExecutor(PAGES_AT_A_TIME if isolated else 1) as pool:
+        if isolated:
+            pages = sorted(pages, key=lambda page: -page.read_text().count("<!-- check:"))
+        verdicts = list(pool.map(verdict, pages))
+    for _, line in sorted(verdicts, key=lambda each: not each[0]):
+        print(line)
+    return all(passed for passed, _ in verdicts)
 
 
 def main():
@@ -202,11 +225,8 @@ def main():
         if isolated is None:
             print("not run: missing capability: network namespaces")
             sys.exit(77)
-    try:
-        for name in sys.argv[2:]:
-            run_page(pathlib.Path(name), isolated)
-    except Mistake as mistake:
-        sys.exit(f"doc_commands: {mistake}")
+    if not run_pages([pathlib.Path(name) for name in sys.argv[2:]], isolated):
+        sys.exit(1)
 
 
 if __name__ == "__main__":
