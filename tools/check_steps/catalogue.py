@@ -3,8 +3,8 @@
 
   catalogue.py [ROOT]
 
-A row of the page's pitfall tables is `| NAME | rule | shown by |`. It is covered when a scenario, a test or
-a regression has that name or, where the last cell names others in backticks, when all of those exist. What is
+A pitfall is a list item, "- `NAME`: rule.", which may end with "Tests: `A`, `B`." It is covered when a scenario,
+a test or a regression has that name or, where it names tests, when all of those exist. What is
 not covered stands in tests/catalogue_pending.txt as `NAME: reason`. Any other gap fails, and so does an
 entry there whose test exists: the feature has landed.
 """
@@ -19,6 +19,7 @@ GOOGLE_TEST = re.compile(r"\bTEST(?:_F|_P)?\(\s*(\w+),\s*(\w+)\)")
 CTEST = re.compile(r"\badd_(?:test\(\s*NAME|seeds\()\s*(\w+)")
 PYTHON_TEST = re.compile(r"^ +def (test_\w+)\(", re.MULTILINE)
 NAME = re.compile(r"`([\w.]+)`")
+ITEM = re.compile(r"^- `([\w.]+)`(.*(?:\n +.+)*)", re.MULTILINE)
 SKIPPED = {"build", ".git"}
 
 
@@ -44,14 +45,11 @@ def existing_tests(root):
 
 
 def pitfalls(text):
-    """(name, names of the tests that show it) of each row below the heading "Pitfalls"."""
+    """(name, names of the tests that show it) of each item below the heading "Pitfalls"."""
     found = []
     _, _, section = text.partition("\n## Pitfalls\n")
-    for line in section.partition("\n## ")[0].splitlines():
-        cells = [cell.strip() for cell in line.strip().strip("|").split("|")]
-        name = NAME.fullmatch(cells[0]) if len(cells) == 3 else None
-        if name:
-            found.append((name[1], NAME.findall(cells[2]) or [name[1]]))
+    for name, rest in ITEM.findall(section.partition("\n## ")[0]):
+        found.append((name, NAME.findall(rest.partition("Tests:")[2]) or [name]))
     return found
 
 

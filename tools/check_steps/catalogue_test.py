@@ -6,18 +6,19 @@ import catalogue
 
 PAGE = """# Page
 
-| `outside` | of the section | |
+- `outside`: of the section.
 
 ## Pitfalls
 
-| pitfall | the rule | shown by |
-|---|---|---|
-| `alone` | a rule | |
-| `shown` | a rule with `code` | `Suite.Other`, `third` |
+- `alone`: a rule.
+- `shown`: a rule with `code`. Tests: `Suite.Other`,
+  `third`.
+
+Text with `code`.
 
 ## After
 
-| `late` | no pitfall | |
+- `late`: no pitfall.
 """
 
 
