@@ -3,10 +3,19 @@
 #include <grpc/grpc.h>
 #include <grpcpp/create_channel.h>
 #include <grpcpp/security/tls_credentials_options.h>
+#include <openssl/crypto.h>
 
 #include "server/runtime/tls/tls_material.h"
 
 namespace quorate {
+namespace {
+
+// OpenSSL frees its locks at exit unless its first caller forbids that. gRPC's threads outlive the
+// last channel, and one that is still in a handshake then would crash a program that was done.
+[[maybe_unused]] const int kOpenSslOutlivesExit =
+    OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
+
+}  // namespace
 
 GrpcDial GrpcDial::With(const TlsTexts& texts) {
   GrpcDial dial;

@@ -4,8 +4,10 @@
 #include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <openssl/crypto.h>
 
 #include <atomic>
+#include <cstdlib>
 #include <functional>
 #include <thread>
 
@@ -150,6 +152,18 @@ TEST_F(GrpcPortTest, AProbeTellsWhy) {
   eve.ca = node_.ca;
   EXPECT_THAT(CauseOf(secure, eve),
               HasSubstr("it refuses ours, for certificate \"eve\" is foreign"));
+}
+
+// Handlers run in reverse order, so this one comes behind any that OpenSSL registers later.
+[[noreturn]] void ExitAndUseOpenSsl() {
+  std::atexit([] { std::_Exit(OPENSSL_init_crypto(OPENSSL_INIT_LOAD_CONFIG, nullptr) ? 0 : 1); });
+  OPENSSL_init_crypto(OPENSSL_INIT_LOAD_CONFIG, nullptr);
+  std::exit(2);
+}
+
+TEST(GrpcDialDeathTest, OpenSslStillWorksWhileTheProgramExits) {
+  GTEST_FLAG_SET(death_test_style, "threadsafe");
+  EXPECT_EXIT(ExitAndUseOpenSsl(), testing::ExitedWithCode(0), "");
 }
 
 }  // namespace
