@@ -51,6 +51,7 @@ quorate_library(quorate_replication
     raft_groups/status_query.cc
     raft_groups/worker.cc
     raft_groups/worker_snapshots.cc
+    raft_groups/group_status.cc
   DEPENDS quorate_raft quorate_storage quorate_placement quorate_runtime quorate_errors
           quorate_proto_peer quorate_proto_internal absl::btree absl::flat_hash_map
           absl::any_invocable absl::statusor PkgConfig::XXHASH fmt::fmt)
@@ -112,6 +113,7 @@ quorate_test(replication_test ONE_THREAD
     testing/request_window_test.cc
     testing/status_query_test.cc
     testing/take_over_test.cc
+    testing/follower_apply_test.cc
   DEPENDS quorate_replication_testing quorate_raft_testing)
 
 # Real threads.

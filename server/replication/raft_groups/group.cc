@@ -6,9 +6,9 @@
 
 #include "fmt/format.h"
 #include "raft/configuration.h"
+#include "server/replication/change_feed.h"
 #include "server/replication/raft_groups/append_budget.h"
 #include "server/replication/raft_groups/raft_codec.h"
-#include "server/replication/raft_groups/replica_status.h"
 #include "server/runtime/log.h"
 #include "server/storage/data_store.h"
 #include "server/storage/staged_snapshot.h"
@@ -114,6 +114,7 @@ void Group::Tick(MonotonicTime now) {
     return;
   }
   const bool led = IsLeader();
+  backlog_.Tick();
   node_.Tick(now);
   if (led && !IsLeader()) {
     office_.TellLeft(spec_, node_.DiskLagsBehind()
@@ -393,6 +394,9 @@ void Group::Flush(MonotonicTime now, TurnOutput* out) {
     role_changed |= ready.role_changed;
     Emit(std::move(ready), now, out);
   }
+  if (IsBacklogAwaited()) {
+    EmitBacklog(now, out);
+  }
   // Behind all that was committed: only writes that are left then have an unknown end.
   if (role_changed) {
     OnRoleChanged();
@@ -422,11 +426,14 @@ void Group::Emit(raft::Ready ready, MonotonicTime now, TurnOutput* out) {
     }
   }
   NoteReceived(ready, now);
-  ready.snapshot ? EmitSnapshot(ready, out) : EmitLogPart(ready, out);
-  TakeConfirmedReads(ready);
-  if (!ready.committed_entries.empty()) {
-    EmitCommitted(std::move(ready.committed_entries), now, out);
+  if (ready.snapshot) {
+    EmitBacklog(now, out);
+    EmitSnapshot(ready, out);
+  } else {
+    EmitLogPart(ready, out);
   }
+  TakeConfirmedReads(ready);
+  backlog_.Add(std::move(ready.committed_entries));
 }
 
 void Group::OfferSnapshots(const std::vector<ReplicaId>& followers, MonotonicTime now) {
@@ -480,7 +487,18 @@ void Group::EmitLogPart(raft::Ready& ready, TurnOutput* out) {
   }
 }
 
-void Group::EmitCommitted(std::vector<raft::Entry> entries, MonotonicTime now, TurnOutput* out) {
+bool Group::IsBacklogAwaited() const {
+  return !backlog_.empty() &&
+         (backlog_.due() || node_.role() != raft::Role::kFollower || writes_.size() > 0 ||
+          reads_.size() > 0 || spec_.group.IsZero() || node_.quiet() || !InService() ||
+          (context_->changes != nullptr && context_->changes->IsWanted(spec_.group)));
+}
+
+void Group::EmitBacklog(MonotonicTime now, TurnOutput* out) {
+  if (backlog_.empty()) {
+    return;
+  }
+  std::vector<raft::Entry> entries = backlog_.Take();
   handed_over_ = entries.back().index;
   auto writes = writes_.TakeCommitted(entries, now);
   out->applies.push_back({.replica = state_,
@@ -540,49 +558,6 @@ void Group::TellUnderWay(AppendBudget* budget) const {
     }
   }
   budget->Tell(spec_.group, parts);
-}
-
-// ---- What others see.
-
-void Group::ShowFigures(const raft::RaftStatus& raft) {
-  face_.ShowFigures(
-      raft,
-      {.log_bytes = log_->ByteSize(), .open_writes = writes_.size(), .open_reads = reads_.size()});
-}
-
-void Group::ShowQuiet(MonotonicTime now) {
-  const NodeId leader_node = IsLeader() ? NodeId() : NodeOf(node_.leader());
-  if (quiet() && !IsLeader() && leader_node.IsZero()) {
-    node_.Wake(now);  // nobody could watch over a leader that lives nobody knows where
-  }
-  face_.ShowQuiet(quiet());
-  if (!quiet() && !(node_.awaits_leader() && !leader_node.IsZero() && InService())) {
-    face_.Unlist();
-    return;
-  }
-  if (face_.IsListed(node_.term(), leader_node)) {
-    return;
-  }
-  const raft::RaftStatus status = node_.Status();
-  ShowFigures(status);
-  std::vector<NodeId> member_nodes;
-  for (const raft::FollowerProgress& follower : status.followers) {
-    member_nodes.push_back(NodeOf(follower.replica));
-  }
-  face_.List(node_.term(), leader_node, std::move(member_nodes));
-}
-
-kv::v1::ReplicaStatus Group::Status() const {
-  const raft::RaftStatus raft = node_.Status();
-  kv::v1::ReplicaStatus status = DescribeReplica(spec_, raft);
-  if (!fault_.empty()) {
-    status.set_role(kv::v1::REPLICA_ROLE_UNSPECIFIED);
-    status.set_fault(fault_);
-  }
-  status.set_leader_node(NodeOf(raft.leader).value());
-  status.set_log_bytes(log_->ByteSize());
-  status.set_last_term(log_->TermAt(log_->LastIndex()).value_or(raft::Term()).value());
-  return status;
 }
 
 }  // namespace quorate

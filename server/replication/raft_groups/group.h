@@ -14,6 +14,7 @@
 #include "server/replication/applying/deadline_queue.h"
 #include "server/replication/applying/recovery.h"
 #include "server/replication/host_context.h"
+#include "server/replication/raft_groups/apply_backlog.h"
 #include "server/replication/raft_groups/command_times.h"
 #include "server/replication/raft_groups/expiry_pace.h"
 #include "server/replication/raft_groups/group_face.h"
@@ -60,7 +61,9 @@ class Group : public std::enable_shared_from_this<Group> {
   [[nodiscard]] bool quiet() const { return node_.quiet() && InService(); }
   // A Tick that leaves nothing behind needs no Flush: most of them, and there is one for each group
   // that is awake.
-  [[nodiscard]] bool WantsFlush() const { return node_.HasReady() || log_care_.HasNews(); }
+  [[nodiscard]] bool WantsFlush() const {
+    return node_.HasReady() || log_care_.HasNews() || backlog_.due();
+  }
   // Checks and figures, about once a second, or less often while the group is quiet.
   void LookAfter(MonotonicTime now);
   // Takes no part in the group any more; nothing if it does not anyway.
@@ -128,9 +131,12 @@ class Group : public std::enable_shared_from_this<Group> {
   void OfferSnapshots(const std::vector<ReplicaId>& followers, MonotonicTime now);
   void EmitSnapshot(raft::Ready& ready, TurnOutput* out);
   void EmitLogPart(raft::Ready& ready, TurnOutput* out);
-  void EmitCommitted(std::vector<raft::Entry> entries, MonotonicTime now, TurnOutput* out);
+  [[nodiscard]] bool IsBacklogAwaited() const;
+  void EmitBacklog(MonotonicTime now, TurnOutput* out);
   void TakeConfirmedReads(const raft::Ready& ready);
   void EmitReads(MonotonicTime now, TurnOutput* out);
+
+  // What others see (group_status.cc).
   void ShowFigures(const raft::RaftStatus& raft);
   void ShowQuiet(MonotonicTime now);
 
@@ -159,6 +165,7 @@ class Group : public std::enable_shared_from_this<Group> {
   MembershipDriver membership_;
   SnapshotSeat snapshots_;
   LogCare log_care_;
+  ApplyBacklog backlog_;
   // The last entry that went to the apply loop.
   raft::LogIndex handed_over_;
 };

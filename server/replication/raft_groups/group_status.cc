@@ -1,0 +1,51 @@
+// Group: what others see of it.
+#include <utility>
+#include <vector>
+
+#include "server/replication/raft_groups/group.h"
+#include "server/replication/raft_groups/replica_status.h"
+
+namespace quorate {
+
+void Group::ShowFigures(const raft::RaftStatus& raft) {
+  face_.ShowFigures(
+      raft,
+      {.log_bytes = log_->ByteSize(), .open_writes = writes_.size(), .open_reads = reads_.size()});
+}
+
+void Group::ShowQuiet(MonotonicTime now) {
+  const NodeId leader_node = IsLeader() ? NodeId() : NodeOf(node_.leader());
+  if (quiet() && !IsLeader() && leader_node.IsZero()) {
+    node_.Wake(now);  // nobody could watch over a leader that lives nobody knows where
+  }
+  face_.ShowQuiet(quiet());
+  if (!quiet() && !(node_.awaits_leader() && !leader_node.IsZero() && InService())) {
+    face_.Unlist();
+    return;
+  }
+  if (face_.IsListed(node_.term(), leader_node)) {
+    return;
+  }
+  const raft::RaftStatus status = node_.Status();
+  ShowFigures(status);
+  std::vector<NodeId> member_nodes;
+  for (const raft::FollowerProgress& follower : status.followers) {
+    member_nodes.push_back(NodeOf(follower.replica));
+  }
+  face_.List(node_.term(), leader_node, std::move(member_nodes));
+}
+
+kv::v1::ReplicaStatus Group::Status() const {
+  const raft::RaftStatus raft = node_.Status();
+  kv::v1::ReplicaStatus status = DescribeReplica(spec_, raft);
+  if (!fault_.empty()) {
+    status.set_role(kv::v1::REPLICA_ROLE_UNSPECIFIED);
+    status.set_fault(fault_);
+  }
+  status.set_leader_node(NodeOf(raft.leader).value());
+  status.set_log_bytes(log_->ByteSize());
+  status.set_last_term(log_->TermAt(log_->LastIndex()).value_or(raft::Term()).value());
+  return status;
+}
+
+}  // namespace quorate
