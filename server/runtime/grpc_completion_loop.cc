@@ -8,6 +8,7 @@
 #include <chrono>
 #include <mutex>
 
+#include "server/runtime/burst.h"
 #include "server/runtime/check.h"
 #include "server/runtime/grpc_unknown_methods.h"
 #include "server/runtime/lent_thread.h"
@@ -112,6 +113,7 @@ void GrpcCompletionLoop::Run(const std::string& name) {
   while (queue_->Next(&tag, &ok)) {
     // Whatever else is there already comes before the visits: what gathers makes one turn.
     const LentThread lent;
+    const Burst burst;  // and one frame for each peer
     size_t events = 0;
     do {
       static_cast<GrpcTag*>(tag)->Proceed(ok);

@@ -4,6 +4,7 @@
 
 #include <chrono>
 
+#include "server/runtime/burst.h"
 #include "server/runtime/check.h"
 #include "server/runtime/lent_thread.h"
 #include "server/runtime/log.h"
@@ -75,6 +76,17 @@ void PeerSendStream::Send(std::string bytes) {
     queue_bytes_ += bytes.size();
     queue_.push_back(std::move(bytes));
     if (busy_) {
+      return;
+    }
+  }
+  // The stream gets its owner only then: a thread that is held up in its burst holds up no other.
+  Burst::AtEnd([self = shared_from_this()] { self->SendQueued(); });
+}
+
+void PeerSendStream::SendQueued() {
+  {
+    MutexLock lock(&mutex_);
+    if (closed_ || busy_ || queue_.empty()) {
       return;
     }
     busy_ = true;

@@ -41,7 +41,7 @@ class PeerSendStream final : public GrpcTag, public std::enable_shared_from_this
   PeerSendStream(std::string address, const GrpcPeerTransportOptions& options, const Clock* clock,
                  GrpcWork* work, PeerTransportCounters* counters, ConnectionProbes* probes);
 
-  // Any thread.
+  // Any thread. What is sent within a Burst leaves at its end at the latest, in one frame.
   void Send(std::string bytes) ABSL_LOCKS_EXCLUDED(mutex_);
   // What waits to be sent.
   struct Queue {
@@ -71,6 +71,7 @@ class PeerSendStream final : public GrpcTag, public std::enable_shared_from_this
     MonotonicTime opened;
   };
 
+  void SendQueued() ABSL_LOCKS_EXCLUDED(mutex_);
   // For the owner: gives the next operation, or gives up ownership when nothing waits.
   void Step() ABSL_LOCKS_EXCLUDED(mutex_);
   void StartCall() ABSL_LOCKS_EXCLUDED(mutex_);

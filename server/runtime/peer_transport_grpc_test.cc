@@ -13,6 +13,7 @@
 #include <thread>
 #include <vector>
 
+#include "server/runtime/burst.h"
 #include "server/runtime/clock.h"
 #include "server/runtime/mutex.h"
 
@@ -97,6 +98,38 @@ class End {
   size_t bytes_received_ ABSL_GUARDED_BY(mutex_) = 0;
   std::unique_ptr<GrpcPeerTransport> transport_;
 };
+
+TEST(PeerTransportTest, WhatABurstSendsLeavesInOneFrame) {
+  End a;
+  End b;
+  ASSERT_TRUE(b.Connect(a));
+  // The end of an earlier write, which may come at any moment, takes along what is queued by then.
+  uint64_t fewest = UINT64_MAX;
+  for (size_t round = 1; round <= 100 && fewest > 1; ++round) {
+    const uint64_t before = a->stats().frames_sent;
+    {
+      const Burst burst;
+      for (int i = 0; i < 10; ++i) {
+        a->Send(b.address(), "one of ten");
+      }
+    }
+    ASSERT_TRUE(b.WaitForCount(10 * round));
+    fewest = std::min(fewest, a->stats().frames_sent - before);
+  }
+  EXPECT_EQ(fewest, 1U);
+}
+
+TEST(PeerTransportTest, AThreadThatStandsStillInItsBurstHoldsUpNoOther) {
+  End a;
+  End b;
+  ASSERT_TRUE(b.Connect(a));
+  const Burst burst;
+  a->Send(b.address(), "answer");
+  std::thread([&] { a->Send(b.address(), "heartbeat"); }).join();
+  ASSERT_TRUE(b.WaitForCount(2));
+  EXPECT_THAT(b.received(), testing::ElementsAre("answer", "heartbeat"));
+  a.Stop();  // before the burst ends
+}
 
 TEST(PeerTransportTest, TellsWhileTheWayToAPeerIsBroken) {
   End a;
