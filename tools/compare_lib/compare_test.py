@@ -10,6 +10,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 import builds  # noqa: E402
 import figures  # noqa: E402
 import main  # noqa: E402
+import redis_server  # noqa: E402
 import servers  # noqa: E402
 import tables  # noqa: E402
 
@@ -144,6 +145,19 @@ class AgainstTest(unittest.TestCase):
         with tempfile.TemporaryDirectory() as folder:
             with self.assertRaisesRegex(servers.CompareError, "no kvd in"):
                 builds.programs_in(folder)
+
+
+class RedisTest(unittest.TestCase):
+
+    def test_as_many_are_in_flight_as_for_the_others(self):
+        self.assertEqual([redis_server.connections_and_depth(clients) for clients in (1, 20, 64, 800)],
+                         [(1, 1), (20, 1), (4, 16), (50, 16)])
+
+    def test_milliseconds_become_microseconds_and_an_error_is_no_figure(self):
+        output = '"test","rps","p50_latency_ms","p99_latency_ms"\n"SET","1234.5","0.5","2.0"\n'
+        self.assertEqual(redis_server.figures_in(output), {"rate": 1234.5, "p50_us": 500, "p99_us": 2000})
+        with self.assertRaisesRegex(servers.CompareError, "refused"):
+            redis_server.figures_in("Could not connect: refused")
 
 
 class TableTest(unittest.TestCase):

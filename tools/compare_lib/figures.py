@@ -11,6 +11,8 @@ RATIOS = (
     ("put ÷ etcd", ("quorate", "put"), ("etcd", "put")),
     ("get pipeline ÷ etcd", ("pipeline", "get"), ("etcd", "get")),
     ("put pipeline ÷ etcd", ("pipeline", "put"), ("etcd", "put")),
+    ("get pipeline ÷ redis", ("pipeline", "get"), ("redis", "get")),
+    ("put pipeline ÷ redis", ("pipeline", "put"), ("redis", "put")),
     ("get spread ÷ etcd", ("spread", "get"), ("etcd", "get")),
     ("put spread ÷ etcd", ("spread", "put"), ("etcd", "put")),
     ("put fsync ÷ buffered", ("quorate", "put"), ("buffered", "put")),

@@ -13,6 +13,7 @@ import time
 import builds
 import figures
 import imports
+import redis_server
 import servers
 import tables
 from servers import CompareError
@@ -36,7 +37,7 @@ def parse(arguments):
         return values
 
     parser = argparse.ArgumentParser(prog="tools/compare", description=(
-        "Measures Quorate beside etcd and an echo server, in one run on this machine."))
+        "Measures Quorate beside etcd, Redis and an echo server, in one run on this machine."))
     parser.add_argument("--quick", action="store_true", help="one round of half-second runs")
     parser.add_argument("--rounds", type=int, help="default 5")
     parser.add_argument("--seconds", type=float, help="counted in each run; default 3")
@@ -49,6 +50,8 @@ def parse(arguments):
                         help="instead of other servers: this tree as it was at that commit")
     others.add_argument("--against-programs", metavar="FOLDER",
                         help="the same with the kvd, kvctl and kvbench that are in this folder")
+    parser.add_argument("--peers", action="store_true", help="with --against: the other servers too")
+    parser.add_argument("--rate", type=float, help="open loop: so many operations a second; leaves Redis out")
     parser.add_argument("--expiry", action="store_true",
                         help="instead of other servers: puts with a ttl; goes with --against")
     parser.add_argument("--changes", action="store_true",
@@ -67,6 +70,8 @@ def parse(arguments):
     options.value_bytes = options.value_bytes or ([100] if options.quick else [100, 1024])
     if options.rounds < 1 or options.seconds <= 0:
         parser.error("--rounds and --seconds must be above 0")
+    if options.peers and (options.expiry or options.import_file or not (options.against or options.against_programs)):
+        parser.error("--peers needs --against or --against-programs, and goes with no other comparison")
     if options.modes and options.expiry:
         parser.error("--modes and --expiry are two comparisons; run one after the other")
     if watching_series(options) and (options.modes or options.expiry or options.against or options.against_programs):
@@ -146,7 +151,7 @@ class Comparison:
     def __init__(self, options, folder):
         self._options = options
         self._runs = 0
-        self.quorate = self.before = self.expiring = self.echo = self.etcd = None
+        self.quorate = self.before = self.expiring = self.echo = self.etcd = self.redis = None
         self.versions = {"quorate": output_of([os.path.join(BINARIES, "kvd"), "--version"]),
                          "commit": output_of(["git", "describe", "--always", "--dirty"])}
         if options.against:
@@ -167,16 +172,21 @@ class Comparison:
             return
         if self.before or not options.expiry:
             self.quorate = servers.Quorate(folder, BINARIES, servers.MODES if options.modes else ())
-        if options.modes or self.before or self.expiring:
+        if options.modes or self.expiring or (self.before and not options.peers):
             return
         self.echo = servers.Echo(folder, BINARIES)
         program = servers.etcd_program(os.path.join("build", "etcd"))
         if program:
             self.etcd = servers.Etcd(folder, program)
             self.versions["etcd"] = servers.etcd_version(program)
+        program = not options.rate and servers.unpacked(os.path.join("build", "redis"), "redis-server",
+                                                        redis_server.PACKAGES)
+        if program:
+            self.redis = redis_server.Redis(folder, program, KEYS)
+            self.versions["redis"] = self.redis.version()
 
     def all(self):
-        return [each for each in (self.quorate, self.before, self.expiring, self.etcd, self.echo)
+        return [each for each in (self.quorate, self.before, self.expiring, self.etcd, self.redis, self.echo)
                 if each]
 
     def series(self):
@@ -195,12 +205,11 @@ class Comparison:
             found += [(name + of, ("get", "put")) for name in names for of in ("", figures.BEFORE)]
         if self.expiring:
             found += [(name, ("put",)) for name in servers.TTLS]
+        peers: list[Series] = [("echo", ("get",))] if self.echo else []
+        peers += [(name, ("get", "put")) for name, runs in (("etcd", self.etcd), ("redis", self.redis)) if runs]
         if found:
-            return found
-        found = [("quorate", ("get", "put")), ("pipeline", ("get", "put")), ("echo", ("get",))]
-        if self.etcd:
-            found.append(("etcd", ("get", "put")))
-        found.append(("spread", ("get", "put")))
+            return found + peers
+        found = [("quorate", ("get", "put")), ("pipeline", ("get", "put")), *peers, ("spread", ("get", "put"))]
         if self.quorate.has_buffered:
             found.append(("buffered", ("put",)))
         return found
@@ -222,6 +231,7 @@ class Comparison:
                  "--keyspace", keyspace_of(series), *more]
         if command == "run":
             words += ["--server-pids", ",".join(map(str, group.pids))]
+            words += ["--rate", str(self._options.rate)] if self._options.rate else []
         limit = 120 + 4 * self._options.seconds
         told = subprocess.run(words, capture_output=True, text=True, timeout=limit, check=False)
         if told.returncode != 0:
@@ -231,12 +241,16 @@ class Comparison:
     def load(self, value_bytes):
         """Reads find values of the size that is measured."""
         stores = {(self._servers_of(name), keyspace_of(name)): name for name, _ in self.series()
-                  if name != "echo" and name not in servers.TTLS}
+                  if name not in ("echo", "redis") and name not in servers.TTLS}
         for name in stores.values():
             self._kvbench("load", name, value_bytes, "--keys", str(KEYS))
+        if self.redis:
+            self.redis.load(value_bytes)
 
     def run(self, number, value_bytes, clients, operation, series):
         seconds = self._options.seconds
+        if series == "redis":
+            return {"series": series, "round": number, **self.redis.measure(operation, value_bytes, clients, seconds)}
         self._runs += 1
         way, pause = way_of(series, self._runs, seconds)
         found = self._kvbench("run", series, value_bytes, "--operation", operation, "--clients",

@@ -1,11 +1,13 @@
 """The servers that are compared: started on free ports of loopback, waited for, stopped."""
 
+import glob
 import json
 import os
 import shutil
 import socket
 import subprocess
 import time
+from collections.abc import Sequence
 
 START_SECONDS_MAX = 60
 STOP_SECONDS_MAX = 30
@@ -186,24 +188,28 @@ class Echo(Servers):
         self._wait(lambda: os.path.getsize(log) > 0, "echo server listening")
 
 
-def etcd_program(folder):
-    """Path of etcd: the unpacked Debian package, fetched if it is not there yet. None: cannot be
-    had; the reason has been printed."""
-    program = os.path.join(folder, "usr", "bin", "etcd")
-    if os.path.exists(program):
-        return program
+def unpacked(folder: str, program: str, packages: Sequence[str]) -> str | None:
+    """Path of a program of Debian's packages, fetched and unpacked if it is not there yet; installing would start a
+    service. None: cannot be had; the reason has been printed."""
+    path = os.path.join(folder, "usr", "bin", program)
+    if os.path.exists(path):
+        return path
     os.makedirs(folder, exist_ok=True)
     if shutil.which("apt-get") is None or shutil.which("dpkg-deb") is None:
-        print("compare: no etcd: this is not a Debian system")
+        print(f"compare: no {program}: this is not a Debian system")
         return None
-    fetched = subprocess.run(["apt-get", "-q", "download", "etcd-server"], cwd=folder,
+    fetched = subprocess.run(["apt-get", "-q", "download", *packages], cwd=folder,
                              capture_output=True, text=True, check=False)
-    packages = [name for name in os.listdir(folder) if name.endswith(".deb")]
-    if fetched.returncode != 0 or not packages:
-        print(f"compare: no etcd: apt-get download etcd-server: {fetched.stderr.strip()[-300:]}")
+    if fetched.returncode != 0:
+        print(f"compare: no {program}: apt-get download {' '.join(packages)}: {fetched.stderr.strip()[-300:]}")
         return None
-    subprocess.run(["dpkg-deb", "-x", os.path.join(folder, packages[0]), folder], check=True)
-    return program
+    for package in glob.glob(os.path.join(folder, "*.deb")):
+        subprocess.run(["dpkg-deb", "-x", package, folder], check=True)
+    return path
+
+
+def etcd_program(folder):
+    return unpacked(folder, "etcd", ["etcd-server"])
 
 
 def etcd_version(program):

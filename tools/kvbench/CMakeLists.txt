@@ -12,5 +12,5 @@ quorate_binary(kvbench SOURCES main.cc DEPENDS quorate_kvbench_grpc absl::synchr
 
 quorate_test(kvbench_test ONE_THREAD
   SOURCES cpu_time_test.cc event_times_test.cc latency_histogram_test.cc options_test.cc
-          report_test.cc
+          report_test.cc timetable_test.cc
   DEPENDS quorate_kvbench)

@@ -2,12 +2,16 @@
 
 #include <grpcpp/alarm.h>
 
+#include <atomic>
+#include <deque>
 #include <functional>
 #include <optional>
 #include <random>
+#include <thread>
 
 #include "server/runtime/burst.h"
 #include "tools/kvbench/cpu_time.h"
+#include "tools/kvbench/timetable.h"
 
 namespace quorate::kvbench {
 namespace {
@@ -19,20 +23,57 @@ constexpr std::chrono::milliseconds kPauseBeforeNextAttempt{10};
 // Then an operation has failed, whatever the servers say.
 constexpr std::chrono::seconds kAttemptsEnd{60};
 
-class ClosedLoop {
+// Wakes the loop when an operation is due. A thread, since gRPC's timers count in milliseconds,
+// which would be taken for latency.
+class Metronome final : public GrpcEvent {
+ public:
+  Metronome(grpc::CompletionQueue* queue, std::function<void()> beat)
+      : queue_(queue), beat_(std::move(beat)) {}
+
+  void Start(Timetable timetable) {
+    thread_ = std::jthread([this, timetable](const std::stop_token& stop) mutable {
+      while (!stop.stop_requested()) {
+        std::this_thread::sleep_until(timetable.next());
+        for (const TimePoint now = Clock::now(); timetable.TakeDue(now);) {
+        }
+        if (!ringing_.exchange(true)) {
+          alarm_.Set(queue_, gpr_inf_past(GPR_CLOCK_MONOTONIC), static_cast<GrpcEvent*>(this));
+        }
+      }
+    });
+  }
+  // Its last event may still be in the queue.
+  void Stop() { thread_ = {}; }
+
+ private:
+  void Happened(bool /*ok*/) override {
+    ringing_ = false;
+    beat_();
+  }
+
+  grpc::CompletionQueue* const queue_;
+  const std::function<void()> beat_;
+  grpc::Alarm alarm_;
+  std::atomic<bool> ringing_ = false;
+  std::jthread thread_;
+};
+
+class RequestLoop {
  public:
   // Nothing: no more requests.
-  using NextKey = std::function<std::optional<size_t>(TimePoint now)>;
+  using NextKey = std::function<std::optional<size_t>(TimePoint due)>;
 
-  ClosedLoop(Target* target, OperationKind kind, size_t clients, NextKey next_key)
+  RequestLoop(Target* target, OperationKind kind, size_t clients, NextKey next_key)
       : next_key_(std::move(next_key)), target_(target), slots_(clients) {
     target_->Open(&queue_);
     for (size_t i = 0; i < clients; ++i) {
       slots_[i].loop = this;
       slots_[i].operation = target->NewOperation(kind, i);
+      idle_.push_back(&slots_[i]);
     }
   }
-  ~ClosedLoop() {
+  ~RequestLoop() {
+    metronome_.Stop();
     target_->Close(&queue_);
     queue_.Shutdown();
     void* tag = nullptr;
@@ -40,13 +81,18 @@ class ClosedLoop {
     while (queue_.Next(&tag, &ok)) {
     }
   }
-  ClosedLoop(const ClosedLoop&) = delete;
-  ClosedLoop& operator=(const ClosedLoop&) = delete;
+  RequestLoop(const RequestLoop&) = delete;
+  RequestLoop& operator=(const RequestLoop&) = delete;
 
   // Until no more requests come and all answers are there. `on_answer` is called with the time of
   // each answer before that answer counts.
   void Work(std::function<void(TimePoint)> on_answer);
 
+  // Before Work. Without it, each answer makes the next request due.
+  void SetRate(double rate) {
+    timetable_.emplace(Clock::now(), rate);
+    metronome_.Start(*timetable_);
+  }
   // They are told of every write that is done. Null: nobody is.
   void SetWatchers(Watchers* watchers) { watchers_ = watchers; }
   // Forgets what was counted.
@@ -56,7 +102,7 @@ class ClosedLoop {
  private:
   struct Slot final : GrpcEvent {
     void Happened(bool /*ok*/) override { loop->OnEvent(this); }
-    ClosedLoop* loop = nullptr;
+    RequestLoop* loop = nullptr;
     std::unique_ptr<Operation> operation;
     grpc::Alarm pause;
     bool pausing = false;
@@ -65,7 +111,7 @@ class ClosedLoop {
   };
 
   void OnEvent(Slot* slot);
-  void StartNext(Slot* slot, TimePoint now);
+  void StartDue(TimePoint now);
   void OnAnswer(Slot* slot, TimePoint now);
 
   NextKey next_key_;
@@ -74,22 +120,37 @@ class ClosedLoop {
   Watchers* watchers_ = nullptr;
   grpc::CompletionQueue queue_;
   std::vector<Slot> slots_;
-  size_t busy_ = 0;
+  std::deque<Slot*> idle_;  // used in turns, and so are their connections
+  bool ended_ = false;      // no more requests come
+  std::optional<Timetable> timetable_;
+  Metronome metronome_{&queue_, [this] { StartDue(Clock::now()); }};
   Figures figures_;
 };
 
-void ClosedLoop::StartNext(Slot* slot, TimePoint now) {
-  const auto key = next_key_(now);
-  if (!key) {
-    return;
+void RequestLoop::StartDue(TimePoint now) {
+  const Burst burst;
+  while (!idle_.empty() && !ended_) {
+    const std::optional<TimePoint> due = timetable_ ? timetable_->TakeDue(now) : now;
+    const std::optional<size_t> key = due ? next_key_(*due) : std::nullopt;
+    if (!due || !key) {
+      ended_ = due.has_value();
+      return;
+    }
+    if (now - *due > kAttemptsEnd) {
+      ended_ = true;
+      ++figures_.failures;
+      figures_.first_error = "the servers are a minute behind --rate";
+      return;
+    }
+    Slot* const slot = idle_.front();
+    idle_.pop_front();
+    slot->key = *key;
+    slot->begin = *due;
+    slot->operation->Start(slot->key, /*repeated=*/false, &queue_, slot);
   }
-  ++busy_;
-  slot->key = *key;
-  slot->begin = now;
-  slot->operation->Start(slot->key, /*repeated=*/false, &queue_, slot);
 }
 
-void ClosedLoop::OnAnswer(Slot* slot, TimePoint now) {
+void RequestLoop::OnAnswer(Slot* slot, TimePoint now) {
   Outcome outcome = slot->operation->End();
   if (outcome != Outcome::kDone && figures_.first_error.empty()) {
     figures_.first_error = slot->operation->error();
@@ -109,11 +170,11 @@ void ClosedLoop::OnAnswer(Slot* slot, TimePoint now) {
   } else {
     ++figures_.failures;
   }
-  --busy_;
-  StartNext(slot, now);
+  idle_.push_back(slot);
+  StartDue(now);
 }
 
-void ClosedLoop::OnEvent(Slot* slot) {
+void RequestLoop::OnEvent(Slot* slot) {
   if (slot->pausing) {
     slot->pausing = false;
     slot->operation->Start(slot->key, /*repeated=*/true, &queue_, slot);
@@ -124,17 +185,12 @@ void ClosedLoop::OnEvent(Slot* slot) {
   OnAnswer(slot, now);
 }
 
-void ClosedLoop::Work(std::function<void(TimePoint)> on_answer) {
+void RequestLoop::Work(std::function<void(TimePoint)> on_answer) {
   on_answer_ = std::move(on_answer);
-  {
-    const Burst burst;
-    for (Slot& slot : slots_) {
-      StartNext(&slot, Clock::now());
-    }
-  }
+  StartDue(Clock::now());
   void* tag = nullptr;
   bool ok = false;
-  while (busy_ != 0 && queue_.Next(&tag, &ok)) {
+  while ((!ended_ || idle_.size() < slots_.size()) && queue_.Next(&tag, &ok)) {
     static_cast<GrpcEvent*>(tag)->Happened(ok);
   }
 }
@@ -169,11 +225,14 @@ Figures Run(const Options& options, Target* target, Watchers* watchers) {
   std::uniform_int_distribution<size_t> keys(0, options.keys - 1);
   const TimePoint counted_from = Clock::now() + options.warm_up;
   const TimePoint counted_to = counted_from + options.duration;
-  ClosedLoop loop(target, options.operation, options.clients,
-                  [&](TimePoint now) -> std::optional<size_t> {
-                    return now < counted_to ? std::optional(keys(random)) : std::nullopt;
-                  });
+  RequestLoop loop(target, options.operation, options.clients,
+                   [&](TimePoint due) -> std::optional<size_t> {
+                     return due < counted_to ? std::optional(keys(random)) : std::nullopt;
+                   });
   loop.SetWatchers(watchers);
+  if (options.rate > 0) {
+    loop.SetRate(options.rate);
+  }
   std::optional<Meter> begin;
   std::optional<Figures> counted;
   const auto finish = [&] {
@@ -191,7 +250,8 @@ Figures Run(const Options& options, Target* target, Watchers* watchers) {
       }
       begin.emplace(options);
     }
-    if (begin && !counted && now >= counted_to) {
+    // An open loop counts all that was due, however late: a standstill at the end must show.
+    if (begin && !counted && now >= counted_to && options.rate == 0) {
       finish();
     }
   });
@@ -207,10 +267,10 @@ Figures Run(const Options& options, Target* target, Watchers* watchers) {
 
 Figures Load(const Options& options, Target* target) {
   size_t next = 0;
-  ClosedLoop loop(target, OperationKind::kPut, options.clients,
-                  [&](TimePoint) -> std::optional<size_t> {
-                    return next < options.keys ? std::optional(next++) : std::nullopt;
-                  });
+  RequestLoop loop(target, OperationKind::kPut, options.clients,
+                   [&](TimePoint) -> std::optional<size_t> {
+                     return next < options.keys ? std::optional(next++) : std::nullopt;
+                   });
   const Meter begin(options);
   loop.Work([](TimePoint) {});
   Meter(options).FillDifference(begin, &loop.figures());

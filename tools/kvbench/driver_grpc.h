@@ -1,4 +1,4 @@
-// The closed loop: so many requests in flight, each answer followed by the next request.
+// The load: so many requests in flight, each answer followed by the next, or so many a second.
 #ifndef TOOLS_KVBENCH_DRIVER_GRPC_H_
 #define TOOLS_KVBENCH_DRIVER_GRPC_H_
 

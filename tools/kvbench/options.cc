@@ -86,6 +86,10 @@ void AddRun(CLI::App* app, Options* options, Seconds* seconds) {
   app->add_option("--seconds", seconds->duration, "seconds that are counted")
       ->check(CLI::Range(0.01, 86'400.0))
       ->capture_default_str();
+  app->add_option("--rate", options->rate,
+                  "open loop: so many a second, at most --clients in flight; latency counts from "
+                  "when each was due")
+      ->check(CLI::Range(1.0, 1e8));
   app->add_option("--server-pids", options->server_pids,
                   "processes of this machine whose processor time and memory are told")
       ->delimiter(',');

@@ -39,6 +39,7 @@ struct Options {
   OperationKind operation = OperationKind::kGet;
   std::chrono::nanoseconds warm_up = std::chrono::seconds(1);
   std::chrono::nanoseconds duration = std::chrono::seconds(5);
+  double rate = 0;  // operations that fall due in a second; 0: each answer makes the next one due
   std::vector<int64_t> server_pids;
   size_t watchers = 0;         // Quorate: of the puts
   bool watch_own_key = false;  // each watches one key, instead of all

@@ -106,6 +106,7 @@ TEST(KvbenchOptionsTest, RefusesWrongLines) {
       {"load", "--target", "etcd", "--endpoints", "a:1", "--ttl", "1s"},
       {"run", "--target", "quorate", "--endpoints", "a:1", "--operation", "get", "--ttl", "1s"},
       {"run", "--target", "echo", "--endpoints", "a:1", "--operation", "get", "--seconds", "0"},
+      {"run", "--target", "echo", "--endpoints", "a:1", "--operation", "get", "--rate", "0"},
       {"run", "--target", "echo", "--endpoints", "a:1", "--operation", "get", "--server-pids", "x"},
   };
   for (const std::vector<const char*>& words : wrong) {

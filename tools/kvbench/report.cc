@@ -104,6 +104,9 @@ std::string ToJson(const Options& options, const Figures& figures) {
       {"server_cpu_us", EachOf(figures.server_cpu_seconds, figures)},
       {"server_memory_bytes", figures.server_memory_bytes},
   };
+  if (options.rate > 0) {
+    json["rate_offered"] = options.rate;
+  }
   if (options.watchers != 0) {
     json.update(WatchersAsJson(options, figures));
   }
@@ -125,6 +128,9 @@ std::string ToText(const Options& options, const Figures& figures) {
       EachOf(figures.client_cpu_seconds, figures));
   if (!options.server_pids.empty()) {
     text += fmt::format(", servers {:.1f} us", EachOf(figures.server_cpu_seconds, figures));
+  }
+  if (options.rate > 0) {
+    text += fmt::format("\n  {:.0f} a second were offered", options.rate);
   }
   if (options.watchers != 0) {
     text += WatchersAsText(options, figures);
