@@ -10,20 +10,19 @@ after move or a needless copy harms nobody there.
 
 Usage: clang_tidy.py BUILD JOBS
 
-What was clean is remembered in build/clang-tidy/ under a hash of the sources, all headers of the
-tree that the compiler read for them, their compile arguments and .clang-tidy.
+What was clean is not looked at again (verdicts.py).
 """
 
 import concurrent.futures
-import hashlib
 import os
 import subprocess
 import sys
 import time
 
 import compile_commands
+import verdicts
 
-CACHE = "build/clang-tidy"
+SCRATCH = "build/clang-tidy"
 BUNDLE_MAX = 16
 WITH_VALUE = ("-o", "-MT", "-MF")
 
@@ -52,17 +51,9 @@ def bundles(commands):
             yield members[first:first + BUNDLE_MAX], arguments
 
 
-def fingerprint(sources, arguments, headers):
-    digest = hashlib.sha256(" ".join(arguments).encode())
-    for path in [".clang-tidy", *sources, *sorted(set(headers))]:
-        with open(path, "rb") as stream:
-            digest.update(path.encode() + b"\0" + stream.read())
-    return digest.hexdigest()
-
-
 def tidy(build, sources, arguments, name):
     root = os.getcwd()
-    unit = os.path.join(root, CACHE, f"{name}.cc")
+    unit = os.path.join(root, SCRATCH, f"{name}.cc")
     with open(unit, "w", encoding="utf-8") as stream:
         stream.writelines(f'#include "{os.path.join(root, source)}"\n' for source in sources)
     started = time.monotonic()
@@ -75,20 +66,20 @@ def tidy(build, sources, arguments, name):
 def check_bundle(build, bundle, deps):
     members, arguments = bundle
     sources = [source for source, _ in members]
-    headers = [path for _, output in members for path in deps.get(output, [])]
-    name = fingerprint(sources, arguments, headers)
-    mark = os.path.join(CACHE, name)
+    headers = [path for _, output in members for path in deps[output]]
+    inputs = [*arguments, *sources], [".clang-tidy", *sources, *headers]
+    mark = verdicts.mark_for(*inputs)
     if os.path.exists(mark):
         return sources, 0, "", 0.0
-    code, text, seconds = tidy(build, sources, arguments, name)
-    if code == 0:
+    code, text, seconds = tidy(build, sources, arguments, mark.name)
+    if code == 0 and mark == verdicts.mark_for(*inputs):  # else a file was edited meanwhile
         with open(mark, "w", encoding="utf-8"):
             pass
     return sources, code, text, seconds
 
 
 def main(build, jobs):
-    os.makedirs(CACHE, exist_ok=True)
+    os.makedirs(SCRATCH, exist_ok=True)
     commands = [command for command in compile_commands.own_commands(build)
                 if not command[0].endswith("_test.cc")]
     deps = compile_commands.headers_by_object(build)

@@ -10,6 +10,7 @@ import concurrent.futures
 import os
 import subprocess
 import sys
+import tempfile
 
 import compile_commands
 
@@ -28,9 +29,12 @@ def flags_for(header, commands):
 
 
 def compile_alone(header, commands):
-    command = ["clang++-19", *flags_for(header, commands), "-Wno-pragma-once-outside-header",
-               "-fsyntax-only", "-x", "c++", header]
-    done = subprocess.run(command, capture_output=True, text=True, check=False)
+    # To an object file, since ccache does not remember -fsyntax-only.
+    with tempfile.TemporaryDirectory() as folder:
+        command = ["ccache", "clang++-19", *flags_for(header, commands), "-Wno-pragma-once-outside-header",
+                   "-x", "c++", "-c", header, "-o", os.path.join(folder, "alone.o")]
+        done = subprocess.run(command, capture_output=True, text=True, check=False,
+                              env={**os.environ, "CCACHE_BASEDIR": os.getcwd(), "CCACHE_NOHASHDIR": "1"})
     return header, done.returncode, done.stderr
 
 

@@ -5,19 +5,18 @@ Usage: mutants.py BUILD JOBS
 Whether tests notice it is asked by tools/mutants, which takes an hour; here a mutant that no longer fits the
 code is found in the commit that moved the code. Patched files are compiled without output, with the
 arguments of the files that they stand for. Those of one target are compiled together, since the headers are most
-of the work; where that fails, each half is by itself. What compiled is remembered in build/mutants/compiled/
-under a hash of all that was read.
+of the work; where that fails, each half is by itself. What compiled is not compiled again (verdicts.py).
 """
 
 import concurrent.futures
 import dataclasses
-import hashlib
 import os
 import subprocess
 import sys
 import tempfile
 
 import compile_commands
+import verdicts
 from clang_tidy import language_arguments
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "mutants_lib"))
@@ -41,6 +40,9 @@ def source_for(path, sources, read):
     if path in sources:
         return path
     including = [each for each in sources if f'#include "{path}"' in read(each)]
+    # Or by way of its own header.
+    including = including or [each for each in sources if f'#include "{each[:-3]}.h"' in read(each)
+                              and f'#include "{path}"' in (read(f"{each[:-3]}.h") or "")]
     if not including:
         raise mutant.Unusable(f"{path}: no source that is built includes it")
     return including[0]
@@ -81,14 +83,9 @@ class Compiler:
         return [Part(one.name, source, changed) for source in
                 sorted({source_for(path, self.commands, self.read) for path in changed})]
 
-    def fingerprint(self, text, parts):
-        state = hashlib.sha256((" ".join(self.arguments_of(parts[0].source)) + text).encode())
-        headers = {path for part in parts
-                   for path in self.headers.get(self.commands[part.source][1], [])}
-        for path in sorted(headers):
-            with open(path, "rb") as stream:
-                state.update(path.encode() + b"\0" + stream.read())
-        return state.hexdigest()
+    def mark_for(self, text, parts):
+        headers = [path for part in parts for path in self.headers.get(self.commands[part.source][1], [])]
+        return verdicts.mark_for([*self.arguments_of(parts[0].source), text], headers)
 
     def compile(self, parts):
         """[(mutant, what the compiler said)] of those that do not compile."""
@@ -96,8 +93,7 @@ class Compiler:
         text = "\n".join(part.changed.get(part.source) or self.read(part.source) for part in parts)
         headers = {path: content for part in parts for path, content in part.changed.items()
                    if path.endswith(".h")}
-        mark = os.path.abspath(os.path.join(
-            FOLDER, self.fingerprint(text + "".join(headers.values()), parts)))
+        mark = self.mark_for(text + "".join(headers.values()), parts)
         if os.path.exists(mark):
             return []
         with tempfile.TemporaryDirectory(dir=FOLDER) as folder:
@@ -110,8 +106,9 @@ class Compiler:
                                    *self.arguments_of(parts[0].source), f"{folder}/unit.cc"],
                                   cwd=self.build, capture_output=True, text=True, check=False)
         if done.returncode == 0:
-            with open(mark, "w", encoding="utf-8"):
-                return []
+            if mark == self.mark_for(text + "".join(headers.values()), parts):  # else a file was edited meanwhile
+                mark.touch()
+            return []
         if len(parts) == 1:
             return [(parts[0].name, f"does not compile:\n{done.stderr[:3000]}")]
         half = len(parts) // 2
