@@ -247,7 +247,7 @@ void NodeMetrics::AddStores() {
            [this] {
              return static_cast<double>(SpaceOfVolume(runtime_.env, parts_.data_dir).total_bytes);
            });
-  AddGauge("quorate_disk_free_bytes", "Room left where the data folder is.", [this] {
+  AddGauge("quorate_disk_free_bytes", "Free space on the disk of the data folder.", [this] {
     rocksdb::Env* env = runtime_.env != nullptr ? runtime_.env : rocksdb::Env::Default();
     uint64_t bytes = 0;
     return env->GetFreeSpace(parts_.data_dir, &bytes).ok() ? static_cast<double>(bytes) : 0;

@@ -110,7 +110,7 @@ std::vector<OptionSpec> TlsOptions() {
        file(&TlsPaths::ca)},
       {"tls-cert", "FILE", "",
        "This node's certificate, as `kvctl cert node` makes it. Changes of the three files are "
-       "taken up within a second.",
+       "reloaded within a second.",
        file(&TlsPaths::cert)},
       {"tls-key", "FILE", "", "The key of that certificate.", file(&TlsPaths::key)},
       {"audit-dir", "DIR", "audit in the data folder",
@@ -160,7 +160,7 @@ std::vector<OptionSpec> OtherOptions() {
                                     &options->slow_request_ms);
        }},
       {"log-file", "FILE", "standard error",
-       "Log to a file, rotated at 64 MiB, four old ones kept. SIGHUP opens it anew.",
+       "Log to a file, rotated at 64 MiB, four old ones kept. SIGHUP reopens it.",
        [](const auto& value, auto* options) {
          options->log_file = value;
          return Problem();
@@ -171,7 +171,7 @@ std::vector<OptionSpec> OtherOptions() {
 std::vector<OptionSpec> ReplicationOptions() {
   return {
       {"log-keep-bytes", "SIZE", "16MiB",
-       "A partition's log is cut to about this once the data holds what its entries did. A longer "
+       "A partition's log is truncated to about this once its entries are in the data. A longer "
        "one spares nodes that were away a snapshot. 1MiB to 256GiB.",
        [](const auto& value, auto* options) {
          return SetBytes(value, kMiB, 256 * kGiB, &options->log_keep_bytes);

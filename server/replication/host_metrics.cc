@@ -88,7 +88,7 @@ HostMetrics::HostMetrics(MetricsRegistry& registry)
            .help = "Records that replicas of raft keyspaces here removed as their ttl was over."})),
       changes_stored_bytes(registry.GetCounter(
           {.name = "quorate_changes_stored_bytes_total",
-           .help = "Bytes that replicas here stored beside the data for the knob changes."})),
+           .help = "Bytes that replicas here stored beside the data for the setting changes."})),
       write_queue(WriteStage(registry, "queue")),
       write_log(WriteStage(registry, "log")),
       write_replicate(WriteStage(registry, "replicate")),

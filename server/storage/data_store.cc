@@ -28,8 +28,8 @@ constexpr size_t kMarksInMemtable = 16;
 constexpr size_t kValuesReadMax = size_t{16} << 20;
 // What a tombstone holds in memory beside its key and value, and how much all of a page
 // may, however small the page is to be.
-constexpr size_t kMarkBytes = 128;
-constexpr size_t kMarksBytesMin = size_t{16} << 10;
+constexpr size_t kTombstoneBytes = 128;
+constexpr size_t kTombstonesBytesMin = size_t{16} << 10;
 // Of pages that may end early: so many deleted keys of which RocksDB still has a trace are passed
 // over without a look at the time, and so many by one page, which takes some 10 ms.
 constexpr size_t kDeletedAtOnce = 2048;
@@ -99,9 +99,9 @@ class PageInMaking {
   // False: there is no room for it any more.
   bool Add(std::string_view key, const Envelope& envelope) {
     const size_t size = key.size() + (request_.keys_only ? 0 : envelope.value.size()) +
-                        (envelope.deleted ? kMarkBytes : 0);
+                        (envelope.deleted ? kTombstoneBytes : 0);
     const size_t bytes_max =
-        envelope.deleted ? std::max(request_.bytes_max, kMarksBytesMin) : request_.bytes_max;
+        envelope.deleted ? std::max(request_.bytes_max, kTombstonesBytesMin) : request_.bytes_max;
     if (!page_.entries.empty() &&
         (present_ >= std::max<uint64_t>(request_.limit, 1) || bytes_ + size > bytes_max ||
          values_read_ > kValuesReadMax || IsTimeUp())) {

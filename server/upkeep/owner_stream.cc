@@ -87,7 +87,7 @@ OwnerStream::SharedTask OwnerStream::TaskOf(const ClusterView& view,
       task->sources.push_back({.node = NodeId(replica.node_id()), .owner = replica.incarnation()});
     }
   }
-  if (!IsTurnedBack(placement)) {
+  if (!WasCancelled(placement)) {
     const FormerOwnersNeeded needed =
         FormerOwnersNeededBy(keyspace, placement, task->sources.size());
     task->to_read = needed.to_read;

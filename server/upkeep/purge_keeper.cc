@@ -30,7 +30,7 @@ PurgeKeeper::PurgeKeeper(Parts parts, const PurgeOptions& options)
       options_(options),
       purged_(parts_.metrics->GetCounter(
           {.name = "quorate_purged_marks_total",
-           .help = "Marks of deletions that owners of quorum partitions here have removed."})) {}
+           .help = "Tombstones that owners of quorum partitions here have removed."})) {}
 
 void PurgeKeeper::Start() { Tick(); }
 

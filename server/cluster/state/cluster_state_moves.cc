@@ -255,7 +255,7 @@ PartitionPlacement PlannedOn(const PartitionPlacement& placement, bool is_quorum
       begin->leaving(0) != retractable->incarnation()) {
     return base;
   }
-  if (IsTurnedBack(placement) || (!is_quorum && Rebuilt(placement) != nullptr)) {
+  if (WasCancelled(placement) || (!is_quorum && Rebuilt(placement) != nullptr)) {
     *base.mutable_replicas() = placement.coming();
   } else {
     begin->set_leaving(0, OnlyIn(placement.replicas(), placement.coming())->incarnation());
@@ -281,7 +281,7 @@ const ReplicaRef* Retractable(const PartitionPlacement& placement) {
   return one_for_one ? OnlyIn(placement.coming(), placement.replicas()) : nullptr;
 }
 
-bool IsTurnedBack(const PartitionPlacement& placement) {
+bool WasCancelled(const PartitionPlacement& placement) {
   // Incarnations are counted up: whoever came by the move is the newest.
   return !placement.coming().empty() &&
          NewestIn(placement.replicas()) > NewestIn(placement.coming());
@@ -384,7 +384,7 @@ absl::Status ApplyCancelMove(ClusterState* state, const internal::v1::CancelMove
   if (placement->epoch() != cancel.placement_epoch()) {
     // Another replica may have taken the place of the one that came: then nothing is cancelled. A
     // meta group that shrinks looks as if it were; whoever cancels there plans anew anyhow.
-    const bool is_repeat = IsTurnedBack(*placement) && cancel.group_id() != kMetaGroup.value();
+    const bool is_repeat = WasCancelled(*placement) && cancel.group_id() != kMetaGroup.value();
     return is_repeat ? absl::OkStatus() : PlannedOnAnother(cancel.placement_epoch(), *placement);
   }
   if (Rebuilt(*placement) != nullptr) {

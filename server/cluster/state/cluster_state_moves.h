@@ -44,7 +44,7 @@ namespace quorate {
 
 // The open move, of a partition or of one replica, goes back to those that were there when it
 // began.
-[[nodiscard]] bool IsTurnedBack(const kv::v1::PartitionPlacement& placement);
+[[nodiscard]] bool WasCancelled(const kv::v1::PartitionPlacement& placement);
 
 // It went on from this replica alone, and that is in it still.
 [[nodiscard]] bool RecoveredFrom(const kv::v1::PartitionPlacement& placement, uint64_t survivor);

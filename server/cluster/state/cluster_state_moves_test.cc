@@ -399,11 +399,11 @@ TEST_F(ClusterStateMovesTest, QuorumOwnerThatComesGivesWayToAnother) {
   // After a cancel, the complete ones are those that it goes to.
   ASSERT_TRUE(Apply(Cancel()).ok());
   ASSERT_TRUE(is_complete(Placement().coming()));
-  EXPECT_TRUE(IsTurnedBack(Placement()));
+  EXPECT_TRUE(WasCancelled(Placement()));
   ASSERT_TRUE(Apply(Begin({Placement().coming(2).incarnation()}, {4})).ok());
   EXPECT_THAT(Nodes(Placement().coming()), ElementsAre(1, 2, 4));
   EXPECT_TRUE(is_complete(Placement().replicas()));
-  EXPECT_FALSE(IsTurnedBack(Placement()));
+  EXPECT_FALSE(WasCancelled(Placement()));
 }
 
 TEST_F(ClusterStateMovesTest, RecoveryLeavesOneReplicaUnderANewIncarnationAndEra) {

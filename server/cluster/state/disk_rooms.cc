@@ -77,10 +77,10 @@ void DiskRooms::Count(const kv::v1::PartitionPlacement& placement, const NodeSta
     Add(NodeId(replica.node_id()), bytes - BytesOfOne(nodes.BytesOf(replica).value_or(0)));
   };
   // What has come by a move that is cancelled lies there until that is through.
-  const bool turned_back = placement.coming_size() > 0 && IsTurnedBack(placement);
+  const bool cancelled = placement.coming_size() > 0 && WasCancelled(placement);
   for (const kv::v1::ReplicaRef& replica : placement.replicas()) {
     if (nodes.SightOf(replica).arrived.contains(replica.incarnation()) ||
-        (turned_back && !IsNamedIn(placement.coming(), replica))) {
+        (cancelled && !IsNamedIn(placement.coming(), replica))) {
       add_rest(replica);
     }
   }

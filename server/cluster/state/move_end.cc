@@ -28,7 +28,7 @@ bool IsIn(const ReplicaRef& replica, const Replicas& replicas) {
 }
 
 // Another one comes to its node. A Raft replica's log goes as soon as that begins.
-bool IsBuiltAnew(const ReplicaRef& replica, const Replicas& coming) {
+bool IsRebuilt(const ReplicaRef& replica, const Replicas& coming) {
   const ReplicaRef* const here = ReplicaOn(NodeId(replica.node_id()), coming);
   return here != nullptr && here->incarnation() != replica.incarnation();
 }
@@ -48,7 +48,7 @@ std::vector<NodeId> NodesWithout(const Replicas& replicas, const Predicate& is_w
 std::string WhyNoMajority(const Replicas& replicas, const Replicas& coming,
                           const NodeStandings& nodes) {
   const std::vector<NodeId> missing = NodesWithout(replicas, [&](const ReplicaRef& replica) {
-    return nodes.Votes(replica) && !IsBuiltAnew(replica, coming);
+    return nodes.Votes(replica) && !IsRebuilt(replica, coming);
   });
   if (missing.size() * 2 < static_cast<size_t>(replicas.size())) {
     return "";
@@ -113,7 +113,7 @@ PartitionPlacement AsBegun(const Keyspace* keyspace, const PartitionPlacement& p
   PartitionPlacement begun = WithMove(settled, begin, kMadeUp);
   const bool is_quorum = keyspace != nullptr && IsQuorum(*keyspace);
   const bool goes_on_from_coming =
-      IsTurnedBack(placement) || (!is_quorum && Rebuilt(placement) != nullptr);
+      WasCancelled(placement) || (!is_quorum && Rebuilt(placement) != nullptr);
   if (!goes_on_from_coming) {
     *begun.mutable_replicas() = placement.replicas();
   }
@@ -139,7 +139,7 @@ std::string WhyMoveCannotEnd(const Keyspace* keyspace, const PartitionPlacement&
   }
   if (keyspace != nullptr && IsQuorum(*keyspace)) {
     // An owner that takes its old place again has nothing to fetch.
-    return IsTurnedBack(moving) ? "" : WhyTooFewOwners(*keyspace, moving, nodes);
+    return WasCancelled(moving) ? "" : WhyTooFewOwners(*keyspace, moving, nodes);
   }
   // Nothing here tells how far the group's log is. So where a move is cancelled both majorities
   // are asked for as well, though it may get along without one.
@@ -151,7 +151,7 @@ std::string WhyMoveCannotEnd(const Keyspace* keyspace, const PartitionPlacement&
       std::all_of(moving.coming().begin(), moving.coming().end(),
                   [&](const ReplicaRef& replica) { return IsIn(replica, moving.replicas()); });
   const auto can_be_copied = [&](const ReplicaRef& replica) {
-    return nodes.IsFit(replica) && !IsBuiltAnew(replica, moving.coming());
+    return nodes.IsFit(replica) && !IsRebuilt(replica, moving.coming());
   };
   if (why.empty() && !only_leave &&
       std::none_of(moving.replicas().begin(), moving.replicas().end(), can_be_copied)) {

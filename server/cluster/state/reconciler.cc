@@ -54,8 +54,8 @@ int WorstOf(const std::vector<ReplicaRef>& replicas, const NodeStandings& nodes)
 // ever.
 //
 // `keyspace` is null for the meta group.
-bool ShouldTurnBack(const Keyspace* keyspace, const PartitionPlacement& move,
-                    const NodeStandings& nodes, const DiskRooms& rooms) {
+bool ShouldCancel(const Keyspace* keyspace, const PartitionPlacement& move,
+                  const NodeStandings& nodes, const DiskRooms& rooms) {
   const std::vector<ReplicaRef> coming = AllOnlyIn(move.coming(), move.replicas());
   const std::vector<ReplicaRef> leaving = AllOnlyIn(move.replicas(), move.coming());
   const auto lost = [&](const ReplicaRef& replica) {
@@ -162,7 +162,7 @@ class Look {
   }
 
   void AddOpen(const Keyspace* keyspace, const PartitionPlacement& move) {
-    if (ShouldTurnBack(keyspace, move, nodes_, rooms_)) {
+    if (ShouldCancel(keyspace, move, nodes_, rooms_)) {
       steps_.Cancel(move);
     }
     std::string why = WhyMoveCannotEnd(keyspace, move, nodes_);

@@ -32,7 +32,7 @@ absl::StatusOr<std::optional<ClusterCommand>> PlanMove(const ClusterState& state
   const bool open = placement.coming_size() > 0;
   ClusterCommand command;
   if (asked.cancel()) {
-    if (!open || IsTurnedBack(placement)) {
+    if (!open || WasCancelled(placement)) {
       return std::nullopt;
     }
     command.mutable_cancel_move()->set_group_id(placement.group_id());

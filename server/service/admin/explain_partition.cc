@@ -116,12 +116,12 @@ class Explainer {
       told->set_why(WhyNone(node));
     } else if (then == nullptr) {
       told->set_role("leaves");
-      told->set_why(IsTurnedBack(placement_)
+      told->set_why(WasCancelled(placement_)
                         ? "the move that brought it was cancelled" + Standing(*now)
                         : OriginOf(*now) + "; an open move takes it away" + Standing(*now));
     } else if (now == nullptr) {
       told->set_role("comes");
-      told->set_why((IsTurnedBack(placement_) ? "the move that took it away was cancelled"
+      told->set_why((WasCancelled(placement_) ? "the move that took it away was cancelled"
                                               : "an open move brings it") +
                     Standing(*then) + Company(id));
     } else {

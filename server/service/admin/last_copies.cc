@@ -23,7 +23,7 @@ void AddLastCopies(const internal::v1::ClusterState& state, const NodeSights& si
       const bool has_one = ReplicaOn(node, placement.replicas()) != nullptr ||
                            ReplicaOn(node, placement.coming()) != nullptr;
       // Cancelling a move exchanges its two sides.
-      const auto& copies = IsTurnedBack(placement) ? placement.coming() : placement.replicas();
+      const auto& copies = WasCancelled(placement) ? placement.coming() : placement.replicas();
       const kv::v1::ReplicaRef* const rebuilt = has_one ? Rebuilt(placement) : nullptr;
       const auto is_left = [&](const kv::v1::ReplicaRef& replica) {
         return !given_up.contains(replica.node_id()) && !nodes.IsDamaged(replica) &&

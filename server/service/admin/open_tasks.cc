@@ -128,11 +128,11 @@ OpenTask TaskOfMove(const Keyspace* keyspace, const PartitionPlacement& move,
   }
   task.set_waits_for(WhyMoveCannotEnd(keyspace, move, nodes));
   task.set_stuck(!task.waits_for().empty());
-  if (!IsTurnedBack(move)) {
+  if (!WasCancelled(move)) {
     TellBytes(move, coming, nodes, &open);
   }
   if (!task.stuck()) {
-    task.set_waits_for(IsTurnedBack(move)
+    task.set_waits_for(WasCancelled(move)
                            ? "it was cancelled: its replicas return to where they were"
                        : to.empty() ? "the replicas that stay have to agree"
                                     : fmt::format("{} must catch up", NamesOf(to)));

@@ -51,7 +51,7 @@ bool IsSo(const ClusterWish& wish, const AgreedState& state) {
              ReplicaOn(NodeId(wish.node), target) == nullptr;
     }
     case WishKind::kCancel:
-      return placement != nullptr && (placement->coming().empty() || IsTurnedBack(*placement));
+      return placement != nullptr && (placement->coming().empty() || WasCancelled(*placement));
     case WishKind::kCreate:
       return keyspace != nullptr && keyspace->policy().replicas() == wish.replicas &&
              IsQuorum(*keyspace) == wish.quorum;

@@ -397,7 +397,7 @@ bool Fleet::CanEnd(const FleetGroup& group) const {
     return false;
   }
   if (!IsOfRaft(group)) {
-    return IsTurnedBack(placement) || CanBeFetched(group);
+    return WasCancelled(placement) || CanBeFetched(group);
   }
   const Voters coming = IncarnationsOf(placement.coming());
   const bool only_leave = std::includes(now.begin(), now.end(), coming.begin(), coming.end());
