@@ -1,4 +1,4 @@
-"""Markdown tables: for eyes on a terminal, and for docs/benchmarks.md as they stand."""
+"""Markdown tables: for eyes on a terminal, and to copy from into docs/benchmarks.md."""
 
 import figures
 
