@@ -15,25 +15,17 @@ IMPORT_SECONDS_MAX = 3600
 SETTLE_SECONDS = 2
 
 
-def _processor_seconds(pids: list[int]) -> float:
-    ticks = 0
-    for pid in pids:
-        with open(f"/proc/{pid}/stat", encoding="ascii") as stream:
-            ticks += sum(map(int, stream.read().rpartition(")")[2].split()[11:13]))
-    return ticks / os.sysconf("SC_CLK_TCK")
-
-
 def _once(programs: str, file: str, folder: str) -> dict[str, float]:
     """The whole command is timed, its check of the file too."""
     nodes = servers.Quorate(folder, programs)
     try:
         nodes.start()
         time.sleep(SETTLE_SECONDS)
-        used, began = _processor_seconds(nodes.pids), time.monotonic()
+        used, began = nodes.processor_seconds(), time.monotonic()
         told = subprocess.run([os.path.join(programs, "kvctl"), "--endpoints", ",".join(nodes.endpoints), "--output",
                                "json", "import", "spread", file],
                               capture_output=True, text=True, timeout=IMPORT_SECONDS_MAX, check=False)
-        seconds, used = time.monotonic() - began, _processor_seconds(nodes.pids) - used
+        seconds, used = time.monotonic() - began, nodes.processor_seconds() - used
     finally:
         nodes.stop()
     records = json.loads(told.stdout)["records"] if told.returncode == 0 else 0

@@ -244,7 +244,7 @@ class Comparison:
                   if name not in ("echo", "redis") and name not in servers.TTLS}
         for name in stores.values():
             self._kvbench("load", name, value_bytes, "--keys", str(KEYS))
-        if self.redis:
+        if "redis" in dict(self.series()):
             self.redis.load(value_bytes)
 
     def run(self, number, value_bytes, clients, operation, series):

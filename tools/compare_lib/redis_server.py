@@ -63,18 +63,13 @@ class Redis(servers.Servers):
         """Keys are drawn at random: of ten times as many, hardly one is left out."""
         self._benchmark("put", value_bytes, 16 * PIPELINE, 10 * self._keys)
 
-    def _cpu_seconds(self) -> float:
-        with open(f"/proc/{self.pids[0]}/stat", encoding="ascii") as stream:
-            fields = stream.read().rpartition(")")[2].split()
-        return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
-
     def measure(self, operation: str, value_bytes: int, clients: int, seconds: float) -> dict[str, object]:
         """redis-benchmark counts requests, not seconds: a short run says how many fill the time."""
         probe = 100 * clients
         begun = time.monotonic()
         self._benchmark(operation, value_bytes, clients, probe)
         requests = max(probe, round(probe * seconds / (time.monotonic() - begun)))
-        before = self._cpu_seconds()
+        before = self.processor_seconds()
         found = self._benchmark(operation, value_bytes, clients, requests)
         return {"operation": operation, "value_bytes": value_bytes, "clients": clients, **found,
-                "server_cpu_us": (self._cpu_seconds() - before) * 1e6 / requests}
+                "server_cpu_us": (self.processor_seconds() - before) * 1e6 / requests}

@@ -48,6 +48,14 @@ class Servers:
     def pids(self):
         return [process.pid for process in self._processes]
 
+    def processor_seconds(self) -> float:
+        """Of all processes so far, user and kernel."""
+        ticks = 0
+        for pid in self.pids:
+            with open(f"/proc/{pid}/stat", encoding="ascii") as stream:
+                ticks += sum(map(int, stream.read().rpartition(")")[2].split()[11:13]))
+        return ticks / os.sysconf("SC_CLK_TCK")
+
     def _start(self, command, name, **options):
         path = os.path.join(self.folder, f"{name}.log")
         with open(path, "ab") as log:
