@@ -131,9 +131,12 @@ void RequestLoop::StartDue(TimePoint now) {
   const Burst burst;
   while (!idle_.empty() && !ended_) {
     const std::optional<TimePoint> due = timetable_ ? timetable_->TakeDue(now) : now;
-    const std::optional<size_t> key = due ? next_key_(*due) : std::nullopt;
-    if (!due || !key) {
-      ended_ = due.has_value();
+    if (!due) {
+      return;
+    }
+    const std::optional<size_t> key = next_key_(*due);
+    if (!key) {
+      ended_ = true;
       return;
     }
     if (now - *due > kAttemptsEnd) {
