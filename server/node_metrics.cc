@@ -243,11 +243,11 @@ void NodeMetrics::AddStores() {
            });
   AddGauge("quorate_raft_log_limit_bytes", "Size of a group's log from which it refuses writes.",
            [this] { return static_cast<double>(parts_.log_bytes_max); });
-  AddGauge("quorate_disk_total_bytes", "Size of the volume of the data folder; 0: unknown.",
+  AddGauge("quorate_disk_total_bytes", "Size of the volume of the data directory; 0: unknown.",
            [this] {
              return static_cast<double>(SpaceOfVolume(runtime_.env, parts_.data_dir).total_bytes);
            });
-  AddGauge("quorate_disk_free_bytes", "Free space on the disk of the data folder.", [this] {
+  AddGauge("quorate_disk_free_bytes", "Free space on the disk of the data directory.", [this] {
     rocksdb::Env* env = runtime_.env != nullptr ? runtime_.env : rocksdb::Env::Default();
     uint64_t bytes = 0;
     return env->GetFreeSpace(parts_.data_dir, &bytes).ok() ? static_cast<double>(bytes) : 0;
@@ -280,11 +280,12 @@ void NodeMetrics::AddCluster() {
            [this] { return parts_.readiness->Get().ready() ? 1 : 0; });
   AddGauge("quorate_node_id", "The node's id; 0 before it belongs to a cluster.",
            [this] { return static_cast<double>(parts_.messenger->node_id().value()); });
-  Add({.name = "quorate_boots_total", .help = "Starts of this data folder."}, "counter",
+  Add({.name = "quorate_boots_total", .help = "Starts of this data directory."}, "counter",
       [this] { return Samples{{{}, static_cast<double>(parts_.messenger->self().boot)}}; });
   Add({.name = "quorate_power_losses_total",
-       .help = "Starts of this data folder that found that the machine had stopped under the node, "
-               "or that an fsync had failed: writes that were not fsynced may be gone."},
+       .help =
+           "Starts of this data directory that found that the machine had stopped under the node, "
+           "or that an fsync had failed: writes that were not fsynced may be gone."},
       "counter", [this] { return Samples{{{}, static_cast<double>(parts_.power_losses)}}; });
   Add({.name = "quorate_peer_envelopes_refused_total",
        .help =

@@ -150,7 +150,7 @@ absl::Status SettlePorts(KvdOptions* settled) {
 absl::Status CheckTogether(KvdOptions* options) {
   if (options->data_dir.empty()) {
     return Refuse(
-        "--data-dir is missing: name the folder that is to hold this node's data, such "
+        "--data-dir is missing: name the directory that is to hold this node's data, such "
         "as --data-dir /var/lib/quorate");
   }
   absl::Status status = SettleTls(options);

@@ -79,7 +79,7 @@ std::vector<OptionSpec> AddressOptions() {
       {"join", "HOST:PORT,…", "",
        "Peer addresses of nodes to find the cluster by; may name this node too.", AddJoin},
       {"peer-address", "ID=HOST:PORT", "",
-       "Where to reach node ID's peer port instead of at the address it tells, for tests and "
+       "Where to reach node ID's peer port instead of at the address it advertises, for tests and "
        "behind address translation. May be given several times.",
        AddPeerAddress, true},
       {"insecure", "", "",
@@ -113,7 +113,7 @@ std::vector<OptionSpec> TlsOptions() {
        "reloaded within a second.",
        file(&TlsPaths::cert)},
       {"tls-key", "FILE", "", "The key of that certificate.", file(&TlsPaths::key)},
-      {"audit-dir", "DIR", "audit in the data folder",
+      {"audit-dir", "DIR", "audit in the data directory",
        "Where the audit log goes: admin.jsonl, refused.jsonl and data.jsonl, each rotated at 32 "
        "MiB, "
        "four old ones kept.",
@@ -225,7 +225,7 @@ const std::vector<OptionSpec>& OptionSpecs() {
   static const auto* const kOptions = [] {
     auto* options = new std::vector<OptionSpec>{
         {"data-dir", "DIR", "",
-         "The folder that holds this node's data. Needed; made when missing.",
+         "The directory that holds this node's data. Needed; made when missing.",
          [](const auto& value, auto* parsed) {
            parsed->data_dir = value;
            return value.empty() ? Problem("it is empty") : Problem();

@@ -32,7 +32,7 @@ absl::Status Node::OpenStores() {
   rocksdb::Env* env = runtime_.env != nullptr ? runtime_.env : rocksdb::Env::Default();
   if (const rocksdb::Status made = env->CreateDirIfMissing(options_.data_dir); !made.ok()) {
     return absl::UnavailableError(
-        fmt::format("the data folder {} cannot be made: {}; check --data-dir "
+        fmt::format("the data directory {} cannot be made: {}; check --data-dir "
                     "and its parent's permissions",
                     options_.data_dir, made.ToString()));
   }
@@ -65,10 +65,10 @@ absl::Status Node::LoadRecords() {
   }
   const auto stored = StoredState::Read(*cached, &parts.cached);
   if (!stored.ok()) {
-    return absl::DataLossError(
-        fmt::format("the cluster state stored in {} cannot be read ({}): wipe the folder and let "
-                    "the node join anew",
-                    options_.data_dir, std::string(stored.status().message())));
+    return absl::DataLossError(fmt::format(
+        "the cluster state stored in {} cannot be read ({}): wipe the directory and let "
+        "the node join again",
+        options_.data_dir, std::string(stored.status().message())));
   }
   parts.stored = *stored;
   if (auto fits = CheckFitsStored(parts.cached, AnnouncedBy(options_), options_.data_dir);
@@ -92,8 +92,8 @@ absl::Status Node::LoadRecords() {
   parts.identity = *std::move(identity);
   if (parts.cached.epoch() != 0 && parts.cached.cluster_id() != parts.identity.cluster_id) {
     return absl::FailedPreconditionError(fmt::format(
-        "{} belongs to cluster {} but holds the state of cluster {}: two folders were mixed; "
-        "restore the right one, or wipe it and let the node join anew",
+        "{} belongs to cluster {} but holds the state of cluster {}: two directories were mixed; "
+        "restore the right one, or wipe it and let the node join again",
         options_.data_dir, HexId(parts.identity.cluster_id), HexId(parts.cached.cluster_id())));
   }
   return absl::OkStatus();

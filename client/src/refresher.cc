@@ -182,7 +182,7 @@ void Refresher::OnFailure(std::shared_ptr<Progress> progress, const Target& targ
     progress->foreign_status =
         MakeError(reason, kv::v1::OUTCOME_NOT_DONE,
                   message +
-                      ", of which no node answers any more: it was founded anew, or its "
+                      ", of which no node answers any more: it was created again, or its "
                       "addresses were given away. If that is meant, begin a new client");
   }
   progress->last_status = absl::Status(status.code(), message);

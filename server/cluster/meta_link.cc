@@ -170,14 +170,14 @@ std::optional<NodeReadiness::Cause> MetaLink::Estrangement() const {
           .what = std::string(peer.refusal.message()),
           .fix =
               "nothing was deleted here. `kvctl cluster recover --node ID` goes on from this "
-              "node's state instead; wipe its folder only once its partitions are whole without "
+              "node's state instead; wipe its directory only once its partitions are whole without "
               "it"};
     }
     if (peer.line == view->state().line() &&
         (Contradicts(node, peer, *view) || (other && peer.led && !ours_is_led))) {
       return NodeReadiness::Cause{
           .what = fmt::format("node {} holds a cluster state of another history: this node's data "
-                              "folder, or that one's, went back in time",
+                              "directory, or that one's, went back in time",
                               node.value()),
           .fix =
               "`kvctl cluster recover --node ID` goes on from the state of the node that you "

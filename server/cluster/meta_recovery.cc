@@ -148,7 +148,7 @@ absl::Status MetaRecovery::Refusal(const ClusterView& view, const Call& call) co
   }
   // The others would drop all that it sends.
   if (own->boot() > parts_.own->identity().boot) {
-    return InvalidField("node_id", "this node's data folder is an old copy: choose another one");
+    return InvalidField("node_id", "this node's data directory is an old copy: choose another one");
   }
   if (const absl::Status store = parts_.host->StoreHealth(); !store.ok()) {
     return InvalidField("node_id", "this node's store has failed: choose another one");

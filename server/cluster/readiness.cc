@@ -18,9 +18,9 @@ std::optional<NodeReadiness::Cause> Readiness::Poison() const {
   // What RocksDB found damaged it will find again after a restart.
   const bool damaged = absl::IsDataLoss(health);
   return Cause{.what = fmt::format("the store failed: {}", health.ToString()),
-               .fix = damaged ? "move the node's data folder away, start it empty and drain its "
+               .fix = damaged ? "move the node's data directory away, start it empty and drain its "
                                 "old id (kvctl node drain)"
-                              : "mend the disk and restart the node"};
+                              : "fix the disk and restart the node"};
 }
 
 NodeReadiness Readiness::Health() const {
@@ -43,7 +43,7 @@ NodeReadiness Readiness::Get() const {
     readiness.causes.push_back(
         {.what =
              "the node was given up as lost (kvctl node remove), and has no part in the cluster",
-         .fix = "wipe its data folder and start it: it joins as a new node"});
+         .fix = "wipe its data directory and start it: it joins as a new node"});
     return readiness;
   }
   const auto estranged = parts_.meta == nullptr ? std::nullopt : parts_.meta->Estrangement();
@@ -108,7 +108,7 @@ std::optional<NodeReadiness::Cause> Readiness::LostContact() const {
                           "lost contact to its cluster",
                           kContactLostAfter / std::chrono::seconds(1)),
       .fix =
-          "start the nodes that are down (`kvctl status`), or mend the network between the "
+          "start the nodes that are down (`kvctl status`), or fix the network between the "
           "nodes' peer ports"};
 }
 

@@ -98,7 +98,7 @@ TEST_F(ReadinessTest, GivenUpItSaysHowToComeBack) {
   internal::v1::ClusterState state = view_.Get()->state();
   state.mutable_nodes(0)->mutable_node()->set_removed(true);
   view_.Set(std::make_shared<const ClusterView>(state, NodeId(1)));
-  EXPECT_THAT(readiness_.Get().Reason(), HasSubstr("wipe its data folder"));
+  EXPECT_THAT(readiness_.Get().Reason(), HasSubstr("wipe its data directory"));
   EXPECT_TRUE(readiness_.Health().ready()) << "no restart mends that";
 }
 

@@ -57,10 +57,10 @@ class Steward {
         parts_(parts),
         timing_(timing),
         started_(clock_->Now()),
-        held_up_(runtime.metrics->GetGauge(
-            {.name = "quorate_partitions_held_up",
-             .help = "Partitions whose replicas cannot be mended now; told by the node that leads "
-                     "the meta group, 0 elsewhere."})),
+        held_up_(runtime.metrics->GetGauge({.name = "quorate_partitions_held_up",
+                                            .help = "Partitions whose replicas cannot be repaired "
+                                                    "now; reported by the node that leads "
+                                                    "the meta group, 0 elsewhere."})),
         looks_(runtime.metrics->GetCounter(
             {.name = "quorate_reconciler_looks_total",
              .help = "Looks at all partitions, for what has to move; at rest there are none."})) {}

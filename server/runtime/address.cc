@@ -31,7 +31,8 @@ std::string FaultOfAddress(std::string_view text) {
     return fmt::format("it names no host; write 127.0.0.1:{}", text.substr(colon + 1));
   }
   if (colon == std::string_view::npos || text.ends_with(']')) {
-    return "it names no port; clients use 7400 and other nodes 7402, unless kvd was told otherwise";
+    return "it names no port; clients use 7400 and other nodes 7402, unless kvd's options say "
+           "otherwise";
   }
   std::string_view host = text.substr(0, colon);
   const std::string_view port = text.substr(colon + 1);

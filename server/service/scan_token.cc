@@ -27,7 +27,7 @@ uint64_t Load64(std::string_view bytes) {
 }
 
 absl::Status Bad(const std::string& why) {
-  return InvalidField("page_token", why + "; begin the scan anew");
+  return InvalidField("page_token", why + "; start the scan again");
 }
 
 }  // namespace

@@ -129,8 +129,9 @@ absl::Status OpenError(const rocksdb::Status& status, const std::string& path) {
   if (text.find("lock hold by current process") != std::string::npos ||
       text.find("While lock file") != std::string::npos ||
       text.find("lock is already held") != std::string::npos) {
-    return absl::AbortedError(fmt::format(
-        "{} is in use by another process. Stop it, or use another data folder ({})", path, text));
+    return absl::AbortedError(
+        fmt::format("{} is in use by another process. Stop it, or use another data directory ({})",
+                    path, text));
   }
   if (status.IsIOError() && !status.IsPathNotFound()) {
     return absl::UnavailableError(fmt::format(

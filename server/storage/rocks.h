@@ -33,7 +33,7 @@ absl::Status StatusFromRocks(const rocksdb::Status& status, std::string_view doi
 
 // What helps a node whose files are damaged.
 inline constexpr std::string_view kDamagedStoreAdvice =
-    "The store is damaged: move the node's data folder away, start it empty, and let its peers "
+    "The store is damaged: move the node's data directory away, start it empty, and let its peers "
     "replace what it held (kvctl node drain OLD-ID)";
 // kDataLoss: with that advice. Others as they are.
 absl::Status AdviseIfDamaged(const absl::Status& status);

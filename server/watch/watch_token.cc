@@ -13,7 +13,7 @@ constexpr uint64_t kTokenSeed = 0x7761746368;  // no other record of ours passes
 constexpr size_t kNextKeyBytesMax = 4097;
 
 absl::Status BadToken(const std::string& why) {
-  return InvalidField("resume_token", why + "; begin the watch anew, without one");
+  return InvalidField("resume_token", why + "; start the watch again, without one");
 }
 
 bool ReadCursor(ByteReader* reader, WatchCursor* cursor) {

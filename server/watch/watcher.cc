@@ -250,7 +250,7 @@ void Watcher::OnAnswer(size_t lane, ChangesResponse answer) {
   } else if (answer.result() == ChangesResponse::RESULT_AHEAD) {
     ended_ = InvalidField("resume_token",
                           "is from the future: the partition has not got as far; begin the watch "
-                          "anew, without one");
+                          "again, without one");
   } else {
     const bool gap = answer.result() == ChangesResponse::RESULT_GAP;
     last_refusal_ = fmt::format("node {}: {}", node.value(), gap ? "a gap" : answer.why());
@@ -296,7 +296,7 @@ void Watcher::Reset() {
   context_.resets->Add();
   if (plan_.fail_on_gap) {
     ended_ = WatchError(kv::v1::REASON_CHANGES_GONE,
-                        "changes that the watch has not told are not kept any more: begin anew, "
+                        "changes that the watch has not sent are no longer kept: start again, "
                         "without a token; the keyspace's knob `changes` keeps them for longer");
     return;
   }

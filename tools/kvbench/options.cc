@@ -91,7 +91,7 @@ void AddRun(CLI::App* app, Options* options, Seconds* seconds) {
                   "when each was due")
       ->check(CLI::Range(1.0, 1e8));
   app->add_option("--server-pids", options->server_pids,
-                  "processes of this machine whose processor time and memory are told")
+                  "processes of this machine whose processor time and memory are reported")
       ->delimiter(',');
   CLI::Option* const watchers =
       app->add_option("--watchers", options->watchers,
@@ -114,7 +114,7 @@ std::optional<Options> ParseCommandLine(int argc, const char* const* argv, int* 
       "kvbench");
   app.require_subcommand(1);
   CLI::App* load = app.add_subcommand("load", "Writes every key once.");
-  CLI::App* run = app.add_subcommand("run", "Reads or writes random keys and tells how fast.");
+  CLI::App* run = app.add_subcommand("run", "Reads or writes random keys and reports how fast.");
   CLI::App* echo = app.add_subcommand(
       "echo-server", "Answers calls of target echo with what they carry, until SIGTERM.");
   AddCommon(load, &options);

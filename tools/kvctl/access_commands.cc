@@ -30,7 +30,8 @@ Enum EnumNamed(const std::array<const char*, kCount>& names, const std::string& 
 absl::Status CheckTokenMayGoTo(const std::string& path, const std::string& user) {
   std::error_code error;
   if (!std::filesystem::is_directory(std::filesystem::absolute(path, error).parent_path(), error)) {
-    return absl::InvalidArgumentError(fmt::format("--save: the folder of {} does not exist", path));
+    return absl::InvalidArgumentError(
+        fmt::format("--save: the directory of {} does not exist", path));
   }
   const bool is_free =
       !std::filesystem::exists(path, error) ||
@@ -85,7 +86,7 @@ class AccessChanger {
       if (code == kExitUnknown) {
         context_.Notify(
             command_, "token",
-            fmt::format("`kvctl user list` tells whether {} has got token {}{}", flags_.user, id,
+            fmt::format("`kvctl user list` shows whether {} has got token {}{}", flags_.user, id,
                         saves ? ", which is in " + fresh : "; drop it then"));
       } else if (saves) {
         std::remove(fresh.c_str());
@@ -164,7 +165,7 @@ class AccessChanger {
                                    .outcome = "unknown",
                                    .message = fmt::format(
                                        "it is written down, and does not hold yet: {}; `kvctl user "
-                                       "list` tells until it does",
+                                       "list` shows until it does",
                                        behind)});
       return kExitUnknown;
     }

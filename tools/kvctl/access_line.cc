@@ -28,7 +28,7 @@ void AddCertCommands(CLI::App& app, CommandLine& line) {
   user->add_option("NAME", flags.name, "of the user, and of the files")->required();
   show->add_option("FILE", flags.name)->required();
   for (CLI::App* command : {ca, node, user}) {
-    command->add_option("--dir", flags.folder, "where the authority lies, and the files go")
+    command->add_option("--dir", flags.folder, "the directory of the CA and the new files")
         ->type_name("DIR")
         ->capture_default_str();
     command->add_option("--valid", flags.valid, "for how long")

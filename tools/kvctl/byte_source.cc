@@ -157,7 +157,7 @@ absl::StatusOr<std::unique_ptr<FileSource>> FileSource::Open(const std::string& 
   std::unique_ptr<FileSource> file(
       new FileSource(descriptor, has_size ? static_cast<size_t>(info.st_size) : 0));
   if (S_ISDIR(info.st_mode)) {
-    return absl::InvalidArgumentError(fmt::format("cannot read {}: it is a folder", path));
+    return absl::InvalidArgumentError(fmt::format("cannot read {}: it is a directory", path));
   }
   return file;
 }

@@ -197,7 +197,7 @@ void AddPartitionCommands(CLI::App& app, CommandLine& line) {
 void AddRepairCommands(CLI::App& app, CommandLine& line) {
   RepairFlags& flags = line.repair;
   CLI::App* repair = Noun(app, "repair", "Owners of quorum keyspaces beside each other");
-  CLI::App* run = Command(*repair, line, "run", "Compares all owners now, and mends what differs",
+  CLI::App* run = Command(*repair, line, "run", "Compares all owners now, and repairs what differs",
                           [&flags](Context& context) { return RunRepairRun(context, flags); });
   CLI::App* status =
       Command(*repair, line, "status", "Which owners are equal, and since when",
@@ -223,7 +223,7 @@ void AddDemoCommand(CLI::App& app, CommandLine& line) {
       ->capture_default_str();
   demo->add_flag("--secure", line.demo.secure,
                  "with TLS and names required, and an authority of its own");
-  demo->add_flag("--keep", line.demo.keep, "leave the folder with data and logs at the end");
+  demo->add_flag("--keep", line.demo.keep, "leave the directory with data and logs at the end");
   Meaning(line,
           demo->add_option("PROGRAM", line.demo.program,
                            "runs this, with KVCTL_ENDPOINTS set, instead of waiting; flags of its "

@@ -98,7 +98,7 @@ int RunNodeSettings(Context& context, const NodeSettingsFlags& flags) {
   }
   if (answer.node.settings.empty()) {
     return context.FailAs(kSettings, kExitRefused, "not-available-yet",
-                          "the node runs an earlier version, which does not tell them");
+                          "the node runs an earlier version, which does not report them");
   }
   return PrintSettings(context, answer.node, flags.part);
 }

@@ -251,7 +251,7 @@ void PrintError(bool as_json, const ErrorReport& report) {
     fmt::print(stderr, "outcome unknown: it may have been applied, or may be applied later\n");
   }
   if (report.code == kExitCannotServe) {
-    fmt::print(stderr, "kvctl status tells what is missing\n");
+    fmt::print(stderr, "kvctl status shows what is missing\n");
   }
   if (!report.request_id.empty()) {
     fmt::print(stderr, "repeat it safely with: --request-id {}\n", report.request_id);

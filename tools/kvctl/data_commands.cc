@@ -25,7 +25,7 @@ int FinishWrite(Context& context, std::string_view command, const client::WriteR
       fmt::print(stderr, "the key {}\n",
                  result.current_version
                      ? "has version " + result.current_version->ToHex()
-                     : std::string("does not exist, or its version was not told"));
+                     : std::string("does not exist, or the node did not return its version"));
     }
     return context.Fail(command, result, receipt);
   }

@@ -174,7 +174,7 @@ void AddImportCommand(CLI::App& app, CommandLine& line) {
   add("--value-column", flags.value_column,
       "the same; else 'value', the other of two, or the row as JSON", "COLUMN");
   add("--delimiter", flags.delimiter, "between cells, where it cannot be seen", "CHAR");
-  add("--encoding", flags.encoding, "such as windows-1252, or binary; else UTF-8 or by its mark",
+  add("--encoding", flags.encoding, "such as windows-1252, or binary; else UTF-8 or by its BOM",
       "NAME");
   NotFromEnvironment(
       line, import->add_flag_function(
@@ -262,7 +262,7 @@ void AddWatchCommand(CLI::App& app, CommandLine& line) {
   NotFromEnvironment(line, watch->add_option("--count", flags.count, "end after so many keys"))
       ->type_name("N")
       ->check(CLI::Range(int64_t{1}, std::numeric_limits<int64_t>::max()).description(""));
-  watch->add_flag("--until-ready", flags.until_ready, "end once what the keys hold is told");
+  watch->add_flag("--until-ready", flags.until_ready, "end after the current state");
 }
 
 void AddLockCommand(CLI::App& app, CommandLine& line) {
@@ -282,7 +282,7 @@ void AddLockCommand(CLI::App& app, CommandLine& line) {
   auto* wait = OptionalText(lock, "--wait", flags.wait, "give up after this time; else never");
   NotFromEnvironment(line, wait)->type_name("TIME");
   NotFromEnvironment(line, lock->add_flag("--no-wait", flags.no_wait, "try once"))->excludes(wait);
-  OptionalText(lock, "--value", flags.value, "who holds it, as others are told; else HOST:PID")
+  OptionalText(lock, "--value", flags.value, "who holds it, as waiters see it; else HOST:PID")
       ->type_name("VALUE");
   lock->add_option("--kill-after", flags.kill_after,
                    "from SIGTERM to SIGKILL, when the command is stopped")

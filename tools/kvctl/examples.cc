@@ -162,7 +162,7 @@ void AddDataExamples(ExampleTable* table) {
   (*table)["incr"] = {
       {"kvctl incr orders 'visits{anna}'", "one more; prints the sum"},
       {"kvctl incr orders stock --by -3", "three less"},
-      {"kvctl incr limits anna --ttl 1m", "counts for a minute from the first, then begins anew"}};
+      {"kvctl incr limits anna --ttl 1m", "counts for a minute from the first, then starts again"}};
 }
 
 void AddBulkExamples(ExampleTable* table) {

@@ -209,7 +209,7 @@ int ImportRun::Run(bool resumes) {
   if (earlier) {
     context_.Remark(
         fmt::format("an earlier run was broken off behind {} records; {}", earlier->records,
-                    resumes ? "going on there" : "without --resume all are written anew"));
+                    resumes ? "going on there" : "without --resume all are written again"));
   }
   if (earlier && !resumes) {
     std::remove(target_.mark_path.c_str());

@@ -27,7 +27,7 @@ std::optional<ImportMark> LoadImportMark(const std::string& path) {
 }
 
 absl::Status SaveImportMark(const std::string& path, const ImportMark& mark) {
-  return path.empty() ? absl::NotFoundError("there is no home folder")
+  return path.empty() ? absl::NotFoundError("there is no home directory")
                       : WriteWhole(fmt::format("{} {}\n", mark.records, mark.sum), path);
 }
 

@@ -65,7 +65,7 @@ void AddEnvironment(man::RoffPage* page) {
              "Are set for the command of lock. An atomic batch that checks that _KEY has the "
              "version _TOKEN writes keys that begin with _PREFIX only while the lock is held.");
   page->Item("NO_COLOR", "When it is not empty, nothing is coloured.");
-  page->Item("XDG_CONFIG_HOME", "The folder of kvctl/config.toml; ~/.config when not set.");
+  page->Item("XDG_CONFIG_HOME", "The directory of kvctl/config.toml; ~/.config when not set.");
 }
 
 void AddFiles(man::RoffPage* page) {

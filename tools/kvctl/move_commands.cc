@@ -324,7 +324,7 @@ int RunNodeRemove(Context& context, const DrainFlags& flags) {
   if (!told) {
     fmt::print(stderr, "{}",
                Wrapped("the meta leader runs an earlier version, which does not name last copies: "
-                       "see that kvctl status tells of no partition without a replica"));
+                       "see that kvctl status shows no partition without a replica"));
   }
   const bool asks = !flags.yes && !flags.dry_run;
   const bool can_ask = isatty(STDIN_FILENO) != 0;

@@ -342,7 +342,7 @@ class JsonReader final : public RecordReader {
     if (const JsonPiece* lease = MemberNamed(members_, "lease");
         lease != nullptr && lease->text != "0") {
       NoteOnce(
-          "some keys have a lease in etcd; the file does not tell its time, so they get the "
+          "some keys have a lease in etcd; the file does not give its time, so they get the "
           "keyspace's ttl");
     }
     return absl::OkStatus();

@@ -60,7 +60,7 @@ int ReadResumeText(const std::string& path, std::string* text) {
 absl::StatusOr<ResumePoint> LoadResumePoint(const std::string& path, const WatchedKeys& keys) {
   const auto refuse = [&path](std::string_view why) {
     return absl::InvalidArgumentError(fmt::format(
-        "--resume-file: {} {}; name another file, or remove it to begin anew", path, why));
+        "--resume-file: {} {}; name another file, or remove it to start again", path, why));
   };
   std::string text;
   if (const int error = ReadResumeText(path, &text); error == ENOENT) {

@@ -25,7 +25,7 @@ absl::StatusOr<std::optional<client::Session>> LoadSession(const std::string& pa
   auto session = client::Session::Restore(text);
   if (!session.ok()) {
     return absl::InvalidArgumentError(fmt::format(
-        "--session-file: {} holds no session; name another file, or remove it to begin anew",
+        "--session-file: {} holds no session; name another file, or remove it to start again",
         path));
   }
   return std::optional(*std::move(session));

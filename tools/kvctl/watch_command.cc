@@ -119,7 +119,7 @@ class WatchRun {
     const bool gone = failed.exact_reason() == client::ExactReason::kChangesGone;
     std::string message(failed.status.message());
     if (!saved_.token.empty() && (gone || failed.reason == client::Reason::kInvalidArgument)) {
-      message += fmt::format("; remove {} to begin anew", flags_.resume_file);
+      message += fmt::format("; remove {} to start again", flags_.resume_file);
     }
     if (gone) {
       return context_.FailAs("watch", kExitRefused, "changes-gone", message);
@@ -317,7 +317,7 @@ int RunWatch(Context& context, const WatchFlags& flags) {
   if (point->torn && flags.fail_on_gap) {
     return context.FailAs("watch", kExitRefused, "changes-gone",
                           fmt::format("the last run ended amid the present state; remove {} to "
-                                      "begin anew",
+                                      "start again",
                                       flags.resume_file));
   }
   client::Client* client = context.Connect("watch");

@@ -14,9 +14,10 @@ std::string KvdPage() {
   page.Literal("kvd --data-dir DIR [OPTION…]");
   page.Section("Description");
   page.Paragraph(
-      "A node keeps copies of keyspaces' partitions in its data folder, serves clients, and talks "
+      "A node keeps copies of keyspaces' partitions in its data directory, serves clients, and "
+      "talks "
       "to the other nodes of its cluster. SIGTERM and SIGINT end it in good order, with exit "
-      "status 0; the folder is safe at every instant.");
+      "status 0; the directory is safe at every instant.");
   page.Paragraph(
       "The first cluster: start each node with --join naming the others' peer addresses, then run "
       "kvctl init once.");

@@ -111,7 +111,7 @@ absl::Status ApplyUpsertNode(ClusterState* state, const NodeRecord& record) {
     if (record.boot() < found->boot()) {
       return absl::AbortedError(fmt::format(
           "node {} was started {} times already, and this is start {}: an announcement that came "
-          "late, or a data folder rolled back",
+          "late, or a data directory rolled back",
           found->node().node_id(), found->boot(), record.boot()));
     }
     if (SameAnnouncement(*found, record)) {

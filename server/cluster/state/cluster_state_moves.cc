@@ -449,8 +449,8 @@ absl::Status ApplySetNodeState(ClusterState* state, const internal::v1::SetNodeS
     kv::v1::Node& node = *record.mutable_node();
     if (node.removed() && !change.removed() && !change.drained()) {
       return InvalidField("undo",
-                          fmt::format("node {} was removed: wipe its folder and let it join "
-                                      "anew",
+                          fmt::format("node {} was removed: wipe its directory and let it join "
+                                      "again",
                                       change.node_id()));
     }
     if (change.drained() && !change.removed() && !node.drained()) {

@@ -149,7 +149,7 @@ absl::Status MayFollow(const ClusterState& held, const ClusterState& offered, No
       GivesIdsAgain(held, offered)) {
     return absl::FailedPreconditionError(
         fmt::format("the cluster state of epoch {} does not come from that of epoch {}, which this "
-                    "node holds: one of them was made on a data folder that went back in time",
+                    "node holds: one of them was made on a data directory that went back in time",
                     offered.epoch(), held.epoch()));
   }
   return absl::OkStatus();

@@ -139,7 +139,7 @@ void AdminChanges::AwaitShown(const std::shared_ptr<AdminChange>& change) const 
   const MonotonicTime now = context_->clock->Now();
   if (now >= change->deadline) {
     change->done(MakeError(kv::v1::REASON_DEADLINE, kv::v1::OUTCOME_UNKNOWN,
-                           "the change was made, and perhaps turned back since: this node has not "
+                           "the change was made, and perhaps cancelled since: this node has not "
                            "taken it over yet"),
                  false);
     return;

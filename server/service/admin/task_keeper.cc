@@ -28,7 +28,7 @@ constexpr std::array<std::pair<kv::v1::TaskKind, const char*>, 6> kTaskLabels = 
 TaskKeeper::TaskKeeper(const Parts& parts) : parts_(parts) {
   MetricFamily<Gauge>& open = parts.metrics->GaugeFamily(
       {.name = "quorate_tasks",
-       .help = "Long changes of the cluster that are under way or wait; told by the node that "
+       .help = "Long changes of the cluster that are under way or wait; reported by the node that "
                "leads the meta group, 0 elsewhere.",
        .labels = {"kind"}});
   MetricFamily<Gauge>& stuck = parts.metrics->GaugeFamily(

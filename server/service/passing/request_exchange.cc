@@ -162,7 +162,7 @@ absl::Status RequestExchange::WhyUnanswered(const Question& question) const {
     return error(kv::v1::REASON_DEADLINE, "the deadline passed");
   }
   if (parts_.addresses->LifeOf(question.node_id) != question.life) {
-    return error(kv::v1::REASON_LEADER_LOST, "that node started anew");
+    return error(kv::v1::REASON_LEADER_LOST, "that node restarted");
   }
   return Reaches(question.node_id)
              ? absl::OkStatus()

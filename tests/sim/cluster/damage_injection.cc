@@ -18,7 +18,7 @@ constexpr int kVotersMin = 3;
 // Nodes hear of each other several times a second.
 constexpr Duration kHeardWithin = seconds(2);
 // What a node says that refuses a damaged disk.
-constexpr std::string_view kAdvice = "move the node's data folder away";
+constexpr std::string_view kAdvice = "move the node's data directory away";
 
 }  // namespace
 

@@ -220,7 +220,7 @@ class DamagedNodes : protected RebuildNodes {
     const std::string words(status.message());
     EXPECT_EQ(status.code(), absl::StatusCode::kDataLoss) << status;
     EXPECT_THAT(words, HasSubstr(file.names));
-    EXPECT_THAT(words, HasSubstr("move the node's data folder away"));
+    EXPECT_THAT(words, HasSubstr("move the node's data directory away"));
   }
 
   SeededRandom random_{1};
