@@ -12,10 +12,15 @@ possibly with others in between; … stands for any text, and runs of blanks cou
 `<!-- check: retry -->` only looks, or does the same however often it is run: it has a shell of its own,
 and is run again for up to a minute until it succeeds and prints what is expected, since a node on a
 busy machine may be late with an answer, or without its leaderships for a moment.
+`<!-- check: given: COMMAND -->` stands alone, and sets up what the reader already has. In a `console`
+block the lines that begin with `$ ` are the commands, and the others are expected.
 
-Commands find kvd and kvctl in the PATH and start in a folder that holds nothing but `quorate`, a
-link to this tree. They may use any port of 127.0.0.1, and what they leave running ends with the page. Where the system permits no namespaces,
-the exit code is 77.
+Blocks behind `<!-- check: by STEP -->` and `<!-- check: not run: REASON -->` are passed over here.
+doc_marks.py sees to it that every block of commands has a mark.
+
+Commands find this tree's programs and those of other_stores.py in the PATH, and start in a folder that
+holds nothing but `quorate`, a link to this tree. They may use any port of 127.0.0.1, and what they leave
+running ends with the page. Where the system permits no namespaces, the exit code is 77.
 """
 
 import concurrent.futures
@@ -31,7 +36,10 @@ ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 PAGE_SECONDS_MAX = 900
 RETRY_SECONDS = 60
 PAGES_AT_A_TIME = 2
-_MARK = re.compile(r"^<!-- check: (run|retry|expect) -->$")
+STEP_SECONDS_MAX = 3600
+OTHER_STORES = ROOT / "build" / "other-stores"
+_MARK = re.compile(r"^<!-- check: (run|retry|expect|by [\w-]+|not run: \S.*|given: \S.*) -->$")
+_SHELLS = ("sh", "bash", "shell", "console")
 _LOOPBACK_UP = """
 import fcntl, socket, struct
 s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
@@ -44,40 +52,61 @@ class Mistake(Exception):
 
 
 class Block:
-    """Commands, the line where they begin, and the lines that they should print."""
+    """Commands, the line where they begin, their mark or None, and the lines that they should print."""
 
-    def __init__(self, line, commands, retry=False):
+    def __init__(self, line, commands, mark):
         self.line = line
         self.commands = commands
-        self.retry = retry
+        self.mark = mark
         self.expected = []
 
 
-def blocks_of(text):
-    blocks = []
+def _add_fenced(blocks: list[Block], mark: str | None, line: int, language: str, content: list[str]) -> None:
+    prompted = [item[2:] for item in content if item.startswith("$ ")]
+    if mark == "expect":
+        blocks[-1].expected.extend(item for item in content if item.strip())
+    elif prompted:
+        blocks.append(Block(line, prompted, mark))
+        blocks[-1].expected = [item for item in content if item.strip() and not item.startswith("$ ")]
+    elif mark is not None or language in _SHELLS:
+        blocks.append(Block(line, content, mark))
+
+
+def all_blocks_of(text: str) -> list[Block]:
+    """Every block of commands, with a mark or without."""
+    blocks: list[Block] = []
     mark = None
-    fence = None
-    for number, line in enumerate(text.splitlines(), 1):
+    fence: tuple[str | None, int, str, list[str]] | None = None
+    for number, whole in enumerate(text.splitlines(), 1):
+        line = whole.strip()
         if fence is not None:
             if line.startswith("```"):
-                kind, start, content = fence
-                if kind in ("run", "retry"):
-                    blocks.append(Block(start, content, kind == "retry"))
-                elif kind == "expect":
-                    blocks[-1].expected.extend(item for item in content if item.strip())
+                _add_fenced(blocks, *fence)
                 fence = None
             else:
-                fence[2].append(line)
+                fence[3].append(whole)
         elif line.startswith("```"):
-            fence = (mark, number, [])
+            fence = (mark, number, line[3:].strip(), [])
             mark = None
-        elif found := _MARK.match(line):
+        elif mark is not None and line:
+            raise Mistake(f"line {number}: a mark stands before a fenced block")
+        elif line.startswith("<!-- check:"):
+            found = _MARK.match(line)
+            if not found:
+                raise Mistake(f"line {number}: no such mark: {line}")
             mark = found.group(1)
             if mark == "expect" and not blocks:
                 raise Mistake(f"line {number}: output is expected before any command")
-        elif mark is not None and line.strip():
-            raise Mistake(f"line {number}: a mark stands before a fenced block")
+            if mark.startswith("given: "):
+                blocks.append(Block(number, [mark.removeprefix("given: ")], "given"))
+                mark = None
+    if fence is not None or mark is not None:
+        raise Mistake("the page ends within a block, or after a mark")
     return blocks
+
+
+def blocks_of(text, marks=("run", "retry", "given")):
+    return [block for block in all_blocks_of(text) if block.mark in marks]
 
 
 def _as_expression(line):
@@ -113,7 +142,7 @@ def script_of(blocks, folder, banner=None):
     for index, block in enumerate(blocks):
         if banner:
             lines.append(f"echo '{banner} {index}'")
-        if block.retry:
+        if block.mark == "retry":
             file = folder / f"block-{index}"
             file.with_suffix(".commands").write_text("\n".join(block.commands) + "\n")
             file.with_suffix(".expected").write_text("\n".join(block.expected) + "\n")
@@ -148,7 +177,7 @@ def _run_alone(script, isolated):
     environment = {name: value for name, value in os.environ.items()
                    if not name.startswith(("KVCTL_", "KVD_"))}
     # Debian's python3 goes first: its packages are the ones that tools/setup installs.
-    environment["PATH"] = f"{ROOT}/build/release/bin:/usr/bin:{environment['PATH']}"
+    environment["PATH"] = f"{ROOT}/build/release/bin:{OTHER_STORES}:/usr/bin:{environment['PATH']}"
     environment["KVCTL_OUTPUT"] = "table"  # as on the terminal that the reader has
     environment["KVCTL_TIMEOUT"] = "60s"  # the reader's default is for a machine that is not busy
     environment["HOME"] = str(script.parent)
@@ -168,7 +197,22 @@ def _run(command, folder, environment):
 
 def run_page(page, isolated):
     """`isolated`: the command that makes a network; None: here."""
-    blocks = blocks_of(page.read_text())
+    def start(script):
+        if isolated is not None:
+            return _run_alone(script, isolated)
+        environment = dict(os.environ, KVCTL_OUTPUT="table", KVCTL_TIMEOUT="60s")
+        return _run(["timeout", str(PAGE_SECONDS_MAX), "bash", str(script)], ROOT, environment)
+
+    return _run_blocks(page, blocks_of(page.read_text()), start)
+
+
+def run_by(step: str, page: pathlib.Path, folder: str, environment: dict[str, str]) -> str:
+    """For another step of the check: runs the blocks of the page that are marked `by STEP`."""
+    return _run_blocks(page, blocks_of(page.read_text(), [f"by {step}"]), lambda script: _run(
+        ["timeout", str(STEP_SECONDS_MAX), "bash", str(script)], folder, environment))
+
+
+def _run_blocks(page, blocks, start):
     if not blocks:
         raise Mistake(f"{page}: no commands to run")
     banner = "doc_commands: block"
@@ -176,11 +220,7 @@ def run_page(page, isolated):
         # Not by standard input: the commands would read on in it.
         script = pathlib.Path(home) / "commands"
         script.write_text(script_of(blocks, pathlib.Path(home), banner))
-        if isolated is None:
-            environment = dict(os.environ, KVCTL_OUTPUT="table", KVCTL_TIMEOUT="60s")
-            done = _run(["timeout", str(PAGE_SECONDS_MAX), "bash", str(script)], ROOT, environment)
-        else:
-            done = _run_alone(script, isolated)
+        done = start(script)
     sys.stdout.write(f"==== {page}\n{done.stdout}\n")  # one write: another page may end at the same time
     printed, last = _by_block(done.stdout, banner, len(blocks))
     if done.returncode != 0:

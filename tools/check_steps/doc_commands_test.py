@@ -1,3 +1,6 @@
+import contextlib
+import io
+import os
 import pathlib
 import subprocess
 import tempfile
@@ -42,6 +45,32 @@ class BlocksTest(unittest.TestCase):
     def test_output_before_any_command_is_a_mistake(self):
         with self.assertRaises(doc_commands.Mistake):
             doc_commands.blocks_of("<!-- check: expect -->\n```\nx\n```\n")
+
+
+class MarksTest(unittest.TestCase):
+    def test_what_is_given_runs_in_its_place_and_needs_no_block(self):
+        blocks = doc_commands.blocks_of("<!-- check: given: kvd & -->\ntext\n" + PAGE)
+        self.assertEqual([block.commands[0] for block in blocks], ["kvd &", "echo one   two", "false"])
+
+    def test_a_prompt_tells_commands_from_output(self):
+        block, = doc_commands.blocks_of("<!-- check: run -->\n```console\n$ a\none\n$ b\ntwo\n```\n")
+        self.assertEqual((block.commands, block.expected), (["a", "b"], ["one", "two"]))
+
+    def test_blocks_of_other_steps_and_of_nobody_are_passed_over_with_their_output(self):
+        for mark in ("by install", "not run: needs root"):
+            more = f"<!-- check: {mark} -->\n```sh\nreboot\n```\n<!-- check: expect -->\n```\nbye\n```\n"
+            last = doc_commands.blocks_of(PAGE + more)[-1]
+            self.assertEqual((last.commands, last.expected), (["false"], []))
+
+    def test_a_step_runs_its_own_blocks_in_its_folder_and_environment(self):
+        with tempfile.TemporaryDirectory() as folder, contextlib.redirect_stdout(io.StringIO()):
+            page = pathlib.Path(folder, "page.md")
+            page.write_text(PAGE + "<!-- check: by install -->\n```console\n$ ls page.md; echo $WORD\nyes\n```\n")
+            doc_commands.run_by("install", page, folder, {**os.environ, "WORD": "yes"})
+            with self.assertRaisesRegex(doc_commands.Mistake, "does not come: yes"):
+                doc_commands.run_by("install", page, folder, {**os.environ, "WORD": "no"})
+            with self.assertRaisesRegex(doc_commands.Mistake, "no commands to run"):
+                doc_commands.run_by("package", page, folder, dict(os.environ))
 
 
 class RetryTest(unittest.TestCase):

@@ -10,15 +10,20 @@ import concurrent.futures
 import contextlib
 import difflib
 import os
+import pathlib
 import re
 import shutil
 import subprocess
 import sys
 
+import doc_commands
+
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 PLACE = os.path.join(ROOT, "build", "install-test")
 PREFIX = os.path.join(PLACE, "prefix")
+READER = os.path.join(PLACE, "reader")  # where the commands of the manual are typed
 COMPILER = "clang++-19"
+WARNINGS = "-Wall -Wextra -Werror"
 # What each program of examples/cookbook prints, however slow the machine and however often it has run.
 COOKBOOK = {
     "cart": ["siblings: yes", "siblings after saving: no", "in the cart: milk", "in the cart: pears"],
@@ -59,6 +64,14 @@ def output_of(*command, **options):
     return run(*command, stdout=subprocess.PIPE, **options).stdout
 
 
+def run_marked(step: str, page: str, folder: str, **variables: str) -> None:
+    """The commands that the page leaves to this step of the check."""
+    try:
+        print(doc_commands.run_by(step, pathlib.Path(ROOT, page), folder, {**os.environ, **variables}), flush=True)
+    except doc_commands.Mistake as mistake:
+        fail(mistake)
+
+
 def install(build):
     """Installs to one folder and moves it, since the package files must not care where they lie."""
     say("install")
@@ -94,24 +107,36 @@ def check_headers(jobs):
         f"-fsyntax-only -x c++ -I'{include}' -", input="\n".join(sorted(headers)) + "\n")
 
 
-def build_by_cmake(example, jobs, *options):
+def build_by_cmake(example, jobs):
     say(f"examples/{example} by CMake")
     build = os.path.join(PLACE, example)
     run("cmake", "-S", os.path.join(ROOT, "examples", example), "-B", build, "-G", "Ninja",
         f"-DCMAKE_PREFIX_PATH={PREFIX}", f"-DCMAKE_CXX_COMPILER={COMPILER}",
-        "-DCMAKE_CXX_FLAGS=-Wall -Wextra -Werror", *options, stdout=subprocess.DEVNULL)
+        f"-DCMAKE_CXX_FLAGS={WARNINGS}", stdout=subprocess.DEVNULL)
     run("cmake", "--build", build, "-j", jobs)
     return os.path.join(build, example)
 
 
 def build_by_pkg_config(example):
-    say(f"examples/{example} by pkg-config")
-    environment = dict(os.environ, PKG_CONFIG_PATH=os.path.join(PREFIX, "lib", "pkgconfig"))
-    flags = output_of("pkg-config", "--cflags", "--libs", "quorate", env=environment).split()
-    program = os.path.join(PLACE, example + "-by-pkg-config")
-    run(COMPILER, "-std=c++20", os.path.join(ROOT, "examples", example, "main.cc"), *flags,
-        "-o", program)
-    return program
+    say(f"examples/{example} by pkg-config, as docs/install.md says")
+    os.makedirs(READER, exist_ok=True)
+    shutil.copy(os.path.join(ROOT, "examples", example, "main.cc"), READER)
+    os.symlink(PREFIX, os.path.join(READER, "PREFIX"))
+    # Clang's package does not provide a c++.
+    compiler = pathlib.Path(READER, "c++")
+    compiler.write_text(f'#!/bin/sh\nexec {COMPILER} "$@"\n')
+    compiler.chmod(0o755)
+    run_marked("install", "docs/install.md", READER, PATH=f"{READER}:{os.environ['PATH']}")
+    return os.path.join(READER, "my_program")
+
+
+def build_cookbook(jobs: str) -> None:
+    say("the cookbook, built and tried as docs/cookbook.md says")
+    os.makedirs(READER, exist_ok=True)
+    os.symlink(os.path.join(ROOT, "examples"), os.path.join(READER, "examples"))
+    run_marked("install", "docs/cookbook.md", READER, PATH=f"{PREFIX}/bin:{os.environ['PATH']}", KVCTL_TIMEOUT="60s",
+               CMAKE_PREFIX_PATH=PREFIX, CMAKE_GENERATOR="Ninja", CMAKE_BUILD_PARALLEL_LEVEL=jobs,
+               CXX=COMPILER, CXXFLAGS=WARNINGS, LDFLAGS="-fuse-ld=mold")
 
 
 def check_hello(programs, folder=os.path.join(PREFIX, "bin")):
@@ -147,8 +172,8 @@ def fault_of_recipe(name: str, address: str) -> str:
     """Empty if there is none. The second run finds the keyspace, and what the first has left in it."""
     for which in ("first", "second"):
         try:
-            done = subprocess.run([os.path.join(PLACE, "cookbook", name), address], capture_output=True, text=True,
-                                  timeout=cluster.PATIENCE_S, check=False)
+            done = subprocess.run([os.path.join(READER, "build", "cookbook", name), address], capture_output=True,
+                                  text=True, timeout=cluster.PATIENCE_S, check=False)
         except subprocess.TimeoutExpired:
             return f"{name}, {which} run: no end within {cluster.PATIENCE_S} s"
         difference = list(difflib.unified_diff(COOKBOOK[name], done.stdout.splitlines(), "expected", "printed",
@@ -173,6 +198,11 @@ def check_cookbook(jobs: str) -> None:
     print(f"{len(COOKBOOK)} programs printed what they should, twice", flush=True)
 
 
+def settle_disk() -> None:
+    """The examples' requests have time limits: what was written must not stand before their fsyncs."""
+    subprocess.run(["timeout", "120", "sync", "-f", PLACE], check=False)
+
+
 def main(arguments):
     build, jobs = arguments
     check_cookbook_is_listed()
@@ -181,9 +211,9 @@ def main(arguments):
     check_headers(jobs)
     by_cmake = build_by_cmake("hello", jobs)
     unit_test = build_by_cmake("unit_test", jobs)
-    build_by_cmake("cookbook", jobs, "-DCMAKE_EXE_LINKER_FLAGS=-fuse-ld=mold")
-    # Their requests have time limits: what was written must not stand before their fsyncs.
-    subprocess.run(["timeout", "120", "sync", "-f", PLACE], check=False)
+    settle_disk()
+    build_cookbook(jobs)
+    settle_disk()
     run(unit_test)
     check_hello([by_cmake, by_cmake, build_by_pkg_config("hello")])
     check_cookbook(jobs)

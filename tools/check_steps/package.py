@@ -1,9 +1,9 @@
 """Builds the Debian packages, judges them, and runs what is in them. Installs none of them.
 
-Usage: package.py BUILD-FOLDER [--lintian]
+Usage: package.py [--lintian]
 
-Everything lies in build/package-test/. systemd-analyze has its say where it is installed, lintian
-when asked: it takes longer than all the rest.
+The packages lie in build/release/packages/, all else in build/package-test/. systemd-analyze has its
+say where it is installed, lintian when asked: it takes longer than all the rest.
 """
 
 import contextlib
@@ -15,9 +15,10 @@ import stat
 import subprocess
 import sys
 
-from install import ROOT, cluster, fail, output_of, run, say
+from install import ROOT, cluster, fail, output_of, run, run_marked, say
 
 PLACE = os.path.join(ROOT, "build", "package-test")
+BUILT = os.path.join(ROOT, "build", "release", "packages")
 UNPACKED = os.path.join(PLACE, "unpacked")
 PACKAGES = ("quorate-server", "quorate-cli", "libquorate-dev")
 # (package, path, mode): what must be there, beside much else.
@@ -39,14 +40,15 @@ FILES = (
 )
 
 
-def build_packages(build):
+def build_packages():
     """Name → file."""
-    say("cpack")
-    shutil.rmtree(PLACE, ignore_errors=True)
-    run("cpack", "--config", os.path.join(build, "CPackConfig.cmake"), "-B", PLACE,
-        stdout=subprocess.DEVNULL)
-    shutil.rmtree(os.path.join(PLACE, "_CPack_Packages"))
-    found = {os.path.basename(path).split("_")[0]: path for path in glob.glob(PLACE + "/*.deb")}
+    say("the packages, built as docs/install.md says")
+    for folder in (PLACE, BUILT):
+        shutil.rmtree(folder, ignore_errors=True)
+    os.makedirs(PLACE)
+    run_marked("package", "docs/install.md", ROOT)
+    shutil.rmtree(os.path.join(BUILT, "_CPack_Packages"))
+    found = {os.path.basename(path).split("_")[0]: path for path in glob.glob(BUILT + "/*.deb")}
     if set(found) != set(PACKAGES):
         fail(f"cpack made {sorted(found)}")
     return found
@@ -156,7 +158,7 @@ def check_run(version):
 
 
 def main(arguments):
-    packages = build_packages(arguments[0])
+    packages = build_packages()
     version = check_control(packages)
     unpack(packages)
     check_unit()
