@@ -9,10 +9,14 @@
 #include <rocksdb/table.h>
 
 #include <algorithm>
+#include <array>
 #include <charconv>
+#include <cstdarg>
+#include <cstdio>
 #include <utility>
 #include <vector>
 
+#include "server/runtime/log.h"
 #include "server/storage/key_format.h"
 
 namespace quorate {
@@ -25,6 +29,32 @@ class StayStopped final : public rocksdb::EventListener {
                             bool* auto_recovery) override {
     *auto_recovery = false;
   }
+};
+
+// In the place of RocksDB's file LOG. Debian's RocksDB 7.8 aborts the process at the next line
+// after one could not be written there, as on a full disk.
+class IntoNodeLog final : public rocksdb::Logger {
+ public:
+  explicit IntoNodeLog(std::string path) : Logger(rocksdb::WARN_LEVEL), path_(std::move(path)) {}
+
+  // What has no level is its version and its options.
+  void Logv(const char* /*format*/, va_list /*values*/) override {}
+  [[gnu::format(printf, 3, 0)]] void Logv(rocksdb::InfoLogLevel level, const char* format,
+                                          va_list values) override {
+    if (level < rocksdb::WARN_LEVEL || level > rocksdb::FATAL_LEVEL) {
+      return;
+    }
+    std::array<char, 1024> text{};
+    std::vsnprintf(text.data(), text.size(), format, values);
+    if (level == rocksdb::WARN_LEVEL) {  // a healthy store has some
+      LogDebug("rocksdb/warning", {{"store", path_}, {"text", text.data()}});
+    } else {
+      LogWarning("rocksdb/error", {{"store", path_}, {"text", text.data()}});
+    }
+  }
+
+ private:
+  const std::string path_;
 };
 
 rocksdb::Options CommonOptions(const StoreOptions& options) {
@@ -40,10 +70,12 @@ rocksdb::Options CommonOptions(const StoreOptions& options) {
   rocks.write_buffer_size = options.write_buffer_bytes;
   rocks.compression = rocksdb::kLZ4Compression;
   rocks.bytes_per_sync = 1 << 20;
-  // RocksDB's own diary in the folder; bounded.
+  // A simulated disk has a logger of its own.
+  if (rocks.env == rocksdb::Env::Default()) {
+    rocks.info_log = std::make_shared<IntoNodeLog>(options.path);
+  }
   rocks.info_log_level = rocksdb::WARN_LEVEL;
-  rocks.max_log_file_size = 4 << 20;
-  rocks.keep_log_file_num = 4;
+  rocks.keep_log_file_num = 1;  // of those that earlier versions wrote
   rocks.stats_dump_period_sec = 0;
   rocks.stats_persist_period_sec = 0;
   return rocks;
