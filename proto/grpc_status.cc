@@ -8,6 +8,12 @@
 #include "proto/error_detail.h"
 
 namespace quorate {
+namespace {
+
+// gRPC's clients take 8 KiB of metadata, of which names and the other headers need some.
+constexpr size_t kErrorBytesMax = 7'900;
+
+}  // namespace
 
 grpc::Status ToGrpc(const absl::Status& status) {
   if (status.ok()) {
@@ -15,7 +21,7 @@ grpc::Status ToGrpc(const absl::Status& status) {
   }
   const auto code = static_cast<grpc::StatusCode>(status.code());
   const std::string message(status.message());
-  const auto detail = DetailOf(status);
+  auto detail = DetailOf(status);
   if (!detail) {
     return {code, message};
   }
@@ -23,6 +29,15 @@ grpc::Status ToGrpc(const absl::Status& status) {
   wire.set_code(static_cast<int32_t>(code));
   wire.set_message(message);
   wire.add_details()->PackFrom(*detail);
+  if (const auto& entries = detail->session_token().entries();
+      !entries.empty() && wire.ByteSizeLong() + message.size() > kErrorBytesMax) {
+    // AddSeen puts what is new last. Not in the place of the token, for which callers drop theirs.
+    kv::v1::SessionToken addition;
+    *addition.add_entries() = *entries.rbegin();
+    wire.add_details()->PackFrom(addition);
+    detail->clear_session_token();
+    wire.mutable_details(0)->PackFrom(*detail);
+  }
   return {code, message, wire.SerializeAsString()};
 }
 

@@ -9,6 +9,7 @@
 
 namespace quorate {
 
+// A session token that would not fit is left out; a second detail then has its newest entry.
 [[nodiscard]] grpc::Status ToGrpc(const absl::Status& status);
 // A status whose trailer holds no readable detail keeps code and message, without a detail.
 [[nodiscard]] absl::Status FromGrpc(const grpc::Status& status);

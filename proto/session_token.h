@@ -16,7 +16,7 @@ namespace quorate {
                                  uint64_t begin, uint64_t end);
 
 // The token names this too. It never goes back, and says the same thing once: an entry gives way to
-// a later one of the same hashes, or of more.
+// a later one of the same hashes, or of more. A new entry comes last.
 void AddSeen(const kv::v1::SessionTokenEntry& entry, kv::v1::SessionToken* token);
 
 }  // namespace quorate
