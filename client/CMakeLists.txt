@@ -17,6 +17,6 @@ quorate_library(quorate_client
 quorate_test(client_test
   SOURCES src/alter_call_test.cc src/batch_call_test.cc src/client_core_test.cc src/direct_call_test.cc
           src/grpc_pipeline_test.cc src/grpc_transport_test.cc src/known_keyspaces_test.cc
-          src/patience_test.cc src/refresher_test.cc src/replica_read_test.cc src/result_test.cc src/retry_policy_test.cc src/router_test.cc src/session_test.cc src/witness_test.cc
+          src/patience_test.cc src/refresher_test.cc src/replica_read_test.cc src/result_test.cc src/retry_policy_test.cc src/router_test.cc src/session_test.cc src/witness_test.cc src/operation_test.cc
           src/expiry_call_test.cc src/grpc_client_test.cc src/node_error_test.cc src/split_batch_test.cc src/watch_call_test.cc
   DEPENDS quorate_client quorate_runtime_testing)

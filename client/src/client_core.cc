@@ -45,6 +45,7 @@ std::shared_ptr<CoreParts> MakeParts(const ClientCoreOptions& options) {
   parts->inflight_max = options.inflight_max;
   parts->inflight_bytes_max = options.inflight_bytes_max;
   parts->short_lived = options.short_lived;
+  parts->on_retry = options.on_retry;
   parts->router = std::make_shared<Router>(options.endpoints);
   parts->ids = std::make_shared<RequestIds>(options.client_id.value_or(ClientIdFrom(options.seed)));
   parts->refresher = std::make_shared<Refresher>(parts->transport, parts->clock, parts->router,

@@ -48,6 +48,7 @@ struct ClientCoreOptions {
   std::chrono::nanoseconds default_timeout = kDefaultTimeout;
   // Where the transport answers, unless that is `executor`. Outlives the core.
   const Executor* transport_loop = nullptr;
+  std::function<void(const Retry& retry)> on_retry{};
 };
 
 // All calls return at once; handlers run exactly once, on the caller's thread, the transport's or

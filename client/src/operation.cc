@@ -194,6 +194,7 @@ void Operation::Step() {
     return;
   }
   const MonotonicTime now = parts_->clock->Now();
+  began_ = began_.value_or(now);
   if (now >= spec_.deadline) {
     EndAtDeadline();
     return;
@@ -512,7 +513,14 @@ void Operation::NextRound() {
 }
 
 void Operation::Pause(Duration delay) {
-  const MonotonicTime wake_at = std::min(parts_->clock->Now() + delay, spec_.deadline);
+  const MonotonicTime now = parts_->clock->Now();
+  const MonotonicTime wake_at = std::min(now + delay, spec_.deadline);
+  if (parts_->on_retry && wake_at < spec_.deadline) {
+    parts_->on_retry(
+        {.cause = told_status_.ok() ? absl::UnavailableError("no node answers") : told_status_,
+         .spent = now - began_.value_or(now),
+         .left = spec_.deadline - now});
+  }
   const auto step = [self = shared_from_this()](const absl::Status&) { self->Step(); };
   if (parts_->parking->Park(wake_at, step) == 0) {
     EndCancelled();

@@ -5,6 +5,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -41,6 +42,7 @@ struct CoreParts {
   std::shared_ptr<Parking> parking;
   std::atomic<bool> closed{false};
   bool short_lived = false;
+  std::function<void(const Retry& retry)> on_retry;
 
   Duration JitteredBackoff(int round) ABSL_LOCKS_EXCLUDED(random_mutex) {
     MutexLock lock(&random_mutex);
@@ -256,6 +258,7 @@ class Operation : public std::enable_shared_from_this<Operation> {
   OperationSpec spec_;
   const uint64_t turn_;
   bool entered_ = false;
+  std::optional<MonotonicTime> began_;
 
   Route route_;
   Tried tried_;

@@ -29,6 +29,13 @@ inline constexpr std::chrono::milliseconds kTtlMax{3'155'760'000'000};
 // In the options of a call, this very value stands for ClientOptions::default_timeout.
 inline constexpr std::chrono::nanoseconds kDefaultTimeout = std::chrono::seconds(5);
 
+// A call that no node could serve so far, and that pauses before it tries again.
+struct Retry {
+  absl::Status cause;              // the most telling failure so far
+  std::chrono::nanoseconds spent;  // since the call began
+  std::chrono::nanoseconds left;   // until its timeout
+};
+
 struct ClientOptions {
   // host:port of the client ports of one or more nodes; each may be a list, as KVCTL_ENDPOINTS is,
   // and http:// before one is ignored. One that answers is enough: the others are learned from it.
@@ -51,6 +58,9 @@ struct ClientOptions {
   // Of calls whose options leave `timeout` at kDefaultTimeout; more than zero. A call that names
   // exactly 5 s cannot be told from those: where this is set, write 5001 ms there.
   std::chrono::nanoseconds default_timeout = kDefaultTimeout;
+  // For logs and progress lines: runs before each such pause, on any thread and on several at once.
+  // Must not block, nor use or destroy the Client.
+  std::function<void(const Retry& retry)> on_retry{};
 };
 
 // Whose copy may answer a read, and how old it may be.
