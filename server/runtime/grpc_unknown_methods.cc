@@ -18,6 +18,9 @@ class GrpcUnknownMethods::Call final : public GrpcTag {
       const std::string advice =
           context_.method().starts_with("/kv.v1.")
               ? ": this may be a node's peer port, and clients use the address of kvd's --listen"
+          : context_.method().starts_with("/internal.v1.")
+              ? ": this may be a node's client port, and --join takes the address of kvd's "
+                "--peer-listen"
               : "";
       stream_.Finish({grpc::StatusCode::UNIMPLEMENTED, "no method " + context_.method() + advice},
                      this);

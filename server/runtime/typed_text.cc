@@ -157,7 +157,8 @@ std::string NearestWord(std::string_view typed, const std::vector<std::string>& 
     const std::string lower = LowerCaseOf(each);
     const bool is_begun = word.size() >= 3 && lower.starts_with(word);
     const size_t edits = std::min(EditsBetween(word, lower), is_begun ? 1 : SIZE_MAX);
-    if (edits < least && edits < word.size()) {
+    const bool is_shorter = edits == least && is_begun && each.size() < nearest.size();
+    if ((edits < least || is_shorter) && edits < word.size()) {
       least = edits;
       nearest = each;
     }

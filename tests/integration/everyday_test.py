@@ -1,9 +1,11 @@
 """The small commands of every day with real nodes: many keys, ranges, sizes, settings, health, waits, the shell."""
 
+import contextlib
 import json
 import os
 import pty
 import select
+import signal
 import subprocess
 import unittest.mock
 
@@ -120,6 +122,58 @@ class EverydayTest(ClusterTest):
         self.nodes.nodes[1].kill()
         self.assert_code(CANNOT_SERVE, self.nodes.kvctl("health"))
         wait_until(lambda: "NO MAJORITY" in self.nodes.kvctl("health").output, PATIENCE_S, "it says why")
+        for words in (("put", "t", "k", "v"), ("scan", "t"), ("keyspace", "create", "u")):
+            waiting = Terminal(self, self.nodes.kvctl_command(*words, output="plain", timeout=PATIENCE_S), piped=True)
+            waiting.expect(" s more)")
+
+    def test_a_request_to_a_frozen_node_says_that_it_waits(self):
+        self.start(1)
+        self.nodes.nodes[0].signal(signal.SIGSTOP)
+        command = self.nodes.kvctl_command("put", "t", "k", "v", output="plain", timeout=PATIENCE_S)
+        waiting = Terminal(self, command, piped=True)
+        waiting.expect("(trying for ")
+        self.nodes.nodes[0].signal(signal.SIGCONT)
+        self.assertEqual(waiting.process.wait(PATIENCE_S), DONE)
+
+    def on_a_terminal(self, *words):
+        """All that it prints, in lines that fit."""
+        terminal = Terminal(self, self.nodes.kvctl_command(*words, output="auto", timeout=cluster.REQUEST_S))
+        printed = b""
+        with contextlib.suppress(OSError):  # how a terminal ends
+            while more := os.read(terminal.near, 65536):
+                printed += more
+        lines = printed.decode().splitlines()
+        self.assertEqual([line for line in lines if len(line) > 80 and not line.startswith("  kvctl ")], [])
+        return " ".join(" ".join(lines).split())
+
+    def test_a_person_reads_sentences_within_80_columns(self):
+        self.start(3)
+        self.nodes.create_keyspace("one", "--partitions", "4", replicas=1)
+        self.assert_code(DONE, self.nodes.kvctl_again("keyspace", "drop", "t", "--yes"))
+        self.fill("one", ["a1", "a2"])
+        for words, said in (("help", "separated by commas; one that answers is enough"), ("help put", "Examples:"),
+                            ("help import", "--resume"), ("node settings", "join"), ("node settings memory-limit", "iB "),
+                            ("put one a1 x --if-absent", "its value: va1"), ("scan one a", "did you mean --prefix a?"),
+                            ("del one --prefix a --yes", "deleted 2 keys"),
+                            ("node drain 3 --dry-run", "draining node 3 would move"),
+                            ("node drain 3 --wait", "node 3 is drained; stop it, then: kvctl node remove 3"),
+                            ("node remove 3 --yes", "a moment ago: stop it, and repeat")):
+            self.assertIn(said, self.on_a_terminal(*words.split()))
+        self.nodes.nodes[0].kill()
+        lone = self.nodes.kvctl_command("status", endpoints=self.nodes.nodes[:1], output="auto", timeout=PATIENCE_S)
+        Terminal(self, lone).expect("cannot connect; is kvd running there?")
+
+    def test_a_move_to_a_dead_node_shows_in_status(self):
+        self.start(3)
+        self.nodes.create_keyspace("one", "--partitions", "1", replicas=1)
+        self.assert_code(DONE, self.nodes.kvctl("health", "--wait", "4m"))
+        source, = self.nodes.kvctl("locate", "one", "k").json()["nodes"]
+        target = next(node for node in self.nodes.status()["nodes"] if node["id"] not in (1, source))
+        next(node for node in self.nodes.nodes if node.address == target["address"]).kill()
+        self.assert_code(DONE, self.nodes.kvctl_again("partition", "move", "one", "0", "--from", str(source),
+                                                      "--to", str(target["id"])))
+        wait_until(lambda: "stuck: move one/0" in self.nodes.kvctl("status", output="table").output, PATIENCE_S,
+                   "status names it")
 
     def test_the_shell_completes_remembers_and_stops_a_script_at_its_first_failure(self):
         self.start(1)

@@ -50,6 +50,15 @@ class ImportTest(ClusterTest):
         self.assert_code(DONE, self.nodes.kvctl("import", "u", "-", stdin=exported))
         self.assertEqual(self.nodes.export("u"), self.nodes.export("t"))
 
+    def test_a_key_that_never_expires_is_restored_so_where_the_keyspace_has_a_ttl(self):
+        for name in ("from", "to"):
+            self.nodes.create_keyspace(name, "--partitions", "1", "--ttl", "1h")
+        self.assert_code(DONE, self.nodes.kvctl_again("put", "from", "k", "v", "--ttl", "never"))
+        for form in ("jsonl", "csv"):
+            backup = self.nodes.kvctl("export", "from", "--format", form).bytes
+            self.assert_code(DONE, self.nodes.kvctl("import", "to", "-", stdin=backup))
+            self.assertEqual(self.nodes.kvctl("get", "to", "k", "--ttl").json()["ttl_ms"], 0)
+
     def test_siblings_come_back_as_siblings(self):
         self.nodes.create_keyspace("s", "--partitions", "1", "--replication", "quorum", "--conflict", "siblings")
         line = b'{"key":"k","value":"1","siblings":[{"value":"2"},{"value":"3"}]}'

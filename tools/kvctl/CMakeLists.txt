@@ -15,9 +15,9 @@ quorate_library(quorate_kvctl
           byte_filter.cc byte_source.cc csv_row.cc import_mark.cc json_pieces.cc put_batcher.cc
           record_reader_json.cc record_reader_redis.cc record_reader_table.cc text_stream.cc
           entry_printer.cc health.cc health_command.cc key_flags.cc many_keys_commands.cc
-          range_commands.cc shell_command.cc stats_command.cc typing_advice.cc wait_notice.cc
+          range_commands.cc shell_command.cc stats_command.cc typing_advice.cc wait_notice.cc retry_notice.cc
   DEPENDS quorate_client quorate_man CLI11::CLI11 nlohmann_json::nlohmann_json PkgConfig::XXHASH
-          PkgConfig::LIBEDIT PkgConfig::UNPACKERS BZip2::BZip2 absl::flat_hash_map fmt::fmt)
+          PkgConfig::LIBEDIT PkgConfig::UNPACKERS BZip2::BZip2 absl::flat_hash_map absl::strings fmt::fmt)
 target_compile_definitions(quorate_kvctl PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")
 
 quorate_binary(kvctl SOURCES main.cc DEPENDS quorate_kvctl quorate_runtime_grpc absl::synchronization)

@@ -6,6 +6,7 @@
 #include <cstdlib>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -25,6 +26,7 @@
 #include "tools/kvctl/keeper.h"
 #include "tools/kvctl/keyspace_line.h"
 #include "tools/kvctl/man_page.h"
+#include "tools/kvctl/prose.h"
 #include "tools/kvctl/resolve.h"
 #include "tools/kvctl/shell_command.h"
 #include "tools/kvctl/typing_advice.h"
@@ -227,7 +229,7 @@ void AddDemoCommand(CLI::App& app, CommandLine& line) {
   Meaning(line,
           demo->add_option("PROGRAM", line.demo.program,
                            "runs this, with KVCTL_ENDPOINTS set, instead of waiting; flags of its "
-                           "own go behind --")
+                           "own go after --")
               ->expected(1, 256),
           "PROGRAM");
 }
@@ -338,6 +340,15 @@ void AddExamples(CLI::App& app, const std::string& path) {
   }
 }
 
+class FittingFormatter final : public CLI::Formatter {
+ public:
+  FittingFormatter() { column_width(30); }
+  std::string make_help(const CLI::App* app, std::string name,
+                        CLI::AppFormatMode mode) const override {
+    return FittedHelp(Formatter::make_help(app, std::move(name), mode), get_column_width());
+  }
+};
+
 // The parser, what it fills, and its table as plain values. Not to be moved: they point at each
 // other.
 class Parser {
@@ -345,7 +356,7 @@ class Parser {
   Parser() : app_("Talks to a Quorate cluster. Exit codes and output formats: kvctl man", "kvctl") {
     app_.require_subcommand(1);
     app_.set_help_all_flag("--help-all", "Help of all commands");
-    app_.get_formatter()->column_width(34);
+    app_.formatter(std::make_shared<FittingFormatter>());
     AddGlobal(app_, line_);
     AddClusterCommands(app_, line_);
     AddNodeCommands(app_, line_);
@@ -376,7 +387,7 @@ class Parser {
   void Parse(std::vector<std::string> words,
              const std::optional<std::vector<std::string>>& program) {
     if (program && program->empty()) {
-      throw CLI::ConversionError("no command stands behind --");
+      throw CLI::ConversionError("no command follows --");
     }
     if (program) {
       line_.watch.program = line_.lock.program = *program;
@@ -471,7 +482,7 @@ std::string MistakeOf(const TypedLine& typed, const CLI::Error& error) {
   // Its other errors are about a word that it knows.
   const bool is_vague =
       code == CLI::ExitCodes::ExtrasError || code == CLI::ExitCodes::RequiredError;
-  if (std::string advice = is_vague ? TypingAdvice(typed) : ""; !advice.empty()) {
+  if (std::string advice = is_vague ? TypingAdvice(typed) : ValueAdvice(typed); !advice.empty()) {
     return advice;
   }
   const auto& examples = typed.command().examples;
@@ -509,13 +520,17 @@ int RunCommandLine(int argc, char** argv) {
   if (!words.empty() && words[0] == kKeeperWord) {
     return RunKeeper({words.begin() + 1, words.end()});
   }
-  if (!words.empty() && (words[0] == "--version" || words[0] == "-V")) {
-    words[0] = "version";
-  }
   Parser parser;
   parser.ReadEnvironment();
   if (!words.empty() && words[0] == "__complete") {
     return RunComplete(parser.info(), {words.begin() + 1, words.end()}, FromEnvironment);
+  }
+  const auto version = std::find_if(words.begin(), words.end(), [](const std::string& word) {
+    return word == "--version" || word == "-V";
+  });
+  if (version != words.end() &&
+      ReadWords(parser.info(), {words.begin(), version}).command_name().empty()) {
+    *version = "version";
   }
   const auto program = TakeProgram(parser.info(), &words);
   const TypedLine typed = ReadWords(parser.info(), words);

@@ -124,6 +124,12 @@ TEST(CommandTableTest, AWrongWordIsNamedWithTheOneThatWasMeant) {
       {{"node", "xyzzy"}, "node takes list, "},
       {{"--endpoint", "a:1", "status"}, "did you mean --endpoints?"},
       {{"scan", "k", "--prefx", "a"}, "scan has no flag --prefx; did you mean --prefix?"},
+      {{"keyspace", "create", "k", "--replica", "3"}, "did you mean --replicas?"},
+      {{"ttl", "k", "a"}, "did you mean 'get --ttl'?"},
+      {{"get", "k", "--prefix", "a"}, "did you mean scan --prefix?"},
+      {{"scan", "k", "user/"}, "did you mean --prefix user/?"},
+      {{"del", "k", "a", "--prefix"}, "--prefix needs a value"},
+      {{"node", "drain", "a:1"}, "NODE is an id from kvctl node list, not 'a:1'"},
       {{"put", "k"}, "KEY is required; as in: kvctl put "},
       {{"load", "k", "--value-bytes", "much"}, "'much'"}};
   for (const auto& [words, advice] : table) {

@@ -1,12 +1,14 @@
 // init, version, node list, node settings.
 #include <algorithm>
 
+#include "absl/strings/numbers.h"
 #include "fmt/format.h"
 #include "nlohmann/json.hpp"
 #include "tools/kvctl/ask_all.h"
 #include "tools/kvctl/commands.h"
 #include "tools/kvctl/encoding.h"
 #include "tools/kvctl/node_answers.h"
+#include "tools/kvctl/prose.h"
 
 namespace quorate::kvctl {
 
@@ -45,6 +47,26 @@ int RunNodeList(Context& context) {
 
 namespace {
 
+// For a person: a size with its unit, a list or a long path over several lines.
+std::vector<std::string> LinesOf(const client::NodeSetting& setting) {
+  constexpr size_t kLineMax = 23;
+  if (uint64_t bytes = 0; setting.name.find("bytes") != std::string::npos &&
+                          absl::SimpleAtoi(setting.value, &bytes) && bytes >= 1024) {
+    return {BytesText(bytes)};
+  }
+  std::vector<std::string> lines;
+  std::string_view rest = setting.value;
+  while (rest.size() > kLineMax) {
+    const size_t end = std::min(rest.find_last_of(",/", kLineMax - 1), rest.size() - 1) + 1;
+    lines.emplace_back(rest.substr(0, end));
+    rest.remove_prefix(end);
+  }
+  if (lines.empty() || !rest.empty()) {
+    lines.emplace_back(rest);
+  }
+  return lines;
+}
+
 int PrintSettings(Context& context, const client::NodeStatus& node, const std::string& part) {
   Table table({"setting", "value", "from"});
   auto all = nlohmann::ordered_json::array();
@@ -53,7 +75,12 @@ int PrintSettings(Context& context, const client::NodeStatus& node, const std::s
       continue;
     }
     const std::string from = setting.source.empty() ? "default" : setting.source;
-    table.Add({Printable(setting.name), Printable(setting.value), Printable(from)});
+    const std::vector<std::string> lines =
+        context.brief() ? LinesOf(setting) : std::vector{setting.value};
+    table.Add({Printable(setting.name), Printable(lines[0]), Printable(from)});
+    for (size_t i = 1; i < lines.size(); ++i) {
+      table.Add({"", Printable(lines[i]), ""});
+    }
     all.push_back({{"setting", setting.name}, {"value", setting.value}, {"from", from}});
   }
   if (all.empty()) {
@@ -67,8 +94,12 @@ int PrintSettings(Context& context, const client::NodeStatus& node, const std::s
 }  // namespace
 
 int RunNodeSettings(Context& context, const NodeSettingsFlags& flags) {
-  const uint64_t node_id = flags.node;
   constexpr char kSettings[] = "node settings";
+  uint64_t node_id = 0;
+  const bool names_node = absl::SimpleAtoi(flags.node, &node_id);
+  if (!names_node && !flags.part.empty()) {
+    return context.FailUsage(kSettings, "NODE is an id from kvctl node list");
+  }
   client::Client* client = context.Connect(kSettings);
   if (client == nullptr) {
     return kExitUsage;
@@ -86,10 +117,13 @@ int RunNodeSettings(Context& context, const NodeSettingsFlags& flags) {
     }
     address = node->address;
   }
-  const auto answer = AskAll<client::NodeStatusResult>(1, [&](size_t, auto handler) {
+  auto answer = AskAll<client::NodeStatusResult>(1, [&](size_t, auto handler) {
     client->NodeSettingsAsync(address, context.admin_options(), std::move(handler));
   })[0];
   if (!answer.ok()) {
+    answer.status =
+        absl::Status(answer.status.code(),
+                     fmt::format("node {}: {}", address, std::string(answer.status.message())));
     return context.Fail(kSettings, answer);
   }
   if (node_id != 0 && answer.node.node_id != node_id) {
@@ -100,7 +134,7 @@ int RunNodeSettings(Context& context, const NodeSettingsFlags& flags) {
     return context.FailAs(kSettings, kExitRefused, "not-available-yet",
                           "the node runs an earlier version, which does not report them");
   }
-  return PrintSettings(context, answer.node, flags.part);
+  return PrintSettings(context, answer.node, names_node ? flags.part : flags.node);
 }
 
 int RunVersion(Context& context) {

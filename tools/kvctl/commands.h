@@ -29,8 +29,8 @@ struct HealthFlags {
 int RunHealth(Context& context, const HealthFlags& flags);
 
 struct NodeSettingsFlags {
-  uint64_t node = 0;  // 0: the first endpoint's
-  std::string part;   // of their names
+  std::string node;  // empty: the first endpoint's; alone, what is no number is `part`
+  std::string part;  // of their names
 };
 int RunNodeSettings(Context& context, const NodeSettingsFlags& flags);
 

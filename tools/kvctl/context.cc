@@ -13,6 +13,7 @@
 #include "tools/kvctl/prose.h"
 #include "tools/kvctl/receipt_text.h"
 #include "tools/kvctl/record.h"
+#include "tools/kvctl/retry_notice.h"
 
 namespace quorate::kvctl {
 namespace {
@@ -41,6 +42,11 @@ std::string OtherKeyspaces(std::string_view message, client::Client* client) {
   }
   return names.empty() ? "; kvctl keyspace create NAME makes the first"
                        : "; the cluster has " + FirstOf(names, 5, names.size());
+}
+
+// A pipe gets one line.
+std::string ForStandardError(const std::string& text) {
+  return isatty(STDERR_FILENO) != 0 ? Wrapped(text) : text + "\n";
 }
 
 void AddReceipt(bool wanted, const client::Receipt& receipt, ErrorReport* report) {
@@ -72,13 +78,17 @@ client::AdminOptions Context::admin_options() const {
   return {.timeout = options_.timeout, .dry_run = false};
 }
 
-client::Client* Context::Connect(std::string_view command, bool short_lived) {
+client::Client* Context::Connect(std::string_view command, Use use) {
   if (client_ == nullptr) {
+    const auto say = [this, name = std::string(command)](std::string_view text) {
+      Notify(name, "waiting", text);
+    };
     auto client = client::Client::Connect(
         {.endpoints = options_.endpoints,
          .on_breach = [json = json()](const client::Breach& found) { PrintBreach(json, found); },
-         .short_lived = short_lived,
-         .default_timeout = options_.timeout},
+         .short_lived = use == Use::kOneRead,
+         .default_timeout = options_.timeout,
+         .on_retry = json() || use == Use::kOwnWaits ? nullptr : RetryNotice(say)},
         options_.credentials);
     if (!client.ok()) {
       FailUsage(command, std::string(client.status().message()));
@@ -135,7 +145,7 @@ void Context::Notify(std::string_view command, std::string_view state,
                      std::string_view message) const {
   const Json notice = {{"command", command}, {"state", state}, {"message", message}};
   const std::string line = json() ? Dump({{"notice", notice}}, -1) + "\n"
-                                  : fmt::format("kvctl {}: {}\n", command, message);
+                                  : ForStandardError(fmt::format("kvctl {}: {}", command, message));
   // Not fmt::print, which throws where nobody reads any more.
   std::fwrite(line.data(), 1, line.size(), stderr);
 }
@@ -144,6 +154,9 @@ ErrorReport Context::ReportOf(std::string_view command, const client::Result& re
   std::string message(result.status.message());
   if (result.reason == client::Reason::kKeyspaceNotFound && client_ != nullptr && !json()) {
     message += OtherKeyspaces(message, client_.get());
+  }
+  if (!json()) {
+    message += ConnectionAdvice(message);
   }
   return {.command = command,
           .code = ExitCodeOf(result),
@@ -240,13 +253,17 @@ void PrintError(bool as_json, const ErrorReport& report) {
     fmt::print(stderr, "{}\n", Dump({{"error", error}}, -1));
     return;
   }
+  fmt::print(stderr, "{}",
+             ForStandardError(fmt::format("kvctl{}{}: {}", report.command.empty() ? "" : " ",
+                                          report.command, report.message)));
+  if (report.current_version) {
+    fmt::print(stderr, "the key has version {}\n", report.current_version->ToHex());
+  }
   if (report.current_value) {
     const std::string& value = *report.current_value;
     fmt::print(stderr, "its value{}{}\n", value.empty() ? " is empty" : ": ",
                Printable(Encode(value, report.encoding)));
   }
-  fmt::print(stderr, "kvctl{}{}: {}\n", report.command.empty() ? "" : " ", report.command,
-             report.message);
   if (report.code == kExitUnknown) {
     fmt::print(stderr, "outcome unknown: it may have been applied, or may be applied later\n");
   }

@@ -2,6 +2,7 @@
 #ifndef TOOLS_KVCTL_CONTEXT_H_
 #define TOOLS_KVCTL_CONTEXT_H_
 
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
@@ -18,7 +19,15 @@ namespace quorate::kvctl {
 
 struct ErrorReport;
 
-// Results go to standard output, everything else to standard error. Main thread only.
+// How a command uses its client.
+enum class Use : uint8_t {
+  kRequests,  // standard error says why one is tried again
+  kOneRead,   // the same, and client::ClientOptions::short_lived
+  kOwnWaits,  // it says itself what it waits for
+};
+
+// Results go to standard output, everything else to standard error. Main thread only, but for
+// Notify.
 class Context {
  public:
   explicit Context(GlobalOptions options);
@@ -34,8 +43,8 @@ class Context {
   [[nodiscard]] client::AdminOptions admin_options() const;
 
   // Makes the client at first use. Null: the endpoints or the files for TLS cannot be used, which
-  // was reported as usage. `short_lived`: as in client::ClientOptions.
-  [[nodiscard]] client::Client* Connect(std::string_view command, bool short_lived = false);
+  // was reported as usage.
+  [[nodiscard]] client::Client* Connect(std::string_view command, Use use = Use::kRequests);
 
   // One answer in the wished format. `list`: the member of `json` that holds the rows, which jsonl
   // prints one by one; empty: the whole object is one line.

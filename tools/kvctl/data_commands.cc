@@ -21,12 +21,6 @@ using Json = nlohmann::ordered_json;
 int FinishWrite(Context& context, std::string_view command, const client::WriteResult& result,
                 const std::vector<std::pair<std::string, Json>>& columns, bool receipt) {
   if (!result.ok()) {
-    if (result.reason == client::Reason::kConditionFalse && !context.json()) {
-      fmt::print(stderr, "the key {}\n",
-                 result.current_version
-                     ? "has version " + result.current_version->ToHex()
-                     : std::string("does not exist, or the node did not return its version"));
-    }
     return context.Fail(command, result, receipt);
   }
   Json json = {{"version", result.version.ToHex()}};
@@ -46,7 +40,7 @@ int FinishWrite(Context& context, std::string_view command, const client::WriteR
     PrintReceipt(result.receipt, result.attempts);
   }
   if (context.brief()) {
-    context.Write(command != "del" ? fmt::format("OK, version {}\n", result.version.ToHex())
+    context.Write(command != "del" ? "OK\n"
                   : result.existed ? "deleted\n"
                                    : "there was no such key\n");
   } else {
@@ -129,7 +123,7 @@ int RunGet(Context& context, const DataFlags& flags) {
   if (!options.ok()) {
     return context.FailUsage("get", std::string(options.status().message()));
   }
-  client::Client* client = context.Connect("get", /*short_lived=*/true);
+  client::Client* client = context.Connect("get", Use::kOneRead);
   if (client == nullptr) {
     return kExitUsage;
   }

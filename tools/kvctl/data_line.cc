@@ -231,7 +231,7 @@ CLI::Option* AddProgram(CLI::App* command, const std::string& help) {
           "PROGRAM",
           [](const std::vector<std::string>& words) {
             throw CLI::ConversionError("'" + words.front() +
-                                       "' is an argument too many; a command goes behind --");
+                                       "' is an argument too many; a command goes after --");
           },
           help)
       ->expected(1, 256);
@@ -245,7 +245,7 @@ void AddWatchCommand(CLI::App& app, CommandLine& line) {
   watch->add_option("KEYSPACE", flags.keyspace)->required();
   auto* key = OptionalText(watch, "KEY", flags.key, "only this key");
   AddProgram(watch,
-             "behind --: run for each event but ready instead, with KVCTL_EVENT_KIND, _KEY and "
+             "after --: run for each event but ready instead, with KVCTL_EVENT_KIND, _KEY and "
              "_VERSION set and the value as its input; one that fails ends the watch");
   auto* prefix = watch->add_option("--prefix", flags.prefix, "only keys with this prefix");
   auto* begin = watch->add_option("--begin", flags.begin, "first key")->excludes(prefix);
@@ -272,7 +272,7 @@ void AddLockCommand(CLI::App& app, CommandLine& line) {
   lock->add_option("KEYSPACE", flags.keyspace)->required();
   lock->add_option("NAME", flags.name, "the lock's key")->required();
   AddProgram(lock,
-             "behind --: run with KVCTL_LOCK_KEY, _TOKEN and _PREFIX set, and stopped if the lock "
+             "after --: run with KVCTL_LOCK_KEY, _TOKEN and _PREFIX set, and stopped if the lock "
              "may be lost; its exit code is kvctl's")
       ->required();
   NotFromEnvironment(line, lock->add_option("--ttl", flags.ttl,

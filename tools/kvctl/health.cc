@@ -11,11 +11,15 @@
 #include "tools/kvctl/cluster_survivor.h"
 #include "tools/kvctl/encoding.h"
 #include "tools/kvctl/prose.h"
+#include "tools/kvctl/task_rows.h"
 
 namespace quorate::kvctl {
 namespace {
 
 constexpr size_t kPartitionsNamed = 5;
+constexpr size_t kTasksNamed = 3;
+// How a node's reason begins when all its replicas have stopped (server/cluster/readiness.cc).
+constexpr std::string_view kStoreFailed = "the store failed";
 // As the alert QuorateClockOff.
 constexpr std::chrono::milliseconds kClockOffsetMax{1000};
 
@@ -37,7 +41,8 @@ class Holdings {
   [[nodiscard]] size_t SoundOf(const client::Partition& partition) const {
     return static_cast<size_t>(
         std::count_if(partition.replicas.begin(), partition.replicas.end(), [this](auto replica) {
-          return answers_.StatusOf(replica.node_id) != nullptr &&
+          const client::NodeStatus* status = answers_.StatusOf(replica.node_id);
+          return status != nullptr && !status->not_ready_reason.starts_with(kStoreFailed) &&
                  !unsound_.contains(replica.incarnation);
         }));
   }
@@ -90,22 +95,21 @@ Lack LackOf(const client::Policy& policy, const client::Partition& partition,
 }
 
 std::string LackText(Lack lack, size_t count) {
+  const std::string partitions = Counted(count, "partition");
   switch (lack) {
     case Lack::kAll:
-      return fmt::format("NO REPLICA LEFT of {} partitions on nodes that answer", count);
+      return fmt::format("NO REPLICA answers for {}", partitions);
     case Lack::kMajority:
-      return fmt::format("NO MAJORITY, and so no leader, of {} partitions on nodes that answer",
-                         count);
+      return fmt::format("NO MAJORITY, and so no leader, for {}", partitions);
     case Lack::kOwners:
-      return fmt::format("TOO FEW OWNERS for the quorums of {} partitions", count);
+      return fmt::format("TOO FEW OWNERS for the quorums of {}", partitions);
     case Lack::kLeader:
-      return fmt::format("NO LEADER just now of {} partitions", count);
+      return fmt::format("NO LEADER just now for {}", partitions);
     case Lack::kSome:
     case Lack::kNothing:
       break;
   }
-  return fmt::format("{} partitions have fewer replicas than they should on nodes that answer",
-                     count);
+  return partitions + " short of replicas";
 }
 
 void AddPartitionFindings(const NodeAnswers& answers, std::vector<Finding>* findings) {
@@ -164,6 +168,28 @@ void AddNodeFindings(const NodeAnswers& answers, size_t index, std::vector<Findi
   }
 }
 
+// For a moment in a new cluster: the meta group grows by itself.
+bool IsClusterStateOnOneNode(const NodeAnswers& answers) {
+  const auto& nodes = answers.state.nodes;
+  return answers.state.meta.replicas.size() == 1 &&
+         std::count_if(nodes.begin(), nodes.end(),
+                       [](const auto& node) { return !node.drained && !node.removed; }) >= 3;
+}
+
+void AddTaskFindings(const NodeAnswers& answers, std::vector<Finding>* findings) {
+  std::vector<std::string> stuck;
+  for (const client::ClusterTask& task : answers.tasks) {
+    if (task.stuck) {
+      stuck.push_back(TaskName(task));
+    }
+  }
+  if (!stuck.empty()) {
+    findings->push_back(
+        {Health::kDegraded, fmt::format("stuck: {}; kvctl tasks says why",
+                                        FirstOf(stuck, kTasksNamed, stuck.size()))});
+  }
+}
+
 // Ids of those that know less than others do; empty: all know the same.
 std::string NodesBehind(const std::vector<client::Node>& nodes) {
   uint32_t highest = 0;
@@ -193,11 +219,15 @@ std::vector<Finding> FindingsOf(const NodeAnswers& answers) {
   for (std::string& note : ClusterStateNotes(answers)) {
     findings.push_back({Health::kDegraded, std::move(note)});
   }
+  if (IsClusterStateOnOneNode(answers)) {
+    findings.push_back({Health::kDegraded, "the cluster state has only one voter so far"});
+  }
   uint64_t hints = 0;
   for (size_t i = 0; i < answers.statuses.size(); ++i) {
     AddNodeFindings(answers, i, &findings);
     hints += answers.statuses[i].node.hints;
   }
+  AddTaskFindings(answers, &findings);
   if (const std::string behind = NodesBehind(answers.state.nodes); !behind.empty()) {
     findings.push_back({Health::kHealthy, fmt::format("node {} runs an earlier version: what that "
                                                       "does not know waits until it is upgraded",

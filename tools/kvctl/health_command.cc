@@ -37,7 +37,7 @@ int RunHealth(Context& context, const HealthFlags& flags) {
     return context.FailUsage(
         "health", fmt::format("--wait: '{}' is not a time such as 30s or 5m", *flags.wait));
   }
-  client::Client* client = context.Connect("health");
+  client::Client* client = context.Connect("health", Use::kOwnWaits);
   if (client == nullptr) {
     return kExitUsage;
   }
@@ -48,7 +48,7 @@ int RunHealth(Context& context, const HealthFlags& flags) {
     std::string lacks(state.status.message());
     if (state.ok()) {
       NodeAnswers answers = AskNodesOf(context, client, std::move(state.state));
-      AskForReplicas(context, &answers);
+      AskForHealth(context, &answers);
       const std::vector<Finding> findings = FindingsOf(answers);
       if (HealthOf(findings) == Health::kHealthy || std::chrono::steady_clock::now() >= end) {
         return PrintHealth(context, answers, findings);

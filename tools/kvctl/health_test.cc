@@ -48,18 +48,40 @@ TEST_F(HealthTest, GetsWorseWithEachNodeThatIsLost) {
   EXPECT_EQ(HealthLine(answers_, health()), "healthy: 3 of 3 nodes ready");
   Silence(3);
   EXPECT_EQ(HealthLine(answers_, health()), "degraded: 2 of 3 nodes ready");
-  EXPECT_THAT(text(), HasSubstr("1 partitions have fewer replicas"));
+  EXPECT_THAT(text(), HasSubstr("1 partition short of replicas"));
   Silence(2);
   EXPECT_EQ(health(), Health::kUnavailable);
-  EXPECT_THAT(text(), testing::StartsWith("NO MAJORITY, and so no leader, of 1 partitions"));
+  EXPECT_THAT(text(), testing::StartsWith("NO MAJORITY, and so no leader, for 1 partition"));
   Silence(1);
-  EXPECT_THAT(text(), HasSubstr("NO REPLICA LEFT of 1 partitions on nodes that answer: orders/0"));
+  EXPECT_THAT(text(), HasSubstr("NO REPLICA answers for 1 partition: orders/0"));
+}
+
+TEST_F(HealthTest, ANodeWhoseStoreFailedIsNoPartOfAMajority) {
+  Silence(3);
+  answers_.statuses[1].node.ready = false;
+  answers_.statuses[1].node.not_ready_reason = "the store failed: no space";
+  EXPECT_THAT(text(), testing::StartsWith("NO MAJORITY"));
+}
+
+TEST_F(HealthTest, ThreeNodesAreNotHealthyUntilTheClusterStateSurvivesOne) {
+  answers_.state.meta.replicas = {{.node_id = 1, .incarnation = 7}};
+  EXPECT_THAT(text(), HasSubstr("only one voter"));
+  answers_.state.nodes[2].drained = true;
+  EXPECT_EQ(text(), "");
+}
+
+TEST_F(HealthTest, OnlyATaskThatIsStuckNeedsAttention) {
+  answers_.tasks.push_back({.kind = client::ClusterTaskKind::kDrain, .from_nodes = {3}});
+  EXPECT_EQ(text(), "");
+  answers_.tasks[0].stuck = true;
+  EXPECT_EQ(health(), Health::kDegraded);
+  EXPECT_EQ(text(), "stuck: drain node 3; kvctl tasks says why\n");
 }
 
 TEST_F(HealthTest, APartitionLacksItsLeaderOnlyWhereAllHaveSaidThatTheyDoNotLead) {
   Silence(1);
   EXPECT_EQ(health(), Health::kUnavailable);
-  EXPECT_THAT(text(), HasSubstr("NO LEADER just now of 1 partitions: orders/0"));
+  EXPECT_THAT(text(), HasSubstr("NO LEADER just now for 1 partition: orders/0"));
   answers_.replicas[2].outcome = client::Outcome::kNotDone;
   EXPECT_EQ(health(), Health::kDegraded);
 }

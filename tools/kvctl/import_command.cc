@@ -334,7 +334,7 @@ int RunImport(Context& context, const ImportFlags& flags) {
   if (!largest.ok()) {
     return FailInput(context, largest.status(), {});
   }
-  client::Client* client = context.Connect("import");
+  client::Client* client = context.Connect("import", Use::kOwnWaits);
   if (client == nullptr) {
     return kExitUsage;
   }

@@ -167,9 +167,9 @@ TEST(ErrorReportTest, ShowsTheValueThatAConditionMetWithoutItsControlCharacters)
     PrintError(as_json, {.message = "false", .current_value = value, .encoding = encoding});
     return testing::internal::GetCapturedStderr();
   };
-  EXPECT_EQ(printed(false, "\x1b[2J", Encoding::kText), "its value: \"\\x1b[2J\"\nkvctl: false\n");
-  EXPECT_EQ(printed(false, "\x1b", Encoding::kHex), "its value: 1b\nkvctl: false\n");
-  EXPECT_EQ(printed(false, "", Encoding::kText), "its value is empty\nkvctl: false\n");
+  EXPECT_EQ(printed(false, "\x1b[2J", Encoding::kText), "kvctl: false\nits value: \"\\x1b[2J\"\n");
+  EXPECT_EQ(printed(false, "\x1b", Encoding::kHex), "kvctl: false\nits value: 1b\n");
+  EXPECT_EQ(printed(false, "", Encoding::kText), "kvctl: false\nits value is empty\n");
   const auto json = nlohmann::json::parse(printed(true, "\xff", Encoding::kText));
   EXPECT_EQ(json["error"]["current_value_b64"], "/w==");
 }

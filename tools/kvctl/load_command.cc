@@ -180,7 +180,7 @@ int RunLoad(Context& context, const LoadFlags& flags) {
   }
   const std::unique_ptr<std::FILE, int (*)(std::FILE*)> closer(
       journal, [](std::FILE* file) { return file == nullptr ? 0 : std::fclose(file); });
-  client::Client* client = context.Connect("load");
+  client::Client* client = context.Connect("load", Use::kOwnWaits);
   if (client == nullptr) {
     return kExitUsage;
   }

@@ -252,7 +252,7 @@ int RunLock(Context& context, const LockFlags& flags) {
   if (!order.ok()) {
     return context.FailUsage("lock", std::string(order.status().message()));
   }
-  client::Client* client = context.Connect("lock");
+  client::Client* client = context.Connect("lock", Use::kOwnWaits);
   if (client == nullptr) {
     return kExitUsage;
   }

@@ -168,6 +168,33 @@ void PrintMoves(Context& context, uint64_t node, const client::DrainNodeResult& 
               {"last_copies_total", last_copies_told ? Json(result.last_copies_total) : Json()}});
 }
 
+// For a person, in the place of PrintMoves.
+std::string DrainText(const DrainFlags& flags, const client::DrainNodeResult& result) {
+  const std::string replicas = Counted(result.moves.size(), "replica");
+  if (flags.undo) {
+    return fmt::format("node {} {} replicas again", flags.node,
+                       flags.dry_run ? "would take" : "takes");
+  }
+  if (flags.dry_run) {
+    return fmt::format("draining node {} would move {}; -o table lists them", flags.node, replicas);
+  }
+  return flags.wait
+             ? fmt::format("node {0} is drained; stop it, then: kvctl node remove {0}", flags.node)
+             : fmt::format("node {} is draining; kvctl tasks shows how far it is", flags.node);
+}
+
+std::string RemovalText(const DrainFlags& flags, const client::DrainNodeResult& result) {
+  const bool would = flags.dry_run && result.changed;
+  std::string text = fmt::format("node {} {} removed", flags.node, would ? "would be" : "is");
+  const auto rebuilt =
+      result.moves.size() - std::min<size_t>(result.moves.size(), result.last_copies_total);
+  if (rebuilt > 0) {
+    text += fmt::format("; {} to rebuild on other nodes{}", Counted(rebuilt, "replica"),
+                        would ? "" : " (kvctl tasks)");
+  }
+  return text;
+}
+
 // Nodes of a lower feature level name no last copies.
 constexpr uint32_t kLastCopiesNamedFrom = 10;
 constexpr size_t kLastCopiesShown = 50;
@@ -196,8 +223,8 @@ bool MetaLeaderNamesLastCopies(Context& context, client::Client* client) {
 
 bool IsConfirmed(uint64_t node) {
   fmt::print(stderr,
-             "This gives node {} up: what no other node has is lost, and it cannot come back. Type "
-             "its number to go on: ",
+             "This gives node {} up: what no other node has is lost, and it cannot return.\n"
+             "Type its number to go on: ",
              node);
   std::string typed;
   std::getline(std::cin, typed);
@@ -307,7 +334,11 @@ int RunNodeDrain(Context& context, const DrainFlags& flags) {
     });
     std::this_thread::sleep_for(kWaitInterval);
   }
-  PrintMoves(context, flags.node, result, result.changed && !flags.dry_run);
+  if (context.brief()) {
+    context.Remark(DrainText(flags, result));
+  } else {
+    PrintMoves(context, flags.node, result, result.changed && !flags.dry_run);
+  }
   return kExitDone;
 }
 
@@ -350,11 +381,10 @@ int RunNodeRemove(Context& context, const DrainFlags& flags) {
   if (!result.ok()) {
     return FailAtMetaLeader(context, "node remove", result);
   }
-  PrintMoves(context, flags.node, result, result.changed && !flags.dry_run, told);
-  if (context.format() == Format::kTable) {
-    context.Remark(fmt::format("node {} {} removed", flags.node,
-                               flags.dry_run && result.changed ? "would be" : "is"));
+  if (!context.brief()) {
+    PrintMoves(context, flags.node, result, result.changed && !flags.dry_run, told);
   }
+  context.Remark(RemovalText(flags, result));
   return kExitDone;
 }
 

@@ -232,9 +232,14 @@ std::vector<client::Node> NodesThatAnswer(const NodeAnswers& answers) {
   return nodes;
 }
 
-void AskForReplicas(Context& context, NodeAnswers* answers) {
-  answers->replicas = AskReplicas(context, context.Connect(""), NodesThatAnswer(*answers), "",
-                                  /*checksum=*/false);
+void AskForHealth(Context& context, NodeAnswers* answers) {
+  client::Client* client = context.Connect("");
+  answers->replicas =
+      AskReplicas(context, client, NodesThatAnswer(*answers), "", /*checksum=*/false);
+  if (std::any_of(answers->statuses.begin(), answers->statuses.end(),
+                  [](const auto& answer) { return answer.ok() && answer.node.leads_meta; })) {
+    answers->tasks = client->ListTasks(OptionsForEachNode(context)).tasks;
+  }
 }
 
 int FailAtMetaLeader(Context& context, std::string_view command, client::Result result) {

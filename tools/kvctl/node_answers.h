@@ -19,7 +19,9 @@ struct NodeAnswers {
   client::ClusterState state;
   std::vector<client::NodeStatusResult> statuses;  // as state.nodes
   std::chrono::steady_clock::time_point when;
-  ReplicaAnswers replicas;  // after AskForReplicas
+  // After AskForHealth.
+  ReplicaAnswers replicas;
+  std::vector<client::ClusterTask> tasks;
 
   // Null: it did not answer.
   [[nodiscard]] const client::NodeStatus* StatusOf(uint64_t node_id) const;
@@ -31,8 +33,8 @@ client::AdminOptions OptionsForEachNode(const Context& context);
 // The cluster's state and each node's own word. False: reported, the exit code is in *code.
 bool AskNodes(Context& context, std::string_view command, NodeAnswers* answers, int* code);
 NodeAnswers AskNodesOf(const Context& context, client::Client* client, client::ClusterState state);
-// After one of those.
-void AskForReplicas(Context& context, NodeAnswers* answers);
+// After one of those: the replicas of each node, and the meta leader's tasks if it answers.
+void AskForHealth(Context& context, NodeAnswers* answers);
 std::vector<client::Node> NodesThatAnswer(const NodeAnswers& answers);
 
 // Context::Fail for a call that the leader of the meta group answers: says what helps where there

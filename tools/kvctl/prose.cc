@@ -7,6 +7,30 @@
 #include "fmt/ranges.h"
 
 namespace quorate::kvctl {
+namespace {
+
+constexpr size_t kTerminalWidth = 80;
+
+// `column`: where the first line begins.
+std::string Broken(std::string_view text, size_t width, size_t indent, size_t column = 0) {
+  std::string out;
+  while (!text.empty()) {
+    const std::string_view word = text.substr(0, text.find(' '));
+    text.remove_prefix(std::min(text.size(), word.size() + 1));
+    if (!out.empty() && column + 1 + word.size() > width) {
+      out += "\n" + std::string(indent, ' ');
+      column = indent;
+    } else if (!out.empty()) {
+      out += ' ';
+      ++column;
+    }
+    out += word;
+    column += word.size();
+  }
+  return out + "\n";
+}
+
+}  // namespace
 
 std::string DurationText(uint64_t milliseconds) {
   const uint64_t seconds = milliseconds / 1000;
@@ -30,6 +54,10 @@ std::string BytesText(uint64_t bytes) {
   return fmt::format("{:.{}f} {}", number, unit == 0 ? 0 : 1, kUnits[unit]);
 }
 
+std::string Counted(uint64_t count, std::string_view noun) {
+  return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
+}
+
 std::string Cut(std::string_view text, size_t width) {
   size_t characters = 0;
   size_t last = 0;  // where the last one that fits begins
@@ -45,23 +73,23 @@ std::string Cut(std::string_view text, size_t width) {
   return std::string(text);
 }
 
-std::string Wrapped(std::string_view text, size_t width) {
+std::string Wrapped(std::string_view text, size_t width) { return Broken(text, width, 2); }
+
+std::string FittedHelp(std::string_view help, size_t column) {
   std::string out;
-  size_t column = 0;
-  while (!text.empty()) {
-    const std::string_view word = text.substr(0, text.find(' '));
-    text.remove_prefix(std::min(text.size(), word.size() + 1));
-    if (column > 0 && column + 1 + word.size() > width) {
-      out += "\n  ";
-      column = 2;
-    } else if (column > 0) {
-      out += ' ';
-      ++column;
+  while (!help.empty()) {
+    const std::string_view line = help.substr(0, help.find('\n'));
+    help.remove_prefix(std::min(help.size(), line.size() + 1));
+    const size_t indent = line.find_first_not_of(' ');
+    if (line.size() <= kTerminalWidth || line.starts_with("  kvctl ")) {  // an example stays whole
+      out += std::string(line) + "\n";
+    } else {
+      const size_t at = indent == 2 || indent > column ? column : indent;
+      out += std::string(line.substr(0, at)) +
+             Broken(line.substr(at), kTerminalWidth, std::max<size_t>(at, 2), at);
     }
-    out += word;
-    column += word.size();
   }
-  return out + "\n";
+  return out;
 }
 
 std::string FirstOf(const std::vector<std::string>& names, size_t most, uint64_t total) {

@@ -14,11 +14,15 @@ namespace quorate::kvctl {
 std::string DurationText(uint64_t milliseconds);
 // "12.3 MiB".
 std::string BytesText(uint64_t bytes);
+// "1 key", "3 keys".
+std::string Counted(uint64_t count, std::string_view noun);
 
 // At most `width` characters of UTF-8, the last of them "…" where some are missing.
 std::string Cut(std::string_view text, size_t width);
 // Broken between words, with the lines after the first indented, and a line end.
 std::string Wrapped(std::string_view text, size_t width = 80);
+// A help text whose explanations begin at `column`, with those that are too long broken there.
+std::string FittedHelp(std::string_view help, size_t column);
 // "a, b, c and 4 more": at most `most` of `names`, which are the first of `total`.
 std::string FirstOf(const std::vector<std::string>& names, size_t most, uint64_t total);
 

@@ -14,6 +14,7 @@
 #include "tools/kvctl/entry_printer.h"
 #include "tools/kvctl/key_flags.h"
 #include "tools/kvctl/partition_answers.h"
+#include "tools/kvctl/prose.h"
 #include "tools/kvctl/receipt_text.h"
 #include "tools/kvctl/record.h"
 #include "tools/kvctl/wait_notice.h"
@@ -123,8 +124,8 @@ bool IsCountConfirmed(const DataFlags& flags, const std::string& prefix, uint64_
     return false;
   }
   fmt::print(stderr,
-             "This removes the {} keys of {} that begin with {}.\nType their number to go on: ",
-             count, flags.keyspace, Printable(prefix));
+             "This removes the {0} keys of {1} that begin with {2}.\nType {0} to go on: ", count,
+             flags.keyspace, Printable(prefix));
   std::string typed;
   std::getline(std::cin, typed);
   return typed == fmt::to_string(count);
@@ -193,6 +194,15 @@ int RunExport(Context& context, const ScanFlags& flags) {
   if (const int code = walk.Open(/*newest=*/true); code != kExitDone) {
     return code;
   }
+  const auto state = context.Connect("export")->GetClusterState(context.admin_options());
+  if (!state.ok()) {
+    return context.Fail("export", state);
+  }
+  // Restored into a keyspace like this one, a key that is to stay would get the keyspace's ttl.
+  const client::KeyspaceInfo* const keyspace = FindKeyspace(state.state, flags.keyspace);
+  const Ttl without_expiry = keyspace != nullptr && keyspace->policy.ttl > client::kNeverExpires
+                                 ? Ttl(client::kNeverExpires)
+                                 : Ttl();
   const bool is_csv = flags.format == "csv";
   std::string_view head = is_csv ? kRecordCsvHead : "";
   uint64_t records = 0;
@@ -208,7 +218,7 @@ int RunExport(Context& context, const ScanFlags& flags) {
       const Record record{.key = std::move(entry.key),
                           .value = std::move(entry.value),
                           .siblings = std::move(entry.siblings),
-                          .ttl = entry.ttl};
+                          .ttl = entry.ttl ? entry.ttl : without_expiry};
       context.Write(is_csv ? RecordCsvLine(record) : RecordLine(record) + "\n");
       ++records;
     }
@@ -252,6 +262,11 @@ int RunDeletePrefix(Context& context, const DataFlags& flags) {
     return DeleteEntries(context, walk.keyspace(), entries, &deleted);
   };
   const int code = deletes ? walk.Run(0, remove) : kExitDone;
+  if (context.brief()) {
+    context.Write(flags.dry_run ? fmt::format("would delete {}\n", Counted(count, "key"))
+                                : fmt::format("deleted {}\n", Counted(deleted, "key")));
+    return code;
+  }
   Table table({"counted", "deleted"});
   table.Add({fmt::to_string(count), fmt::to_string(deleted)});
   context.Print(table, {{"counted", count}, {"deleted", deleted}});

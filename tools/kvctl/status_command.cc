@@ -117,7 +117,7 @@ int Watch::Run(uint64_t count) {
     NodeAnswers answers;
     code = kExitDone;
     if (AskNodes(context_, "status", &answers, &code)) {
-      AskForReplicas(context_, &answers);
+      AskForHealth(context_, &answers);
       Show(answers, before);
       before = std::move(answers);
       first_ = false;
@@ -149,7 +149,7 @@ int RunStatus(Context& context, const StatusFlags& flags) {
   if (!AskNodes(context, "status", &answers, &code)) {
     return code;
   }
-  AskForReplicas(context, &answers);
+  AskForHealth(context, &answers);
   if (context.format() == Format::kTable) {
     context.Write(StatusText(context, answers, nullptr));
     return kExitDone;

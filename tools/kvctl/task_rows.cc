@@ -130,6 +130,10 @@ TaskRow RowOf(client::ClusterTask task) {
   return {.kind = std::move(kind), .task = std::move(task)};
 }
 
+std::string TaskName(const client::ClusterTask& task) {
+  return KindName(task.kind) + " " + SubjectOf(task);
+}
+
 std::vector<TaskRow> RepairRows(uint64_t node_id,
                                 const std::vector<client::RepairProgress>& progress,
                                 const std::set<uint64_t>& answering) {

@@ -30,6 +30,9 @@ struct TaskRow {
 // Otherwise in their order.
 [[nodiscard]] std::vector<TaskRow> StuckFirst(const std::vector<TaskRow>& rows);
 
+// As in "move orders/3".
+[[nodiscard]] std::string TaskName(const client::ClusterTask& task);
+
 // For a terminal of 80 columns: a table, and below it what each waits for.
 [[nodiscard]] std::string TasksText(const std::vector<TaskRow>& rows, bool colour);
 // For programs: nothing is cut or rounded.

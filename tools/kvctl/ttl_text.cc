@@ -67,7 +67,7 @@ std::string TtlText(Ttl ttl) {
 }
 
 std::string TimeLeftText(Ttl left) {
-  if (left && *left >= std::chrono::minutes(1)) {
+  if (left && *left >= std::chrono::seconds(10)) {
     left = std::chrono::floor<std::chrono::seconds>(*left);
   }
   return TtlText(left);

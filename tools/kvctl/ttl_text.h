@@ -25,7 +25,7 @@ absl::StatusOr<Ttl> TtlOfFlag(const std::optional<std::string>& typed);
 // "1d12h", "1s500ms", "never": exact, and as ParseTtl takes it.
 std::string TtlText(Ttl ttl);
 
-// The same of an estimate: from a minute on in whole seconds.
+// The same of an estimate: from ten seconds on in whole seconds.
 std::string TimeLeftText(Ttl left);
 
 }  // namespace quorate::kvctl

@@ -33,11 +33,22 @@ constexpr std::pair<std::string_view, std::string_view> kOtherNames[] = {
     {"table", "keyspace"},  {"repl", "shell"},
     {"config", "settings"}, {"decommission", "drain"},
     {"status", "list"}};
+// Commands of other tools that take more than a word here.
+constexpr std::pair<std::string_view, std::string_view> kOtherCommands[] = {
+    {"ttl", "get --ttl"}, {"nodes", "node list"}, {"cas", "put --if-value"}};
+// The flag that an argument too many most likely lacks.
+constexpr std::pair<std::string_view, std::string_view> kFlagsLeftOut[] = {
+    {"scan", "--prefix"}, {"count", "--prefix"}, {"export", "--prefix"}, {"incr", "--by"}};
 
 std::string MeantCommand(const CommandInfo& parent, const std::vector<std::string>& names,
                          const std::string& word) {
   for (const auto& [other, ours] : kOtherNames) {
     if (other == word && std::find(names.begin(), names.end(), ours) != names.end()) {
+      return std::string(ours);
+    }
+  }
+  for (const auto& [other, ours] : kOtherCommands) {
+    if (other == word && parent.name == "kvctl") {
       return std::string(ours);
     }
   }
@@ -60,6 +71,9 @@ std::string FlagAdvice(const TypedLine& typed, const std::string& flag) {
     }
   }
   const std::string name = typed.command_name();
+  if (name == "get" && flag == "--prefix") {
+    return "get has no flag --prefix; did you mean scan --prefix?";
+  }
   const std::string nearest = NearestWord(flag, known);
   return fmt::format("{} no flag {}; {}", name.empty() ? "there is" : name + " has",
                      Printable(flag),
@@ -74,7 +88,32 @@ bool IsUnknownFlag(const TypedLine& typed, const std::string& flag) {
   return FindFlag(typed.path, flag) == nullptr && !is_negated;
 }
 
+std::string ArgumentAdvice(const TypedLine& typed) {
+  const std::string name = typed.command_name();
+  for (const auto& [command, flag] : kFlagsLeftOut) {
+    if (command == name && typed.arguments.size() == typed.command().arguments.size() + 1) {
+      return fmt::format("'{0}' is an argument too many; did you mean {1} {0}?",
+                         Printable(typed.arguments.back()), flag);
+    }
+  }
+  return "";
+}
+
 }  // namespace
+
+std::string ValueAdvice(const TypedLine& typed) {
+  if (typed.open_flag != nullptr && !typed.open_flag->value_optional) {
+    return typed.open_flag->name + " needs a value";
+  }
+  const auto& arguments = typed.command().arguments;
+  if (!arguments.empty() && arguments[0].name == "NODE" && arguments[0].required &&
+      !typed.arguments.empty() &&
+      typed.arguments[0].find_first_not_of("0123456789") != std::string::npos) {
+    return fmt::format("NODE is an id from kvctl node list, not '{}'",
+                       Printable(typed.arguments[0]));
+  }
+  return "";
+}
 
 std::string TypingAdvice(const TypedLine& typed) {
   const CommandInfo& command = typed.command();
@@ -91,7 +130,7 @@ std::string TypingAdvice(const TypedLine& typed) {
     }
   }
   if (names.empty()) {
-    return "";
+    return ArgumentAdvice(typed);
   }
   const std::string noun = typed.path.size() == 1 ? "" : typed.command_name() + " ";
   const std::string choice = noun.empty() ? "kvctl help lists them"

@@ -10,6 +10,8 @@ namespace quorate::kvctl {
 
 // For a line that the parser has refused. Empty: all its commands and flags are known.
 [[nodiscard]] std::string TypingAdvice(const TypedLine& typed);
+// The same for a value that is missing, or that is no node's id.
+[[nodiscard]] std::string ValueAdvice(const TypedLine& typed);
 
 }  // namespace quorate::kvctl
 

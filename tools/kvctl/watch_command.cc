@@ -320,7 +320,7 @@ int RunWatch(Context& context, const WatchFlags& flags) {
                                       "start again",
                                       flags.resume_file));
   }
-  client::Client* client = context.Connect("watch");
+  client::Client* client = context.Connect("watch", Use::kOwnWaits);
   if (client == nullptr) {
     return kExitUsage;
   }

@@ -119,10 +119,11 @@ absl::StatusOr<std::optional<ClusterCommand>> PlanNodeState(const ClusterState& 
   const auto sight = sights.find(NodeId(asked.node_id()));
   const bool alive = sight != sights.end() && sight->second.alive;
   if (asked.remove() && alive) {
-    return InvalidField("node_id",
-                        fmt::format("node {} is alive, or was until a moment ago: drain it (kvctl "
-                                    "node drain), or stop it first",
-                                    asked.node_id()));
+    return InvalidField(
+        "node_id", fmt::format("node {} is alive, or was until a moment ago: {}stop it, and repeat "
+                               "this a few seconds later",
+                               asked.node_id(),
+                               node->node().drained() ? "" : "drain it (kvctl node drain), or "));
   }
   ClusterCommand command;
   command.mutable_set_node_state()->set_node_id(asked.node_id());

@@ -79,8 +79,10 @@ absl::StatusOr<std::optional<ClusterCommand>> PlanCreation(const ClusterView& vi
     if (SamePolicy(found->policy(), policy)) {
       return std::nullopt;
     }
-    return MakeError(kv::v1::REASON_KEYSPACE_EXISTS, kv::v1::OUTCOME_NOT_DONE,
-                     fmt::format("keyspace {} exists with another policy", name));
+    return MakeError(
+        kv::v1::REASON_KEYSPACE_EXISTS, kv::v1::OUTCOME_NOT_DONE,
+        fmt::format("keyspace {} exists with another policy; kvctl keyspace describe shows it",
+                    name));
   }
   auto planned = PlanNewKeyspace(view, liveness, now, name, policy);
   if (!planned.ok()) {

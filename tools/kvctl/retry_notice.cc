@@ -1,0 +1,38 @@
+#include "tools/kvctl/retry_notice.h"
+
+#include <unistd.h>
+
+#include <atomic>
+#include <chrono>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "fmt/format.h"
+#include "tools/kvctl/encoding.h"
+
+namespace quorate::kvctl {
+
+std::string_view ConnectionAdvice(std::string_view failure) {
+  return failure.ends_with("cannot connect") ? "; is kvd running there?" : "";
+}
+
+std::function<void(const client::Retry&)> RetryNotice(std::function<void(std::string_view)> say) {
+  using std::chrono::seconds;
+  const auto next = std::make_shared<std::atomic<std::chrono::steady_clock::time_point>>();
+  return [say = std::move(say), next](const client::Retry& retry) {
+    const std::string cause = Printable(std::string(retry.cause.message()));
+    const std::string_view advice = ConnectionAdvice(cause);
+    const bool matters =
+        retry.spent >= seconds(1) || (!advice.empty() && isatty(STDERR_FILENO) != 0);
+    const auto now = std::chrono::steady_clock::now();
+    auto due = next->load();
+    if (matters && retry.left >= seconds(1) && now >= due &&
+        next->compare_exchange_strong(due, now + seconds(10))) {
+      say(fmt::format("{}{} (trying for {} s more)", cause, advice,
+                      std::chrono::round<seconds>(retry.left).count()));
+    }
+  };
+}
+
+}  // namespace quorate::kvctl

@@ -1,0 +1,22 @@
+// Says why a single request takes long.
+#ifndef TOOLS_KVCTL_RETRY_NOTICE_H_
+#define TOOLS_KVCTL_RETRY_NOTICE_H_
+
+#include <functional>
+#include <string_view>
+
+#include "quorate/options.h"
+
+namespace quorate::kvctl {
+
+// To put behind a failure that names no other cause than that there is no connection; else empty.
+[[nodiscard]] std::string_view ConnectionAdvice(std::string_view failure);
+
+// For ClientOptions::on_retry: says why a request is tried again, once it has taken a second, and
+// then every ten. A terminal hears at once that nobody listens. `say` runs on any thread.
+[[nodiscard]] std::function<void(const client::Retry&)> RetryNotice(
+    std::function<void(std::string_view)> say);
+
+}  // namespace quorate::kvctl
+
+#endif  // TOOLS_KVCTL_RETRY_NOTICE_H_
