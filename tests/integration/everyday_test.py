@@ -131,13 +131,18 @@ class EverydayTest(ClusterTest):
         self.nodes.nodes[0].signal(signal.SIGSTOP)
         command = self.nodes.kvctl_command("put", "t", "k", "v", output="plain", timeout=PATIENCE_S)
         waiting = Terminal(self, command, piped=True)
-        waiting.expect("(trying for ")
-        self.nodes.nodes[0].signal(signal.SIGCONT)
-        self.assertEqual(waiting.process.wait(PATIENCE_S), DONE)
+        gone, errors = os.pipe()
+        os.close(gone)
+        with os.fdopen(errors, "wb"), subprocess.Popen(command, stderr=errors) as unheard:
+            waiting.expect("(trying for ")
+            waiting.expect("(trying for ")  # by now the other one would have said it too
+            self.nodes.nodes[0].signal(signal.SIGCONT)
+            self.assertEqual([each.wait(PATIENCE_S) for each in (waiting.process, unheard)], [DONE, DONE])
 
     def on_a_terminal(self, *words):
         """All that it prints, in lines that fit."""
-        terminal = Terminal(self, self.nodes.kvctl_command(*words, output="auto", timeout=cluster.REQUEST_S))
+        command = self.nodes.kvctl_command(*words, output="auto", timeout=cluster.REQUEST_S)
+        terminal = Terminal(self, ["timeout", "--foreground", str(PATIENCE_S), *command])
         printed = b""
         with contextlib.suppress(OSError):  # how a terminal ends
             while more := os.read(terminal.near, 65536):
@@ -152,13 +157,16 @@ class EverydayTest(ClusterTest):
         self.assert_code(DONE, self.nodes.kvctl_again("keyspace", "drop", "t", "--yes"))
         self.fill("one", ["a1", "a2"])
         for words, said in (("help", "separated by commas; one that answers is enough"), ("help put", "Examples:"),
-                            ("help import", "--resume"), ("node settings", "join"), ("node settings memory-limit", "iB "),
+                            ("help import", "--resume"), ("node settings", "join"),
+                            ("node settings memory-limit", "iB "),
                             ("put one a1 x --if-absent", "its value: va1"), ("scan one a", "did you mean --prefix a?"),
                             ("del one --prefix a --yes", "deleted 2 keys"),
                             ("node drain 3 --dry-run", "draining node 3 would move"),
                             ("node drain 3 --wait", "node 3 is drained; stop it, then: kvctl node remove 3"),
-                            ("node remove 3 --yes", "a moment ago: stop it, and repeat")):
-            self.assertIn(said, self.on_a_terminal(*words.split()))
+                            ("node remove 3 --dry-run", "remove: node 3 is alive"),
+                            ("node settings 127.0.0.1:1", "NODE is an id")):
+            # On a busy machine a node may be silent for a moment.
+            wait_until(lambda: said in self.on_a_terminal(*words.split()), PATIENCE_S, f"{words}: {said}")
         self.nodes.nodes[0].kill()
         lone = self.nodes.kvctl_command("status", endpoints=self.nodes.nodes[:1], output="auto", timeout=PATIENCE_S)
         Terminal(self, lone).expect("cannot connect; is kvd running there?")

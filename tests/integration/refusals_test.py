@@ -106,7 +106,7 @@ class TypingTest(OneNodeTest):
         for words, advice in ((["stauts"], "'stauts'; did you mean 'status'?"), (["ls"], "'ls'; did you mean 'scan'?"),
                               (["keyspace", "lst"], "'keyspace lst'; did you mean 'keyspace list'?")):
             self.assert_says(USAGE, self.typed(*words), advice)
-        version = run([KVCTL, "--version"])
+        version = run([KVCTL, "--timeout", "1h", "--version"])
         self.assert_code(DONE, version)
         self.assertRegex(version.output, r"\d+\.\d+\.\d+")
 

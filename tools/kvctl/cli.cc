@@ -489,6 +489,19 @@ std::string MistakeOf(const TypedLine& typed, const CLI::Error& error) {
   return error.what() + (is_vague && !examples.empty() ? "; as in: " + examples[0].line : "");
 }
 
+// Before any command, --version is one.
+void TakeVersionFlag(const CommandInfo& root, std::vector<std::string>* words) {
+  const auto version = std::find_if(words->begin(), words->end(), [](const std::string& word) {
+    return word == "--version" || word == "-V";
+  });
+  if (version != words->end()) {
+    const TypedLine before = ReadWords(root, {words->begin(), version});
+    if (before.command_name().empty() && before.open_flag == nullptr) {
+      *version = "version";
+    }
+  }
+}
+
 // Does the user want errors as JSON, as far as can be told when the settings are not good?
 bool WantsJson(const TypedLine& typed, const absl::StatusOr<GlobalOptions>& options) {
   if (options.ok()) {
@@ -525,13 +538,7 @@ int RunCommandLine(int argc, char** argv) {
   if (!words.empty() && words[0] == "__complete") {
     return RunComplete(parser.info(), {words.begin() + 1, words.end()}, FromEnvironment);
   }
-  const auto version = std::find_if(words.begin(), words.end(), [](const std::string& word) {
-    return word == "--version" || word == "-V";
-  });
-  if (version != words.end() &&
-      ReadWords(parser.info(), {words.begin(), version}).command_name().empty()) {
-    *version = "version";
-  }
+  TakeVersionFlag(parser.info(), &words);
   const auto program = TakeProgram(parser.info(), &words);
   const TypedLine typed = ReadWords(parser.info(), words);
   auto options = ResolveSettings(typed.flags, FromEnvironment, !parser.IsOffline(typed));

@@ -52,7 +52,9 @@ std::vector<std::string> LinesOf(const client::NodeSetting& setting) {
   constexpr size_t kLineMax = 23;
   if (uint64_t bytes = 0; setting.name.find("bytes") != std::string::npos &&
                           absl::SimpleAtoi(setting.value, &bytes) && bytes >= 1024) {
-    return {BytesText(bytes)};
+    std::string size = BytesText(bytes);
+    std::erase(size, ' ');  // as the node writes round ones
+    return {size};
   }
   std::vector<std::string> lines;
   std::string_view rest = setting.value;
@@ -95,9 +97,10 @@ int PrintSettings(Context& context, const client::NodeStatus& node, const std::s
 
 int RunNodeSettings(Context& context, const NodeSettingsFlags& flags) {
   constexpr char kSettings[] = "node settings";
-  uint64_t node_id = 0;
-  const bool names_node = absl::SimpleAtoi(flags.node, &node_id);
-  if (!names_node && !flags.part.empty()) {
+  uint64_t number = 0;
+  const bool names_node = absl::SimpleAtoi(flags.node, &number);
+  const uint64_t node_id = names_node ? number : 0;
+  if (!names_node && (!flags.part.empty() || flags.node.find(':') != std::string::npos)) {
     return context.FailUsage(kSettings, "NODE is an id from kvctl node list");
   }
   client::Client* client = context.Connect(kSettings);

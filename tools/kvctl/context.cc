@@ -20,6 +20,8 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
+constexpr std::string_view kNodeField = "node_id: ";
+
 // Names from the outside may hold any bytes; a report must not fail over them.
 std::string Dump(const Json& json, int indent) {
   return json.dump(indent, ' ', false, Json::error_handler_t::replace);
@@ -156,6 +158,8 @@ ErrorReport Context::ReportOf(std::string_view command, const client::Result& re
     message += OtherKeyspaces(message, client_.get());
   }
   if (!json()) {
+    // The name of the API's field; here it is an argument.
+    message.erase(0, message.starts_with(kNodeField) ? kNodeField.size() : 0);
     message += ConnectionAdvice(message);
   }
   return {.command = command,

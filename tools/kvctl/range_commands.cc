@@ -41,6 +41,8 @@ class RangeWalk {
   int Count(uint64_t* count);
 
   [[nodiscard]] const client::ScanRange& range() const { return range_; }
+  // Whether the keyspace has one; known where it was opened for the newest.
+  [[nodiscard]] bool has_ttl() const { return has_ttl_; }
   [[nodiscard]] client::Keyspace keyspace() const {
     return client_->UncheckedKeyspace(flags_.keyspace);
   }
@@ -52,6 +54,7 @@ class RangeWalk {
   client::Client* client_ = nullptr;
   client::ScanRange range_;
   client::ScanOptions options_;
+  bool has_ttl_ = false;
 };
 
 int RangeWalk::Open(bool newest) {
@@ -64,14 +67,16 @@ int RangeWalk::Open(bool newest) {
   if (client_ == nullptr) {
     return kExitUsage;
   }
-  if (newest && flags_.read.empty()) {
+  if (newest) {
     const auto state = client_->GetClusterState(context_.admin_options());
     if (!state.ok()) {
       return context_.Fail(command_, state);
     }
     // One that is not known here yet may have leaders.
     const client::KeyspaceInfo* const known = FindKeyspace(state.state, flags_.keyspace);
-    if (known == nullptr || known->policy.replication != client::Replication::kQuorum) {
+    has_ttl_ = known != nullptr && known->policy.ttl > client::kNeverExpires;
+    if (flags_.read.empty() &&
+        (known == nullptr || known->policy.replication != client::Replication::kQuorum)) {
       flags_.read = "linearizable";
     }
   }
@@ -194,15 +199,8 @@ int RunExport(Context& context, const ScanFlags& flags) {
   if (const int code = walk.Open(/*newest=*/true); code != kExitDone) {
     return code;
   }
-  const auto state = context.Connect("export")->GetClusterState(context.admin_options());
-  if (!state.ok()) {
-    return context.Fail("export", state);
-  }
   // Restored into a keyspace like this one, a key that is to stay would get the keyspace's ttl.
-  const client::KeyspaceInfo* const keyspace = FindKeyspace(state.state, flags.keyspace);
-  const Ttl without_expiry = keyspace != nullptr && keyspace->policy.ttl > client::kNeverExpires
-                                 ? Ttl(client::kNeverExpires)
-                                 : Ttl();
+  const Ttl without_expiry = walk.has_ttl() ? Ttl(client::kNeverExpires) : Ttl();
   const bool is_csv = flags.format == "csv";
   std::string_view head = is_csv ? kRecordCsvHead : "";
   uint64_t records = 0;

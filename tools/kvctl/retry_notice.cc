@@ -1,5 +1,6 @@
 #include "tools/kvctl/retry_notice.h"
 
+#include <poll.h>
 #include <unistd.h>
 
 #include <atomic>
@@ -12,6 +13,15 @@
 #include "tools/kvctl/encoding.h"
 
 namespace quorate::kvctl {
+namespace {
+
+// A pipe that is full would hold the request up, and one without a reader end it by SIGPIPE.
+bool IsStandardErrorRead() {
+  pollfd error{.fd = STDERR_FILENO, .events = POLLOUT, .revents = 0};
+  return poll(&error, 1, 0) == 1 && error.revents == POLLOUT;
+}
+
+}  // namespace
 
 std::string_view ConnectionAdvice(std::string_view failure) {
   return failure.ends_with("cannot connect") ? "; is kvd running there?" : "";
@@ -23,11 +33,12 @@ std::function<void(const client::Retry&)> RetryNotice(std::function<void(std::st
   return [say = std::move(say), next](const client::Retry& retry) {
     const std::string cause = Printable(std::string(retry.cause.message()));
     const std::string_view advice = ConnectionAdvice(cause);
-    const bool matters =
-        retry.spent >= seconds(1) || (!advice.empty() && isatty(STDERR_FILENO) != 0);
+    // By then the client's probe has found a better cause, if there is one.
+    const bool is_prompt = !advice.empty() && isatty(STDERR_FILENO) != 0;
+    const bool matters = retry.spent >= std::chrono::milliseconds(is_prompt ? 200 : 1000);
     const auto now = std::chrono::steady_clock::now();
     auto due = next->load();
-    if (matters && retry.left >= seconds(1) && now >= due &&
+    if (matters && retry.left >= seconds(1) && now >= due && IsStandardErrorRead() &&
         next->compare_exchange_strong(due, now + seconds(10))) {
       say(fmt::format("{}{} (trying for {} s more)", cause, advice,
                       std::chrono::round<seconds>(retry.left).count()));

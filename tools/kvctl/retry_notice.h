@@ -13,7 +13,7 @@ namespace quorate::kvctl {
 [[nodiscard]] std::string_view ConnectionAdvice(std::string_view failure);
 
 // For ClientOptions::on_retry: says why a request is tried again, once it has taken a second, and
-// then every ten. A terminal hears at once that nobody listens. `say` runs on any thread.
+// then every ten. A terminal hears sooner that nobody listens. `say` runs on any thread.
 [[nodiscard]] std::function<void(const client::Retry&)> RetryNotice(
     std::function<void(std::string_view)> say);
 
