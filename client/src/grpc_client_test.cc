@@ -195,6 +195,11 @@ TEST_F(NativeClientTest, TheClientsTimeoutHoldsWhereACallNamesNone) {
   EXPECT_EQ(Client::Connect(options_).status().code(), absl::StatusCode::kInvalidArgument);
 }
 
+TEST_F(NativeClientTest, AnEndpointMayBeAWholeListAsPeopleTypeIt) {
+  options_.endpoints = {"http://" + options_.endpoints[0] + ", " + options_.endpoints[0]};
+  EXPECT_TRUE(Client::Connect(options_).value()->UncheckedKeyspace("orders").Get("k"));
+}
+
 TEST_F(NativeClientTest, ExactReasonsComeThroughAlsoThoseOfLaterNodes) {
   for (const ExactReason exact : {ExactReason::kNeedsRaft, static_cast<ExactReason>(1000)}) {
     const WriteResult put = Orders().Put("refused", std::to_string(static_cast<int>(exact)));
