@@ -1,5 +1,6 @@
 """What an operator is told when nodes are lost, a clock is wrong or a disk is full: by kvctl, metrics and alerts."""
 
+import contextlib
 import json
 import os
 import re
@@ -21,7 +22,7 @@ sys.path.append(os.path.join(TREE, "tests", "faults"))
 import clocks  # noqa: E402
 import syscalls  # noqa: E402
 
-needs_namespace = unittest.skipUnless(wired.is_inside(), "the system gives no namespace for mounts")
+needs_namespace = unittest.skipUnless(wired.is_inside(), "missing capability: network-namespaces")
 
 
 def metric(node, name, **labels):
@@ -156,7 +157,7 @@ class MachineTest(ClusterTest):
     @needs_namespace
     def test_a_wrong_clock_is_shown_for_its_node_alone(self):
         if not clocks.can_be_set():
-            self.skipTest("there is no libfaketime")
+            self.skipTest("missing capability: clocks")
         nodes = self.new_cluster(3)
         wrong = nodes.nodes[2]
         clocks.give_own(wrong)
@@ -217,7 +218,7 @@ class MachineTest(ClusterTest):
 
     def test_the_parent_of_a_relative_data_folder_is_synced(self):
         if not syscalls.can_trace():
-            self.skipTest("strace cannot trace here")
+            self.skipTest("missing capability: strace")
         nodes = self.new_cluster(1)
         node, trace = nodes.nodes[0], os.path.join(nodes.folder, "trace")
         node.data_dir = "data"
@@ -235,7 +236,7 @@ class MachineTest(ClusterTest):
         # Root reads every folder, unless it gives that up.
         plain = ["setpriv", "--inh-caps=-all", "--bounding-set=-all"] if os.geteuid() == 0 else []
         if run([*plain, node.command()[0], "--version"]).code != 0 or run([*plain, "ls", parent]).code == 0:
-            self.skipTest("root cannot give up its rights here")
+            self.skipTest("missing capability: plain-user")
         self.start_under(node, *plain)
         wait_until(lambda: node.process.poll() is not None or node.get("/healthz")[0] == 200, PATIENCE_S, "it is up")
         self.assertIsNone(node.process.poll(), node.log())
@@ -275,5 +276,7 @@ class DeploymentTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
+    with contextlib.suppress(unittest.SkipTest):
+        promtool()  # is fetched while there is a network
     wired.isolate()
     cluster.main()

@@ -22,6 +22,7 @@ CAPABILITIES = {
     "memory": "enough memory for the test",
     "network-namespaces": "network namespaces and iptables, which need root",
     "nfqueue": "a kernel with NFQUEUE, for packets that come late",
+    "plain-user": "root can give up its rights, for directories that it may not read",
     "released-commit": "the history of the clone, to build the released programs from",
     "released-libraries": "Debian 12's libraries, which the released programs compile with",
     "shells": "the shells that complete kvctl's commands",
