@@ -95,6 +95,13 @@ class KvbenchTest(ClusterTest):
         self.assert_code(REFUSED, result)
         self.assertIn("one partition", result.errors)
 
+    def test_random_values_differ(self):
+        self.cluster.create_keyspace("random", "--partitions", "1")
+        self.assert_code(DONE, self.on_quorate("load", "--keyspace", "random", "--random-values"))
+        values = set(self.cluster.export("random").values())
+        self.assertEqual(len(values), KEYS)
+        self.assertEqual(set("".join(values)), set("0123456789abcdef"))
+
     def test_reading_what_was_never_loaded_fails(self):
         self.cluster.create_keyspace("empty")
         result = self.on_quorate("run", "--operation", "get", "--keyspace", "empty", "--warm-up",

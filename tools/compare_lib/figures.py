@@ -1,6 +1,7 @@
 """From the figures of single runs to medians, ranges and ratios. Pure."""
 
 import statistics
+from collections.abc import Sequence
 
 # What the series of an earlier commit's build are called by, behind the name of today's.
 BEFORE = " before"
@@ -100,3 +101,10 @@ def plan(rounds, clients, value_bytes, series):
                     runs.extend((number, size, count, operation, name)
                                 for name in names[turn:] + names[:turn])
     return runs
+
+
+def row(name: str, first: Sequence[float], second: Sequence[float], ratios_of_both: Sequence[float]) -> str:
+    """Of a table: two figures and their ratio, each with its range over the rounds."""
+    cells = [f"{each.median:.{digits}f} ({each.low:.{digits}f}–{each.high:.{digits}f})"
+             for each, digits in zip(map(Spread, (first, second, ratios_of_both)), (0, 0, 2))]
+    return f"| {name} | {' | '.join(cells)} |"

@@ -41,8 +41,5 @@ def compare(now: str, before: str, file: str, rounds: int, folder: str) -> str:
              for _ in range(rounds)]
     lines = ["| | now | before | now ÷ before |", "|---|---:|---:|---:|"]
     for name in pairs[0][0]:
-        columns = zip(*((new[name], old[name], new[name] / old[name]) for new, old in pairs))
-        cells = [f"{each.median:.{digits}f} ({each.low:.{digits}f}–{each.high:.{digits}f})"
-                 for each, digits in zip(map(figures.Spread, columns), (0, 0, 2))]
-        lines.append(f"| {name} | {' | '.join(cells)} |")
+        lines.append(figures.row(name, *zip(*((new[name], old[name], new[name] / old[name]) for new, old in pairs))))
     return "\n".join(lines)

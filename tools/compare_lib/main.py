@@ -12,6 +12,7 @@ import time
 
 import builds
 import figures
+import growth
 import imports
 import redis_server
 import servers
@@ -50,6 +51,8 @@ def parse(arguments):
                         help="instead of other servers: this tree as it was at that commit")
     others.add_argument("--against-programs", metavar="FOLDER",
                         help="the same with the kvd, kvctl and kvbench that are in this folder")
+    others.add_argument("--growth", type=float, metavar="GB",
+                        help="instead of other servers: a cluster with so much data beside one with a tenth")
     parser.add_argument("--peers", action="store_true", help="with --against: the other servers too")
     parser.add_argument("--rate", type=float, help="open loop: so many operations a second; leaves Redis out")
     parser.add_argument("--expiry", action="store_true",
@@ -78,6 +81,8 @@ def parse(arguments):
         parser.error("--changes and --watchers go with no other comparison")
     if options.import_file and (options.expiry or not (options.against or options.against_programs)):
         parser.error("--import needs --against or --against-programs, and goes with no other comparison")
+    if options.growth is not None and (options.growth < 0.001 or options.expiry or watching_series(options)):
+        parser.error("--growth takes 0.001 at least, and goes with no other comparison")
     return options
 
 
@@ -154,6 +159,8 @@ class Comparison:
         self.quorate = self.before = self.expiring = self.echo = self.etcd = self.redis = None
         self.versions = {"quorate": output_of([os.path.join(BINARIES, "kvd"), "--version"]),
                          "commit": output_of(["git", "describe", "--always", "--dirty"])}
+        if options.growth:
+            return
         if options.against:
             commit = builds.commit_of(options.against)
             programs = builds.build(commit, os.path.join("build", "compare", "commits"))
@@ -319,6 +326,9 @@ def main(arguments):
     try:
         if options.import_file:
             print(imports.compare(BINARIES, comparison.before.binaries, options.import_file, options.rounds, folder))
+            return 0
+        if options.growth:
+            print(growth.compare(BINARIES, options.growth, options.rounds, options.seconds, folder))
             return 0
         for each in comparison.all():
             each.start()

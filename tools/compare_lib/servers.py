@@ -130,6 +130,18 @@ class Quorate(Servers):
             knobs = (*one, *{**MODES, **WATCHING}.get(mode, ()))
             self._wait(lambda: self._create(mode, *knobs).returncode == 0, f"kvctl keyspace create {mode}")
 
+    def kill_and_restart(self) -> float:
+        """Seconds from the new start until every partition has its replicas and a leader."""
+        killed, self._processes = self._processes, []
+        for process in killed:
+            process.kill()
+            process.wait()
+        began = time.monotonic()
+        for number, process in enumerate(killed, 1):
+            self._start(process.args, f"kvd-{number}")
+        self._wait(lambda: self._kvctl("health").returncode == 0, "three kvd healthy again")
+        return time.monotonic() - began
+
     def _kvctl(self, *words, endpoints=None):
         return subprocess.run([os.path.join(self.binaries, "kvctl"), "--endpoints",
                                ",".join(endpoints or self.endpoints), "--output", "json",

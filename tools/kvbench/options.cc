@@ -56,6 +56,8 @@ void AddCommon(CLI::App* app, Options* options) {
                 "Quorate: operations share a stream, as the client library sends them");
   app->add_flag("--passed", options->passed,
                 "Quorate: ask another node than the leader, which passes the requests on");
+  app->add_flag("--random-values", options->random_values,
+                "Quorate: random hexadecimal digits, which compress to a half; else one letter");
   app->add_option("--keys", options->keys, "different keys, of 16 bytes each")
       ->check(CLI::Range(size_t{1}, kKeysMax))
       ->capture_default_str();

@@ -31,6 +31,7 @@ struct Options {
   bool passed = false;     // Quorate: to a node that has to pass them on
   size_t keys = 10'000;
   size_t value_bytes = 100;
+  bool random_values = false;                    // Quorate; else one letter over and over
   std::optional<std::chrono::milliseconds> ttl;  // Quorate: of puts; unset: the keyspace's
   uint64_t seed = 1;
   bool json = false;

@@ -71,6 +71,14 @@ class QuorateTarget final : public Target {
     id->set_sequence(++sequence_);
     id->set_cluster_time_us(cluster_time_us_);
   }
+  // Keeps its length.
+  void RenewValue(std::string* value) {
+    uint64_t digits = 0;
+    for (size_t i = 0; random_values_ && i < value->size(); ++i) {
+      digits = i % 16 == 0 ? random_() : digits >> 4;
+      (*value)[i] = "0123456789abcdef"[digits & 15];
+    }
+  }
 
  private:
   struct Server {
@@ -93,6 +101,8 @@ class QuorateTarget final : public Target {
   const bool passed_;
   const std::string keyspace_;
   const size_t value_bytes_;
+  const bool random_values_;
+  std::mt19937_64 random_;
   const std::optional<std::chrono::milliseconds> ttl_;
   const RoutingRule rule_;
   std::string client_id_;
@@ -120,6 +130,7 @@ class QuorateOperation : public UnaryOperation<QuorateStub, Request, Response> {
       partition_ = target_->PartitionOf(request_.key());
       if constexpr (std::is_same_v<Request, kv::v1::PutRequest>) {
         target_->FillRequestId(request_.mutable_header()->mutable_request_id());
+        target_->RenewValue(request_.mutable_value());
       }
     }
     if (client::GrpcPipeline* const pipeline = target_->PipelineTo(partition_, client_)) {
@@ -202,6 +213,8 @@ QuorateTarget::QuorateTarget(const Options& options, const kv::v1::GetClusterSta
       passed_(options.passed),
       keyspace_(options.keyspace),
       value_bytes_(options.value_bytes),
+      random_values_(options.random_values),
+      random_(options.seed),
       ttl_(options.ttl),
       rule_(keyspace.policy().routing() == kv::v1::ROUTING_WHOLE ? RoutingRule::kWhole
                                                                  : RoutingRule::kTag),
