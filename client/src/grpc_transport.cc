@@ -92,11 +92,12 @@ class Impl final : public GrpcTransport {
   }
   void Batch(const std::string& address, const kv::v1::BatchRequest& request,
              MonotonicTime deadline, Done<kv::v1::BatchResponse> done) override {
-    Unary<kv::v1::BatchResponse>(
-        address, deadline, std::move(done),
-        [request](GrpcNode& node, grpc::ClientContext* context, grpc::CompletionQueue* queue) {
-          return node.key_value->AsyncBatch(context, request, queue);
-        });
+    Unary<kv::v1::BatchResponse>(address, deadline, std::move(done),
+                                 // A plain capture would be const, and be copied at each move.
+                                 [request = request](GrpcNode& node, grpc::ClientContext* context,
+                                                     grpc::CompletionQueue* queue) {
+                                   return node.key_value->AsyncBatch(context, request, queue);
+                                 });
   }
   void ScanPage(const std::string& address, const kv::v1::ScanRequest& request,
                 MonotonicTime deadline, Done<kv::v1::ScanResponse> done) override {
@@ -218,8 +219,8 @@ class Impl final : public GrpcTransport {
                   std::unique_ptr<grpc::ClientAsyncResponseReader<Response>> (AdminStub::*method)(
                       grpc::ClientContext*, const Request&, grpc::CompletionQueue*)) {
     UnaryAt<Response>(std::move(at), deadline, std::move(done),
-                      [request, method](GrpcNode& node, grpc::ClientContext* context,
-                                        grpc::CompletionQueue* queue) {
+                      [request = request, method](GrpcNode& node, grpc::ClientContext* context,
+                                                  grpc::CompletionQueue* queue) {
                         return (node.admin.get()->*method)(context, request, queue);
                       });
   }
@@ -246,8 +247,8 @@ class Impl final : public GrpcTransport {
     GrpcPipeline& pipeline = *NodeAt(address)->pipeline;
     if (!pipeline.IsOpen() || bytes > kPipelinedBytesMax) {
       Unary<Response>(address, deadline, std::move(done),
-                      [request, method](GrpcNode& node, grpc::ClientContext* context,
-                                        grpc::CompletionQueue* queue) {
+                      [request = request, method](GrpcNode& node, grpc::ClientContext* context,
+                                                  grpc::CompletionQueue* queue) {
                         return (node.key_value.get()->*method)(context, request, queue);
                       });
       return;
