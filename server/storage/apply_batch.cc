@@ -54,18 +54,23 @@ void ApplyBatch::PutValue(ReplicaId replica, std::string_view key, const NewValu
     ++removed_[replica];
   }
   // RocksDB ends each record with its value: that is the format of its logs.
-  values_[std::move(record_key)] = {.offset = batch_->GetDataSize() - envelope.size(),
-                                    .size = envelope.size()};
+  unindexed_.emplace_back(
+      std::move(record_key),
+      Place{.offset = batch_->GetDataSize() - envelope.size(), .size = envelope.size()});
 }
 
 void ApplyBatch::DeleteValue(ReplicaId replica, std::string_view key) {
   std::string record_key = DataKey(replica, key);
   batch_->Delete(record_key);
   ++removed_[replica];
-  values_[std::move(record_key)] = {};
+  unindexed_.emplace_back(std::move(record_key), Place{});
 }
 
 std::optional<std::string_view> ApplyBatch::EnvelopeOf(const std::string& record_key) const {
+  for (auto& [key, place] : unindexed_) {
+    values_[std::move(key)] = place;
+  }
+  unindexed_.clear();
   const auto found = values_.find(record_key);
   if (found == values_.end()) {
     return std::nullopt;
@@ -139,6 +144,7 @@ void ApplyBatch::PutClusterState(ReplicaId replica, std::string_view state) {
 void ApplyBatch::Clear() {
   batch_->Clear();
   values_.clear();
+  unindexed_.clear();
   applied_.clear();
   removed_.clear();
   deleted_records_.clear();

@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "absl/container/btree_map.h"
@@ -84,8 +85,10 @@ class ApplyBatch {
 
   std::unique_ptr<rocksdb::WriteBatch> batch_;
   absl::btree_map<ReplicaId, OpenRecord> open_records_;
-  // Of each key this batch changes, by record key.
-  absl::flat_hash_map<std::string, Place> values_;
+  // Of each key this batch changes, by record key. Plain puts never look, so a change is indexed
+  // only once somebody does.
+  mutable absl::flat_hash_map<std::string, Place> values_;
+  mutable std::vector<std::pair<std::string, Place>> unindexed_;  // newer than those, in order
   FlushMarks::Indexes applied_;
   // Values that are deleted, or replaced by a tombstone.
   absl::btree_map<ReplicaId, uint64_t> removed_;

@@ -40,6 +40,19 @@ bool IsRefusedAppend(const rocksdb::Status& status) {
   return status.IsNoSpace() && status.ToString().find("While appending") != std::string::npos;
 }
 
+// A little more than their records take: a batch that grows copies all that it has.
+size_t BatchBytesOf(absl::Span<const LogAppend> appends) {
+  constexpr size_t kRecordBytes = 64;
+  size_t bytes = kRecordBytes;
+  for (const LogAppend& append : appends) {
+    bytes += 2 * kRecordBytes;
+    for (const raft::Entry& entry : append.entries) {
+      bytes += kRecordBytes + entry.ByteSize();
+    }
+  }
+  return bytes;
+}
+
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<LogStore>> LogStore::Open(const StoreOptions& options) {
@@ -184,7 +197,7 @@ absl::Status LogStore::Append(absl::Span<const LogAppend> appends) {
   if (absl::Status status = Health(); !status.ok()) {
     return status;
   }
-  rocksdb::WriteBatch batch;
+  rocksdb::WriteBatch batch(BatchBytesOf(appends));
   bool sync = false;
   size_t range_deletions = 0;
   for (const LogAppend& append : appends) {

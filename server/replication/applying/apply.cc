@@ -187,7 +187,7 @@ void Applier::ApplyEntries(ApplyWork& work, ChangeFeed::News* news) {
     // Asked before Apply, which puts the entry's members in the place of those before it.
     const bool joined = replica.IsJoinedBy(entry);
     const internal::v1::Command* const command =
-        replica.Decode(entry, ours ? &(*write)->command() : nullptr);
+        ReplicaState::Decode(entry, ours ? &(*write)->command() : nullptr, &decoded_);
     if (command != nullptr && ReplicaState::NeedsEmptyBatch(*command) && !Commit()) {
       break;
     }

@@ -95,6 +95,8 @@ class Applier : public std::enable_shared_from_this<Applier> {
 
   // The apply loop's own.
   ApplyBatch batch_;
+  // One for all replicas: each would hold its last command for good, and find its memory cold.
+  internal::v1::Command decoded_;
   std::vector<Answer> answers_;  // depend on batch_
   // Have entries in batch_. The turn's work holds them, so each turn ends with a Commit.
   std::vector<ReplicaState*> in_batch_;

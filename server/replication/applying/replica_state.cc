@@ -103,11 +103,12 @@ ReplicaState::ReplicaState(const ReplicaSpec& spec, internal::v1::ReplicaMeta me
       meta_(std::move(meta)),
       memory_(std::move(memory)) {}
 
-const Command* ReplicaState::Decode(const raft::Entry& entry, const Command* known) {
+const Command* ReplicaState::Decode(const raft::Entry& entry, const Command* known,
+                                    Command* scratch) {
   if (known != nullptr || entry.kind != raft::EntryKind::kCommand) {
     return known;
   }
-  return scratch_.ParseFromString(*entry.payload) ? &scratch_ : nullptr;
+  return scratch->ParseFromString(*entry.payload) ? scratch : nullptr;
 }
 
 absl::StatusOr<ReplicaState::Outcome> ReplicaState::Apply(const raft::Entry& entry,

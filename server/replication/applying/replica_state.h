@@ -54,9 +54,10 @@ class ReplicaState {
   [[nodiscard]] static uint64_t RollingHash(uint64_t previous, const raft::Entry& entry);
 
   // The entry's command: `known` if the caller has it decoded. Nothing: it is no command, or
-  // damaged. Lives until the next call.
-  [[nodiscard]] const internal::v1::Command* Decode(const raft::Entry& entry,
-                                                    const internal::v1::Command* known);
+  // damaged. Else it is `scratch`.
+  [[nodiscard]] static const internal::v1::Command* Decode(const raft::Entry& entry,
+                                                           const internal::v1::Command* known,
+                                                           internal::v1::Command* scratch);
   // Applying it reads a range, of which a batch shows nothing.
   [[nodiscard]] static bool NeedsEmptyBatch(const internal::v1::Command& command) {
     return command.has_expire();
@@ -143,7 +144,6 @@ class ReplicaState {
   bool gathers_ = false;
   uint64_t keep_changes_ms_ = 0;
   OwnerRecords owner_;
-  internal::v1::Command scratch_;  // reused for decoding: keeps its buffers
 };
 
 }  // namespace quorate
