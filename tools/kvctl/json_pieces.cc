@@ -1,6 +1,7 @@
 #include "tools/kvctl/json_pieces.h"
 
 #include <algorithm>
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <utility>
@@ -58,11 +59,20 @@ size_t EndOfJsonValue(TextStream* text) {
   return depth == 0 ? at : kNoEnd;
 }
 
+// By the byte behind a backslash; 0: it is no simple escape.
+constexpr auto kUnescaped = [] {
+  constexpr std::string_view kEscapes = "\"\\/bfnrt";
+  constexpr std::string_view kEscaped = "\"\\/\b\f\n\r\t";
+  std::array<char, 256> table{};
+  for (size_t i = 0; i < kEscapes.size(); ++i) {
+    table[static_cast<uint8_t>(kEscapes[i])] = kEscaped[i];
+  }
+  return table;
+}();
+
 // Most strings have no escapes but the simple ones, and are read ten times as fast without the
 // library. Nothing: this one has others, or is malformed.
 std::optional<std::string> PlainJsonString(std::string_view inner) {
-  constexpr std::string_view kEscapes = "\"\\/bfnrt";
-  constexpr std::string_view kEscaped = "\"\\/\b\f\n\r\t";
   uint8_t least = UINT8_MAX;
   for (const char byte : inner) {
     least = std::min(least, static_cast<uint8_t>(byte));
@@ -70,17 +80,18 @@ std::optional<std::string> PlainJsonString(std::string_view inner) {
   if (least < ' ' || !IsUtf8(inner)) {
     return std::nullopt;
   }
-  std::string bytes;
-  bytes.reserve(inner.size());
+  std::string bytes(inner);
+  char* end = bytes.data();
   for (size_t at = inner.find('\\'); at != kNoEnd; at = inner.find('\\')) {
-    const size_t escape = kEscapes.find(inner[at + 1]);
-    if (escape == kNoEnd) {
+    end = std::copy_n(inner.data(), at, end);
+    *end = kUnescaped[static_cast<uint8_t>(inner[at + 1])];
+    if (*end++ == 0) {
       return std::nullopt;
     }
-    bytes.append(inner.substr(0, at)) += kEscaped[escape];
     inner.remove_prefix(at + 2);
   }
-  bytes.append(inner);
+  end = std::copy_n(inner.data(), inner.size(), end);
+  bytes.resize(static_cast<size_t>(end - bytes.data()));
   return bytes;
 }
 
