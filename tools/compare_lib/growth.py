@@ -54,7 +54,7 @@ def _peak_mebibytes(pid: int) -> float:
 
 
 def _round(nodes: servers.Quorate, keys: int, seconds: float, seed: int) -> dict[str, float]:
-    found = {}
+    found: dict[str, float] = {}
     for operation in ("get", "put"):
         for clients in CLIENTS:
             found |= _work(nodes, keys, f"{operation}, {clients} clients", "run", "--operation", operation, "--clients",
