@@ -5,6 +5,7 @@ import collections
 import json
 import os
 import subprocess
+import sys
 import time
 
 import figures
@@ -74,6 +75,7 @@ def compare(programs: str, gigabytes: float, rounds: int, seconds: float, folder
     def note(keys: int, measured: dict[str, float]) -> None:
         for name, value in measured.items():
             found[name][keys].append(value)
+            print(f"{keys} keys: {name}: {value:.0f}", file=sys.stderr)  # a run is long, and may be broken off
     try:
         for keys, nodes in clusters.items():
             nodes.start()
