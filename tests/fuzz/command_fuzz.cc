@@ -60,7 +60,8 @@ class Replica {
                             .index = raft::LogIndex(state_.meta().applied_index() + 1),
                             .kind = raft::EntryKind::kCommand,
                             .payload = std::make_shared<const std::string>(payload)};
-    const internal::v1::Command* const command = state_.Decode(entry, nullptr);
+    internal::v1::Command decoded;
+    const internal::v1::Command* const command = ReplicaState::Decode(entry, nullptr, &decoded);
     if (command != nullptr && ReplicaState::NeedsEmptyBatch(*command)) {
       batch_.Clear();  // as the apply loop does, by writing it
     }
