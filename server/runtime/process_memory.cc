@@ -1,6 +1,7 @@
 #include "server/runtime/process_memory.h"
 
 #include <malloc.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -93,6 +94,19 @@ void ReturnFreeMemory() {
   } else {
     malloc_trim(0);
   }
+}
+
+void PagesAhead::Expect(const void* bytes, size_t size) {
+  constexpr uintptr_t kWindowBytes = 128 << 10;
+  const auto address = reinterpret_cast<uintptr_t>(bytes);
+  const uintptr_t before = address % kWindowBytes;
+  if (window_.load(std::memory_order_relaxed) == address - before) {
+    return;
+  }
+  window_.store(address - before, std::memory_order_relaxed);
+  // Fails at the edge of a mapping, which only leaves the faults to come.
+  madvise(const_cast<char*>(static_cast<const char*>(bytes)) - before,
+          std::max(kWindowBytes, before + size), MADV_POPULATE_WRITE);
 }
 
 }  // namespace quorate

@@ -1,7 +1,10 @@
 #include "server/runtime/process_memory.h"
 
 #include <gtest/gtest.h>
+#include <sys/mman.h>
+#include <unistd.h>
 
+#include <algorithm>
 #include <filesystem>
 #include <fstream>
 #include <vector>
@@ -41,6 +44,22 @@ TEST(ProcessMemoryTest, LowestControlGroupLimitCounts) {
   Write(root + "/memory/a/memory.limit_in_bytes", "7000\n");
   EXPECT_EQ(ControlGroupLimit(root, "4:cpu:/a\n7:memory:/a\n"), 7000U);
   std::filesystem::remove_all(root);
+}
+
+TEST(ProcessMemoryTest, PagesAheadAreThereAndKeepTheirBytes) {
+  auto* const memory = static_cast<char*>(
+      mmap(nullptr, kMiB, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0));
+  madvise(memory, kMiB, MADV_NOHUGEPAGE);
+  const bool can_populate = madvise(memory, 0, MADV_POPULATE_WRITE) == 0;
+  memory[kMiB / 2] = 'a';
+  PagesAhead().Expect(memory + kMiB / 2, 10);
+  const auto page = static_cast<size_t>(getpagesize());
+  std::vector<unsigned char> resident(kMiB / page);
+  EXPECT_EQ(mincore(memory, kMiB, resident.data()), 0);
+  EXPECT_EQ(static_cast<size_t>(std::ranges::count(resident, 1)) * page,
+            can_populate ? kMiB / 8 : page);
+  EXPECT_EQ(memory[kMiB / 2], 'a');
+  munmap(memory, kMiB);
 }
 
 }  // namespace
