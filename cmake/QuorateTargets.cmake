@@ -27,6 +27,15 @@ function(quorate_on_demand target)
   endif()
 endfunction()
 
+# For targets on the way of each write. Abseil's and Protobuf's headers assert in inner loops; the sanitizers'
+# builds keep that, and QUORATE_CHECK stays everywhere. Not for sources that include gRPC: with NDEBUG, newer
+# Abseil's mutex ends without telling the deadlock detector that Debian's library runs.
+function(quorate_without_assertions target)
+  if(NOT QUORATE_SANITIZE)
+    target_compile_definitions(${target} PRIVATE NDEBUG)
+  endif()
+endfunction()
+
 # A misspelt keyword must not pass in silence.
 function(quorate_refuse_unknown name)
   if(ARGN)
@@ -234,5 +243,7 @@ function(quorate_proto name)
   target_link_libraries(${name} PUBLIC protobuf::libprotobuf ${ARG_DEPENDS})
   if(ARG_GRPC)
     target_link_libraries(${name} PUBLIC gRPC::grpc++)
+  else()
+    quorate_without_assertions(${name})
   endif()
 endfunction()

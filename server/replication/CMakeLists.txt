@@ -55,6 +55,7 @@ quorate_library(quorate_replication
   DEPENDS quorate_raft quorate_storage quorate_placement quorate_runtime quorate_errors
           quorate_proto_peer quorate_proto_internal absl::btree absl::flat_hash_map
           absl::any_invocable absl::statusor PkgConfig::XXHASH fmt::fmt)
+quorate_without_assertions(quorate_replication)
 
 quorate_library(quorate_replication_testing
   SOURCES testing/test_cluster.cc

@@ -5,6 +5,7 @@ quorate_library(quorate_service
           service_context.cc validate.cc watch_service.cc
   DEPENDS quorate_watch quorate_admission quorate_known_fields quorate_quorum quorate_placement quorate_errors absl::flat_hash_map
           absl::flat_hash_set PkgConfig::XXHASH fmt::fmt)
+quorate_without_assertions(quorate_service)
 
 # Bounds of what waits for a partition, and of all of them.
 quorate_library(quorate_admission
