@@ -5,7 +5,6 @@
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/flush_block_policy.h>
 #include <rocksdb/listener.h>
-#include <rocksdb/slice_transform.h>
 #include <rocksdb/table.h>
 
 #include <algorithm>
@@ -17,7 +16,7 @@
 #include <vector>
 
 #include "server/runtime/log.h"
-#include "server/storage/key_format.h"
+#include "server/storage/memtable.h"
 
 namespace quorate {
 namespace {
@@ -68,6 +67,7 @@ rocksdb::Options CommonOptions(const StoreOptions& options) {
   rocks.max_bgerror_resume_count = 0;
   rocks.listeners.push_back(std::make_shared<StayStopped>());
   rocks.write_buffer_size = options.write_buffer_bytes;
+  UseBTreeMemtables(&rocks);
   rocks.compression = rocksdb::kLZ4Compression;
   rocks.bytes_per_sync = 1 << 20;
   // A simulated disk has a logger of its own.
@@ -107,19 +107,6 @@ class LargeValuesApartFactory final : public rocksdb::FlushBlockBySizePolicyFact
       const rocksdb::BlockBuilder& block) const override {
     return new LargeValuesApart(std::unique_ptr<rocksdb::FlushBlockPolicy>(
         FlushBlockBySizePolicyFactory::NewFlushBlockPolicy(table, block)));
-  }
-};
-
-// What the keys of one replica's records of one kind begin with. RocksDB confuses its hints for
-// keys with those for range deletions, so these must begin at keys that have none: without suffix.
-class KindOfRecord final : public rocksdb::SliceTransform {
- public:
-  [[nodiscard]] const char* Name() const override { return "quorate.KindOfRecord"; }
-  [[nodiscard]] bool InDomain(const rocksdb::Slice& key) const override {
-    return key.size() > kRecordPrefixSize;
-  }
-  [[nodiscard]] rocksdb::Slice Transform(const rocksdb::Slice& key) const override {
-    return {key.data(), kRecordPrefixSize};
   }
 };
 
@@ -237,11 +224,10 @@ rocksdb::Options DataRocksOptions(const StoreOptions& options,
                                   std::shared_ptr<rocksdb::Cache> cache) {
   rocksdb::Options rocks = CommonOptions(options);
   rocks.max_write_buffer_number = 3;
-  // Request rows and applied indexes are each written in the order of their keys, but in turns with
-  // values. Where each kind of a replica's records was last inserted is remembered, which spares
-  // most of the search.
-  rocks.memtable_insert_with_hint_prefix_extractor = std::make_shared<KindOfRecord>();
   rocks.bottommost_compression = rocksdb::kZSTD;
+  // In blocks of 4 KiB the default level, 3, finds little more and takes much longer.
+  rocks.bottommost_compression_opts.enabled = true;
+  rocks.bottommost_compression_opts.level = 1;
   rocksdb::BlockBasedTableOptions table = TableOptions();
   table.block_cache = std::move(cache);
   table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));

@@ -113,14 +113,15 @@ void SpaceReclaimer::CompactInherited() {
 }
 
 void SpaceReclaimer::AddSpan(Span span, std::vector<Span>* spans) const {
-  if (span.gain == 0) {
+  if (span.gain == 0 || stopped_) {
     return;
   }
   rocksdb::DB* const db = parts_.data->rocks();
   span.bytes = ApproximateBytesOf(db, span.begin, span.end);
   if (!spans->empty()) {
     Span& last = spans->back();
-    const uint64_t bytes = ApproximateBytesOf(db, last.begin, span.end);
+    // Only what is new: an estimate takes a step for each key in memory.
+    const uint64_t bytes = last.bytes + ApproximateBytesOf(db, last.end, span.end);
     if (bytes <= kJoinedBytesMax && last.gain + span.gain >= bytes / 5) {
       last = {.begin = last.begin, .end = span.end, .bytes = bytes, .gain = last.gain + span.gain};
       return;

@@ -1,0 +1,159 @@
+#include "server/storage/memtable_index.h"
+
+#include <endian.h>
+
+#include <algorithm>
+#include <cstring>
+#include <new>
+
+namespace quorate {
+namespace {
+
+constexpr size_t kTagBytes = 8;
+constexpr size_t kHeadKeyBytes = 31;
+// In the place of the length: the key goes on behind its head.
+constexpr uint64_t kLongerThanHead = kHeadKeyBytes + 1;
+
+// Links the new entry first, so that a reader who meets it can go on in both directions.
+bool AddToHistory(MemtableEntry* entry, uint64_t tag, KeyHistory* history) {
+  const bool is_newest = tag > history->tag_max;
+  MemtableEntry* const older = is_newest ? history->newest.load() : history->AtMost(tag);
+  if (!is_newest && older != nullptr && older->place().tag == tag) {
+    return false;
+  }
+  history->tag_max = std::max(history->tag_max, tag);
+  std::atomic<MemtableEntry*>& from_older = older != nullptr ? older->newer : history->oldest;
+  MemtableEntry* const newer = is_newest ? nullptr : from_older.load();
+  std::atomic<MemtableEntry*>& from_newer = newer != nullptr ? newer->older : history->newest;
+  entry->older.store(older, std::memory_order_relaxed);
+  entry->newer.store(newer, std::memory_order_relaxed);
+  from_older.store(entry, std::memory_order_release);
+  from_newer.store(entry, std::memory_order_release);
+  history->entries.store(history->entries.load() + 1, std::memory_order_relaxed);
+  return true;
+}
+
+}  // namespace
+
+MemtableKey MemtableKey::Of(std::string_view internal_key) {
+  const size_t size = internal_key.size() - kTagBytes;
+  uint64_t tag = 0;
+  std::memcpy(&tag, internal_key.data() + size, kTagBytes);
+  return {.key = internal_key.substr(0, size), .tag = le64toh(tag)};
+}
+
+MemtableKey MemtableKey::OfEntry(const char* entry) {
+  size_t size = 0;
+  for (int shift = 0;; shift += 7) {
+    const auto byte = static_cast<unsigned char>(*entry++);
+    size |= size_t{byte & 0x7fu} << shift;
+    if (byte < 0x80) {
+      return Of({entry, size});
+    }
+  }
+}
+
+MemtableEntry* KeyHistory::AtMost(uint64_t tag) const {
+  MemtableEntry* entry = newest.load();
+  if (entry->place().tag <= tag) {
+    return entry;
+  }
+  // RocksDB seeks behind all entries of a key to pass over it, however many there are.
+  if (oldest.load()->place().tag > tag) {
+    return nullptr;
+  }
+  while (entry != nullptr && entry->place().tag > tag) {
+    entry = entry->older.load();
+  }
+  return entry;
+}
+
+MemtableIndex::Sought::Sought(std::string_view key) : whole(key) {
+  key.copy(reinterpret_cast<char*>(head.data()), kHeadKeyBytes);
+  for (uint64_t& word : head) {
+    word = be64toh(word);
+  }
+  head.back() |= std::min<uint64_t>(key.size(), kLongerThanHead);
+}
+
+template <class Left, class Right>
+bool MemtableIndex::Less::operator()(const Left& left, const Right& right) const {
+  for (size_t i = 0; i < left.head.size(); ++i) {
+    if (left.head[i] != right.head[i]) {
+      return left.head[i] < right.head[i];
+    }
+  }
+  return (left.head.back() & 0xff) == kLongerThanHead && left.key() < right.key();
+}
+
+bool MemtableIndex::Insert(MemtableEntry* entry, absl::FunctionRef<void*()> allocate) {
+  size_t keys = keys_.load();
+  const MemtableKey place = entry->place();
+  const Sought sought(place.key);
+  const auto next = tree_.lower_bound(sought);
+  bool inserted = true;
+  if (next != tree_.end() && !Less()(sought, *next)) {
+    inserted = AddToHistory(entry, place.tag, next->history);
+  } else {
+    auto* const history = new (allocate()) KeyHistory{entry, entry, 1, place.tag};
+    const MutexLock lock(&mutex_);
+    tree_.insert(next, Slot{sought.head, history});
+    ++keys;
+  }
+  keys_.store(keys, std::memory_order_release);
+  return inserted;
+}
+
+const KeyHistory* MemtableIndex::Find(std::string_view key) const {
+  const Sought sought(key);
+  const MutexLock lock(&mutex_);
+  const auto found = tree_.find(sought);
+  return found == tree_.end() ? nullptr : found->history;
+}
+
+MemtableIndex::Keys MemtableIndex::From(std::string_view key) const {
+  const Sought sought(key);
+  Keys keys;
+  const MutexLock lock(&mutex_);
+  for (auto at = tree_.lower_bound(sought); at != tree_.end() && keys.size() < kKeysAtOnce; ++at) {
+    keys.push_back(at->history);
+  }
+  std::reverse(keys.begin(), keys.end());
+  return keys;
+}
+
+MemtableIndex::Keys MemtableIndex::BackFrom(std::string_view key) const {
+  const Sought sought(key);
+  const MutexLock lock(&mutex_);
+  return Before(tree_.upper_bound(sought));
+}
+
+MemtableIndex::Keys MemtableIndex::BackFromEnd() const {
+  const MutexLock lock(&mutex_);
+  return Before(tree_.end());
+}
+
+uint64_t MemtableIndex::EntriesBetween(std::string_view begin, std::string_view end) const {
+  uint64_t entries = 0;
+  Keys keys = From(begin);
+  while (!keys.empty() && keys.back()->key() < end) {
+    const KeyHistory* const counted = keys.back();
+    entries += counted->entries.load();
+    if (keys.size() == 1) {
+      keys = From(counted->key());
+    }
+    keys.pop_back();
+  }
+  return entries;
+}
+
+MemtableIndex::Keys MemtableIndex::Before(Tree::const_iterator end) const {
+  Keys keys;
+  while (end != tree_.begin() && keys.size() < kKeysAtOnce) {
+    keys.push_back((--end)->history);
+  }
+  std::reverse(keys.begin(), keys.end());
+  return keys;
+}
+
+}  // namespace quorate
