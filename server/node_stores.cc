@@ -12,7 +12,7 @@
 namespace quorate {
 namespace {
 
-constexpr size_t kLogCacheBytes = size_t{64} << 20;
+constexpr size_t kLogCacheBytes = size_t{32} << 20;
 
 }  // namespace
 

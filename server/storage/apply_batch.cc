@@ -1,7 +1,6 @@
 #include "server/storage/apply_batch.h"
 
 #include <google/protobuf/io/coded_stream.h>
-#include <google/protobuf/io/zero_copy_stream_impl_lite.h>
 #include <rocksdb/write_batch.h>
 
 #include <utility>
@@ -20,11 +19,14 @@ constexpr size_t kRequestRecordBytes = size_t{16} << 10;
 void AppendRow(const internal::v1::RequestRow& row, std::string* to) {
   constexpr int kTag =
       (internal::v1::RequestRows::kRowsFieldNumber << 3) | 2;  // 2: a length comes first
-  google::protobuf::io::StringOutputStream stream(to);
-  google::protobuf::io::CodedOutputStream out(&stream);
-  out.WriteTag(kTag);
-  out.WriteVarint32(static_cast<uint32_t>(row.ByteSizeLong()));
-  row.SerializeWithCachedSizes(&out);
+  using Coded = google::protobuf::io::CodedOutputStream;
+  // Not by a stream over the string, which fills all its spare capacity with zeros for each row.
+  const auto size = static_cast<uint32_t>(row.ByteSizeLong());
+  const size_t begin = to->size();
+  to->resize(begin + Coded::VarintSize32(kTag) + Coded::VarintSize32(size) + size);
+  auto* const out = reinterpret_cast<uint8_t*>(to->data() + begin);
+  row.SerializeWithCachedSizesToArray(
+      Coded::WriteVarint32ToArray(size, Coded::WriteTagToArray(kTag, out)));
 }
 
 // Records of ours end in a checksum that binds them to their replica.
@@ -91,7 +93,6 @@ void ApplyBatch::PutChanges(ReplicaId replica, const internal::v1::ChangeRow& ro
 }
 
 void ApplyBatch::DeleteChanges(ReplicaId replica, uint64_t through_stamp) {
-  // From a key without suffix: see KindOfRecord in rocks.cc.
   batch_->DeleteRange(RecordKey(replica, RecordKind::kChanges, ""),
                       ChangesKey(replica, through_stamp) + '\0');
 }

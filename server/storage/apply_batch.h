@@ -92,8 +92,7 @@ class ApplyBatch {
   FlushMarks::Indexes applied_;
   // Values that are deleted, or replaced by a tombstone.
   absl::btree_map<ReplicaId, uint64_t> removed_;
-  // Keys of deleted request records. They follow all else, since what goes in turns between the
-  // newest rows and the oldest is searched for anew each time (rocks.cc).
+  // Keys of deleted request records. They follow all else, since one may still be open.
   std::vector<std::string> deleted_records_;
 };
 

@@ -5,17 +5,27 @@
 
 #include <xxhash.h>
 
+#include <array>
 #include <cstdint>
 #include <string>
 #include <string_view>
 
 namespace quorate {
 
+// Returns the end of what it wrote.
+template <int kBytes>
+char* StoreBigEndian(char* out, uint64_t value) {
+  for (int shift = 8 * (kBytes - 1); shift >= 0; shift -= 8) {
+    *out++ = static_cast<char>(value >> shift);
+  }
+  return out;
+}
+
 template <int kBytes>
 void AppendBigEndian(std::string* out, uint64_t value) {
-  for (int shift = 8 * (kBytes - 1); shift >= 0; shift -= 8) {
-    out->push_back(static_cast<char>(value >> shift));
-  }
+  std::array<char, kBytes> bytes{};
+  StoreBigEndian<kBytes>(bytes.data(), value);
+  out->append(bytes.data(), bytes.size());
 }
 
 // A LEB128 length, then the bytes.

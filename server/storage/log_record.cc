@@ -18,6 +18,7 @@ constexpr uint64_t kLogHeadFormat = 2;
 // With life and cured behind the numbers; only where a life was ever counted.
 constexpr uint64_t kHardStateFormat = 2;
 constexpr size_t kEntryKeySize = 17;
+constexpr size_t kEntryHeadSize = sizeof(EntryFrame::head);
 
 uint64_t SeedOf(std::string_view name) { return XXH3_64bits(name.data(), name.size()); }
 
@@ -85,10 +86,9 @@ absl::StatusOr<SmallRecord> DecodeSmall(GroupId group, std::string_view bytes, u
 
 // Binds an entry's payload to its place and to the bytes before it.
 uint64_t EntrySeed(GroupId group, raft::LogIndex index, std::string_view head) {
-  std::string place;
-  AppendBigEndian<8>(&place, group.value());
-  AppendBigEndian<8>(&place, index.value());
-  place.append(head);
+  std::array<char, 16 + kEntryHeadSize> place{};
+  head.copy(StoreBigEndian<8>(StoreBigEndian<8>(place.data(), group.value()), index.value()),
+            kEntryHeadSize);
   return XXH3_64bits(place.data(), place.size());
 }
 
@@ -180,28 +180,23 @@ std::optional<std::string_view> OpenNodeRecord(std::string_view name, std::strin
 }
 
 EntryFrame FrameEntry(GroupId group, const raft::Entry& entry) {
-  std::string head;
-  AppendBigEndian<1>(&head, kLogRecordFormat);
-  AppendBigEndian<1>(&head, static_cast<uint64_t>(entry.kind));
-  AppendBigEndian<8>(&head, entry.term.value());
   EntryFrame frame{};
-  QUORATE_CHECK(head.size() == frame.head.size());
-  head.copy(frame.head.data(), frame.head.size());
+  char* head = StoreBigEndian<1>(frame.head.data(), kLogRecordFormat);
+  head = StoreBigEndian<1>(head, static_cast<uint64_t>(entry.kind));
+  StoreBigEndian<8>(head, entry.term.value());
   const std::string_view payload = entry.payload ? *entry.payload : std::string_view();
   const uint32_t checksum = Checksum32(payload, EntrySeed(group, entry.index, View(frame.head)));
-  std::string tail;
-  AppendBigEndian<4>(&tail, checksum);
-  tail.copy(frame.checksum.data(), frame.checksum.size());
+  StoreBigEndian<4>(frame.checksum.data(), checksum);
   return frame;
 }
 
 absl::StatusOr<raft::Entry> DecodeEntry(GroupId group, raft::LogIndex index,
                                         std::string_view bytes) {
   const std::string what = fmt::format("log entry {}", index.value());
-  if (bytes.size() < std::tuple_size_v<decltype(EntryFrame::head)>) {
+  if (bytes.size() < kEntryHeadSize) {
     return Damaged(group, what);
   }
-  const std::string_view head = bytes.substr(0, std::tuple_size_v<decltype(EntryFrame::head)>);
+  const std::string_view head = bytes.substr(0, kEntryHeadSize);
   std::string_view payload = bytes.substr(head.size());
   if (!CheckAndStripChecksum(&payload, EntrySeed(group, index, head))) {
     return Damaged(group, what);
