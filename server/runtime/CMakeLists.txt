@@ -26,9 +26,10 @@ quorate_test(runtime_test
 # Apart, because of what it costs to compile: for the gRPC adapters only.
 quorate_library(quorate_runtime_grpc
   SOURCES grpc_acceptor.cc grpc_completion_loop.cc grpc_listen.cc grpc_log.cc grpc_unknown_methods.cc
-          silent_connections.cc
+          connection_corks.cc silent_connections.cc
   DEPENDS quorate_runtime gRPC::grpc++)
-quorate_test(silent_connections_test ONE_THREAD SOURCES silent_connections_test.cc DEPENDS quorate_runtime_grpc)
+quorate_test(connections_test ONE_THREAD SOURCES connection_corks_test.cc silent_connections_test.cc
+  DEPENDS quorate_runtime_grpc)
 
 if(NOT QUORATE_WITH_NODE)
   return()

@@ -204,7 +204,10 @@ bool GrpcAcceptor::AcceptOne(int listener) {
     if (!Admit(descriptor)) {
       refused_.fetch_add(1, std::memory_order_relaxed);
       CloseAtOnce(descriptor);
-    } else if (when_ == When::kHeard) {
+      return true;
+    }
+    corks_.Add(descriptor);
+    if (when_ == When::kHeard) {
       silent_.Add({.listener = listener, .descriptor = descriptor}, clock_.Now());
     } else {
       take_(listener, descriptor);

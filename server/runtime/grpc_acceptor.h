@@ -15,6 +15,7 @@
 
 #include "absl/status/statusor.h"
 #include "server/runtime/clock.h"
+#include "server/runtime/connection_corks.h"
 #include "server/runtime/mutex.h"
 #include "server/runtime/silent_connections.h"
 
@@ -60,6 +61,7 @@ class GrpcAcceptor {
   // Open now. Looks at every connection.
   [[nodiscard]] size_t connections() ABSL_LOCKS_EXCLUDED(mutex_);
   [[nodiscard]] uint64_t refused() const { return refused_.load(std::memory_order_relaxed); }
+  [[nodiscard]] ConnectionCorks& corks() { return corks_; }
 
  private:
   struct Connection {
@@ -91,6 +93,7 @@ class GrpcAcceptor {
   Take take_;
   When when_ = When::kAccepted;
   SilentConnections silent_{kSilenceMax};
+  ConnectionCorks corks_;
   MonotonicTime turn_ends_{};
   size_t left_in_turn_ = 0;  // of those that are heard
   std::thread thread_;

@@ -113,7 +113,8 @@ void GrpcCompletionLoop::Run(const std::string& name) {
   while (queue_->Next(&tag, &ok)) {
     // Whatever else is there already comes before the visits: what gathers makes one turn.
     const LentThread lent;
-    const Burst burst;  // and one frame for each peer
+    // And one frame for each peer. Ends before the visits, which may wait: it holds answers back.
+    const Burst burst;
     size_t events = 0;
     do {
       static_cast<GrpcTag*>(tag)->Proceed(ok);

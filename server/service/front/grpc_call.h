@@ -10,8 +10,10 @@
 #include <utility>
 
 #include "absl/status/statusor.h"
+#include "internal/v1/caller.pb.h"
 #include "proto/grpc_status.h"
 #include "server/runtime/check.h"
+#include "server/runtime/connection_corks.h"
 #include "server/runtime/grpc_completion_loop.h"
 #include "server/service/admission.h"
 #include "server/service/front/grpc_call_context.h"
@@ -27,6 +29,7 @@ struct GrpcCallEnvironment {
   GrpcWork* work;
   Admission* admission;
   PendingWrites* writes;
+  ConnectionCorks* corks;
 };
 
 // A reply that is given exactly once even if the service drops it (its loops were stopped, say):
@@ -147,6 +150,9 @@ class GrpcUnaryCall final : public GrpcTag, public PendingWrites::Write {
     context.trace = observation_.trace();
     context.ticket = &ticket_;
     context.caller = CallerOf(server_context_);
+    if (method_->kind() == RequestKind::kRead) {  // most are answered at once
+      environment_.corks->BeforeAnswer(context.caller->address());
+    }
     method_->serve(context, request_, GrpcReplyOnce<GrpcUnaryCall, Response>(this));
   }
 

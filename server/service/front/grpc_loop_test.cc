@@ -7,14 +7,21 @@
 #include <grpcpp/create_channel.h>
 #include <grpcpp/generic/generic_stub.h>
 #include <gtest/gtest.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <sys/socket.h>
 
+#include <algorithm>
+#include <atomic>
 #include <chrono>
 #include <filesystem>
 #include <fstream>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "kv/v1/admin.grpc.pb.h"
+#include "kv/v1/key_value.grpc.pb.h"
 #include "proto/error_detail.h"
 #include "proto/grpc_status.h"
 #include "server/runtime/clock.h"
@@ -90,6 +97,43 @@ TEST_F(GrpcLoopTest, LostAnswersOfAdminCallsAreUnknownWhereSomethingChanges) {
   EXPECT_EQ(
       outcome(&Stub::ListReplicas, kv::v1::ListReplicasRequest(), kv::v1::ListReplicasResponse()),
       kv::v1::OUTCOME_NOT_DONE);
+}
+
+bool IsAnySocketCorked() {
+  for (int descriptor = 0; descriptor < 256; ++descriptor) {
+    int corked = 0;
+    socklen_t size = sizeof(corked);
+    if (getsockopt(descriptor, IPPROTO_TCP, TCP_CORK, &corked, &size) == 0 && corked != 0) {
+      return true;
+    }
+  }
+  return false;
+}
+
+TEST_F(GrpcLoopTest, ReadsThatArriveTogetherAreAnsweredTogether) {
+  std::atomic<bool> was_corked{false};
+  key_value_.get = [&](const auto&, const auto&, auto reply) {
+    was_corked = was_corked || IsAnySocketCorked();
+    std::this_thread::sleep_for(std::chrono::milliseconds(2));  // others gather meanwhile
+    reply(kv::v1::GetResponse());
+  };
+  Start();
+  const auto stub = kv::v1::KeyValue::NewStub(channel_);
+  const auto get = [&stub] {
+    grpc::ClientContext context;
+    context.set_deadline(std::chrono::system_clock::now() + kPatience);
+    kv::v1::GetResponse response;
+    EXPECT_TRUE(stub->Get(&context, {}, &response).ok());
+  };
+  for (int round = 0; round < 200 && !was_corked; ++round) {
+    std::vector<std::jthread> clients(8);
+    std::ranges::generate(clients, [&] { return std::jthread(get); });
+  }
+  EXPECT_TRUE(was_corked);
+  for (int round = 0; round < 10 && was_corked.exchange(false); ++round) {
+    get();  // alone
+  }
+  EXPECT_FALSE(was_corked);
 }
 
 TEST_F(GrpcLoopTest, ReflectionListsTheServices) {

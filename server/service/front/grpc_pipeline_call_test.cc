@@ -371,7 +371,11 @@ class GrpcPipelineEventsTest : public testing::Test {
                  second_.tag = static_cast<GrpcTag*>(tag);  // never comes
                }
              }},
-        {.clock = &clock_, .work = &*work_, .admission = nullptr, .writes = &writes_});
+        {.clock = &clock_,
+         .work = &*work_,
+         .admission = nullptr,
+         .writes = &writes_,
+         .corks = nullptr});
   }
   ~GrpcPipelineEventsTest() override {
     server_->Shutdown(std::chrono::system_clock::now());

@@ -266,7 +266,7 @@ absl::Status GrpcServerImpl::Listen() {
   if (!server_) {
     return absl::InternalError("gRPC refused the options of its server");
   }
-  environment_ = {clock_, &*work_, &admission_, &writes_};
+  environment_ = {clock_, &*work_, &admission_, &writes_, &port_->acceptor().corks()};
   AddCollectors();
   BindKeyValue();
   AcceptPipelines();
