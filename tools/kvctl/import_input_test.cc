@@ -1,11 +1,13 @@
 #include "tools/kvctl/import_input.h"
 
+#include <random>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "nlohmann/json.hpp"
 #include "quorate/options.h"
 #include "tools/kvctl/encoding.h"
 
@@ -242,6 +244,26 @@ TEST(ImportMarkTest, TellsRecordsApartWhereverTheirBytesAreDivided) {
   other.Add({.key = "a", .value = "bc"});
   EXPECT_EQ(one.records, other.records);
   EXPECT_NE(one, other);
+}
+
+// Bytes are looked at eight at a time, so each kind has to stand at each place.
+TEST(RecordTest, StringsAreReadAsTheJsonLibraryReadsThem) {
+  const std::vector<std::string> odd = {"\\n", "\\\\", "\\\"", "\\/",  "\\u00e9",  "\\x",  "\t",
+                                        "\0"s, "\x1f", " ",    "\x7f", "\xc3\x9c", "\xdc", "]"};
+  std::mt19937 random(1);
+  for (int i = 0; i < 5000; ++i) {
+    std::string quoted = "\"";
+    for (size_t parts = random() % 4; parts > 0; --parts) {
+      quoted += std::string(random() % 11, 'a') + odd[random() % odd.size()];
+    }
+    quoted += std::string(random() % 11, 'z') + "\"";
+    const auto expected = nlohmann::json::parse(quoted, nullptr, /*allow_exceptions=*/false);
+    const auto record = ParseRecord(R"({"key":"k","value":)" + quoted + "}");
+    ASSERT_EQ(record.ok(), expected.is_string()) << Printable(quoted);
+    if (record.ok()) {
+      ASSERT_EQ(record->value, expected.get<std::string>());
+    }
+  }
 }
 
 }  // namespace

@@ -1,8 +1,12 @@
 #include "tools/kvctl/json_pieces.h"
 
+#include <endian.h>
+
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <cstdint>
+#include <cstring>
 #include <optional>
 #include <utility>
 
@@ -70,28 +74,46 @@ constexpr auto kUnescaped = [] {
   return table;
 }();
 
+// How many of eight bytes come before the first backslash or control character.
+size_t OrdinaryBytesAt(const char* bytes) {
+  constexpr uint64_t kOnes = 0x0101010101010101;
+  uint64_t word = 0;
+  std::memcpy(&word, bytes, sizeof(word));
+  word = le64toh(word);
+  // Either subtraction borrows at such a byte, and at none before the first.
+  const uint64_t borrows = (word - kOnes * ' ') | ((word ^ (kOnes * '\\')) - kOnes);
+  return static_cast<size_t>(std::countr_zero(borrows & ~word & (kOnes * 0x80))) / 8;
+}
+
 // Most strings have no escapes but the simple ones, and are read ten times as fast without the
 // library. Nothing: this one has others, or is malformed.
 std::optional<std::string> PlainJsonString(std::string_view inner) {
-  uint8_t least = UINT8_MAX;
-  for (const char byte : inner) {
-    least = std::min(least, static_cast<uint8_t>(byte));
-  }
-  if (least < ' ' || !IsUtf8(inner)) {
+  if (!IsUtf8(inner)) {
     return std::nullopt;
   }
-  std::string bytes(inner);
-  char* end = bytes.data();
-  for (size_t at = inner.find('\\'); at != kNoEnd; at = inner.find('\\')) {
-    end = std::copy_n(inner.data(), at, end);
-    *end = kUnescaped[static_cast<uint8_t>(inner[at + 1])];
-    if (*end++ == 0) {
+  std::string bytes(inner.size(), '\0');
+  char* to = bytes.data();
+  const char* const end = inner.data() + inner.size();
+  for (const char* from = inner.data(); from != end;) {
+    if (end - from > 8) {
+      const size_t ordinary = OrdinaryBytesAt(from);
+      std::memcpy(to, from, 8);
+      // A branch lets the processor run ahead, where a sum would make it wait for each word.
+      if (ordinary == 8) {
+        from += 8;
+        to += 8;
+        continue;
+      }
+      from += ordinary;
+      to += ordinary;
+    }
+    const char byte = *from++;
+    *to = byte == '\\' ? kUnescaped[static_cast<uint8_t>(*from++)] : byte;
+    if (static_cast<uint8_t>(byte) < ' ' || *to++ == 0) {
       return std::nullopt;
     }
-    inner.remove_prefix(at + 2);
   }
-  end = std::copy_n(inner.data(), inner.size(), end);
-  bytes.resize(static_cast<size_t>(end - bytes.data()));
+  bytes.resize(static_cast<size_t>(to - bytes.data()));
   return bytes;
 }
 
