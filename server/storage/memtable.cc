@@ -2,6 +2,7 @@
 
 #include <rocksdb/memtablerep.h>
 #include <rocksdb/options.h>
+#include <rocksdb/slice.h>
 
 #include <cstddef>
 #include <memory>
@@ -10,14 +11,13 @@
 #include "raft/check.h"
 #include "server/runtime/process_memory.h"
 #include "server/storage/memtable_index.h"
-#include "server/storage/rocks.h"
 
 namespace quorate {
 namespace {
 
 MemtableKey PlaceOf(const rocksdb::Slice& internal_key, const char* encoded) {
   return encoded != nullptr ? MemtableKey::OfEntry(encoded)
-                            : MemtableKey::Of(FromSlice(internal_key));
+                            : MemtableKey::Of(internal_key.ToStringView());
 }
 
 // Sees all that was inserted before it was last positioned, which is all that its reader may see.
@@ -189,8 +189,8 @@ class BTreeMemtable final : public rocksdb::MemTableRep {
 
   // Of whole keys, and exact.
   uint64_t ApproximateNumEntries(const rocksdb::Slice& begin, const rocksdb::Slice& end) override {
-    return index_.EntriesBetween(MemtableKey::Of(FromSlice(begin)).key,
-                                 MemtableKey::Of(FromSlice(end)).key);
+    return index_.EntriesBetween(MemtableKey::Of(begin.ToStringView()).key,
+                                 MemtableKey::Of(end.ToStringView()).key);
   }
   size_t ApproximateMemoryUsage() override { return index_.bytes(); }
 
