@@ -190,10 +190,11 @@ TEST(MemtableTest, ReadersSeeWholeBatchesWhileTheTreeGrows) {
   };
   std::thread forward(read, false);
   std::thread back(read, true);
-  // Takes turns with the writer below, at keys that no reader counts.
+  // Takes turns with the writer below, at keys that no reader counts, and has memtables replaced.
   std::thread deleter([&] {
     for (int i = 0; i < 20'000; ++i) {
       EXPECT_TRUE(db->Delete({}, fmt::format("{}-", i)).ok());
+      EXPECT_TRUE(i % 4000 != 0 || db->Flush({}).ok());
     }
   });
   for (uint32_t keys = 1; keys <= 20'000; ++keys) {
