@@ -2,9 +2,7 @@
 many."""
 
 import collections
-import json
 import os
-import subprocess
 import sys
 import time
 
@@ -19,30 +17,23 @@ STEP_SECONDS_MAX = 3600
 IDLE_SHARE = 0.15
 
 
-def _kvbench(nodes: servers.Quorate, keys: int, *words: str) -> dict[str, float]:
-    done = subprocess.run([os.path.join(nodes.binaries, "kvbench"), *words, "--target", "quorate", "--endpoints",
-                           ",".join(nodes.endpoints), "--keyspace", "spread", "--pipeline", "--keys", str(keys),
-                           "--value-bytes", str(VALUE_BYTES), "--random-values", "--output", "json"],
-                          capture_output=True, text=True, timeout=STEP_SECONDS_MAX, check=False)
-    if done.returncode != 0:
-        raise CompareError(f"kvbench {words[0]} with {keys} keys: {done.stderr.strip()}")
-    return json.loads(done.stdout)
-
-
 def _processor_seconds_when_idle(nodes: servers.Quorate) -> float:
     """Compactions belong to the work that caused them, and must not weigh on the next."""
     used = nodes.processor_seconds()
     for _ in range(STEP_SECONDS_MAX):
         time.sleep(1)
         before, used = used, nodes.processor_seconds()
-        if used - before < IDLE_SHARE:
+        if used - before < IDLE_SHARE and not nodes.is_compacting():  # one that waits for the disk looks idle
             return used
     raise CompareError("the nodes never became idle")
 
 
 def _work(nodes: servers.Quorate, keys: int, name: str, *words: str) -> dict[str, float]:
     used = nodes.processor_seconds()
-    done = _kvbench(nodes, keys, *words)
+    done = servers.kvbench(nodes.binaries, [
+        *words, "--target", "quorate", "--endpoints", ",".join(nodes.endpoints), "--keyspace", "spread", "--pipeline",
+        "--keys", str(keys), "--value-bytes", str(VALUE_BYTES), "--random-values",
+    ], STEP_SECONDS_MAX, f"with {keys} keys")
     used = _processor_seconds_when_idle(nodes) - used
     return {f"{name}: a second": done["operations"] / done["seconds"],
             f"{name}: p99 ms": done["p99_us"] / 1000,

@@ -233,17 +233,12 @@ class Comparison:
         target = series if series in ("echo", "etcd") else "quorate"
         # An earlier build's client is measured with it.
         binaries = self.before.binaries if group is self.before else BINARIES
-        words = [os.path.join(binaries, "kvbench"), command, "--target", target, "--endpoints",
-                 ",".join(group.endpoints), "--value-bytes", str(value_bytes), "--output", "json",
-                 "--keyspace", keyspace_of(series), *more]
+        words = [command, "--target", target, "--endpoints", ",".join(group.endpoints),
+                 "--value-bytes", str(value_bytes), "--keyspace", keyspace_of(series), *more]
         if command == "run":
             words += ["--server-pids", ",".join(map(str, group.pids))]
             words += ["--rate", str(self._options.rate)] if self._options.rate else []
-        limit = 120 + 4 * self._options.seconds
-        told = subprocess.run(words, capture_output=True, text=True, timeout=limit, check=False)
-        if told.returncode != 0:
-            raise CompareError(f"kvbench {command} on {series}: {told.stderr.strip()}")
-        return json.loads(told.stdout)
+        return servers.kvbench(binaries, words, 120 + 4 * self._options.seconds, f"on {series}")
 
     def load(self, value_bytes):
         """Reads find values of the size that is measured."""

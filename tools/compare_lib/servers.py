@@ -7,6 +7,7 @@ import shutil
 import socket
 import subprocess
 import time
+import urllib.request
 from collections.abc import Sequence
 
 START_SECONDS_MAX = 60
@@ -34,6 +35,15 @@ def addresses(kinds):
     """So many lists with an address for each node."""
     found = [f"127.0.0.1:{port}" for port in free_ports(kinds * NODES)]
     return [found[kind * NODES:(kind + 1) * NODES] for kind in range(kinds)]
+
+
+def kvbench(binaries: str, words: Sequence[str], seconds_max: float, what: str) -> dict[str, float]:
+    """The figures of one run."""
+    done = subprocess.run([os.path.join(binaries, "kvbench"), *words, "--output", "json"],
+                          capture_output=True, text=True, timeout=seconds_max, check=False)
+    if done.returncode != 0:
+        raise CompareError(f"kvbench {words[0]} {what}: {done.stderr.strip()}")
+    return json.loads(done.stdout)
 
 
 class Servers:
@@ -106,16 +116,17 @@ class Quorate(Servers):
         super().__init__(folder)
         self.binaries = binaries
         self._modes = modes
+        self._http = []
         self.has_buffered = False
 
     def start(self):
         os.makedirs(self.folder, exist_ok=True)
-        self.endpoints, http, peers = addresses(3)
+        self.endpoints, self._http, peers = addresses(3)
         for node in range(NODES):
             others = ",".join(peer for peer in peers if peer != peers[node])
             self._start([os.path.join(self.binaries, "kvd"), "--data-dir",
                          os.path.join(self.folder, f"kvd-{node + 1}"), "--listen",
-                         self.endpoints[node], "--http", http[node], "--peer-listen", peers[node],
+                         self.endpoints[node], "--http", self._http[node], "--peer-listen", peers[node],
                          "--join", others], f"kvd-{node + 1}")
         self._wait(lambda: self._kvctl("init", endpoints=self.endpoints[:1]).returncode == 0,
                    "kvctl init")
@@ -141,6 +152,15 @@ class Quorate(Servers):
             self._start(process.args, f"kvd-{number}")
         self._wait(lambda: self._kvctl("health").returncode == 0, "three kvd healthy again")
         return time.monotonic() - began
+
+    def is_compacting(self) -> bool:
+        """Or flushing, on any node."""
+        direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        for address in self._http:
+            with direct.open(f"http://{address}/metrics", timeout=60) as answer:
+                if any(line.startswith(b"quorate_rocksdb_running_") and float(line.split()[-1]) for line in answer):
+                    return True
+        return False
 
     def _kvctl(self, *words, endpoints=None):
         return subprocess.run([os.path.join(self.binaries, "kvctl"), "--endpoints",
