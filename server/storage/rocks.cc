@@ -114,8 +114,6 @@ rocksdb::BlockBasedTableOptions TableOptions() {
   rocksdb::BlockBasedTableOptions table;
   table.checksum = rocksdb::kXXH3;
   table.format_version = 5;
-  // Where a search ends between two blocks of a file, none of them is read.
-  table.index_type = rocksdb::BlockBasedTableOptions::kBinarySearchWithFirstKey;
   table.flush_block_policy_factory = std::make_shared<LargeValuesApartFactory>();
   return table;
 }
@@ -233,6 +231,11 @@ rocksdb::Options DataRocksOptions(const StoreOptions& options,
   table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
   table.cache_index_and_filter_blocks = true;
   table.pin_l0_filter_and_index_blocks_in_cache = true;
+  // In pieces of a block. Whole, they take a megabyte for each file: once they no longer all fit in
+  // the cache, a read would fetch and unpack that much for one record.
+  table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
+  table.partition_filters = true;
+  table.enable_index_compression = false;
   rocks.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
   // No write-ahead log, hence nothing else would bring the memtable to the disk at a clean stop.
   rocks.avoid_flush_during_shutdown = false;
@@ -253,6 +256,8 @@ rocksdb::Options LogRocksOptions(const StoreOptions& options) {
   rocks.level0_file_num_compaction_trigger = 8;
   rocksdb::BlockBasedTableOptions table = TableOptions();
   table.block_cache = rocksdb::NewLRUCache(8 << 20);
+  // Where a search ends between two blocks of a file, none of them is read.
+  table.index_type = rocksdb::BlockBasedTableOptions::kBinarySearchWithFirstKey;
   // Also behind the last entry that a file has of a group.
   table.index_shortening = rocksdb::BlockBasedTableOptions::IndexShorteningMode::kNoShortening;
   rocks.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
