@@ -182,6 +182,8 @@ void ExpectCountedKeys(rocksdb::DB* db, bool backwards) {
 TEST(MemtableTest, ReadersSeeWholeBatchesWhileTheTreeGrows) {
   const TestFolder folder;
   const auto db = OpenWithMemtable(folder.Sub("db"), true);
+  rocksdb::WriteOptions unlogged;  // the thread sanitizer does not see how writers share a log
+  unlogged.disableWAL = true;
   std::atomic<bool> written{false};
   const auto read = [&](bool backwards) {
     do {
@@ -193,7 +195,7 @@ TEST(MemtableTest, ReadersSeeWholeBatchesWhileTheTreeGrows) {
   // Takes turns with the writer below, at keys that no reader counts, and has memtables replaced.
   std::thread deleter([&] {
     for (int i = 0; i < 20'000; ++i) {
-      EXPECT_TRUE(db->Delete({}, fmt::format("{}-", i)).ok());
+      EXPECT_TRUE(db->Delete(unlogged, fmt::format("{}-", i)).ok());
       EXPECT_TRUE(i % 4000 != 0 || db->Flush({}).ok());
     }
   });
@@ -201,7 +203,7 @@ TEST(MemtableTest, ReadersSeeWholeBatchesWhileTheTreeGrows) {
     rocksdb::WriteBatch batch;
     batch.Put(fmt::format("{:08x}", keys * 2654435761U), "");
     batch.Put("count", std::to_string(keys));
-    EXPECT_TRUE(db->Write({}, &batch).ok());
+    EXPECT_TRUE(db->Write(unlogged, &batch).ok());
   }
   deleter.join();
   written = true;
