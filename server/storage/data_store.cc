@@ -6,6 +6,7 @@
 #include <xxhash.h>
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
 #include "raft/check.h"
@@ -261,6 +262,9 @@ absl::StatusOr<std::optional<StoredValue>> DataStore::GetFromMemory(ReplicaId re
                                                                     std::string_view key) const {
   rocksdb::ReadOptions options;
   options.read_tier = rocksdb::kBlockCacheTier;
+  // RocksDB 7.8 forgets the tier for the pieces of an index. A deadline it keeps, and looks at it
+  // only before it reads a file.
+  options.deadline = std::chrono::microseconds(1);
   return GetBy(options, replica, key);
 }
 
@@ -274,7 +278,7 @@ absl::StatusOr<std::optional<StoredValue>> DataStore::GetBy(const rocksdb::ReadO
   if (status.IsNotFound()) {
     return std::nullopt;
   }
-  if (status.IsIncomplete()) {
+  if (status.IsIncomplete() || status.IsTimedOut()) {
     return absl::UnavailableError("not in memory");
   }
   if (!status.ok()) {

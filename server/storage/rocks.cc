@@ -236,6 +236,9 @@ rocksdb::Options DataRocksOptions(const StoreOptions& options,
   table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
   table.partition_filters = true;
   table.enable_index_compression = false;
+  // Long keys that begin alike make even the index of the pieces as large as the records.
+  table.index_block_restart_interval = 16;
+  table.metadata_cache_options.top_level_index_pinning = rocksdb::PinningTier::kFlushedAndSimilar;
   rocks.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
   // No write-ahead log, hence nothing else would bring the memtable to the disk at a clean stop.
   rocks.avoid_flush_during_shutdown = false;
