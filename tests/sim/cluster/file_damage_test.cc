@@ -259,6 +259,8 @@ TEST_P(FileDamageTest, each_file_kind_corrupted) {
     return newest != flushed && Disk().Contents(newest)->size() > size_t{8} << 10;
   };
   for (int i = 0; i < 20 && !is_flushed(); ++i) {
+    // More than the log keeps, or it would still hold all that the flush has written.
+    Write("then ", /*first_partition_only=*/true);
     Write("then ", /*first_partition_only=*/true);
     scheduler_.RunFor(seconds(1));
   }
