@@ -38,7 +38,9 @@ quorate_test(node_options_test ONE_THREAD SOURCES connection_bounds_test.cc node
   DEPENDS quorate_node_options
   DEFINES QUORATE_SAMPLE_CONFIG="${PROJECT_SOURCE_DIR}/deploy/kvd.toml")
 
-quorate_binary(kvd SOURCES main.cc
+quorate_test(rocks_crc32c_test ONE_THREAD SOURCES rocks_crc32c.cc rocks_crc32c_test.cc DEPENDS RocksDB::rocksdb-shared)
+
+quorate_binary(kvd SOURCES main.cc rocks_crc32c.cc
   DEPENDS quorate_audit_files quorate_node quorate_node_options quorate_peer_transport_grpc quorate_service_grpc
           quorate_service_http absl::synchronization)
 target_compile_definitions(kvd PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")
