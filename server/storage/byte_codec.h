@@ -4,6 +4,10 @@
 #define SERVER_STORAGE_BYTE_CODEC_H_
 
 #include <xxhash.h>
+// The same sums by the widest registers that the processor has, where the library offers that.
+#if defined(__x86_64__) && __has_include(<xxh_x86dispatch.h>)
+#include <xxh_x86dispatch.h>
+#endif
 
 #include <array>
 #include <cstdint>
@@ -38,9 +42,13 @@ inline void AppendLengthPrefixed(std::string* out, std::string_view bytes) {
   out->append(bytes);
 }
 
-// XXH3, cut to 32 bits. `seed` binds the bytes to where they belong.
+// XXH3. `seed` binds the bytes to where they belong.
+inline uint64_t Checksum64(std::string_view bytes, uint64_t seed) {
+  return XXH3_64bits_withSeed(bytes.data(), bytes.size(), seed);
+}
+
 inline uint32_t Checksum32(std::string_view bytes, uint64_t seed) {
-  return static_cast<uint32_t>(XXH3_64bits_withSeed(bytes.data(), bytes.size(), seed));
+  return static_cast<uint32_t>(Checksum64(bytes, seed));
 }
 
 inline void AppendChecksum(std::string* out, uint64_t seed) {

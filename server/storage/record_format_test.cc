@@ -70,6 +70,17 @@ TEST(KeyFormatTest, BytesAreFixed) {
   EXPECT_EQ(NodeRecordKey("n"), std::string("\xff\xff\xff\xff\xff\xff\xff\xff\0n", 10));
 }
 
+// The figure is that of xxHash's function for any processor.
+TEST(ByteCodecTest, SumsAreTheSameOnEveryProcessor) {
+  std::string bytes;
+  uint64_t sum = 0;
+  while (bytes.size() < 3000) {
+    sum = Checksum64(bytes, sum);
+    bytes.push_back(static_cast<char>(sum));
+  }
+  EXPECT_EQ(sum, 0x8c6db3dbf4a736d0u);
+}
+
 TEST(ByteReaderTest, EndsAtTheEnd) {
   std::string bytes;
   AppendLengthPrefixed(&bytes, std::string(300, 'x'));

@@ -12,6 +12,7 @@
 #include "server/replication/applying/key_writes.h"
 #include "server/replication/expiry_time.h"
 #include "server/runtime/check.h"
+#include "server/storage/byte_codec.h"
 #include "xxhash.h"
 
 namespace quorate {
@@ -316,7 +317,7 @@ uint64_t ReplicaState::RollingHash(uint64_t previous, const raft::Entry& entry) 
   if (!entry.payload) {
     return hash;
   }
-  return XXH3_64bits_withSeed(entry.payload->data(), entry.payload->size(), hash);
+  return Checksum64(*entry.payload, hash);
 }
 
 }  // namespace quorate
