@@ -87,14 +87,14 @@ absl::StatusOr<size_t> CheckFile(const std::string& path, const ImportForm& form
   ImportInput input(file->get(), form, value_bytes_max);
   const auto began = SteadyClock::now();
   Progress progress("checked");
-  while (true) {
+  for (uint64_t records = 1;; ++records) {
     const auto record = input.Next();
     if (!record.ok() || !record->has_value()) {
       progress.Clear();
       return record.ok() ? absl::StatusOr<size_t>(input.value_bytes_most()) : record.status();
     }
-    if (input.mark().records % kRecordsBetweenMarks == 0) {
-      progress.Update({.records = input.mark().records,
+    if (records % kRecordsBetweenMarks == 0) {
+      progress.Update({.records = records,
                        .bytes = (*file)->bytes_read(),
                        .bytes_total = (*file)->size(),
                        .seconds = SecondsSince(began)});
@@ -239,7 +239,8 @@ int ImportRun::Run(bool resumes) {
 }
 
 absl::Status ImportRun::PassOver(const ImportMark& mark) {
-  while (input_.mark().records < mark.records) {
+  ImportMark read;
+  while (read.records < mark.records) {
     const auto record = input_.Next();
     if (!record.ok()) {
       return record.status();
@@ -247,8 +248,9 @@ absl::Status ImportRun::PassOver(const ImportMark& mark) {
     if (!record->has_value()) {
       break;
     }
+    read.Add(**record);
   }
-  if (input_.mark() != mark) {
+  if (read != mark) {
     return absl::InvalidArgumentError(
         fmt::format("--resume: the first {} records are not those that the earlier run imported; "
                     "without it all are written",
@@ -271,10 +273,12 @@ absl::Status ImportRun::PutAll() {
     if (!record.ok() || !record->has_value()) {
       return record.status();
     }
+    ImportMark with_it = put_mark_;
+    with_it.Add(**record);
     if (!Put(**std::move(record))) {
       return absl::OkStatus();
     }
-    put_mark_ = input_.mark();
+    put_mark_ = with_it;
     if (put_mark_.records % kRecordsBetweenMarks == 0) {
       Look();
     }

@@ -12,19 +12,6 @@
 
 namespace quorate::kvctl {
 
-void ImportMark::Add(const Record& record) {
-  const auto add = [this](const std::string& bytes) {
-    sum = XXH3_64bits_withSeed(bytes.data(), bytes.size(), sum);
-  };
-  ++records;
-  add(record.key);
-  add(record.value);
-  add(record.ttl ? fmt::to_string(record.ttl->count()) : "");
-  for (const std::string& sibling : record.siblings) {
-    add(sibling);
-  }
-}
-
 uint64_t DuplicateKeys::Note(const std::string& key, uint64_t line) {
   const XXH128_hash_t hash = XXH3_128bits(key.data(), key.size());
   const auto [entry, is_new] = lines_.try_emplace(Hash(hash.low64, hash.high64), line);
@@ -89,7 +76,6 @@ absl::Status ImportInput::Judge(const Record& record) {
         fmt::format("key {} was given on line {} already", Printable(record.key), earlier));
   }
   value_bytes_most_ = std::max(value_bytes_most_, bytes);
-  mark_.Add(record);
   return absl::OkStatus();
 }
 

@@ -16,16 +16,6 @@
 
 namespace quorate::kvctl {
 
-// The first records of an input. The sum is of what they hold, not of where they stand: it knows
-// them again in a pipe, or in a file whose later lines were mended.
-struct ImportMark {
-  uint64_t records = 0;
-  uint64_t sum = 0;
-
-  void Add(const Record& record);
-  friend bool operator==(const ImportMark&, const ImportMark&) = default;
-};
-
 // Remembers where each key stood, by a 128-bit hash: an import never overwrites what it has itself
 // imported. Takes about 40 bytes a key.
 class DuplicateKeys {
@@ -51,8 +41,7 @@ class ImportInput {
 
   // Of the record returned last.
   [[nodiscard]] uint64_t line() const { return reader_ == nullptr ? 1 : reader_->line(); }
-  // Of all records returned, and of their values the largest.
-  [[nodiscard]] ImportMark mark() const { return mark_; }
+  // Of all values returned, the largest.
   [[nodiscard]] size_t value_bytes_most() const { return value_bytes_most_; }
   // As RecordReader's.
   [[nodiscard]] std::vector<std::string> left_out() const;
@@ -68,7 +57,6 @@ class ImportInput {
   std::optional<TextStream> text_;
   std::unique_ptr<RecordReader> reader_;
   DuplicateKeys keys_;
-  ImportMark mark_;
   size_t value_bytes_most_ = 0;
 };
 

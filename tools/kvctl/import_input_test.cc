@@ -10,6 +10,7 @@
 #include "nlohmann/json.hpp"
 #include "quorate/options.h"
 #include "tools/kvctl/encoding.h"
+#include "tools/kvctl/import_mark.h"
 
 namespace quorate::kvctl {
 namespace {
@@ -189,6 +190,7 @@ TEST(ImportInputTest, RefusesWhatCouldBeMisreadAndSaysWhy) {
   const std::string good = "{\"key\":\"a\",\"value\":\"1\"}\n";
   const FormCase cases[] = {
       {good + "\n7", "line 3: not a JSON object"},
+      {"{\"key\":1,\"value\":[\n1]}\r \n7", "line 4: not a JSON object"},
       {good + R"({"key":"","value":""})", "line 2: the key has 0 bytes; 1 to 4096 are allowed"},
       {good + R"({"key_b64":"YQ==","value":"2"})", "line 2: key a was given on line 1 already"},
       {"[" + good, "it ends where a comma"},

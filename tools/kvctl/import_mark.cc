@@ -11,6 +11,19 @@
 
 namespace quorate::kvctl {
 
+void ImportMark::Add(const Record& record) {
+  const auto add = [this](const std::string& bytes) {
+    sum = XXH3_64bits_withSeed(bytes.data(), bytes.size(), sum);
+  };
+  ++records;
+  add(record.key);
+  add(record.value);
+  add(record.ttl ? fmt::to_string(record.ttl->count()) : "");
+  for (const std::string& sibling : record.siblings) {
+    add(sibling);
+  }
+}
+
 std::string ImportMarkPath(const std::string& cluster_id, uint64_t keyspace_id,
                            const std::string& file) {
   std::error_code error;

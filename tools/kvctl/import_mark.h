@@ -7,9 +7,19 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "tools/kvctl/import_input.h"
+#include "tools/kvctl/record.h"
 
 namespace quorate::kvctl {
+
+// The first records of an input. The sum is of what they hold, not of where they stand: it knows
+// them again in a pipe, or in a file whose later lines were mended.
+struct ImportMark {
+  uint64_t records = 0;
+  uint64_t sum = 0;
+
+  void Add(const Record& record);
+  friend bool operator==(const ImportMark&, const ImportMark&) = default;
+};
 
 // Where the mark is kept of importing `file` ("-": a pipe) into this life of a keyspace. Empty:
 // there is no home folder.

@@ -142,8 +142,10 @@ absl::StatusOr<JsonPiece> TakeJsonValue(TextStream* text) {
         !nlohmann::ordered_json::accept(value.begin(), value.end())) {
       return WhyNoJson(text, value);
     }
-    piece.text = value;
-  } else if (auto plain = PlainJsonString(value.substr(1, end - 2))) {
+    piece.text = text->Take(end);
+    return piece;
+  }
+  if (auto plain = PlainJsonString(value.substr(1, end - 2))) {
     piece.text = *std::move(plain);
   } else {
     auto json = nlohmann::ordered_json::parse(value.begin(), value.end(), nullptr,
@@ -153,7 +155,7 @@ absl::StatusOr<JsonPiece> TakeJsonValue(TextStream* text) {
     }
     piece.text = std::move(json.get_ref<std::string&>());
   }
-  text->Take(end);
+  text->TakeWithinLine(end);
   return piece;
 }
 
@@ -181,14 +183,14 @@ absl::StatusOr<std::string> TakeJsonName(TextStream* text) {
   if (text->SkipSpace() != ':') {
     return NotJson(text, "a colon");
   }
-  text->Take(1);
+  text->TakeWithinLine(1);
   return std::move(name->text);
 }
 
 absl::StatusOr<bool> TakeJsonComma(TextStream* text, char close, bool is_first) {
   const int next = text->SkipSpace();
   if (next == close || (next == ',' && !is_first)) {
-    text->Take(1);
+    text->TakeWithinLine(1);
   } else if (!is_first) {
     return NotJson(text, fmt::format("a comma or {}", close));
   }

@@ -9,8 +9,6 @@
 namespace quorate::kvctl {
 namespace {
 
-constexpr size_t kTerminalWidth = 80;
-
 // `column`: where the first line begins.
 std::string Broken(std::string_view text, size_t width, size_t indent, size_t column = 0) {
   std::string out;

@@ -5,6 +5,8 @@
 #include <cstdint>
 #include <string_view>
 
+#include "tools/kvctl/prose.h"
+
 namespace quorate::kvctl {
 namespace {
 
@@ -32,7 +34,6 @@ size_t Width(std::string_view text) {
 }
 
 bool Fits(std::string_view lines) {
-  constexpr size_t kTerminalWidth = 80;
   for (; !lines.empty(); lines.remove_prefix(lines.find('\n') + 1)) {
     if (Width(lines.substr(0, lines.find('\n'))) > kTerminalWidth) {
       return false;

@@ -40,7 +40,11 @@ std::string_view TextStream::Take(size_t bytes) {
 int TextStream::SkipSpace() {
   int next = Peek();
   for (; next == ' ' || next == '\t' || next == '\r' || next == '\n'; next = Peek()) {
-    Take(1);
+    if (next == ' ') {
+      TakeWithinLine(1);
+    } else {
+      Take(1);
+    }
   }
   return next;
 }

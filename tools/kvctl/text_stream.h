@@ -39,6 +39,11 @@ class TextStream {
   int Peek() { return Has(1) ? static_cast<uint8_t>(held_[taken_]) : -1; }
   // Of those held. They live as long.
   std::string_view Take(size_t bytes);
+  // The same for at least one byte, where the caller knows that none ends a line.
+  void TakeWithinLine(size_t bytes) {
+    taken_ += bytes;
+    behind_return_ = false;
+  }
   // Takes what is white space, and tells what follows as Peek does.
   int SkipSpace();
 
