@@ -159,7 +159,7 @@ def shrink_failure(options, text, name):
                                          options.shrink_minutes * 60, tell,
                                          lambda smaller: write_whole(path, smaller))
     if not failures:
-        print("it does not fail when it runs from its text")
+        print("nothing was written: it passes when it runs from its text, where little need happen")
         return False
     for failure in failures:
         print(f"  {failure}")

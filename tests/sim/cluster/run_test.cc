@@ -52,6 +52,17 @@ TEST(RunTest, OneWorkloadThatDidNothingPassesNoRun) {
               ElementsAre(HasSubstr("0 writes that were ok in bank, ")));
 }
 
+// As when an outage takes all opening deposits.
+TEST(RunTest, BankThatIsFoundEmptyIsFilled) {
+  RunPlan plan = *DrawPlan(
+      {.seed = 1, .settings = {{"nodes", 3}, {"buffered", 0}}, .workloads = {"register", "bank"}});
+  ASSERT_GT(
+      std::erase_if(plan.operations,
+                    [](const Operation& operation) { return operation.words[0] == "deposit"; }),
+      0u);
+  EXPECT_THAT(sim::Run(plan, {}).failures, IsEmpty());
+}
+
 TEST(RunTest, SituationThatIsNotReachedPassesNoRun) {
   const auto plan = ParsePlan("set seconds 1\nexpect crashes 2\nat 0.5s crash 1 power\n");
   ASSERT_TRUE(plan.ok()) << plan.status();

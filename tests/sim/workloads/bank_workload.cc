@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "tests/sim/checkers/bank.h"
@@ -13,6 +14,7 @@ namespace {
 constexpr char kBankName[] = "bank";
 constexpr uint32_t kBankClients = 8;
 constexpr uint64_t kAccounts = 5;
+constexpr int64_t kDeposit = 100;
 constexpr uint64_t kAmountMax = 1'000'000;
 constexpr char kBankTag[] = "bank";
 
@@ -42,7 +44,7 @@ std::vector<Operation> DrawBank(const WorkloadMix& mix, SeededRandom random) {
     const uint64_t from = 1 + UniformBelow(random, kAccounts);
     const uint64_t to = 1 + (from + UniformBelow(random, kAccounts - 1)) % kAccounts;
     if (deposits < kAccounts) {
-      operation.words = {"deposit", std::to_string(++deposits), "100"};
+      operation.words = {"deposit", std::to_string(++deposits), std::to_string(kDeposit)};
     } else if (pick < 15) {
       operation.words = {"read"};
     } else if (pick < 30) {
@@ -127,8 +129,13 @@ void BankWorkload::Read(User* user, Duration timeout, const Transfer& then) {
          if (traced()) {
            Trace(Describe(history_.entries()[entry]));
          }
-         if (then.from != 0 && !stopped()) {
+         if (then.from == 0 || stopped()) {
+           return;
+         }
+         if (std::ranges::any_of(result.operations, [](const auto& each) { return each.ok(); })) {
            Move(user, then, &result.operations[then.from - 1], timeout);
+         } else {
+           Move(user, {.to = then.from, .amount = kDeposit}, nullptr, timeout);
          }
        });
 }

@@ -4,7 +4,8 @@
 //   deposit A N · transfer A B N · read (one atomic batch) · scan (one page of one partition)
 //
 // A transfer reads first. It then writes the one balance on the condition that it is as it was, and
-// adds to the other one, in one atomic batch.
+// adds to the other one, in one atomic batch. One that finds no account at all deposits instead: an
+// outage may have taken all deposits of the plan.
 #ifndef TESTS_SIM_WORKLOADS_BANK_WORKLOAD_H_
 #define TESTS_SIM_WORKLOADS_BANK_WORKLOAD_H_
 
