@@ -1,13 +1,11 @@
 #include "server/cluster/envelope_seal.h"
 
-#include <xxhash.h>
-
 #include "server/storage/byte_codec.h"
 
 namespace quorate {
 
 void SealEnvelope(std::string* bytes) {
-  AppendBigEndian<kEnvelopeSealBytes>(bytes, XXH3_64bits(bytes->data(), bytes->size()));
+  AppendBigEndian<kEnvelopeSealBytes>(bytes, Checksum64(*bytes, /*seed=*/0));
 }
 
 std::optional<std::string_view> OpenSealedEnvelope(std::string_view bytes) {
@@ -18,7 +16,7 @@ std::optional<std::string_view> OpenSealedEnvelope(std::string_view bytes) {
   ByteReader seal(bytes.substr(envelope.size()));
   uint64_t stored = 0;
   (void)seal.Read<kEnvelopeSealBytes>(&stored);
-  if (stored != XXH3_64bits(envelope.data(), envelope.size())) {
+  if (stored != Checksum64(envelope, /*seed=*/0)) {
     return std::nullopt;
   }
   return envelope;

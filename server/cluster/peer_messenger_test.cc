@@ -189,6 +189,12 @@ TEST_F(PeerMessengerTest, ReportsOfMarksToPurgeAndOfStepsOfAChangeGoToDifferentR
   EXPECT_EQ(purges_, 1);
 }
 
+// Nodes of other versions check it. The figure is that of xxHash's XXH3_64bits.
+TEST_F(PeerMessengerTest, SealIsFixed) {
+  EXPECT_EQ(Sealed(std::string(3000, 'e')).substr(3000),
+            std::string("\x37\x19\xd9\x8f\x79\x32\x7e\x5b", kEnvelopeSealBytes));
+}
+
 TEST_F(PeerMessengerTest, EveryFlippedBitIsNoticed) {
   int lines = 0;
   SetLogSink([&lines](LogLevel, const std::string& line) {
