@@ -51,6 +51,19 @@ class PlanTest(unittest.TestCase):
             main.chosen(series, ["passed"])
 
 
+class CeilingTest(unittest.TestCase):
+
+    def test_its_series_differ_by_the_stream_or_the_keyspace_alone(self):
+        single, _ = main.way_of("spread", 7, 1)
+        self.assertEqual([(main.keyspace_of(name), main.way_of(name, 7, 1)[0]) for name, _ in main.CEILING[1:]],
+                         [("spread", single), ("spread", ["--pipeline", *single]), ("bare", single)])
+
+    def test_each_is_compared_with_etcd(self):
+        runs = [run(name, "put", 0, rate) for (name, _), rate in zip(main.CEILING, (10, 20, 30, 40))]
+        self.assertEqual([(name, spreads["rate"].median) for name, _, _, spreads in figures.ratios(runs)],
+                         [("put spread ÷ etcd", 2), ("put spread-pipeline ÷ etcd", 3), ("put bare ÷ etcd", 4)])
+
+
 class ExpiryTest(unittest.TestCase):
 
     def test_its_series_differ_by_the_ttl_alone(self):

@@ -17,6 +17,8 @@ RATIOS = (
     ("get spread ÷ etcd", ("spread", "get"), ("etcd", "get")),
     ("put spread ÷ etcd", ("spread", "put"), ("etcd", "put")),
     ("put fsync ÷ buffered", ("quorate", "put"), ("buffered", "put")),
+    # With --ceiling.
+    *((f"put {name} ÷ etcd", (name, "put"), ("etcd", "put")) for name in ("spread-pipeline", "bare")),
     # With --modes.
     *((f"{operation} {mode} ÷ raft", (mode, operation), ("quorate", operation))
       for mode in ("passed", "any", "one", "quorum", "atomic") for operation in ("get", "put")

@@ -28,6 +28,8 @@ REMOVAL_SECONDS = 1.2
 
 # A name, and the operations that are measured of it.
 Series = tuple[str, tuple[str, ...]]
+# Of --ceiling: the default keyspace, then without a call for each put, then without replication.
+CEILING: list[Series] = [(name, ("put",)) for name in ("etcd", "spread", "spread-pipeline", servers.BARE)]
 
 
 def parse(arguments):
@@ -47,6 +49,8 @@ def parse(arguments):
     others = parser.add_mutually_exclusive_group()
     others.add_argument("--modes", action="store_true",
                         help="instead of other servers: keyspaces with other promises")
+    others.add_argument("--ceiling", action="store_true",
+                        help="beside etcd alone: puts to 16 partitions, also with one copy and no fsync")
     others.add_argument("--against", metavar="COMMIT",
                         help="instead of other servers: this tree as it was at that commit")
     others.add_argument("--against-programs", metavar="FOLDER",
@@ -77,6 +81,8 @@ def parse(arguments):
         parser.error("--peers needs --against or --against-programs, and goes with no other comparison")
     if options.modes and options.expiry:
         parser.error("--modes and --expiry are two comparisons; run one after the other")
+    if options.ceiling and (options.expiry or watching_series(options)):
+        parser.error("--ceiling goes with no other comparison")
     if watching_series(options) and (options.modes or options.expiry or options.against or options.against_programs):
         parser.error("--changes and --watchers go with no other comparison")
     if options.import_file and (options.expiry or not (options.against or options.against_programs)):
@@ -129,7 +135,7 @@ def keyspace_of(series: str) -> str:
     name = series.removesuffix(figures.BEFORE)
     if watchers_of(name):
         return "watched"
-    return "quorate" if name in ("pipeline", "passed") else name
+    return "quorate" if name in ("pipeline", "passed") else name.removesuffix("-pipeline")
 
 
 def way_of(series: str, seed: int, seconds: float) -> tuple[list[str], float]:
@@ -138,7 +144,7 @@ def way_of(series: str, seed: int, seconds: float) -> tuple[list[str], float]:
     if keyspace_of(name) in servers.WATCHING:
         return ["--pipeline", "--keys", str(KEYS), "--warm-up", str(seconds / 4), *watchers_of(name)], 0
     if name not in servers.TTLS:
-        way = [f"--{name}"] if name in ("pipeline", "passed") else []
+        way = [f"--{each}" for each in ("pipeline", "passed") if name.endswith(each)]
         return [*way, "--keys", str(KEYS), "--warm-up", str(seconds / 4)], 0
     # Few keys would be written anew before they are due. Removal is under way when the counting
     # begins, and over when the next run does.
@@ -178,14 +184,17 @@ class Comparison:
             self.quorate = servers.Quorate(folder, BINARIES, used)
             return
         if self.before or not options.expiry:
-            self.quorate = servers.Quorate(folder, BINARIES, servers.MODES if options.modes else ())
+            more = servers.MODES if options.modes else [servers.BARE] if options.ceiling else ()
+            self.quorate = servers.Quorate(folder, BINARIES, more)
         if options.modes or self.expiring or (self.before and not options.peers):
             return
-        self.echo = servers.Echo(folder, BINARIES)
         program = servers.etcd_program(os.path.join("build", "etcd"))
         if program:
             self.etcd = servers.Etcd(folder, program)
             self.versions["etcd"] = servers.etcd_version(program)
+        if options.ceiling:
+            return
+        self.echo = servers.Echo(folder, BINARIES)
         program = not options.rate and servers.unpacked(os.path.join("build", "redis"), "redis-server",
                                                         redis_server.PACKAGES)
         if program:
@@ -203,6 +212,8 @@ class Comparison:
     def _all_series(self) -> list[Series]:
         if watching := watching_series(self._options):
             return watching
+        if self._options.ceiling:
+            return [each for each in CEILING if self.etcd or each[0] != "etcd"]
         if self._options.modes:
             return [("quorate", ("get", "put")), ("passed", ("get", "put")),
                     *((mode, ("get",) if mode == "any" else ("get", "put")) for mode in servers.MODES)]

@@ -105,6 +105,8 @@ TTLS = {"no-ttl": None, "ttl-1h": 3600, "ttl-1s": 1}
 # Keyspaces like `quorate` for --changes and --watchers. Only `watched` has watchers: what they leave
 # behind must not weigh on the others.
 WATCHING = {"changes-off": (), "changes-1h": ("--changes", "1h"), "watched": ()}
+# The keyspace that is `spread` with one copy and no fsync: faster replication cannot pass it.
+BARE = "bare"
 
 
 class Quorate(Servers):
@@ -138,7 +140,7 @@ class Quorate(Servers):
                                          "buffered").returncode == 0
         for mode in self._modes:
             # Some knobs are refused until all nodes have told their level.
-            knobs = (*one, *{**MODES, **WATCHING}.get(mode, ()))
+            knobs = ("--durability", "buffered") if mode == BARE else (*one, *{**MODES, **WATCHING}.get(mode, ()))
             self._wait(lambda: self._create(mode, *knobs).returncode == 0, f"kvctl keyspace create {mode}")
 
     def kill_and_restart(self) -> float:
@@ -169,7 +171,7 @@ class Quorate(Servers):
                               capture_output=True, timeout=60, check=False)
 
     def _create(self, name, *more):
-        return self._kvctl("keyspace", "create", name, "--replicas", str(NODES), *more)
+        return self._kvctl("keyspace", "create", name, "--replicas", str(1 if name == BARE else NODES), *more)
 
     def _all_ready(self):
         status = self._kvctl("status")
