@@ -58,6 +58,11 @@ class CeilingTest(unittest.TestCase):
         self.assertEqual([(main.keyspace_of(name), main.way_of(name, 7, 1)[0]) for name, _ in main.CEILING[1:]],
                          [("spread", single), ("spread", ["--pipeline", *single]), ("bare", single)])
 
+    def test_bare_has_the_partitions_of_spread_with_one_copy_and_no_fsync(self):
+        self.assertEqual(servers.knobs_of("spread"), ("--replicas", "3"))
+        self.assertEqual(servers.knobs_of("bare"), ("--replicas", "1", "--durability", "buffered"))
+        self.assertEqual(servers.knobs_of("quorate"), ("--replicas", "3", "--partitions", "1"))
+
     def test_each_is_compared_with_etcd(self):
         runs = [run(name, "put", 0, rate) for (name, _), rate in zip(main.CEILING, (10, 20, 30, 40))]
         self.assertEqual([(name, spreads["rate"].median) for name, _, _, spreads in figures.ratios(runs)],

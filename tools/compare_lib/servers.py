@@ -105,8 +105,17 @@ TTLS = {"no-ttl": None, "ttl-1h": 3600, "ttl-1s": 1}
 # Keyspaces like `quorate` for --changes and --watchers. Only `watched` has watchers: what they leave
 # behind must not weigh on the others.
 WATCHING = {"changes-off": (), "changes-1h": ("--changes", "1h"), "watched": ()}
-# The keyspace that is `spread` with one copy and no fsync: faster replication cannot pass it.
+# The keyspace that is `spread` with one copy and no fsync.
 BARE = "bare"
+
+
+def knobs_of(keyspace: str) -> tuple[str, ...]:
+    """What it is made with. Its name is that of its series."""
+    if keyspace == BARE:
+        return ("--replicas", "1", "--durability", "buffered")
+    partitions = () if keyspace == "spread" else ("--partitions", "1")
+    more = {**MODES, **WATCHING, "buffered": ("--durability", "buffered")}.get(keyspace, ())
+    return ("--replicas", str(NODES), *partitions, *more)
 
 
 class Quorate(Servers):
@@ -133,15 +142,10 @@ class Quorate(Servers):
         self._wait(lambda: self._kvctl("init", endpoints=self.endpoints[:1]).returncode == 0,
                    "kvctl init")
         self._wait(self._all_ready, "three kvd ready")
-        one = ["--partitions", "1"]
-        self._wait(lambda: self._create("quorate", *one).returncode == 0, "kvctl keyspace create")
-        self._wait(lambda: self._create("spread").returncode == 0, "kvctl keyspace create")
-        self.has_buffered = self._create("buffered", *one, "--durability",
-                                         "buffered").returncode == 0
-        for mode in self._modes:
-            # Some knobs are refused until all nodes have told their level.
-            knobs = ("--durability", "buffered") if mode == BARE else (*one, *{**MODES, **WATCHING}.get(mode, ()))
-            self._wait(lambda: self._create(mode, *knobs).returncode == 0, f"kvctl keyspace create {mode}")
+        # Some knobs are refused until all nodes have told their level.
+        for name in ("quorate", "spread", *self._modes):
+            self._wait(lambda: self._create(name).returncode == 0, f"kvctl keyspace create {name}")
+        self.has_buffered = self._create("buffered").returncode == 0
 
     def kill_and_restart(self) -> float:
         """Seconds from the new start until every partition has its replicas and a leader."""
@@ -170,8 +174,8 @@ class Quorate(Servers):
                                "--timeout", "5s", *words],
                               capture_output=True, timeout=60, check=False)
 
-    def _create(self, name, *more):
-        return self._kvctl("keyspace", "create", name, "--replicas", str(1 if name == BARE else NODES), *more)
+    def _create(self, name):
+        return self._kvctl("keyspace", "create", name, *knobs_of(name))
 
     def _all_ready(self):
         status = self._kvctl("status")

@@ -159,7 +159,7 @@ def shrink_failure(options, text, name):
                                          options.shrink_minutes * 60, tell,
                                          lambda smaller: write_whole(path, smaller))
     if not failures:
-        print("nothing was written: it passes when it runs from its text, where little need happen")
+        print("nothing was written: it passes as a plan, which demands no minimum of operations")
         return False
     for failure in failures:
         print(f"  {failure}")
