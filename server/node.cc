@@ -88,7 +88,7 @@ void Node::Compose() {
   parts.liveness = std::make_unique<Liveness>(runtime_.clock, options_.membership.dead_after);
   parts.guard = std::make_unique<Guard>(Guard::Parts{.clock = runtime_.clock,
                                                      .view = &parts.view,
-                                                     .open_writes = &parts.open_writes,
+                                                     .authorized_writes = &parts.authorized_writes,
                                                      .metrics = runtime_.metrics.get(),
                                                      .audit = options_.audit,
                                                      .closed = options_.closed,
@@ -199,7 +199,7 @@ void Node::ComposeServices() {
                               .conflicts = parts.conflicts.get(),
                               .tasks = parts.tasks.get(),
                               .guard = parts.guard.get(),
-                              .open_writes = &parts.open_writes,
+                              .authorized_writes = &parts.authorized_writes,
                               .data = parts.data.get(),
                               .background = runtime_.background,
                               .settings = options_.settings,
@@ -352,7 +352,7 @@ void Node::ComposeMembership() {
                                                      .meta = parts.meta_link.get(),
                                                      .readiness = parts.readiness.get(),
                                                      .data = parts.data.get(),
-                                                     .open_writes = &parts.open_writes},
+                                                     .authorized_writes = &parts.authorized_writes},
                                    options, parts.identity);
 }
 

@@ -49,7 +49,7 @@ struct NodeOptions;
 
 // In the order of need: what stands below is destroyed before what it uses.
 struct NodeParts {
-  OpenWrites open_writes;  // whatever holds a call holds a place in it
+  AuthorizedWrites authorized_writes;  // whatever holds a call holds a place in it
   std::unique_ptr<LogStore> log;
   std::unique_ptr<DataStore> data;
   std::unique_ptr<LogWriter> writer;

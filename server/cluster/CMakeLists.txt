@@ -2,7 +2,7 @@ quorate_library(quorate_cluster
   SOURCES address_book.cc doorkeeper.cc envelope_seal.cc founder.cc founding.cc identity.cc
           joining.cc membership.cc meta_link.cc own_node.cc peer_messenger.cc quiet_talk.cc
           readiness.cc start_questions.cc state_news.cc steward.cc meta_recovery.cc peer_states.cc
-          disk_gauge.cc known_sizes.cc open_writes.cc quota_steward.cc stored_count.cc stored_fit.cc
+          disk_gauge.cc known_sizes.cc authorized_writes.cc quota_steward.cc stored_count.cc stored_fit.cc
   DEPENDS quorate_cluster_state quorate_proto_peer quorate_errors
           quorate_runtime quorate_storage quorate_placement absl::flat_hash_map absl::status
           absl::statusor fmt::fmt)

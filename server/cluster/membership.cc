@@ -53,7 +53,7 @@ Membership::Membership(const Runtime& runtime, const Parts& parts, const Members
              .readiness = parts.readiness,
              .liveness = parts.liveness,
              .keeper = parts.keeper,
-             .open_writes = parts.open_writes},
+             .authorized_writes = parts.authorized_writes},
             options.timing),
       quiet_talk_(runtime, parts.messenger, parts.host, options.timing),
       start_questions_({.own = &own_,

@@ -65,8 +65,8 @@ class Membership : public EnvelopeReceiver, public ReplicaListener, public ViewL
     Liveness* liveness;
     MetaLink* meta;
     const Readiness* readiness;
-    const DataStore* data = nullptr;    // null: the disk is not measured
-    OpenWrites* open_writes = nullptr;  // null: which access holds is not told
+    const DataStore* data = nullptr;                // null: the disk is not measured
+    AuthorizedWrites* authorized_writes = nullptr;  // null: which access holds is not told
   };
 
   Membership(const Runtime& runtime, const Parts& parts, const MembershipOptions& options,

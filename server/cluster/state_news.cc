@@ -30,8 +30,8 @@ void StateNews::SendHeartbeats(const ClusterView* view, std::set<std::string> ad
   heartbeat->mutable_disk()->set_failed(disk.failed);
   if (view != nullptr) {
     *heartbeat->mutable_mark() = MarkOf(view->state());
-    if (parts_.open_writes != nullptr) {
-      heartbeat->set_access_epoch(parts_.open_writes->HeldEpoch(view->state().access()));
+    if (parts_.authorized_writes != nullptr) {
+      heartbeat->set_access_epoch(parts_.authorized_writes->HeldEpoch(view->state().access()));
     }
     for (const internal::v1::NodeRecord& record : view->state().nodes()) {
       const NodeId node_id(record.node().node_id());

@@ -8,10 +8,10 @@
 
 #include "internal/v1/peer.pb.h"
 #include "server/cluster/address_book.h"
+#include "server/cluster/authorized_writes.h"
 #include "server/cluster/liveness.h"
 #include "server/cluster/membership_options.h"
 #include "server/cluster/meta_link.h"
-#include "server/cluster/open_writes.h"
 #include "server/cluster/own_node.h"
 #include "server/cluster/peer_messenger.h"
 #include "server/cluster/readiness.h"
@@ -41,7 +41,7 @@ class StateNews {
     const Readiness* readiness;
     Liveness* liveness;
     StateKeeper* keeper;
-    OpenWrites* open_writes = nullptr;  // null: which access holds is not told
+    AuthorizedWrites* authorized_writes = nullptr;  // null: which access holds is not told
   };
 
   StateNews(const Runtime& runtime, const Parts& parts, const MembershipTiming& timing)

@@ -1,7 +1,9 @@
 """Snippets that the rules must find, and their innocent neighbours that they must not."""
 
-from tidy_rules import (banned, circles, classes, composition, exceptions, layering, lengths, pointers, protos,
-                        purposes, reach, rooms, text, together, unity)
+from collections.abc import Iterator
+
+from tidy_rules import (banned, circles, classes, composition, exceptions, layering, lengths, one_definition,
+                        pointers, protos, purposes, reach, rooms, text, together, unity)
 
 _BODY = "  x();\n"
 
@@ -181,6 +183,21 @@ def _reach_failures():
             yield f"reach: {includes!r} and {used!r}: got {found}"
 
 
+def _one_definition_failures() -> Iterator[str]:
+    first = "namespace a::b {\nclass X {\n};\ninline constexpr int kMax = 1;\ninline int F(int x) { return x; }\n}\n"
+    for second, wanted in (
+            ("namespace a::b {\nclass X final : public Y {\n};\n}\n", "a::b::X"),
+            ("namespace a {\nnamespace {\n}\nnamespace b {\nenum class X { kOne };\n}\n}\n", "a::b::X"),
+            ("namespace a::b {\ninline constexpr long kMax = 2;\n}\n", "a::b::kMax"),
+            ("namespace a::b {\nint F(int y) {\n}\n}\n", "a::b::F(int)"),
+            ("namespace a::b {\nclass X;\nint F(int y);\nint F(long x) {\n}\nstruct X::Y {};\n}\n", None),
+            ("namespace a::b {\nnamespace {\nclass X {};\n}\n}\n", None),
+            ("namespace a::b {\n}\nnamespace a {\nclass X {};\n}\n", None)):
+        found = one_definition.check({"raft/a.h": first, "server/b.cc": second})
+        if len(found) != (wanted is not None) or (wanted and f" {wanted} is also" not in found[0]):
+            yield f"one-definition: {second!r}: got {found}"
+
+
 def _together_failures():
     """A tree that is right, and each way to break it."""
     right = {
@@ -213,6 +230,7 @@ def _failures():
     yield from _class_failures()
     yield from _reach_failures()
     yield from _circle_failures()
+    yield from _one_definition_failures()
     yield from _together_failures()
     missing_row = rooms.check({"README.md": _TABLE, "raft/a.h": "", "proto/a.proto": ""})
     if len(missing_row) != 1 or "proto/" not in missing_row[0]:
@@ -227,5 +245,5 @@ def run():
     failures = list(_failures())
     for failure in failures:
         print(failure)
-    print(f"tidy self-test: {len(CASES) + 34} cases, {len(failures)} failed")
+    print(f"tidy self-test: {len(CASES) + 41} cases, {len(failures)} failed")
     return 1 if failures else 0

@@ -47,7 +47,7 @@ class NodeAdminService final : public AdminService {
     const ConflictLedger* conflicts;
     TaskKeeper* tasks;
     const Guard* guard;
-    OpenWrites* open_writes;
+    AuthorizedWrites* authorized_writes;
     const DataStore* data = nullptr;
     Executor* background = nullptr;
     std::vector<kv::v1::NodeSetting> settings{};

@@ -91,7 +91,7 @@ absl::Status Guard::Enter(Passage* passage, const google::protobuf::Message* req
   passage->entered_ = true;
   if (status.ok() && asked.changes() && asked.kind != Asked::Kind::kChangeAccess &&
       (parts_.requires_tls || IsEnforced(*passage))) {
-    passage->place_.emplace(parts_.open_writes, &passage->caller(), &asked.need,
+    passage->place_.emplace(parts_.authorized_writes, &passage->caller(), &asked.need,
                             parts_.closed && passage->from_ == ComesFrom::kClient);
     status = JudgeByNewest(passage);
   }

@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "absl/status/status.h"
-#include "server/cluster/open_writes.h"
+#include "server/cluster/authorized_writes.h"
 #include "server/cluster/state/cluster_view.h"
 #include "server/runtime/metrics.h"
 #include "server/service/guard/asked.h"
@@ -35,7 +35,7 @@ class Guard {
   struct Parts {
     const Clock* clock;
     const PublishedView* view;
-    OpenWrites* open_writes;
+    AuthorizedWrites* authorized_writes;
     MetricsRegistry* metrics;
     AuditLog* audit = nullptr;  // null: none is kept
     // Clients need a name here whatever the cluster state says.
@@ -62,7 +62,7 @@ class Guard {
     const ComesFrom from_;
     const Asked asked_;
     std::shared_ptr<const ClusterView> view_;  // by which it was last judged; a stream keeps none
-    std::optional<OpenWrites::Place> place_;
+    std::optional<AuthorizedWrites::Place> place_;
     std::optional<AuditKind> audited_;
     std::string details_;
     bool counts_bytes_ = false;

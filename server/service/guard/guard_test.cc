@@ -81,11 +81,11 @@ class GuardTest : public testing::Test, public AuditLog {
   MetricsRegistry metrics_;
   internal::v1::ClusterState state_;
   PublishedView view_;
-  OpenWrites writes_;
+  AuthorizedWrites writes_;
   std::map<AuditKind, std::vector<std::string>> lines_;
   Guard::Parts parts_{.clock = &clock_,
                       .view = &view_,
-                      .open_writes = &writes_,
+                      .authorized_writes = &writes_,
                       .metrics = &metrics_,
                       .audit = this};
   std::optional<Guard> guard_{std::in_place, parts_};

@@ -1,6 +1,6 @@
 // From when on a change of users and grants holds at this node.
-#ifndef SERVER_CLUSTER_OPEN_WRITES_H_
-#define SERVER_CLUSTER_OPEN_WRITES_H_
+#ifndef SERVER_CLUSTER_AUTHORIZED_WRITES_H_
+#define SERVER_CLUSTER_AUTHORIZED_WRITES_H_
 
 #include <cstdint>
 #include <list>
@@ -16,7 +16,7 @@ namespace quorate {
 // one that was answered as unknown: that may take effect at any time.
 //
 // Owned by the node; outlives the calls. Any thread.
-class OpenWrites {
+class AuthorizedWrites {
  private:
   struct Write {
     const internal::v1::Caller* caller;
@@ -30,13 +30,14 @@ class OpenWrites {
   class Place {
    public:
     // All outlive it.
-    Place(OpenWrites* all, const internal::v1::Caller* caller, const Need* need, bool needs_name);
+    Place(AuthorizedWrites* all, const internal::v1::Caller* caller, const Need* need,
+          bool needs_name);
     ~Place();
     Place(const Place&) = delete;
     Place& operator=(const Place&) = delete;
 
    private:
-    OpenWrites* const all_;
+    AuthorizedWrites* const all_;
     std::list<Write>::iterator write_;
   };
 
@@ -52,4 +53,4 @@ class OpenWrites {
 
 }  // namespace quorate
 
-#endif  // SERVER_CLUSTER_OPEN_WRITES_H_
+#endif  // SERVER_CLUSTER_AUTHORIZED_WRITES_H_

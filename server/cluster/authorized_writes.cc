@@ -1,23 +1,23 @@
-#include "server/cluster/open_writes.h"
+#include "server/cluster/authorized_writes.h"
 
 #include <algorithm>
 
 namespace quorate {
 
-OpenWrites::Place::Place(OpenWrites* all, const internal::v1::Caller* caller, const Need* need,
-                         bool needs_name)
+AuthorizedWrites::Place::Place(AuthorizedWrites* all, const internal::v1::Caller* caller,
+                               const Need* need, bool needs_name)
     : all_(all) {
   const MutexLock lock(&all_->mutex_);
   write_ = all_->writes_.insert(all_->writes_.end(),
                                 {.caller = caller, .need = need, .needs_name = needs_name});
 }
 
-OpenWrites::Place::~Place() {
+AuthorizedWrites::Place::~Place() {
   const MutexLock lock(&all_->mutex_);
   all_->writes_.erase(write_);
 }
 
-uint64_t OpenWrites::HeldEpoch(const kv::v1::Access& access) {
+uint64_t AuthorizedWrites::HeldEpoch(const kv::v1::Access& access) {
   const auto is_allowed = [&access](const Write& write) {
     return (!access.names_required() && !write.needs_name) ||
            Authorize(access, *write.caller, *write.need).ok();
