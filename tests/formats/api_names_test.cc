@@ -1,6 +1,6 @@
 // Names that programs, scripts and dashboards go by are there as long as api_names.txt has them,
 // and mean what it says: calls, fields and numbers of proto/kv, what kvctl and kvd can be told with
-// its defaults, exit codes, metrics.
+// its defaults, exit codes, metrics, and the routes and parameters of the HTTP API.
 //
 // Oracle: the parser's own tables, the descriptors that are compiled in, and docs/metrics.md, which
 // another test holds to a live node. Prints what is new; a release adds that to the file.
@@ -9,12 +9,17 @@
 
 #include <fstream>
 #include <set>
+#include <sstream>
 #include <string>
+#include <string_view>
+#include <utility>
 
 #include "fmt/format.h"
 #include "kv/v1/admin.pb.h"
 #include "kv/v1/key_value.pb.h"
+#include "kv/v1/rpc_status.pb.h"
 #include "server/node_options.h"
+#include "server/service/front/http_request.h"
 #include "tools/kvctl/cli.h"
 #include "tools/kvctl/exit_code.h"
 
@@ -133,6 +138,36 @@ void AddExitCodes(Names* names) {
   names->insert(
       fmt::format("exit code {}: unknown",
                   int{kvctl::ExitCodeOf(client::Outcome::kUnknown, client::Reason::kNone)}));
+  for (const auto& [code, meaning] :
+       {std::pair{kvctl::kExitLockHeld, "lock held"}, std::pair{kvctl::kExitLockLost, "lock lost"},
+        std::pair{kvctl::kExitDegraded, "degraded"}, std::pair{kvctl::kExitCannotRun, "cannot run"},
+        std::pair{kvctl::kExitInterrupted, "interrupted"}}) {
+    names->insert(fmt::format("exit code {}: {}", int{code}, meaning));
+  }
+}
+
+Names SplitAtCommas(std::string_view list) {
+  std::istringstream stream{std::string(list)};
+  Names words;
+  for (std::string word; std::getline(stream >> std::ws, word, ',');) {
+    words.insert(word);
+  }
+  return words;
+}
+
+// The refusal of an unknown parameter lists the known ones.
+void AddHttpRoute(const std::string& path, Names* names) {
+  constexpr std::string_view kBeforeList = "it takes ";
+  for (const std::string& method : SplitAtCommas(HttpMethodsOf(path))) {
+    names->insert(fmt::format("http {} {}", method, path));
+    const HttpHead head{.method = method, .target = path + "?unknown", .headers = {}};
+    const std::string refusal(TranslateHttpRequest(head).status().message());
+    const size_t list = refusal.find(kBeforeList);
+    ASSERT_NE(list, std::string::npos) << refusal;
+    for (const std::string& parameter : SplitAtCommas(refusal.substr(list + kBeforeList.size()))) {
+      names->insert(fmt::format("http {} {}?{}", method, path, parameter));
+    }
+  }
 }
 
 Names LinesOf(const std::string& path) {
@@ -148,6 +183,10 @@ Names Today() {
   Names names;
   AddProto(*kv::v1::GetRequest::descriptor()->file(), &names);
   AddProto(*kv::v1::InitRequest::descriptor()->file(), &names);
+  AddMessage(*kv::v1::RpcStatus::descriptor(), &names);
+  for (const std::string route : {"keys", "keys/KEY", "watch"}) {
+    AddHttpRoute("/v1/keyspaces/NAME/" + route, &names);
+  }
   AddCommand(kvctl::DescribeCommands(), "kvctl", &names);
   AddExitCodes(&names);
   for (const KvdOptionInfo& option : KvdOptionTable()) {
