@@ -14,9 +14,9 @@ set(package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/quorate)
 configure_package_config_file(cmake/quorateConfig.cmake.in
   ${PROJECT_BINARY_DIR}/cmake/quorateConfig.cmake INSTALL_DESTINATION ${package_dir}
   NO_SET_AND_CHECK_MACRO)
-# Before 1.0 a minor version may change the API.
+# Programs written for an earlier version keep working, before 1.0 too.
 write_basic_package_version_file(${PROJECT_BINARY_DIR}/cmake/quorateConfigVersion.cmake
-  COMPATIBILITY SameMinorVersion)
+  COMPATIBILITY SameMajorVersion)
 install(FILES ${PROJECT_BINARY_DIR}/cmake/quorateConfig.cmake
   ${PROJECT_BINARY_DIR}/cmake/quorateConfigVersion.cmake cmake/QuorateRe2.cmake
   DESTINATION ${package_dir} COMPONENT dev ${by_name})

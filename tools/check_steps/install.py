@@ -93,6 +93,28 @@ def check_no_path_of_ours():
                     fail(f"{path} names {ROOT}")
 
 
+def check_versions() -> None:
+    say("a project may ask for this version or an earlier one, but not for a later one")
+    found = re.search(r"project\(quorate VERSION (\d+)\.(\d+)\.(\d+)", pathlib.Path(ROOT, "CMakeLists.txt").read_text())
+    major, minor, patch = map(int, found.groups())
+    accepted = ["0.1", "0.1.0", "0.2", "0.2.0", f"{major}.{minor}", f"{major}.{minor}.{patch}"]
+    refused = [f"{major}.{minor}.{patch + 1}", f"{major}.{minor + 1}", f"{major + 1}.0"]
+    project = pathlib.Path(PLACE, "versions")
+    project.mkdir()
+    (project / "CMakeLists.txt").write_text("\n".join([
+        "cmake_minimum_required(VERSION 3.25)", "project(versions CXX)",
+        *(f'find_package(quorate {version} QUIET PATHS "{PREFIX}" NO_DEFAULT_PATH)\n'
+          f'message(STATUS "quorate {version}: ${{quorate_FOUND}}")' for version in accepted + refused)]))
+    said = output_of("cmake", "-S", str(project), "-B", str(project / "build"), "-G", "Ninja",
+                     f"-DCMAKE_CXX_COMPILER={COMPILER}")
+    by_cmake = re.findall(r"^-- quorate (\S+): 1$", said, re.MULTILINE)
+    by_pkg_config = [version for version in accepted + refused if subprocess.run(
+        ["pkg-config", f"--atleast-version={version}", f"{PREFIX}/lib/pkgconfig/quorate.pc"]).returncode == 0]
+    for tool, versions in (("find_package", by_cmake), ("pkg-config", by_pkg_config)):
+        if versions != accepted:
+            fail(f"{tool} accepts {versions} instead of {accepted}")
+
+
 def check_headers(jobs):
     """Each public header alone, with no folder of this tree to find a private one in."""
     say("public headers compile alone")
@@ -208,6 +230,7 @@ def main(arguments):
     check_cookbook_is_listed()
     install(build)
     check_no_path_of_ours()
+    check_versions()
     check_headers(jobs)
     by_cmake = build_by_cmake("hello", jobs)
     unit_test = build_by_cmake("unit_test", jobs)
