@@ -1,13 +1,15 @@
 #!/usr/bin/env python3
-"""The programs of the released commit, which released_test.py runs beside today's.
+"""The programs of the released commits, which released_test.py runs beside today's.
 
-    released.py [JOBS]    builds them, unless they are in the cache, and prints their folder
+    released.py [JOBS]    builds them, unless they are in the cache, and prints their folders
 
 They are kept under ${XDG_CACHE_HOME:-~/.cache}/quorate/, which may be deleted at any time.
-Exit code 77: this clone or this system cannot build them; the last line says what is missing.
+Exit code 77: this clone or this system cannot build some release. The others are built, and the last line says what
+is missing.
 """
 from __future__ import annotations
 
+import dataclasses
 import fcntl
 import hashlib
 import os
@@ -17,19 +19,39 @@ import subprocess
 import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-COMMIT = "0b68d7bd91687c1f7d84cdf31873f84b36da20c7"
-FEATURE_LEVEL = 8
 PROGRAMS = ("kvd", "kvctl", "history_load")
 COMPILER = "clang++-19"
-# What the programs link, and how its version begins where the commit asks for one: it compiles with Debian 12's.
-LIBRARIES = {
+# 0.1.0 compiles only with Debian 12's.
+FIRST_LIBRARIES = {
     "libabsl-dev": "20220623.", "libfmt-dev": "9.", "libgrpc++-dev": "1.51.", "libprotobuf-dev": "3.21.",
     "librocksdb-dev": "7.", "libcpp-httplib-dev": "0.11.", "libspdlog-dev": "", "libjemalloc-dev": "",
     "libxxhash-dev": "", "libtomlplusplus-dev": "", "libstdc++-12-dev": "",
 }
+SECOND_LIBRARIES = dict.fromkeys((
+    *(package for package in FIRST_LIBRARIES if package != "libstdc++-12-dev"), "libstdc++6", "libssl-dev",
+    "libedit-dev", "zlib1g-dev", "libbz2-dev", "liblzma-dev", "libzstd-dev"), "")
 # The cheapest build there is: nothing is measured with these programs.
 OPTIONS = ("-GNinja", f"-DCMAKE_CXX_COMPILER={COMPILER}", "-DCMAKE_BUILD_TYPE=None", "-DCMAKE_CXX_FLAGS=-O0 -g0 -w",
-           "-DCMAKE_EXE_LINKER_FLAGS=-fuse-ld=mold -s", "-DCMAKE_UNITY_BUILD=ON", "-DCMAKE_UNITY_BUILD_BATCH_SIZE=16")
+           "-DCMAKE_EXE_LINKER_FLAGS=-fuse-ld=mold -s")
+
+
+@dataclasses.dataclass(frozen=True)
+class Release:
+    commit: str
+    feature_level: int
+    libraries: dict[str, str]  # the packages that its programs link, and how their versions must begin
+    options: tuple[str, ...]
+    optimised: tuple[str, ...] = ()  # the targets that do not work without optimisation
+
+
+RELEASES = {
+    "0.1.0": Release("0b68d7bd91687c1f7d84cdf31873f84b36da20c7", 8, FIRST_LIBRARIES,
+                     (*OPTIONS, "-DCMAKE_UNITY_BUILD=ON", "-DCMAKE_UNITY_BUILD_BATCH_SIZE=16")),
+    # It has two classes named quorate::OpenWrites. The linker keeps one destructor for both, so kvd crashes at
+    # SIGTERM. Only quorate_node destroys one of the two, and with optimisation it inlines the right destructor.
+    "0.2.0": Release("52e5a79bb81f4a1c212a3610e62bd2208dbbf845", 15, SECOND_LIBRARIES,
+                     (*OPTIONS, "-DQUORATE_BUILD=everything", "-DQUORATE_TOGETHER=16"), optimised=("quorate_node",)),
+}
 
 
 class Missing(Exception):
@@ -44,23 +66,27 @@ def output_of(*command: str) -> str | None:
     return done.stdout if done.returncode == 0 else None
 
 
-def folder() -> pathlib.Path:
+def folder(release: Release) -> pathlib.Path:
     """Where the programs are, once built. It is there whole or not at all."""
-    if output_of("git", "cat-file", "-e", COMMIT + "^{commit}") is None:
-        raise Missing(f"released-commit ({COMMIT[:7]} is not in this clone: git fetch --unshallow)")
-    key = [*PROGRAMS, *OPTIONS, os.uname().machine]
-    for package, wanted in LIBRARIES.items():
+    name = release.commit[:7]
+    if not (ROOT / ".git").exists():
+        raise Missing(f"released-commit ({name} is not in a source archive: use a git clone)")
+    if output_of("git", "cat-file", "-e", release.commit + "^{commit}") is None:
+        raise Missing(f"released-commit ({name} is not in this clone: git fetch --unshallow)")
+    key = [*PROGRAMS, *release.options, *release.optimised, os.uname().machine]
+    for package, wanted in release.libraries.items():
         version = output_of("dpkg-query", "-W", "-f", "${Version}", package) or "none"
         if version == "none" or not version.split(":")[-1].startswith(wanted):
-            raise Missing(f"released-libraries ({COMMIT[:7]} needs Debian 12's {package}; here: {version})")
+            needed = f"Debian 12's {package}" if wanted else package
+            raise Missing(f"released-libraries ({name} needs {needed}; here: {version})")
         key.append(version)
     if not shutil.which(COMPILER):
-        raise Missing(f"released-libraries ({COMMIT[:7]} needs {COMPILER})")
+        raise Missing(f"released-libraries ({name} needs {COMPILER})")
     cache = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache") / "quorate"
-    return cache / f"{COMMIT[:7]}-{hashlib.sha256(' '.join(key).encode()).hexdigest()[:12]}"
+    return cache / f"{name}-{hashlib.sha256(' '.join(key).encode()).hexdigest()[:12]}"
 
 
-def build(target: pathlib.Path, jobs: int) -> None:
+def build(release: Release, target: pathlib.Path, jobs: int) -> None:
     """A build that was interrupted goes on where it was. Of two at once the second waits, and finds it done."""
     work = target.with_suffix(".work")
     target.parent.mkdir(parents=True, exist_ok=True)
@@ -72,9 +98,13 @@ def build(target: pathlib.Path, jobs: int) -> None:
         source.mkdir(parents=True, exist_ok=True)
         programs.mkdir(exist_ok=True)
         # The files get the commit's time, so that unpacking them again makes nothing compile anew.
-        archive = subprocess.run(["git", "archive", COMMIT], cwd=ROOT, stdout=subprocess.PIPE, check=True).stdout
+        archive = subprocess.check_output(["git", "archive", release.commit], cwd=ROOT)
         subprocess.run(["tar", "-x", "-C", source], input=archive, check=True)
-        subprocess.run(["cmake", "-S", source, "-B", tree, *OPTIONS], check=True)
+        hook = work / "optimised.cmake"
+        hook.write_text("".join(f"cmake_language(DEFER CALL target_compile_options {name} PRIVATE -O2)\n"
+                                for name in release.optimised), encoding="utf-8")
+        subprocess.run(["cmake", "-S", source, "-B", tree, *release.options, f"-DCMAKE_PROJECT_INCLUDE={hook}"],
+                       check=True)
         subprocess.run(["cmake", "--build", tree, "-j", str(jobs), "--target", *PROGRAMS], check=True)
         for name in PROGRAMS:
             shutil.copy(tree / "bin" / name, programs)
@@ -85,15 +115,19 @@ def build(target: pathlib.Path, jobs: int) -> None:
 
 
 def main() -> int:
-    try:
-        target = folder()
-    except Missing as missing:
-        print(f"missing capability: {missing}")
-        return 77
-    if not target.is_dir():
-        build(target, int(sys.argv[1]) if len(sys.argv) > 1 else os.cpu_count() or 1)
-    print(target)
-    return 0
+    lacking = []
+    for release in RELEASES.values():
+        try:
+            target = folder(release)
+        except Missing as missing:
+            lacking.append(str(missing))
+            continue
+        if not target.is_dir():
+            build(release, target, int(sys.argv[1]) if len(sys.argv) > 1 else os.cpu_count() or 1)
+        print(target, flush=True)
+    if lacking:
+        print(f"missing capability: {'; '.join(lacking)}")
+    return 77 if lacking else 0
 
 
 if __name__ == "__main__":

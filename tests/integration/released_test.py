@@ -1,9 +1,10 @@
-"""kvd, kvctl and a client program of the released commit (released.py) work beside today's, both ways, while a
+"""kvd, kvctl and a client program of each released commit (released.py) work beside today's, both ways, while a
 cluster is upgraded one node at a time; and today's kvd opens their data folders whole."""
 
 import copy
 import json
 import os
+import re
 import signal
 import subprocess
 import time
@@ -27,6 +28,8 @@ BUSY = {"raft": ("register", ()), "quorum": ("quorum", (*QUORUM, "--atomic"))}
 LOADER = {"raft": OLD, "quorum": NEW}
 RECORDS = 100
 HOUR_MS = 3_600_000
+FEATURE_LEVEL = int(re.search(r"kFeatureLevelKnown = (\d+)",
+                              (released.ROOT / "server/replication/feature_level.h").read_text()).group(1))
 
 
 def lines_of(*records):
@@ -38,10 +41,11 @@ def new_request_id():
 
 
 class ReleasedTest(ClusterTest):
+    release = released.RELEASES["0.1.0"]
 
     def setUp(self):
         try:
-            self.programs = {OLD: str(released.folder()), NEW: cluster.BIN}
+            self.programs = {OLD: str(released.folder(self.release)), NEW: cluster.BIN}
         except released.Missing as missing:
             self.skipTest(f"missing capability: {missing}")
         if not os.path.isdir(self.programs[OLD]):
@@ -222,8 +226,7 @@ class ReleasedTest(ClusterTest):
 
     def wait_for_level(self):
         """Until nodes use what only the new version knows: from the first change after all have said so."""
-        wait_until(lambda: all(node["feature_level"] > released.FEATURE_LEVEL for node in
-                               self.users[NEW].status()["nodes"]),
+        wait_until(lambda: all(node["feature_level"] == FEATURE_LEVEL for node in self.users[NEW].status()["nodes"]),
                    PATIENCE_S, "all nodes have said what they know")
         self.users[OLD].create_keyspace("upgraded", "--partitions", "1")
 
@@ -247,11 +250,14 @@ class ReleasedTest(ClusterTest):
         self.kvctl(NEW, "keyspace", "describe", "brief", code=NOT_FOUND)
         self.assertNotIn("ttl_ms", self.kvctl(NEW, "keyspace", "describe", raft).json())
 
+    def assert_features_while_mixed(self, name):
+        self.assert_expiry_is_refused(name)
+
     def time_left(self, keyspace, key):
         return self.kvctl(NEW, "get", keyspace, key, "--ttl").json()["ttl_ms"]
 
     def assert_expiry_works(self):
-        """Also for the old kvctl, which knows nothing of it."""
+        """Also for the kvctl of 0.1.0, which knows nothing of it."""
         for name, policy in (("brief", ()), ("brief-quorum", QUORUM)):
             self.users[NEW].create_keyspace(name, "--partitions", "1", "--ttl", "2d", *policy)
             self.kvctl(OLD, "keyspace", "alter", name, "--value-bytes-max", "4096", "--wait")
@@ -275,12 +281,12 @@ class ReleasedTest(ClusterTest):
         self.restart(first, NEW)
         self.let_lead(OLD)
         self.change("one-new")
-        self.assert_expiry_is_refused("one-new")
+        self.assert_features_while_mixed("one-new")
         self.stage("one new")
         self.restart(second, NEW, killed=True)
         self.let_lead(NEW)
         self.change("two-new")
-        self.assert_expiry_is_refused("two-new")
+        self.assert_features_while_mixed("two-new")
         self.stage("two new")
         self.restart(first, OLD)
         self.stage("one put back")
@@ -293,7 +299,7 @@ class ReleasedTest(ClusterTest):
         for keyspace in ("orders", "raft"):
             self.assert_replicas_equal(keyspace)
 
-    def test_the_folder_of_a_killed_node_opens_whole_and_does_not_go_back(self):
+    def test_the_folder_of_a_killed_node_opens_whole_and_does_not_go_back_to_a_lower_level(self):
         """With no other node that could make up for anything."""
         self.start_old_cluster(1)
         node, = self.cluster.nodes
@@ -308,6 +314,10 @@ class ReleasedTest(ClusterTest):
         self.assert_kept()
 
         self.wait_for_level()
+        if self.release.feature_level == FEATURE_LEVEL:
+            self.restart(node, OLD)
+            self.assert_kept()
+            return
         node.stop()
         node.programs = self.programs[OLD]
         refused = node.run_to_end()
@@ -317,6 +327,26 @@ class ReleasedTest(ClusterTest):
         node.start()
         node.wait_ready()
         self.assert_kept()
+
+
+class SecondReleasedTest(ReleasedTest):
+    release = released.RELEASES["0.2.0"]
+
+    def assert_features_while_mixed(self, name):
+        """Expiry, reverse scans, locks and watches work whichever node leads, and each kvctl resumes the other's
+        watch."""
+        self.users[OLD].create_keyspace(name, "--partitions", "1", "--changes", "1h")
+        watch = ("watch", name, "brief", "--resume-file", self.path("resume", name), "--fail-on-gap")
+        self.kvctl(OLD, *watch, "--until-ready")
+        for node in self.cluster.nodes:
+            self.kvctl(NEW, "partition", "transfer-leader", name, "0", "--to", str(self.ids[node]))
+            for writer, reader in ((OLD, NEW), (NEW, OLD)):
+                self.kvctl(writer, "put", name, "brief", "value", "--ttl", "1ms", "--request-id", new_request_id())
+                events = self.kvctl(reader, *watch, "--count", "2", output="jsonl").output.splitlines()
+                self.assertEqual([json.loads(event)["kind"] for event in events], ["put", "expire"])
+                self.kvctl(writer, "lock", name, "lock", "--ttl", "5m", "--", "true")
+                records = self.kvctl(reader, "scan", "pair", "--reverse", output="jsonl").output.splitlines()
+                self.assertTrue([json.loads(record) for record in reversed(records)] == self.kept["pair"])
 
 
 if __name__ == "__main__":
