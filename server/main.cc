@@ -350,7 +350,7 @@ absl::Status Process::RunUntil(const sigset_t& signals) {
   while (signal < 0) {
     // Names became required while this node was down, and its last start had said `require`.
     if (const auto view = node_->cluster_view()) {
-      absl::Status fits = CheckTlsOfNode(view->state().access(), tls_->mode() == TlsMode::kRequire);
+      absl::Status fits = CheckTlsOfNode(view->access(), tls_->mode() == TlsMode::kRequire);
       if (!fits.ok()) {
         return fits;
       }

@@ -19,6 +19,7 @@
 #include "server/cluster/readiness.h"
 #include "server/replication/replica_host.h"
 #include "server/runtime/runtime.h"
+#include "server/service/admin_interface.h"
 #include "server/service/services.h"
 #include "server/upkeep/data_check_keeper.h"
 #include "server/upkeep/hint_keeper.h"

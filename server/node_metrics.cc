@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "fmt/format.h"
+#include "kv/v1/admin.pb.h"
 #include "rocksdb/env.h"
 #include "server/cluster/state/partition_counts.h"
 #include "server/runtime/volume.h"

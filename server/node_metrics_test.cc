@@ -7,6 +7,7 @@
 #include "fmt/format.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "kv/v1/admin.pb.h"
 #include "server/cluster/address_book.h"
 #include "server/runtime/testing/manual_loops.h"
 #include "server/storage/test_folder.h"

@@ -20,7 +20,7 @@ constexpr Duration kQuotaProposalTimeout = std::chrono::seconds(5);
 std::vector<StoredCount::Replica> ReplicasToCount(const ClusterView& view) {
   std::vector<StoredCount::Replica> replicas;
   for (const kv::v1::Keyspace& keyspace : view.state().keyspaces()) {
-    if (!RuleFor(view.state().access(), keyspace.name()).has_stored_bytes()) {
+    if (!RuleFor(view.access(), keyspace.name()).has_stored_bytes()) {
       continue;
     }
     for (const kv::v1::PartitionPlacement& placement : keyspace.partitions()) {
@@ -88,7 +88,7 @@ void QuotaSteward::Judge(const ClusterView& view) {
   std::vector<uint64_t> full;
   std::map<uint64_t, uint64_t> stored;
   for (const kv::v1::Keyspace& keyspace : view.state().keyspaces()) {
-    const uint64_t quota = RuleFor(view.state().access(), keyspace.name()).stored_bytes();
+    const uint64_t quota = RuleFor(view.access(), keyspace.name()).stored_bytes();
     if (quota == 0) {
       continue;
     }

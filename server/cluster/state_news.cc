@@ -31,7 +31,7 @@ void StateNews::SendHeartbeats(const ClusterView* view, std::set<std::string> ad
   if (view != nullptr) {
     *heartbeat->mutable_mark() = MarkOf(view->state());
     if (parts_.authorized_writes != nullptr) {
-      heartbeat->set_access_epoch(parts_.authorized_writes->HeldEpoch(view->state().access()));
+      heartbeat->set_access_epoch(parts_.authorized_writes->HeldEpoch(view->access()));
     }
     for (const internal::v1::NodeRecord& record : view->state().nodes()) {
       const NodeId node_id(record.node().node_id());

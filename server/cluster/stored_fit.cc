@@ -20,7 +20,7 @@ absl::Status CheckFitsStored(const internal::v1::ClusterState& stored, const kv:
         "newer version",
         folder, level, node.feature_level()));
   }
-  const absl::Status tls = CheckTlsOfNode(stored.access(), node.requires_tls());
+  const absl::Status tls = CheckTlsOfNode(AccessOf(stored), node.requires_tls());
   return tls.ok() ? tls : absl::FailedPreconditionError(tls.message());
 }
 

@@ -9,6 +9,7 @@ quorate_library(quorate_replication
     logs_kept_for_others.cc
     quiet_ledger.cc
     quiet_watch.cc
+    replica_host.cc
     replica_spec.cc
     start_check.cc
     applying/apply.cc

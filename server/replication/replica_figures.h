@@ -5,15 +5,18 @@
 #include <cstdint>
 #include <vector>
 
-#include "kv/v1/admin.pb.h"
 #include "raft/types.h"
+
+namespace kv::v1 {
+enum ReplicaRole : int;
+}  // namespace kv::v1
 
 namespace quorate {
 
 // What metrics tell of one replica, as of about the last second.
 struct ReplicaFigures {
   GroupId group;
-  kv::v1::ReplicaRole role = kv::v1::REPLICA_ROLE_UNSPECIFIED;  // unspecified: still starting
+  kv::v1::ReplicaRole role{};  // unspecified: still starting
   bool quarantined = false;
   bool returning = false;  // raft::RaftStatus
   NodeId leader_node{};    // 0: unknown

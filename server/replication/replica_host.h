@@ -19,7 +19,6 @@
 #include "absl/status/status.h"
 #include "internal/v1/command.pb.h"
 #include "internal/v1/peer.pb.h"
-#include "kv/v1/admin.pb.h"
 #include "kv/v1/key_value.pb.h"
 #include "server/replication/cluster_applier.h"
 #include "server/replication/feature_level.h"
@@ -31,6 +30,10 @@
 #include "server/replication/request_trace.h"
 #include "server/runtime/callback.h"
 #include "server/runtime/runtime.h"
+
+namespace kv::v1 {
+class ReplicaStatus;
+}  // namespace kv::v1
 
 namespace quorate {
 
@@ -222,9 +225,7 @@ class ReplicaHost {
   };
   // The same for who wants less, or does not wait for ever. A fake may tell of all.
   virtual void ListReplicasFor(StatusQuestion question,
-                               Callback<std::vector<kv::v1::ReplicaStatus>> done) {
-    ListReplicas(question.checksum, std::move(done));
-  }
+                               Callback<std::vector<kv::v1::ReplicaStatus>> done);
   // What is published anyway: asks no loop.
   [[nodiscard]] virtual HostFigures Figures() const = 0;
   // The newest stamp any group here has given or applied, in microseconds: for request ids.

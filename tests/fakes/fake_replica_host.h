@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "kv/v1/admin.pb.h"
 #include "proto/error_detail.h"
 #include "server/replication/replica_host.h"
 #include "tests/fakes/stack_use.h"

@@ -331,10 +331,11 @@ class ReleasedTest(ClusterTest):
 
 class SecondReleasedTest(ReleasedTest):
     release = released.RELEASES["0.2.0"]
+    rates = iter(range(10**6, 10**7))
 
     def assert_features_while_mixed(self, name):
-        """Expiry, reverse scans, locks and watches work whichever node leads, and each kvctl resumes the other's
-        watch."""
+        """Expiry, reverse scans, locks, watches and quotas work whichever node leads, and each kvctl resumes the
+        other's watch."""
         self.users[OLD].create_keyspace(name, "--partitions", "1", "--changes", "1h")
         watch = ("watch", name, "brief", "--resume-file", self.path("resume", name), "--fail-on-gap")
         self.kvctl(OLD, *watch, "--until-ready")
@@ -347,6 +348,11 @@ class SecondReleasedTest(ReleasedTest):
                 self.kvctl(writer, "lock", name, "lock", "--ttl", "5m", "--", "true")
                 records = self.kvctl(reader, "scan", "pair", "--reverse", output="jsonl").output.splitlines()
                 self.assertTrue([json.loads(record) for record in reversed(records)] == self.kept["pair"])
+                rate = next(self.rates)
+                self.kvctl(writer, "quota", "set", name, "--operations", str(rate))
+                for each in self.cluster.nodes:
+                    wait_until(lambda: str(rate) in self.kvctl(reader, "quota", "list", endpoints=[each]).output,
+                               PATIENCE_S, f"{each.name} knows the quota")
 
 
 if __name__ == "__main__":

@@ -206,6 +206,15 @@ absl::Status CheckAllRequireTls(const internal::v1::ClusterState& state) {
 
 }  // namespace
 
+Access AccessOf(const internal::v1::ClusterState& state) {
+  Access access;
+  if (!access.ParseFromString(state.access())) {
+    access.Clear();
+    access.set_names_required(true);
+  }
+  return access;
+}
+
 bool PatternMatches(std::string_view pattern, std::string_view keyspace) {
   return pattern.ends_with('*') ? keyspace.starts_with(pattern.substr(0, pattern.size() - 1))
                                 : keyspace == pattern;
@@ -259,7 +268,7 @@ KeyspaceRule RuleFor(const Access& access, std::string_view keyspace) {
 
 absl::StatusOr<Access> AccessAfter(const internal::v1::ClusterState& state,
                                    const AccessChange& change) {
-  Access access = state.access();
+  Access access = AccessOf(state);
   absl::Status status;
   switch (change.change_case()) {
     case AccessChange::CHANGE_NOT_SET:
@@ -276,7 +285,7 @@ absl::StatusOr<Access> AccessAfter(const internal::v1::ClusterState& state,
   }
   // What takes a right away is never refused for its size.
   const size_t bytes = access.ByteSizeLong();
-  if (bytes > kAccessBytesMax && bytes > state.access().ByteSizeLong() && !change.require_names()) {
+  if (bytes > kAccessBytesMax && bytes > state.access().size() && !change.require_names()) {
     status.Update(InvalidField("change", fmt::format("users, grants and rules would take {} bytes, "
                                                      "at most {} are kept: drop some",
                                                      bytes, kAccessBytesMax)));
@@ -290,12 +299,17 @@ bool IsSameAccess(const Access& a, const Access& b) {
 
 absl::Status ApplyChangeAccess(internal::v1::ClusterState* state,
                                const internal::v1::ChangeAccess& change) {
-  if (change.access_epoch() != state->access().epoch()) {
+  const Access before = AccessOf(*state);
+  if (change.access_epoch() != before.epoch()) {
     return absl::AbortedError(fmt::format("planned on access of epoch {}, it is at {}: plan again",
-                                          change.access_epoch(), state->access().epoch()));
+                                          change.access_epoch(), before.epoch()));
   }
-  auto after = AccessAfter(*state, change.change());
-  if (!after.ok() || IsSameAccess(*after, state->access())) {
+  AccessChange decoded;
+  if (!decoded.ParseFromString(change.change())) {
+    return InvalidField("change", "is malformed");
+  }
+  auto after = AccessAfter(*state, decoded);
+  if (!after.ok() || IsSameAccess(*after, before)) {
     return after.status();
   }
   state->set_epoch(state->epoch() + 1);
@@ -305,11 +319,11 @@ absl::Status ApplyChangeAccess(internal::v1::ClusterState* state,
     auto& full = *state->mutable_full_keyspaces();
     const auto found = std::find(full.begin(), full.end(), keyspace.keyspace_id());
     if (found != full.end() && RuleFor(*after, keyspace.name()).stored_bytes() !=
-                                   RuleFor(state->access(), keyspace.name()).stored_bytes()) {
+                                   RuleFor(before, keyspace.name()).stored_bytes()) {
       full.erase(found);
     }
   }
-  *state->mutable_access() = *std::move(after);
+  state->set_access(after->SerializeAsString());
   return absl::OkStatus();
 }
 

@@ -12,10 +12,14 @@
 
 namespace quorate {
 
-// Every node copies it at each epoch.
+// Every node decodes it at each epoch.
 inline constexpr size_t kAccessBytesMax = size_t{256} << 10;
 inline constexpr int kGrantsOfUserMax = 64;
 inline constexpr int kTokensOfUserMax = 8;
+
+// Decodes the state's users, grants and rules. If they are malformed, the result requires
+// authentication and has no users, so that only the admin certificate is accepted.
+[[nodiscard]] kv::v1::Access AccessOf(const internal::v1::ClusterState& state);
 
 // An empty `keyspace` stands for all of them, and for the cluster: only "*" matches that.
 [[nodiscard]] bool PatternMatches(std::string_view pattern, std::string_view keyspace);

@@ -21,8 +21,8 @@ class AccessTest : public testing::Test {
 
   [[nodiscard]] internal::v1::ClusterCommand CommandFor(const kv::v1::AccessChange& change) const {
     internal::v1::ClusterCommand command;
-    *command.mutable_change_access()->mutable_change() = change;
-    command.mutable_change_access()->set_access_epoch(state_.access().epoch());
+    command.mutable_change_access()->set_change(change.SerializeAsString());
+    command.mutable_change_access()->set_access_epoch(AccessOf(state_).epoch());
     return command;
   }
   void Make(const kv::v1::AccessChange& change) {
@@ -39,7 +39,7 @@ class AccessTest : public testing::Test {
   }
   [[nodiscard]] kv::v1::Reason Verdict(const internal::v1::Caller& caller, kv::v1::Right right,
                                        const std::string& keyspace) const {
-    return ReasonOf(Authorize(state_.access(), caller, {.right = right, .keyspace = keyspace}));
+    return ReasonOf(Authorize(AccessOf(state_), caller, {.right = right, .keyspace = keyspace}));
   }
   [[nodiscard]] bool May(const std::string& name, kv::v1::Right right,
                          const std::string& keyspace) const {
@@ -127,16 +127,28 @@ TEST_F(AccessTest, WhatIsMalformedOrTooMuchIsRefusedAndRepeatsChangeNothing) {
   }
   RefusalOf(fakes::Granting("anna", kv::v1::RIGHT_READ, "more"));
   Make(fakes::Granting("anna", kv::v1::RIGHT_WRITE, "7"));
-  state_.mutable_access()->add_users()->set_name("z" + std::string(kAccessBytesMax, 'z'));
+  kv::v1::Access large = AccessOf(state_);
+  large.add_users()->set_name("z" + std::string(kAccessBytesMax, 'z'));
+  state_.set_access(large.SerializeAsString());
   EXPECT_THAT(RefusalOf(fakes::NewUser("ben")), testing::HasSubstr("drop some"));
   Make(fakes::Revoking("anna", "7"));
+}
+
+TEST_F(AccessTest, MalformedBytesGrantNothing) {
+  internal::v1::ClusterCommand command = CommandFor(fakes::NewUser("anna"));
+  command.mutable_change_access()->mutable_change()->push_back('\xff');
+  EXPECT_FALSE(ApplyClusterCommand(&state_, command).ok());
+  Make(fakes::NewUser("anna"));
+  state_.mutable_access()->push_back('\xff');
+  EXPECT_TRUE(AccessOf(state_).names_required());
+  EXPECT_EQ(AccessOf(state_).users_size(), 0);
 }
 
 TEST_F(AccessTest, AChangeThatWasJudgedByAnEarlierAccessIsPlannedAgain) {
   const internal::v1::ClusterCommand late = CommandFor(fakes::NewUser("late"));
   Make(fakes::NewUser("anna"));
   EXPECT_TRUE(absl::IsAborted(ApplyClusterCommand(&state_, late)));
-  EXPECT_EQ(FindUser(state_.access(), "late"), nullptr);
+  EXPECT_EQ(FindUser(AccessOf(state_), "late"), nullptr);
   EXPECT_EQ(FeatureLevelOf(late), kAccessFrom);
 }
 
@@ -165,14 +177,14 @@ TEST_F(AccessTest, OfEachQuotaTheLongestPatternHoldsAndOfTheAuditTheHighest) {
   Make(fakes::Ruling("team-a", &Rule::set_audit, kv::v1::AUDIT_WRITES));
   uint64_t expected = 0;
   for (const char* keyspace : {"x", "team-b", "team-ab", "team-a"}) {
-    const Rule rule = RuleFor(state_.access(), keyspace);
+    const Rule rule = RuleFor(AccessOf(state_), keyspace);
     EXPECT_EQ(rule.operations_per_second(), ++expected);
     EXPECT_EQ(rule.stored_bytes(), 9u);
     EXPECT_EQ(rule.audit(), expected == 1 ? kv::v1::AUDIT_UNSPECIFIED : kv::v1::AUDIT_ALL);
   }
   Make(fakes::Ruling("team-a*", &Rule::set_operations_per_second, 0));
-  EXPECT_EQ(RuleFor(state_.access(), "team-ab").operations_per_second(), 2u);
-  EXPECT_EQ(state_.access().rules_size(), 3);
+  EXPECT_EQ(RuleFor(AccessOf(state_), "team-ab").operations_per_second(), 2u);
+  EXPECT_EQ(AccessOf(state_).rules_size(), 3);
 }
 
 TEST_F(AccessTest, OtherChangesTravelWithoutItAndKeepIt) {

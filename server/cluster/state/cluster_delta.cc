@@ -194,7 +194,7 @@ bool ApplyDelta(ClusterState* state, const ClusterDelta& delta) {
   changed.mutable_keyspaces()->Swap(state->mutable_keyspaces());
   changed.mutable_descent()->Swap(state->mutable_descent());
   if (!changed.has_access() && state->has_access()) {
-    changed.mutable_access()->Swap(state->mutable_access());
+    changed.mutable_access()->swap(*state->mutable_access());
   }
   state->Swap(&changed);
   for (const internal::v1::Stretch& stretch : delta.head().descent()) {

@@ -93,7 +93,7 @@ absl::Status ApplyUpsertNode(ClusterState* state, const NodeRecord& record) {
                     "newer version",
                     record.node().feature_level(), level));
   }
-  if (absl::Status status = CheckTlsOfNode(state->access(), record.node().requires_tls());
+  if (absl::Status status = CheckTlsOfNode(AccessOf(*state), record.node().requires_tls());
       !status.ok()) {
     return status;
   }

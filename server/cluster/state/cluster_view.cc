@@ -4,12 +4,15 @@
 #include <utility>
 
 #include "proto/error_detail.h"
+#include "server/cluster/state/access.h"
 #include "server/cluster/state/keyspace_policy.h"
 
 namespace quorate {
 
 ClusterView::ClusterView(std::shared_ptr<const SharedState> shared, NodeId self)
-    : state_(std::move(shared)), self_(self) {
+    : state_(std::move(shared)),
+      access_(std::make_unique<const kv::v1::Access>(AccessOf(state()))),
+      self_(self) {
   for (const internal::v1::NodeRecord& node : state().nodes()) {
     nodes_[NodeId(node.node().node_id())] = &node;
   }
@@ -17,6 +20,8 @@ ClusterView::ClusterView(std::shared_ptr<const SharedState> shared, NodeId self)
     keyspaces_[keyspace.name()] = &keyspace;
   }
 }
+
+ClusterView::~ClusterView() = default;
 
 const internal::v1::NodeRecord* ClusterView::node(NodeId node_id) const {
   const auto found = nodes_.find(node_id);

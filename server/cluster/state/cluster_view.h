@@ -17,6 +17,10 @@
 #include "server/cluster/state/state_lookup.h"
 #include "server/runtime/mutex.h"
 
+namespace kv::v1 {
+class Access;
+}  // namespace kv::v1
+
 namespace quorate {
 
 // Constant after construction; any thread. Pointers that it gives live as long as it does.
@@ -28,10 +32,12 @@ class ClusterView {
   ClusterView(std::shared_ptr<const SharedState> state, NodeId self);
   ClusterView(internal::v1::ClusterState state, NodeId self)
       : ClusterView(std::make_shared<const SharedState>(std::move(state)), self) {}
+  ~ClusterView();
   ClusterView(const ClusterView&) = delete;
   ClusterView& operator=(const ClusterView&) = delete;
 
   [[nodiscard]] const internal::v1::ClusterState& state() const { return state_->get(); }
+  [[nodiscard]] const kv::v1::Access& access() const { return *access_; }
   [[nodiscard]] NodeId self() const { return self_; }
   [[nodiscard]] uint64_t epoch() const { return state_->epoch(); }
   // Null when there is none.
@@ -45,6 +51,7 @@ class ClusterView {
 
  private:
   const std::shared_ptr<const SharedState> state_;
+  const std::unique_ptr<const kv::v1::Access> access_;
   const NodeId self_;
   absl::flat_hash_map<NodeId, const internal::v1::NodeRecord*> nodes_;
   std::map<std::string, const kv::v1::Keyspace*, std::less<>> keyspaces_;

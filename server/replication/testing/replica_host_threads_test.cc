@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "gtest/gtest.h"
+#include "kv/v1/admin.pb.h"
 #include "rocksdb/env.h"
 #include "server/replication/replica_host.h"
 #include "server/replication/replica_mail.h"

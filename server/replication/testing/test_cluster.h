@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "kv/v1/admin.pb.h"
 #include "rocksdb/env.h"
 #include "server/replication/quiet_watch.h"
 #include "server/replication/replica_host.h"

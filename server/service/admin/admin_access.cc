@@ -38,7 +38,7 @@ kv::v1::NodesBehind NodeAdminService::NodesBehind(uint64_t access_epoch) const {
   for (const internal::v1::NodeRecord& record : view->state().nodes()) {
     const NodeId node(record.node().node_id());
     const uint64_t held = node == view->self()
-                              ? parts_.authorized_writes->HeldEpoch(view->state().access())
+                              ? parts_.authorized_writes->HeldEpoch(view->access())
                               : parts_.liveness->Of(node).value_or(Liveness::Peer()).access_epoch;
     if (!record.node().removed() && held < access_epoch) {
       parts_.liveness->SeemsAlive(node) ? behind.add_busy(node.value())
@@ -57,7 +57,7 @@ void NodeAdminService::GetAccess(const CallContext& call,
     return;
   }
   const internal::v1::ClusterState& state = (*view)->state();
-  const kv::v1::Access& access = state.access();
+  const kv::v1::Access& access = (*view)->access();
   const bool sees_all = Has(call, **view, kv::v1::RIGHT_ADMIN, "");
   kv::v1::GetAccessResponse response;
   response.set_caller(std::string(NameOfCaller(access, CallerIn(call)).value_or("")));
@@ -111,17 +111,17 @@ void NodeAdminService::ChangeAccess(const CallContext& call,
     if (status.Update(after.status()); !status.ok()) {
       return status;
     }
-    if (IsSameAccess(*after, view.state().access())) {
+    if (IsSameAccess(*after, view.access())) {
       return std::nullopt;
     }
-    *planned_on = view.state().access().epoch();
+    *planned_on = view.access().epoch();
     internal::v1::ClusterCommand command;
-    *command.mutable_change_access()->mutable_change() = request.change();
+    command.mutable_change_access()->set_change(request.change().SerializeAsString());
     command.mutable_change_access()->set_access_epoch(*planned_on);
     return command;
   };
   change->shows = [planned_on](const ClusterView& view) {
-    return view.state().access().epoch() > *planned_on;
+    return view.access().epoch() > *planned_on;
   };
   change->done = [this, request, deadline = change->deadline, reply = std::move(reply)](
                      const absl::StatusOr<internal::v1::ClusterState>& state,
@@ -130,12 +130,13 @@ void NodeAdminService::ChangeAccess(const CallContext& call,
       reply(state.status());
       return;
     }
+    const kv::v1::Access access = AccessOf(*state);
     kv::v1::ChangeAccessResponse response;
     response.set_changed(changed);
-    if (const kv::v1::User* user = FindUser(state->access(), UserOf(request.change()))) {
+    if (const kv::v1::User* user = FindUser(access, UserOf(request.change()))) {
       *response.mutable_user() = WithTokenIds(*user);
     }
-    AwaitHeld(request.dry_run() ? 0 : state->access().epoch(), deadline, std::move(response),
+    AwaitHeld(request.dry_run() ? 0 : access.epoch(), deadline, std::move(response),
               std::move(reply));
   };
   changes_.Run(change);

@@ -18,6 +18,7 @@
 #include "server/service/admin/admin_change.h"
 #include "server/service/admin/replica_sizer.h"
 #include "server/service/admin/task_keeper.h"
+#include "server/service/admin_interface.h"
 #include "server/service/guard/guard.h"
 #include "server/service/service_context.h"
 #include "server/service/services.h"

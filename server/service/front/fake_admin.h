@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "server/service/admin_interface.h"
 #include "server/service/services.h"
 
 namespace quorate {

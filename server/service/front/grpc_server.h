@@ -7,6 +7,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "server/service/admin_interface.h"
 #include "server/service/admission.h"
 #include "server/service/front/request_metrics.h"
 #include "server/service/services.h"

@@ -94,8 +94,7 @@ void AddRequest(const Message& request, std::string* json) {
 void AddCaller(const AuditTrail::Entry& entry, std::string* json) {
   const internal::v1::Caller& caller = entry.caller;
   const auto name = NameOfCaller(
-      entry.view == nullptr ? kv::v1::Access::default_instance() : entry.view->state().access(),
-      caller);
+      entry.view == nullptr ? kv::v1::Access::default_instance() : entry.view->access(), caller);
   const std::string& claim = caller.has_token() ? caller.token_user() : caller.certificate_name();
   if (!claim.empty()) {
     AddText(name.ok() ? "user" : "claims", claim, json);

@@ -10,7 +10,7 @@ namespace quorate {
 namespace {
 
 const kv::v1::Access& AccessIn(const ClusterView* view) {
-  return view == nullptr ? kv::v1::Access::default_instance() : view->state().access();
+  return view == nullptr ? kv::v1::Access::default_instance() : view->access();
 }
 
 bool IsRefusalOfCaller(const absl::Status& status) {
@@ -99,8 +99,7 @@ absl::Status Guard::Enter(Passage* passage, const google::protobuf::Message* req
     return status;
   }
   if (asked.is_for_keys() && passage->view_->keyspace(asked.need.keyspace) != nullptr) {
-    const kv::v1::KeyspaceRule rule =
-        RuleFor(passage->view_->state().access(), asked.need.keyspace);
+    const kv::v1::KeyspaceRule rule = RuleFor(passage->view_->access(), asked.need.keyspace);
     if (rule.audit() >= (asked.changes() ? kv::v1::AUDIT_WRITES : kv::v1::AUDIT_ALL)) {
       passage->audited_ = AuditKind::kData;
     }

@@ -41,17 +41,19 @@ class GuardTest : public testing::Test, public AuditLog {
   void Publish() { view_.Set(std::make_shared<const ClusterView>(state_, NodeId(2))); }
   void Make(const kv::v1::AccessChange& change) {
     internal::v1::ChangeAccess command;
-    *command.mutable_change() = change;
-    command.set_access_epoch(state_.access().epoch());
+    command.set_change(change.SerializeAsString());
+    command.set_access_epoch(AccessOf(state_).epoch());
     EXPECT_TRUE(ApplyChangeAccess(&state_, command).ok());
     Publish();
   }
   void Waive() {
-    state_.mutable_access()->set_names_required(false);
+    kv::v1::Access access = AccessOf(state_);
+    access.set_names_required(false);
+    state_.set_access(access.SerializeAsString());
     Publish();
   }
   [[nodiscard]] bool Holds() {
-    return writes_.HeldEpoch(state_.access()) == state_.access().epoch();
+    return writes_.HeldEpoch(AccessOf(state_)) == AccessOf(state_).epoch();
   }
 
   template <class Request>

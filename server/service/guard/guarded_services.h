@@ -4,6 +4,7 @@
 
 #include <memory>
 
+#include "server/service/admin_interface.h"
 #include "server/service/guard/guard.h"
 #include "server/service/services.h"
 

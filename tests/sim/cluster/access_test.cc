@@ -94,7 +94,7 @@ TEST_F(NamesTest, WhenAChangeReturnsItHoldsAtEveryNode) {
     const auto changed = Change(Grant(may ? client::Right::kWrite : client::Right::kRead));
     EXPECT_TRUE(changed.changed && changed.behind.busy.empty() && changed.behind.unreached.empty());
     for (uint32_t machine = 1; machine <= cluster_.size(); ++machine) {
-      EXPECT_EQ(cluster_.node(machine)->cluster_view()->state().access().users(0).grants(0).right(),
+      EXPECT_EQ(cluster_.node(machine)->cluster_view()->access().users(0).grants(0).right(),
                 may ? kv::v1::RIGHT_WRITE : kv::v1::RIGHT_READ);
     }
     for (uint32_t machine = 1; machine <= cluster_.size(); ++machine) {

@@ -1,0 +1,14 @@
+#include "server/replication/replica_host.h"
+
+#include <utility>
+
+#include "kv/v1/admin.pb.h"
+
+namespace quorate {
+
+void ReplicaHost::ListReplicasFor(StatusQuestion question,
+                                  Callback<std::vector<kv::v1::ReplicaStatus>> done) {
+  ListReplicas(question.checksum, std::move(done));
+}
+
+}  // namespace quorate
