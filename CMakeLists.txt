@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(quorate VERSION 0.1.0 LANGUAGES CXX)
+project(quorate VERSION 0.3.0 LANGUAGES CXX)
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
@@ -15,6 +15,7 @@ include(QuorateOptions)
 include(QuorateDependencies)
 include(QuorateSanitizers)
 include(QuorateTargets)
+include(QuoratePrecompile)
 
 if(QUORATE_WITH_TESTS)
   enable_testing()
@@ -35,6 +36,9 @@ if(QUORATE_WITH_PROGRAMS)
 endif()
 if(QUORATE_WITH_TESTS)
   add_subdirectory(tests)
+endif()
+if(QUORATE_PRECOMPILE AND CMAKE_CXX_COMPILER_ID MATCHES "Clang")
+  quorate_precompile(${PROJECT_SOURCE_DIR})
 endif()
 
 # What carries a sanitizer is for nobody else.

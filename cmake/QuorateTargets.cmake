@@ -46,7 +46,7 @@ endfunction()
 # Sets `out` to files that include the given sources, several each: most of a compiler's work is in headers
 # that all of them read. CMake's own unity builds name sources by their whole path, so that no compiler cache
 # helps another checkout.
-set(QUORATE_TOGETHER 10 CACHE STRING "So many sources of a target are compiled as one")
+set(QUORATE_TOGETHER 16 CACHE STRING "So many sources of a target are compiled as one")
 set(QUORATE_ALONE "" CACHE STRING "But alone those whose paths begin with one of these: what you edit")
 function(quorate_together out name)
   set(sources ${ARGN})
@@ -123,7 +123,7 @@ endfunction()
 # under the sanitizers too), integration. One only: gtest_discover_tests drops all but the first of
 # a list. TIMEOUT is for one test case. ONE_THREAD: all of it runs on one thread, so that the thread
 # sanitizer has nothing to look at and its build leaves the test out. OPTIMISED: the test's own
-# code computes much, as that of simulations does. Other tests' own sources are compiled without
+# code computes much. Other tests' own sources are compiled without
 # optimisation, in a third of the time; the libraries that they test are as everywhere.
 function(quorate_test name)
   if(NOT QUORATE_WITH_TESTS)
@@ -146,8 +146,12 @@ function(quorate_test name)
   quorate_link_sanitizer_options(${name})
   target_link_libraries(${name} PRIVATE ${ARG_DEPENDS} GTest::gmock_main)
   target_compile_definitions(${name} PRIVATE ${ARG_DEFINES})
-  if(NOT ARG_OPTIMISED AND NOT ARG_LABELS MATCHES "^sim")
+  if(NOT ARG_OPTIMISED)
     target_compile_options(${name} PRIVATE -O0)
+  endif()
+  if(QUORATE_FUZZ STREQUAL "light")
+    # No fuzz target runs a test's own code.
+    target_compile_options(${name} PRIVATE -fno-sanitize-coverage=inline-8bit-counters,pc-table)
   endif()
   if(ARG_ONE_THREAD AND QUORATE_SANITIZE STREQUAL "thread")
     set_target_properties(${name} PROPERTIES EXCLUDE_FROM_ALL ON)

@@ -1,11 +1,14 @@
 """The comparison of what was imported with what is read back."""
 
+import contextlib
+import io
 import json
 import types
 import unittest
 
 import catalogue
 import main
+import screen
 from screen import QuickstartError
 
 RECORDS = {b"a": b"1", b"b": b"2"}
@@ -40,6 +43,14 @@ class CompareTest(unittest.TestCase):
 
     def test_what_users_changed_later_is_told_and_kept(self):
         self.assertEqual(self.compare({b"a": b"9", b"c": b"3"}, fresh=False), {b"a", b"b"})
+
+
+class ProgressTest(unittest.TestCase):
+    def test_a_pipe_gets_a_line_for_each_tenth(self):
+        with contextlib.redirect_stdout(io.StringIO()) as output:
+            for done in range(51):
+                screen.progress(done, 50, "")
+        self.assertEqual(output.getvalue().split(), [f"{done}/50" for done in range(5, 51, 5)])
 
 
 if __name__ == "__main__":

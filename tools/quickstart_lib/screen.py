@@ -21,8 +21,10 @@ def say(text):
 
 
 def progress(done, total, text):
-    """Redraws one line on a terminal; elsewhere stays silent."""
+    """Redraws one line on a terminal; elsewhere prints a line for each tenth of the work."""
     if not sys.stdout.isatty():
+        if done and 10 * done // total > 10 * (done - 1) // total:
+            say(f"{done}/{total} {text}")
         return
     width = 30
     filled = width * done // max(total, 1)

@@ -14,6 +14,8 @@ ALLOWED = {
     ("client/src/batch_share.h", "circle"): _BATCH,
     ("client/src/operation.h", "circle"): _PATIENCE,
     ("client/src/patience.cc", "circle"): _PATIENCE,
+    ("cmake/precompiled.h", "layering"):
+        "no source includes it, and clang-tidy compiles without it",
     ("docs/decisions/0005-one-polling-thread.md", "pointer"):
         "a file of gRPC's",
     ("examples/unit_test/cart.cc", "first-include"):
