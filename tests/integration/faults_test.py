@@ -61,6 +61,10 @@ class FaultsTest(ClusterTest):
                               "--seed", str(number + 1), "--out", out, *more)
             print(run.output, flush=True)
             self.assert_code(DONE, run)
+            for line in run.output.splitlines():
+                if line.startswith("skipped: "):
+                    with self.subTest(workload=workload):
+                        self.skipTest(line)
             results = glob.glob(out + "/*/result.json")
             if not results:
                 self.assertIn("skipped: ", run.output)  # only the system's real root has disks to cut off

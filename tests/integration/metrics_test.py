@@ -83,7 +83,7 @@ def promtool():
     found = subprocess.run([os.path.join(ROOT, "tools", "check_steps", "promtool")],
                            capture_output=True, text=True, check=False)
     if found.returncode != 0:
-        raise unittest.SkipTest(found.stderr.strip())
+        raise unittest.SkipTest(f"missing capability: promtool ({found.stderr.strip()})")
     return found.stdout.strip()
 
 

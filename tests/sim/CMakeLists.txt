@@ -17,22 +17,26 @@ add_subdirectory(checkers)
 add_subdirectory(cluster)
 add_subdirectory(workloads)
 
-# Seeds for one workload alone, with the faults that it is for. RUN_SERIAL: it uses all processors by itself.
-add_test(NAME sim_freshness COMMAND ${PROJECT_SOURCE_DIR}/tools/simulate --binary $<TARGET_FILE:cluster_sim>
-  --workload freshness --seeds 32..43 --shrink-minutes 1)
-set_tests_properties(sim_freshness PROPERTIES LABELS sim RUN_SERIAL TRUE TIMEOUT 900)
-add_test(NAME sim_slow COMMAND ${PROJECT_SOURCE_DIR}/tools/simulate --binary $<TARGET_FILE:cluster_sim>
-  --workload slow --seeds 1..5 --shrink-minutes 1)
-set_tests_properties(sim_slow PROPERTIES LABELS sim RUN_SERIAL TRUE TIMEOUT 900)
-add_test(NAME sim_rivals COMMAND ${PROJECT_SOURCE_DIR}/tools/simulate --binary $<TARGET_FILE:cluster_sim>
-  --workload rivals --seeds 1..8 --demand --shrink-minutes 1)
-set_tests_properties(sim_rivals PROPERTIES LABELS sim RUN_SERIAL TRUE TIMEOUT 900)
-add_test(NAME sim_watch COMMAND ${PROJECT_SOURCE_DIR}/tools/simulate --binary $<TARGET_FILE:cluster_sim>
-  --workload watch --seeds 1..12 --demand --shrink-minutes 1)
-set_tests_properties(sim_watch PROPERTIES LABELS sim RUN_SERIAL TRUE TIMEOUT 900)
-add_test(NAME sim_expiry COMMAND ${PROJECT_SOURCE_DIR}/tools/simulate --binary $<TARGET_FILE:cluster_sim>
-  --workload expiry --seeds 1..10 --demand --shrink-minutes 1)
-set_tests_properties(sim_expiry PROPERTIES LABELS sim RUN_SERIAL TRUE TIMEOUT 900)
-add_test(NAME sim_lock COMMAND ${PROJECT_SOURCE_DIR}/tools/simulate --binary $<TARGET_FILE:cluster_sim>
-  --workload lock --seeds 1..8 --demand --shrink-minutes 1)
-set_tests_properties(sim_lock PROPERTIES LABELS sim RUN_SERIAL TRUE TIMEOUT 900)
+# add_seeds(NAME FEW ALL OPTION…) runs tools/simulate with these options: on the seeds FEW in the check, and on ALL
+# in the full check. A few seeds cannot reach every rare event, so only the full check passes --demand on.
+function(add_seeds name few all)
+  set(simulate ${PROJECT_SOURCE_DIR}/tools/simulate --binary $<TARGET_FILE:cluster_sim> --shrink-minutes 2 ${ARGN})
+  add_test(NAME ${name} COMMAND ${simulate} --seeds ${all})
+  # It uses all processors by itself.
+  set_tests_properties(${name} PROPERTIES LABELS sim-all-seeds RUN_SERIAL TRUE TIMEOUT 3600)
+  list(REMOVE_ITEM simulate --demand)
+  add_test(NAME ${name}_few COMMAND ${simulate} --seeds ${few} --jobs 1)
+  set_tests_properties(${name}_few PROPERTIES LABELS sim-few-seeds COST 30 TIMEOUT 900)
+endfunction()
+
+add_seeds(sim_seeds 9..20 1..200 --demand)
+# A build that does not sync must be noticed.
+add_seeds(sim_mutant_without_fsync 1..3 1..10 --set lying_log_syncs=1 --kind crash,crash-all --twice-every 0
+  --expect-failure)
+# Each of these runs one workload, with the faults that it is for.
+add_seeds(sim_freshness 32..33 32..43 --workload freshness)
+add_seeds(sim_slow 1 1..5 --workload slow)
+add_seeds(sim_rivals 1..2 1..8 --workload rivals --demand)
+add_seeds(sim_watch 1..2 1..12 --workload watch --demand)
+add_seeds(sim_expiry 1..2 1..10 --workload expiry --demand)
+add_seeds(sim_lock 1..2 1..8 --workload lock --demand)

@@ -1,12 +1,10 @@
 """Runs clang-tidy over our own sources, several at a time, and remembers which were clean.
 
 Most of its time goes into the headers of the standard library, gRPC and Abseil that every source
-reads. So the sources of a target are looked at in bundles, each one translation unit that includes
-them: a tenth of the work. The sanitizer presets compile the same way, so what cannot stand together
-is found there.
+reads. So it reads the sources in the bundles that the build compiles as one: a tenth of the work.
 
-Tests are left out: they are half of all sources, the sanitizers run every line of them, and a use
-after move or a needless copy harms nobody there.
+It does not use the precompiled header, so it also fails on a bundle that compiles only with that.
+The tests in older_cpp_tests.txt are left out.
 
 Usage: clang_tidy.py BUILD JOBS
 
@@ -21,34 +19,38 @@ import time
 
 import compile_commands
 import verdicts
+from headers_alone import flags_for
 
 SCRATCH = "build/clang-tidy"
-BUNDLE_MAX = 16
+OLDER_TESTS = "tools/check_steps/older_cpp_tests.txt"
 WITH_VALUE = ("-o", "-MT", "-MF")
 
 
-def language_arguments(arguments):
+def language_arguments(arguments, left_out=WITH_VALUE):
     """What decides the meaning of a source: neither compiler, input nor outputs."""
     kept, skip = [], False
     for argument in arguments:
-        if skip or argument in WITH_VALUE:
+        if skip or argument in left_out:
             skip = not skip
         elif argument.startswith("-") and argument not in ("-c", "-MD"):
             kept.append(argument)
-        elif kept and kept[-1] in ("-I", "-isystem", "-include"):
+        elif kept and kept[-1] in ("-I", "-isystem", "-include", "-include-pch"):
             kept.append(argument)
     return kept
 
 
+def older_tests() -> set[str]:
+    with open(OLDER_TESTS, encoding="utf-8") as stream:
+        return {line.strip() for line in stream if not line.startswith("#")}
+
+
 def bundles(commands):
-    """Lists of (source, output) that share a target, and the arguments that they are compiled with."""
-    targets = {}
+    """Lists of (source, output) that are compiled as one, and the arguments that they are compiled with."""
+    units = {}
     for source, arguments, output in commands:
-        folder = output[:output.index(".dir/")]
-        targets.setdefault((folder, tuple(language_arguments(arguments))), []).append((source, output))
-    for (_, arguments), members in sorted(targets.items()):
-        for first in range(0, len(members), BUNDLE_MAX):
-            yield members[first:first + BUNDLE_MAX], arguments
+        flags = language_arguments(arguments, (*WITH_VALUE, "-include-pch"))
+        units.setdefault(output, ([], flags))[0].append((source, output))
+    return units.values()
 
 
 def tidy(build, sources, arguments, name):
@@ -57,7 +59,10 @@ def tidy(build, sources, arguments, name):
     with open(unit, "w", encoding="utf-8") as stream:
         stream.writelines(f'#include "{os.path.join(root, source)}"\n' for source in sources)
     started = time.monotonic()
-    done = subprocess.run(["clang-tidy-19", "--quiet", unit, "--", *arguments], cwd=build,
+    older_headers = "|".join(path for path in older_tests() if path.endswith(".h"))
+    # The warnings that count are those of the compiler that builds the tree, which is another version.
+    done = subprocess.run(["clang-tidy-22", "--quiet", f"--exclude-header-filter=/({older_headers})$", unit,
+                           "--", *arguments, "-w"], cwd=build,
                           capture_output=True, text=True, check=False)
     os.remove(unit)
     return done.returncode, done.stdout + done.stderr, time.monotonic() - started
@@ -67,7 +72,7 @@ def check_bundle(build, bundle, deps):
     members, arguments = bundle
     sources = [source for source, _ in members]
     headers = [path for _, output in members for path in deps[output]]
-    inputs = [*arguments, *sources], [".clang-tidy", *sources, *headers]
+    inputs = [*arguments, *sources], [".clang-tidy", OLDER_TESTS, *sources, *headers]
     mark = verdicts.mark_for(*inputs)
     if os.path.exists(mark):
         return sources, 0, "", 0.0
@@ -80,9 +85,13 @@ def check_bundle(build, bundle, deps):
 
 def main(build, jobs):
     os.makedirs(SCRATCH, exist_ok=True)
-    commands = [command for command in compile_commands.own_commands(build)
-                if not command[0].endswith("_test.cc")]
+    built, older = compile_commands.own_commands(build), older_tests()
+    commands = [command for command in built if command[0] not in older]
     deps = compile_commands.headers_by_object(build)
+    # Only the sanitizers' builds compile fuzz targets, so this build does not know which headers they read.
+    for source in set(compile_commands.own_files("tests/*.cc")) - older - {command[0] for command in built}:
+        commands.append((source, flags_for(source, built), source))
+        deps[source] = compile_commands.own_files("*.h") + compile_commands.own_files("*.proto")
     failed, looked_at, slowest = [], 0, (0.0, "")
     with concurrent.futures.ThreadPoolExecutor(int(jobs)) as pool:
         results = pool.map(lambda each: check_bundle(build, each, deps), bundles(commands))

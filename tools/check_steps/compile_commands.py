@@ -7,9 +7,13 @@ import shlex
 import subprocess
 
 
+def own_files(pattern: str) -> list[str]:
+    return subprocess.check_output(["tools/check_steps/own-files", pattern], text=True).splitlines()
+
+
 def own_commands(build):
     """(source relative to the root, compile arguments, output) of each source that is not generated. Those that
-    are compiled together (quorate_together in cmake/) have one output."""
+    are compiled together (quorate_together in cmake/) have one output, and keep their order."""
     root = os.getcwd()
     with open(os.path.join(build, "compile_commands.json"), encoding="utf-8") as stream:
         entries = json.load(stream)
@@ -20,7 +24,7 @@ def own_commands(build):
         arguments = shlex.split(entry["command"])
         found += [(source, arguments, arguments[arguments.index("-o") + 1]) for source in sources
                   if not source.startswith(("..", "build" + os.sep))]
-    return sorted(found)
+    return sorted(found, key=lambda command: command[2])
 
 
 def _compiled_together(path):

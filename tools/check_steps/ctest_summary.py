@@ -5,7 +5,7 @@ Usage: ctest_summary.py [--require-all] RESULT.xml COUNTS
 Writes "passed failed skipped" to COUNTS and the names of skipped tests, with the reason, to a file
 beside it that ends in .skipped. A test may be skipped only for a capability of the machine that is
 listed here, named in its output as "missing capability: NAME"; any other skip counts as failed.
-Exit code 1 if a test failed or none passed.
+The exit code is 1 if a test failed or there was none, and 77 if all were skipped.
 """
 
 import os
@@ -23,6 +23,7 @@ CAPABILITIES = {
     "network-namespaces": "network namespaces and iptables, which need root",
     "nfqueue": "a kernel with NFQUEUE, for packets that come late",
     "plain-user": "root can give up its rights, for directories that it may not read",
+    "promtool": "a Debian mirror to fetch it from, for metrics and alert rules",
     "released-commit": "the history of the clone, to build the released programs from",
     "released-libraries": "Debian 12's libraries, which the released programs compile with",
     "shells": "the shells that complete kvctl's commands",
@@ -42,12 +43,14 @@ def skip_reason(case, require_all):
 
 
 def cases_in(case):
-    """How many passed in it, and how many were skipped; Python's count as one that passed."""
+    """How many passed in it, and how many were skipped; Python's count as one that passed, if any ran."""
     output = "".join(case.itertext())
     found = {verdict: int(count) for verdict, count in _SEVERAL.findall(output)}
     skipped = found.get("SKIPPED", 0) + sum(int(count) for count in _PYTHON_SKIPPED.findall(output))
     if not skipped and (case.get("status") in ("notrun", "disabled") or case.find("skipped") is not None):
         return 0, 1
+    if skipped and re.search(rf"^Ran (0|{skipped}) tests? in ", output, re.MULTILINE):
+        return 0, skipped
     return found.get("PASSED", 1), skipped
 
 
@@ -86,9 +89,13 @@ def main(arguments):
     if skipped:
         with open(counts_path + ".skipped", "w", encoding="utf-8") as out:
             out.writelines(skipped)
+        print("skipped:\n" + "".join(skipped), end="")
     if not sum(counts.values()):
         print("no test carries this label: what the step is for is not being tested")
-    return 0 if counts["passed"] and not counts["failed"] else 1
+        return 1
+    if counts["failed"]:
+        return 1
+    return 0 if counts["passed"] else 77
 
 
 if __name__ == "__main__":

@@ -48,7 +48,7 @@ class SeveralTest(unittest.TestCase):
             junit, counts = os.path.join(folder, "junit.xml"), os.path.join(folder, "counts")
             with open(junit, "wb") as out:
                 out.write(b"<testsuite>" + ElementTree.tostring(case("run", output)) + b"</testsuite>")
-            ctest_summary.main([junit, counts])
+            self.code = ctest_summary.main([junit, counts])
             with open(counts, encoding="utf-8") as found:
                 return found.read().strip()
 
@@ -62,6 +62,11 @@ class SeveralTest(unittest.TestCase):
         self.assertEqual(self.counts("missing capability: containers\n" + output), "11 0 1")
         self.assertEqual(self.counts("not today\n" + output), "0 1 0")
         self.assertEqual(self.counts("skipped 'missing capability: strace'\nOK (skipped=2)\n"), "1 0 2")
+
+    def test_nothing_passed_if_all_were_skipped(self):
+        output = "skipped 'missing capability: strace'\nRan {} tests in 0.1s\n\nOK (skipped=2)\n"
+        self.assertEqual((self.counts(output.format(2)), self.code), ("0 0 2", 77))
+        self.assertEqual((self.counts(output.format(3)), self.code), ("1 0 2", 0))
 
 
 if __name__ == "__main__":

@@ -31,21 +31,18 @@ def flags_for(header, commands):
 def compile_alone(header, commands):
     # To an object file, since ccache does not remember -fsyntax-only.
     with tempfile.TemporaryDirectory() as folder:
-        command = ["ccache", "clang++-19", *flags_for(header, commands), "-Wno-pragma-once-outside-header",
-                   "-x", "c++", "-c", header, "-o", os.path.join(folder, "alone.o")]
-        done = subprocess.run(command, capture_output=True, text=True, check=False,
-                              env={**os.environ, "CCACHE_BASEDIR": os.getcwd(), "CCACHE_NOHASHDIR": "1"})
+        command = [os.path.abspath("cmake/cached-compile"), "clang++-19", *flags_for(header, commands),
+                   "-Wno-pragma-once-outside-header", "-x", "c++", "-c", header, "-o", os.path.join(folder, "alone.o")]
+        done = subprocess.run(command, capture_output=True, text=True, check=False)
     return header, done.returncode, done.stderr
 
 
 def main(build, jobs):
-    listed = subprocess.run(["git", "ls-files", "-co", "--exclude-standard", "*.h"], check=True,
-                            capture_output=True, text=True).stdout.split()
-    headers = [h for h in listed if os.path.exists(h) and not os.path.exists(h[:-2] + ".cc")]
+    headers = [h for h in compile_commands.own_files("*.h") if not os.path.exists(h[:-2] + ".cc")]
     commands = compile_commands.own_commands(build)
     if not commands:
         print("nothing is compiled yet, so there are no flags to compile headers with")
-        return 0
+        return 1
     failed = 0
     with concurrent.futures.ThreadPoolExecutor(int(jobs)) as pool:
         for header, code, errors in pool.map(lambda h: compile_alone(h, commands), headers):

@@ -107,8 +107,8 @@ def unpack(packages):
 def check_unit():
     """systemd wants the program where the unit says, which is not where it was unpacked."""
     if shutil.which("systemd-analyze") is None:
-        say("no systemd-analyze here: the unit is not verified")
-        return
+        say("missing capability: systemd-analyze, to verify the unit; the rest passed")
+        sys.exit(77)
     say("systemd unit")
     with open(os.path.join(UNPACKED, "lib/systemd/system/quorate.service"),
               encoding="utf-8") as unit:
@@ -161,10 +161,10 @@ def main(arguments):
     packages = build_packages()
     version = check_control(packages)
     unpack(packages)
-    check_unit()
     if "--lintian" in arguments:
         check_lintian(packages)
     check_run(version)
+    check_unit()
     say("all well")
 
 

@@ -10,6 +10,7 @@ import subprocess
 import mutant
 
 BUILD = "build/release"
+OWN_FILES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "check_steps", "own-files")
 # What no program is made of, and no test of a mutant reads.
 WITHOUT_MEANING = (".md", ".py", ".patch")
 
@@ -47,10 +48,7 @@ class SourceTree:
 
     def refresh(self):
         """Makes the copy equal to the checkout, what an interrupted run left broken included."""
-        listed = subprocess.run(["git", "ls-files", "-coz", "--exclude-standard"], cwd=self.root,
-                                check=True, capture_output=True, text=True).stdout
-        paths = [path for path in sorted(set(listed.split("\0")))
-                 if path and os.path.isfile(os.path.join(self.root, path))]
+        paths = sorted(set(subprocess.check_output([OWN_FILES], cwd=self.root, text=True).splitlines()))
         state = hashlib.sha256()
         for path in paths:
             with open(os.path.join(self.root, path), "rb") as stream:
@@ -81,7 +79,6 @@ class SourceTree:
 
     def build(self, targets, jobs):
         """Empty when all is built, else what the compiler said."""
-        # The build preset carries the environment that lets ccache work across folders.
         done = subprocess.run(["cmake", "--build", "--preset", "release", "-j", str(jobs),
                                "--target", *targets], cwd=self.copy, check=False, text=True,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT)

@@ -3,7 +3,8 @@
 The compiler sees one of the definitions at a time, and the linker silently keeps one copy of whatever is inline. An
 object of one class then gets the other's destructor, perhaps only in builds that inline less.
 
-The rule reads what clang-format leaves at the start of a line. unity.py covers anonymous namespaces."""
+The rule reads what clang-format leaves at the start of a line. It compares the types of parameters as they are
+spelt. unity.py covers anonymous namespaces."""
 
 import re
 from collections.abc import Iterator
@@ -12,10 +13,10 @@ from tidy_rules import cpp_source
 
 _NAMESPACE = r"(?:inline )?namespace ?(?P<namespace>[\w:]*) \{"
 _TYPE = (r"(?:struct|class|union|enum class|enum) (?:\[\[\w+\]\] |alignas\([^)]*\) |[A-Z_]{2,}(?:\([^)\n]*\))? )*"
-         r"(?P<type>\w+(?:::\w+)*)(?: final)?(?=\s+(?::[^;{]*)?\{)")
-_VARIABLE = r"inline [^=({;]*?(?P<variable>\w+)(?=(?:\[\w*\])?\s*[={;])"
-_FUNCTION = (r"(?!static )(?:\[\[\w+\]\] )?[A-Za-z_][\w:<>,&* ]* (?P<function>[A-Z]\w*)"
-             r"\((?P<parameters>[^;{}]*)\)(?=[\w ]*\{)")
+         r"(?P<type>\w+(?:::\w+)*(?:<[\w:<>, ]*>)?)(?: final)?(?=\s+(?::[^;{]*)?\{)")
+_VARIABLE = r"inline [^=({;]*?\b(?!operator)(?P<variable>\w+)(?=(?:\[\w*\])?\s*[={;])"
+_FUNCTION = (r"(?!static )(?:\[\[\w+\]\] )?[A-Za-z_][\w:<>,&* ]*\s(?P<function>[A-Z]\w*|operator[^\w (]+)"
+             r"\((?P<parameters>(?:[^;{}]|= \{\})*)\)(?=[\w:<>&* -]*\{)")
 _TOKEN = re.compile(rf"^(?:{_NAMESPACE}|{_TYPE}|{_VARIABLE}|{_FUNCTION})|[{{}}]", re.MULTILINE)
 _PARAMETER_NAME = re.compile(r"(?<=[\w>&*]) \w+(?: = [^,]*)?(?=,|$)")
 

@@ -189,7 +189,7 @@ def _one_definition_failures() -> Iterator[str]:
             ("namespace a::b {\nclass X final : public Y {\n};\n}\n", "a::b::X"),
             ("namespace a {\nnamespace {\n}\nnamespace b {\nenum class X { kOne };\n}\n}\n", "a::b::X"),
             ("namespace a::b {\ninline constexpr long kMax = 2;\n}\n", "a::b::kMax"),
-            ("namespace a::b {\nint F(int y) {\n}\n}\n", "a::b::F(int)"),
+            ("namespace a::b {\nint\nF(int y = {}) {\n}\n}\n", "a::b::F(int)"),
             ("namespace a::b {\nclass X;\nint F(int y);\nint F(long x) {\n}\nstruct X::Y {};\n}\n", None),
             ("namespace a::b {\nnamespace {\nclass X {};\n}\n}\n", None),
             ("namespace a::b {\n}\nnamespace a {\nclass X {};\n}\n", None)):

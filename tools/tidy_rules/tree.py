@@ -14,9 +14,8 @@ RULES = (banned.check, circles.check, classes.check, composition.check, layering
 
 def own_paths(root):
     """Tracked files and new ones that are not ignored, relative to the root."""
-    command = ["git", "-C", root, "ls-files", "-z", "-co", "--exclude-standard"]
-    listed = subprocess.run(command, check=True, capture_output=True).stdout
-    return sorted(path for path in listed.decode().split("\0") if path)
+    command = os.path.join(os.path.dirname(__file__), "..", "check_steps", "own-files")
+    return sorted(subprocess.check_output([command], cwd=root, text=True).splitlines())
 
 
 def load(root):

@@ -23,25 +23,13 @@ quorate_test(sim_cluster_test
     lock_test.cc meta_outage_test.cc node_repair_test.cc outage_test.cc pacelc_test.cc partition_shape_test.cc purge_test.cc quorum_batch_test.cc receipt_check_test.cc receipt_test.cc rebuild_test.cc recover_test.cc rejoin_test.cc repair_test.cc replica_read_test.cc rivals_judge_test.cc run_plan_test.cc run_test.cc sloppy_test.cc upgrade_test.cc histories_test.cc any_node_test.cc watch_judge_test.cc watch_test.cc access_test.cc ${QUORATE_SIM_MAIN}
   DEPENDS quorate_sim_run)
 
-quorate_test(sim_load_test
+quorate_test(sim_load_test OPTIMISED
   LABELS sim
   SOURCES allocator.cc load_test.cc ${QUORATE_SIM_MAIN}
   DEPENDS quorate_sim_run)
 if(NOT QUORATE_SANITIZE)
   target_link_libraries(sim_load_test PRIVATE PkgConfig::JEMALLOC)
 endif()
-
-set(simulate ${PROJECT_SOURCE_DIR}/tools/simulate --binary $<TARGET_FILE:cluster_sim>)
-# RUN_SERIAL: it uses all processors by itself.
-function(add_seeds name)
-  add_test(NAME ${name} COMMAND ${simulate} ${ARGN})
-  set_tests_properties(${name} PROPERTIES LABELS sim RUN_SERIAL TRUE TIMEOUT 3600)
-endfunction()
-
-add_seeds(sim_seeds --seeds 1..200 --demand --shrink-minutes 2)
-# A build that does not sync must be noticed.
-add_seeds(sim_mutant_without_fsync --seeds 1..10 --set lying_log_syncs=1 --kind crash,crash-all
-  --twice-every 0 --expect-failure)
 
 file(GLOB regressions CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/tests/regressions/*.txt)
 foreach(regression ${regressions})

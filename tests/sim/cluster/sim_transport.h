@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "client/src/transport.h"
+#include "server/service/admin_interface.h"
 #include "server/service/admission.h"
 #include "server/service/services.h"
 #include "tests/sim/sim_clock.h"

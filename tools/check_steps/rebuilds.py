@@ -1,0 +1,53 @@
+"""Checks what keeps builds short. Nothing else would notice its loss, because the programs would be the same.
+
+Usage: rebuilds.py BUILD-FOLDER
+"""
+
+import os
+import shutil
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+import compile_commands
+
+WITHOUT_ADMIN_API = ("storage", "exchange", "quorum", "watch", "service", "passing", "proto_peer")
+SMALL_TARGET = "quorate_known_fields"
+
+
+def check_admin_api(build: str) -> None:
+    headers = compile_commands.headers_by_object(build)
+    for name in WITHOUT_ADMIN_API:
+        read = {Path(path).name for output in headers if f"/quorate_{name}.dir/" in output for path in headers[output]}
+        if not read or "admin.pb.h" in read:
+            sys.exit(f"rebuilds: quorate_{name} must be built, and must not include admin.pb.h")
+
+
+def build_in_new_copy(cache: str) -> list[str]:
+    """Builds a small target with plain ninja, and returns what ccache counted."""
+    with tempfile.TemporaryDirectory() as copy:
+        for path in compile_commands.own_files("*"):
+            Path(copy, path).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy(path, Path(copy, path))
+        subprocess.run(["cmake", "--preset", "release"], cwd=copy, check=True)
+        log = Path(copy, "ccache.log")
+        commands = subprocess.check_output(["ninja", "-v", "-C", "build/release", SMALL_TARGET], cwd=copy, text=True,
+                                           env={**os.environ, "CCACHE_DIR": cache, "CCACHE_STATSLOG": str(log)})
+        if "-include-pch" not in commands:
+            sys.exit("rebuilds: the preset does not use a precompiled header")
+        return log.read_text(encoding="utf-8").split()
+
+
+def main(build: str) -> None:
+    check_admin_api(build)
+    with tempfile.TemporaryDirectory() as cache:
+        compiled = build_in_new_copy(cache).count("cache_miss")
+        reused = build_in_new_copy(cache).count("direct_cache_hit")
+    print(f"one copy of the tree compiled {compiled} sources, and a second copy reused {reused}")
+    if not 0 < compiled == reused:
+        sys.exit("rebuilds: two clones do not share the compiler cache")
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])
