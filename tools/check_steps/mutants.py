@@ -105,14 +105,16 @@ class Compiler:
             done = subprocess.run(["clang++-19", "-fsyntax-only", f"-I{folder}",
                                    *self.arguments_of(parts[0].source), f"{folder}/unit.cc"],
                                   cwd=self.build, capture_output=True, text=True, check=False)
-        if done.returncode == 0:
-            if mark == self.mark_for(text + "".join(headers.values()), parts):  # else a file was edited meanwhile
-                mark.touch()
-            return []
-        if len(parts) == 1:
-            return [(parts[0].name, f"does not compile:\n{done.stderr[:3000]}")]
-        half = len(parts) // 2
-        return self.compile(parts[:half]) + self.compile(parts[half:])
+        errors = []
+        if done.returncode != 0:
+            if len(parts) == 1:
+                return [(parts[0].name, f"does not compile:\n{done.stderr[:3000]}")]
+            half = len(parts) // 2
+            errors = self.compile(parts[:half]) + self.compile(parts[half:])
+        # The mark differs if a file was edited meanwhile.
+        if not errors and mark == self.mark_for(text + "".join(headers.values()), parts):
+            mark.touch()
+        return errors
 
 
 def not_shown_dead(mutants, table):

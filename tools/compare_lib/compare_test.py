@@ -1,6 +1,8 @@
 """The pure parts of tools/compare: the order of runs, medians, ratios, tables."""
 
+import contextlib
 import os
+import subprocess
 import sys
 import tempfile
 import unittest
@@ -147,7 +149,9 @@ class AgainstTest(unittest.TestCase):
                          [("put quorate ÷ before", 0.9), ("put spread ÷ before", 2)])
 
     def test_a_commit_is_unpacked_whole_or_not_at_all(self):
-        with tempfile.TemporaryDirectory() as folder:
+        with tempfile.TemporaryDirectory() as folder, contextlib.chdir(folder):
+            subprocess.run("git init -q && touch CMakePresets.json && git add . && git -c user.name=test "
+                           "-c user.email=test@localhost commit -q --no-gpg-sign -m test", shell=True, check=True)
             source = os.path.join(folder, "commits", "one")
             builds.unpack(builds.commit_of("HEAD"), source)
             self.assertTrue(os.path.isfile(os.path.join(source, "CMakePresets.json")))
