@@ -188,7 +188,8 @@ class MachineTest(ClusterTest):
         def resize(more):
             room = os.statvfs(disk)
             size = (room.f_blocks - room.f_bfree) * room.f_frsize + more
-            subprocess.run(["mount", "-o", f"remount,size={size}", disk], check=True)
+            # mount would repeat the old options, whose user id does not exist in a user namespace.
+            subprocess.run(["mount", "--options-mode", "ignore", "-o", f"remount,size={size}", disk], check=True)
 
         def is_stopped():
             nodes.kvctl("put", "t", "large", "-", stdin=os.urandom(1 << 20), timeout=1)
