@@ -6,9 +6,9 @@ import asyncio
 import collections
 import contextlib
 import functools
-import glob
-import os
 import random
+import re
+import subprocess
 import threading
 
 import cluster
@@ -33,19 +33,11 @@ def place_of(process):
 
 def find_speakers():
     """(port, port that it is connected to) → beside which node the process runs, for all connections there are."""
-    sockets = {}
-    for table in ("tcp", "tcp6"):  # gRPC's sockets speak IPv4 as IPv6 does
-        with contextlib.suppress(FileNotFoundError), open(f"/proc/net/{table}", encoding="ascii") as connections:
-            for words in map(str.split, connections):
-                if words[1][-13:-4] == words[2][-13:-4] == "0100007F:":
-                    sockets[int(words[1][-4:], 16), int(words[2][-4:], 16)] = f"socket:[{words[9]}]"
-    places = {}
-    for process in glob.glob("/proc/[0-9]*"):
-        place = place_of(process)
-        for file in glob.glob(f"{process}/fd/*") if place else ():
-            with contextlib.suppress(OSError):
-                places[os.readlink(file)] = place
-    return {ports: places.get(name, "") for ports, name in sockets.items()}
+    # Reading /proc/net/tcp is too slow: it lists closed sockets too, and other tests leave thousands.
+    listed = subprocess.check_output(["ss", "-Htnp", "state", "established", "dst", "127.0.0.1"], text=True)
+    found = re.findall(r":(\d+) +\S+:(\d+) .*?pid=(\d+)", listed)
+    places = {pid: place_of(f"/proc/{pid}") for pid in {pid for _, _, pid in found}}
+    return {(int(own), int(other)): places[pid] for own, other, pid in found}
 
 
 class Network:
@@ -55,7 +47,7 @@ class Network:
         self.faults = collections.Counter()  # (what, speaker, listener) → how many nemeses do that now
         self.changing = threading.Lock()  # them; the proxies only look
         self.held_back = collections.Counter()  # listener → chunks
-        self.speakers, self.speakers_until = {}, 0
+        self.speakers, self.looked_at, self.looking = {}, 0, asyncio.Lock()
         self.tasks = set()  # the loop holds them weakly
         self.loop = asyncio.new_event_loop()
         threading.Thread(target=self.loop.run_forever, daemon=True).start()
@@ -66,18 +58,20 @@ class Network:
         server = asyncio.run_coroutine_threadsafe(asyncio.start_server(connected, "127.0.0.1", 0), self.loop).result()
         return server.sockets[0].getsockname()[1]
 
-    def speaker_at(self, *ports):
-        """One look serves all connections that wait. With one for each, those that give up meanwhile and connect
-        again keep the proxies busy for ever."""
-        if ports not in self.speakers or self.loop.time() > self.speakers_until:
-            self.speakers = find_speakers()
-            self.speakers_until = self.loop.time() + 1  # ports are given anew
-        return self.speakers.pop(ports, "")
+    async def speaker_at(self, *ports):
+        """One look serves all connections that wait, and open connections go on meanwhile. With one for each, those
+        that give up meanwhile and connect again would keep the proxies busy for ever."""
+        arrived = self.loop.time()
+        async with self.looking:
+            if self.looked_at <= arrived:
+                self.looked_at = self.loop.time()
+                self.speakers = await asyncio.to_thread(find_speakers)
+            return self.speakers.get(ports, "")
 
     async def connected(self, listener, port, reader, writer):
         self.tasks.add(asyncio.current_task())
         asyncio.current_task().add_done_callback(self.tasks.discard)
-        speaker = self.speaker_at(writer.get_extra_info("peername")[1], writer.get_extra_info("sockname")[1])
+        speaker = await self.speaker_at(writer.get_extra_info("peername")[1], writer.get_extra_info("sockname")[1])
         await self.until_heard(speaker, listener)
         with contextlib.closing(writer):
             try:

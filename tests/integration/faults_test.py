@@ -30,6 +30,7 @@ import damage  # noqa: E402
 import matrix  # noqa: E402
 import measure  # noqa: E402
 import nemeses  # noqa: E402
+import proxies  # noqa: E402
 import repair  # noqa: E402
 from clients import WRONG  # noqa: E402
 from run import Run, RunOptions  # noqa: E402
@@ -120,6 +121,26 @@ class PortsTest(unittest.TestCase):
                              "import cluster; print(*cluster.own_ports()[1])"])
         self.assertTrue({int(port) for port in other.output.split()}.isdisjoint(cluster.own_ports()[1]))
         self.assertEqual(len(other.output.split()), cluster.PORTS_OF_A_TEST)
+
+
+class ProxiesTest(unittest.TestCase):
+
+    def test_connections_that_wait_share_one_look_even_if_it_does_not_find_them(self):
+        all_connected = threading.Event()
+
+        def find_nobody():
+            all_connected.wait(cluster.PATIENCE_S)
+            return {}
+        with mock.patch.object(proxies, "find_speakers", side_effect=find_nobody) as look:
+            server = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+            server.settimeout(cluster.PATIENCE_S)
+            port = proxies.Network().open_proxy("node", server.getsockname()[1])
+            for _ in range(20):
+                self.enterContext(socket.create_connection(("127.0.0.1", port)))
+            all_connected.set()
+            for _ in range(20):
+                self.enterContext(server.accept()[0])
+        self.assertLess(look.call_count, 10)
 
 
 class MatrixTest(unittest.TestCase):
