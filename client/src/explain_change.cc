@@ -62,7 +62,7 @@ std::vector<std::pair<uint64_t, std::string>> PromisesOf(const Policy& policy) {
        : mode == ReadMode::kBounded ? UINT64_MAX - bound
                                     : 0,
        newest ? "no read is old" : fmt::format("no read is older than {} ms", bound)},
-      {newest || mode == ReadMode::kSession ? 1 : 0, "a session sees its own writes"},
+      {!quorum && (newest || mode == ReadMode::kSession) ? 1 : 0, "a session sees its own writes"},
       {quorum || policy.lease == LeaseUse::kOff ? 1 : 0, "reads do not trust clocks"},
       {write - 1, fmt::format("an acknowledged write survives the loss of {} disk{}", write - 1,
                               write == 2 ? "" : "s")},

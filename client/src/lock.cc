@@ -26,7 +26,8 @@ LockResult Lock::Acquire(const Keyspace& keyspace, std::string_view name,
                                                                 .ttl = ttl,
                                                                 .value = options.value,
                                                                 .wait_max = options.wait_max,
-                                                                .on_lost = options.on_lost});
+                                                                .on_lost = options.on_lost,
+                                                                .on_wait = options.on_wait});
   const std::stop_callback on_stop(options.stop, [&call] { call->Stop(); });
   auto taken = Wait<TakenLock>(*keyspace.core_,
                                [&](Handler<TakenLock> done) { call->Start(std::move(done)); });
@@ -58,6 +59,8 @@ bool Lock::held() const { return state_ != nullptr && state_->key->held(); }
 std::chrono::nanoseconds Lock::held_for() const {
   return state_ != nullptr ? state_->key->held_for() : Duration::zero();
 }
+
+bool Lock::lost() const { return state_ != nullptr && state_->key->lost(); }
 
 Version Lock::token() const { return state_ != nullptr ? state_->key->token() : Version(); }
 

@@ -75,11 +75,12 @@ void LockCall::Begin() {
     const MonotonicTime deadline =
         loop_->Now() + std::clamp<Duration>(*spec_.wait_max, Duration::zero(), kTtlMax);
     deadline_ = deadline;
+    loop_->SetWaitEnd(*spec_.wait_max > Duration::zero() ? deadline_ : std::nullopt);
     deadline_timer_ = loop_->At(deadline, [self] { self->Wake(); });
   }
-  loop_->core().FindKeyspace(spec_.keyspace, {}, loop_->Then<Result>([self](const Result& found) {
-    self->OnKeyspace(found);
-  }));
+  loop_->core().FindKeyspace(
+      spec_.keyspace, {.timeout = loop_->RequestTimeout()},
+      loop_->Then<Result>([self](const Result& found) { self->OnKeyspace(found); }));
 }
 
 void LockCall::OnKeyspace(const Result& found) {
@@ -116,7 +117,10 @@ void LockCall::ReadQueue(const std::string& page_token, Queue queue) {
       spec_.keyspace,
       {.prefix = queue_prefix_,
        .routing_key = std::string(RoutingKey(spec_.name, RoutingRule::kTag))},
-      {.keys_only = true, .page_token = page_token, .read = ReadMode::kLinearizable},
+      {.timeout = loop_->RequestTimeout(),
+       .keys_only = true,
+       .page_token = page_token,
+       .read = ReadMode::kLinearizable},
       loop_->Then<ScanPage>([self = shared_from_this(), so_far = std::move(queue)](
                                 const ScanPage& page) { self->OnQueue(page, so_far); }));
 }
@@ -153,7 +157,7 @@ void LockCall::Try() {
   const auto self = shared_from_this();
   const auto key = std::make_shared<LockKey>(loop_, spec_.name, spec_.ttl);
   key->Take({.value = spec_.value,
-             .wanted = [self] { return self->Wanted(); },
+             .wanted = [self](const Result& failed) { return self->WaitsOut(failed); },
              .done =
                  [self, weak = std::weak_ptr(key)](const Result& taken) {
                    if (taken.ok()) {
@@ -175,6 +179,11 @@ void LockCall::OnBlocked(const std::string& key) {
                 key == spec_.name ? "another holds the lock" : "others wait for the lock"));
   if (!Wanted()) {
     GiveUp();
+  } else if (spec_.on_wait && !std::exchange(told_wait_, true)) {
+    ReadHolder([self = shared_from_this(), key](const std::string& holder) {
+      self->spec_.on_wait(self->outcome_, holder);
+      self->OnBlocked(key);
+    });
   } else if (!queue_prefix_.empty() && (place_ == nullptr || !place_->held())) {
     LeavePlace();
     TakePlace();
@@ -182,6 +191,7 @@ void LockCall::OnBlocked(const std::string& key) {
     // With the present state: the key may have gone since it was seen.
     watch_ = loop_->core().Watch(spec_.keyspace, {.key = key},
                                  {.keys_only = true, .give_up_after = kUnwatchedMax});
+    watch_->PreferLeader();  // it has just answered, and a follower may be cut off
     waiting_ = true;
     ReadWatch(/*present=*/false);
   }
@@ -192,7 +202,7 @@ void LockCall::TakePlace() {
   const auto place = std::make_shared<LockKey>(
       loop_, queue_prefix_ + loop_->parts().ids->Next(loop_->Now()).ToString(),
       std::clamp(spec_.ttl, kPlaceTtlMin, kPlaceTtlMax));
-  place->Take({.wanted = [self] { return self->Wanted(); },
+  place->Take({.wanted = [self](const Result& failed) { return self->WaitsOut(failed); },
                .done =
                    [self, weak = std::weak_ptr(place)](Result taken) {
                      if (taken.ok()) {
@@ -219,7 +229,7 @@ void LockCall::LeavePlace() {
 
 void LockCall::OnFailure(const Result& failed) {
   outcome_ = failed;
-  LockFailureMayPass(failed) && Wanted() ? Pause() : GiveUp();
+  LockFailureMayPass(failed) && WaitsOut(failed) ? Pause() : GiveUp();
 }
 
 void LockCall::ReadWatch(bool present) {
@@ -277,6 +287,22 @@ bool LockCall::Wanted() const {
   return !stopped_.load() && (!deadline_ || loop_->Now() < *deadline_);
 }
 
+bool LockCall::WaitsOut(const Result& failed) {
+  const bool wanted = Wanted();
+  if (wanted && spec_.on_wait && !std::exchange(told_wait_, true)) {
+    spec_.on_wait(failed, "");
+  }
+  return wanted;
+}
+
+void LockCall::ReadHolder(std::function<void(const std::string& holder)> done) {
+  loop_->core().Get(spec_.keyspace, spec_.name,
+                    {.timeout = loop_->RequestTimeout(), .read = ReadMode::kLinearizable},
+                    loop_->Then<GetResult>([done = std::move(done)](const GetResult& read) {
+                      done(read.value_or(""));
+                    }));
+}
+
 void LockCall::GiveUp() {
   const bool closed = loop_->parts().closed.load(std::memory_order_acquire);
   if (closed || stopped_.load()) {
@@ -300,14 +326,13 @@ void LockCall::TellHolder() {
     Finish(nullptr, "");
     return;
   }
-  loop_->core().Get(spec_.keyspace, spec_.name, {.read = ReadMode::kLinearizable},
-                    loop_->Then<GetResult>([self = shared_from_this()](const GetResult& read) {
-                      self->Finish(nullptr, read.value_or(""));
-                    }));
+  ReadHolder(
+      [self = shared_from_this()](const std::string& holder) { self->Finish(nullptr, holder); });
 }
 
 void LockCall::Finish(std::shared_ptr<LockKey> key, std::string holder) {
   loop_->Cancel(deadline_timer_);
+  loop_->SetWaitEnd(std::nullopt);
   std::exchange(done_, nullptr)(TakenLock{outcome_, std::move(key), std::move(holder)});
 }
 

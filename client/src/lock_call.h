@@ -28,6 +28,7 @@ struct LockSpec {
   std::string value{};
   std::optional<Duration> wait_max{};
   std::function<void()> on_lost{};
+  std::function<void(const Result& cause, const std::string& holder)> on_wait{};
 };
 
 // As LockResult.
@@ -79,6 +80,9 @@ class LockCall : public std::enable_shared_from_this<LockCall> {
   void EndWatch();
 
   [[nodiscard]] bool Wanted() const;
+  // Wanted, and if so tells LockOptions::on_wait.
+  [[nodiscard]] bool WaitsOut(const Result& failed);
+  void ReadHolder(std::function<void(const std::string& holder)> done);
   void GiveUp();
   void TellHolder();
   void Finish(std::shared_ptr<LockKey> key, std::string holder);
@@ -96,6 +100,7 @@ class LockCall : public std::enable_shared_from_this<LockCall> {
   // What is told if it ends now.
   Result outcome_;
   int failures_ = 0;
+  bool told_wait_ = false;
   // For a watch or a pause, not for a request. What comes of an earlier wait is dropped.
   bool waiting_ = false;
   uint64_t waits_ended_ = 0;

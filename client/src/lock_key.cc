@@ -9,8 +9,9 @@ namespace {
 
 // Of the ttl: twice the 1 % by which the rates of two steady clocks may differ.
 constexpr int kLockDriftShare = 50;
-// Of a put that nobody waits for any more, to learn whether there is a key to remove.
-constexpr int kUnwantedRepeatsMax = 3;
+// Of a put that nobody waits for any more, to learn whether there is a key to remove. They outlast
+// an outage of ten minutes.
+constexpr int kUnwantedRepeatsMax = 120;
 constexpr int kConfirmationsMax = 3;
 // Well within the time for which servers remember a request.
 constexpr Duration kRenewalTimeoutMax = std::chrono::minutes(1);
@@ -46,7 +47,10 @@ void LockKey::Take(Taker taker) {
 
 void LockKey::Put(const std::optional<RequestId>& repeats) {
   loop_->core().Put(loop_->keyspace(), key_, taker_.value,
-                    {.condition = Condition::IfAbsent(), .request_id = repeats, .ttl = ttl_},
+                    {.timeout = loop_->RequestTimeout(),
+                     .condition = Condition::IfAbsent(),
+                     .request_id = repeats,
+                     .ttl = ttl_},
                     loop_->Then<WriteResult>(
                         [self = shared_from_this()](const WriteResult& put) { self->OnPut(put); }));
 }
@@ -59,7 +63,7 @@ void LockKey::OnPut(const WriteResult& put) {
   }
   const bool repeats = put.outcome == Outcome::kUnknown && LockFailureMayPass(put) &&
                        put.reason != Reason::kRequestIdExpired;
-  if (taker_.done && (!repeats || !taker_.wanted())) {
+  if (taker_.done && (!repeats || !taker_.wanted(put))) {
     Tell(put);
   }
   // Under the same name: a new put would take the first one's key for another's.
@@ -92,13 +96,13 @@ void LockKey::Confirm() {
     });
     return;
   }
-  Touch(kDefaultTimeout, [self, sent = loop_->Now()](const WriteResult& touched) {
+  Touch(loop_->RequestTimeout(), [self, sent = loop_->Now()](const WriteResult& touched) {
     if (touched.ok()) {
       self->OnTaken(sent);
       return;
     }
     self->gone_ = touched.reason == Reason::kConditionFalse;
-    if (self->gone_ || !LockFailureMayPass(touched) || !self->taker_.wanted()) {
+    if (self->gone_ || !LockFailureMayPass(touched) || !self->taker_.wanted(touched)) {
       self->confirmations_ = kConfirmationsMax;
     }
     self->Confirm();
@@ -175,6 +179,11 @@ Duration LockKey::held_for() const {
   return std::max(Left(), Duration::zero());
 }
 
+bool LockKey::lost() const {
+  MutexLock lock(&mutex_);
+  return released_ ? was_lost_ : Left() <= Duration::zero();
+}
+
 bool LockKey::WaitUntilLost(Duration wait_max) const {
   const MonotonicTime began = loop_->Now();
   MutexLock lock(&mutex_);
@@ -190,6 +199,10 @@ bool LockKey::WaitUntilLost(Duration wait_max) const {
 
 bool LockKey::EndHolding(bool releases) {
   MutexLock lock(&mutex_);
+  if (!released_) {
+    was_lost_ = Left() <= Duration::zero();
+    kept_until_ = held_until_.value_or(MonotonicTime::min());
+  }
   held_until_.reset();
   released_ = released_ || releases;
   ended_.NotifyAll();
@@ -237,8 +250,14 @@ void LockKey::Release(Handler<Result> done) {
 
 // A renewal that is under way does no harm: a touch brings no key back.
 void LockKey::Remove(Handler<Result> done) {
-  auto ended = [self = shared_from_this(),
+  auto ended = [self = shared_from_this(), was_gone = gone_,
+                is_first = !std::exchange(has_removed_, true),
                 handler = std::move(done)](const Result& removed) mutable {
+    // Later the key may have expired after the release, or an earlier removal has taken it.
+    if (is_first && (was_gone || removed.reason == Reason::kConditionFalse)) {
+      MutexLock lock(&self->mutex_);
+      self->was_lost_ = self->was_lost_ || self->loop_->Now() < self->kept_until_;
+    }
     self->gone_ = self->gone_ || removed.ok() || removed.reason == Reason::kConditionFalse;
     if (handler) {
       handler(self->gone_ ? Result() : removed);
@@ -248,8 +267,10 @@ void LockKey::Remove(Handler<Result> done) {
     ended(Result());
     return;
   }
-  loop_->core().Delete(loop_->keyspace(), key_, {.condition = Condition::IfVersion(token_)},
-                       loop_->Then<WriteResult>(std::move(ended)));
+  loop_->core().Delete(
+      loop_->keyspace(), key_,
+      {.timeout = loop_->RequestTimeout(), .condition = Condition::IfVersion(token_)},
+      loop_->Then<WriteResult>(std::move(ended)));
 }
 
 }  // namespace quorate::client

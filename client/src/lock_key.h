@@ -33,7 +33,7 @@ class LockKey : public std::enable_shared_from_this<LockKey> {
     std::string value{};
     // Whether a put of unknown outcome is still worth waiting for. If not, that is told, and what
     // the put may have written is removed in the background.
-    std::function<bool()> wanted{};
+    std::function<bool(const Result& failed)> wanted{};
     // On the loop. kConditionFalse: the key is another's. Unless ok() nothing is held.
     Handler<Result> done{};
     // As LockOptions::on_lost; on the loop. May be null.
@@ -49,6 +49,7 @@ class LockKey : public std::enable_shared_from_this<LockKey> {
   // As those of Lock.
   [[nodiscard]] bool held() const { return held_for() > Duration::zero(); }
   [[nodiscard]] Duration held_for() const;
+  [[nodiscard]] bool lost() const;
   [[nodiscard]] const Version& token() const { return token_; }
   [[nodiscard]] const std::string& key() const { return key_; }
   void Commit(const BatchOperations& operations, BatchOptions options, Handler<BatchResult> done);
@@ -90,13 +91,17 @@ class LockKey : public std::enable_shared_from_this<LockKey> {
   int confirmations_ = 0;
   uint64_t renewal_timer_ = 0;
   uint64_t end_timer_ = 0;
-  bool gone_ = false;  // the server has said so
+  bool gone_ = false;         // the server has said so
+  bool has_removed_ = false;  // or tried to
 
   mutable Mutex mutex_;
   mutable CondVar ended_;
   // Unset: not taken yet, or ended. Never moved on once it has passed.
   std::optional<MonotonicTime> held_until_ ABSL_GUARDED_BY(mutex_);
   bool released_ ABSL_GUARDED_BY(mutex_) = false;
+  // Once it is released: it had ended before, or the key was found gone.
+  bool was_lost_ ABSL_GUARDED_BY(mutex_) = false;
+  MonotonicTime kept_until_ ABSL_GUARDED_BY(mutex_);  // held_until_, as of the release
 };
 
 }  // namespace quorate::client

@@ -2,9 +2,12 @@
 #ifndef CLIENT_SRC_LOCK_LOOP_H_
 #define CLIENT_SRC_LOCK_LOOP_H_
 
+#include <algorithm>
+#include <chrono>
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <string>
 #include <thread>
 #include <utility>
@@ -43,6 +46,16 @@ class LockLoop : public std::enable_shared_from_this<LockLoop> {
     };
   }
 
+  // On the loop. While the caller waits until `end`, requests time out then, but not within a
+  // second. Unset: they take the client's default.
+  void SetWaitEnd(std::optional<MonotonicTime> end) { wait_end_ = end; }
+  [[nodiscard]] Duration RequestTimeout() const {
+    const Duration left = wait_end_
+                              ? std::max<Duration>(*wait_end_ - Now(), std::chrono::seconds(1))
+                              : Duration::max();
+    return left < core_->default_timeout_ ? left : kDefaultTimeout;
+  }
+
   // The calling thread is in a step of this loop.
   [[nodiscard]] bool IsCurrent() const;
 
@@ -54,6 +67,7 @@ class LockLoop : public std::enable_shared_from_this<LockLoop> {
   ClientCore* const core_;
   const std::shared_ptr<CoreParts> parts_;
   const std::string keyspace_;
+  std::optional<MonotonicTime> wait_end_;
   mutable Mutex mutex_;
   std::deque<Task> steps_ ABSL_GUARDED_BY(mutex_);
   std::thread::id runner_ ABSL_GUARDED_BY(mutex_);

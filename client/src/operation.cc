@@ -202,7 +202,8 @@ void Operation::Step() {
   switch (FindRoute()) {
     case Router::Lookup::kFound:
       spec_.unrouted = false;
-      if (route_.quorum && spec_.repeats) {
+      // Also where the keyspace was created anew since an attempt that may have applied.
+      if (route_.quorum && spec_.write && maybe_applied_) {
         EndRefused(MakeError(kv::v1::REASON_NEEDS_RAFT, kv::v1::OUTCOME_NOT_DONE,
                              "no request id makes a repeat safe in a keyspace with replication = "
                              "quorum: read the key instead"),

@@ -169,7 +169,7 @@ TEST(ExplainTest, TellsWhatAChangeGainsAndLoses) {
                           "their place"));
   EXPECT_THAT(looser.lost,
               ElementsAre("a read sees every write that was acknowledged before it began",
-                          "no read is old", "a session sees its own writes"));
+                          "no read is old"));
 
   // Each may miss an acknowledged write, so its reads have no proven age either.
   Policy buffered = quorum;

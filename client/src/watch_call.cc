@@ -235,6 +235,8 @@ Router::Lookup WatchCall::FindRoute(Route* route) const {
       parts_->router->FindKey(keyspace, key, &partition) == Router::Lookup::kFound) {
     // Its replicas first, in the same order for all: the one that is asked remembers the changes.
     route->nodes.insert(route->nodes.begin(), partition.nodes.begin(), partition.nodes.end());
+    route->group = partition.group;
+    route->leader_only = prefers_leader_;
   }
   return found;
 }

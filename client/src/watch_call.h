@@ -34,6 +34,8 @@ class WatchCall final : public std::enable_shared_from_this<WatchCall> {
   WatchCall(std::shared_ptr<CoreParts> parts, const std::string& keyspace, const WatchRange& range,
             const WatchOptions& options);
 
+  // Before the first Next: a watch of one partition asks its leader first.
+  void PreferLeader() { prefers_leader_ = true; }
   // The next update, as Handler says; the first call begins the watch. One at a time, from within
   // the handler too. Behind the end, that is told again.
   void Next(Handler<WatchUpdate> handler);
@@ -88,6 +90,7 @@ class WatchCall final : public std::enable_shared_from_this<WatchCall> {
   const std::shared_ptr<CoreParts> parts_;
   const std::optional<Duration> give_up_after_;
   const uint64_t turn_;
+  bool prefers_leader_ = false;
 
   Mutex mutex_;
   bool stepping_ ABSL_GUARDED_BY(mutex_) = false;

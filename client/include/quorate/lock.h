@@ -34,13 +34,17 @@ struct LockOptions {
   // What the lock's key holds: who has it, for others to read.
   std::string value{};
   // How long to wait for others, and for a cluster that does not serve. Unset: for ever; zero: one
-  // try. Requests are not broken off for it: each may take ClientOptions::default_timeout.
+  // try, whose requests may each take ClientOptions::default_timeout. Otherwise requests end with
+  // the wait, but each gets a second at least.
   std::optional<std::chrono::nanoseconds> wait_max{};
   // Called once, as soon as a lock that was acquired is not held any more, unless Release came
   // first; perhaps before Acquire has returned. The rules of a Handler hold: it must not block.
   std::function<void()> on_lost{};
   // Ends the waiting from another thread, as wait_max does, but with kCancelled.
   std::stop_token stop{};
+  // Called once, before Acquire first waits. `cause` is kConditionFalse where others are in the
+  // way, and `holder` is then as LockResult::holder. The rules of a Handler hold.
+  std::function<void(const Result& cause, const std::string& holder)> on_wait{};
 };
 
 struct LockResult;
@@ -99,6 +103,9 @@ class Lock {
   // on_lost does not run after it has returned. In a handler it waits neither for that nor for the
   // answer, and is kUnknown.
   Result Release();
+  // Whether another may have had the lock before Release was called: held() had turned false, or
+  // Release found that the key no longer had this token. Ask after Release to judge the whole hold.
+  [[nodiscard]] bool lost() const;
 
  private:
   struct State;

@@ -159,7 +159,7 @@ struct ScanRange {
   std::string begin{};
   // First key no longer wanted; empty: to the end.
   std::string end{};
-  // Only keys of this routing key ("hash tag"), which live in one partition. Empty: all.
+  // Only the partition of this routing key ("hash tag"), with its other keys too. Empty: all.
   std::string routing_key{};
 };
 

@@ -288,6 +288,46 @@ TEST_F(SimulatedLockTest, WhoGivesUpOnAnUnknownPutSaysSoAndRemovesItsKey) {
   EXPECT_EQ(claim->losses, 0);
 }
 
+TEST_F(SimulatedLockTest, AKeyThatNobodyWaitsForIsRemovedAfterALongOutageToo) {
+  Begin();
+  const Claim* const claim = Ask(NewProcess(), seconds(600), seconds(1));
+  LoseAnswersOf(claim->process);
+  ASSERT_TRUE(Ends(claim, milliseconds(1200))) << "requests end with the wait";
+  scheduler_.RunFor(seconds(60));
+  network_.HealAll();
+  scheduler_.RunFor(seconds(10));
+  EXPECT_EQ(Keys(), 0u);
+}
+
+TEST_F(SimulatedLockTest, AReleaseTellsThatAnotherHasHadTheLock) {
+  Begin();
+  for (const bool is_stolen : {false, true}) {
+    const Claim* const holder = Join(seconds(60));
+    ASSERT_TRUE(!is_stolen || Write(kExpiring, kLock, "thief").ok());
+    EXPECT_TRUE(Release(holder).ok());
+    EXPECT_EQ(holder->taken.key->lost(), is_stolen);
+  }
+}
+
+TEST_F(SimulatedLockTest, AFollowerThatIsCutOffDelaysNoHandOver) {
+  Begin();
+  const Claim* holder = Join(seconds(60));
+  for (const Seen& follower : Replicas()) {
+    if (follower.leads) {
+      continue;
+    }
+    for (const std::string& node : cluster_.Addresses()) {
+      network_.CutBothWays(node, SimCluster::AddressOf(follower.machine));
+    }
+    const Claim* const next = Join(seconds(60));
+    EXPECT_TRUE(Release(holder).ok());
+    ASSERT_TRUE(Gets(next, milliseconds(200))) << follower.machine;
+    holder = next;
+    network_.HealAll();
+    scheduler_.RunFor(seconds(5));
+  }
+}
+
 TEST_F(SimulatedLockTest, AReleaseDuringARenewalLeavesNoKeyAndTellsNoLoss) {
   Begin();
   const Claim* const holder = Join(seconds(3));
