@@ -4,7 +4,7 @@ import json
 import os
 
 import cluster
-from cluster import CONDITION_FALSE, DONE, NOT_FOUND, REFUSED, ClusterTest, run
+from cluster import CONDITION_FALSE, DONE, NOT_FOUND, REFUSED, USAGE, ClusterTest, run
 
 
 class DataTest(ClusterTest):
@@ -42,7 +42,15 @@ class DataTest(ClusterTest):
         self.assert_code(DONE, self.kvctl("put", "t", "c", "3", "--if-version", version))
         self.assert_code(CONDITION_FALSE,
                          self.kvctl("put", "t", "c", "4", "--if-version", version))
+        for unset in (["--if-version", ""], ["--if-value=", "--receipt"]):
+            self.assert_code(USAGE, self.kvctl("put", "t", "c", "5", *unset))
         self.assertEqual(self.kvctl("get", "t", "c", output="raw").output, "3")
+
+    def test_a_routing_key_leaves_out_its_neighbours(self):
+        self.cluster.create_keyspace("one", "--partitions", "1")
+        for key in ("{a}1", "{b}1"):
+            self.assert_code(DONE, self.cluster.kvctl_again("put", "one", key, "v"))
+        self.assertEqual(self.cluster.kvctl_again("count", "one", "--routing-key", "a", output="plain").output, "1\n")
 
     def test_incr(self):
         self.assertEqual(self.kvctl("incr", "t", "n").json()["value"], 1)

@@ -62,10 +62,27 @@ class ImportTest(ClusterTest):
     def test_siblings_come_back_as_siblings(self):
         self.nodes.create_keyspace("s", "--partitions", "1", "--replication", "quorum", "--conflict", "siblings")
         line = b'{"key":"k","value":"1","siblings":[{"value":"2"},{"value":"3"}]}'
-        self.assert_code(DONE, self.nodes.kvctl("import", "s", "-", stdin=line))
-        got = self.nodes.kvctl("get", "s", "k").json()
-        self.assertEqual({got["value"], *(each["value"] for each in got["siblings"])}, {"1", "2", "3"})
-        self.assert_code(REFUSED, self.nodes.kvctl("export", "s", "--format", "csv"))
+        for _ in range(2):
+            self.assertEqual(self.nodes.kvctl("import", "s", "-", stdin=line).json()["records"], 1)
+            got = self.nodes.kvctl("get", "s", "k").json()
+            self.assertEqual([got["value"], *(each["value"] for each in got["siblings"])], ["1", "2", "3"])
+        self.assertIn("2 siblings left out", self.nodes.kvctl("import", "t", "-", stdin=line).errors)
+        failed = self.nodes.kvctl("export", "s", "--format", "csv")
+        self.assert_code(REFUSED, failed)
+        self.assertIn("this export failed", self.nodes.kvctl("import", "t", "-", stdin=failed.bytes).errors)
+
+    def test_an_env_file_fills_in_what_is_absent_below_a_prefix(self):
+        self.assert_code(DONE, self.nodes.kvctl_again("put", "t", "app/A", "kept"))
+        done = self.nodes.kvctl("import", "t", self.file(".env", b"A=1\nB=YQ==\n"), "--prefix", "app/", "--if-absent")
+        self.assertEqual((done.json()["records"], done.json()["skipped"]), (1, 1))
+        self.assertEqual(self.nodes.export("t"), {"app/A": "kept", "app/B": "YQ=="})
+
+    def test_csv_output_gives_a_spreadsheet_no_formula(self):
+        self.assert_code(DONE, self.nodes.kvctl("import", "t", "-", stdin=lines_of({"a": "=1+1", "b": "-5"})))
+        for flags, cells in (([], ["'=1+1", "-5"]), (["--raw-csv"], ["=1+1", "-5"])):
+            scanned = self.nodes.kvctl("scan", "t", *flags, output="csv")
+            self.assertEqual([line.split(",")[1] for line in scanned.output.splitlines()[1:]], cells)
+            self.assertEqual("--raw-csv" in scanned.errors, not flags)
 
     def test_a_value_too_large_for_the_keyspace_is_found_before_anything_is_written(self):
         path = self.file("large.jsonl", lines_of({"a": "1", "b": "x" * (3 << 20), "c": "3"}))

@@ -192,10 +192,11 @@ class WatchTest(OneNodeTest):
         self.finish(REFUSED, *watch, "--", "false")
         self.assertEqual(self.error()["reason"], "command-failed")
         self.finish(CANNOT_RUN, *watch, "--", "./no-such-program")
-        slow = self.start("slow", *watch, "--", "sh", "-c", "trap 'exit 0' INT; echo; " + until("never"))
-        self.wait_for("slow.out")
+        slow = self.start("slow", *watch, "--", "sh", "-c", "trap 'exit 0' INT; sleep 300 & echo $!; " + until("no"))
+        child = int(self.wait_for("slow.out"))
         slow.send_signal(signal.SIGINT)
         self.assert_ends(-signal.SIGINT, slow)
+        self.assertFalse(is_running(child))
         script = "echo $KVCTL_EVENT_KIND ${KVCTL_EVENT_KEY-unset} $KVCTL_EVENT_KEY_B64 $KVCTL_EVENT_VERSION $(wc -c) $0"
         self.finish(DONE, *watch, "--count", "1", "--", "sh", "-c", script, "[a,b]")
         self.assertEqual(self.read("last.out").split()[:6],
@@ -298,6 +299,9 @@ class LockTest(OneNodeTest):
         self.assert_ends(LOCK_LOST, holder)
         self.assertEqual([pid for pid in pids if is_running(pid)], [])
         self.assertEqual(self.again("get", BARE, "l").json()["value"], "thief")
+
+    def test_a_loss_that_only_the_release_finds_is_told(self):
+        self.assert_ends(LOCK_LOST, self.lock("holder", "r", f"kvctl put {BARE} r thief"))
 
     def test_the_command_does_not_outlive_a_killed_kvctl(self):
         holder = self.lock("holder", "k", STUBBORN, "--kill-after", "100ms")

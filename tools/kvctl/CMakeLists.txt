@@ -13,9 +13,10 @@ quorate_library(quorate_kvctl
           caught_signals.cc event_text.cc keeper.cc lock_command.cc resume_file.cc watch_command.cc
           cert_commands.cc cert_folder.cc access_commands.cc access_list_commands.cc access_text.cc
           byte_filter.cc byte_source.cc csv_row.cc import_mark.cc json_pieces.cc put_batcher.cc
-          record_reader_json.cc record_reader_redis.cc record_reader_table.cc text_stream.cc
+          record_reader_env.cc record_reader_json.cc record_reader_redis.cc record_reader_table.cc text_stream.cc
           entry_printer.cc health.cc health_command.cc key_flags.cc many_keys_commands.cc
           range_commands.cc shell_command.cc stats_command.cc typing_advice.cc wait_notice.cc retry_notice.cc
+          sibling_put.cc
   DEPENDS quorate_client quorate_man CLI11::CLI11 nlohmann_json::nlohmann_json PkgConfig::XXHASH
           PkgConfig::LIBEDIT PkgConfig::UNPACKERS BZip2::BZip2 absl::flat_hash_map absl::strings fmt::fmt)
 target_compile_definitions(quorate_kvctl PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")

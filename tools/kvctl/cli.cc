@@ -52,6 +52,7 @@ void AddGlobal(CLI::App& app, CommandLine& line) {
   auto* hex = app.add_flag("--hex", line.hex, "keys and values are typed and printed as hex");
   app.add_flag("--base64", line.base64, "keys and values are typed and printed as base64")
       ->excludes(hex);
+  app.add_flag("--raw-csv", line.raw_csv, "--output csv puts no apostrophe before formulas");
 }
 
 void AddClusterCommands(CLI::App& app, CommandLine& line) {
@@ -282,6 +283,16 @@ void RefuseBadEnvironment(CLI::App* app) {
   }
 }
 
+// After `--save=$UNSET` the parser would take the next word as the value, `--dry-run` too.
+void RefuseSwallowedFlag(const std::vector<std::string>& words) {
+  for (size_t i = 0; i + 1 < words.size() && words[i] != "--"; ++i) {
+    if (words[i].starts_with("--") && words[i].find('=') == words[i].size() - 1 &&
+        words[i + 1].starts_with("--")) {
+      throw CLI::ConversionError(words[i] + " has no value");
+    }
+  }
+}
+
 // Adds what the user sees of `app`'s own options to *info.
 void DescribeOptions(const CLI::App& app, const CommandLine& line, CommandInfo* info) {
   for (const CLI::Option* option : app.get_options()) {
@@ -396,6 +407,7 @@ class Parser {
     const TypedLine typed = ReadWords(info_, words);
     typed_flags_ = typed.flags;
     PrepareKeys(app_, typed, &words);
+    RefuseSwallowedFlag(words);
     std::reverse(words.begin(), words.end());
     app_.parse(std::move(words));
     RefuseBadEnvironment(&app_);
@@ -565,6 +577,8 @@ int RunCommandLine(int argc, char** argv) {
   options->encoding = parser.line().hex      ? Encoding::kHex
                       : parser.line().base64 ? Encoding::kBase64
                                              : Encoding::kText;
+  options->is_encoding_typed = typed.flags.contains("--hex") || typed.flags.contains("--base64");
+  options->raw_csv = parser.line().raw_csv;
   Context context(*std::move(options));
   return parser.line().run(context);
 }

@@ -24,6 +24,7 @@ struct Note {
 struct CommandLine {
   bool hex = false;
   bool base64 = false;
+  bool raw_csv = false;
   std::string unread;  // settings: ResolveSettings takes them from the words
   InitFlags init;
   StatusFlags status;

@@ -236,6 +236,9 @@ struct ImportFlags {
   std::string value_column;
   std::string delimiter;
   std::optional<bool> has_head{};
+  bool skips_headers = false;
+  std::string prefix;  // as typed
+  bool if_absent = false;
   bool resume = false;
 };
 int RunImport(Context& context, const ImportFlags& flags);

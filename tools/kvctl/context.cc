@@ -114,7 +114,7 @@ void Context::Print(const Table& table, const Json& json, std::string_view list)
       Write(table.Tabbed(/*head=*/false));
       return;
     case Format::kCsv:
-      Write(table.Csv());
+      PrintCsv(table, /*head=*/true);
       return;
     case Format::kJson:
       Write(Dump(json, 2) + "\n");
@@ -129,6 +129,15 @@ void Context::Print(const Table& table, const Json& json, std::string_view list)
   for (const auto& row : json[std::string(list)]) {
     Write(Dump(row, -1) + "\n");
   }
+}
+
+void Context::PrintCsv(Table table, bool head) {
+  if (!options_.raw_csv && table.GuardFormulas() && !std::exchange(has_guarded_cells_, true)) {
+    Remark(
+        "kvctl: an apostrophe stands before each cell that a spreadsheet would run as a formula; "
+        "--raw-csv prints the bytes as they are");
+  }
+  Write(table.Csv(head));
 }
 
 void Context::Write(std::string_view bytes) { std::fwrite(bytes.data(), 1, bytes.size(), stdout); }

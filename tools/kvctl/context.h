@@ -49,6 +49,8 @@ class Context {
   // One answer in the wished format. `list`: the member of `json` that holds the rows, which jsonl
   // prints one by one; empty: the whole object is one line.
   void Print(const Table& table, const nlohmann::ordered_json& json, std::string_view list = {});
+  // All of --output csv goes through this, so that no spreadsheet runs a user's text.
+  void PrintCsv(Table table, bool head);
   // Exactly these bytes.
   void Write(std::string_view bytes);
   // One line, of a stream of JSON.
@@ -75,6 +77,7 @@ class Context {
 
   GlobalOptions options_;
   bool brief_ = false;
+  bool has_guarded_cells_ = false;
   std::unique_ptr<client::Client> client_;
 };
 

@@ -4,6 +4,7 @@
 #include <string_view>
 
 #include "fmt/format.h"
+#include "tools/kvctl/encoding.h"
 
 namespace quorate::kvctl {
 namespace {
@@ -25,7 +26,44 @@ absl::Status ReadQuotedCell(TextStream* text, size_t* at, std::string* cell) {
     ++*at;
   }
   return absl::InvalidArgumentError(
-      "a cell begins with a quote that is never closed; if quotes mean nothing, say --no-quotes");
+      "a cell begins with a quote that is never closed; if quotes mean nothing, say --no-quotes, "
+      "and if backslashes escape them, --format cqlsh");
+}
+
+// *at is behind a backslash, and then behind the escape. cqlsh shows control characters as Python
+// does.
+std::string ReadEscape(TextStream* text, size_t* at) {
+  constexpr std::string_view kEscapes = "nrt";
+  constexpr std::string_view kEscaped = "\n\r\t";
+  const char byte = text->held()[(*at)++];
+  if (byte == 'x' && text->Has(*at + 2)) {
+    if (const auto code = FromHex(text->held().substr(*at, 2)); code.ok()) {
+      *at += 2;
+      const auto point = static_cast<uint8_t>(code->front());
+      return point < 0x80 ? *code
+                          : std::string{static_cast<char>(0xc0 | (point >> 6)),
+                                        static_cast<char>(0x80 | (point & 0x3f))};
+    }
+  }
+  const size_t known = kEscapes.find(byte);
+  return {known == std::string_view::npos ? byte : kEscaped[known]};
+}
+
+// A cell with backslash escapes, in quotes or not.
+absl::Status ReadEscapedCell(TextStream* text, char delimiter, size_t* at, std::string* cell) {
+  const bool is_quoted = text->Has(*at + 1) && text->held()[*at] == '"';
+  *at += is_quoted ? 1 : 0;
+  while (text->Has(*at + 1)) {
+    const char byte = text->held()[*at];
+    if (is_quoted ? byte == '"' : byte == delimiter || byte == '\n' || byte == '\r') {
+      *at += is_quoted ? 1 : 0;
+      return absl::OkStatus();
+    }
+    ++*at;
+    *cell += byte == '\\' && text->Has(*at + 1) ? ReadEscape(text, at) : std::string(1, byte);
+  }
+  return is_quoted ? absl::InvalidArgumentError("a cell begins with a quote that is never closed")
+                   : absl::OkStatus();
 }
 
 void ReadPlainCell(TextStream* text, char delimiter, size_t* at, std::string* cell) {
@@ -40,7 +78,39 @@ void ReadPlainCell(TextStream* text, char delimiter, size_t* at, std::string* ce
   *cell = text->held().substr(begin, *at - begin);
 }
 
+absl::Status ReadCell(TextStream* text, const CsvDialect& dialect, size_t* at, std::string* cell) {
+  if (dialect.has_backslashes) {
+    return ReadEscapedCell(text, dialect.delimiter, at, cell);
+  }
+  if (dialect.no_quotes || !text->Has(*at + 1) || text->held()[*at] != '"') {
+    ReadPlainCell(text, dialect.delimiter, at, cell);
+    cell->resize(dialect.trims_spaces ? cell->find_last_not_of(' ') + 1 : cell->size());
+    return absl::OkStatus();
+  }
+  absl::Status status = ReadQuotedCell(text, at, cell);
+  while (dialect.trims_spaces && text->Has(*at + 1) && text->held()[*at] == ' ') {
+    ++*at;
+  }
+  return status;
+}
+
 }  // namespace
+
+BackslashSigns BackslashSignsIn(std::string_view cell) {
+  BackslashSigns signs = BackslashSigns::kNone;
+  for (size_t at = cell.find_first_of("\\\""); at != std::string_view::npos;
+       at = cell.find_first_of("\\\"", at + 2)) {
+    const std::string_view pair = cell.substr(at, 2);
+    if (pair == "\\\"") {
+      signs = BackslashSigns::kBeforeQuotes;
+    } else if (pair == "\\\\" || pair == "\\n" || pair == "\\r" || pair == "\\t" || pair == "\\x") {
+      signs = std::max(signs, BackslashSigns::kEscapes);
+    } else {
+      return BackslashSigns::kNone;
+    }
+  }
+  return signs;
+}
 
 bool CsvRow::IsBlank() const {
   return std::all_of(cells.begin(), cells.end(),
@@ -58,9 +128,7 @@ absl::StatusOr<CsvRow> LookAtCsvRow(TextStream* text, size_t begin, CsvDialect d
       ++at;
     }
     std::string& cell = row.cells.emplace_back();
-    if (next() != '"' || dialect.no_quotes) {
-      ReadPlainCell(text, dialect.delimiter, &at, &cell);
-    } else if (absl::Status status = ReadQuotedCell(text, &at, &cell); !status.ok()) {
+    if (absl::Status status = ReadCell(text, dialect, &at, &cell); !status.ok()) {
       return status;
     }
     // Most programs that write tabs know no quotes, and rows would be swallowed.
@@ -79,8 +147,8 @@ absl::StatusOr<CsvRow> LookAtCsvRow(TextStream* text, size_t begin, CsvDialect d
     }
     if (behind != dialect.delimiter) {
       return absl::InvalidArgumentError(fmt::format(
-          "cell {} goes on behind its closing quote; a quote within quotes is written twice, or "
-          "say --no-quotes",
+          "cell {} goes on behind its closing quote; a quote within quotes is written twice. Say "
+          "--format cqlsh if backslashes escape quotes, or --no-quotes if quotes mean nothing",
           row.cells.size()));
     }
   }

@@ -10,6 +10,7 @@
 #include "tools/kvctl/key_flags.h"
 #include "tools/kvctl/receipt_text.h"
 #include "tools/kvctl/record.h"
+#include "tools/kvctl/session_file.h"
 #include "tools/kvctl/ttl_text.h"
 
 namespace quorate::kvctl {
@@ -192,6 +193,11 @@ int RunIncrement(Context& context, const DataFlags& flags) {
     return context.FailUsage("incr", std::string(ttl.status().message()));
   }
   options.ttl = *ttl;
+  auto session = LoadSession(flags.session_file);
+  if (!session.ok()) {
+    return context.FailUsage("incr", std::string(session.status().message()));
+  }
+  options.session = *std::move(session);
   client::Client* client = context.Connect("incr");
   if (client == nullptr) {
     return kExitUsage;
@@ -203,9 +209,11 @@ int RunIncrement(Context& context, const DataFlags& flags) {
     if (flags.receipt) {
       PrintReceipt(result.receipt, result.attempts);
     }
-    return kExitDone;
+    return KeepSession(context, "incr", flags, options.session, kExitDone);
   }
-  return FinishWrite(context, "incr", result, {{"value", result.value}}, flags.receipt);
+  return KeepSession(
+      context, "incr", flags, options.session,
+      FinishWrite(context, "incr", result, {{"value", result.value}}, flags.receipt));
 }
 
 int RunTouch(Context& context, const DataFlags& flags) {

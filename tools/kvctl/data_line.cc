@@ -23,8 +23,13 @@ void AddConditionFlags(CLI::App* command, DataFlags& flags) {
   OptionalText(command, "--if-value", flags.if_value,
                "only when the key has this value: text, @FILE, - for standard input")
       ->type_name("VALUE");
-  command->add_option("--if-version", flags.if_version,
-                      "only when the key has this version (32 hexadecimal digits)");
+  command
+      ->add_option("--if-version", flags.if_version,
+                   "only when the key has this version (32 hexadecimal digits)")
+      ->check([](const std::string& text) {
+        // As from a variable that is not set. It must not make the write unconditional.
+        return text.empty() ? "it is empty; leave it out to write whatever the key holds" : "";
+      });
 }
 
 void AddWriteFlags(CLI::App* command, DataFlags& flags, bool is_put) {
@@ -120,6 +125,7 @@ void AddKeyCommands(CLI::App& app, CommandLine& line) {
   incr->add_option("--by", flags.delta, "what to add, perhaps negative")->default_str("1");
   TtlOption(incr, flags.ttl, "only where this creates the key: it expires after this time");
   AddRepeatFlags(incr, flags);
+  AddSessionFlag(incr, flags);
   TtlOption(touch, flags.ttl, "it expires this time from now, such as 30m; else the keyspace's");
   AddConditionFlags(touch, flags);
   AddRepeatFlags(touch, flags);
@@ -150,7 +156,7 @@ void AddScanFlags(CLI::App* command, ScanFlags& flags, CommandLine& line) {
 void AddImportCommand(CLI::App& app, CommandLine& line) {
   ImportFlags& flags = line.import;
   CLI::App* import =
-      Command(app, line, "import", "Writes the records of a file: JSON, CSV, from etcd or Redis",
+      Command(app, line, "import", "Writes the records of a file: JSON, CSV, .env, other stores",
               [&flags](Context& context) { return RunImport(context, flags); });
   import->add_option("KEYSPACE", flags.keyspace)->required();
   import->add_option("FILE", flags.file, "perhaps compressed; - for standard input")->required();
@@ -167,10 +173,11 @@ void AddImportCommand(CLI::App& app, CommandLine& line) {
     return NotFromEnvironment(line, import->add_option(name, text, help))->type_name(value);
   };
   OneOf(line,
-        add("--format", flags.format, "json, jsonl, map, csv, tsv, etcd or redis; else as it looks",
-            ""),
-        {"json", "jsonl", "map", "csv", "tsv", "etcd", "redis"}, "FORM");
-  add("--key-column", flags.key_column, "its name, or its number from 1", "COLUMN");
+        add("--format", flags.format,
+            "json, jsonl, map, csv, tsv, env, cqlsh, consul, etcd or redis; else as it looks", ""),
+        {"json", "jsonl", "map", "csv", "tsv", "env", "cqlsh", "consul", "etcd", "redis"}, "FORM");
+  add("--key-column", flags.key_column,
+      "its name, its number from 1, or in JSON a path such as a.b", "COLUMN");
   add("--value-column", flags.value_column,
       "the same; else 'value', the other of two, or the row as JSON", "COLUMN");
   add("--delimiter", flags.delimiter, "between cells, where it cannot be seen", "CHAR");
@@ -181,7 +188,12 @@ void AddImportCommand(CLI::App& app, CommandLine& line) {
                 "--header,!--no-header", [&flags](int64_t given) { flags.has_head = given > 0; },
                 "the first row names the columns, or is a record"));
   NotFromEnvironment(line, import->add_flag("--no-quotes", flags.no_quotes,
-                                            "a quote in a table is a character like any other"));
+                                            "a quote is a character like any other"));
+  NotFromEnvironment(line, import->add_flag("--skip-headers", flags.skips_headers,
+                                            "leave out rows that repeat the header"));
+  add("--prefix", flags.prefix, "put this before every key", "TEXT");
+  NotFromEnvironment(
+      line, import->add_flag("--if-absent", flags.if_absent, "leave keys that exist as they are"));
   import->add_flag("--resume", flags.resume, "go on where a run with this file was broken off");
 }
 

@@ -61,13 +61,13 @@ void EntryPrinter::Print(const client::ScanEntry& entry) {
     columns.emplace_back("ttl_ms");  // only CSV has a head
     row.push_back(is_csv ? fmt::to_string(MillisecondsLeft(entry.ttl)) : TimeLeftText(entry.ttl));
   }
-  if (is_csv) {
-    context_.Write((std::exchange(first_, false) ? CsvLine(columns) : "") + CsvLine(row));
-    return;
-  }
   Table table(std::move(columns));
   table.Add(std::move(row));
-  context_.Write(table.Tabbed(/*head=*/false));
+  if (is_csv) {
+    context_.PrintCsv(std::move(table), /*head=*/std::exchange(first_, false));
+  } else {
+    context_.Write(table.Tabbed(/*head=*/false));
+  }
 }
 
 void EntryPrinter::PrintJson(const client::ScanEntry& entry) {

@@ -3,18 +3,22 @@
 #include <chrono>
 #include <cstdio>
 #include <deque>
+#include <filesystem>
 #include <string>
 #include <utility>
 
 #include "fmt/format.h"
 #include "nlohmann/json.hpp"
+#include "tools/kvctl/byte_argument.h"
 #include "tools/kvctl/commands.h"
 #include "tools/kvctl/import_input.h"
 #include "tools/kvctl/import_mark.h"
 #include "tools/kvctl/importer.h"
 #include "tools/kvctl/partition_answers.h"
 #include "tools/kvctl/progress.h"
+#include "tools/kvctl/prose.h"
 #include "tools/kvctl/put_batcher.h"
+#include "tools/kvctl/sibling_put.h"
 
 namespace quorate::kvctl {
 namespace {
@@ -31,18 +35,27 @@ double SecondsSince(SteadyClock::time_point begin) {
   return std::chrono::duration<double>(SteadyClock::now() - begin).count();
 }
 
-void PrintSummary(Context& context, const ImportCounts& counts, double seconds) {
+void PrintSummary(Context& context, const ImportCounts& counts, double seconds, bool if_absent) {
   const double rate = seconds > 0 ? static_cast<double>(counts.records) / seconds : 0;
-  Table table({"records", "bytes", "seconds", "records_per_second", "unknown", "refused"});
+  Table table(
+      {"records", "bytes", "seconds", "records_per_second", "unknown", "refused", "skipped"});
   table.Add({fmt::to_string(counts.records), fmt::to_string(counts.bytes),
              fmt::format("{:.1f}", seconds), fmt::format("{:.0f}", rate),
-             fmt::to_string(counts.unknown), fmt::to_string(counts.refused)});
-  context.Print(table, {{"records", counts.records},
-                        {"bytes", counts.bytes},
-                        {"seconds", seconds},
-                        {"records_per_second", rate},
-                        {"unknown", counts.unknown},
-                        {"refused", counts.refused}});
+             fmt::to_string(counts.unknown), fmt::to_string(counts.refused),
+             fmt::to_string(counts.skipped)});
+  nlohmann::ordered_json json = {{"records", counts.records}, {"bytes", counts.bytes},
+                                 {"seconds", seconds},        {"records_per_second", rate},
+                                 {"unknown", counts.unknown}, {"refused", counts.refused}};
+  if (if_absent) {
+    json["skipped"] = counts.skipped;
+  }
+  context.Print(if_absent ? table : table.Without("skipped"), json);
+}
+
+void PrintNotes(const Context& context, const ImportInput& input) {
+  for (const std::string& note : input.left_out()) {
+    context.Notify("import", "left-out", note);
+  }
 }
 
 int FailInput(Context& context, const absl::Status& status, const ImportCounts& counts) {
@@ -57,29 +70,43 @@ int FailInput(Context& context, const absl::Status& status, const ImportCounts& 
   return code;
 }
 
-absl::StatusOr<ImportForm> FormOf(const ImportFlags& flags) {
+bool IsNamedAsEnvFile(const std::string& path) {
+  const std::string name = std::filesystem::path(path).filename();
+  return name.ends_with(".env") || name.starts_with(".env.");
+}
+
+absl::StatusOr<ImportForm> FormOf(const ImportFlags& flags, const GlobalOptions& options) {
   const bool is_tab = flags.delimiter == "\\t" || flags.delimiter == "tab";
   if (!is_tab && flags.delimiter.size() > 1) {
     return absl::InvalidArgumentError("--delimiter: one character of ASCII, or tab");
   }
   const bool has_columns = !flags.key_column.empty() || !flags.value_column.empty();
-  if (has_columns && (flags.format == "map" || flags.format == "etcd" || flags.format == "redis")) {
+  if (has_columns && (flags.format == "map" || flags.format == "etcd" || flags.format == "redis" ||
+                      flags.format == "consul" || flags.format == "env")) {
     return absl::InvalidArgumentError(
         fmt::format("--format {} has no columns to name", flags.format));
   }
-  return ImportForm{.format = flags.format == "jsonl" ? "json" : flags.format,
-                    .encoding = flags.encoding,
-                    .key_column = flags.key_column,
-                    .value_column = flags.value_column,
-                    .delimiter = is_tab ? "\t" : flags.delimiter,
-                    .has_head = flags.has_head,
-                    .no_quotes = flags.no_quotes};
+  ImportForm form{.format = flags.format == "jsonl" ? "json" : flags.format,
+                  .encoding = flags.encoding,
+                  .key_column = flags.key_column,
+                  .value_column = flags.value_column,
+                  .delimiter = is_tab ? "\t" : flags.delimiter,
+                  .has_head = flags.has_head,
+                  .no_quotes = flags.no_quotes,
+                  .skips_headers = flags.skips_headers,
+                  .cell_encoding = options.is_encoding_typed ? options.encoding : Encoding::kText,
+                  .is_named_env = IsNamedAsEnvFile(flags.file) && !has_columns};
+  if (absl::Status read = ReadNamedBytes("--prefix", flags.prefix, options.encoding, &form.prefix);
+      !read.ok()) {
+    return read;
+  }
+  return form;
 }
 
 // Reads all of a regular file, so that a mistake is found before anything is written. Returns the
 // size of the largest value.
-absl::StatusOr<size_t> CheckFile(const std::string& path, const ImportForm& form,
-                                 size_t value_bytes_max) {
+absl::StatusOr<size_t> CheckFile(const Context& context, const std::string& path,
+                                 const ImportForm& form, size_t value_bytes_max) {
   const auto file = FileSource::Open(path);
   if (!file.ok()) {
     return file.status();
@@ -91,6 +118,9 @@ absl::StatusOr<size_t> CheckFile(const std::string& path, const ImportForm& form
     const auto record = input.Next();
     if (!record.ok() || !record->has_value()) {
       progress.Clear();
+      if (!record.ok()) {
+        PrintNotes(context, input);  // one of them may be the cause
+      }
       return record.ok() ? absl::StatusOr<size_t>(input.value_bytes_most()) : record.status();
     }
     if (records % kRecordsBetweenMarks == 0) {
@@ -133,6 +163,7 @@ class ImportRun {
       : context_(context),
         keyspace_(std::move(keyspace)),
         target_(std::move(target)),
+        if_absent_(flags.if_absent),
         file_(file),
         input_(file, form, target_.value_bytes_max),
         batcher_(std::bind_front(&ImportRun::SendBatch, this), BatchOf(flags)),
@@ -148,17 +179,19 @@ class ImportRun {
   }
   void SendOne(const Record& record, const client::WriteOptions& options,
                client::Handler<client::WriteResult> handler) const {
-    keyspace_.PutAsync(record.key, record.value, options, std::move(handler));
+    target_.keeps_siblings
+        ? PutWithSiblings(keyspace_, record, options, std::move(handler))
+        : keyspace_.PutAsync(record.key, record.value, options, std::move(handler));
   }
   absl::Status PassOver(const ImportMark& mark);
   absl::Status PutAll();
-  bool Put(Record record);
   void Look();
   void SaveMark();
 
   Context& context_;
   const client::Keyspace keyspace_;
   const ImportTarget target_;
+  const bool if_absent_;
   FileSource* const file_;
   const SteadyClock::time_point began_ = SteadyClock::now();
   ImportInput input_;
@@ -166,7 +199,8 @@ class ImportRun {
   PutBatcher batcher_;
   Importer importer_;
   uint64_t puts_ = 0;
-  ImportMark put_mark_;                                // of the records that were put whole
+  uint64_t siblings_dropped_ = 0;
+  ImportMark put_mark_;                                // of the records that were put
   std::deque<std::pair<uint64_t, ImportMark>> marks_;  // each holds once so many puts are done
   ImportMark saved_;
   SteadyClock::time_point saved_at_ = began_;
@@ -188,14 +222,17 @@ Importer::Options ImportRun::OptionsFor(const ImportFlags& flags) {
   };
   const auto gather = [this](const Record& record, const client::WriteOptions& options,
                              client::Handler<client::WriteResult> handler) {
-    record.value.size() >= PutBatcher::kBytesMax ? SendOne(record, options, std::move(handler))
-                                                 : batcher_.Put(record, std::move(handler));
+    record.value.size() >= PutBatcher::kBytesMax
+        ? SendOne(record, options, std::move(handler))
+        : batcher_.Put(record, std::move(handler), options.condition);
   };
   const uint32_t requests = flags.inflight.value_or(kRequestsUnderWay);
+  const uint32_t batch = target_.keeps_siblings ? 1 : BatchOf(flags);
   return {.timeout = context_.options().timeout,
-          .inflight = std::max(requests, std::min(requests * BatchOf(flags), kRecordsUnderWayMax)),
+          .inflight = std::max(requests, std::min(requests * batch, kRecordsUnderWayMax)),
+          .if_absent = flags.if_absent,
           .stalled = stalled,
-          .gather = BatchOf(flags) > 1 ? gather : Importer::PutAsync(),
+          .gather = batch > 1 ? gather : Importer::PutAsync(),
           .flush = [this] { batcher_.Flush(); }};
 }
 
@@ -218,10 +255,14 @@ int ImportRun::Run(bool resumes) {
   importer_.WaitForAll();
   progress_.Clear();
   const ImportCounts counts = importer_.counts();
-  PrintSummary(context_, counts, SecondsSince(began_));
+  PrintSummary(context_, counts, SecondsSince(began_), if_absent_);
   std::fflush(stdout);
-  for (const std::string& note : input_.left_out()) {
-    context_.Notify("import", "left-out", note);
+  PrintNotes(context_, input_);
+  if (siblings_dropped_ > 0) {
+    context_.Notify("import", "left-out",
+                    fmt::format("{} left out: the keyspace keeps only the latest value of a key, "
+                                "unless it is created with --conflict siblings",
+                                Counted(siblings_dropped_, "sibling")));
   }
   const client::WriteResult failure = importer_.failure();
   if (failure.ok() && input_status.ok()) {
@@ -275,29 +316,18 @@ absl::Status ImportRun::PutAll() {
     }
     ImportMark with_it = put_mark_;
     with_it.Add(**record);
-    if (!Put(**std::move(record))) {
+    if (!target_.keeps_siblings) {
+      siblings_dropped_ += std::exchange((*record)->siblings, {}).size();
+    }
+    if (!importer_.Put(**std::move(record), input_.line())) {
       return absl::OkStatus();
     }
+    ++puts_;
     put_mark_ = with_it;
     if (put_mark_.records % kRecordsBetweenMarks == 0) {
       Look();
     }
   }
-}
-
-// Other values of a key are siblings again where the keyspace keeps such; elsewhere the latest
-// stays.
-bool ImportRun::Put(Record record) {
-  for (std::string& value : std::exchange(record.siblings, {})) {
-    puts_ += target_.keeps_siblings ? 1 : 0;
-    if (target_.keeps_siblings &&
-        !importer_.Put({.key = record.key, .value = std::move(value), .ttl = record.ttl},
-                       input_.line())) {
-      return false;
-    }
-  }
-  ++puts_;
-  return importer_.Put(std::move(record), input_.line());
 }
 
 void ImportRun::Look() {
@@ -307,7 +337,8 @@ void ImportRun::Look() {
   if (SteadyClock::now() - saved_at_ >= std::chrono::seconds(1)) {
     SaveMark();
   }
-  progress_.Update({.records = importer_.counts().records,
+  const ImportCounts counts = importer_.counts();
+  progress_.Update({.records = counts.records + counts.skipped,
                     .bytes = file_->bytes_read() - bytes_passed_over_,
                     .bytes_total = file_->size() - std::min(file_->size(), bytes_passed_over_),
                     .seconds = SecondsSince(began_)});
@@ -329,12 +360,13 @@ void ImportRun::SaveMark() {
 }  // namespace
 
 int RunImport(Context& context, const ImportFlags& flags) {
-  const auto form = FormOf(flags);
+  const auto form = FormOf(flags, context.options());
   const auto file = form.ok() ? FileSource::Open(flags.file) : form.status();
   if (!file.ok()) {
     return context.FailUsage("import", std::string(file.status().message()));
   }
-  auto largest = (*file)->size() > 0 ? CheckFile(flags.file, *form, client::kValueBytesMax) : 0;
+  auto largest =
+      (*file)->size() > 0 ? CheckFile(context, flags.file, *form, client::kValueBytesMax) : 0;
   if (!largest.ok()) {
     return FailInput(context, largest.status(), {});
   }
@@ -345,7 +377,7 @@ int RunImport(Context& context, const ImportFlags& flags) {
   ImportTarget target = TargetOf(client->GetClusterState(context.admin_options()).state, flags);
   // Once more, to name the record.
   if (*largest > target.value_bytes_max) {
-    largest = CheckFile(flags.file, *form, target.value_bytes_max);
+    largest = CheckFile(context, flags.file, *form, target.value_bytes_max);
   }
   if (!largest.ok()) {
     return FailInput(context, largest.status(), {});

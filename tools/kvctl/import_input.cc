@@ -25,16 +25,19 @@ absl::Status ImportInput::Open() {
   }
   decoded_ = *std::move(decoded);
   TextStream* const text = &text_.emplace(decoded_.get());
-  const std::string& format = form_.format;
-  bool is_json = format == "json" || format == "map" || format == "etcd";
+  std::string format = form_.format;
+  bool is_json = format == "json" || format == "map" || format == "etcd" || format == "consul";
   if (format.empty() && form_.delimiter.empty() && !form_.has_head) {
     size_t first = 0;
     while (text->Has(first + 1) && std::isspace(static_cast<uint8_t>(text->held()[first])) != 0) {
       ++first;
     }
     is_json = !text->Has(first + 1) || text->held()[first] == '{' || text->held()[first] == '[';
+    format = !is_json && form_.is_named_env ? "env" : "";
   }
+  is_table_ = !is_json && format != "redis" && format != "env";
   reader_ = is_json             ? JsonRecordReader(text, form_)
+            : format == "env"   ? EnvRecordReader(text, form_)
             : format == "redis" ? RedisRecordReader(text)
                                 : TableRecordReader(text, form_);
   return absl::OkStatus();
@@ -47,12 +50,20 @@ absl::StatusOr<std::optional<Record>> ImportInput::Next() {
   auto record = reader_->Next();
   // First: a row that ends where the text broke off looks whole.
   absl::Status status = text_->status();
-  status.Update(record.ok() && record->has_value() ? Judge(**record) : record.status());
+  status.Update(record.ok() && record->has_value() ? Complete(&**record) : record.status());
   if (!status.ok()) {
     return absl::Status(status.code(),
                         fmt::format("line {}: {}", line(), std::string(status.message())));
   }
   return record;
+}
+
+absl::Status ImportInput::Complete(Record* record) {
+  // An empty key is a mistake in the file, with a prefix too.
+  if (!form_.prefix.empty() && !record->key.empty()) {
+    record->key.insert(0, form_.prefix);
+  }
+  return Judge(*record);
 }
 
 absl::Status ImportInput::Judge(const Record& record) {
@@ -80,7 +91,11 @@ absl::Status ImportInput::Judge(const Record& record) {
 }
 
 std::vector<std::string> ImportInput::left_out() const {
-  return reader_ == nullptr ? std::vector<std::string>() : reader_->left_out();
+  auto notes = reader_ == nullptr ? std::vector<std::string>() : reader_->left_out();
+  if (reader_ != nullptr && !is_table_ && form_.cell_encoding != Encoding::kText) {
+    notes.emplace_back("--hex and --base64 decode only tables, so they change nothing here");
+  }
+  return notes;
 }
 
 }  // namespace quorate::kvctl

@@ -48,6 +48,7 @@ class ImportInput {
 
  private:
   absl::Status Open();
+  absl::Status Complete(Record* record);
   absl::Status Judge(const Record& record);
 
   ByteSource* const file_;
@@ -56,6 +57,7 @@ class ImportInput {
   std::unique_ptr<ByteSource> decoded_;
   std::optional<TextStream> text_;
   std::unique_ptr<RecordReader> reader_;
+  bool is_table_ = false;
   DuplicateKeys keys_;
   size_t value_bytes_most_ = 0;
 };

@@ -146,6 +146,13 @@ TEST(ImportInputTest, ReadsJsonAsPeopleHaveIt) {
       {R"({"key":"a","value":[1]})", "key=a|value=[1]|", {.format = "map"}},
       {R"({"id":7,"n":"x"})", R"(7={"id":7,"n":"x"}|)", {.key_column = "id"}},
       {R"({"id":7,"n":"x"})", "7=x|", {.key_column = "id", .value_column = "n"}},
+      {R"({"Item":{"id":{"S":"a"},"n":{"N":"1"}}})",
+       "a=1|",
+       {.key_column = "Item.id.S", .value_column = "Item.n.N"}},
+      {R"({"a.b":"x","a":{"b":"y"}})", "x=x|", {.key_column = "a.b", .value_column = "a.b"}},
+      {R"([{"key":"a","flags":0,"value":"MQ=="}])", "a=1|"},
+      {R"([{"LockIndex":0,"Key":"a","Flags":0,"Value":null}])", "a=|", {.format = "consul"}},
+      {R"({"key":"a","value":"1"})", "p/a=1|", {.prefix = "p/"}},
       {R"({"header":{"cluster_id":1},"kvs":[{"key":"YQ==","value":"MQ=="},{"key":"Yg=="}],"count":2})",
        "a=1|b=|"},
       {"", ""},
@@ -163,6 +170,20 @@ TEST(ImportInputTest, ReadsTablesAsPeopleHaveThem) {
       {"key,value,escaped\na,'=1,apostrophe\n",
        "a==1|",
        {.key_column = "key", .value_column = "2"}},
+      {"id,value,note\n7,1,x\n", "7=1|", {.key_column = "id"}},
+      {" key | value \n-----+-------\n a   | 1\n", "a=1|", {.delimiter = "|"}},
+      {"key,value\na,1\nkey,value\nb,2\n", "a=1|b=2|", {.skips_headers = true}},
+      {"\"key\",\"value\"\na,1\n\xef\xbb\xbf\"key\",\"value\"\n", "a=1|", {.skips_headers = true}},
+      {"key,value\nYQ==,MQ==\n", "a=1|", {.cell_encoding = Encoding::kBase64}},
+      {R"(key,value
+a,"say \"x, y\"\n"
+b,{\"n\": 1})",
+       "a=say \"x, y\"\n|b={\"n\": 1}|",
+       {.format = "cqlsh"}},
+      {R"(key,value
+a,"C:\dir\"
+b,"{""q"":""\""""}")",
+       R"(a=C:\dir\|b={"q":"\""}|)"},
       {"sep=;\nkey;value\na;1\n", "a=1|"},
       {"key\tvalue\ra\t1\r", "a=1|"},
       {"A report\n\nkey,value\na,1\n", "a=1|"},
@@ -183,6 +204,37 @@ TEST(ImportInputTest, ReadsTablesAsPeopleHaveThem) {
       {"key,value\n\xe4,\x80\n", "ä=€|", {.encoding = "windows-1252"}}};
   for (const auto& [text, expected, form] : cases) {
     EXPECT_EQ(Imported(text, form), expected) << text;
+  }
+}
+
+TEST(ImportInputTest, ReadsEnvFiles) {
+  const FormCase cases[] = {
+      {"# a comment\r\nexport A = 1 \r\n\r\nB=YQ==\nC=\n", "A=1|B=YQ==|C=|", {.format = "env"}},
+      {"A=a#b # why\nB='x\\n\n#y' # why\n", "A=a#b|B=x\\n\n#y|", {.is_named_env = true}},
+      {R"(A="1\n\"2\"\d")", "A=1\n\"2\"\\d|", {.format = "env"}},
+      {"A=\"1\" # 2\n", "A=\"1\" # 2|", {.format = "env", .no_quotes = true}},
+      {R"({"key":"a","value":"1"})", "a=1|", {.is_named_env = true}}};
+  for (const auto& [text, expected, form] : cases) {
+    EXPECT_EQ(Imported(text, form), expected) << text;
+  }
+}
+
+TEST(ImportInputTest, SaysWhatMayHaveBeenMeantOtherwise) {
+  const FormCase cases[] = {
+      {"key,value\na,1\nkey,value\n", "line 3: a row repeats the header"},
+      {"key,value\na,1,,\n", "line 2: delimiters at the end of a row are dropped"},
+      {"key,value\na,x\\\\y\n", "--format cqlsh"},
+      {"key,value\na,'=1\n", "--raw-csv"},
+      {"key | value\na   | 1\n", "the columns are aligned", {.delimiter = "|"}},
+      {R"([{"key":"a","flags":7,"value":"MQ=="}])", "flags are left out"},
+      {R"({"key":"a","value":"MQ=="})", "only tables", {.cell_encoding = Encoding::kBase64}},
+      {"A=${B}\n", "variables are not expanded", {.format = "env"}}};
+  for (const auto& [text, expected, form] : cases) {
+    PiecesSource source(text, 4096);
+    ImportInput input(&source, form, client::kValueBytesMax);
+    while (input.Next().value().has_value()) {
+    }
+    EXPECT_THAT(input.left_out(), Contains(testing::HasSubstr(expected))) << text;
   }
 }
 
@@ -212,6 +264,14 @@ TEST(ImportInputTest, RefusesWhatCouldBeMisreadAndSaysWhy) {
       {R"({"key":"a","value":"","siblings":)" + std::string(100'000, '[') +
            std::string(100'000, ']') + R"(,"ttl_ms":1})",
        "nested too deeply"},
+      {good + R"({"export_failed":"why"})", "line 2: this export failed"},
+      {"key,value\na,1\n"s + kFailedExportText, "line 3: this export failed"},
+      {"key,value\na,{\\\"n\\\": 1}\n", "--format cqlsh"},
+      {"A=1\nB=YQ==\n", "--format env", {.delimiter = "=", .has_head = false}},
+      {"A=1\nB\n", "line 2: it is neither NAME=VALUE", {.format = "env"}},
+      {"A=\"1\n", "never closed", {.format = "env"}},
+      {R"({"_id":{"$oid":"5"}})", "--key-column '_id.FIELD'", {.key_column = "_id"}},
+      {R"({"key":"","value":""})", "the key has 0 bytes", {.prefix = "p/"}},
       {"just some prose\n", "nor a row of a table"},
       {"\"a\",\"1\",\"b\"\n", "value", {.format = "redis"}}};
   for (const auto& [text, expected, form] : cases) {

@@ -36,9 +36,11 @@ bool Importer::Put(Record record, uint64_t line) {
     done_behind_.push_back(false);
     is_flushed_ = false;
   }
-  Send(
-      {.record = std::make_shared<const Record>(std::move(record)), .line = line, .number = number},
-      options_.gather ? options_.gather : put_);
+  Send({.record = std::make_shared<const Record>(std::move(record)),
+        .line = line,
+        .number = number,
+        .is_gathered = options_.gather != nullptr},
+       options_.gather ? options_.gather : put_);
   return true;
 }
 
@@ -104,6 +106,7 @@ void Importer::Send(Flight flight, const PutAsync& put) {
   write.timeout = options_.timeout;
   write.request_id = flight.request_id;
   write.ttl = flight.record->ttl;
+  write.condition.if_absent = options_.if_absent;
   flight.sent = options_.now();
   const std::shared_ptr<const Record> record = flight.record;
   put(*record, write, [this, flight = std::move(flight)](client::WriteResult result) mutable {
@@ -112,6 +115,14 @@ void Importer::Send(Flight flight, const PutAsync& put) {
 }
 
 void Importer::OnAnswer(client::WriteResult result, Flight flight) {
+  // One bad record gets its whole batch refused. Sent alone, each shows whether it is the one.
+  const bool was_gathered = std::exchange(flight.is_gathered, false);
+  if (was_gathered && result.outcome == client::Outcome::kNotDone &&
+      (result.reason == Reason::kInvalidArgument || result.reason == Reason::kNotAvailableYet) &&
+      failure().ok()) {
+    Send(std::move(flight), put_);
+    return;
+  }
   {
     MutexLock lock(&mutex_);
     if (!MayGoOn(result)) {
@@ -152,7 +163,7 @@ bool Importer::MayGoOn(const client::WriteResult& result) const {
     case Reason::kOverloaded:
       return true;
     case Reason::kUnreachable:
-      return counts_.records > 0;
+      return counts_.records + counts_.skipped > 0;
     default:
       return false;
   }
@@ -161,13 +172,13 @@ bool Importer::MayGoOn(const client::WriteResult& result) const {
 void Importer::Count(client::WriteResult result, const Flight& flight) {
   --inflight_;
   inflight_bytes_ -= BytesOf(*flight.record);
-  if (result.ok()) {
+  if (result.ok() || result.reason == Reason::kConditionFalse) {
     done_behind_[flight.number - done_in_order_] = true;
     for (; !done_behind_.empty() && done_behind_.front(); ++done_in_order_) {
       done_behind_.pop_front();
     }
-    ++counts_.records;
-    counts_.bytes += BytesOf(*flight.record);
+    ++(result.ok() ? counts_.records : counts_.skipped);
+    counts_.bytes += result.ok() ? BytesOf(*flight.record) : 0;
     moved_ = options_.now();
     stalled_ = false;
     to_tell_.reset();

@@ -22,6 +22,7 @@ struct ImportCounts {
   uint64_t bytes = 0;    // of their keys and values
   uint64_t unknown = 0;
   uint64_t refused = 0;
+  uint64_t skipped = 0;  // their keys existed
 };
 
 // Keeps up to `inflight` puts on their way, of `inflight_bytes` in all. One whose time-out passes
@@ -41,6 +42,7 @@ class Importer {
   struct Options {
     std::chrono::nanoseconds timeout{};  // of one attempt
     uint32_t inflight = 1;
+    bool if_absent = false;
     // Of keys and values; one record always goes. Well below what a client takes.
     uint64_t inflight_bytes = uint64_t{16} << 20;
     // Told once for each standstill, with what hinders a record that is being put again.
@@ -75,6 +77,7 @@ class Importer {
     uint64_t number = 0;  // among the puts, from 0
     std::optional<client::RequestId> request_id{};
     SteadyClock::time_point sent{};
+    bool is_gathered = false;  // this attempt shares a request with others
   };
 
   // Between two puts of what is refused at once. It is never put again from the refusal, which may
@@ -82,7 +85,11 @@ class Importer {
   static constexpr std::chrono::milliseconds kPause{100};
 
   [[nodiscard]] static uint64_t BytesOf(const Record& record) {
-    return record.key.size() + record.value.size();
+    size_t bytes = record.key.size() + record.value.size();
+    for (const std::string& sibling : record.siblings) {
+      bytes += sibling.size();
+    }
+    return bytes;
   }
   [[nodiscard]] bool HasPlaceFor(const Record& record) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     return inflight_ == 0 || (inflight_ < options_.inflight &&

@@ -139,6 +139,24 @@ TEST_F(ImporterTest, HoldsNoMoreBytesThanItsBound) {
   EXPECT_EQ(order, "aabc");
 }
 
+TEST_F(ImporterTest, ARefusedBatchBlamesOnlyItsBadRecord) {
+  Importer importer(
+      [](const Record& record, const client::WriteOptions&, client::Handler<WriteResult> handler) {
+        handler(record.key == "bad" ? Failed(Reason::kInvalidArgument) : Done());
+      },
+      {.timeout = seconds(60),
+       .inflight = 4,
+       .gather = [this](const Record& record, const client::WriteOptions&,
+                        client::Handler<WriteResult> handler) {
+         sent_.push_back({record, std::nullopt, std::move(handler)});
+       }});
+  ASSERT_TRUE(importer.Put({"good", "1"}, 1) && importer.Put({"bad", "2"}, 2));
+  Answer(Failed(Reason::kInvalidArgument));
+  Answer(Failed(Reason::kInvalidArgument));
+  EXPECT_EQ(importer.counts().records, 1u);
+  EXPECT_EQ(importer.counts().refused, 1u);
+}
+
 TEST_F(ImporterTest, PatienceEndsWhenNothingGetsOn) {
   Importer importer = Make();
   ASSERT_TRUE(importer.Put({"a", "1"}, 1));

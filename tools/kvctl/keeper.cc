@@ -174,13 +174,18 @@ std::chrono::milliseconds BootTimeNow() {
   return std::chrono::seconds(now.tv_sec) + std::chrono::milliseconds(now.tv_nsec / 1'000'000);
 }
 
+void AdoptOrphans() { prctl(PR_SET_CHILD_SUBREAPER, 1); }
+
+void StopDescendants(std::chrono::milliseconds kill_after) {
+  Family(0).Stop(BootTimeNow() + kill_after);
+}
+
 absl::StatusOr<std::unique_ptr<Keeper>> Keeper::Start(ChildOptions command, KeeperTimes times) {
   int ends[2];
   if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0) {
     return absl::InternalError("no socket can be made");
   }
-  // For the orphans of a keeper that is killed.
-  prctl(PR_SET_CHILD_SUBREAPER, 1);
+  AdoptOrphans();  // those of a keeper that is killed
   command.command.insert(
       command.command.begin(),
       {"/proc/self/exe", std::string(kKeeperWord), fmt::to_string(ends[1]),
@@ -221,7 +226,7 @@ std::optional<KeptEnd> Keeper::End() {
   }
   const std::string text(bytes, size > 0 ? static_cast<size_t>(size) : 0);
   if (text.empty()) {
-    Family(0).Stop(BootTimeNow() + kill_after_);
+    StopDescendants(kill_after_);
   }
   const bool late = text == kLateText;
   return KeptEnd{

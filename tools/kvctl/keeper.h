@@ -63,6 +63,11 @@ class Keeper {
   const std::chrono::milliseconds kill_after_;
 };
 
+// Makes orphans among this process's descendants its children, so that none gets away.
+void AdoptOrphans();
+// Sends all descendants SIGTERM, and SIGKILL after `kill_after`, and waits for them.
+void StopDescendants(std::chrono::milliseconds kill_after);
+
 // The keeper's side: `words` are those behind kKeeperWord. Returns the command's exit code.
 int RunKeeper(const std::vector<std::string>& words);
 

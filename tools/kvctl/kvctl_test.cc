@@ -144,6 +144,15 @@ TEST(TableTest, PrintsEachForm) {
   EXPECT_EQ(table.Csv(), "id,free_text\r\n1,\"ä\n\"\r\n10,\"say \"\"x, y\"\"\"\r\n");
 }
 
+TEST(TableTest, OnlyWhatASpreadsheetWouldRunIsAFormula) {
+  for (const char* cell : {"=1+1", "@a", "+a", "-1+1", "-e1", "\t=1", "\r=1"}) {
+    EXPECT_TRUE(IsFormula(cell)) << cell;
+  }
+  for (const char* cell : {"", "-", "-5", "+4712", "-1.5e-3", "a=1", "'=1"}) {
+    EXPECT_FALSE(IsFormula(cell)) << cell;
+  }
+}
+
 TEST(KeyCellTest, NoTwoKeysLookAlikeInAPipe) {
   GlobalOptions options;
   options.format = Format::kPlain;

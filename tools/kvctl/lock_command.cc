@@ -96,6 +96,9 @@ class LockedRun {
       code = taken.ok() ? Hold(taken.lock) : FailToTake(taken);
     }
     const client::Result released = taken.lock.Release();
+    if (has_run_ && code != kExitLockLost && taken.lock.lost()) {
+      code = FailAsLost("the command has ended meanwhile", "unknown");
+    }
     if (!released.ok() && code != kExitLockLost) {
       context_.Notify("lock", "not-released",
                       fmt::format("{} may stay taken for {}: {}", Name(), TtlText(order_.ttl),
@@ -112,19 +115,27 @@ class LockedRun {
     return Printable(Encode(order_.name, context_.options().encoding));
   }
 
-  [[nodiscard]] std::string HeldBy(const client::LockResult& refused) const {
-    return refused.holder.empty()
-               ? fmt::format("{} is another's, or others wait for it", Name())
-               : fmt::format("{} is held by {}", Name(), Printable(refused.holder));
+  [[nodiscard]] std::string HeldBy(const std::string& holder) const {
+    return holder.empty() ? fmt::format("{} is another's, or others wait for it", Name())
+                          : fmt::format("{} is held by {}", Name(), Printable(holder));
   }
 
   // On another thread, so that a signal takes this one out of the queue.
-  client::LockResult Acquire(std::optional<std::chrono::nanoseconds> wait_max) {
+  client::LockResult Take() {
     std::stop_source stop;
+    bool waited = false;
+    const auto on_wait = [&](const client::Result& cause, const std::string& holder) {
+      waited = true;
+      const bool is_held = cause.reason == client::Reason::kConditionFalse;
+      context_.Notify(
+          "lock", "waiting",
+          (is_held ? HeldBy(holder) : std::string(cause.status.message())) + "; waiting");
+    };
     const client::LockOptions options{.value = order_.value,
-                                      .wait_max = wait_max,
+                                      .wait_max = order_.wait_max,
                                       .on_lost = WakeSignalWait,
-                                      .stop = stop.get_token()};
+                                      .stop = stop.get_token(),
+                                      .on_wait = on_wait};
     auto result = std::async(std::launch::async, [&] {
       return client::Lock::Acquire(keyspace_, order_.name, order_.ttl, options);
     });
@@ -136,39 +147,17 @@ class LockedRun {
         stop.request_stop();
       }
     }
-    return result.get();
-  }
-
-  // The first try tells for whom it will wait.
-  client::LockResult Take() {
-    const auto begun = std::chrono::steady_clock::now();
-    client::LockResult first = Acquire(std::chrono::nanoseconds(0));
-    const ExitCode code = ExitCodeOf(first);
-    const bool may_pass = code == kExitConditionFalse || code == kExitCannotServe ||
-                          code == kExitUnreachable || code == kExitUnknown ||
-                          first.reason == client::Reason::kOverloaded;
-    std::optional<std::chrono::nanoseconds> left = order_.wait_max;
-    if (left) {
-      *left -= std::chrono::steady_clock::now() - begun;
-    }
-    if (!may_pass || signal_ != 0 || (left && left->count() <= 0)) {
-      return first;
-    }
-    context_.Notify(
-        "lock", "waiting",
-        (code == kExitConditionFalse ? HeldBy(first) : std::string(first.status.message())) +
-            "; waiting");
-    client::LockResult second = Acquire(left);
-    if (second.ok() && signal_ == 0) {
+    client::LockResult taken = result.get();
+    if (taken.ok() && waited && signal_ == 0) {
       context_.Notify("lock", "taken", fmt::format("took {}", Name()));
     }
-    return second;
+    return taken;
   }
 
   int FailToTake(const client::LockResult& taken) {
     if (taken.reason == client::Reason::kConditionFalse) {
       return context_.FailAs("lock", kExitLockHeld, "lock-held",
-                             HeldBy(taken) + "; the command was not run");
+                             HeldBy(taken.holder) + "; the command was not run");
     }
     return context_.Fail("lock", taken);
   }
@@ -220,6 +209,7 @@ class LockedRun {
     if (!end->cannot_run.empty()) {
       return context_.FailAs("lock", kExitCannotRun, "cannot-run", end->cannot_run);
     }
+    has_run_ = true;
     if (end->late || !lock.held()) {
       return FailAsLost("the command was stopped, or has ended meanwhile", "unknown");
     }
@@ -242,7 +232,8 @@ class LockedRun {
   const LockFlags& flags_;
   const LockOrder order_;
   const client::Keyspace keyspace_;
-  int signal_ = 0;  // the last that came
+  int signal_ = 0;        // the last that came
+  bool has_run_ = false;  // the command
 };
 
 }  // namespace

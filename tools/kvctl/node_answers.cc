@@ -7,6 +7,7 @@
 #include "absl/status/status.h"
 #include "fmt/format.h"
 #include "nlohmann/json.hpp"
+#include "server/runtime/address.h"
 #include "tools/kvctl/ask_all.h"
 #include "tools/kvctl/prose.h"
 
@@ -17,6 +18,13 @@ using Json = nlohmann::ordered_json;
 
 // A node that answers nothing must not keep the others' answers from being shown.
 constexpr std::chrono::seconds kStatusTimeoutMax(2);
+// The resolver waits so long for a name server that is down, also if the hosts file has the name.
+constexpr std::chrono::milliseconds kResolveTimeMax(2500);
+
+bool HasHostName(const std::string& address) {
+  return !IsLoopback(address) && !address.starts_with('[') &&
+         address.find_first_not_of("0123456789.:") != std::string::npos;
+}
 
 // "-" for 0, which a node says that does not know.
 std::string Bytes(uint64_t bytes) { return bytes == 0 ? "-" : BytesText(bytes); }
@@ -205,7 +213,6 @@ bool AskNodes(Context& context, std::string_view command, NodeAnswers* answers, 
 NodeAnswers AskNodesOf(const Context& context, client::Client* client, client::ClusterState state) {
   NodeAnswers answers;
   answers.state = std::move(state);
-  const client::AdminOptions options = OptionsForEachNode(context);
   const auto& nodes = answers.state.nodes;
   answers.statuses = AskAll<client::NodeStatusResult>(nodes.size(), [&](size_t i, auto handler) {
     if (nodes[i].removed) {
@@ -215,6 +222,11 @@ NodeAnswers AskNodesOf(const Context& context, client::Client* client, client::C
       answer.status = absl::UnavailableError("given up by kvctl node remove");
       handler(std::move(answer));
       return;
+    }
+    client::AdminOptions options = OptionsForEachNode(context);
+    if (HasHostName(nodes[i].address)) {
+      options.timeout = std::min<std::chrono::nanoseconds>(options.timeout + kResolveTimeMax,
+                                                           context.options().timeout);
     }
     client->NodeStatusAsync(nodes[i].address, options, std::move(handler));
   });

@@ -2,13 +2,15 @@
 
 namespace quorate::kvctl {
 
-void PutBatcher::Put(const Record& record, client::Handler<client::WriteResult> handler) {
+void PutBatcher::Put(const Record& record, client::Handler<client::WriteResult> handler,
+                     const client::Condition& condition) {
   if (operations_.bytes() + record.key.size() + record.value.size() > kBytesMax) {
     Flush();
   }
   operations_.Add({.kind = client::BatchOperation::Kind::kPut,
                    .key = record.key,
                    .value = record.value,
+                   .condition = condition,
                    .ttl = record.ttl});
   handlers_.push_back(std::move(handler));
   if (handlers_.size() >= operations_max_) {

@@ -26,7 +26,8 @@ class PutBatcher {
       : send_(std::move(send)), operations_max_(operations_max) {}
 
   // It leaves with a full batch, or by Flush.
-  void Put(const Record& record, client::Handler<client::WriteResult> handler);
+  void Put(const Record& record, client::Handler<client::WriteResult> handler,
+           const client::Condition& condition = {});
   void Flush();
 
  private:

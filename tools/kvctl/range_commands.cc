@@ -10,6 +10,7 @@
 
 #include "fmt/format.h"
 #include "nlohmann/json.hpp"
+#include "server/placement/routing_key.h"
 #include "tools/kvctl/commands.h"
 #include "tools/kvctl/entry_printer.h"
 #include "tools/kvctl/key_flags.h"
@@ -90,13 +91,20 @@ int RangeWalk::Open(bool newest) {
 int RangeWalk::Run(uint32_t page_bytes, const std::function<int(Entries&)>& on_page) {
   client::ScanOptions options = options_;
   options.page_bytes = page_bytes;
-  options.limit = flags_.limit;
+  uint64_t left = flags_.limit;
   do {
+    options.limit = range_.routing_key.empty() ? left : 0;
     client::ScanPage page = keyspace().Scan(range_, options);
     if (!page.ok()) {
       std::fflush(stdout);
       return context_.Fail(command_, page);
     }
+    // The routing key only chooses the partition, which has other keys too.
+    std::erase_if(page.entries, [&tag = range_.routing_key](const client::ScanEntry& entry) {
+      return !tag.empty() && entry.key != tag && RoutingKey(entry.key, RoutingRule::kTag) != tag;
+    });
+    page.entries.resize(flags_.limit > 0 ? std::min<size_t>(page.entries.size(), left)
+                                         : page.entries.size());
     if (const int code = on_page(page.entries); code != kExitDone) {
       return code;
     }
@@ -106,10 +114,10 @@ int RangeWalk::Run(uint32_t page_bytes, const std::function<int(Entries&)>& on_p
     } else if (flags_.receipt) {
       PrintReceipt(page.receipt, page.attempts);
     }
-    if (flags_.limit > 0 && page.entries.size() >= options.limit) {
+    if (flags_.limit > 0 && page.entries.size() >= left) {
       break;
     }
-    options.limit -= flags_.limit > 0 ? page.entries.size() : 0;
+    left -= flags_.limit > 0 ? page.entries.size() : 0;
     options.page_token = std::move(page.next_page_token);
   } while (!options.page_token.empty() && std::ferror(stdout) == 0);
   return kExitDone;
@@ -159,6 +167,48 @@ int DeleteEntries(Context& context, const client::Keyspace& keyspace, Entries& e
   return kExitDone;
 }
 
+int Export(Context& context, const ScanFlags& flags) {
+  RangeWalk walk(context, "export", flags);
+  if (const int code = walk.Open(/*newest=*/true); code != kExitDone) {
+    return code;
+  }
+  // Restored into a keyspace like this one, a key that is to stay would get the keyspace's ttl.
+  const Ttl without_expiry = walk.has_ttl() ? Ttl(client::kNeverExpires) : Ttl();
+  const bool is_csv = flags.format == "csv";
+  std::string_view head = is_csv ? kRecordCsvHead : "";
+  std::string lines;
+  uint64_t records = 0;
+  const int code = walk.Run(kExportPageBytes, [&](Entries& entries) -> int {
+    lines += std::exchange(head, "");
+    for (client::ScanEntry& entry : entries) {
+      if (is_csv && !entry.siblings.empty()) {
+        return context.FailAs("export", kExitRefused, "refused",
+                              fmt::format("key {} has several values, for which CSV has no place: "
+                                          "leave out --format csv",
+                                          Printable(entry.key)));
+      }
+      const Record record{.key = std::move(entry.key),
+                          .value = std::move(entry.value),
+                          .siblings = std::move(entry.siblings),
+                          .ttl = entry.ttl ? entry.ttl : without_expiry};
+      lines += is_csv ? RecordCsvLine(record) : RecordLine(record) + "\n";
+      ++records;
+    }
+    // The last field waits for the next page. So an export that is killed ends within a record,
+    // which import refuses.
+    const size_t ready = records == 0 ? 0 : lines.rfind(',');
+    context.Write(std::string_view(lines).substr(0, ready));
+    std::fflush(stdout);
+    lines.erase(0, ready);
+    return kExitDone;
+  });
+  context.Write(lines);
+  if (code == kExitDone && std::fflush(stdout) == 0 && std::ferror(stdout) == 0) {
+    fmt::print(stderr, "{} records exported\n", records);
+  }
+  return code;
+}
+
 }  // namespace
 
 int RunScan(Context& context, const ScanFlags& flags) {
@@ -195,35 +245,11 @@ int RunCount(Context& context, ScanFlags flags) {
 }
 
 int RunExport(Context& context, const ScanFlags& flags) {
-  RangeWalk walk(context, "export", flags);
-  if (const int code = walk.Open(/*newest=*/true); code != kExitDone) {
-    return code;
-  }
-  // Restored into a keyspace like this one, a key that is to stay would get the keyspace's ttl.
-  const Ttl without_expiry = walk.has_ttl() ? Ttl(client::kNeverExpires) : Ttl();
-  const bool is_csv = flags.format == "csv";
-  std::string_view head = is_csv ? kRecordCsvHead : "";
-  uint64_t records = 0;
-  const int code = walk.Run(kExportPageBytes, [&](Entries& entries) -> int {
-    context.Write(std::exchange(head, ""));
-    for (client::ScanEntry& entry : entries) {
-      if (is_csv && !entry.siblings.empty()) {
-        return context.FailAs("export", kExitRefused, "refused",
-                              fmt::format("key {} has several values, for which CSV has no place: "
-                                          "leave out --format csv",
-                                          Printable(entry.key)));
-      }
-      const Record record{.key = std::move(entry.key),
-                          .value = std::move(entry.value),
-                          .siblings = std::move(entry.siblings),
-                          .ttl = entry.ttl ? entry.ttl : without_expiry};
-      context.Write(is_csv ? RecordCsvLine(record) : RecordLine(record) + "\n");
-      ++records;
-    }
-    return kExitDone;
-  });
-  if (code == kExitDone) {
-    fmt::print(stderr, "{} records exported\n", records);
+  const int code = Export(context, flags);
+  if (code != kExitDone && code != kExitUsage && isatty(STDOUT_FILENO) == 0) {
+    context.Write(flags.format == "csv"
+                      ? CsvLine({kFailedExportText})
+                      : Json{{kFailedExportField, kFailedExportText}}.dump() + "\n");
   }
   return code;
 }

@@ -94,9 +94,10 @@ std::string RecordCsvLine(const Record& record) {
   const auto is_text = [](const std::string& bytes) {
     return IsUtf8(bytes) && bytes.find('\0') == std::string::npos;
   };
+  // More than IsFormula, as released; the last column lets import undo it.
   const auto is_formula = [](std::string_view text) {
     const bool is_number = text.starts_with('-') && ParsePlainNumber(text.substr(1));
-    return !is_number && text.substr(0, 1).find_first_of("=+-@\t\r") == 0;
+    return !is_number && BeginsAsFormula(text);
   };
   const bool base64 = !is_text(record.key) || !is_text(record.value);
   std::vector<std::string> row = {record.key, record.value};

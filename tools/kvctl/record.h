@@ -40,7 +40,13 @@ std::string RecordLine(const Record& record);
 // an apostrophe in front. The last column says which.
 inline constexpr std::string_view kRecordCsvHead = "key,value,ttl_ms,escaped\r\n";
 std::string RecordCsvLine(const Record& record);
-// Undoes that. INVALID_ARGUMENT: `escaped` is none of its words, or the text is not base64.
+// An export that fails ends with this text, which makes import refuse it: as a row of one cell in
+// CSV, and else as the only field of an object.
+inline constexpr char kFailedExportText[] = "this export failed and is incomplete";
+inline constexpr char kFailedExportField[] = "export_failed";
+
+// Undoes RecordCsvLine's escapes. INVALID_ARGUMENT: `escaped` is none of its words, or the text is
+// not base64.
 absl::Status UnescapeCsv(std::string_view escaped, Record* record);
 
 }  // namespace quorate::kvctl

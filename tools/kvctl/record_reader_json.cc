@@ -27,6 +27,10 @@ JsonPiece* MemberNamed(JsonMembers& members, std::string_view name) {
 }
 
 absl::StatusOr<std::string> KeyOfPiece(JsonPiece* piece, std::string_view name) {
+  if (!piece->is_string && piece->text.starts_with('{')) {
+    return absl::InvalidArgumentError(fmt::format(
+        "\"{0}\" is an object; name a field of it, as in --key-column '{0}.FIELD'", name));
+  }
   // 1.0 and 1e3 have no one spelling.
   if (!piece->is_string && piece->text.find_first_not_of("-0123456789") != std::string::npos) {
     return absl::InvalidArgumentError(
@@ -112,7 +116,8 @@ absl::Status TakeRareMembers(const JsonMembers& members, Record* record) {
 
 bool IsMemberOfRecord(std::string_view name) {
   return name == "key" || name == "value" || name == "key_b64" || name == "value_b64" ||
-         name == "version" || name == "siblings" || name == "ttl" || name == "ttl_ms";
+         name == "version" || name == "siblings" || name == "ttl" || name == "ttl_ms" ||
+         name == "flags" || name == kFailedExportField;
 }
 
 class JsonReader final : public RecordReader {
@@ -191,6 +196,10 @@ class JsonReader final : public RecordReader {
       Open(Within::kEtcdAnswer);
     } else if (within_ == Within::kEtcdKeys) {
       return TakeKeyOfEtcd(&record->emplace());
+    } else if (form_.format == "consul") {
+      members_.clear();
+      const absl::Status status = TakeMembers(text_, /*of_record=*/false, &members_);
+      return status.ok() ? TakeConsulMembers(&record->emplace()) : status;
     } else {
       return form_.key_column.empty() && form_.value_column.empty()
                  ? TakeRecord(&record->emplace())
@@ -254,10 +263,83 @@ class JsonReader final : public RecordReader {
     if (absl::Status status = TakeMembers(text_, /*of_record=*/true, &members_); !status.ok()) {
       return status;
     }
+    if (MemberNamed(members_, kFailedExportField) != nullptr) {
+      return absl::InvalidArgumentError(kFailedExportText);
+    }
+    if (MemberNamed(members_, "flags") != nullptr) {
+      return form_.format.empty() && members_.size() == 3 && within_ == Within::kArray
+                 ? TakeConsulMembers(record)
+                 : absl::InvalidArgumentError(
+                       "unknown field \"flags\": say --format consul if values are base64, as "
+                       "Consul exports them");
+    }
     absl::Status status = TakeBytesOfMembers(members_, "key", &record->key);
     status.Update(TakeBytesOfMembers(members_, "value", &record->value));
     status.Update(TakeRareMembers(members_, record));
     return status;
+  }
+
+  // What `consul kv export` prints; Consul's HTTP API capitalises the names and has null for an
+  // empty value.
+  absl::Status TakeConsulMembers(Record* record) {
+    const auto member = [this](std::string_view name, std::string_view in_api) {
+      JsonPiece* const piece = MemberNamed(members_, name);
+      return piece != nullptr ? piece : MemberNamed(members_, in_api);
+    };
+    JsonPiece* const key = member("key", "Key");
+    const JsonPiece* const value = member("value", "Value");
+    if (key == nullptr || !key->is_string || value == nullptr) {
+      return absl::InvalidArgumentError(R"(an entry of Consul has the strings "key" and "value")");
+    }
+    auto bytes =
+        !value->is_string && value->text == "null" ? std::string() : Base64OfPiece(*value, "value");
+    if (!bytes.ok()) {
+      return absl::InvalidArgumentError(
+          fmt::format("{}; unless the file is Consul's, say --key-column key --value-column value",
+                      std::string(bytes.status().message())));
+    }
+    if (form_.format.empty()) {
+      NoteOnce(
+          "the file looks like Consul's export, so its values are decoded from base64; "
+          "--key-column key --value-column value keeps them");
+    }
+    if (const JsonPiece* flags = member("flags", "Flags"); flags != nullptr && flags->text != "0") {
+      NoteFirstLine("Consul's flags are left out");
+    }
+    *record = {.key = std::move(key->text), .value = *std::move(bytes)};
+    return absl::OkStatus();
+  }
+
+  // The member of this name, or else the one that its parts between dots lead to.
+  static absl::StatusOr<JsonPiece> MemberAtPath(JsonMembers& outermost, std::string_view path) {
+    JsonMembers* members = &outermost;
+    JsonMembers inner;
+    std::string_view rest = path;
+    while (true) {
+      if (const JsonPiece* const piece = MemberNamed(*members, rest)) {
+        return *piece;
+      }
+      const size_t dot = rest.find('.');
+      const JsonPiece* const parent = MemberNamed(*members, rest.substr(0, dot));
+      if (parent == nullptr || parent->is_string || !parent->text.starts_with('{')) {
+        break;
+      }
+      TextStream object(parent->text);  // a copy
+      inner.clear();
+      if (absl::Status status = TakeMembers(&object, /*of_record=*/false, &inner); !status.ok()) {
+        return status;
+      }
+      members = &inner;
+      rest.remove_prefix(dot + 1);
+    }
+    std::vector<std::string> names;
+    for (const JsonMember& member : *members) {
+      names.push_back(
+          Printable(std::string(path.substr(0, path.size() - rest.size())) + member.name));
+    }
+    return absl::InvalidArgumentError(
+        fmt::format("it has no \"{}\", but {}", path,
+                    names.empty() ? "is empty" : FirstOf(names, 8, names.size())));
   }
 
   // Without --value-column the whole object is the value.
@@ -271,29 +353,30 @@ class JsonReader final : public RecordReader {
     if (absl::Status status = TakeMembers(&object, /*of_record=*/false, &members_); !status.ok()) {
       return status;
     }
-    const std::string key_name = form_.key_column.empty() ? "key" : form_.key_column;
-    const JsonPiece* const key_piece = MemberNamed(members_, key_name);
-    JsonPiece* const value_piece =
-        form_.value_column.empty() ? &*whole : MemberNamed(members_, form_.value_column);
-    if (key_piece == nullptr || value_piece == nullptr) {
-      std::vector<std::string> names;
-      for (const JsonMember& member : members_) {
-        names.push_back(Printable(member.name));
-      }
-      return absl::InvalidArgumentError(fmt::format(
-          "it has no \"{}\", but {}", key_piece == nullptr ? key_name : form_.value_column,
-          names.empty() ? "is empty" : FirstOf(names, 8, names.size())));
+    if (members_.size() == 1 && members_[0].name == kFailedExportField) {
+      return absl::InvalidArgumentError(kFailedExportText);
     }
-    JsonPiece key_copy = *key_piece;  // it may be the value too
-    auto key = KeyOfPiece(&key_copy, key_name);
-    auto value = ValueOfPiece(value_piece, form_.value_column);
+    const std::string key_name = form_.key_column.empty() ? "key" : form_.key_column;
+    auto key_piece = MemberAtPath(members_, key_name);
+    auto value_piece =
+        form_.value_column.empty() ? std::move(whole) : MemberAtPath(members_, form_.value_column);
+    if (!key_piece.ok() || !value_piece.ok()) {
+      return key_piece.ok() ? value_piece.status() : key_piece.status();
+    }
+    auto key = KeyOfPiece(&*key_piece, key_name);
+    auto value = ValueOfPiece(&*value_piece, form_.value_column);
     if (!key.ok() || !value.ok()) {
       return key.ok() ? value.status() : key.status();
     }
     *record = {.key = *std::move(key), .value = *std::move(value)};
-    if (!form_.value_column.empty() && members_.size() > 2) {
+    if (!form_.value_column.empty() &&
+        (members_.size() > 2 || MemberNamed(members_, form_.value_column) == nullptr)) {
       NoteOnce(fmt::format("members other than \"{}\" and \"{}\" are left out", key_name,
                            form_.value_column));
+    }
+    if (MemberNamed(members_, key_name == "Key" ? "Flags" : "flags") != nullptr &&
+        (key_name == "key" || key_name == "Key")) {
+      NoteOnce("values are stored as they stand; --format consul decodes Consul's base64");
     }
     return absl::OkStatus();
   }
@@ -346,12 +429,6 @@ class JsonReader final : public RecordReader {
           "keyspace's ttl");
     }
     return absl::OkStatus();
-  }
-
-  void NoteOnce(std::string_view note) {
-    if (std::find(left_out_.begin(), left_out_.end(), note) == left_out_.end()) {
-      left_out_.emplace_back(note);
-    }
   }
 
   const ImportForm form_;

@@ -11,6 +11,7 @@
 #include "tools/kvctl/encoding.h"
 #include "tools/kvctl/prose.h"
 #include "tools/kvctl/record_reader.h"
+#include "tools/kvctl/table.h"
 
 namespace quorate::kvctl {
 namespace {
@@ -61,6 +62,16 @@ size_t FilledCells(const CsvRow& row) {
   return row.cells.size() - static_cast<size_t>(std::count(row.cells.begin(), row.cells.end(), ""));
 }
 
+bool IsEndOfFailedExport(const std::vector<std::string>& cells) {
+  return cells.size() == 1 && cells[0] == kFailedExportText;
+}
+
+// The line of dashes that psql and Markdown put below a header.
+bool IsRuleLine(std::string_view line) {
+  return line.find("---") != std::string_view::npos &&
+         line.find_first_not_of("-+|: \r\n") == std::string_view::npos;
+}
+
 class TableReader final : public RecordReader {
  public:
   TableReader(TextStream* text, ImportForm form) : RecordReader(text), form_(std::move(form)) {}
@@ -77,16 +88,25 @@ class TableReader final : public RecordReader {
         return row.status();
       }
       const std::string_view bytes = text_->Take(row->end);
-      if (row->IsBlank()) {
+      if (row->IsBlank() || (dialect_.trims_spaces && !has_records_ && IsRuleLine(bytes))) {
         continue;
       }
       if (form_.encoding != kBinaryEncoding && !IsUtf8(bytes)) {
-        return absl::InvalidArgumentError(
-            "it is not UTF-8: name its encoding, as in --encoding windows-1252, or keep its bytes "
-            "by --encoding binary");
+        return NotUtf8Error();
+      }
+      if (RepeatsHead(row->cells)) {
+        if (form_.skips_headers) {
+          continue;
+        }
+        NoteFirstLine(
+            "a row repeats the header and counts as a record; --skip-headers leaves such rows out");
       }
       std::optional<Record> record(std::in_place);
-      if (absl::Status status = TakeCells(std::move(row->cells), &*record); !status.ok()) {
+      absl::Status status = bytes.find('\\') == std::string_view::npos
+                                ? absl::OkStatus()
+                                : CheckBackslashes(row->cells, bytes);
+      status.Update(TakeCells(std::move(row->cells), &*record));
+      if (!status.ok()) {
         return status;
       }
       has_records_ = true;
@@ -100,7 +120,10 @@ class TableReader final : public RecordReader {
 
  private:
   [[nodiscard]] CsvDialect DialectWith(char delimiter) const {
-    return {.delimiter = delimiter, .no_quotes = form_.no_quotes, .is_csv = form_.format == "csv"};
+    return {.delimiter = delimiter,
+            .has_backslashes = form_.format == "cqlsh",
+            .no_quotes = form_.no_quotes,
+            .is_csv = form_.format == "csv" || form_.format == "cqlsh"};
   }
 
   // The delimiters that it may have.
@@ -136,10 +159,10 @@ class TableReader final : public RecordReader {
     if (!by_numbers && !(form_.has_head && form_.key_column.empty())) {
       return absl::InvalidArgumentError(fmt::format(
           "no column is named '{}'; the first row has {}. Name key and value by --key-column and "
-          "--value-column, or say --no-header, or --format redis",
+          "--value-column, or say --no-header, --format env or --format redis",
           form_.key_column.empty() ? "key" : form_.key_column, ListOfCells(first->cells)));
     }
-    width_ = first->cells.size();
+    width_ = first_row_cells_ = first->cells.size();
     if (*form_.has_head) {
       SetHead(*first);
     }
@@ -196,6 +219,14 @@ class TableReader final : public RecordReader {
       head_.pop_back();
     }
     width_ = head_.size();
+    first_row_cells_ = row.cells.size();
+    const auto is_padded = [](const std::string& cell) { return cell.ends_with(' '); };
+    if (std::any_of(row.cells.begin(), row.cells.end() - 1, is_padded)) {
+      dialect_.trims_spaces = dialect_.skips_spaces;
+      NoteOnce(dialect_.trims_spaces
+                   ? "the columns are aligned, so spaces around cells are dropped; quotes keep them"
+                   : "the header is padded with spaces; keys and values keep theirs");
+    }
     text_->Take(row.end);
   }
 
@@ -213,9 +244,13 @@ class TableReader final : public RecordReader {
     }
     dialect_ = DialectWith(fitting.empty() ? delimiters[0] : fitting[0]);
     auto row = LookAtCsvRow(text_, 0, dialect_);
+    if (row.ok() && IsEndOfFailedExport(row->cells)) {
+      return absl::InvalidArgumentError(kFailedExportText);
+    }
     if (row.ok() && fitting.empty()) {
       return absl::InvalidArgumentError(
-          "not a JSON object, nor a row of a table with two columns or more");
+          "not a JSON object, nor a row of a table with two columns or more; for lines of "
+          "NAME=VALUE say --format env");
     }
     return row;
   }
@@ -225,7 +260,7 @@ class TableReader final : public RecordReader {
     const bool has_our_key = key_ < head_.size() &&
                              (IsSameName(head_[key_], "key") || IsSameName(head_[key_], "key_b64"));
     const size_t our_value = std::min(ColumnNamed(head_, "value"), ColumnNamed(head_, "value_b64"));
-    value_ = !typed.empty() ? ColumnNamed(head_, typed) : has_our_key ? our_value : kNoColumn;
+    value_ = !typed.empty() ? ColumnNamed(head_, typed) : our_value != key_ ? our_value : kNoColumn;
     if (value_ == kNoColumn) {
       value_ = !typed.empty() ? ColumnNumbered(typed) : width_ == 2 ? 1 - key_ : kNoColumn;
     }
@@ -265,9 +300,66 @@ class TableReader final : public RecordReader {
     return absl::OkStatus();
   }
 
-  absl::Status TakeCells(std::vector<std::string> cells, Record* record) const {
-    while (cells.size() > width_ && cells.back().empty()) {
-      cells.pop_back();
+  // As where two tables were joined; the second may bring its own byte order mark.
+  [[nodiscard]] bool RepeatsHead(const std::vector<std::string>& cells) const {
+    const auto is_name = [](const std::string& name, std::string_view cell) {
+      if (cell.starts_with("\xef\xbb\xbf")) {
+        const bool is_quoted = cell.size() > 4 && cell[3] == '"' && cell.ends_with('"');
+        cell = is_quoted ? cell.substr(4, cell.size() - 5) : cell.substr(3);
+      }
+      return cell.find(name) != std::string_view::npos && TrimmedName(cell) == name;
+    };
+    return !head_.empty() && cells.size() >= head_.size() &&
+           std::equal(head_.begin(), head_.end(), cells.begin(), is_name);
+  }
+
+  // Only cqlsh's dialect gives backslashes a meaning, and its files rarely break RFC 4180 in a way
+  // that the parser notices.
+  absl::Status CheckBackslashes(const std::vector<std::string>& cells, std::string_view row) {
+    const bool may_be_rfc = row.find(R"(\"")") != std::string_view::npos;
+    for (const std::string& cell : cells) {
+      if (dialect_.has_backslashes && cell.find('\\') != std::string::npos) {
+        NoteFirstLine("a backslash remains after decoding; check it, as cqlsh may escape it twice");
+      }
+      // Only an export has the column "escaped".
+      const bool is_certain = dialect_.has_backslashes || form_.no_quotes || escaped_ != kNoColumn;
+      const BackslashSigns signs = is_certain ? BackslashSigns::kNone : BackslashSignsIn(cell);
+      if (signs != BackslashSigns::kNone) {
+        NoteFirstLine("backslashes are kept; if they are escapes, say --format cqlsh");
+      }
+      if (signs == BackslashSigns::kBeforeQuotes && form_.format.empty() && !may_be_rfc) {
+        return absl::InvalidArgumentError(
+            "a backslash stands before each quote: say --format cqlsh if it is an escape, or "
+            "--format csv if it is part of the value");
+      }
+    }
+    return absl::OkStatus();
+  }
+
+  // Spreadsheets end rows with empty cells. Where the delimiter is "=", those are base64's padding.
+  absl::Status DropEmptyCells(std::vector<std::string>* cells) {
+    const size_t written = cells->size();
+    while (cells->size() > width_ && cells->back().empty()) {
+      cells->pop_back();
+    }
+    if (written <= first_row_cells_ || cells->size() != width_) {
+      return absl::OkStatus();
+    }
+    if (dialect_.delimiter == '=') {
+      return absl::InvalidArgumentError(
+          "it ends in the delimiter, which may be part of the value: put that value in quotes, or "
+          "say --format env for lines of NAME=VALUE");
+    }
+    NoteFirstLine("delimiters at the end of a row are dropped; quotes keep them in a value");
+    return absl::OkStatus();
+  }
+
+  absl::Status TakeCells(std::vector<std::string> cells, Record* record) {
+    if (absl::Status status = DropEmptyCells(&cells); !status.ok()) {
+      return status;
+    }
+    if (IsEndOfFailedExport(cells)) {
+      return absl::InvalidArgumentError(kFailedExportText);
     }
     if (cells.size() != width_) {
       return absl::InvalidArgumentError(
@@ -293,11 +385,23 @@ class TableReader final : public RecordReader {
     return status;
   }
 
-  absl::Status DecodeCell(size_t column, std::string_view name, std::string* cell) const {
-    if (column >= head_.size() || !IsSameName(head_[column], name)) {
+  // A column named `name_b64` and the rows of an export say themselves how they are encoded.
+  absl::Status DecodeCell(size_t column, std::string_view name_b64, std::string* cell) {
+    const bool is_b64 = column < head_.size() && IsSameName(head_[column], name_b64);
+    if (column == kNoColumn || (!is_b64 && escaped_ != kNoColumn)) {
       return absl::OkStatus();
     }
-    const auto bytes = FromBase64(*cell);
+    const Encoding encoding = is_b64 ? Encoding::kBase64 : form_.cell_encoding;
+    const bool is_guarded = cell->starts_with('\'') && IsFormula(std::string_view(*cell).substr(1));
+    if (encoding == Encoding::kText) {
+      if (is_guarded) {
+        NoteFirstLine(
+            "the apostrophe before a formula is kept; --output csv adds it unless --raw-csv is "
+            "given");
+      }
+      return absl::OkStatus();
+    }
+    const auto bytes = Decode(std::string_view(*cell).substr(is_guarded ? 1 : 0), encoding);
     *cell = bytes.value_or("");
     return bytes.status();
   }
@@ -317,6 +421,7 @@ class TableReader final : public RecordReader {
   bool has_records_ = false;
   std::vector<std::string> head_;  // empty: there is none
   size_t width_ = 0;               // 0: not known yet
+  size_t first_row_cells_ = 0;     // with the empty ones at its end
   size_t key_ = kNoColumn;
   size_t value_ = kNoColumn;  // none: the whole row
   size_t ttl_ = kNoColumn;

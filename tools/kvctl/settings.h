@@ -43,7 +43,9 @@ struct GlobalOptions {
   std::string keyspace;  // of commands that are typed without one; empty: none
   client::Credentials credentials;
   Encoding encoding = Encoding::kText;
-  std::string context;      // its name; empty: none
+  bool is_encoding_typed = false;  // and not from the environment
+  bool raw_csv = false;            // formulas get no apostrophe
+  std::string context;             // its name; empty: none
   std::string config_file;  // its path, whether it exists or not; empty: no home folder either
   std::vector<SettingOrigin> origins;
 };

@@ -101,8 +101,7 @@ void Watch::Show(const NodeAnswers& answers, const NodeAnswers& before) {
       context_.Write((first_ ? "" : "\n") + text);
     }
   } else if (context_.format() == Format::kCsv) {
-    const std::string csv = NodeTable(answers, &before).WithFirst("time", Now()).Csv();
-    context_.Write(first_ ? csv : csv.substr(csv.find('\n') + 1));
+    context_.PrintCsv(NodeTable(answers, &before).WithFirst("time", Now()), /*head=*/first_);
   } else {
     context_.Write(first_ ? "" : "\n");
     context_.Print(NodeTable(answers, &before), {});

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <string_view>
 
+#include "server/runtime/typed_text.h"
 #include "tools/kvctl/prose.h"
 
 namespace quorate::kvctl {
@@ -149,12 +150,40 @@ std::string Table::Tabbed(bool head) const {
   return out;
 }
 
-std::string Table::Csv() const {
-  std::string out = CsvLine(columns_);
+std::string Table::Csv(bool head) const {
+  std::string out = head ? CsvLine(columns_) : "";
   for (const auto& row : rows_) {
     out += CsvLine(row);
   }
   return out;
+}
+
+bool Table::GuardFormulas() {
+  bool found = false;
+  for (auto& row : rows_) {
+    for (std::string& cell : row) {
+      if (IsFormula(cell)) {
+        cell.insert(0, "'");
+        found = true;
+      }
+    }
+  }
+  return found;
+}
+
+bool BeginsAsFormula(std::string_view cell) {
+  return cell.substr(0, 1).find_first_of("=+-@\t\r") == 0;
+}
+
+bool IsFormula(std::string_view cell) {
+  if (!cell.starts_with('+') && !cell.starts_with('-')) {
+    return BeginsAsFormula(cell);
+  }
+  const size_t e = std::min(cell.find_first_of("eE"), cell.size());
+  std::string_view exponent = e < cell.size() ? cell.substr(e + 1) : "0";
+  exponent.remove_prefix(exponent.starts_with('+') || exponent.starts_with('-') ? 1 : 0);
+  return cell.size() > 1 &&
+         !(ParsePlainNumber(cell.substr(1, e - 1)) && ParsePlainNumber(exponent));
 }
 
 std::string CsvLine(const std::vector<std::string>& cells) {

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -34,13 +35,20 @@ class Table {
   // For a pipe: tabs between cells, a head, no padding; cells as Aligned shows them.
   [[nodiscard]] std::string Tabbed(bool head) const;
   // RFC 4180.
-  [[nodiscard]] std::string Csv() const;
+  [[nodiscard]] std::string Csv(bool head = true) const;
+  // Puts an apostrophe before each cell that IsFormula. False: there is none.
+  bool GuardFormulas();
 
  private:
   std::vector<std::string> columns_;
   std::vector<std::vector<std::string>> rows_;
   std::vector<Mark> marks_;  // as rows_
 };
+
+// Whether a cell begins with a character that starts a formula in some spreadsheet.
+[[nodiscard]] bool BeginsAsFormula(std::string_view cell);
+// The same, but not for a number or a sign alone, which a spreadsheet does not run.
+[[nodiscard]] bool IsFormula(std::string_view cell);
 
 // One row as Table::Csv has it.
 [[nodiscard]] std::string CsvLine(const std::vector<std::string>& cells);

@@ -21,6 +21,7 @@
 #include "tools/kvctl/child_process.h"
 #include "tools/kvctl/commands.h"
 #include "tools/kvctl/event_text.h"
+#include "tools/kvctl/keeper.h"
 #include "tools/kvctl/prose.h"
 #include "tools/kvctl/resume_file.h"
 
@@ -32,6 +33,8 @@ constexpr std::chrono::milliseconds kWatchTick(100);
 constexpr std::chrono::seconds kWatchSilenceTold(8);
 // After a signal, for the reader to take the rest of a line that is begun.
 constexpr std::chrono::seconds kLineEndTimeMax(1);
+// From SIGTERM to SIGKILL, for what an interrupted command leaves running.
+constexpr std::chrono::seconds kOrphanKillAfter(1);
 constexpr size_t kStalledNamedMax = 8;
 
 absl::StatusOr<WatchedKeys> WatchedKeysOf(const WatchFlags& flags, Encoding encoding) {
@@ -266,9 +269,15 @@ class WatchRun {
     }
     std::optional<int> code;
     while (!(code = program->ExitCode())) {
-      if (const auto caught = Wait(kWatchTick, nullptr); caught && !caught->typed) {
-        program->Signal(caught->number);
+      if (const auto caught = Wait(kWatchTick, nullptr)) {
+        AdoptOrphans();  // only now: what earlier commands left running on purpose stays
+        if (!caught->typed) {
+          program->Signal(caught->number);
+        }
       }
+    }
+    if (signal_ != 0) {
+      StopDescendants(kOrphanKillAfter);
     }
     // Whatever the exit code of a command that was interrupted: it may not have done its work.
     if (const auto ended = Look()) {
