@@ -1,6 +1,7 @@
 #include "server/cluster/founder.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "fmt/format.h"
@@ -49,10 +50,7 @@ void Founder::Ask(bool force, MonotonicTime until, Done done) {
     left_out_at_ = now + std::min(kAnswerCountsFor, (until - now) / 2);
   }
   questions_.clear();
-  for (const std::string& address : join_) {
-    Renew(&questions_.emplace_back(Question{.address = address}), now);
-  }
-  if (questions_.empty()) {
+  if (join_.empty()) {
     Finish(absl::OkStatus());
     return;
   }
@@ -61,6 +59,24 @@ void Founder::Ask(bool force, MonotonicTime until, Done done) {
 
 void Founder::Force() {
   left_out_at_ = std::min(left_out_at_.value_or(until_), clock_->Now() + kAnswerCountsFor);
+}
+
+void Founder::AddQuestions(MonotonicTime now) {
+  unresolved_.clear();
+  std::set<std::string> addresses;
+  for (const std::string& name : join_) {
+    if (const auto resolved = messenger_->AddressesOf(name)) {
+      addresses.insert(resolved->begin(), resolved->end());
+    } else {
+      unresolved_.push_back(name);
+    }
+  }
+  // A name may have lost an address since.
+  std::erase_if(questions_,
+                [&](const Question& each) { return addresses.erase(each.address) == 0; });
+  for (const std::string& address : addresses) {
+    Renew(&questions_.emplace_back(Question{.address = address}), now);
+  }
 }
 
 void Founder::Renew(Question* question, MonotonicTime now) {
@@ -86,6 +102,7 @@ void Founder::Probe(uint64_t round) {
     Finish(Unanswered());
     return;
   }
+  AddQuestions(now);
   for (Question& question : questions_) {
     if (now - question.asked >= kAnswerCountsFor) {
       question.missing = !question.answered;
@@ -102,7 +119,7 @@ void Founder::Probe(uint64_t round) {
 }
 
 absl::Status Founder::Unanswered() const {
-  std::vector<std::string> addresses;
+  std::vector<std::string> addresses = unresolved_;
   for (const Question& question : questions_) {
     if (question.missing && !question.answered) {
       addresses.push_back(question.address);
@@ -154,8 +171,8 @@ void Founder::OnProbeResponse(const Envelope& envelope) {
     return;
   }
   asked->answered = true;
-  if (std::all_of(questions_.begin(), questions_.end(),
-                  [](const Question& each) { return each.answered; })) {
+  if (unresolved_.empty() && std::all_of(questions_.begin(), questions_.end(),
+                                         [](const Question& each) { return each.answered; })) {
     Finish(absl::OkStatus());
   }
 }

@@ -28,6 +28,8 @@ namespace quorate {
 // An answer counts for a second and is asked for again then, so that nobody is believed to belong
 // to no cluster who did long ago, while somebody else was waited for.
 //
+// A name that resolves to several addresses stands for all of them.
+//
 // That holds between nodes that name each other in --join. Owned by Membership; control loop only.
 class Founder {
  public:
@@ -61,6 +63,8 @@ class Founder {
     bool missing = true;  // gave no answer to the one before either
   };
 
+  // Adds a question for each node that the names of --join stand for by now.
+  void AddQuestions(MonotonicTime now);
   void Probe(uint64_t round);
   void Renew(Question* question, MonotonicTime now);
   void Finish(const absl::Status& status);
@@ -75,6 +79,7 @@ class Founder {
 
   uint64_t next_question_;
   std::vector<Question> questions_;           // one an address
+  std::vector<std::string> unresolved_;       // of `join_`
   std::optional<MonotonicTime> left_out_at_;  // with `force`: then whoever is silent is
   MonotonicTime probed_;                      // last
   // Counts the calls of Ask, so that timers of an earlier one do nothing.

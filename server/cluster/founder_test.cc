@@ -69,6 +69,18 @@ TEST_F(FounderTest, FoundsOnceAllHaveSaidThatTheyBelongToNoCluster) {
   EXPECT_TRUE(answer_->ok()) << *answer_;
 }
 
+TEST_F(FounderTest, ANameStandsForAllItsAddressesOnceItIsResolved) {
+  others_["y"].member = true;
+  node_.network.names["z"] = std::nullopt;
+  Ask(/*force=*/false, seconds(60));
+  RunFor(seconds(3));
+  EXPECT_FALSE(answer_);
+  node_.network.names["z"] = {"y", "z"};
+  RunFor(seconds(2));
+  ASSERT_TRUE(answer_);
+  EXPECT_EQ(ReasonOf(*answer_), kv::v1::REASON_WRONG_CLUSTER) << *answer_;
+}
+
 // Somebody founds one at "a" with --force, while this node waits for "z".
 TEST_F(FounderTest, WhoAnsweredLongAgoIsAskedAgainJustBefore) {
   others_["z"].up = false;

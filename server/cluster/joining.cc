@@ -1,6 +1,7 @@
 #include "server/cluster/joining.h"
 
 #include <utility>
+#include <vector>
 
 #include "server/cluster/doorkeeper.h"
 #include "server/cluster/state/cluster_state.h"
@@ -21,7 +22,10 @@ Envelope Joining::Request() const {
 void Joining::Ask(const std::set<std::string>& addresses) {
   redirected_ = false;
   for (const std::string& address : addresses) {
-    parts_.messenger->SendTo(address, Request());
+    for (const std::string& each :
+         parts_.messenger->AddressesOf(address).value_or(std::vector{address})) {
+      parts_.messenger->SendTo(each, Request());
+    }
   }
 }
 

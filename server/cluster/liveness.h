@@ -63,6 +63,17 @@ class Liveness {
     return known == known_.end() || now - known->second <= dead_after_;
   }
 
+  // Its heartbeat says that its answers for this node wait for a slow link.
+  void HeardSlowLink(NodeId node_id) {
+    const MutexLock lock(&mutex_);
+    slow_links_[node_id] = clock_->Now();
+  }
+  [[nodiscard]] bool HasSlowLink(NodeId node_id) const {
+    const MutexLock lock(&mutex_);
+    const auto found = slow_links_.find(node_id);
+    return found != slow_links_.end() && clock_->Now() - found->second <= dead_after_;
+  }
+
   // A heartbeat says that its clock is so far ahead of this node's, less its time on the way.
   void HeardClock(NodeId node_id, Duration ahead) {
     const MutexLock lock(&mutex_);
@@ -109,6 +120,7 @@ class Liveness {
   mutable Mutex mutex_;
   std::map<NodeId, Peer> peers_ ABSL_GUARDED_BY(mutex_);
   std::map<NodeId, MonotonicTime> known_ ABSL_GUARDED_BY(mutex_);
+  std::map<NodeId, MonotonicTime> slow_links_ ABSL_GUARDED_BY(mutex_);
   std::map<NodeId, std::deque<Duration>> clocks_ ABSL_GUARDED_BY(mutex_);
   std::map<NodeId, DiskSight> disks_ ABSL_GUARDED_BY(mutex_);
 };

@@ -33,6 +33,33 @@ bool IsAboutJoining(const Envelope& envelope) {
   }
 }
 
+// What may carry clients' keys and values by the megabyte, other than Raft's entries. Answers to
+// reminders must not overtake the answers that they are about, so all of a kind goes one way.
+bool IsBulk(const Envelope& envelope) {
+  switch (envelope.control_case()) {
+    case Envelope::kSnapshot:
+    case Envelope::kReadPageRequest:
+    case Envelope::kReadPageResponse:
+    case Envelope::kOwnerRequest:
+    case Envelope::kOwnerAnswer:
+    case Envelope::kChangesRequest:
+    case Envelope::kChangesResponse:
+    case Envelope::kPassedRequest:
+    case Envelope::kPassedAnswer:
+      return true;
+    default:
+      return false;
+  }
+}
+
+std::string SealedBytesOf(const Envelope& envelope) {
+  std::string bytes;
+  bytes.reserve(envelope.ByteSizeLong() + kEnvelopeSealBytes);
+  envelope.AppendToString(&bytes);
+  SealEnvelope(&bytes);
+  return bytes;
+}
+
 // The address in a damaged envelope, which most likely is whole; empty when it cannot be found.
 // Parsed without the schema, since protobuf complains about damaged text on standard error.
 std::string SenderIn(std::string_view bytes) {
@@ -131,11 +158,18 @@ void PeerMessenger::SendFilled(NodeId node_id, const std::string& address, Envel
   }
   envelope.set_to_node(node_id.value());
   envelope.set_durable_batch(log_->DurableBatch());
-  std::string bytes;
-  bytes.reserve(envelope.ByteSizeLong() + kEnvelopeSealBytes);
-  envelope.AppendToString(&bytes);
-  SealEnvelope(&bytes);
-  network_->Send(address, std::move(bytes));
+  std::string bytes = SealedBytesOf(envelope);
+  if (node_id.IsZero()) {
+    // No heartbeats may go there, and only their connection notices soon that it is dead.
+    network_->SendHeartbeat(address, std::move(bytes), /*marker=*/"");
+  } else if (envelope.has_heartbeat()) {
+    envelope.clear_heartbeat();
+    network_->SendHeartbeat(address, std::move(bytes), /*marker=*/SealedBytesOf(envelope));
+  } else if (IsBulk(envelope)) {
+    network_->SendBulk(address, std::move(bytes));
+  } else {
+    network_->Send(address, std::move(bytes));
+  }
 }
 
 void PeerMessenger::Receive(const std::string& bytes) {
@@ -201,6 +235,12 @@ void PeerMessenger::Receive(const std::string& bytes) {
 
 bool PeerMessenger::Admit(Envelope& envelope) {
   const PeerSelf own = self();
+  const bool is_marker =
+      envelope.control_case() == Envelope::CONTROL_NOT_SET && envelope.raft().empty();
+  if (envelope.to_node() != 0 && (is_marker || envelope.has_heartbeat())) {
+    network_->NoteAddressee(NodeId(envelope.to_node()) == own.node_id &&
+                            envelope.cluster_id() == own.cluster_id);
+  }
   if (envelope.disk_id() == own.disk_id && envelope.nonce() == own.nonce) {
     return IsAboutJoining(envelope);  // from itself, by way of its own address in --join
   }

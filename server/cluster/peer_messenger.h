@@ -3,6 +3,7 @@
 #define SERVER_CLUSTER_PEER_MESSENGER_H_
 
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -95,6 +96,11 @@ class PeerMessenger : public ReplicaMail {
   void SendSnapshot(NodeId node_id, internal::v1::SnapshotMessage message) override;
   // Broken also where its address is unknown.
   [[nodiscard]] PeerNetwork::Way WayTo(NodeId node_id) const;
+
+  // As PeerNetwork's.
+  [[nodiscard]] std::optional<std::vector<std::string>> AddressesOf(const std::string& address) {
+    return network_->AddressesOf(address);
+  }
 
   // One envelope as it came from the network. Any bytes are safe.
   void Receive(const std::string& bytes);

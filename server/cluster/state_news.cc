@@ -40,11 +40,13 @@ void StateNews::SendHeartbeats(const ClusterView* view, std::set<std::string> ad
         const QuietDigest led = parts_.host->LedQuietly(node_id);
         heartbeat->mutable_quiet()->set_groups(led.groups);
         heartbeat->mutable_quiet()->set_sum(led.sum);
+        heartbeat->set_link_is_slow(parts_.messenger->WayTo(node_id).slow);
         parts_.messenger->Send(node_id, envelope);
       }
     }
   }
   heartbeat->clear_quiet();
+  heartbeat->clear_link_is_slow();
   for (const std::string& address : addresses) {
     parts_.messenger->SendTo(address, envelope);
   }
@@ -82,6 +84,9 @@ void StateNews::OnHeartbeat(const internal::v1::Envelope& envelope, const Cluste
     return;
   }
   parts_.liveness->Heard(sender, heartbeat.epoch(), heartbeat.ready(), heartbeat.access_epoch());
+  if (heartbeat.link_is_slow()) {
+    parts_.liveness->HeardSlowLink(sender);
+  }
   if (heartbeat.wall_us() > 0) {
     constexpr int64_t kCenturyUs = int64_t{3'155'760'000} * 1'000'000;  // fits a Duration
     const int64_t ahead_us = heartbeat.wall_us() - static_cast<int64_t>(clock_->WallNow());

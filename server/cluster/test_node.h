@@ -4,7 +4,9 @@
 #define SERVER_CLUSTER_TEST_NODE_H_
 
 #include <cstdint>
+#include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -42,9 +44,14 @@ class SentEnvelopes final : public PeerNetwork {
     EXPECT_TRUE(opened && sent.envelope.ParseFromString(std::string(*opened)));
   }
   void SetReceiver(Receiver /*receiver*/) override {}
+  std::optional<std::vector<std::string>> AddressesOf(const std::string& address) override {
+    return names.contains(address) ? names[address] : std::vector{address};
+  }
 
   // Since the last call.
   std::vector<Sent> Take() { return std::exchange(sent_, {}); }
+
+  std::map<std::string, std::optional<std::vector<std::string>>> names;
 
  private:
   std::vector<Sent> sent_;

@@ -40,7 +40,7 @@ quorate_test(audit_files_test ONE_THREAD SOURCES audit_files_test.cc
 
 # Peer messages over gRPC.
 quorate_library(quorate_peer_transport_grpc
-  SOURCES peer_stream_grpc.cc peer_transport_grpc.cc
+  SOURCES peer_stream_grpc.cc peer_transport_grpc.cc resolved_names.cc
   DEPENDS quorate_tls_dial quorate_tls_port quorate_proto_peer absl::statusor)
 quorate_test(peer_transport_grpc_test LABELS integration SOURCES peer_transport_grpc_test.cc
   DEPENDS quorate_peer_transport_grpc)

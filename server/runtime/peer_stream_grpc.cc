@@ -3,6 +3,7 @@
 #include <grpcpp/support/channel_arguments.h>
 
 #include <chrono>
+#include <utility>
 
 #include "server/runtime/burst.h"
 #include "server/runtime/check.h"
@@ -18,6 +19,12 @@ namespace {
 // A ping a second when there is traffic or a stream; two seconds without an answer end the link.
 constexpr int kKeepaliveTimeMs = 1000;
 constexpr int kKeepaliveTimeoutMs = 2000;
+// On the other lanes a ping waits behind data. The transport ends them with that of heartbeats.
+constexpr int kDataKeepaliveTimeMs = 10'000;
+constexpr int kDataKeepaliveTimeoutMs = 60'000;
+// Several heartbeats. A sender may have two nodes at one address, of which one is gone for good.
+constexpr Duration kForOthersMax = std::chrono::milliseconds(1500);
+constexpr grpc::StatusCode kWrongNodeCode = grpc::StatusCode::FAILED_PRECONDITION;
 constexpr int kReconnectBackoffMinMs = 100;
 constexpr int kReconnectBackoffMaxMs = 1000;
 // gRPC takes its "minimum back-off" for the time an attempt to connect may take (20 s if unset).
@@ -29,13 +36,15 @@ constexpr Duration kShortLife = std::chrono::seconds(1);
 // Room for a frame's own bytes around one envelope.
 constexpr size_t kFrameOverhead = 64;
 
-std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address,
+std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address, PeerLane lane,
                                            const GrpcPeerTransportOptions& options,
                                            const NodeKeys* keys) {
   const GrpcDial dial = keys == nullptr ? GrpcDial() : GrpcDial::With(keys->texts);
   grpc::ChannelArguments arguments;
-  arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, kKeepaliveTimeMs);
-  arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, kKeepaliveTimeoutMs);
+  const bool has_data = lane != PeerLane::kHeartbeat;
+  arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, has_data ? kDataKeepaliveTimeMs : kKeepaliveTimeMs);
+  arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS,
+                   has_data ? kDataKeepaliveTimeoutMs : kKeepaliveTimeoutMs);
   arguments.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
   arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, kReconnectBackoffMinMs);
   arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS,
@@ -50,12 +59,20 @@ std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address,
   return dial.ChannelTo(address, arguments);
 }
 
+// Of a call that is open, as a target for another channel; empty: gRPC does not tell.
+std::string TargetReachedBy(const grpc::ClientContext& context) {
+  const std::string peer = context.peer();
+  return peer.starts_with("ipv4:") || peer.starts_with("ipv6:") ? peer : "";
+}
+
 }  // namespace
 
-PeerSendStream::PeerSendStream(std::string address, const GrpcPeerTransportOptions& options,
-                               const Clock* clock, GrpcWork* work, PeerTransportCounters* counters,
+PeerSendStream::PeerSendStream(std::string address, PeerLane lane,
+                               const GrpcPeerTransportOptions& options, const Clock* clock,
+                               GrpcWork* work, PeerTransportCounters* counters,
                                ConnectionProbes* probes)
     : address_(std::move(address)),
+      lane_(lane),
       options_(options),
       clock_(clock),
       work_(work),
@@ -106,6 +123,25 @@ bool PeerSendStream::CloseIfUnusedSince(MonotonicTime since) {
   return true;
 }
 
+PeerSendStream::Lead PeerSendStream::TakeLead() {
+  MutexLock lock(&mutex_);
+  return {.target = lead_.target, .broken_since = std::exchange(lead_.broken_since, std::nullopt)};
+}
+
+void PeerSendStream::Follow(const Lead& lead) {
+  MutexLock lock(&mutex_);
+  lead_.target = lead.target;
+  if (broken_ || !call_ || !lead.broken_since || call_->opened > *lead.broken_since) {
+    return;
+  }
+  broken_ = needs_new_channel_ = true;
+  if (busy_) {
+    call_->context.TryCancel();
+  } else {
+    call_.reset();  // cancels it
+  }
+}
+
 void PeerSendStream::Close() {
   MutexLock lock(&mutex_);
   closed_ = true;
@@ -140,6 +176,7 @@ void PeerSendStream::Step() {
   bool start = false;
   {
     MutexLock lock(&mutex_);
+    writing_since_.reset();
     if (queue_.empty()) {
       // A sender may become the owner from here on; this object lives as long as `self`.
       busy_ = false;
@@ -147,6 +184,7 @@ void PeerSendStream::Step() {
     } else if (call_) {
       call = call_;
       frame = TakeFrame();
+      writing_since_ = clock_->Now();
     } else {
       start = true;
     }
@@ -170,9 +208,17 @@ void PeerSendStream::Step() {
 
 void PeerSendStream::StartCall() {
   auto keys = ModeOf(options_.tls) < TlsMode::kPrefer ? nullptr : options_.tls->keys();
-  if (stub_ == nullptr || keys != keys_) {
+  bool needs_new_channel = false;
+  std::string target;
+  {
+    MutexLock lock(&mutex_);
+    needs_new_channel = std::exchange(needs_new_channel_, false);
+    target = lead_.target.empty() ? address_ : lead_.target;
+  }
+  if (needs_new_channel || stub_ == nullptr || keys != keys_ || target != target_) {
     keys_ = std::move(keys);
-    stub_ = internal::v1::Peer::NewStub(MakeChannel(address_, options_, keys_.get()));
+    target_ = std::move(target);
+    stub_ = internal::v1::Peer::NewStub(MakeChannel(target_, lane_, options_, keys_.get()));
   }
   auto call = std::make_shared<Call>();
   call->opened = clock_->Now();
@@ -208,10 +254,16 @@ void PeerSendStream::Proceed(bool ok) {
   if (phase_ == Phase::kStarting) {
     was_open_ = true;
     cause_told_.clear();
-    LogInfo("peer/connected", {{"address", address_}});
+    if (lane_ == PeerLane::kHeartbeat) {
+      LogInfo("peer/connected", {{"address", address_}});
+    }
     MutexLock lock(&mutex_);
     broken_ = false;
+    if (lane_ == PeerLane::kHeartbeat) {
+      lead_.target = TargetReachedBy(call_->context);
+    }
   }
+  worked_at_ = clock_->Now();
   Step();
 }
 
@@ -221,17 +273,22 @@ void PeerSendStream::CallEnded() {
   {
     MutexLock lock(&mutex_);
     broken_ = true;
+    if (lane_ == PeerLane::kHeartbeat && was_open_) {
+      lead_ = {.broken_since = worked_at_};
+    }
     ended = std::move(call_);
     call_.reset();
+    // gRPC would keep the connection, and so the address that the name once had.
+    needs_new_channel_ = needs_new_channel_ || ended->status.error_code() == kWrongNodeCode;
     // What waited for a link that did not come is stale; after a broken link it may still go.
     if (!was_open_ || now - ended->opened < kShortLife) {
       retry_after_ = now + options_.retry_delay;
       DropQueue();
     }
   }
-  if (was_open_) {
+  if (was_open_ && ended->status.error_code() != grpc::StatusCode::CANCELLED) {
     LogInfo("peer/disconnected", {{"address", address_}, {"cause", ended->status.error_message()}});
-  } else {
+  } else if (!was_open_ && lane_ == PeerLane::kHeartbeat) {
     TellWhyNotConnected();
   }
   Step();
@@ -309,10 +366,23 @@ void PeerReceiveStream::Begin() {
 void PeerReceiveStream::TakeFrame() {
   environment_->counters->envelopes_received.fetch_add(
       static_cast<uint64_t>(frame_.envelopes_size()), std::memory_order_relaxed);
+  bool has_reached_another = false;
   for (std::string& envelope : *frame_.mutable_envelopes()) {
-    environment_->receive(std::move(envelope));
+    const Addressee addressee = environment_->receive(std::move(envelope));
+    if (addressee == Addressee::kThisNode) {
+      for_others_since_.reset();
+    } else if (addressee == Addressee::kAnother) {
+      const MonotonicTime now = environment_->clock->Now();
+      for_others_since_ = for_others_since_.value_or(now);
+      has_reached_another = now - *for_others_since_ >= kForOthersMax;
+    }
   }
   frame_.Clear();
+  if (has_reached_another) {
+    phase_ = Phase::kFinishing;
+    reader_.FinishWithError({kWrongNodeCode, "another node listens at this address"}, this);
+    return;
+  }
   LentThread::Afterwards([this] { reader_.Read(&frame_, this); });
 }
 

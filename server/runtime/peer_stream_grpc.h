@@ -8,10 +8,13 @@
 #include <grpcpp/support/async_stream.h>
 
 #include <atomic>
+#include <cstdint>
 #include <deque>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
+#include <utility>
 
 #include "internal/v1/peer.grpc.pb.h"
 #include "server/runtime/grpc_completion_loop.h"
@@ -31,15 +34,22 @@ struct PeerTransportCounters {
   std::atomic<uint64_t> frames_sent{0};
 };
 
-// The sending end to one address, connected when there is something to send.
+// The connections to one address; see PeerNetwork.
+enum class PeerLane : uint8_t { kMain, kBulk, kHeartbeat };
+
+// What PeerNetwork::NoteAddressee has said of an envelope.
+enum class Addressee : uint8_t { kNotTold, kThisNode, kAnother };
+
+// The sending end of one lane to one address, connected when there is something to send.
 //
 // At most one gRPC operation is in flight. `busy_` says that somebody owns the stream: first the
 // sender that set it, then a thread of the loop with each operation's end; only the owner gives
 // operations, and never under the lock. Kept alive by its operation, else by the transport.
 class PeerSendStream final : public GrpcTag, public std::enable_shared_from_this<PeerSendStream> {
  public:
-  PeerSendStream(std::string address, const GrpcPeerTransportOptions& options, const Clock* clock,
-                 GrpcWork* work, PeerTransportCounters* counters, ConnectionProbes* probes);
+  PeerSendStream(std::string address, PeerLane lane, const GrpcPeerTransportOptions& options,
+                 const Clock* clock, GrpcWork* work, PeerTransportCounters* counters,
+                 ConnectionProbes* probes);
 
   // Any thread. What is sent within a Burst leaves at its end at the latest, in one frame.
   void Send(std::string bytes) ABSL_LOCKS_EXCLUDED(mutex_);
@@ -47,14 +57,28 @@ class PeerSendStream final : public GrpcTag, public std::enable_shared_from_this
   struct Queue {
     size_t envelopes = 0;
     size_t bytes = 0;
-    bool broken = false;  // as PeerNetwork::Way's
+    bool broken = false;                           // as PeerNetwork::Way's
+    std::optional<MonotonicTime> writing_since{};  // of the frame under way
   };
   [[nodiscard]] Queue queue() const ABSL_LOCKS_EXCLUDED(mutex_) {
     MutexLock lock(&mutex_);
-    return {.envelopes = queue_.size(), .bytes = queue_bytes_, .broken = broken_};
+    return {.envelopes = queue_.size(),
+            .bytes = queue_bytes_,
+            .broken = broken_,
+            .writing_since = writing_since_};
   }
   // True when it carried nothing since `since` and is now closed for good.
   bool CloseIfUnusedSince(MonotonicTime since) ABSL_LOCKS_EXCLUDED(mutex_);
+  // What the lane of heartbeats knows for the other lanes.
+  struct Lead {
+    // Where it is connected. The others dial that, so they need no name server. Empty: nowhere.
+    std::string target{};
+    // When a connection that has broken last worked. Older ones of the others are given up.
+    std::optional<MonotonicTime> broken_since{};
+  };
+  // Tells each break once.
+  [[nodiscard]] Lead TakeLead() ABSL_LOCKS_EXCLUDED(mutex_);
+  void Follow(const Lead& lead) ABSL_LOCKS_EXCLUDED(mutex_);
   // Drops what waits and cancels what is under way. Later sends are dropped.
   void Close() ABSL_LOCKS_EXCLUDED(mutex_);
 
@@ -81,6 +105,7 @@ class PeerSendStream final : public GrpcTag, public std::enable_shared_from_this
   void DropQueue() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const std::string address_;
+  const PeerLane lane_;
   const GrpcPeerTransportOptions options_;
   const Clock* const clock_;
   GrpcWork* const work_;
@@ -90,6 +115,8 @@ class PeerSendStream final : public GrpcTag, public std::enable_shared_from_this
   // The owner's.
   std::unique_ptr<internal::v1::Peer::Stub> stub_;  // from the first call on
   std::shared_ptr<const NodeKeys> keys_;            // of its channel; null: plaintext
+  std::string target_;                              // of its channel
+  MonotonicTime worked_at_;                         // when an operation last ended well
   std::string cause_told_;                          // why it cannot connect
   Phase phase_ = Phase::kStarting;
   bool was_open_ = false;
@@ -98,6 +125,9 @@ class PeerSendStream final : public GrpcTag, public std::enable_shared_from_this
   bool busy_ ABSL_GUARDED_BY(mutex_) = false;
   bool broken_ ABSL_GUARDED_BY(mutex_) = false;
   bool closed_ ABSL_GUARDED_BY(mutex_) = false;
+  Lead lead_ ABSL_GUARDED_BY(mutex_);
+  bool needs_new_channel_ ABSL_GUARDED_BY(mutex_) = false;
+  std::optional<MonotonicTime> writing_since_ ABSL_GUARDED_BY(mutex_);
   std::shared_ptr<PeerSendStream> self_ ABSL_GUARDED_BY(mutex_);  // while busy
   // Replaced by the owner only.
   std::shared_ptr<Call> call_ ABSL_GUARDED_BY(mutex_);
@@ -116,7 +146,8 @@ class PeerReceiveStream final : public GrpcTag {
     internal::v1::Peer::AsyncService* service;
     GrpcWork* work;
     PeerTransportCounters* counters;
-    std::function<void(std::string envelope)> receive;
+    const Clock* clock;
+    std::function<Addressee(std::string envelope)> receive;
     // Streams that may be open at a time: far above any sensible number of nodes.
     size_t streams_max = 4096;
     std::atomic<size_t> streams = 0;
@@ -142,6 +173,7 @@ class PeerReceiveStream final : public GrpcTag {
   grpc::ServerAsyncReader<internal::v1::DeliverEnd, internal::v1::Frame> reader_;
   internal::v1::Frame frame_;
   Phase phase_ = Phase::kAccepting;
+  std::optional<MonotonicTime> for_others_since_;  // and nothing for this node since
 };
 
 }  // namespace quorate

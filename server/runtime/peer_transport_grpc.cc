@@ -3,13 +3,17 @@
 #include <grpcpp/server.h>
 #include <grpcpp/server_builder.h>
 
+#include <algorithm>
+#include <array>
 #include <chrono>
 #include <map>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "server/runtime/address.h"
 #include "server/runtime/peer_stream_grpc.h"
+#include "server/runtime/resolved_names.h"
 #include "server/runtime/tls/grpc_port.h"
 #include "server/runtime/tls/node_tls.h"
 
@@ -19,7 +23,8 @@ namespace {
 constexpr size_t kAccepts = 8;
 constexpr int kPingIntervalMinMs = 200;
 constexpr int kServerKeepaliveTimeMs = 10'000;
-constexpr int kServerKeepaliveTimeoutMs = 5'000;
+constexpr int kServerKeepaliveTimeoutMs = 60'000;  // the answer may wait behind data
+constexpr Duration kSlowWrite = std::chrono::milliseconds(250);
 // A node keeps a stream open for as long as it wants its connection.
 constexpr int kWithoutStreamMs = 10'000;
 // Lets a whole frame arrive before gRPC has measured what the link can hold.
@@ -57,12 +62,27 @@ class GrpcPeerTransportImpl final : public GrpcPeerTransport {
       : options_(options),
         clock_(clock),
         probes_(clock, DialledWith(options.tls)),
+        names_(clock),
         next_sweep_(clock->Now() + options.sweep_interval) {}
   ~GrpcPeerTransportImpl() override;
 
   absl::Status Listen();
 
-  void Send(const std::string& address, std::string bytes) override;
+  void Send(const std::string& address, std::string bytes) override {
+    SendOn(PeerLane::kMain, address, std::move(bytes));
+  }
+  void SendBulk(const std::string& address, std::string bytes) override {
+    SendOn(PeerLane::kBulk, address, std::move(bytes));
+  }
+  void SendHeartbeat(const std::string& address, std::string bytes,
+                     const std::string& marker) override;
+  void NoteAddressee(bool is_this_node) override {
+    addressee_ = is_this_node ? Addressee::kThisNode : Addressee::kAnother;
+  }
+  [[nodiscard]] std::optional<std::vector<std::string>> AddressesOf(
+      const std::string& address) override {
+    return names_.AddressesOf(address);
+  }
   void SetReceiver(Receiver receiver) override {
     MutexLock lock(&receiver_mutex_);
     receiver_ = std::move(receiver);
@@ -72,26 +92,34 @@ class GrpcPeerTransportImpl final : public GrpcPeerTransport {
   [[nodiscard]] PeerTransportStats stats() const override;
 
  private:
-  using Streams = std::map<std::string, std::shared_ptr<PeerSendStream>>;
+  // By PeerLane; null: not in use.
+  using Lanes = std::array<std::shared_ptr<PeerSendStream>, 3>;
+  using Streams = std::map<std::string, Lanes>;
 
-  void Receive(std::string envelope) {
+  Addressee Receive(std::string envelope) {
     // Held during the call, so that calls come one by one and SetReceiver(nullptr) waits for them.
     MutexLock lock(&receiver_mutex_);
     if (receiver_) {
       receiver_(std::move(envelope));
     }
+    return std::exchange(addressee_, Addressee::kNotTold);
   }
+  // Of all lanes; only the bulk lane's time of writing.
+  static PeerSendStream::Queue QueueOf(const Lanes& lanes);
   void AddCollectors();
-  std::shared_ptr<PeerSendStream> StreamTo(const std::string& address);
+  void SendOn(PeerLane lane, const std::string& address, std::string bytes);
+  std::shared_ptr<PeerSendStream> StreamTo(PeerLane lane, const std::string& address);
   void CloseUnusedStreams(MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(streams_mutex_);
 
   const GrpcPeerTransportOptions options_;
   const Clock* const clock_;
   ConnectionProbes probes_;
+  ResolvedNames names_;
   PeerTransportCounters counters_;
 
   Mutex receiver_mutex_;
   Receiver receiver_ ABSL_GUARDED_BY(receiver_mutex_);
+  Addressee addressee_ = Addressee::kNotTold;  // of the thread that is in Receive
 
   mutable Mutex streams_mutex_;
   Streams streams_ ABSL_GUARDED_BY(streams_mutex_);
@@ -121,8 +149,12 @@ GrpcPeerTransportImpl::~GrpcPeerTransportImpl() {
     closed_ = true;
     streams.swap(streams_);
   }
-  for (auto& [address, stream] : streams) {
-    stream->Close();
+  for (const auto& [address, lanes] : streams) {
+    for (const auto& stream : lanes) {
+      if (stream != nullptr) {
+        stream->Close();
+      }
+    }
   }
   // With a deadline: without one gRPC waits for the peers to end their streams.
   server_->Shutdown(std::chrono::system_clock::now());
@@ -163,7 +195,8 @@ absl::Status GrpcPeerTransportImpl::Listen() {
   environment_.service = &service_;
   environment_.work = &*work_;
   environment_.counters = &counters_;
-  environment_.receive = [this](std::string envelope) { Receive(std::move(envelope)); };
+  environment_.clock = clock_;
+  environment_.receive = [this](std::string envelope) { return Receive(std::move(envelope)); };
   AddCollectors();
   for (size_t i = 0; i < kAccepts; ++i) {
     PeerReceiveStream::Accept(&environment_);
@@ -187,8 +220,8 @@ void GrpcPeerTransportImpl::AddCollectors() {
     add(name, help, {"peer"}, "gauge", [this, field] {
       std::vector<Sample> samples;
       MutexLock lock(&streams_mutex_);
-      for (const auto& [address, stream] : streams_) {
-        samples.push_back({{address}, static_cast<double>(stream->queue().*field)});
+      for (const auto& [address, lanes] : streams_) {
+        samples.push_back({{address}, static_cast<double>(QueueOf(lanes).*field)});
       }
       return samples;
     });
@@ -206,11 +239,42 @@ void GrpcPeerTransportImpl::AddCollectors() {
   queues("quorate_peer_queue_bytes", "Size of the envelopes that wait to be sent.", &Queue::bytes);
 }
 
-void GrpcPeerTransportImpl::Send(const std::string& address, std::string bytes) {
-  if (const auto stream = StreamTo(address)) {
+PeerSendStream::Queue GrpcPeerTransportImpl::QueueOf(const Lanes& lanes) {
+  PeerSendStream::Queue all;
+  for (size_t lane = 0; lane < lanes.size(); ++lane) {
+    const PeerSendStream::Queue one =
+        lanes[lane] == nullptr ? PeerSendStream::Queue() : lanes[lane]->queue();
+    all.envelopes += one.envelopes;
+    all.bytes += one.bytes;
+    all.broken = all.broken || one.broken;
+    if (static_cast<PeerLane>(lane) == PeerLane::kBulk) {
+      all.writing_since = one.writing_since;
+    }
+  }
+  return all;
+}
+
+void GrpcPeerTransportImpl::SendOn(PeerLane lane, const std::string& address, std::string bytes) {
+  if (const auto stream = StreamTo(lane, address)) {
     stream->Send(std::move(bytes));
   } else {
     counters_.envelopes_dropped.fetch_add(1, std::memory_order_relaxed);
+  }
+}
+
+void GrpcPeerTransportImpl::SendHeartbeat(const std::string& address, std::string bytes,
+                                          const std::string& marker) {
+  SendOn(PeerLane::kHeartbeat, address, std::move(bytes));
+  const auto heartbeats = marker.empty() ? nullptr : StreamTo(PeerLane::kHeartbeat, address);
+  if (heartbeats == nullptr) {
+    return;
+  }
+  const PeerSendStream::Lead lead = heartbeats->TakeLead();
+  for (const PeerLane lane : {PeerLane::kMain, PeerLane::kBulk}) {
+    if (const auto stream = StreamTo(lane, address)) {
+      stream->Follow(lead);
+      stream->Send(marker);
+    }
   }
 }
 
@@ -220,11 +284,14 @@ PeerNetwork::Way GrpcPeerTransportImpl::WayTo(const std::string& address) const 
   if (found == streams_.end()) {
     return {};
   }
-  const PeerSendStream::Queue queue = found->second->queue();
-  return {.queued_bytes = queue.bytes, .broken = queue.broken};
+  const PeerSendStream::Queue queue = QueueOf(found->second);
+  return {.queued_bytes = queue.bytes,
+          .slow = queue.writing_since && clock_->Now() - *queue.writing_since >= kSlowWrite,
+          .broken = queue.broken};
 }
 
-std::shared_ptr<PeerSendStream> GrpcPeerTransportImpl::StreamTo(const std::string& address) {
+std::shared_ptr<PeerSendStream> GrpcPeerTransportImpl::StreamTo(PeerLane lane,
+                                                                const std::string& address) {
   const MonotonicTime now = clock_->Now();
   MutexLock lock(&streams_mutex_);
   if (closed_) {
@@ -233,23 +300,27 @@ std::shared_ptr<PeerSendStream> GrpcPeerTransportImpl::StreamTo(const std::strin
   if (now >= next_sweep_) {
     CloseUnusedStreams(now);
   }
-  if (const auto found = streams_.find(address); found != streams_.end()) {
-    return found->second;
-  }
-  if (streams_.size() >= options_.streams_max) {
+  if (streams_.size() >= options_.streams_max && !streams_.contains(address)) {
     return nullptr;
   }
-  auto stream =
-      std::make_shared<PeerSendStream>(address, options_, clock_, &*work_, &counters_, &probes_);
-  return streams_.emplace(address, std::move(stream)).first->second;
+  std::shared_ptr<PeerSendStream>& stream = streams_[address][static_cast<size_t>(lane)];
+  if (stream == nullptr) {
+    stream = std::make_shared<PeerSendStream>(address, lane, options_, clock_, &*work_, &counters_,
+                                              &probes_);
+  }
+  return stream;
 }
 
 void GrpcPeerTransportImpl::CloseUnusedStreams(MonotonicTime now) {
   next_sweep_ = now + options_.sweep_interval;
-  for (auto it = streams_.begin(); it != streams_.end();) {
-    it = it->second->CloseIfUnusedSince(now - options_.idle_max) ? streams_.erase(it)
-                                                                 : std::next(it);
+  for (auto& [address, lanes] : streams_) {
+    for (std::shared_ptr<PeerSendStream>& stream : lanes) {
+      if (stream != nullptr && stream->CloseIfUnusedSince(now - options_.idle_max)) {
+        stream = nullptr;
+      }
+    }
   }
+  std::erase_if(streams_, [](const auto& each) { return each.second == Lanes(); });
 }
 
 PeerTransportStats GrpcPeerTransportImpl::stats() const {

@@ -5,6 +5,7 @@
 #include <gmock/gmock.h>
 #include <grpcpp/grpcpp.h>
 #include <gtest/gtest.h>
+#include <sys/socket.h>
 
 #include <atomic>
 #include <chrono>
@@ -16,6 +17,7 @@
 #include "server/runtime/burst.h"
 #include "server/runtime/clock.h"
 #include "server/runtime/mutex.h"
+#include "server/runtime/resolved_names.h"
 
 namespace quorate {
 namespace {
@@ -147,6 +149,72 @@ TEST(PeerTransportTest, TellsWhileTheWayToAPeerIsBroken) {
   End again(options);
   ASSERT_TRUE(again.Reached(a));
   EXPECT_FALSE(a->WayTo(address).broken);
+}
+
+TEST(PeerTransportTest, AHeartbeatPassesTheDataThatWaits) {
+  End a;
+  End b;
+  std::atomic<int> heartbeats = 0;
+  std::atomic<int> markers = 0;
+  std::atomic<int> data = 0;
+  std::atomic<int> data_before_last = -1;
+  b->SetReceiver([&](const std::string& bytes) {
+    if (bytes == "last") {
+      data_before_last = data.load();
+    } else if (bytes.size() < 100) {
+      ++(bytes == "marker" ? markers : heartbeats);
+    } else if (++data, data_before_last < 0) {
+      std::this_thread::sleep_for(milliseconds(50));
+    }
+  });
+  ASSERT_TRUE(b.WaitFor([&](const auto&) {
+    a->SendHeartbeat(b.address(), "heartbeat", "marker");
+    return heartbeats > 0 && markers > 1;
+  }));
+  for (int i = 0; i < 100; ++i) {
+    a->SendBulk(b.address(), std::string(size_t{100} << 10, 'x'));
+  }
+  a->SendHeartbeat(b.address(), "last", "marker");
+  EXPECT_TRUE(b.WaitFor([&](const auto&) { return data_before_last >= 0; }));
+  EXPECT_LT(data_before_last, 100);
+  b->SetReceiver(nullptr);
+}
+
+TEST(PeerTransportTest, AConnectionThatReachesAnotherNodeIsGivenUp) {
+  End a;
+  End b;
+  ASSERT_TRUE(b.Connect(a));
+  std::atomic<bool> has_gap = false;
+  b->SetReceiver([&, next = 0](const std::string& number) mutable {
+    b->NoteAddressee(/*is_this_node=*/false);
+    has_gap = has_gap || number != fmt::to_string(next++);
+  });
+  int sent = 0;
+  EXPECT_TRUE(b.WaitFor([&](const auto&) {
+    a->Send(b.address(), fmt::to_string(sent++));
+    return has_gap.load();
+  }));
+  b->SetReceiver(nullptr);
+}
+
+TEST(ResolvedNamesTest, OnlyANameWithSeveralAddressesOfOneFamilyIsSeveralNodes) {
+  using Texts = std::vector<std::string>;
+  const KernelClock clock;
+  ResolvedNames names(&clock, [](const std::string& host, int family) {
+    return family == AF_INET6 ? Texts{"::2", "::1"}
+           : host == "all"    ? Texts{"127.0.0.2", "127.0.0.1"}
+           : host == "one"    ? Texts{"127.0.0.1"}
+                              : Texts{};
+  });
+  const std::pair<std::string, Texts> cases[] = {{"all:7", {"127.0.0.1:7", "127.0.0.2:7"}},
+                                                 {"one:7", {"one:7"}},
+                                                 {"six:7", {"[::1]:7", "[::2]:7"}}};
+  for (const auto& [name, expected] : cases) {
+    for (int i = 0; i < 60'000 && !names.AddressesOf(name); ++i) {
+      std::this_thread::sleep_for(milliseconds(1));
+    }
+    EXPECT_EQ(names.AddressesOf(name), expected);
+  }
 }
 
 TEST(PeerTransportTest, DeliversInOrderBothWays) {

@@ -8,7 +8,9 @@
 #include <chrono>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
@@ -77,6 +79,26 @@ class PeerNetwork {
   virtual ~PeerNetwork() = default;
   // Any thread. Never blocks; drops when the peer's queue bound is reached or it cannot be reached.
   virtual void Send(const std::string& address, std::string bytes) = 0;
+  // These two use connections of their own, so that clients' data waits before nothing else, and
+  // nothing waits before a heartbeat. `marker` names only sender and receiver; it goes over the
+  // other connections, so that they too are open and reach the right node when they are needed;
+  // it may be empty.
+  virtual void SendBulk(const std::string& address, std::string bytes) {
+    Send(address, std::move(bytes));
+  }
+  virtual void SendHeartbeat(const std::string& address, std::string bytes,
+                             const std::string& /*marker*/) {
+    Send(address, std::move(bytes));
+  }
+  // Only from within the Receiver, for a heartbeat or marker. A connection that for a while brings
+  // only those for other nodes is closed, and its sender resolves the name again.
+  virtual void NoteAddressee(bool /*is_this_node*/) {}
+  // The addresses of a name that stands for several nodes; else the address itself. Any thread.
+  // Never blocks: unset until the name has been resolved once.
+  [[nodiscard]] virtual std::optional<std::vector<std::string>> AddressesOf(
+      const std::string& address) {
+    return std::vector<std::string>{address};
+  }
   // Set once, before the first Send. Called on any thread, one call at a time per sending peer.
   // After SetReceiver(nullptr) returns, no call is under way and none will come.
   virtual void SetReceiver(Receiver receiver) = 0;
@@ -84,6 +106,7 @@ class PeerNetwork {
   // The way to one address, for senders that can hold back or choose another. Any thread.
   struct Way {
     size_t queued_bytes = 0;
+    bool slow = false;  // clients' data has been waiting for the link for a quarter of a second
     bool broken =
         false;  // the last connection has ended, or could not be made, and no new one is there
   };

@@ -351,10 +351,12 @@ void SimNetwork::DeliverNow(uint32_t from, uint32_t to, size_t bytes, Task task)
       });
 }
 
-void SimNetwork::SendDatagram(uint32_t from, uint32_t to, std::string bytes, bool replayed) {
+void SimNetwork::SendDatagram(uint32_t from, uint32_t to, std::string bytes, bool replayed,
+                              bool is_heartbeat) {
   Link& link = LinkOf(from, to);
   const LinkRule& rule = RuleOf(from, to, link);
-  const bool reorder = replayed || Chance(link.random, rule.reorder);
+  const bool passes = is_heartbeat && !link.queue.empty();
+  const bool reorder = replayed || Chance(link.random, rule.reorder) || passes;
   const bool duplicate = Chance(link.random, rule.duplicate);
   // Drawn only where asked for, so that runs without them are what they were.
   if (rule.replay > 0 && !replayed && Chance(link.random, rule.replay)) {
@@ -365,7 +367,7 @@ void SimNetwork::SendDatagram(uint32_t from, uint32_t to, std::string bytes, boo
                         SendDatagram(from, to, std::move(copy), /*replayed=*/true);
                       });
   }
-  if (LostOnSend(from, to, link, rule) || Dropped(link, bytes.size())) {
+  if (LostOnSend(from, to, link, rule) || (!passes && Dropped(link, bytes.size()))) {
     return;
   }
   if (rule.flip > 0 && !bytes.empty() && Chance(link.random, rule.flip)) {
@@ -374,17 +376,18 @@ void SimNetwork::SendDatagram(uint32_t from, uint32_t to, std::string bytes, boo
     bytes[bit / 8] = static_cast<char>(bytes[bit / 8] ^ (1 << (bit % 8)));
   }
   const size_t size = bytes.size();
-  Transmit(
-      from, to, size,
-      [this, from, to, reorder, duplicate, message = std::move(bytes)](MonotonicTime left) mutable {
-        const MonotonicTime arrival = ArrivalTime(from, to, left, !reorder);
-        if (duplicate) {
-          ScheduleCopy(arrival, from, to, message);
-        }
-        Schedule(arrival, from, to, [this, to, arrived = std::move(message)]() mutable {
-          Receive(to, std::move(arrived));
-        });
-      });
+  Leave leave = [this, from, to, reorder, duplicate,
+                 message = std::move(bytes)](MonotonicTime left) mutable {
+    const MonotonicTime arrival = ArrivalTime(from, to, left, !reorder);
+    if (duplicate) {
+      ScheduleCopy(arrival, from, to, message);
+    }
+    Schedule(arrival, from, to, [this, to, arrived = std::move(message)]() mutable {
+      Receive(to, std::move(arrived));
+    });
+  };
+  passes ? leave(scheduler_->Now() + TimeOf(rule, size))
+         : Transmit(from, to, size, std::move(leave));
 }
 
 void SimNetwork::ScheduleCopy(MonotonicTime arrival, uint32_t from, uint32_t to, std::string copy) {
@@ -419,6 +422,15 @@ SimNetwork::Port::~Port() {
 }
 
 void SimNetwork::Port::Send(const std::string& address, std::string bytes) {
+  Send(address, std::move(bytes), /*is_heartbeat=*/false);
+}
+
+void SimNetwork::Port::SendHeartbeat(const std::string& address, std::string bytes,
+                                     const std::string& /*marker*/) {
+  Send(address, std::move(bytes), /*is_heartbeat=*/true);
+}
+
+void SimNetwork::Port::Send(const std::string& address, std::string bytes, bool is_heartbeat) {
   Endpoint& own = network_->endpoints_[address_];
   if (!own.up || own.life != life_) {
     return;
@@ -427,14 +439,19 @@ void SimNetwork::Port::Send(const std::string& address, std::string bytes) {
     return std::exchange(own.at_send, nullptr)();
   }
   const uint32_t to = network_->NumberOf(address);
-  network_->SendInTime(
-      address_, [network = network_, from = address_, to, message = std::move(bytes)]() mutable {
-        network->SendDatagram(from, to, std::move(message), false);
-      });
+  network_->SendInTime(address_, [network = network_, from = address_, to, is_heartbeat,
+                                  message = std::move(bytes)]() mutable {
+    network->SendDatagram(from, to, std::move(message), /*replayed=*/false, is_heartbeat);
+  });
 }
 
 PeerNetwork::Way SimNetwork::Port::WayTo(const std::string& address) const {
-  return {.queued_bytes = network_->LinkOf(address_, network_->NumberOf(address)).queue_bytes,
+  const uint32_t to = network_->NumberOf(address);
+  const Link& link = network_->LinkOf(address_, to);
+  const size_t waiting = link.queue.empty() ? 0 : link.queue.front().bytes + link.queue_bytes;
+  return {.queued_bytes = link.queue_bytes,
+          .slow = TimeOf(network_->RuleOf(address_, to, link), waiting) >=
+                  std::chrono::milliseconds(250),
           .broken = !network_->IsUp(address)};
 }
 

@@ -127,12 +127,18 @@ class SimNetwork {
     ~Port() override;
 
     void Send(const std::string& address, std::string bytes) override;
+    // It passes what waits for the link. Bulk data shares one queue with the rest, which is worse
+    // than in production.
+    void SendHeartbeat(const std::string& address, std::string bytes,
+                       const std::string& marker) override;
     void SetReceiver(Receiver receiver) override;
     // Broken only where the process is down: a cut link is silent.
     [[nodiscard]] Way WayTo(const std::string& address) const override;
 
    private:
     friend class SimNetwork;
+
+    void Send(const std::string& address, std::string bytes, bool is_heartbeat);
 
     SimNetwork* const network_;
     const uint32_t address_;
@@ -200,7 +206,8 @@ class SimNetwork {
   void Schedule(MonotonicTime arrival, uint32_t from, uint32_t to, Task task);
   void Arrive(uint32_t from, uint32_t to, uint64_t life, Task task);
   void DeliverNow(uint32_t from, uint32_t to, size_t bytes, Task task);
-  void SendDatagram(uint32_t from, uint32_t to, std::string bytes, bool replayed);
+  void SendDatagram(uint32_t from, uint32_t to, std::string bytes, bool replayed,
+                    bool is_heartbeat = false);
   // A duplicate of what arrives then.
   void ScheduleCopy(MonotonicTime arrival, uint32_t from, uint32_t to, std::string copy);
   void Receive(uint32_t to, std::string bytes);
