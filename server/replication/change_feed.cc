@@ -93,6 +93,7 @@ void ChangeFeed::Add(News news, Partition* partition) {
     bytes_ += bytes;
   }
   while (!partition->rows.empty() &&
+         partition->rows.front().row->stamp() <= partition->seen_stamp &&
          partition->bytes - partition->rows.front().bytes > bytes_each_) {
     DropOldest(partition);
   }
@@ -120,6 +121,13 @@ void ChangeFeed::DropOldestOfAll() {
 std::set<GroupId> ChangeFeed::TakeNews() {
   const MutexLock lock(&mutex_);
   return std::exchange(moved_, {});
+}
+
+void ChangeFeed::MarkSeen(GroupId group, uint64_t stamp) {
+  const MutexLock lock(&mutex_);
+  if (const auto found = partitions_.find(group); found != partitions_.end()) {
+    found->second.seen_stamp = stamp;
+  }
 }
 
 std::optional<FeedHead> ChangeFeed::HeadOf(GroupId group) const {

@@ -45,7 +45,8 @@ class ChangeFeed {
     std::vector<Row> rows{};
   };
 
-  // Beside `bytes_each` a partition has its oldest row, so that one of any size is seen.
+  // Beside `bytes_each` a partition has its oldest row, so that one of any size is seen, and rows
+  // that are not marked as seen: a watcher that is up to date must be able to look at them.
   ChangeFeed(size_t bytes_each, size_t bytes_max)
       : bytes_each_(bytes_each), bytes_max_(bytes_max) {}
 
@@ -61,6 +62,9 @@ class ChangeFeed {
   void Publish(std::vector<News> news);
   // The groups whose heads have moved since the last call.
   [[nodiscard]] std::set<GroupId> TakeNews();
+
+  // The waiting polls were held against the group's rows up to this stamp.
+  void MarkSeen(GroupId group, uint64_t stamp);
 
   [[nodiscard]] std::optional<FeedHead> HeadOf(GroupId group) const;
   // Shows `take` the rows behind `after_stamp`, up to `through_stamp`, which a head of that era has
@@ -79,6 +83,7 @@ class ChangeFeed {
   struct Partition {
     std::optional<FeedHead> head{};
     uint64_t after_stamp = 0;
+    uint64_t seen_stamp = 0;
     std::deque<Held> rows{};
     size_t bytes = 0;
   };

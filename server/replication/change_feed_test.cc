@@ -63,7 +63,9 @@ TEST_F(ChangeFeedTest, WhatASnapshotOrAnotherEraSkipsIsAGap) {
 }
 
 TEST_F(ChangeFeedTest, ThePartitionAndTheNodeAreBounded) {
-  Publish(kOne, 0, 100, 10'000);
+  Publish(kOne, 0, 99, 10'000);
+  feed_.MarkSeen(kOne, 99);
+  Publish(kOne, 99, 100, 10'000);
   EXPECT_LT(feed_.bytes(), 115'000u);
   EXPECT_EQ(Read(kOne, 80, 100), std::nullopt);
   EXPECT_EQ(Read(kOne, 98, 100), (Stamps{99, 100}));
@@ -76,8 +78,14 @@ TEST_F(ChangeFeedTest, ThePartitionAndTheNodeAreBounded) {
   EXPECT_FALSE(feed_.IsWanted(kOne));
 }
 
+TEST_F(ChangeFeedTest, RowsThatNoPollHasSeenOutliveThePartitionsBound) {
+  Publish(kOne, 0, 13, 10'000);
+  EXPECT_EQ(Read(kOne, 0, 2), (Stamps{1, 2}));
+}
+
 TEST_F(ChangeFeedTest, ARowAboveTheBoundOutlivesTheNextOne) {
   Publish(kOne, 0, 1, 120'000);
+  feed_.MarkSeen(kOne, 1);
   Publish(kOne, 1, 2);
   EXPECT_EQ(Read(kOne, 0, 2), (Stamps{1, 2}));
 }

@@ -201,9 +201,17 @@ void BatchStages::Add(const BatchOperation& operation, int position) {
   if (Reads(stage) == IsWrite(operation)) {
     ++stage;
   }
+  const size_t bytes = Reads(stage) ? 0 : KeyOf(operation).size() + operation.put().value().size();
+  while (stage < stages_.size() && write_bytes_[stage] != 0 &&
+         write_bytes_[stage] + bytes > kWriteStageBytesMax) {
+    write_bytes_[stage] = kWriteStageBytesMax;  // so that no smaller write overtakes this one
+    stage += 2;
+  }
   if (stages_.size() <= stage) {
     stages_.resize(stage + 1);
+    write_bytes_.resize(stage + 1);
   }
+  write_bytes_[stage] += bytes;
   stages_[stage].push_back(position);
 }
 

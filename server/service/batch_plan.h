@@ -46,7 +46,12 @@ class BatchStages {
   [[nodiscard]] static bool Reads(size_t stage) { return stage % 2 == 0; }
 
  private:
+  // Of keys and values. A watch sends the writes of a log entry in one message, and gRPC's clients
+  // take 4 MiB by default.
+  static constexpr size_t kWriteStageBytesMax = size_t{2} << 20;
+
   std::vector<std::vector<int>> stages_;
+  std::vector<size_t> write_bytes_;  // of each stage
   // The stage of the last operation on a key.
   absl::flat_hash_map<std::string, size_t> stage_of_;
 };

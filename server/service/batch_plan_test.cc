@@ -148,6 +148,20 @@ TEST(BatchPlanTest, StagesKeepTheOrderOnEachKeyAndAreFew) {
   EXPECT_THAT(writes.stages(), ElementsAre(IsEmpty(), ElementsAre(0)));
 }
 
+TEST(BatchPlanTest, LargeWritesAreSpreadOverStagesInTheirOrder) {
+  kv::v1::BatchRequest request = Request();
+  BatchStages stages;
+  for (const char* key : {"a", "b", "c"}) {
+    Put(&request, key)->set_value(std::string(900'000, 'v'));
+  }
+  Put(&request, "d");
+  for (int i = 0; i < request.operations_size(); ++i) {
+    stages.Add(request.operations(i), i);
+  }
+  EXPECT_THAT(stages.stages(),
+              ElementsAre(IsEmpty(), ElementsAre(0, 1), IsEmpty(), ElementsAre(2, 3)));
+}
+
 TEST(BatchPlanTest, ACheckNeedsAConditionAndAnAtomicBatchAndMayNameAWrittenKey) {
   kv::v1::BatchRequest request = Request();
   Put(&request, "a");

@@ -48,8 +48,9 @@ uint64_t HeldBytesOf(rocksdb::DB* db) {
 
 }  // namespace
 
-SpaceReclaimer::SpaceReclaimer(Parts parts) : parts_(std::move(parts)) {
-  parts_.loop->PostAt(parts_.clock->Now() + kLookEvery, [this] { Look(); });
+SpaceReclaimer::SpaceReclaimer(Parts parts)
+    : parts_(std::move(parts)), next_thorough_look_(parts_.clock->Now() + kLookEvery) {
+  parts_.loop->PostAt(parts_.clock->Now() + kGlanceEvery, [this] { Look(); });
 }
 
 void SpaceReclaimer::Look() {
@@ -57,12 +58,18 @@ void SpaceReclaimer::Look() {
     return;
   }
   const MonotonicTime begun = parts_.clock->Now();
-  FlushOldData();
-  CompactInherited();
-  CompactReplicas();
-  CompactLog();
+  if (begun >= next_thorough_look_) {
+    FlushOldData();
+    CompactInherited();
+    CompactReplicas(/*thorough=*/true);
+    CompactLog();
+    next_thorough_look_ = parts_.clock->Now() + kLookEvery;
+  } else {
+    CompactReplicas(/*thorough=*/false);
+  }
   const MonotonicTime now = parts_.clock->Now();
-  parts_.loop->PostAt(now + std::max(kLookEvery, kRestPerWork * (now - begun)), [this] { Look(); });
+  parts_.loop->PostAt(now + std::max(kGlanceEvery, kRestPerWork * (now - begun)),
+                      [this] { Look(); });
 }
 
 void SpaceReclaimer::FlushOldData() {
@@ -148,21 +155,26 @@ uint64_t SpaceReclaimer::GainOf(ReplicaId replica, Loss* loss) const {
   return std::min(most, std::max(by_keys, held / 2 > left->bytes ? held - left->bytes : 0));
 }
 
-void SpaceReclaimer::CompactReplicas() {
+void SpaceReclaimer::CompactReplicas(bool thorough) {
   rocksdb::DB* const db = parts_.data->rocks();
   for (const auto& [replica, values] : parts_.data->TakeRemovals()) {
     losses_[replica].values += values;
   }
   std::vector<Span> spans;
   for (auto& [replica, loss] : losses_) {
-    if (loss.values >= loss.judged_at + (loss.judged_at + 3) / 4 && !stopped_) {
+    const bool has_grown = loss.values >= loss.judged_at + (loss.judged_at + 3) / 4;
+    const bool slows_scans = loss.values >= kTombstonesMany && loss.values < DataStore::kAllRemoved;
+    if (!thorough && !(has_grown && slows_scans)) {
+      continue;
+    }
+    if (has_grown && !stopped_) {
       loss.gain = GainOf(replica, &loss);
     }
     const auto [begin, end] = RangeOfLoss(replica, loss.values);
     AddSpan({.begin = begin, .end = end, .gain = loss.gain}, &spans);
   }
   for (const Span& span : spans) {
-    if (span.gain >= kGainMin && Compact(db, span)) {
+    if ((span.gain >= kGainMin || !thorough) && Compact(db, span)) {
       std::erase_if(losses_, [&span](const auto& entry) {
         const std::string begin = ValuesBegin(entry.first);
         return begin >= span.begin && begin < span.end;
@@ -170,8 +182,8 @@ void SpaceReclaimer::CompactReplicas() {
     }
   }
   // Else every replica that ever was here would be remembered.
-  std::erase_if(losses_, [db](const auto& entry) {
-    return entry.second.values >= DataStore::kAllRemoved &&
+  std::erase_if(losses_, [db, thorough](const auto& entry) {
+    return thorough && entry.second.values >= DataStore::kAllRemoved &&
            ApproximateBytesOf(db, ReplicaBegin(entry.first), ReplicaEnd(entry.first)) == 0;
   });
 }

@@ -27,13 +27,17 @@ class LogStore;
 //  - flushes data that has been in memory for minutes;
 //  - compacts replicas that have lost a fifth of their keys or half of their bytes;
 //  - compacts a log store that is little written to and is mostly entries that were cut.
-// It works a tenth of the time at most, never for less than kGainMin, and not where the volume has
-// no room for what would be written: a store that runs full stops.
+// A scan has to pass the tombstones of its range, and a queue leaves them by thousands. So it also
+// looks each second for replicas that have lost a fifth of their keys and kTombstonesMany at least.
+// It works a tenth of the time at most, otherwise never for less than kGainMin, and not where the
+// volume has no room for what would be written: a store that runs full stops.
 //
 // Owned by the node, and outlives its loop, which it blocks for as long as a compaction takes.
 class SpaceReclaimer {
  public:
   static constexpr Duration kLookEvery = std::chrono::minutes(1);
+  static constexpr Duration kGlanceEvery = std::chrono::seconds(1);
+  static constexpr uint64_t kTombstonesMany = 16'384;
   static constexpr uint64_t kGainMin = uint64_t{4} << 20;
 
   // All outlive it.
@@ -73,7 +77,8 @@ class SpaceReclaimer {
   void CompactInherited();
   // Behind the others. Neighbours share files, so they become one where a fifth of that is gained.
   void AddSpan(Span span, std::vector<Span>* spans) const;
-  void CompactReplicas();
+  // `thorough`: also those with few tombstones.
+  void CompactReplicas(bool thorough);
   // What compacting it would give back; 0: too little of it.
   [[nodiscard]] uint64_t GainOf(ReplicaId replica, Loss* loss) const;
   void CompactLog();
@@ -81,6 +86,7 @@ class SpaceReclaimer {
 
   const Parts parts_;
   std::atomic<bool> stopped_{false};
+  MonotonicTime next_thorough_look_;
   std::map<ReplicaId, Loss> losses_;
   std::optional<std::vector<Span>> inherited_;  // those that are left; unset: not looked for yet
   bool lacks_room_ = false;                     // and has said so

@@ -154,6 +154,20 @@ TEST_F(SpaceReclaimerTest, ASampleFindsWhatIsLeftOfAQueue) {
   EXPECT_NEAR(static_cast<double>(left.keys), 100, 1);
 }
 
+TEST_F(SpaceReclaimerTest, TheTombstonesOfAQueueGoWithinSeconds) {
+  for (const bool deletes : {false, true}) {
+    ApplyBatch batch;
+    for (uint64_t i = 0; i < SpaceReclaimer::kTombstonesMany; ++i) {
+      deletes ? batch.DeleteValue(kEmptied, fmt::to_string(i))
+              : batch.PutValue(kEmptied, fmt::to_string(i), {.version = Version::Make(1, 1)});
+    }
+    ASSERT_TRUE(data_->Apply(batch).ok());
+  }
+  ASSERT_FALSE(data_->Sample(kEmptied, {.deleted_max = 1000})->exact);
+  time_.RunFor(2 * SpaceReclaimer::kGlanceEvery);
+  EXPECT_TRUE(data_->Sample(kEmptied, {.deleted_max = 1000})->exact);
+}
+
 TEST_F(SpaceReclaimerTest, LittleGainIsNotWorthRewritingAReplica) {
   Fill(kEmptied);
   Delete(kValues / 10);

@@ -263,9 +263,11 @@ void ChangeServer::Refuse(OwnedPoll poll, std::string_view why) {
 void ChangeServer::OnNews() {
   for (const GroupId group : parts_.feed->TakeNews()) {
     if (const auto found = partitions_.find(group); found != partitions_.end()) {
+      const uint64_t stamp = parts_.feed->HeadOf(group).value_or(FeedHead()).stamp;
       for (OwnedPoll& poll : found->second.waiting.TakeConcerned(*parts_.feed, group)) {
         Step(std::move(poll));
       }
+      parts_.feed->MarkSeen(group, stamp);
     }
   }
 }

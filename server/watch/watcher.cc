@@ -22,6 +22,10 @@ constexpr size_t kLanesAtOnce = 4;
 constexpr size_t kSmallAnswerBytes = size_t{4} << 10;
 // A poll or its answer was lost, or the other node has started again.
 constexpr Duration kPollTimeout = 2 * kWatchWait;
+// While the other node says that its link to this one is busy.
+constexpr Duration kSlowPollTimeout = std::chrono::minutes(5);
+// Answers share a message only up to this, which keeps it below gRPC's default limit of 4 MiB.
+constexpr size_t kMessageBytesMax = size_t{3} << 20;
 constexpr Duration kUnreadLong = std::chrono::seconds(1);
 
 absl::Status WatchError(kv::v1::Reason reason, const std::string& message) {
@@ -134,17 +138,14 @@ bool Watcher::Poll(const ClusterView& view, const kv::v1::Keyspace& keyspace, si
     return true;
   }
   const bool fetches = own.manner == ChangesRequest::MANNER_FETCH;
+  if (own.needed_bytes != 0 &&
+      !context_.room->Take(own.needed_bytes, outbox_bytes_ + handed_bytes_)) {
+    paused_.push_back(lane);
+    return true;
+  }
   if (fetches && !context_.room->BeginFetch(node)) {
-    if (!std::exchange(awaits_turn_, true)) {
-      context_.room->AwaitFetch(node, [weak = weak_from_this()] {
-        const std::shared_ptr<Watcher> self = weak.lock();
-        if (self != nullptr) {
-          self->awaits_turn_ = false;
-          self->Schedule();
-        }
-        return self != nullptr && self->scheduled_;
-      });
-    }
+    context_.room->GiveBack(own.needed_bytes);
+    AwaitTurn(node);
     return false;
   }
   fetching_ += fetches ? 1 : 0;
@@ -162,6 +163,51 @@ bool Watcher::Poll(const ClusterView& view, const kv::v1::Keyspace& keyspace, si
     OnAnswer(lane, std::move(answer));
   });
   return true;
+}
+
+void Watcher::AwaitTurn(NodeId node) {
+  if (std::exchange(awaits_turn_, true)) {
+    return;
+  }
+  context_.room->AwaitFetch(node, [weak = weak_from_this()] {
+    const std::shared_ptr<Watcher> self = weak.lock();
+    if (self != nullptr) {
+      self->awaits_turn_ = false;
+      self->Schedule();
+    }
+    return self != nullptr && self->scheduled_;
+  });
+}
+
+// A poll would wait out its time at a node whose replica is gone.
+void Watcher::LeaveMovedReplicas() {
+  const auto view = context_.view->Get();
+  if (view == nullptr || std::exchange(epoch_, view->epoch()) == view->epoch()) {
+    return;
+  }
+  const kv::v1::Keyspace* const keyspace = view->keyspace(plan_.keyspace);
+  if (keyspace == nullptr || keyspace->keyspace_id() != plan_.token.keyspace_id) {
+    Schedule();  // Pump ends the watch
+    return;
+  }
+  for (size_t i = 0; i < lanes_.size(); ++i) {
+    const auto& placement = keyspace->partitions(static_cast<int>(plan_.first_partition + i));
+    const auto is_asked = [asked = lanes_[i].asked](const kv::v1::ReplicaRef& replica) {
+      return NodeId(replica.node_id()) == asked;
+    };
+    if (!lanes_[i].asked.IsZero() && std::ranges::none_of(placement.replicas(), is_asked) &&
+        std::ranges::none_of(placement.coming(), is_asked)) {
+      context_.line->Forget(lanes_[i].question);
+      ClosePoll(&lanes_[i]);
+      QueueAfterFailure(i);
+    }
+  }
+}
+
+void Watcher::QueueAfterFailure(size_t lane) {
+  // In the midst of a state only a fetch finds out.
+  const bool pages = plan_.token.cursors[lane].phase() == WatchCursor::PHASE_PAGES;
+  Queue(lane, pages ? ChangesRequest::MANNER_FETCH : ChangesRequest::MANNER_PROBE);
 }
 
 void Watcher::EndRound(size_t lane) {
@@ -188,6 +234,7 @@ void Watcher::Queue(size_t lane, Manner manner) {
 }
 
 NodeId Watcher::ClosePoll(Lane* lane) {
+  context_.room->GiveBack(std::exchange(lane->needed_bytes, 0));
   if (lane->manner == ChangesRequest::MANNER_FETCH) {
     --fetching_;
     context_.room->EndFetch(lane->asked);
@@ -212,12 +259,16 @@ void Watcher::StopPaging(Lane* lane) {
 }
 
 void Watcher::Tick(MonotonicTime now) {
+  LeaveMovedReplicas();
   for (size_t i = 0; i < lanes_.size(); ++i) {
     Lane& lane = lanes_[i];
     if (lane.asked.IsZero() || now - lane.asked_at <= kWatchTick) {
       continue;
     }
-    const bool timed_out = now - lane.asked_at > kPollTimeout;
+    // Slow is not dead: the answer may wait behind others, or be large itself.
+    const Duration waited = now - lane.asked_at;
+    const bool timed_out = waited > kPollTimeout && (waited > kSlowPollTimeout ||
+                                                     !context_.liveness->HasSlowLink(lane.asked));
     if (timed_out || !context_.liveness->SeemsAlive(lane.asked)) {
       // At once: a round of such polls is too long to keep quiet.
       stalled_ += timed_out && !std::exchange(lane.stalled, true) ? 1 : 0;
@@ -255,9 +306,7 @@ void Watcher::OnAnswer(size_t lane, ChangesResponse answer) {
     const bool gap = answer.result() == ChangesResponse::RESULT_GAP;
     last_refusal_ = fmt::format("node {}: {}", node.value(), gap ? "a gap" : answer.why());
     own.choice.Failed(node, gap);
-    // In the midst of a state only a fetch finds out.
-    const bool pages = plan_.token.cursors[lane].phase() == WatchCursor::PHASE_PAGES;
-    Queue(lane, pages ? ChangesRequest::MANNER_FETCH : ChangesRequest::MANNER_PROBE);
+    QueueAfterFailure(lane);
   }
   Schedule();
 }
@@ -267,11 +316,14 @@ void Watcher::Take(size_t lane, ChangesResponse answer) {
   for (const kv::v1::WatchEvent& event : answer.events()) {
     bytes += BytesOf(event);
   }
-  if (bytes != 0 && outbox_bytes_ >= kLanesAtOnce * context_.page_bytes) {
+  const bool is_full = outbox_bytes_ >= kLanesAtOnce * context_.page_bytes ||
+                       (outbox_bytes_ != 0 && outbox_bytes_ + bytes > kMessageBytesMax);
+  if (bytes != 0 && is_full) {
     Queue(lane, ChangesRequest::MANNER_FETCH);
     return;
   }
   if (bytes != 0 && !context_.room->Take(bytes, outbox_bytes_ + handed_bytes_)) {
+    lanes_[lane].needed_bytes = bytes;
     paused_.push_back(lane);
     return;
   }

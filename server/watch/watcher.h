@@ -38,8 +38,9 @@ struct WatcherContext {
 
 // Each partition is a lane with a cursor and at most one open poll. Polls are sent only while the
 // client asks for a message, and an answer for which there is no room is dropped and asked for
-// again: a watcher that is slow holds two messages, and falls behind in its cursors, not in memory.
-// Lanes that wait take small answers only; who is behind fetches large ones, four at a time.
+// again once there is room: a watcher that is slow holds two messages, and falls behind in its
+// cursors, not in memory. Lanes that wait take small answers only; who is behind fetches large
+// ones, four at a time.
 //
 // Invariant: the cursors stand for exactly what was handed to the client and what is in the outbox.
 // Owned by the node's Watches; on the watch loop. Answers only note what they bring, and Pump goes
@@ -68,6 +69,8 @@ class Watcher : public std::enable_shared_from_this<Watcher> {
     NodeId asked{};                                              // zero: no poll is open
     uint64_t question = 0;
     MonotonicTime asked_at{};
+    // Of an answer that found no room. The next poll reserves as much before it is sent.
+    size_t needed_bytes = 0;
     bool paging = false;  // it is one of those that tell their state now
     bool stalled = false;
   };
@@ -79,10 +82,13 @@ class Watcher : public std::enable_shared_from_this<Watcher> {
   void PollLanes(const ClusterView& view, const kv::v1::Keyspace& keyspace);
   // False: it has to wait for its turn at that node, and is still the caller's to queue.
   bool Poll(const ClusterView& view, const kv::v1::Keyspace& keyspace, size_t lane);
+  void AwaitTurn(NodeId node);
+  void LeaveMovedReplicas();
   void EndRound(size_t lane);
   void OnAnswer(size_t lane, internal::v1::ChangesResponse answer);
   void Take(size_t lane, internal::v1::ChangesResponse answer);
   void Queue(size_t lane, Manner manner);
+  void QueueAfterFailure(size_t lane);
   // Returns whom it had asked.
   NodeId ClosePoll(Lane* lane);
   void ForgetPolls();
@@ -104,6 +110,7 @@ class Watcher : public std::enable_shared_from_this<Watcher> {
   size_t stalled_ = 0;
   bool gap_ = false;  // found, and not yet acted on
   std::string last_refusal_;
+  uint64_t epoch_ = 0;  // of the cluster state at the last tick
 
   kv::v1::WatchResponse outbox_;
   size_t outbox_bytes_ = 0;

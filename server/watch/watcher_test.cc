@@ -184,5 +184,53 @@ TEST_F(WatcherTest, APollThatIsNeverAnsweredIsAskedAgainAndToldAsStalled) {
   EXPECT_EQ(message_.value_or(absl::UnknownError(""))->stalled_partitions_size(), 15);
 }
 
+TEST_F(WatcherTest, APollOverABusyLinkIsWaitedFor) {
+  const auto watcher = Open(/*from_now=*/true);
+  for (int tick = 0; tick < 40; ++tick) {
+    liveness_.HeardSlowLink(NodeId(2));
+    time_.RunFor(kWatchTick);
+    watcher->Tick(time_.Now());
+    if (Told()) {
+      Next(*watcher);
+    }
+  }
+  EXPECT_EQ(asked_, kPartitions);
+}
+
+TEST_F(WatcherTest, WhatFoundNoRoomIsFetchedAgainOnlyWhenThereIsSome) {
+  const auto watcher = Open(/*from_now=*/true);
+  ASSERT_TRUE(room_.Take(200'000, 0));
+  AnswerAll(3 * kPageBytes);
+  for (int tick = 0; tick < 3; ++tick) {
+    Next(*watcher);
+    time_.RunFor(kWatchTick);
+    watcher->Tick(time_.Now());
+    time_.RunDue();
+    ASSERT_TRUE(polls_.empty());
+    if (!Told()) {
+      break;
+    }
+  }
+  room_.GiveBack(200'000);
+  watcher->Tick(time_.Now());
+  time_.RunDue();
+  EXPECT_FALSE(polls_.empty());
+  watcher->End(absl::CancelledError(""));
+  EXPECT_EQ(room_.bytes(), 0u);
+}
+
+TEST_F(WatcherTest, APollFollowsItsReplicaToAnotherNode) {
+  const auto watcher = Open(/*from_now=*/true);
+  Next(*watcher);
+  internal::v1::ClusterState state = view_.Get()->state();
+  state.set_epoch(2);
+  state.mutable_keyspaces(0)->mutable_partitions(5)->mutable_replicas(0)->set_node_id(3);
+  view_.Set(std::make_shared<ClusterView>(state, NodeId(1)));
+  watcher->Tick(time_.Now());
+  time_.RunDue();
+  EXPECT_EQ(asked_, kPartitions + 1);
+  EXPECT_EQ(polls_.rbegin()->second.first.group_id(), 6u);
+}
+
 }  // namespace
 }  // namespace quorate

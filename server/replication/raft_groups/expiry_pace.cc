@@ -17,6 +17,18 @@ void ExpiryPace::OnApplied(const Applied& applied, MonotonicTime now) {
   rows_ = std::clamp(applied.due_left ? 4 * rows_ : rows_ / 2, kRowsMin, DueIndex::kRowsMax);
 }
 
+size_t ExpiryPace::OnWritten(size_t rows, size_t value_bytes, MonotonicTime now) {
+  // Up to the pause is what a leader that keeps up is late by.
+  if (!due_at_ || now - *due_at_ <= kPause) {
+    return 0;
+  }
+  commands_owed_ += 2 * std::max(static_cast<double>(rows) / DueIndex::kRowsMax,
+                                 static_cast<double>(value_bytes) / DueIndex::kValueBytesMax);
+  const auto commands = static_cast<size_t>(commands_owed_);
+  commands_owed_ -= static_cast<double>(commands);
+  return commands;
+}
+
 std::optional<ExpiryWish> ExpiryPace::Wish(raft::Term term, MonotonicTime logged_at, bool moving,
                                            MonotonicTime now) const {
   if (open_ && open_->term == term) {

@@ -3,6 +3,7 @@
 #define SERVER_REPLICATION_RAFT_GROUPS_EXPIRY_PACE_H_
 
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 
@@ -22,6 +23,9 @@ struct ExpiryWish {
 
 // One command at a time. It asks for few rows, so that many groups get their turn at once
 // (ExpirySchedule), and for more while rows are left; then the next one follows without a pause.
+//
+// That alone falls behind writers who have more under way than one command takes. So while rows are
+// due, writes with a ttl pay for further commands, which remove twice as much as they add.
 //
 // Pure; owned by Group.
 class ExpiryPace {
@@ -48,6 +52,10 @@ class ExpiryPace {
   }
   void OnRefused(MonotonicTime now) { not_before_ = now + kPause; }
 
+  // A write with so many rows, and bytes in their values, was proposed. Returns how many commands
+  // of DueIndex::kRowsMax are to follow it.
+  [[nodiscard]] size_t OnWritten(size_t rows, size_t value_bytes, MonotonicTime now);
+
   [[nodiscard]] bool HasRows() const { return due_at_.has_value(); }
   // Of the leader of `term`. `logged_at`: when the last command was proposed.
   [[nodiscard]] std::optional<ExpiryWish> Wish(raft::Term term, MonotonicTime logged_at,
@@ -65,6 +73,7 @@ class ExpiryPace {
   std::optional<Open> open_;
   MonotonicTime not_before_ = MonotonicTime::min();
   uint32_t rows_ = kRowsMin;
+  double commands_owed_ = 0;  // less than one
 };
 
 }  // namespace quorate

@@ -59,5 +59,16 @@ TEST(ExpiryPaceTest, ATrickleIsGathered) {
             (ExpiryWish{.at = kDueAt + ExpiryPace::kPause, .rows = 16}));
 }
 
+TEST(ExpiryPaceTest, WritesPayForTwiceTheirRowsWhileExpiryIsBehind) {
+  ExpiryPace pace;
+  pace.OnApplied({.index = raft::LogIndex(1), .due_at = kDueAt}, kDueAt);
+  EXPECT_EQ(pace.OnWritten(1000, 0, kDueAt), 0u);
+  const MonotonicTime late = kDueAt + 2 * ExpiryPace::kPause;
+  EXPECT_EQ(pace.OnWritten(1000, 0, late), 2u);
+  EXPECT_EQ(pace.OnWritten(250, 0, late), 0u);
+  EXPECT_EQ(pace.OnWritten(250, 0, late), 1u);
+  EXPECT_EQ(pace.OnWritten(1, size_t{4} << 20, late), 1u);
+}
+
 }  // namespace
 }  // namespace quorate

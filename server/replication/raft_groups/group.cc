@@ -228,7 +228,7 @@ void Group::Write(std::shared_ptr<WriteRequest> request, MonotonicTime now) {
     request->Refuse(*refusal);
     return;
   }
-  const auto position = Propose(*request, now);
+  const auto position = ProposeWrite(*request, now);
   if (!position.ok()) {
     const bool handing_over = absl::IsUnavailable(position.status());
     request->Refuse({.reason = handing_over ? kv::v1::REASON_NO_LEADER : kv::v1::REASON_QUEUE_FULL,

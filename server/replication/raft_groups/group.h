@@ -120,6 +120,8 @@ class Group : public std::enable_shared_from_this<Group> {
 
   // The group's time (group_times.cc).
   [[nodiscard]] absl::StatusOr<raft::LogIndex> Propose(WriteRequest& request, MonotonicTime now);
+  // The same, and then the expiry that it pays for (ExpiryPace).
+  absl::StatusOr<raft::LogIndex> ProposeWrite(WriteRequest& request, MonotonicTime now);
   [[nodiscard]] absl::StatusOr<raft::LogIndex> ProposeExpire(uint32_t rows, MonotonicTime now);
   // Before the office goes to a replica that may have started since the last command.
   void LogTime(MonotonicTime now);

@@ -2,9 +2,47 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/replication/applying/due_index.h"
 #include "server/replication/raft_groups/group.h"
 
 namespace quorate {
+namespace {
+
+// What a command adds to the index of due times.
+struct ExpiringWrites {
+  size_t rows = 0;
+  size_t value_bytes = 0;
+
+  // Of a Command or a BatchStep.
+  template <class Write>
+  void Add(const Write& write) {
+    if (write.put().ttl_ms() != 0 || write.increment().ttl_ms() != 0 ||
+        write.touch().ttl_ms() != 0) {
+      ++rows;
+      value_bytes += write.put().value().size();
+    }
+  }
+};
+
+}  // namespace
+
+absl::StatusOr<raft::LogIndex> Group::ProposeWrite(WriteRequest& request, MonotonicTime now) {
+  ExpiringWrites expiring;
+  if (expiry_.HasRows()) {
+    expiring.Add(request.command());
+    for (const internal::v1::BatchStep& step : request.command().batch().steps()) {
+      expiring.Add(step);
+    }
+  }
+  auto index = Propose(request, now);
+  if (index.ok()) {
+    for (size_t left = expiry_.OnWritten(expiring.rows, expiring.value_bytes, now); left > 0;
+         --left) {
+      ProposeExpire(DueIndex::kRowsMax, now).IgnoreError();  // the next write is refused too
+    }
+  }
+  return index;
+}
 
 absl::StatusOr<raft::LogIndex> Group::Propose(WriteRequest& request, MonotonicTime now) {
   const uint64_t stamp = times_.Stamp(context_->runtime.clock->WallNow());

@@ -147,6 +147,36 @@ TEST_F(LargeExpiryTest, RecordsDueInOneSecondStopNoRequestAndFillNoQueue) {
   EXPECT_EQ(Stored(), 3u);
 }
 
+// Eight writers have more rows under way than one command removes.
+TEST_F(LargeExpiryTest, ExpiryKeepsPaceWithWriters) {
+  network_.SetDefaultRule({.delay_min = milliseconds(30), .delay_max = milliseconds(30)});
+  network_.SetClientRule({});
+  int batches = 0;
+  int done = 0;
+  uint64_t overdue = 0;
+  std::function<void()> write = [&] {
+    client::BatchOperations operations;
+    for (int i = 0; i < 500; ++i) {
+      operations.PutWithTtl("{due}" + KeyOf(500 * batches + i), "v", milliseconds(1));
+    }
+    ++batches;
+    client_.core().Batch(kExpiring, operations, {.timeout = kTimeout, .atomic = true},
+                         [&](const client::BatchResult& written) {
+                           EXPECT_TRUE(written.ok()) << written.status;
+                           const uint64_t rows = 500 * static_cast<uint64_t>(++done);
+                           overdue = rows - std::min(rows, Expired() / 3);
+                           if (batches < 96) {
+                             write();
+                           }
+                         });
+  };
+  for (int writer = 0; writer < 8; ++writer) {
+    write();
+  }
+  ASSERT_TRUE(scheduler_.RunUntilTrue([&] { return done == 96; }, seconds(60)));
+  EXPECT_LT(overdue, 24'000u);
+}
+
 // Just before the time is logged once more, which is the worst moment.
 TEST_F(LargeExpiryTest, ARestartOfAllAfterAnIdleHourLosesTenMinutesAtMost) {
   const MonotonicTime sent = PutFor("k", minutes(61));

@@ -268,6 +268,19 @@ TEST_F(WatchOfFourTest, ANodeWithoutAReplicaServes) {
   ExpectRight(&watcher);
 }
 
+// One value takes longer on the link than a node may be silent, and than a poll may take.
+TEST_F(WatchOfFourTest, ASlowLinkIsWaitedFor) {
+  Begin(kKept);
+  SimWatcher& watcher = ReadyAt(Spare());
+  for (const Seen& replica : Replicas()) {
+    network_.SetRule(SimCluster::AddressOf(replica.machine), SimCluster::AddressOf(Spare()),
+                     {.bytes_per_second = 60'000});
+  }
+  ChangeSome(2, 900'000);
+  EXPECT_TRUE(Told(watcher, Kind::kPut, 2, seconds(40))) << watcher.error();
+  ExpectRight(&watcher);
+}
+
 // Each replica in turn still answers the watcher's node, and hears nothing from its group.
 TEST_F(WatchOfFourTest, AReplicaThatIsCutOffIsLeft) {
   Begin(kKept);
