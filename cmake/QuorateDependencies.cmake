@@ -28,6 +28,7 @@ endif()
 
 if(QUORATE_WITH_PROGRAMS)
   pkg_check_modules(JEMALLOC REQUIRED IMPORTED_TARGET jemalloc)
+  find_package(Boost 1.74 CONFIG REQUIRED)
   find_package(CLI11 CONFIG REQUIRED)
   find_package(nlohmann_json CONFIG REQUIRED)
   pkg_check_modules(HTTPLIB REQUIRED IMPORTED_TARGET cpp-httplib)

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <pthread.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -207,6 +208,7 @@ class Process {
   void Stop();
 
  private:
+  absl::Status StartNode();
   absl::Status ListenForHttpData();
   [[nodiscard]] GrpcServerOptions ClientPortOptions();
   void FollowReadiness();
@@ -265,10 +267,7 @@ absl::Status Process::Start() {
     return status;
   }
 
-  NodeOptions node = ToNodeOptions(options_, &admission_, &audit_);
-  node.reclaimer = &reclaimer_;
-  node_ = std::make_unique<Node>(runtime_.runtime(), std::move(node));
-  if (absl::Status status = node_->Start(); !status.ok()) {
+  if (absl::Status status = StartNode(); !status.ok()) {
     return status;
   }
 
@@ -289,6 +288,15 @@ absl::Status Process::Start() {
        .metrics = [this] { return runtime_.runtime().metrics->Expose(); },
        .judge = [this](auto caller) { return node_->JudgeForMetrics(std::move(caller)); }});
   return absl::OkStatus();
+}
+
+absl::Status Process::StartNode() {
+  // Other accounts must not read the data. If the folder cannot be made, the node says why.
+  mkdir(options_.data_dir.c_str(), S_IRWXU);
+  NodeOptions node = ToNodeOptions(options_, &admission_, &audit_);
+  node.reclaimer = &reclaimer_;
+  node_ = std::make_unique<Node>(runtime_.runtime(), std::move(node));
+  return node_->Start();
 }
 
 absl::Status Process::ListenForHttpData() {

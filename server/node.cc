@@ -92,7 +92,8 @@ void Node::Compose() {
                                                      .metrics = runtime_.metrics.get(),
                                                      .audit = options_.audit,
                                                      .closed = options_.closed,
-                                                     .requires_tls = options_.requires_tls});
+                                                     .requires_tls = options_.requires_tls,
+                                                     .timers = runtime_.workers[0]});
   ComposeReplicas();
   ComposeMembership();
   ComposeExchanges();
@@ -377,6 +378,7 @@ void Node::Stop() {
   // Calls that wait for other nodes, or for a moment to ask them again.
   parts.call_time->End();
   RunAndWait(runtime_.workers[0], [] {});
+  parts.guard->FlushAuditLog();
   // What membership was writing is through; the last act is to say that nothing was cut short.
   RunAndWait(runtime_.log_writer, [&parts] {
     auto identity = parts.records->LoadIdentity();

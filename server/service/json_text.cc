@@ -39,6 +39,16 @@ bool AllIsUtf8(std::string_view bytes) {
   return true;
 }
 
+// DEL, the second set of control characters, and the separators of lines and paragraphs: JSON
+// allows them, but terminals obey them and some readers end a line there. 0: another character.
+uint32_t RiskyCodePoint(std::string_view character) {
+  const auto last = static_cast<uint8_t>(character.back());
+  if (character == "\x7f" || (character.front() == '\xc2' && last <= 0x9f)) {
+    return last;
+  }
+  return character == "\u2028" ? 0x2028 : character == "\u2029" ? 0x2029 : 0;
+}
+
 void AppendBase64(std::string_view bytes, std::string* text) {
   constexpr std::string_view kDigits =
       "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
@@ -64,6 +74,9 @@ void AppendJsonString(std::string_view text, std::string* json) {
     const auto first = static_cast<uint8_t>(text.front());
     if (length == 0) {
       *json += "\\ufffd";
+    } else if (const uint32_t point = first < 0x7f ? 0 : RiskyCodePoint(text.substr(0, length));
+               point != 0) {
+      *json += fmt::format("\\u{:04x}", point);
     } else if (first >= 0x20 && first != '"' && first != '\\') {
       json->append(text.data(), length);
     } else if (const size_t at = kEscaped.find(text.front()); at != std::string_view::npos) {

@@ -48,6 +48,11 @@ class KeyValueService {
                    Reply<kv::v1::GetResponse> reply) = 0;
   virtual void Put(const CallContext& context, const kv::v1::PutRequest& request,
                    Reply<kv::v1::PutResponse> reply) = 0;
+  // The error with which Put would refuse this caller, for a front that has not read the value yet.
+  [[nodiscard]] virtual absl::Status CheckPutCaller(const CallContext& /*context*/,
+                                                    const kv::v1::PutRequest& /*request*/) {
+    return absl::OkStatus();
+  }
   virtual void Delete(const CallContext& context, const kv::v1::DeleteRequest& request,
                       Reply<kv::v1::DeleteResponse> reply) = 0;
   virtual void Increment(const CallContext& context, const kv::v1::IncrementRequest& request,

@@ -231,6 +231,18 @@ class OneNodeTest(Secured):
         self.assert_code(REFUSED, refused)
         self.assertIn("--tls require", refused.errors)
 
+    def test_a_certificate_names_one_user_or_nobody(self):
+        self.admin("names", "require")
+        for subject, cause in (("/CN=admin/CN=bob", "several common names"), ("/O=shop", "no common name")):
+            self.certs.issue("anna", subject)
+            self.assert_refused(cause, self.kvctl("anna", "get", "k", "a"))
+            self.assertEqual(self.by_http("anna", "GET", "/v1/keyspaces/k/keys/a").status, 401)
+
+    def test_a_put_without_a_name_is_refused_before_its_body(self):
+        self.admin("names", "require")
+        answer = self.by_http(None, "PUT", "/v1/keyspaces/k/keys/a", headers={"Content-Length": "1000"})
+        self.assertEqual(answer.status, 401)
+
     def test_a_token_is_shown_once_and_nowhere_else(self):
         printed = self.admin("user", "create", "shop", output="plain")
         token = printed.output.strip()

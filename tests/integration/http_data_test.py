@@ -12,10 +12,12 @@ from typing import Any
 
 import cluster
 from cluster import PATIENCE_S, wait_until
+from plain_grpc import messages
 
 ORDERS = "/v1/keyspaces/orders/keys"
 LARGE = "/v1/keyspaces/large/keys"
 MIB = 1 << 20
+VERSION = "HTTP/1.1\r\nHost: localhost\r\n"
 
 
 def quoted(key: bytes) -> str:
@@ -216,14 +218,35 @@ class DataTest(HttpTest):
     def test_a_body_that_is_not_whole_is_not_stored(self) -> None:
         chunked = "Transfer-Encoding: chunked\r\n\r\n"
         for rest in ("Content-Length: 9\r\n\r\nhalf", chunked + "4\r\nhalf\r\n", chunked + "2\r\nhalf\r\n0\r\n\r\n",
-                     chunked + "4" * 100_000):
-            connection = self.connect(self.port, f"PUT {ORDERS}/half HTTP/1.1\r\n{rest}")
+                     chunked + "4" * 100_000, chunked + "0x4\r\nhalf\r\n0\r\n\r\n",
+                     chunked + "4;x\nhalf\r\n0\r\n\r\n", chunked + '4;x="\n"\r\nhalf\r\n0\r\n\r\n',
+                     "Host: other\r\nContent-Length: 4\r\n\r\nhalf"):
+            connection = self.connect(self.port, f"PUT {ORDERS}/half {VERSION}{rest}")
             connection.shutdown(socket.SHUT_WR)
             self.assertRegex(self.until_closed(connection), rb"(?s)^HTTP/1.1 400 .*Outcome: not-done", rest[:60])
         self.expect(self.port.curl(f"{ORDERS}/half"), 404, "not-done")
 
+    def test_heads_and_trailers_are_read_as_rfc_9112_says(self) -> None:
+        trailed = "Connection: close\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nab\r\n0\r\nX-Sum: 1\r\n\r\n"
+        for rest, status in ((VERSION + trailed, b"204"), ("HTTP/1.1\r\n" + trailed, b"400"),
+                             ("HTTP/1.0\r\n\r\nno length", b"400")):
+            received = self.until_closed(self.connect(self.port, f"PUT {ORDERS}/rfc?timeout=2m {rest}"))
+            self.assertRegex(received, rb"(?s)^HTTP/1.1 " + status + rb".*\r\nDate: \w{3}, .* GMT\r\n", rest)
+        self.assertEqual(self.port.curl(f"{ORDERS}/rfc").body, b"ab")
+
+    def test_a_session_that_outgrows_its_header_goes_on_linearizably(self) -> None:
+        entry = messages("key_value").GetRequest().header.session_token
+        for keyspace in range(1000, 1300):
+            entry.entries.add(keyspace_id=keyspace, hash_end=2**64 - 1, version=bytes([1] * 16))
+        key, token = f"{ORDERS}/outgrown", entry.SerializeToString().hex()
+        put = self.expect(self.port.put(key, b"v", "-H", f"Quorate-Session: {token}"), 204)
+        self.assertEqual(put.headers["Quorate-Session"], "linearizable")
+        got = self.expect(self.port.curl(f"{key}?read=session", "-H", "Quorate-Session: linearizable"), 200)
+        self.assertEqual((got.headers["Quorate-Linearizable"], got.headers["Quorate-Session"]),
+                         ("true", "linearizable"))
+
     def test_the_framing_of_a_body_is_bounded(self) -> None:
-        head = f"PUT {ORDERS}/framed?timeout=2m HTTP/1.1\r\nConnection: close\r\nTransfer-Encoding: chunked\r\n\r\n"
+        head = f"PUT {ORDERS}/framed?timeout=2m {VERSION}Connection: close\r\nTransfer-Encoding: chunked\r\n\r\n"
         chunk = f"1;{'x' * 1024}\r\nv\r\n"
         for chunks, status in ((2, b"204"), (1100, b"400")):
             connection = self.connect(self.port, head + chunk * chunks + "0\r\n\r\n")
@@ -232,7 +255,7 @@ class DataTest(HttpTest):
 
     def test_a_connection_carries_many_requests_but_none_out_of_a_refused_body(self) -> None:
         self.expect(self.port.put(f"{ORDERS}/kept", b"first"), 204)
-        line = f"{ORDERS}/kept?timeout=2m HTTP/1.1\r\n"
+        line = f"{ORDERS}/kept?timeout=2m {VERSION}"
         delete = f"DELETE {line}\r\n"
         received = self.until_closed(self.connect(
             self.port, f"PUT {line}Content-Length: 6\r\n\r\nsecondGET {line}\r\n"
@@ -356,16 +379,16 @@ class BoundsTest(HttpTest):
         self.expect(port.curl(f"{LARGE}/k"), 404, "not-done")
         self.assertEqual(self.until_closed(silent[0]), b"")
         for _ in range(130):  # of 128 threads
-            self.connect(port, f"PUT {LARGE}/k HTTP/1.1\r\nContent-Length: {16 * MIB}\r\n\r\nv")
+            self.connect(port, f"PUT {LARGE}/k {VERSION}Content-Length: {16 * MIB}\r\n\r\nv")
         self.expect(port.put(f"{LARGE}/k", b"v"), 204)
         self.assertEqual(node.stop()[0], 0)
 
     def test_who_stalls_is_cut_off_and_holds_nothing(self) -> None:
         node, port = self.start("--slow-reader-timeout", "3s", megabytes=12)
         silent = self.connect(port, "GET /v1")
-        unread = self.connect(port, f"GET {LARGE}?timeout=10m HTTP/1.1\r\n\r\n")
+        unread = self.connect(port, f"GET {LARGE}?timeout=10m {VERSION}\r\n")
         self.assertEqual(unread.recv(12), b"HTTP/1.1 200")
-        dripping = self.connect(port, f"PUT {LARGE}/k HTTP/1.1\r\nContent-Length: {MIB}\r\n\r\n")
+        dripping = self.connect(port, f"PUT {LARGE}/k {VERSION}Content-Length: {MIB}\r\n\r\n")
         dripping.settimeout(0.2)
 
         def answered_after_a_byte() -> bool:
@@ -382,8 +405,8 @@ class BoundsTest(HttpTest):
     def test_a_node_that_stops_breaks_its_scans_off_and_waits_for_nobody(self) -> None:
         node, port = self.start("--slow-reader-timeout", "60m", megabytes=20)
         self.connect(port)
-        self.connect(port, f"PUT {LARGE}/k HTTP/1.1\r\nContent-Length: 2\r\n\r\nv")
-        self.assertEqual(self.connect(port, f"GET {LARGE}?timeout=10m HTTP/1.1\r\n\r\n").recv(12), b"HTTP/1.1 200")
+        self.connect(port, f"PUT {LARGE}/k {VERSION}Content-Length: 2\r\n\r\nv")
+        self.assertEqual(self.connect(port, f"GET {LARGE}?timeout=10m {VERSION}\r\n").recv(12), b"HTTP/1.1 200")
         with subprocess.Popen(["curl", "-q", "--noproxy", "*", "--silent", f"http://{port.address}{LARGE}?timeout=10m"],
                               stdout=subprocess.PIPE) as curl:
             assert curl.stdout is not None

@@ -102,6 +102,7 @@ class StartupTest(ClusterTest):
         nodes = self.new_cluster(1)
         nodes.start()
         self.assertEqual(nodes.nodes[0].stop()[0], 0)
+        self.assertEqual(os.stat(nodes.nodes[0].data_dir).st_mode & 0o777, 0o700)
 
     def test_not_ready_before_init(self):
         nodes = self.new_cluster(1)

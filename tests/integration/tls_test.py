@@ -20,6 +20,8 @@ import cluster
 from cluster import DONE, PATIENCE_S, REFUSED, UNREACHABLE, USAGE, ClusterTest, free_ports, run, wait_until
 
 KVCTL = os.path.join(cluster.BIN, "kvctl")
+OF_AUTHORITY = ("basicConstraints=critical,CA:TRUE", "keyUsage=keyCertSign", "subjectKeyIdentifier=hash")
+OF_NODE = ("subjectAltName=DNS:node,IP:127.0.0.1", "extendedKeyUsage=serverAuth,clientAuth")
 
 
 def read(path):
@@ -41,6 +43,13 @@ class Authority:
 
     def cert(self, *words):
         return run([KVCTL, "-o", "json", "cert", *words, "--dir", self.folder])
+
+    def issue(self, name, subject, *extensions, by="ca", key="rsa:2048"):
+        """As another program makes certificates; without `by` it signs itself."""
+        signer = ["-CA", self.path(by + ".crt"), "-CAkey", self.path(by + ".key")] if by else []
+        subprocess.run(["openssl", "req", "-x509", "-config", "/dev/null", "-newkey", key, "-nodes", "-subj", subject,
+                        "-keyout", self.path(name + ".key"), "-out", self.path(name + ".crt"), *signer,
+                        *(f"-addext={each}" for each in extensions)], check=True, capture_output=True)
 
     def show(self, name):
         return run([KVCTL, "-o", "json", "cert", "show", self.path(name)]).json()["certificates"]
@@ -105,6 +114,11 @@ class CertTest(ClusterTest):
                        node.run_to_end(*certs.node_flags()[:4], "--tls-key=" + key)):
             self.assertNotEqual(result.code, DONE)
             self.assertNotIn(key.splitlines()[1], result.output + result.errors)
+
+    def test_an_authority_with_an_ed25519_key_signs(self):
+        certs = Authority(self)
+        certs.issue("ca", "/CN=edwards", *OF_AUTHORITY, by=None, key="ed25519")
+        self.assert_code(DONE, certs.cert("user", "ben"))
 
     def test_a_context_holds_whole_paths(self):
         certs = Authority(self)
@@ -180,10 +194,28 @@ class NodeTest(ClusterTest):
         self.assert_told("takes TLS only")
         self.assert_told('its certificate "node" is foreign', "--cacert", other.ca)
         self.assert_told('refuses ours, for certificate "anna" is foreign', *self.trust, *other.user_flags())
+        self.certs.issue("server", "/CN=anna", "extendedKeyUsage=serverAuth")
+        self.assert_told("needs clientAuth", *self.trust, *self.certs.user_flags("server"))
         expired = self.cluster.kvctl(*self.trust, *self.certs.user_flags("old"), "get", "k", "a")
         self.assert_code(USAGE, expired)
         self.assertRegex(expired.errors, r"old.crt: certificate ..old.. expired at")
         self.assertEqual(self.cluster.kvctl_again(*self.trust, "get", "k", "a").json()["value"], "1")
+
+    def test_an_intermediate_authority_is_enough_and_https_takes_no_cbc(self):
+        self.certs.issue("own", "/CN=cluster", *OF_AUTHORITY)
+        self.certs.issue("node", "/CN=node", *OF_NODE, by="own")
+        self.certs.issue("anna", "/CN=anna", by="own")
+        self.trust[1] = self.certs.ca = self.certs.path("own.crt")
+        self.start_one()
+        curl = ["curl", "-q", "--noproxy", "*", "--fail", *self.trust, *self.certs.user_flags(),
+                f"https://127.0.0.1:{self.node.http_port}/metrics"]
+        self.assert_code(0, run(curl))
+        self.assert_code(35, run([*curl, "--tls-max", "1.2", "--ciphers", "ECDHE-RSA-AES128-SHA"]))
+
+    def test_a_chain_that_no_handshake_takes_is_refused(self):
+        self.certs.issue("ca", "/CN=weak", *OF_AUTHORITY, by=None, key="rsa:1024")
+        self.certs.issue("node", "/CN=node", *OF_NODE)
+        self.assertIn("too weak", self.new_cluster(1).nodes[0].run_to_end(*self.certs.node_flags(), seconds=20).errors)
 
     def test_an_init_is_told_why_and_none_switches_tls_off(self):
         self.start_one()

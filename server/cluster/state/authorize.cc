@@ -49,6 +49,11 @@ absl::StatusOr<std::string_view> NameOfCaller(const kv::v1::Access& access,
   if (name == kAdminName || FindUser(access, name) != nullptr) {
     return name;
   }
+  if (name == kNoCommonName || name.find(',') != std::string::npos) {
+    return NoName(fmt::format(
+        "the certificate has {}; its subject needs exactly one, the user's name",
+        name == kNoCommonName ? "no common name" : "several common names, or a comma in one"));
+  }
   return NoName(IsUserName(name) && name != kNodeName
                     ? fmt::format("the certificate names {0}, and there is no such user: `kvctl "
                                   "user create {0} --no-token` makes it",

@@ -7,15 +7,29 @@
 #include <algorithm>
 #include <array>
 #include <ctime>
+#include <map>
 
 #include "server/runtime/tls/openssl.h"
 #include "server/runtime/tls/tls_settings.h"
+#include "server/runtime/tls/user_names.h"
 
 namespace quorate {
 namespace {
 
 constexpr size_t kTextBytesMax = 253;  // the longest host name
 constexpr size_t kAuthoritiesNamedMax = 4;
+constexpr size_t kCommonNamesMax = 4;
+constexpr size_t kHolderNamesKept = 1024;
+
+// Handshakes refuse keys and signatures below it; the system's configuration decides.
+int SecurityLevel() {
+  static const int kLevel = [] {
+    const std::unique_ptr<SSL_CTX, void (*)(SSL_CTX*)> context(SSL_CTX_new(TLS_method()),
+                                                               SSL_CTX_free);
+    return context == nullptr ? 0 : SSL_CTX_get_security_level(context.get());
+  }();
+  return kLevel;
+}
 
 std::string PrintableText(const ASN1_STRING* string) {
   unsigned char* utf8 = nullptr;
@@ -68,6 +82,11 @@ absl::Status Distrust(X509_STORE_CTX* context, const Certificates& chain,
                      [](const Certificate& authority) { return authority.name(); });
       return ForeignChain(chain, names);
     }
+    case X509_V_ERR_INVALID_PURPOSE:
+      return absl::UnauthenticatedError(
+          fmt::format("certificate \"{}\" cannot be used: {}; a user's extended key usage needs "
+                      "clientAuth, and a node's also serverAuth",
+                      faulty.name(), X509_verify_cert_error_string(error)));
     default:
       break;
   }
@@ -119,8 +138,33 @@ absl::StatusOr<Certificates> ParseCertificates(std::string_view pem) {
 }
 
 std::string CommonNameText(const X509_NAME* name) {
-  const int index = X509_NAME_get_index_by_NID(name, NID_commonName, -1);
-  return index < 0 ? "" : PrintableText(X509_NAME_ENTRY_get_data(X509_NAME_get_entry(name, index)));
+  std::vector<std::string> names;
+  for (int index = X509_NAME_get_index_by_NID(name, NID_commonName, -1);
+       index >= 0 && names.size() < kCommonNamesMax;
+       index = X509_NAME_get_index_by_NID(name, NID_commonName, index)) {
+    names.push_back(PrintableText(X509_NAME_ENTRY_get_data(X509_NAME_get_entry(name, index))));
+  }
+  return fmt::format("{}", fmt::join(names, ","));
+}
+
+std::string HolderName(const X509* certificate) {
+  const std::string name = CommonNameText(X509_get_subject_name(certificate));
+  return name.empty() ? kNoCommonName : name;
+}
+
+std::string HolderNameInPem(std::string_view pem) {
+  // Every call asks, and parsing takes longer than most calls.
+  thread_local std::map<std::string, std::string, std::less<>> known;
+  auto found = known.find(pem);
+  if (found == known.end()) {
+    if (known.size() >= kHolderNamesKept) {
+      known.clear();
+    }
+    const auto chain = ParseCertificates(pem);
+    found =
+        known.emplace(pem, chain.ok() ? HolderName(chain->front().x509()) : kNoCommonName).first;
+  }
+  return found->second;
 }
 
 Certificate::Certificate(X509* x509) : x509_(x509, X509_free) {}
@@ -188,6 +232,8 @@ absl::StatusOr<WallSeconds> VerifyChain(const Certificates& chain, const Certifi
   X509_STORE_CTX_init(context.get(), store.get(), chain.front().x509(), between.get());
   X509_STORE_CTX_set_default(context.get(), side == TlsSide::kServer ? "ssl_server" : "ssl_client");
   X509_STORE_CTX_set_time(context.get(), 0, now.time_since_epoch().count());
+  X509_STORE_CTX_set_flags(context.get(), kVerifyFlags);
+  X509_VERIFY_PARAM_set_auth_level(X509_STORE_CTX_get0_param(context.get()), SecurityLevel());
   const bool trusted = X509_verify_cert(context.get()) == 1;
   ERR_clear_error();
   if (!trusted) {

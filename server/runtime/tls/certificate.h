@@ -36,7 +36,7 @@ class Certificate {
   // Takes over one reference.
   explicit Certificate(X509* x509);
 
-  // The first common name of its subject.
+  // The common name of its subject. Several are joined by commas, which no user's name has.
   [[nodiscard]] std::string name() const;
   [[nodiscard]] std::string issuer() const;
   // Host names and addresses, of its subject's alternative names.
@@ -61,6 +61,10 @@ using Certificates = std::vector<Certificate>;
 
 // The common name in there, as Certificate gives it.
 [[nodiscard]] std::string CommonNameText(const X509_NAME* name);
+
+// Whom a trusted certificate names, on every port: as Certificate::name, or kNoCommonName.
+[[nodiscard]] std::string HolderName(const X509* certificate);
+[[nodiscard]] std::string HolderNameInPem(std::string_view pem);
 
 enum class TlsSide : uint8_t { kServer, kClient };
 

@@ -150,6 +150,8 @@ std::string CauseInHandshake(const TlsSocket& tls, const TlsMaterial& own, WallS
   if (!trusted.empty() && std::none_of(own.chain.begin(), own.chain.end(), leads_there)) {
     status.Update(ForeignChain(own.chain, trusted));
   }
+  // With its own end trusted, this finds what is wrong whoever judges it: its purpose, say.
+  status.Update(VerifyChain(own.chain, {own.chain.back()}, TlsSide::kClient, now).status());
   return status.ok() ? "" : "it refuses ours, for " + std::string(status.message());
 }
 

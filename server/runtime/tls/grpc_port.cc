@@ -108,6 +108,14 @@ GrpcPort::Entrance* GrpcPort::EntranceOf(int descriptor) {
   return opening == Opening::kTls ? tls_.get() : plaintext_.get();
 }
 
+// Not gRPC's own property, which has the first of several common names.
+std::string CertificateNameOf(const grpc::ServerContext& context) {
+  const auto auth = context.auth_context();
+  const std::vector<grpc::string_ref> shown =
+      auth->FindPropertyValues(GRPC_X509_PEM_CERT_PROPERTY_NAME);
+  return shown.size() == 1 ? HolderNameInPem({shown[0].data(), shown[0].size()}) : "";
+}
+
 bool IsTlsOfAnotherThanANode(const grpc::ServerContext& context) {
   const auto is = [auth = context.auth_context()](const char* property, const char* wanted) {
     const std::vector<grpc::string_ref> values = auth->FindPropertyValues(property);
@@ -116,7 +124,7 @@ bool IsTlsOfAnotherThanANode(const grpc::ServerContext& context) {
   // A session that is resumed shows no certificate, which may have expired since. Nodes resume
   // none.
   const bool is_node =
-      is(GRPC_X509_CN_PROPERTY_NAME, kNodeName) && !is(GRPC_SSL_SESSION_REUSED_PROPERTY, "true");
+      CertificateNameOf(context) == kNodeName && !is(GRPC_SSL_SESSION_REUSED_PROPERTY, "true");
   return !is_node && !is(GRPC_TRANSPORT_SECURITY_TYPE_PROPERTY_NAME, "insecure");
 }
 

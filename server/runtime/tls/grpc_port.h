@@ -55,6 +55,8 @@ class GrpcPort {
   std::unique_ptr<GrpcAcceptor> acceptor_;
 };
 
+// The HolderName of the certificate that the caller has shown; empty: it has shown none.
+[[nodiscard]] std::string CertificateNameOf(const grpc::ServerContext& context);
 // Whether the call came over TLS, and not with a node's certificate.
 [[nodiscard]] bool IsTlsOfAnotherThanANode(const grpc::ServerContext& context);
 

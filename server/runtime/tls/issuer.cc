@@ -64,6 +64,12 @@ bool AddExtension(X509* x509, X509* signer, int kind, const std::string& value) 
   return extension != nullptr && X509_add_ext(x509, extension.get(), -1) == 1;
 }
 
+// Keys on Edwards curves have their own digest, and take no other.
+bool SignWith(X509* x509, EVP_PKEY* key) {
+  const bool has_digest = EVP_PKEY_is_a(key, "ED25519") == 1 || EVP_PKEY_is_a(key, "ED448") == 1;
+  return X509_sign(x509, key, has_digest ? nullptr : EVP_sha256()) > 0;
+}
+
 // Empty: it failed.
 template <class Write>
 std::string Written(const Write& write) {
@@ -160,7 +166,7 @@ absl::StatusOr<Issued> Issuer::Sign(const Subject& subject, Validity validity, c
   for (const auto& [kind, value] : subject.extensions) {
     good = good && AddExtension(x509, signer, kind, value);
   }
-  good = good && X509_sign(x509, by == nullptr ? key.get() : by->key_.get(), EVP_sha256()) > 0;
+  good = good && SignWith(x509, by == nullptr ? key.get() : by->key_.get());
   Issued issued;
   if (good) {
     issued.cert = Written([&](BIO* bio) { return PEM_write_bio_X509(bio, x509); });

@@ -13,6 +13,9 @@
 
 namespace quorate {
 
+// As gRPC verifies: any authority that is trusted ends a chain, an intermediate one too.
+inline constexpr auto kVerifyFlags = X509_V_FLAG_PARTIAL_CHAIN;
+
 // Frees whichever of them it is given.
 struct OpenSslFree {
   void operator()(BIGNUM* number) const { BN_free(number); }

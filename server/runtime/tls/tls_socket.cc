@@ -98,6 +98,9 @@ absl::StatusOr<TlsContext> ServingContext(const TlsMaterial& material) {
     SSL_CTX_add_client_CA(context->get(), authority.x509());
   }
   SSL_CTX_set_verify(context->get(), SSL_VERIFY_PEER, nullptr);
+  X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context->get()), kVerifyFlags);
+  // For TLS 1.2: only what has forward secrecy and authenticated encryption, as with gRPC.
+  SSL_CTX_set_cipher_list(context->get(), "ECDHE+AESGCM:ECDHE+CHACHA20");
   ERR_clear_error();
   return context;
 }
@@ -167,7 +170,7 @@ void TlsSocket::SayEnd() {
 
 std::string TlsSocket::ClientName() const {
   const X509* const shown = SSL_get0_peer_certificate(ssl_);
-  return shown == nullptr ? "" : CommonNameText(X509_get_subject_name(shown));
+  return shown == nullptr ? "" : HolderName(shown);
 }
 
 Certificates TlsSocket::ServerChain() const {

@@ -48,7 +48,7 @@ class TlsSocket {
   // Tells the other side, if there is room, that nothing was cut off.
   void SayEnd();
 
-  // In the certificate that a client has shown, as Certificate::name; empty: it has shown none.
+  // In the certificate that a client has shown, as HolderName; empty: it has shown none.
   [[nodiscard]] std::string ClientName() const;
 
   // What a server has shown, however the handshake ended; and the names of those it trusts.

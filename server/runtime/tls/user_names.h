@@ -10,6 +10,9 @@
 
 namespace quorate {
 
+// Stands for the name of a certificate that has none. No user can have it.
+inline constexpr char kNoCommonName[] = "(no common name)";
+
 // A certificate of this name has all grants, so that there always is a first user.
 inline constexpr char kAdminName[] = "admin";
 

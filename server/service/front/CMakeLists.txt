@@ -26,8 +26,11 @@ if(NOT QUORATE_WITH_PROGRAMS)
 endif()
 # What requests and answers mean.
 quorate_library(quorate_http_translation
-  SOURCES http_answer.cc http_head.cc http_request.cc http_text.cc http_watch_events.cc
-  DEPENDS quorate_service quorate_cluster_state quorate_errors fmt::fmt)
+  SOURCES http_answer.cc http_request.cc http_text.cc http_watch_events.cc
+  ALONE http_head.cc
+  DEPENDS quorate_service quorate_cluster_state quorate_errors Boost::headers fmt::fmt)
+# No input may abort the node.
+set_source_files_properties(http_head.cc PROPERTIES COMPILE_DEFINITIONS BOOST_DISABLE_ASSERTS)
 quorate_test(http_translation_test ONE_THREAD
   SOURCES http_answer_test.cc http_head_test.cc http_request_test.cc http_text_test.cc
           http_watch_events_test.cc

@@ -7,6 +7,7 @@
 #include <chrono>
 
 #include "proto/error_detail.h"
+#include "server/runtime/tls/grpc_port.h"
 #include "server/service/front/shown.h"
 
 namespace quorate {
@@ -54,7 +55,7 @@ std::shared_ptr<const internal::v1::Caller> CallerOf(const grpc::ServerContext& 
               .has_tls = property(GRPC_TRANSPORT_SECURITY_TYPE_PROPERTY_NAME) ==
                          GRPC_SSL_TRANSPORT_SECURITY_TYPE};
   if (shown.has_tls) {
-    shown.certificate_name = property(GRPC_X509_CN_PROPERTY_NAME);
+    shown.certificate_name = CertificateNameOf(server_context);
   }
   const auto& metadata = server_context.client_metadata();
   if (const auto found = metadata.find("authorization"); found != metadata.end()) {

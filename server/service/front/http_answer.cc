@@ -44,7 +44,10 @@ void SetReceiptAndSession(const Message& message, HttpAnswer* answer) {
   }
   if (message.has_session_token()) {
     const std::string token = HexText(message.session_token().SerializeAsString());
-    answer->headers["Quorate-Session"] = token.empty() ? "new" : token;
+    answer->headers["Quorate-Session"] = token.empty() ? "new"
+                                         : token.size() > kHttpSessionBytesMax
+                                             ? kHttpLinearizableSession
+                                             : token;
   }
 }
 

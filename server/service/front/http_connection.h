@@ -62,6 +62,8 @@ class HttpConnection {
 
   // During a request; these wait for the client. 0, false: it is gone, or too slow.
   [[nodiscard]] size_t Read(char* into, size_t bytes_max);
+  // The last so many bytes of the last Read come again.
+  void Unread(size_t bytes) { taken_ -= bytes; }
   // Of a few bytes none leaves before the next Write or Flush.
   [[nodiscard]] bool Write(std::string_view bytes);
   [[nodiscard]] bool Flush();
@@ -75,6 +77,7 @@ class HttpConnection {
   // When the head was whole.
   [[nodiscard]] MonotonicTime arrived() const { return arrived_; }
   [[nodiscard]] const std::string& peer() const { return peer_; }
+  [[nodiscard]] const Clock& clock() const { return *clock_; }
   [[nodiscard]] int descriptor() const { return descriptor_; }
 
  private:

@@ -116,23 +116,34 @@ void HttpConnections::Watch() {
         std::min<Duration>(wait, std::chrono::hours(1)));
     const int count = epoll_wait(epoll_, events.data(), static_cast<int>(events.size()),
                                  static_cast<int>(wait_ms.count()));
-    MutexLock lock(&mutex_);
     for (int i = 0; i < count; ++i) {
-      const uint64_t number = events[static_cast<size_t>(i)].data.u64;
-      const auto idle = idle_.find(number);
-      if (idle == idle_.end()) {
-        continue;
-      }
-      const HttpConnection::Arrival arrival = idle->second.connection->Receive();
-      if (arrival != HttpConnection::Arrival::kNothingYet) {
-        Place(Remove(idle), arrival);
-      }
+      ReceiveOf(events[static_cast<size_t>(i)].data.u64);
     }
+    MutexLock lock(&mutex_);
     const MonotonicTime now = clock_->Now();
     while (!idle_.empty() && idle_.begin()->second.until <= now) {
       Remove(idle_.begin());
     }
     wait = idle_.empty() ? limits_.client_timeout : idle_.begin()->second.until - now;
+  }
+}
+
+// Without the lock while it receives: that may be a TLS handshake, which takes a millisecond.
+void HttpConnections::ReceiveOf(uint64_t number) {
+  Connection connection;
+  {
+    MutexLock lock(&mutex_);
+    const auto idle = idle_.find(number);
+    if (idle == idle_.end()) {
+      return;
+    }
+    connection = idle->second.connection;
+  }
+  const HttpConnection::Arrival arrival = connection->Receive();
+  MutexLock lock(&mutex_);
+  if (const auto idle = idle_.find(number);
+      idle != idle_.end() && arrival != HttpConnection::Arrival::kNothingYet) {
+    Place(Remove(idle), arrival);
   }
 }
 

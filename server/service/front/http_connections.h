@@ -71,6 +71,7 @@ class HttpConnections {
   [[nodiscard]] HttpPatience Patience() const;
   void Take(int descriptor) ABSL_LOCKS_EXCLUDED(mutex_);
   void Watch() ABSL_LOCKS_EXCLUDED(mutex_);
+  void ReceiveOf(uint64_t number) ABSL_LOCKS_EXCLUDED(mutex_);
   void ServeOne(const Connection& connection) ABSL_LOCKS_EXCLUDED(mutex_);
   // To a thread, to the idle ones, or to its end.
   void Place(Connection connection, HttpConnection::Arrival arrival)

@@ -203,7 +203,9 @@ class DataCall {
     HttpReply reply = Dispatch(body);
     // A script that keeps what the last answer gave would lose its session with the first error.
     const std::string* const session = head_->Header("quorate-session");
-    if (session != nullptr && !session->empty()) {
+    if (session != nullptr && *session == kHttpLinearizableSession) {
+      reply.answer.headers["Quorate-Session"] = *session;  // a write may have begun a new one
+    } else if (session != nullptr && !session->empty()) {
       reply.answer.headers.try_emplace("Quorate-Session", *session);
     }
     reply.closes = port_->connections->draining();
@@ -212,8 +214,10 @@ class DataCall {
 
  private:
   HttpReply Dispatch(const HttpBodyReader& body) {
-    if (const absl::Status host = CheckHttpHost(*head_, port_->address); !host.ok()) {
-      return {.answer = HttpErrorAnswer(host, /*writes=*/false)};
+    absl::Status valid = CheckHttpFraming(*head_);
+    valid.Update(CheckHttpHost(*head_, port_->address));
+    if (!valid.ok()) {
+      return {.answer = HttpErrorAnswer(valid, /*writes=*/false)};
     }
     auto request = TranslateHttpRequest(*head_);
     if (!request.ok()) {
@@ -326,7 +330,14 @@ class DataCall {
 
   HttpAnswer Put(const kv::v1::PutRequest& put, const HttpBodyReader& body) {
     const auto flight = NewFlight<kv::v1::PutResponse>(port_->puts, put);
-    const auto response = Ask(flight, ReadValue(body, flight.get()), &KeyValueService::Put);
+    // Before the body: a stranger's would take the room of others' writes.
+    CallContext caller;
+    caller.caller = connection_->CallerWith(*head_);
+    absl::Status allowed = port_->service->CheckPutCaller(caller, put);
+    if (allowed.ok()) {
+      allowed = ReadValue(body, flight.get());
+    }
+    const auto response = Ask(flight, std::move(allowed), &KeyValueService::Put);
     return response.ok() ? HttpPutAnswer(request_.conditions, *response)
                          : HttpErrorAnswer(response.status(), /*writes=*/true);
   }

@@ -77,10 +77,10 @@ class EarlyPut {
     address.sin_port = htons(static_cast<uint16_t>(port));
     address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
     EXPECT_EQ(connect(descriptor_, reinterpret_cast<sockaddr*>(&address), sizeof(address)), 0);
-    const std::string request = std::string("PUT ") + kKeyPath +
-                                "?timeout=10m HTTP/1.1\r\nConnection: close\r\nContent-Length: " +
-                                std::to_string(value_bytes) + "\r\n\r\n" +
-                                std::string(value_bytes, 'v');
+    const std::string request =
+        std::string("PUT ") + kKeyPath +
+        "?timeout=10m HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nContent-Length: " +
+        std::to_string(value_bytes) + "\r\n\r\n" + std::string(value_bytes, 'v');
     EXPECT_EQ(send(descriptor_, request.data(), request.size(), MSG_NOSIGNAL), std::ssize(request));
   }
   ~EarlyPut() { close(descriptor_); }

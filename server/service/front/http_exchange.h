@@ -1,5 +1,4 @@
-// One request and its answer on a connection: the HTTP library reads the body and writes the
-// answer.
+// One request and its answer on a connection.
 #ifndef SERVER_SERVICE_FRONT_HTTP_EXCHANGE_H_
 #define SERVER_SERVICE_FRONT_HTTP_EXCHANGE_H_
 

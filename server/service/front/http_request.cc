@@ -290,13 +290,31 @@ absl::Status CheckHeaders(const HttpHead& head, bool of_key) {
 
 absl::Status ReadSession(const HttpHead& head, kv::v1::RequestHeader* header) {
   const std::string* const text = head.Header("quorate-session");
-  if (text == nullptr) {
+  if (text == nullptr || *text == kHttpLinearizableSession) {
     return absl::OkStatus();
   }
   const auto bytes = BytesOfHexText(*text == "new" ? "" : *text);
   return !text->empty() && bytes && header->mutable_session_token()->ParseFromString(*bytes)
              ? absl::OkStatus()
              : InvalidField("Quorate-Session", "must be new, or what the last answer gave");
+}
+
+absl::Status SettleSessionMode(const HttpHead& head, bool reads, kv::v1::RequestHeader* header) {
+  const std::string* const session = head.Header("quorate-session");
+  const bool by_session = header->read_mode() == kv::v1::READ_MODE_SESSION;
+  // curl leaves out a header whose variable is empty; that must not begin a session anew.
+  if (session == nullptr) {
+    return by_session
+               ? InvalidField("Quorate-Session",
+                              "is needed with read=session: new, or what the last answer gave")
+               : absl::OkStatus();
+  }
+  const bool by_default =
+      header->read_mode() == kv::v1::READ_MODE_UNSPECIFIED && header->staleness_bound_ms() == 0;
+  if (reads && *session == kHttpLinearizableSession && (by_session || by_default)) {
+    header->set_read_mode(kv::v1::READ_MODE_LINEARIZABLE);
+  }
+  return absl::OkStatus();
 }
 
 void TakeHeaderParameters(bool reads, QueryParameters* query, kv::v1::RequestHeader* header) {
@@ -463,6 +481,16 @@ bool HttpTags::Names(const std::string& version) const {
   return any || std::find(versions.begin(), versions.end(), version) != versions.end();
 }
 
+absl::Status CheckHttpFraming(const HttpHead& head) {
+  const std::string* const host = head.Header("host");
+  if (host == nullptr ? !head.is_http_1_0 : host->find(',') != std::string::npos) {
+    return InvalidField("request", "must have exactly one Host header");
+  }
+  return head.method == "PUT" && head.is_http_1_0 && head.Header("content-length") == nullptr
+             ? InvalidField("Content-Length", "is needed for a PUT in HTTP/1.0")
+             : absl::OkStatus();
+}
+
 absl::Status CheckHttpHost(const HttpHead& head, std::string_view listen_address) {
   const std::string own = HostWithoutPort(listen_address);
   const std::string* const named = head.Header("host");  // a browser always sends it
@@ -535,11 +563,7 @@ absl::StatusOr<HttpRequest> TranslateHttpRequest(const HttpHead& head) {
     *watch.mutable_header() = header;
     status.Update(FillWatch(head, &query, &watch));
   } else if (parts->key) {
-    // curl leaves out a header whose variable is empty; that must not begin a session anew.
-    if (header.read_mode() == kv::v1::READ_MODE_SESSION && !header.has_session_token()) {
-      status.Update(InvalidField("Quorate-Session",
-                                 "is needed with read=session: new, or what the last answer gave"));
-    }
+    status.Update(SettleSessionMode(head, reads, &header));
     status.Update(FillKeyCall(head, header, *parts->key, &query, &request));
   } else {
     auto& scan = request.call.emplace<kv::v1::ScanRequest>();

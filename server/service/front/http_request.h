@@ -17,6 +17,12 @@
 
 namespace quorate {
 
+// Stands for a session whose token has outgrown a header. Its reads are linearizable from then on,
+// and so see all that it has seen.
+inline constexpr char kHttpLinearizableSession[] = "linearizable";
+// Node.js takes heads of 16 KiB.
+inline constexpr size_t kHttpSessionBytesMax = 15'000;
+
 // What If-Match or If-None-Match names.
 struct HttpTags {
   [[nodiscard]] bool Names(const std::string& version) const;
@@ -48,6 +54,9 @@ struct HttpRequest {
 // An error: the port listens on loopback, and the request names a host that DNS may have led there.
 // A web page could have sent it, whose own name was made to resolve to 127.0.0.1.
 [[nodiscard]] absl::Status CheckHttpHost(const HttpHead& head, std::string_view listen_address);
+
+// An error: HTTP/1.1 without exactly one Host, or a PUT of HTTP/1.0 whose body has no length.
+[[nodiscard]] absl::Status CheckHttpFraming(const HttpHead& head);
 
 // As the header Allow lists them; empty: there is no such path.
 [[nodiscard]] std::string_view HttpMethodsOf(std::string_view target);

@@ -201,6 +201,7 @@ TEST(HttpRequestTest, WhatCannotBeHonouredIsRefused) {
   EXPECT_EQ(RefusedField("GET", "/k", "Quorate-Session:"), "Quorate-Session");
   EXPECT_EQ(RefusedField("GET", "/k?read=session"), "Quorate-Session");
   EXPECT_EQ(RefusedField("GET", "/k?read=session", "Quorate-Session: new"), "none");
+  EXPECT_EQ(RefusedField("GET", "/k?read=session", "Quorate-Session: linearizable"), "none");
   EXPECT_EQ(RefusedField("GET", "", "Content-Length: 1"), "body");
   EXPECT_EQ(RefusedField("PUT", "/k", "Content-Length: 16777216"), "none");
   EXPECT_EQ(RefusedField("PUT", "/k", "Content-Length: 16777217"), "value");

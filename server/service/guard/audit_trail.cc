@@ -137,6 +137,10 @@ void AddOutcome(const AuditTrail::Entry& entry, std::string* json) {
   }
 }
 
+NodeId NodeOfEntry(const AuditTrail::Entry& entry) {
+  return entry.view == nullptr ? NodeId() : entry.view->self();
+}
+
 }  // namespace
 
 std::string AuditDetailsOf(const Message& request) {
@@ -162,15 +166,19 @@ std::string AuditDetailsOf(const Message& request) {
   return json;
 }
 
-bool AuditTrail::TakeRefusal(uint64_t* left_out) {
+bool AuditTrail::TakeRefusal(const Entry& entry, uint64_t* left_out) {
   const MonotonicTime now = clock_->Now();
   const MutexLock lock(&mutex_);
   if (now >= second_ends_) {
     second_ends_ = now + std::chrono::seconds(1);
     refusals_ = 0;
   }
-  if (refusals_ == kRefusalsPerSecond) {
-    ++left_out_;
+  const bool by_quota = absl::IsResourceExhausted(entry.status);
+  if (refusals_ >= (by_quota ? kQuotaRefusalsPerSecond : kRefusalsPerSecond)) {
+    node_ = NodeOfEntry(entry);
+    if (++left_out_ == 1 && timers_ != nullptr) {
+      timers_->PostAt(second_ends_ + std::chrono::seconds(1), [this] { WriteLeftOut(); });
+    }
     return false;
   }
   ++refusals_;
@@ -178,16 +186,26 @@ bool AuditTrail::TakeRefusal(uint64_t* left_out) {
   return true;
 }
 
+std::string AuditTrail::BeginLine(NodeId node) const {
+  const WallMicros now = clock_->WallNow();
+  return fmt::format(R"({{"time":"{:%FT%T}.{:06}Z","node":{})",
+                     fmt::gmtime(static_cast<std::time_t>(now / 1'000'000)), now % 1'000'000,
+                     node.value());
+}
+
+void AuditTrail::WriteLeftOut() {
+  const MutexLock lock(&mutex_);
+  if (const uint64_t count = std::exchange(left_out_, 0); count != 0) {
+    log_->Append(AuditKind::kRefused, BeginLine(node_) + fmt::format(R"(,"left_out":{}}})", count));
+  }
+}
+
 void AuditTrail::Write(AuditKind kind, const Entry& entry) {
   uint64_t left_out = 0;
-  if (log_ == nullptr || (kind == AuditKind::kRefused && !TakeRefusal(&left_out))) {
+  if (log_ == nullptr || (kind == AuditKind::kRefused && !TakeRefusal(entry, &left_out))) {
     return;
   }
-  const WallMicros now = clock_->WallNow();
-  std::string json =
-      fmt::format(R"({{"time":"{:%FT%T}.{:06}Z","node":{})",
-                  fmt::gmtime(static_cast<std::time_t>(now / 1'000'000)), now % 1'000'000,
-                  entry.view == nullptr ? 0 : entry.view->self().value());
+  std::string json = BeginLine(NodeOfEntry(entry));
   AddCaller(entry, &json);
   AddText("call", entry.asked.call, &json);
   if (!entry.asked.need.keyspace.empty()) {

@@ -24,6 +24,8 @@ class AuditTrail {
  public:
   // Anybody can be refused, as often as they like.
   static constexpr uint32_t kRefusalsPerSecond = 100;
+  // Of those, by quotas: a client that is held to its rate must not hide a stranger.
+  static constexpr uint32_t kQuotaRefusalsPerSecond = 10;
 
   struct Entry {
     const ClusterView* view;  // by which the call was judged; null: there was none
@@ -36,21 +38,29 @@ class AuditTrail {
     bool served = false;
   };
 
-  // Both outlive it. Without a log nothing is written.
-  AuditTrail(const Clock* clock, AuditLog* log) : clock_(clock), log_(log) {}
+  // All outlive it. Without a log nothing is written. `timers` may be null, and else stops before
+  // this is destroyed; it writes the count of refusals left out where no further line carries it.
+  AuditTrail(const Clock* clock, AuditLog* log, Executor* timers)
+      : clock_(clock), log_(log), timers_(timers) {}
 
   void Write(AuditKind kind, const Entry& entry) ABSL_LOCKS_EXCLUDED(mutex_);
+  // A line with that count alone, unless it is zero.
+  void WriteLeftOut() ABSL_LOCKS_EXCLUDED(mutex_);
 
  private:
   // False: this one is left out too.
-  [[nodiscard]] bool TakeRefusal(uint64_t* left_out) ABSL_LOCKS_EXCLUDED(mutex_);
+  [[nodiscard]] bool TakeRefusal(const Entry& entry, uint64_t* left_out)
+      ABSL_LOCKS_EXCLUDED(mutex_);
+  [[nodiscard]] std::string BeginLine(NodeId node) const;
 
   const Clock* const clock_;
   AuditLog* const log_;
+  Executor* const timers_;
   Mutex mutex_;
   MonotonicTime second_ends_ ABSL_GUARDED_BY(mutex_){};
   uint32_t refusals_ ABSL_GUARDED_BY(mutex_) = 0;
   uint64_t left_out_ ABSL_GUARDED_BY(mutex_) = 0;
+  NodeId node_ ABSL_GUARDED_BY(mutex_);  // as of the last one left out
 };
 
 }  // namespace quorate

@@ -34,7 +34,7 @@ Guard::Guard(const Parts& parts)
            .help =
                "Requests that were served, and would be refused if names were required; counted "
                "once there is a user."})),
-      trail_(parts.clock, parts.audit) {}
+      trail_(parts.clock, parts.audit, parts.timers) {}
 
 bool Guard::IsIdle() const {
   const auto view = parts_.view->Get();
@@ -110,6 +110,9 @@ absl::Status Guard::Enter(Passage* passage, const google::protobuf::Message* req
   if (status.ok() && passage->audited_) {
     passage->details_ = AuditDetailsOf(*request);
   }
+  if (!status.ok()) {  // by a quota
+    Log(AuditKind::kRefused, *passage, status);
+  }
   return status;
 }
 
@@ -135,6 +138,25 @@ absl::Status Guard::TakeQuotas(Passage* passage, const kv::v1::KeyspaceRule& rul
                      parts_.clock->Now());
 }
 
+absl::Status Guard::CountAnswer(Passage* passage, const google::protobuf::Message& answer) {
+  const std::string& keyspace = passage->asked_.need.keyspace;
+  const MonotonicTime now = parts_.clock->Now();
+  absl::Status status =
+      passage->asked_.changes() ? absl::OkStatus() : rates_.CheckAnswer(keyspace, now);
+  if (status.ok()) {
+    rates_.AddBytes(keyspace, answer.ByteSizeLong(), now);
+  } else {
+    Log(AuditKind::kRefused, *passage, status);
+  }
+  return status;
+}
+
+absl::Status Guard::JudgeEarly(Passage* passage, const google::protobuf::Message& request) {
+  passage->view_ = parts_.view->Get();
+  return passage->view_ != nullptr && IsEnforced(*passage) ? JudgeCaller(passage, &request)
+                                                           : absl::OkStatus();
+}
+
 absl::Status Guard::JudgeByNewest(Passage* passage) {
   auto view = parts_.view->Get();
   if (view == passage->view_) {
@@ -155,7 +177,7 @@ absl::Status Guard::Leave(Passage* passage, const absl::Status& end,
   passage->place_.reset();
   absl::Status refused = passage->asked_.changes() ? absl::OkStatus() : JudgeByNewest(passage);
   if (refused.ok() && passage->counts_bytes_ && answer != nullptr) {
-    rates_.AddBytes(passage->asked_.need.keyspace, answer->ByteSizeLong(), parts_.clock->Now());
+    refused = CountAnswer(passage, *answer);
   }
   if (refused.ok() && IsRefusalOfCaller(end)) {  // by a node that it was passed on to, say
     Log(AuditKind::kRefused, *passage, end);

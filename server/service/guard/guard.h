@@ -42,6 +42,7 @@ class Guard {
     bool closed = false;
     // Names can come to be required at any moment, with calls under way.
     bool requires_tls = false;
+    Executor* timers = nullptr;  // as AuditTrail's
   };
 
   // One call, from Enter until its answer is judged. On one thread at a time.
@@ -76,12 +77,18 @@ class Guard {
 
   // An error is the call's answer, and not done. `request` may be null.
   [[nodiscard]] absl::Status Enter(Passage* passage, const google::protobuf::Message* request);
+  // Only whether Enter would refuse the caller, for a request whose body is still to come. Logs a
+  // refusal, and counts nothing. The passage is not used again.
+  [[nodiscard]] absl::Status JudgeEarly(Passage* passage, const google::protobuf::Message& request);
   // With how the call has ended, once; `answer` may be null. An error is to be answered instead:
   // the caller may not read this any more.
   [[nodiscard]] absl::Status Leave(Passage* passage, const absl::Status& end,
                                    const google::protobuf::Message* answer);
   // For a stream, between its messages. As Leave's error.
   [[nodiscard]] absl::Status JudgeAgain(Passage* passage);
+
+  // When the node stops.
+  void FlushAuditLog() { trail_.WriteLeftOut(); }
 
   // What Enter would say of the caller by this view, which may be null.
   [[nodiscard]] absl::Status Judge(const ClusterView* view, const internal::v1::Caller& caller,
@@ -95,6 +102,7 @@ class Guard {
   [[nodiscard]] absl::Status JudgeByNewest(Passage* passage);
   [[nodiscard]] absl::Status TakeQuotas(Passage* passage, const kv::v1::KeyspaceRule& rule,
                                         const google::protobuf::Message& request);
+  [[nodiscard]] absl::Status CountAnswer(Passage* passage, const google::protobuf::Message& answer);
   void Log(AuditKind kind, const Passage& passage, const absl::Status& status,
            const google::protobuf::Message* answer = nullptr);
 

@@ -180,6 +180,21 @@ TEST_F(GuardTest, WhatIsPassedOnIsJudgedAndNeitherCountedNorLoggedTwice) {
   EXPECT_TRUE(lines_.empty());
 }
 
+TEST_F(GuardTest, ReadsThatBeginTogetherAreHeldToTheQuotaOfBytesAndLogged) {
+  Make(fakes::Ruling("k", &Rule::set_bytes_per_second, 1000));
+  const auto first = Open("anna", Of<kv::v1::GetRequest>());
+  const auto second = Open("anna", Of<kv::v1::GetRequest>());
+  ASSERT_TRUE(entered_.ok());
+  kv::v1::GetResponse answer;
+  answer.set_value(std::string(5000, 'v'));
+  EXPECT_TRUE(guard_->Leave(first.get(), absl::OkStatus(), &answer).ok());
+  EXPECT_EQ(ReasonOf(guard_->Leave(second.get(), absl::OkStatus(), &answer)),
+            kv::v1::REASON_QUOTA_EXCEEDED);
+  EXPECT_EQ(Ask("anna", Of<kv::v1::PutRequest>()), kv::v1::REASON_QUOTA_EXCEEDED);
+  EXPECT_THAT(lines_[AuditKind::kRefused],
+              ElementsAre(HasSubstr("QUOTA_EXCEEDED"), HasSubstr("QUOTA_EXCEEDED")));
+}
+
 TEST_F(GuardTest, WhoIsRefusedUsesUpNoQuotaAndABatchCountsItsOperations) {
   Make(fakes::Ruling("k", &Rule::set_operations_per_second, 3));
   kv::v1::BatchRequest batch;
@@ -261,6 +276,18 @@ TEST_F(GuardTest, AFloodOfRefusalsIsCountedAndNotWritten) {
   ASSERT_EQ(lines_[AuditKind::kRefused].size(), AuditTrail::kRefusalsPerSecond + 1);
   EXPECT_THAT(lines_[AuditKind::kRefused].back(),
               AllOf(HasSubstr(R"("claims":"\"x\n")"), HasSubstr(R"("left_out":900})")));
+}
+
+TEST_F(GuardTest, TheEndOfAFloodIsCountedWithoutAFurtherRefusal) {
+  ManualLoop timers(&clock_);
+  parts_.timers = &timers;
+  guard_.emplace(parts_);
+  for (int i = 0; i < 1000; ++i) {
+    (void)Ask("a\x7f\u0085\u2028", Of<kv::v1::GetRequest>());
+  }
+  EXPECT_THAT(lines_[AuditKind::kRefused].back(), HasSubstr(R"("claims":"a\u007f\u0085\u2028")"));
+  clock_.RunFor(std::chrono::seconds(2));
+  EXPECT_THAT(lines_[AuditKind::kRefused].back(), HasSubstr(R"("node":2,"left_out":900})"));
 }
 
 }  // namespace

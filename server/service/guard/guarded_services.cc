@@ -34,6 +34,12 @@ class GuardedService : public Service {
                      });
   }
 
+  [[nodiscard]] absl::Status JudgeEarly(const CallContext& call,
+                                        const kv::v1::PutRequest& request) {
+    Guard::Passage passage(call.caller, from_, AskedBy(request));
+    return guard_->JudgeEarly(&passage, request);
+  }
+
  private:
   Guard* const guard_;
   Service* const inner_;
@@ -51,6 +57,9 @@ class GuardedKeyValue final : public GuardedService<KeyValueService> {
   void Put(const CallContext& call, const kv::v1::PutRequest& request,
            Reply<kv::v1::PutResponse> reply) override {
     Pass(&KeyValueService::Put, call, request, std::move(reply));
+  }
+  absl::Status CheckPutCaller(const CallContext& call, const kv::v1::PutRequest& request) override {
+    return JudgeEarly(call, request);
   }
   void Delete(const CallContext& call, const kv::v1::DeleteRequest& request,
               Reply<kv::v1::DeleteResponse> reply) override {

@@ -38,6 +38,18 @@ void RateQuotas::Debt::Add(uint64_t amount, MonotonicTime now) {
   }
 }
 
+absl::Status RateQuotas::Debt::Check(const std::string& keyspace, const char* unit,
+                                     MonotonicTime now) const {
+  if (per_second == 0 || paid_at - now < kAheadOfQuotaMax) {
+    return absl::OkStatus();
+  }
+  const Duration delay = paid_at - now - kAheadOfQuotaMax + Duration(1);
+  return QuotaExceeded(
+      fmt::format("{}_per_second", unit), delay,
+      fmt::format("{} is over its quota of {} {} a second at this node for {} ms more", keyspace,
+                  per_second, unit, std::chrono::ceil<std::chrono::milliseconds>(delay).count()));
+}
+
 absl::Status RateQuotas::Take(const std::string& keyspace, const kv::v1::KeyspaceRule& rule,
                               Use use, MonotonicTime now) {
   const MutexLock lock(&mutex_);
@@ -51,25 +63,29 @@ absl::Status RateQuotas::Take(const std::string& keyspace, const kv::v1::Keyspac
   debts.operations.GoBy(rule.operations_per_second());
   debts.bytes.GoBy(rule.bytes_per_second());
   const bool by_bytes = debts.bytes.paid_at > debts.operations.paid_at;
-  const Debt& larger = by_bytes ? debts.bytes : debts.operations;
-  if (larger.per_second != 0 && larger.paid_at - now >= kAheadOfQuotaMax) {
-    const char* const what = by_bytes ? "bytes" : "operations";
-    const Duration delay = larger.paid_at - now - kAheadOfQuotaMax + Duration(1);
-    return QuotaExceeded(
-        fmt::format("{}_per_second", what), delay,
-        fmt::format("{} is over its quota of {} {} a second at this node for {} ms more", keyspace,
-                    larger.per_second, what,
-                    std::chrono::ceil<std::chrono::milliseconds>(delay).count()));
+  debts.answer_bytes.GoBy(rule.bytes_per_second());
+  if (absl::Status status = by_bytes ? debts.bytes.Check(keyspace, "bytes", now)
+                                     : debts.operations.Check(keyspace, "operations", now);
+      !status.ok()) {
+    return status;
   }
   debts.operations.Add(use.operations, now);
   debts.bytes.Add(use.bytes, now);
   return absl::OkStatus();
 }
 
+absl::Status RateQuotas::CheckAnswer(const std::string& keyspace, MonotonicTime now) {
+  const MutexLock lock(&mutex_);
+  const auto found = keyspaces_.find(keyspace);
+  return found == keyspaces_.end() ? absl::OkStatus()
+                                   : found->second.answer_bytes.Check(keyspace, "bytes", now);
+}
+
 void RateQuotas::AddBytes(const std::string& keyspace, uint64_t bytes, MonotonicTime now) {
   const MutexLock lock(&mutex_);
   if (const auto found = keyspaces_.find(keyspace); found != keyspaces_.end()) {
     found->second.bytes.Add(bytes, now);
+    found->second.answer_bytes.Add(bytes, now);
   }
 }
 

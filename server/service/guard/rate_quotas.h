@@ -16,7 +16,8 @@ namespace quorate {
 
 // A keyspace may be up to a second ahead of its quota. A request is taken while it is less, however
 // large that is, and later ones wait until it is paid off, a minute at most. So none is too large
-// for a quota, and answers count when their size is known.
+// for a quota, and answers count when their size is known. Reads that were taken together could run
+// far ahead so; their answers are refused once earlier answers alone are a second ahead.
 //
 // Owned by the Guard. Any thread.
 class RateQuotas {
@@ -29,7 +30,10 @@ class RateQuotas {
   // QUOTA_EXCEEDED with the quota's name and the time until it has room; nothing is counted then.
   [[nodiscard]] absl::Status Take(const std::string& keyspace, const kv::v1::KeyspaceRule& rule,
                                   Use use, MonotonicTime now) ABSL_LOCKS_EXCLUDED(mutex_);
-  // Of an answer, which is never refused.
+  // Before AddBytes for a read, whose answer may be dropped. Fails as Take.
+  [[nodiscard]] absl::Status CheckAnswer(const std::string& keyspace, MonotonicTime now)
+      ABSL_LOCKS_EXCLUDED(mutex_);
+  // Of an answer.
   void AddBytes(const std::string& keyspace, uint64_t bytes, MonotonicTime now)
       ABSL_LOCKS_EXCLUDED(mutex_);
 
@@ -41,10 +45,14 @@ class RateQuotas {
     // Another quota forgives it.
     void GoBy(uint64_t quota);
     void Add(uint64_t amount, MonotonicTime now);
+    // `unit`: "bytes" or "operations".
+    [[nodiscard]] absl::Status Check(const std::string& keyspace, const char* unit,
+                                     MonotonicTime now) const;
   };
   struct Debts {
     Debt operations;
     Debt bytes;
+    Debt answer_bytes;  // a part of `bytes`
   };
 
   Mutex mutex_;
