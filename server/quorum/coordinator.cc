@@ -287,7 +287,32 @@ class WriteOperation : public std::enable_shared_from_this<WriteOperation> {
                     });
   }
 
+  // The newest record that a deletion replaced says whether the key existed; but not the deletion
+  // itself, under an earlier stamp. An owner that does not tell, such as one of an earlier version,
+  // may have had it. An atomic one has looked before.
+  void NoteReplaced(const OwnerVoices& voices) {
+    if (partition_.atomic) {
+      return;
+    }
+    bool have_all_told = true;
+    for (const OwnerVoice& voice : voices) {
+      if (!voice.answer || !voice.answer->has_replaced()) {
+        have_all_told = have_all_told && !voice.answer;
+        continue;
+      }
+      const internal::v1::ReplacedRecord& replaced = voice.answer->replaced();
+      const Version version = Version::FromBytes(replaced.version()).value_or(Version());
+      if (!version.IsNone() && version >= replaced_ && version != earlier_) {
+        replaced_ = version;
+        has_replaced_value_ =
+            !replaced.deleted() && !HasExpired(replaced.expiry_us(), WallMicrosOf(*context_));
+      }
+    }
+    answer_.existed = has_replaced_value_ || !have_all_told;
+  }
+
   void OnMerged(const OwnerVoices& voices, bool enough) {
+    NoteReplaced(voices);
     const bool taken_elsewhere =
         std::any_of(voices.begin(), voices.end(), [this](const OwnerVoice& voice) {
           return voice.answer && voice.owner.node != partition_.self;
@@ -345,6 +370,8 @@ class WriteOperation : public std::enable_shared_from_this<WriteOperation> {
   uint64_t ttl_ms_ = 0;
   uint64_t sent_wall_us_ = 0;
   MonotonicTime sent_at_;
+  Version replaced_;  // the newest that an owner has named
+  bool has_replaced_value_ = false;
   // By an earlier round.
   bool may_be_stored_ = false;
 };

@@ -34,7 +34,7 @@ struct QuorumValue {
 
 struct QuorumWrite {
   Version version{};
-  // Atomic keyspaces: there was a value. Others do not look, and say so.
+  // Deletions: there was a value. Also true where an owner has not told.
   bool existed = true;
   bool restamped = false;      // kv.v1.ConsistencyReceipt.restamped
   AnsweringNodes stored_by{};  // nodes that have it durably

@@ -104,6 +104,9 @@ OwnerAnswer AnswerOf(absl::StatusOr<WriteAnswer> written) {
     return answer;
   }
   answer.set_version(written->result.version());
+  if (written->result.has_replaced()) {
+    *answer.mutable_replaced() = written->result.replaced();
+  }
   if (!written->repeated) {  // the record may be another one by now
     answer.set_value(std::move(*written->result.mutable_value()));
   }

@@ -7,6 +7,18 @@
 #include "proto/error_detail.h"
 
 namespace quorate {
+namespace {
+
+std::string OwnersNeededText(const QuorumPartition& partition, size_t needed) {
+  const size_t owners = partition.owners.size();
+  return needed <= owners ? fmt::format("{} of {} owners", needed, owners)
+                          : fmt::format(
+                                "{} owners, but removed nodes leave only {} until nodes are "
+                                "added",
+                                needed, owners);
+}
+
+}  // namespace
 
 size_t CountAnswers(const OwnerVoices& voices) {
   return QuorumPartition::CountLeast(voices,
@@ -79,11 +91,10 @@ absl::Status TooFewAlive(const QuorumPartition& partition, size_t alive, size_t 
   detail.set_reason(kv::v1::REASON_TOO_FEW_OWNERS);
   detail.set_outcome(kv::v1::OUTCOME_NOT_DONE);
   detail.set_known_beforehand(true);
-  return MakeError(
-      detail,
-      fmt::format("keyspace {}, partition {}: a {} needs {} of {} owners, {} can be reached",
-                  partition.keyspace, partition.partition, write ? "write" : "read", needed,
-                  partition.owners.size(), alive));
+  return MakeError(detail,
+                   fmt::format("keyspace {}, partition {}: a {} needs {}, {} can be reached",
+                               partition.keyspace, partition.partition, write ? "write" : "read",
+                               OwnersNeededText(partition, needed), alive));
 }
 
 bool MayBeStored(const OwnerVoices& voices) {
@@ -102,9 +113,9 @@ absl::Status TooFewAnswered(const QuorumPartition& partition, const OwnerVoices&
   return MakeError(
       kv::v1::REASON_TOO_FEW_OWNERS,
       what.may_be_stored ? kv::v1::OUTCOME_UNKNOWN : kv::v1::OUTCOME_NOT_DONE,
-      fmt::format("keyspace {}, partition {}: a {} needs {} of {} owners, {} answered in time{}",
-                  partition.keyspace, partition.partition, what.write ? "write" : "read", needed,
-                  partition.owners.size(), CountAnswers(voices), why));
+      fmt::format("keyspace {}, partition {}: a {} needs {}, {} answered in time{}",
+                  partition.keyspace, partition.partition, what.write ? "write" : "read",
+                  OwnersNeededText(partition, needed), CountAnswers(voices), why));
 }
 
 }  // namespace quorate

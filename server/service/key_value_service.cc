@@ -68,8 +68,32 @@ kv::v1::ReadMode ReadModeOf(const kv::v1::RequestHeader& header,
   if (header.staleness_bound_ms() != 0) {
     return kv::v1::READ_MODE_BOUNDED;
   }
+  // The keyspace's default must not take a session back.
+  if (!header.session_token().entries().empty()) {
+    if (policy.read() == kv::v1::READ_MODE_ANY) {
+      return kv::v1::READ_MODE_SESSION;
+    }
+    if (policy.read() == kv::v1::READ_MODE_BOUNDED) {
+      return kv::v1::READ_MODE_LINEARIZABLE;
+    }
+  }
   return policy.read() == kv::v1::READ_MODE_UNSPECIFIED ? kv::v1::READ_MODE_LINEARIZABLE
                                                         : policy.read();
+}
+
+// A change ends when all nodes know it, but taking it back ends it at once. So a node that has
+// missed that would give writes a ttl that the keyspace no longer has.
+absl::Status CheckTtlIsCurrent(const kv::v1::RequestHeader& header,
+                               const kv::v1::Keyspace& keyspace) {
+  if (header.policy_epoch() <= keyspace.policy_epoch() ||
+      keyspace.change().from().ttl_ms() == keyspace.change().to().ttl_ms()) {
+    return absl::OkStatus();
+  }
+  return MakeError(
+      kv::v1::REASON_STALE_EPOCH, kv::v1::OUTCOME_NOT_DONE,
+      fmt::format("this node knows epoch {} of the policy of {}, and the request epoch "
+                  "{}; its ttl may have changed since",
+                  keyspace.policy_epoch(), keyspace.name(), header.policy_epoch()));
 }
 
 // A session of an earlier history of this keyspace, or of this partition, can never be met.
@@ -147,6 +171,9 @@ absl::StatusOr<NodeKeyValueService::Admitted> NodeKeyValueService::AdmitKey(
   }
   // Reads may be served at once.
   if (use == Use::kWrite) {
+    if (absl::Status ttl = CheckTtlIsCurrent(header, *admitted->keyspace); !ttl.ok()) {
+      return ttl;
+    }
     if (absl::Status room = WaitForPartition(call.ticket, admitted->group()); !room.ok()) {
       return room;
     }
@@ -395,7 +422,8 @@ void NodeKeyValueService::Batch(const CallContext& call, const kv::v1::BatchRequ
   }
   absl::Status allowed = FirstError({CheckBatchIn(request, RoutingRuleOf(*admitted->keyspace),
                                                   admitted->keyspace->policy().value_bytes_max()),
-                                     CheckTtlsIn(request, admitted->keyspace->policy())});
+                                     CheckTtlsIn(request, admitted->keyspace->policy()),
+                                     CheckTtlIsCurrent(request.header(), *admitted->keyspace)});
   if (!allowed.ok()) {
     reply(std::move(allowed));
     return;
@@ -441,6 +469,9 @@ void NodeKeyValueService::Batch(const CallContext& call, const kv::v1::BatchRequ
 absl::StatusOr<ScanPlan> NodeKeyValueService::PlanScan(const Admitted& admitted,
                                                        const kv::v1::ScanRequest& request,
                                                        uint64_t bounds_hash) const {
+  if (absl::Status mode = CheckQuorumMode(admitted, request.header(), /*scans=*/true); !mode.ok()) {
+    return mode;
+  }
   const kv::v1::Keyspace& keyspace = *admitted.keyspace;
   ScanPlan plan;
   plan.view = admitted.view;
@@ -497,10 +528,6 @@ void NodeKeyValueService::ScanPage(const CallContext& call, const kv::v1::ScanRe
   }
   plan->given_up = call.given_up;
   kv::v1::ServedBy served_by = ServedByLeadersOf(*plan);
-  if (absl::Status status = CheckQuorumMode(*admitted, request.header()); !status.ok()) {
-    reply(std::move(status));
-    return;
-  }
   const kv::v1::ReadMode mode = ReadModeOf(request.header(), admitted->keyspace->policy());
   // Scans take no part in sessions: where those are the keyspace's default they are linearizable.
   if (mode == kv::v1::READ_MODE_BOUNDED || mode == kv::v1::READ_MODE_ANY) {

@@ -79,7 +79,8 @@ class NodeKeyValueService final : public KeyValueService {
       kv::v1::QuorumSize asked);
   // Modes that only raft keyspaces have.
   [[nodiscard]] static absl::Status CheckQuorumMode(const Admitted& admitted,
-                                                    const kv::v1::RequestHeader& header);
+                                                    const kv::v1::RequestHeader& header,
+                                                    bool scans);
   void GetByQuorum(const Admitted& admitted, const kv::v1::GetRequest& request,
                    Reply<kv::v1::GetResponse> reply) const;
   template <class Request, class Response>

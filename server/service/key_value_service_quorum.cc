@@ -35,6 +35,17 @@ absl::Status CheckNoSession(const kv::v1::RequestHeader& header, const std::stri
           keyspace));
 }
 
+absl::Status CheckLinearizableRead(const kv::v1::RequestHeader& header,
+                                   const QuorumPartition& partition) {
+  if (header.read_mode() != kv::v1::READ_MODE_LINEARIZABLE || partition.linearizable) {
+    return absl::OkStatus();
+  }
+  return InvalidField("header.read_mode",
+                      fmt::format("{} is not atomic, so its reads are not linearizable; leave the "
+                                  "mode out, or use a keyspace with atomic or raft",
+                                  header.keyspace()));
+}
+
 // An owner of an older version would keep the value for ever. In raft keyspaces the log sees to it.
 absl::Status CheckAllKnowTtl(const ClusterView& view, uint64_t ttl_ms) {
   return ttl_ms == 0 || FeatureLevelIn(view.state()) >= kExpiryFrom
@@ -66,11 +77,19 @@ absl::StatusOr<QuorumPartition> NodeKeyValueService::QuorumPartitionOf(
 }
 
 absl::Status NodeKeyValueService::CheckQuorumMode(const Admitted& admitted,
-                                                  const kv::v1::RequestHeader& header) {
+                                                  const kv::v1::RequestHeader& header, bool scans) {
   const kv::v1::ReadMode mode = header.read_mode();
-  if (!IsQuorum(*admitted.keyspace) ||
-      ((mode == kv::v1::READ_MODE_UNSPECIFIED || mode == kv::v1::READ_MODE_LINEARIZABLE) &&
-       header.staleness_bound_ms() == 0)) {
+  if (!IsQuorum(*admitted.keyspace)) {
+    return absl::OkStatus();
+  }
+  if (scans && mode == kv::v1::READ_MODE_LINEARIZABLE) {
+    return InvalidField("header.read_mode",
+                        fmt::format("{} has replication = quorum, so its scans are not "
+                                    "linearizable; leave the mode out, or use a keyspace with raft",
+                                    admitted.keyspace->name()));
+  }
+  if ((mode == kv::v1::READ_MODE_UNSPECIFIED || mode == kv::v1::READ_MODE_LINEARIZABLE) &&
+      header.staleness_bound_ms() == 0) {
     return absl::OkStatus();
   }
   return InvalidField("header.read_mode",
@@ -86,7 +105,8 @@ void NodeKeyValueService::GetByQuorum(const Admitted& admitted, const kv::v1::Ge
     reply(std::move(status));
     return;
   }
-  if (absl::Status status = CheckQuorumMode(admitted, request.header()); !status.ok()) {
+  if (absl::Status status = CheckQuorumMode(admitted, request.header(), /*scans=*/false);
+      !status.ok()) {
     reply(std::move(status));
     return;
   }
@@ -96,11 +116,8 @@ void NodeKeyValueService::GetByQuorum(const Admitted& admitted, const kv::v1::Ge
     reply(partition.status());
     return;
   }
-  if (request.header().read_mode() == kv::v1::READ_MODE_LINEARIZABLE && !partition->linearizable) {
-    reply(InvalidField("header.read_mode",
-                       fmt::format("{} is not atomic, so its reads are not linearizable; leave the "
-                                   "mode out, or use a keyspace with atomic or raft",
-                                   admitted.keyspace->name())));
+  if (absl::Status status = CheckLinearizableRead(request.header(), *partition); !status.ok()) {
+    reply(std::move(status));
     return;
   }
   context_->coordinator->Read(
@@ -204,8 +221,11 @@ void NodeKeyValueService::BatchByQuorum(const Admitted& admitted,
     const auto partition = placement.ok()
                                ? QuorumPartitionOf(admitted, **placement, request.header().quorum())
                                : absl::StatusOr<QuorumPartition>(placement.status());
-    if (!partition.ok()) {
-      reply(partition.status());
+    absl::Status status = partition.ok() && operation.has_get()
+                              ? CheckLinearizableRead(request.header(), *partition)
+                              : partition.status();
+    if (!status.ok()) {
+      reply(std::move(status));
       return;
     }
     plan.partitions.push_back(*partition);

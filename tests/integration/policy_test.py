@@ -111,7 +111,16 @@ class PolicyTest(ClusterTest):
         self.assert_code(DONE, read)
         backup = self.cluster.kvctl("export", "carts", endpoints=[left], output="jsonl", timeout=5)
         self.assertNotEqual(backup.code, DONE, backup)
-        self.assertEqual(backup.output, "")
+        self.assertEqual(list(backup.json()), ["export_failed"])
+
+    def test_a_quorum_keyspace_promises_only_what_it_keeps(self):
+        self.cluster.create_keyspace("carts", "--replication", "quorum", "--partitions", "2")
+        for command in ("scan", "count", "export"):
+            self.assert_code(REFUSED, self.cluster.kvctl_again(command, "carts", "--read", "linearizable"))
+        self.assert_code(DONE, self.cluster.kvctl_again("put", "carts", "anna", "milk"))
+        self.assertEqual([self.cluster.kvctl("del", "carts", key).json()["existed"] for key in ("anna", "anna", "ben")],
+                         [True, False, False])
+        self.assertLessEqual(sum(node["leaders"] for node in self.cluster.status()["nodes"]), 1, "the meta group's")
 
 
 if __name__ == "__main__":

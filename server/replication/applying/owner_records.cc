@@ -30,6 +30,7 @@ struct OwnedRecord {
   // Of two writes that did not know of each other.
   std::optional<internal::v1::LostWrite> lost{};
   bool maybe_lost = false;
+  std::optional<internal::v1::ReplacedRecord> replaced{};
 };
 
 // What there is of a key whose concurrent values are all kept.
@@ -79,27 +80,36 @@ absl::StatusOr<OwnedRecord> TakeNewer(const MergeCommand& merge, const ReplicaDa
   if (!version) {
     return absl::InternalError("a merge without a version");
   }
-  const auto current = data.VersionOf(merge.key());
-  if (!current.ok()) {
-    return current.status();
+  const auto stored = data.Read(merge.key(), 0);
+  if (!stored.ok()) {
+    return stored.status();
   }
+  const std::optional<StoredValue>& current = *stored;
   OwnedRecord record{.key = &merge.key(),
-                     .before = *current,
+                     .before = current ? std::optional(current->version) : std::nullopt,
                      .version = *version,
                      .value = &merge.value(),
                      .deleted = merge.deleted(),
                      .follows = Version::FromBytes(merge.follows()).value_or(Version()),
                      .expiry_us = merge.expiry_us()};
-  if (!current->has_value() || **current == *version) {
+  if (merge.deleted() && record.before < version) {
+    internal::v1::ReplacedRecord& replaced = record.replaced.emplace();
+    if (current) {
+      replaced.set_version(current->version.ToBytes());
+      replaced.set_deleted(current->deleted);
+      replaced.set_expiry_us(current->expiry_us);
+    }
+  }
+  if (!current || current->version == *version) {
     return record;
   }
-  record.maybe_lost = AreClose(**current, *version);
+  record.maybe_lost = AreClose(current->version, *version);
   if (!record.follows.IsNone()) {
     if (absl::Status status = FindLost(merge, data, &record); !status.ok()) {
       return status;
     }
   }
-  record.version = std::max(*version, **current);
+  record.version = std::max(*version, current->version);
   return record;
 }
 
@@ -213,6 +223,9 @@ absl::StatusOr<AppliedResult> OwnerRecords::Merge(const Merges& merges, const Re
     }
     result.set_version(record->version.ToBytes());
     result.set_maybe_lost(record->maybe_lost);
+    if (record->replaced) {
+      *result.mutable_replaced() = *std::move(record->replaced);
+    }
     if (record->lost) {
       *result.mutable_lost() = *std::move(record->lost);
     }

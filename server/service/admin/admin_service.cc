@@ -156,9 +156,8 @@ void NodeAdminService::GetNodeStatus(const CallContext& /*call*/,
   }
   response.set_hints(parts_.hints->hints());
   response.set_hints_uncounted(!parts_.hints->AreCounted());
-  const GroupId hints = GroupOfOwner(HintOwnerOf(self.node_id));
   for (const auto& [group, node] : context_->host->Leaders()) {
-    const bool led_here = !node.IsZero() && node == self.node_id && group != hints;
+    const bool led_here = !node.IsZero() && node == self.node_id && !IsGroupOfOwner(group);
     response.set_leaders(response.leaders() + (led_here ? 1 : 0));
   }
   // Not PublishedView::Served, which fails while the node stops: its status is wanted then, too.
