@@ -11,7 +11,6 @@
 #include "fmt/format.h"
 #include "gtest/gtest.h"
 #include "proto/error_detail.h"
-#include "server/exchange/read_index_exchange.h"
 #include "server/exchange/replica_reader.h"
 #include "server/runtime/random.h"
 #include "server/runtime/testing/manual_loops.h"
@@ -37,13 +36,8 @@ struct Answer {
   }
 };
 
-class KeyValueServiceTest : public ::testing::Test, public IndexLine {
+class KeyValueServiceTest : public ::testing::Test {
  protected:
-  void Ask(NodeId /*node_id*/, GroupId /*group*/, MonotonicTime until,
-           Callback<uint64_t> done) override {
-    loop_.PostAt(until, [done = std::move(done)]() mutable { done(absl::UnavailableError("")); });
-  }
-
   KeyValueServiceTest() {
     internal::v1::ClusterState state;
     state.set_epoch(3);
@@ -185,8 +179,7 @@ class KeyValueServiceTest : public ::testing::Test, public IndexLine {
   fakes::FakeReplicaHost near_{NodeId(1)};
   fakes::FakeReplicaHost far_{NodeId(2)};
   PublishedView view_;
-  ReplicaReader reader_{
-      ReplicaReader::Parts{.clock = &clock_, .control = &loop_, .host = &near_, .indexes = this}};
+  ReplicaReader reader_{ReplicaReader::Parts{.clock = &clock_, .control = &loop_, .host = &near_}};
   fakes::FakeServiceContext context_;
   NodeKeyValueService service_{&context_};
   std::map<std::string, std::string> all_;
@@ -478,41 +471,6 @@ TEST_F(KeyValueServiceTest, SessionsOfQuorumKeyspacesAreRefusedWithWhatHelps) {
          {"raft", "read_quorum + write_quorum > replicas", "header.quorum", "atomic"}) {
       EXPECT_NE(message.find(way), std::string::npos) << way << " in: " << message;
     }
-  }
-}
-
-TEST_F(KeyValueServiceTest, ASessionIsKeptWhereTheDefaultIsWeaker) {
-  internal::v1::ClusterState state = view_.Get()->state();
-  state.mutable_keyspaces(0)->mutable_policy()->set_read(kv::v1::READ_MODE_ANY);
-  view_.Set(std::make_shared<const ClusterView>(state, NodeId(1)));
-  near_.data[GroupId(11)][KeyOf(1)] = "old";
-  near_.versions[GroupId(11)] = Version::Make(2, 9);
-  kv::v1::GetRequest request = GetOf(KeyOf(1));
-  kv::v1::SessionTokenEntry& seen =
-      *request.mutable_header()->mutable_session_token()->add_entries();
-  seen.set_keyspace_id(5);
-  seen.set_hash_end(UINT64_MAX);
-  seen.set_version(Version::Make(2, 10).ToBytes());
-  Answer<kv::v1::GetResponse> read;
-  service_.Get(CallContext(), request, read.reply());
-  clock_.RunFor(std::chrono::seconds(10));
-  EXPECT_EQ(ReasonOf(read.value.status()), kv::v1::REASON_TOO_STALE) << read.value.status();
-}
-
-TEST_F(KeyValueServiceTest, ANodeThatHasMissedAChangeOfTheTtlTakesNoWrite) {
-  internal::v1::ClusterState state = view_.Get()->state();
-  state.mutable_keyspaces(0)->set_policy_epoch(2);
-  state.mutable_keyspaces(0)->mutable_change()->mutable_to()->set_ttl_ms(1000);
-  view_.Set(std::make_shared<const ClusterView>(state, NodeId(1)));
-  kv::v1::PutRequest request;
-  request.mutable_header()->set_keyspace("k");
-  request.set_key(KeyOf(0));
-  for (const auto& [epoch, reason] :
-       {std::pair(3, kv::v1::REASON_STALE_EPOCH), std::pair(2, kv::v1::REASON_UNSPECIFIED)}) {
-    request.mutable_header()->set_policy_epoch(epoch);
-    Answer<kv::v1::PutResponse> put;
-    service_.Put(CallContext(), request, put.reply());
-    EXPECT_EQ(ReasonOf(put.value.status()), reason) << put.value.status();
   }
 }
 

@@ -12,7 +12,6 @@ from typing import Any
 
 import cluster
 from cluster import PATIENCE_S, wait_until
-from plain_grpc import messages
 
 ORDERS = "/v1/keyspaces/orders/keys"
 LARGE = "/v1/keyspaces/large/keys"
@@ -235,10 +234,9 @@ class DataTest(HttpTest):
         self.assertEqual(self.port.curl(f"{ORDERS}/rfc").body, b"ab")
 
     def test_a_session_that_outgrows_its_header_goes_on_linearizably(self) -> None:
-        entry = messages("key_value").GetRequest().header.session_token
-        for keyspace in range(1000, 1300):
-            entry.entries.add(keyspace_id=keyspace, hash_end=2**64 - 1, version=bytes([1] * 16))
-        key, token = f"{ORDERS}/outgrown", entry.SerializeToString().hex()
+        # A SessionToken with an entry for each of 300 other keyspaces, whose ids are varints of two bytes.
+        token = "".join(f"0a2008{128 + i % 128:02x}{8 + i // 128:02x}18{'ff' * 9}012210{'01' * 16}" for i in range(300))
+        key = f"{ORDERS}/outgrown"
         put = self.expect(self.port.put(key, b"v", "-H", f"Quorate-Session: {token}"), 204)
         self.assertEqual(put.headers["Quorate-Session"], "linearizable")
         got = self.expect(self.port.curl(f"{key}?read=session", "-H", "Quorate-Session: linearizable"), 200)

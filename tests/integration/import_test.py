@@ -70,6 +70,7 @@ class ImportTest(ClusterTest):
         failed = self.nodes.kvctl("export", "s", "--format", "csv")
         self.assert_code(REFUSED, failed)
         self.assertIn("this export failed", self.nodes.kvctl("import", "t", "-", stdin=failed.bytes).errors)
+        self.assertIn("no records", self.nodes.kvctl("import", "t", "-").errors)
 
     def test_an_env_file_fills_in_what_is_absent_below_a_prefix(self):
         self.assert_code(DONE, self.nodes.kvctl_again("put", "t", "app/A", "kept"))

@@ -258,6 +258,10 @@ int ImportRun::Run(bool resumes) {
   PrintSummary(context_, counts, SecondsSince(began_), if_absent_);
   std::fflush(stdout);
   PrintNotes(context_, input_);
+  if (put_mark_.records == 0 && input_status.ok() && importer_.failure().ok()) {
+    context_.Notify("import", "left-out",
+                    "the input has no records; an export that was killed early has none either");
+  }
   if (siblings_dropped_ > 0) {
     context_.Notify("import", "left-out",
                     fmt::format("{} left out: the keyspace keeps only the latest value of a key, "

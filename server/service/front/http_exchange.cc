@@ -9,6 +9,9 @@
 namespace quorate {
 namespace {
 
+// Some clients hold a whole chunk in memory.
+constexpr size_t kChunkBytesMax = size_t{64} << 10;
+
 // Between two pieces of a body: a chunk's first line, or the trailers.
 constexpr size_t kFramingBytesMax = size_t{64} << 10;
 // In all of a body, or one that is mostly framing would keep its thread for hours.
@@ -66,9 +69,12 @@ bool WritePieces(HttpConnection* connection, const std::function<HttpPiece()>& n
   while (true) {
     const HttpPiece piece = next_piece();
     // Never an empty chunk, which is the end.
-    if (!piece.bytes.empty() && !(connection->Write(fmt::format("{:x}\r\n", piece.bytes.size())) &&
-                                  connection->Write(piece.bytes) && connection->Write("\r\n"))) {
-      return false;
+    for (size_t at = 0; at < piece.bytes.size(); at += kChunkBytesMax) {
+      const std::string_view chunk = std::string_view(piece.bytes).substr(at, kChunkBytesMax);
+      if (!connection->Write(fmt::format("{:x}\r\n", chunk.size())) || !connection->Write(chunk) ||
+          !connection->Write("\r\n")) {
+        return false;
+      }
     }
     if (piece.then == HttpPiece::Then::kEnded) {
       return connection->Write("0\r\n\r\n");
