@@ -311,18 +311,18 @@ TEST_F(SimulatedLockTest, AReleaseTellsThatAnotherHasHadTheLock) {
 
 TEST_F(SimulatedLockTest, AFollowerThatIsCutOffDelaysNoHandOver) {
   Begin();
-  const Claim* holder = Join(seconds(60));
-  for (const Seen& follower : Replicas()) {
-    if (follower.leads) {
-      continue;
-    }
+  for (const std::string& cut_off : cluster_.Addresses()) {
     for (const std::string& node : cluster_.Addresses()) {
-      network_.CutBothWays(node, SimCluster::AddressOf(follower.machine));
+      network_.CutBothWays(node, cut_off);
     }
-    const Claim* const next = Join(seconds(60));
+    scheduler_.RunFor(seconds(5));
+    const Claim* const holder = Ask(NewProcess(), seconds(60));
+    ASSERT_TRUE(Gets(holder, seconds(20))) << cut_off;
+    const Claim* const next = Ask(holder->process, seconds(60));
+    scheduler_.RunFor(milliseconds(100));
     EXPECT_TRUE(Release(holder).ok());
-    ASSERT_TRUE(Gets(next, milliseconds(200))) << follower.machine;
-    holder = next;
+    ASSERT_TRUE(Gets(next, milliseconds(200))) << cut_off;
+    EXPECT_TRUE(Release(next).ok());
     network_.HealAll();
     scheduler_.RunFor(seconds(5));
   }
