@@ -188,7 +188,7 @@ class KvctlTest(ClusterTest):
                     result = self.kvctl_run(*words, "-o", form, "--timeout", "200ms",
                                             "--endpoints", "127.0.0.1:1")
                     if name == "export":
-                        self.assertEqual(list(result.json()), ["export_failed"])
+                        self.assertEqual(list(json.loads(result.output)), ["export_failed"])
                         result.output = ""
                     self.check_error(result, form, UNREACHABLE)
 
