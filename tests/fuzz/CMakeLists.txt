@@ -17,7 +17,7 @@ quorate_fuzz(key_format SOURCES key_format_fuzz.cc DEPENDS quorate_storage)
 quorate_fuzz(kvctl_encoding
   SOURCES kvctl_encoding_fuzz.cc ${kvctl}/encoding.cc ${kvctl}/record.cc ${kvctl}/ttl_text.cc
           ${kvctl}/byte_source.cc ${kvctl}/csv_row.cc ${kvctl}/import_input.cc ${kvctl}/json_pieces.cc
-          ${kvctl}/record_reader_json.cc ${kvctl}/record_reader_redis.cc
+          ${kvctl}/record_reader_env.cc ${kvctl}/record_reader_json.cc ${kvctl}/record_reader_redis.cc
           ${kvctl}/record_reader_table.cc ${kvctl}/text_stream.cc ${kvctl}/byte_filter.cc
           ${kvctl}/prose.cc ${kvctl}/table.cc
   DEPENDS quorate_runtime absl::flat_hash_map nlohmann_json::nlohmann_json PkgConfig::XXHASH
