@@ -16,7 +16,7 @@
 namespace quorate {
 
 // This build's. The table is in feature_level.cc.
-inline constexpr uint32_t kFeatureLevelKnown = 15;
+inline constexpr uint32_t kFeatureLevelKnown = 16;
 // What builds know that do not say what they know.
 inline constexpr uint32_t kFeatureLevelBase = 4;
 // From here on a drain is refused where it is applied, if the other nodes have no room. The command
@@ -34,6 +34,8 @@ inline constexpr uint32_t kWatchesFrom = 13;
 inline constexpr uint32_t kAccessFrom = 14;
 // From here on replicas read pages from the last key to the first.
 inline constexpr uint32_t kReverseFrom = 15;
+// From here on records that are overdue count as absent before they are removed (due_index.h).
+inline constexpr uint32_t kOverdueHiddenFrom = 16;
 
 // The lowest level that can apply it.
 [[nodiscard]] uint32_t FeatureLevelOf(const internal::v1::Command& command);

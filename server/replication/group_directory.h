@@ -48,6 +48,8 @@ struct GroupSlot {
   // When the group's time was zero by this node's steady clock, had it never stood still; rather
   // too late than too early. The apply loop's, once the replica runs.
   std::atomic<MonotonicTime> time_zero{};
+  // At least ReplicaMeta.expired_through_us, while the replica leads. The apply loop writes it.
+  std::atomic<uint64_t> expired_through_us{0};
   // A replica is here, is being started, or will be.
   std::atomic<bool> wanted{false};
   // ReplicaSpec's. Written by the host.

@@ -63,6 +63,7 @@ struct PageQuery {
   // Set by whoever asked once nobody waits for the page any more: it need not be read. Null: the
   // deadline alone tells.
   std::shared_ptr<const std::atomic<bool>> given_up{};
+  // The page is for a watch, so it also has the expired records that are not removed yet.
   bool tells_stamp = false;
   KeyOrder order{};
 };

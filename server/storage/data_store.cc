@@ -13,6 +13,7 @@
 #include "server/storage/byte_codec.h"
 #include "server/storage/envelope.h"
 #include "server/storage/key_format.h"
+#include "server/storage/page_builder.h"
 #include "server/storage/rocks.h"
 #include "server/storage/rocks_figures.h"
 #include "server/storage/state_row.h"
@@ -25,18 +26,6 @@ constexpr int kDataStoreFormat = 2;
 constexpr std::string_view kDataStoreFormatName = "format";
 // Applied batches whose sizes sum up to a small part of a memtable share a mark.
 constexpr size_t kMarksInMemtable = 16;
-// Of a page without values.
-constexpr size_t kValuesReadMax = size_t{16} << 20;
-// What a tombstone holds in memory beside its key and value, and how much all of a page
-// may, however small the page is to be.
-constexpr size_t kTombstoneBytes = 128;
-constexpr size_t kTombstonesBytesMin = size_t{16} << 10;
-// Of pages that may end early: so many deleted keys of which RocksDB still has a trace are passed
-// over without a look at the time, and so many by one page, which takes some 10 ms.
-constexpr size_t kDeletedAtOnce = 2048;
-constexpr size_t kDeletedMax = 32 * kDeletedAtOnce;
-// And so many entries are read without a look at the time.
-constexpr size_t kEntriesAtOnce = 16;
 // Part of what a checksum is: the same for all nodes.
 constexpr size_t kChecksumPartBytes = size_t{1} << 20;
 
@@ -92,60 +81,6 @@ absl::StatusOr<std::optional<StoredValue>> StoredIn(std::string_view bytes, Repl
                      .follows = envelope->follows,
                      .value_bytes = size};
 }
-
-class PageInMaking {
- public:
-  explicit PageInMaking(const DataPageRequest* request) : request_(*request) {}
-
-  // False: there is no room for it any more.
-  bool Add(std::string_view key, const Envelope& envelope) {
-    const size_t size = key.size() + (request_.keys_only ? 0 : envelope.value.size()) +
-                        (envelope.deleted ? kTombstoneBytes : 0);
-    const size_t bytes_max =
-        envelope.deleted ? std::max(request_.bytes_max, kTombstonesBytesMin) : request_.bytes_max;
-    if (!page_.entries.empty() &&
-        (present_ >= std::max<uint64_t>(request_.limit, 1) || bytes_ + size > bytes_max ||
-         values_read_ > kValuesReadMax || IsTimeUp())) {
-      page_.more = true;
-      return false;
-    }
-    present_ += envelope.deleted ? 0 : 1;
-    bytes_ += size;
-    values_read_ += envelope.value.size();
-    page_.entries.push_back(
-        {.key = std::string(key),
-         .stored = {.version = envelope.version,
-                    .value = std::string(request_.keys_only ? std::string_view() : envelope.value),
-                    .expiry_us = envelope.expiry_us,
-                    .deleted = envelope.deleted}});
-    return true;
-  }
-  // Each time that kDeletedAtOnce keys were passed over.
-  [[nodiscard]] bool EndsBehindDeleted() {
-    return ++stops_ >= kDeletedMax / kDeletedAtOnce || request_.is_time_up();
-  }
-
-  [[nodiscard]] DataPage Take() { return std::move(page_); }
-  [[nodiscard]] DataPage TakeThrough(std::string key) {
-    page_.more = true;
-    page_.through = std::move(key);
-    return std::move(page_);
-  }
-
- private:
-  // The time of each entry would cost as much as some of them.
-  [[nodiscard]] bool IsTimeUp() const {
-    return request_.is_time_up && page_.entries.size() % kEntriesAtOnce == 0 &&
-           request_.is_time_up();
-  }
-
-  const DataPageRequest& request_;
-  DataPage page_;
-  uint64_t present_ = 0;
-  size_t bytes_ = 0;
-  size_t values_read_ = 0;
-  size_t stops_ = 0;
-};
 
 // Tells the marks what RocksDB has flushed. Its calls come after the manifest names the file, and
 // in the order of the memtables.
@@ -348,13 +283,13 @@ DataSnapshot DataStore::Snapshot() const {
 
 absl::StatusOr<DataPage> DataStore::ReadPage(const DataSnapshot& snapshot, ReplicaId replica,
                                              const DataPageRequest& request) const {
-  PageInMaking page(&request);
+  PageBuilder page(&request);
   if (!request.end.empty() && request.end <= request.begin) {
     return page.Take();
   }
   rocksdb::ReadOptions options;
   options.snapshot = snapshot.snapshot_;
-  options.max_skippable_internal_keys = request.is_time_up ? kDeletedAtOnce : 0;
+  options.max_skippable_internal_keys = request.is_time_up ? PageBuilder::kDeletedAtOnce : 0;
   const std::string begin = DataKey(replica, request.begin);
   const std::string end = DataEnd(replica, request.end);
   const rocksdb::Slice lower_bound = begin;

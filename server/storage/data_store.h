@@ -96,6 +96,8 @@ struct DataPageRequest {
   // this says so; it is asked now and then.
   std::function<bool()> is_time_up{};
   KeyOrder order{};
+  // Records that expire by then are skipped like deleted keys.
+  uint64_t expired_through_us = 0;
 };
 
 struct DataPage {

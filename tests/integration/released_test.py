@@ -314,10 +314,6 @@ class ReleasedTest(ClusterTest):
         self.assert_kept()
 
         self.wait_for_level()
-        if self.release.feature_level == FEATURE_LEVEL:
-            self.restart(node, OLD)
-            self.assert_kept()
-            return
         node.stop()
         node.programs = self.programs[OLD]
         refused = node.run_to_end()

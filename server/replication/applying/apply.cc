@@ -245,6 +245,9 @@ bool Applier::Commit() {
   for (ReplicaState* replica : in_batch_) {
     batch_.PutMeta(replica->replica(), replica->MetaToStore());
     context_->SawStamp(replica->meta().last_stamp());
+    // Before the store has it: no lease read may show a record that a scan has hidden.
+    context_->directory.FindOrMake(replica->group())->expired_through_us =
+        replica->meta().expired_through_us();
   }
   HostMetrics& metrics = context_->metrics;
   if (!batch_.IsEmpty()) {
@@ -306,6 +309,10 @@ absl::StatusOr<ReadAnswer> Applier::ReadKey(const ReplicaState& replica, const R
   }
   if (!key.empty()) {
     context_->metrics.CountRead(read.served_by);
+  }
+  if (auto& record = *stored;
+      record && HasExpired(record->expiry_us, replica.meta().expired_through_us())) {
+    record.reset();
   }
   ReadAnswer answer = ReadAnswerOf(*std::move(stored), read.served_by);
   SetPosition(replica, &answer);

@@ -2,11 +2,31 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <vector>
 
+#include "server/replication/expiry_time.h"
 #include "server/runtime/check.h"
 
 namespace quorate {
+namespace {
+
+std::set<std::string_view> KeysOfCommand(const internal::v1::Command& command) {
+  std::set<std::string_view> keys;
+  const auto add = [&keys](const auto& write) {
+    keys.insert(
+        {write.put().key(), write.delete_().key(), write.increment().key(), write.touch().key()});
+  };
+  add(command);
+  for (const internal::v1::BatchStep& step : command.batch().steps()) {
+    add(step);
+    keys.insert(step.has_get() ? step.get() : step.check().key());
+  }
+  keys.erase("");  // the key of every field that is not set
+  return keys;
+}
+
+}  // namespace
 
 void DueIndex::Add(uint64_t due_us, std::string_view key) const {
   if (due_us == 0) {
@@ -56,6 +76,25 @@ absl::StatusOr<uint64_t> DueIndex::Expire(uint32_t rows_max) const {
   *data_.next_due_us =
       goes.size() < due->rows.size() ? due->rows[goes.size()].due_us : due->next_due_us;
   return static_cast<uint64_t>(std::count(goes.begin(), goes.end(), true));
+}
+
+absl::StatusOr<uint64_t> DueIndex::ExpireKeysOf(const internal::v1::Command& command,
+                                                uint64_t through_us, uint64_t stamp) const {
+  std::vector<std::string_view> expired;
+  for (const std::string_view key : KeysOfCommand(command)) {
+    const auto stored = data_.Read(key, 0);
+    if (!stored.ok()) {
+      return stored.status();
+    }
+    if (HasExpired(stored->value_or(StoredValue()).expiry_us, through_us)) {
+      expired.push_back(key);
+    }
+  }
+  for (const std::string_view key : expired) {
+    data_.Remove(key);
+    data_.Tell(kv::v1::WATCH_EVENT_KIND_EXPIRE, key, stamp);
+  }
+  return expired.size();
 }
 
 }  // namespace quorate

@@ -30,8 +30,11 @@ inline std::optional<ReadAnswer> LeaseGet(HostContext& context, GroupId group,
   if (!read || !read->second.ok()) {
     return std::nullopt;
   }
-  context.metrics.reads_by_lease.Add();
   ReadAnswer answer = ReadAnswerOf(*std::move(read->second), kv::v1::SERVED_BY_LEADER_LEASE);
+  if (HasExpired(answer.expiry_us, slot->expired_through_us)) {
+    return std::nullopt;  // only the apply loop knows whether it is hidden yet
+  }
+  context.metrics.reads_by_lease.Add();
   answer.applied_index = read->first.index;
   answer.group = group;
   answer.ttl_ms = context.TtlMsIn(group, answer.expiry_us);

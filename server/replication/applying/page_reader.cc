@@ -199,22 +199,23 @@ std::optional<PageReader::Work> PageReader::Read(Work work) {
     const MonotonicTime until = std::min(context_->Now() + kTurnMax, work.until);
     request.is_time_up = [this, until] { return context_->Now() >= until; };
   }
-  auto page = context_->data->ReadPage(*work.data, work.replica, request);
+  const auto meta = context_->data->ReadMeta(*work.data, work.replica);
+  // A watch keeps a record until it gets the event of its removal.
+  request.expired_through_us = meta.ok() && !query.tells_stamp ? meta->expired_through_us() : 0;
+  auto page =
+      meta.ok() ? context_->data->ReadPage(*work.data, work.replica, request) : meta.status();
   if (page.ok() && page->more && page->entries.empty() &&
       context_->Now() + kTurnMin <= work.until) {
     query.order.GoOnBehind(page->through, &work);
     return work;
   }
-  const auto meta = query.tells_stamp ? context_->data->ReadMeta(*work.data, work.replica)
-                                      : internal::v1::ReplicaMeta();
-  if (page.ok() && meta.ok()) {
+  if (page.ok()) {
     context_->metrics.pages.Add();
     PageAnswer answer = AnswerOfPage(*context_, *std::move(page), work.group, work.position);
     answer.stamp = meta->last_stamp();
     work.read->Answer(std::move(answer));
   } else {
-    RefuseUnread(*context_, work.replica, page.ok() ? meta.status() : page.status(),
-                 work.read.get());
+    RefuseUnread(*context_, work.replica, page.status(), work.read.get());
   }
   FinishLate(work.group, work.replica, std::move(work.read), *work.worker);
   return std::nullopt;

@@ -11,6 +11,7 @@
 #include "server/replication/applying/due_index.h"
 #include "server/replication/applying/key_writes.h"
 #include "server/replication/expiry_time.h"
+#include "server/replication/feature_level.h"
 #include "server/runtime/check.h"
 #include "server/storage/byte_codec.h"
 #include "xxhash.h"
@@ -47,6 +48,14 @@ absl::Status CheckKnown(const Command& command, uint32_t feature_level) {
     }
   }
   return absl::OkStatus();
+}
+
+// The last due time that a command at this age hides.
+uint64_t HiddenThrough(const Command& command, uint64_t age_us) {
+  if (command.feature_level() < kOverdueHiddenFrom) {
+    return 0;
+  }
+  return command.has_expire() ? age_us : age_us - std::min(age_us, DueIndex::kOverdueMaxUs);
 }
 
 uint64_t ProposedStamp(const Command& command) {
@@ -165,6 +174,33 @@ absl::StatusOr<ReplicaState::Outcome> ReplicaState::ApplyCommand(const Command& 
   if (absl::Status known = CheckKnown(command, feature_level_); !known.ok()) {
     return known;
   }
+  const uint64_t through_us =
+      std::max(meta_.expired_through_us(), HiddenThrough(command, data.age_us));
+  if (!HasExpired(*data.next_due_us, through_us)) {
+    return ApplyBody(command, index, data, cluster);
+  }
+  // Hiding takes a stamp even if the command is a repeat, so that sessions can wait for it.
+  const uint64_t stamp_before = meta_.last_stamp();
+  const uint64_t stamp = NextStamp(stamp_before, command.stamp());
+  const auto expired = DueIndex(data).ExpireKeysOf(command, through_us, stamp);
+  if (!expired.ok()) {
+    return expired.status();
+  }
+  meta_.set_last_stamp(stamp);
+  auto outcome = ApplyBody(command, index, data, cluster);
+  if (outcome.ok()) {
+    meta_.set_expired_through_us(through_us);
+    outcome->expired += *expired;
+  } else {
+    meta_.set_last_stamp(stamp_before);
+  }
+  return outcome;
+}
+
+absl::StatusOr<ReplicaState::Outcome> ReplicaState::ApplyBody(const Command& command,
+                                                              uint64_t index,
+                                                              const ReplicaData& data,
+                                                              ClusterApplier* cluster) {
   if (command.has_batch() && !command.batch().atomic()) {
     return ApplySteps(command, index, data);
   }

@@ -65,7 +65,8 @@ class ReplicaState {
 
   // Applies the entry that follows meta().applied_index. `command`: as Decode gave it. An error
   // means that this build cannot apply it or, kDataLoss, that the store is damaged: nothing of the
-  // entry went into the batch, and no later entry may be applied.
+  // entry went into the batch but the removal of overdue records, and no later entry may be
+  // applied.
   absl::StatusOr<Outcome> Apply(const raft::Entry& entry, const internal::v1::Command* command,
                                 const DataStore& data, ClusterApplier* cluster, ApplyBatch* batch);
 
@@ -116,6 +117,9 @@ class ReplicaState {
  private:
   absl::StatusOr<Outcome> ApplyCommand(const internal::v1::Command& command, uint64_t index,
                                        const ReplicaData& data, ClusterApplier* cluster);
+  // The rest of ApplyCommand, once none of the command's keys has a hidden record.
+  absl::StatusOr<Outcome> ApplyBody(const internal::v1::Command& command, uint64_t index,
+                                    const ReplicaData& data, ClusterApplier* cluster);
   absl::StatusOr<Outcome> ApplyToCluster(const internal::v1::ClusterCommand& command,
                                          uint64_t stamp, ClusterApplier* cluster,
                                          ApplyBatch* batch);

@@ -1,5 +1,6 @@
 #include "server/replication/applying/request.h"
 
+#include <algorithm>
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "server/replication/feature_level.h"
@@ -101,6 +102,12 @@ bool WriteRequest::Charge(std::shared_ptr<std::atomic<size_t>> all, std::atomic<
   }
   of_group->fetch_sub(bytes_, std::memory_order_relaxed);
   return false;
+}
+
+void WriteRequest::RaiseFeatureLevel(uint32_t level) {
+  command_.set_feature_level(std::max(level, command_.feature_level()));
+  AppendNumber(internal::v1::Command::kFeatureLevelFieldNumber, command_.feature_level(),
+               &encoded_);
 }
 
 std::shared_ptr<const std::string> WriteRequest::TakePayload(uint64_t stamp, uint64_t elapsed_us) {

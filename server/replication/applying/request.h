@@ -93,6 +93,8 @@ class WriteRequest final : public OpenRequest {
                             size_t most);
 
   [[nodiscard]] bool is_write() const override { return true; }
+  // Worker, before TakePayload: replicas are to apply it by the rules of at least this level.
+  void RaiseFeatureLevel(uint32_t level);
   // Worker, once: the complete entry payload with this stamp, so long after the one before it.
   [[nodiscard]] std::shared_ptr<const std::string> TakePayload(uint64_t stamp, uint64_t elapsed_us);
   // From here on it may have happened. Worker.

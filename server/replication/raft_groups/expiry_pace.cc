@@ -30,14 +30,19 @@ size_t ExpiryPace::OnWritten(size_t rows, size_t value_bytes, MonotonicTime now)
 }
 
 std::optional<ExpiryWish> ExpiryPace::Wish(raft::Term term, MonotonicTime logged_at, bool moving,
-                                           MonotonicTime now) const {
+                                           MonotonicTime now, bool is_only_replica) const {
   if (open_ && open_->term == term) {
     return ExpiryWish{.rows = now < open_->at + kStuckAfter ? rows_ : 0, .under_way = true};
   }
   if (!due_at_) {
     return std::nullopt;
   }
-  const MonotonicTime log_at = logged_at + (moving ? kLogTimeEveryWhileMoving : kLogTimeEvery);
+  Duration interval = moving ? kLogTimeEveryWhileMoving : kLogTimeEvery;
+  if (is_only_replica) {
+    interval =
+        std::clamp((*due_at_ - logged_at) / kLogTimePartAlone, kLogTimeEveryWhileMoving, interval);
+  }
+  const MonotonicTime log_at = logged_at + interval;
   return ExpiryWish{.at = std::max(not_before_, std::min(*due_at_, log_at)), .rows = rows_};
 }
 

@@ -39,6 +39,9 @@ class ExpiryPace {
   // new, counts only from then. While the group moves, such a one may lead at any moment.
   static constexpr Duration kLogTimeEvery = std::chrono::minutes(10);
   static constexpr Duration kLogTimeEveryWhileMoving = std::chrono::seconds(1);
+  // An only replica has no peer that keeps the time through its crash. So it logs the time after
+  // this part of the wait for the next due record, within the two intervals above.
+  static constexpr int kLogTimePartAlone = 20;
 
   // What the apply loop has told.
   struct Applied {
@@ -59,7 +62,8 @@ class ExpiryPace {
   [[nodiscard]] bool HasRows() const { return due_at_.has_value(); }
   // Of the leader of `term`. `logged_at`: when the last command was proposed.
   [[nodiscard]] std::optional<ExpiryWish> Wish(raft::Term term, MonotonicTime logged_at,
-                                               bool moving, MonotonicTime now) const;
+                                               bool moving, MonotonicTime now,
+                                               bool is_only_replica = false) const;
   [[nodiscard]] uint32_t rows() const { return rows_; }
 
  private:

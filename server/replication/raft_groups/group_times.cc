@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "server/replication/applying/due_index.h"
+#include "server/replication/feature_level.h"
 #include "server/replication/raft_groups/group.h"
 
 namespace quorate {
@@ -45,6 +46,10 @@ absl::StatusOr<raft::LogIndex> Group::ProposeWrite(WriteRequest& request, Monoto
 }
 
 absl::StatusOr<raft::LogIndex> Group::Propose(WriteRequest& request, MonotonicTime now) {
+  if (context_->feature_level >= kOverdueHiddenFrom && !spec_.group.IsZero() &&
+      !IsGroupOfOwner(spec_.group)) {
+    request.RaiseFeatureLevel(kOverdueHiddenFrom);
+  }
   const uint64_t stamp = times_.Stamp(context_->runtime.clock->WallNow());
   const auto position = node_.Propose(request.TakePayload(stamp, times_.ElapsedMicros(now)), now);
   if (!position.ok()) {
@@ -66,7 +71,8 @@ absl::StatusOr<raft::LogIndex> Group::ProposeExpire(uint32_t rows, MonotonicTime
 }
 
 std::optional<ExpiryWish> Group::WishToExpire(MonotonicTime now) const {
-  return InService() && IsLeader() ? expiry_.Wish(node_.term(), times_.last_at(), spec_.moving, now)
+  return InService() && IsLeader() ? expiry_.Wish(node_.term(), times_.last_at(), spec_.moving, now,
+                                                  /*is_only_replica=*/spec_.members.size() == 1)
                                    : std::nullopt;
 }
 

@@ -20,7 +20,7 @@ class ReplicaExpiryTest : public ::testing::Test {
  protected:
   static constexpr Duration kLateMax = milliseconds(110);
 
-  ReplicaExpiryTest() { cluster_.Begin(); }
+  explicit ReplicaExpiryTest(size_t nodes = 3) : cluster_(nodes) { cluster_.Begin(); }
 
   static Command PutOf(const std::string& key, Duration ttl) {
     Command command;
@@ -59,7 +59,21 @@ class ReplicaExpiryTest : public ::testing::Test {
     EXPECT_FALSE(Has(cluster_.Leader(), key)) << "late";
   }
 
-  TestCluster cluster_{3};
+  // Makes 20,000 keys due together, "z1" to "z5" last, and returns once their removal has begun.
+  void BeginMassExpiry() {
+    Command batch;
+    const auto add = [&](const std::string& key, Duration ttl) {
+      *batch.mutable_batch()->add_steps()->mutable_put() = PutOf(key, ttl).put();
+    };
+    for (int i = 0; i < 20'000; ++i) {
+      add(i >= 1 && i <= 5 ? "z" + std::to_string(i) : std::to_string(i), seconds(1));
+    }
+    add("z6", seconds(9));
+    Write(batch);
+    ASSERT_TRUE(cluster_.scheduler.RunUntil([&] { return !Has(1, "0"); }));
+  }
+
+  TestCluster cluster_;
 };
 
 TEST_F(ReplicaExpiryTest, ARecordGoesOnTimeOnAllReplicasThoughTheGroupIsQuiet) {
@@ -178,6 +192,74 @@ TEST_F(ReplicaExpiryTest, NothingOfItIsLoggedWhileANodeDoesNotKnowIt) {
   }
   EXPECT_EQ(Applied(), applied);
   Write(PutOf("a", seconds(0)));
+}
+
+TEST_F(ReplicaExpiryTest, ReadsDoNotSeeRecordsThatWaitForTheirRemoval) {
+  BeginMassExpiry();
+  EXPECT_FALSE(cluster_.node(1).host->TryLeaseGet(GroupId(TestCluster::kGroup), "z1"));
+  EXPECT_TRUE(cluster_.node(1).host->TryLeaseGet(GroupId(TestCluster::kGroup), "z6"));
+  EXPECT_FALSE(Read("z1").found);
+  PageQuery query{.begin = "", .end = "", .limit = 10, .bytes_max = 1000};
+  const PageAnswer page = cluster_.Await(cluster_.ReadPage(1, query)).value();
+  ASSERT_EQ(page.entries.size(), 1u);
+  EXPECT_EQ(page.entries[0].key(), "z6");
+  query.tells_stamp = true;
+  EXPECT_EQ(cluster_.Await(cluster_.ReadPage(1, query)).value().entries.size(), 10u)
+      << "a watch gets their events later";
+  EXPECT_TRUE(Has(1, "z1")) << "the removal had not got so far";
+}
+
+TEST_F(ReplicaExpiryTest, WritesDoNotSeeRecordsThatWaitForTheirRemoval) {
+  BeginMassExpiry();
+  EXPECT_TRUE(Write(TouchOf("z1", seconds(5))).result.absent());
+  Command atomic;
+  internal::v1::BatchCommand& batch = *atomic.mutable_batch();
+  batch.set_atomic(true);
+  batch.add_steps()->set_get("z2");
+  kv::v1::BatchCheck& check = *batch.add_steps()->mutable_check();
+  check.set_key("z3");
+  check.mutable_condition()->set_if_absent(true);
+  batch.add_steps()->mutable_increment()->set_key("z4");
+  const WriteAnswer answer = Write(atomic);
+  EXPECT_FALSE(answer.result.steps(0).has_value());
+  EXPECT_TRUE(answer.result.steps(2).has_number());
+  EXPECT_TRUE(Has(1, "z5")) << "the removal had not got so far";
+  cluster_.scheduler.RunFor(seconds(2));
+  ASSERT_TRUE(cluster_.AwaitConvergence());
+  EXPECT_FALSE(Has(2, "z5"));
+  EXPECT_TRUE(Has(2, "z4"));
+}
+
+TEST_F(ReplicaExpiryTest, NothingIsHiddenWhileANodeWouldNotHideIt) {
+  cluster_.node(1).host->SetFeatureLevel(kOverdueHiddenFrom - 1);
+  BeginMassExpiry();
+  EXPECT_TRUE(Read("z1").found);
+}
+
+class OnlyReplicaExpiryTest : public ReplicaExpiryTest {
+ protected:
+  OnlyReplicaExpiryTest() : ReplicaExpiryTest(1) {}
+};
+
+TEST_F(OnlyReplicaExpiryTest, ACrashForgetsATwentiethOfTheTtlAtMost) {
+  const MonotonicTime sent = Now();
+  Write(PutOf("a", seconds(100)));
+  RunTo(sent + seconds(60));
+  cluster_.node(1).Stop();
+  cluster_.node(1).Start();
+  ExpectToGo("a", sent + seconds(100), seconds(5));
+}
+
+// The leader has had no turn for an ExpireCommand.
+TEST_F(OnlyReplicaExpiryTest, AWriteDoesNotSeeARecordThatIsASecondOverdue) {
+  Write(PutOf("a", seconds(5)));
+  Write(PutOf("b", seconds(7)));
+  const auto overdue = cluster_.Write(1, TouchOf("a", seconds(5)), minutes(1));
+  const auto in_time = cluster_.Write(1, TouchOf("b", seconds(5)), minutes(1));
+  cluster_.node(1).clock.JumpAfterNextLook(milliseconds(6100));
+  (void)cluster_.node(1).clock.Now();
+  EXPECT_TRUE(cluster_.Await(overdue).value().result.absent());
+  EXPECT_FALSE(cluster_.Await(in_time).value().result.absent());
 }
 
 }  // namespace
