@@ -45,6 +45,10 @@ bool CameWithExpiry(const internal::v1::Command& command) {
 }  // namespace
 
 uint32_t FeatureLevelOf(const ClusterCommand& command) {
+  if (command.alter_keyspace().waits_for_ttl() ||
+      command.create_keyspace().keyspace().first_policy_epoch() != 0) {
+    return kPolicyEpochsFrom;
+  }
   if (command.has_change_access() || command.has_set_full_keyspaces()) {
     return kAccessFrom;
   }

@@ -36,6 +36,9 @@ inline constexpr uint32_t kAccessFrom = 14;
 inline constexpr uint32_t kReverseFrom = 15;
 // From here on records that are overdue count as absent before they are removed (due_index.h).
 inline constexpr uint32_t kOverdueHiddenFrom = 16;
+// From here on taking a ttl back waits for all nodes, and a keyspace's policy epochs begin above
+// those of dropped keyspaces.
+inline constexpr uint32_t kPolicyEpochsFrom = 16;
 
 // The lowest level that can apply it.
 [[nodiscard]] uint32_t FeatureLevelOf(const internal::v1::Command& command);

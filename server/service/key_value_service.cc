@@ -81,10 +81,17 @@ kv::v1::ReadMode ReadModeOf(const kv::v1::RequestHeader& header,
                                                         : policy.read();
 }
 
-// A change ends when all nodes know it, but taking it back ends it at once. So a node that has
-// missed that would give writes a ttl that the keyspace no longer has.
-absl::Status CheckTtlIsCurrent(const kv::v1::RequestHeader& header,
-                               const kv::v1::Keyspace& keyspace) {
+// Refuses a write that would go wrong because sender and node know different policies.
+absl::Status CheckPolicyEpoch(const kv::v1::RequestHeader& header,
+                              const kv::v1::Keyspace& keyspace) {
+  if (header.policy_epoch() != 0 && header.policy_epoch() < keyspace.first_policy_epoch() &&
+      header.has_request_id() && IsQuorum(keyspace)) {
+    return MakeError(kv::v1::REASON_STALE_EPOCH, kv::v1::OUTCOME_NOT_DONE,
+                     fmt::format("{} was dropped and created again with replication = quorum, "
+                                 "where a request id does not make a retry safe",
+                                 keyspace.name()));
+  }
+  // The node may have missed that a change of the ttl was taken back.
   if (header.policy_epoch() <= keyspace.policy_epoch() ||
       keyspace.change().from().ttl_ms() == keyspace.change().to().ttl_ms()) {
     return absl::OkStatus();
@@ -171,8 +178,8 @@ absl::StatusOr<NodeKeyValueService::Admitted> NodeKeyValueService::AdmitKey(
   }
   // Reads may be served at once.
   if (use == Use::kWrite) {
-    if (absl::Status ttl = CheckTtlIsCurrent(header, *admitted->keyspace); !ttl.ok()) {
-      return ttl;
+    if (absl::Status epoch = CheckPolicyEpoch(header, *admitted->keyspace); !epoch.ok()) {
+      return epoch;
     }
     if (absl::Status room = WaitForPartition(call.ticket, admitted->group()); !room.ok()) {
       return room;
@@ -423,7 +430,7 @@ void NodeKeyValueService::Batch(const CallContext& call, const kv::v1::BatchRequ
   absl::Status allowed = FirstError({CheckBatchIn(request, RoutingRuleOf(*admitted->keyspace),
                                                   admitted->keyspace->policy().value_bytes_max()),
                                      CheckTtlsIn(request, admitted->keyspace->policy()),
-                                     CheckTtlIsCurrent(request.header(), *admitted->keyspace)});
+                                     CheckPolicyEpoch(request.header(), *admitted->keyspace)});
   if (!allowed.ok()) {
     reply(std::move(allowed));
     return;

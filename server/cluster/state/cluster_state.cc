@@ -164,7 +164,7 @@ void AssignIds(ClusterState* state, kv::v1::Keyspace* keyspace) {
   // There may have been a keyspace of this name: none of its versions is given again.
   state->set_era(state->era() + 1);
   keyspace->set_era(state->era());
-  keyspace->set_policy_epoch(1);
+  keyspace->set_policy_epoch(std::max<uint64_t>(1, keyspace->first_policy_epoch()));
   uint32_t number = 0;
   for (kv::v1::PartitionPlacement& partition : *keyspace->mutable_partitions()) {
     partition.set_partition(number++);

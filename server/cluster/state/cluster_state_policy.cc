@@ -69,11 +69,17 @@ absl::Status ApplyAlterKeyspace(ClusterState* state, const internal::v1::AlterKe
                                       "alter it to what it was",
                                       keyspace->name()));
     }
-    End(*policy, keyspace);
-    Raise(state, keyspace);
-    return absl::OkStatus();
-  }
-  if (absl::Status status = CheckAlteration(keyspace->policy(), *policy); !status.ok()) {
+    const uint64_t ttl_ms = keyspace->policy().ttl_ms();
+    if (!alter.waits_for_ttl() || ttl_ms == policy->ttl_ms()) {
+      End(*policy, keyspace);
+      Raise(state, keyspace);
+      return absl::OkStatus();
+    }
+    // All but the ttl is back at once. Nodes give writes the abandoned ttl until they hear of this.
+    kv::v1::KeyspacePolicy& in_force = *keyspace->mutable_policy();
+    in_force = *policy;
+    ttl_ms == 0 ? in_force.clear_ttl_ms() : in_force.set_ttl_ms(ttl_ms);
+  } else if (absl::Status status = CheckAlteration(keyspace->policy(), *policy); !status.ok()) {
     return status;
   }
   keyspace->clear_change();  // a purge: nothing rests on it before it is through

@@ -10,7 +10,8 @@
 //   through       the new policy is in force. Nothing is promised that does not hold.
 //
 // Each raises the policy's epoch, which names the step. Going back to what it was ends a change at
-// once: the old policy's promises have held all along.
+// once: the old policy's promises have held all along. Only the ttl needs another change, since
+// neither of two ttls is the stricter one.
 #ifndef SERVER_CLUSTER_STATE_CLUSTER_STATE_POLICY_H_
 #define SERVER_CLUSTER_STATE_CLUSTER_STATE_POLICY_H_
 

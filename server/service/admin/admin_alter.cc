@@ -8,6 +8,7 @@
 #include "server/cluster/state/cluster_state.h"
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/cluster/state/state_lookup.h"
+#include "server/replication/feature_level.h"
 #include "server/service/admin/admin_change.h"
 #include "server/service/admin/admin_service.h"
 #include "server/service/routing.h"
@@ -51,6 +52,7 @@ absl::StatusOr<std::optional<ClusterCommand>> PlanAlteration(
   command.mutable_alter_keyspace()->set_keyspace_id(keyspace.keyspace_id());
   *command.mutable_alter_keyspace()->mutable_policy() = *policy;
   command.mutable_alter_keyspace()->set_policy_epoch(keyspace.policy_epoch());
+  command.mutable_alter_keyspace()->set_waits_for_ttl(FeatureLevelIn(state) >= kPolicyEpochsFrom);
   ClusterState tried = state;
   if (absl::Status status = ApplyClusterCommand(&tried, command); !status.ok()) {
     return status;

@@ -10,6 +10,7 @@
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/cluster/state/replica_specs.h"
 #include "server/cluster/state/state_lookup.h"
+#include "server/replication/feature_level.h"
 #include "server/service/admin/admin_change.h"
 #include "server/service/admin/plan_keyspace.h"
 #include "server/service/admin/state_answer.h"
@@ -87,6 +88,12 @@ absl::StatusOr<std::optional<ClusterCommand>> PlanCreation(const ClusterView& vi
   auto planned = PlanNewKeyspace(view, liveness, now, name, policy);
   if (!planned.ok()) {
     return planned.status();
+  }
+  const auto& state = view.state();
+  const bool any_was_dropped =
+      state.next_keyspace_id() > static_cast<uint64_t>(state.keyspaces_size()) + 1;
+  if (any_was_dropped && FeatureLevelIn(state) >= kPolicyEpochsFrom) {
+    planned->set_first_policy_epoch(state.epoch() + 1);  // no policy epoch outgrows the state's
   }
   ClusterCommand command;
   *command.mutable_create_keyspace()->mutable_keyspace() = *std::move(planned);
