@@ -1,6 +1,7 @@
 #include "server/exchange/replica_reader.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "fmt/format.h"
@@ -228,11 +229,26 @@ void ReplicaReader::AwaitProof(GroupId group, MonotonicTime youngest, MonotonicT
                                  .deadline = deadline,
                                  .number = *number});
     ask = !std::exchange(partition.asking, true);
+    ForgetRemoved();
   }
   // Without the lock: where no leader is known the question fails at once.
   if (ask) {
     Ask(group);
   }
+}
+
+void ReplicaReader::ForgetRemoved() {
+  if (partitions_.size() < forget_at_) {
+    return;
+  }
+  std::set<GroupId> here;
+  for (const ReplicaFigures& replica : parts_.host->Figures().replicas) {
+    here.insert(replica.group);
+  }
+  std::erase_if(partitions_, [&here](const auto& each) {
+    return !each.second.asking && !here.contains(each.first);
+  });
+  forget_at_ = std::max(forget_at_, 2 * partitions_.size());
 }
 
 void ReplicaReader::Ask(GroupId group) {

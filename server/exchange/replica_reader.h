@@ -91,6 +91,8 @@ class ReplicaReader {
   // A proof that is at most `bound` old at `arrived`; else TOO_STALE.
   void AwaitBound(GroupId group, Duration bound, MonotonicTime arrived, MonotonicTime deadline,
                   Callback<Proof> done);
+  // Drops the proofs of groups that have no replica here any more.
+  void ForgetRemoved() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Ask(GroupId group);
   // The leader's answer to a question; then, that it is applied here.
   void OnIndex(GroupId group, const Proof& proof);
@@ -115,8 +117,8 @@ class ReplicaReader {
   const Parts parts_;
   QuestionBook<Proof> waiting_{parts_.control, 0};
   Mutex mutex_;
-  // Of each group that was ever read so.
   std::map<GroupId, Partition> partitions_ ABSL_GUARDED_BY(mutex_);
+  size_t forget_at_ ABSL_GUARDED_BY(mutex_) = 64;  // the size at which ForgetRemoved next looks
 };
 
 }  // namespace quorate

@@ -238,5 +238,24 @@ TEST_F(ReplicaReaderTest, ASessionThatIsNotMetSaysSoByItsDeadline) {
   EXPECT_EQ(ReasonOf(never.read->status()), kv::v1::REASON_TOO_STALE);
 }
 
+TEST_F(ReplicaReaderTest, ForgetsTheProofsOfRemovedReplicasOnly) {
+  Outcome first;
+  GetBounded(hours(1), &first);
+  Answer(5);
+  uint64_t other = 100;
+  const auto has_proof_after_many_groups = [&] {
+    for (int i = 0; i < 200; ++i) {
+      reader_.GetBounded(GroupId(++other), kKey, hours(1), Terms(), [](const auto&) {});
+    }
+    Outcome any;
+    reader_.GetAny(kGroup, kKey, Terms(), Into(&any));
+    return any.ok() && any.age_ms() >= 0;
+  };
+  host_.figures.replicas.emplace_back().group = kGroup;
+  EXPECT_TRUE(has_proof_after_many_groups());
+  host_.figures.replicas.clear();
+  EXPECT_FALSE(has_proof_after_many_groups());
+}
+
 }  // namespace
 }  // namespace quorate

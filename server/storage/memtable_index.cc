@@ -16,9 +16,12 @@ constexpr uint64_t kLongerThanHead = kHeadKeyBytes + 1;
 
 // Links the new entry first, so that a reader who meets it can go on in both directions.
 bool AddToHistory(MemtableEntry* entry, uint64_t tag, KeyHistory* history) {
-  const bool is_newest = tag > history->tag_max;
+  // RocksDB compares sequence numbers only, without the type in a tag's lowest byte.
+  constexpr uint64_t kType = 0xff;
+  tag |= kType;
+  const bool is_newest = tag > (history->tag_max | kType);
   MemtableEntry* const older = is_newest ? history->newest.load() : history->AtMost(tag);
-  if (!is_newest && older != nullptr && older->place().tag == tag) {
+  if (!is_newest && older != nullptr && (older->place().tag | kType) == tag) {
     return false;
   }
   history->tag_max = std::max(history->tag_max, tag);

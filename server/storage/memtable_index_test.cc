@@ -12,12 +12,12 @@ namespace {
 
 class MemtableIndexTest : public testing::Test {
  protected:
-  // The tag is below 256.
-  bool Insert(std::string_view key, uint8_t tag) {
+  bool Insert(std::string_view key, uint8_t sequence, char type = 1) {
     auto* const entry = new (Allocate()) MemtableEntry;
     auto* const bytes = reinterpret_cast<char*>(entry + 1);
     bytes[0] = static_cast<char>(key.size() + 8);
-    bytes[1 + key.copy(bytes + 1, key.size())] = static_cast<char>(tag);
+    bytes[1 + key.copy(bytes + 1, key.size())] = type;
+    bytes[2 + key.size()] = static_cast<char>(sequence);
     return index_.Insert(entry, [this] { return Allocate(); });
   }
   void* Allocate() { return memory_.emplace_back().data(); }
@@ -26,7 +26,7 @@ class MemtableIndexTest : public testing::Test {
                                         std::atomic<MemtableEntry*> MemtableEntry::* link) {
     std::vector<uint64_t> tags;
     for (; entry != nullptr; entry = entry->*link) {
-      tags.push_back(entry->place().tag);
+      tags.push_back(entry->place().tag >> 8);
     }
     return tags;
   }
@@ -42,6 +42,8 @@ TEST_F(MemtableIndexTest, OrdersEntriesThatComeOutOfOrderAndRefusesRepeats) {
   }
   for (const uint8_t tag : {1, 7, 9}) {
     EXPECT_FALSE(Insert("key", tag));
+    EXPECT_FALSE(Insert("key", tag, /*type=*/0));
+    EXPECT_FALSE(Insert("key", tag, /*type=*/7));
   }
   const KeyHistory& history = *index_.Find("key");
   EXPECT_THAT(TagsFrom(history.newest, &MemtableEntry::older), testing::ElementsAre(9, 8, 7, 5, 1));
@@ -56,7 +58,7 @@ TEST_F(MemtableIndexTest, PassesOverAKeyWithoutAStepForEachEntry) {
   const KeyHistory& history = *index_.Find("key");
   ASSERT_TRUE(Insert("trap", 1));
   history.newest.load()->older = index_.Find("trap")->newest.load();
-  EXPECT_EQ(history.AtMost(4), nullptr);
+  EXPECT_EQ(history.AtMost(4 << 8), nullptr);
 }
 
 TEST_F(MemtableIndexTest, CountsItsMemoryByKeys) {
