@@ -46,7 +46,7 @@ void RaftCore::TickLeader() {
     BecomeFollower(standing_.term(), ReplicaId());
     return;
   }
-  // What is slow answers heartbeats all the same, if late: they may wait behind entries.
+  // What is slow answers heartbeats all the same, if late.
   const MonotonicTime silent_since = clock_.for_waits() - 4 * config_.election_timeout_min;
   for (auto& [replica, progress] : replication_.followers()) {
     if (progress.last_heard() <= silent_since) {

@@ -33,9 +33,19 @@ bool IsAboutJoining(const Envelope& envelope) {
   }
 }
 
-// What may carry clients' keys and values by the megabyte, other than Raft's entries. Answers to
-// reminders must not overtake the answers that they are about, so all of a kind goes one way.
-bool IsBulk(const Envelope& envelope) {
+// A successor that is told to campaign must have received the last entries first.
+bool KeepsLogOrder(const internal::v1::RaftMessage& message) {
+  return message.has_append_request() || message.has_append_response() || message.has_timeout_now();
+}
+
+// Answers to reminders must not overtake the answers that they are about, so all messages of a kind
+// share a connection.
+PeerConnection ConnectionFor(const Envelope& envelope) {
+  // An unknown node may get no heartbeats, and only their connection notices soon that it is dead.
+  if (envelope.to_node() == 0 || envelope.has_heartbeat() ||
+      (!envelope.raft().empty() && !KeepsLogOrder(envelope.raft(0)))) {
+    return PeerConnection::kControl;
+  }
   switch (envelope.control_case()) {
     case Envelope::kSnapshot:
     case Envelope::kReadPageRequest:
@@ -46,9 +56,9 @@ bool IsBulk(const Envelope& envelope) {
     case Envelope::kChangesResponse:
     case Envelope::kPassedRequest:
     case Envelope::kPassedAnswer:
-      return true;
+      return PeerConnection::kBulk;
     default:
-      return false;
+      return PeerConnection::kMain;
   }
 }
 
@@ -124,12 +134,17 @@ void PeerMessenger::Reply(const Envelope& received, Envelope envelope) {
 }
 
 void PeerMessenger::SendRaft(NodeId node_id, std::vector<internal::v1::RaftMessage> messages) {
-  Envelope envelope;
-  envelope.mutable_raft()->Reserve(static_cast<int>(messages.size()));
+  Envelope appends;
+  Envelope others;
   for (internal::v1::RaftMessage& message : messages) {
+    Envelope& envelope = KeepsLogOrder(message) ? appends : others;
     *envelope.add_raft() = std::move(message);
   }
-  Send(node_id, std::move(envelope));
+  for (Envelope* envelope : {&appends, &others}) {
+    if (!envelope->raft().empty()) {
+      Send(node_id, std::move(*envelope));
+    }
+  }
 }
 
 void PeerMessenger::SendSnapshot(NodeId node_id, internal::v1::SnapshotMessage message) {
@@ -158,17 +173,10 @@ void PeerMessenger::SendFilled(NodeId node_id, const std::string& address, Envel
   }
   envelope.set_to_node(node_id.value());
   envelope.set_durable_batch(log_->DurableBatch());
-  std::string bytes = SealedBytesOf(envelope);
-  if (node_id.IsZero()) {
-    // No heartbeats may go there, and only their connection notices soon that it is dead.
-    network_->SendHeartbeat(address, std::move(bytes), /*marker=*/"");
-  } else if (envelope.has_heartbeat()) {
+  network_->SendOn(ConnectionFor(envelope), address, SealedBytesOf(envelope));
+  if (envelope.has_heartbeat() && !node_id.IsZero()) {
     envelope.clear_heartbeat();
-    network_->SendHeartbeat(address, std::move(bytes), /*marker=*/SealedBytesOf(envelope));
-  } else if (IsBulk(envelope)) {
-    network_->SendBulk(address, std::move(bytes));
-  } else {
-    network_->Send(address, std::move(bytes));
+    network_->KeepConnected(address, /*marker=*/SealedBytesOf(envelope));
   }
 }
 

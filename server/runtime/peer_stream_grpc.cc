@@ -19,7 +19,8 @@ namespace {
 // A ping a second when there is traffic or a stream; two seconds without an answer end the link.
 constexpr int kKeepaliveTimeMs = 1000;
 constexpr int kKeepaliveTimeoutMs = 2000;
-// On the other lanes a ping waits behind data. The transport ends them with that of heartbeats.
+// On the other connections a ping waits behind data. The transport ends them with the control
+// connection.
 constexpr int kDataKeepaliveTimeMs = 10'000;
 constexpr int kDataKeepaliveTimeoutMs = 60'000;
 // Several heartbeats. A sender may have two nodes at one address, of which one is gone for good.
@@ -36,12 +37,12 @@ constexpr Duration kShortLife = std::chrono::seconds(1);
 // Room for a frame's own bytes around one envelope.
 constexpr size_t kFrameOverhead = 64;
 
-std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address, PeerLane lane,
+std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address, PeerConnection connection,
                                            const GrpcPeerTransportOptions& options,
                                            const NodeKeys* keys) {
   const GrpcDial dial = keys == nullptr ? GrpcDial() : GrpcDial::With(keys->texts);
   grpc::ChannelArguments arguments;
-  const bool has_data = lane != PeerLane::kHeartbeat;
+  const bool has_data = connection != PeerConnection::kControl;
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, has_data ? kDataKeepaliveTimeMs : kKeepaliveTimeMs);
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS,
                    has_data ? kDataKeepaliveTimeoutMs : kKeepaliveTimeoutMs);
@@ -67,12 +68,12 @@ std::string TargetReachedBy(const grpc::ClientContext& context) {
 
 }  // namespace
 
-PeerSendStream::PeerSendStream(std::string address, PeerLane lane,
+PeerSendStream::PeerSendStream(std::string address, PeerConnection connection,
                                const GrpcPeerTransportOptions& options, const Clock* clock,
                                GrpcWork* work, PeerTransportCounters* counters,
                                ConnectionProbes* probes)
     : address_(std::move(address)),
-      lane_(lane),
+      connection_(connection),
       options_(options),
       clock_(clock),
       work_(work),
@@ -123,15 +124,17 @@ bool PeerSendStream::CloseIfUnusedSince(MonotonicTime since) {
   return true;
 }
 
-PeerSendStream::Lead PeerSendStream::TakeLead() {
+PeerSendStream::ControlState PeerSendStream::TakeControlState() {
   MutexLock lock(&mutex_);
-  return {.target = lead_.target, .broken_since = std::exchange(lead_.broken_since, std::nullopt)};
+  return {.target = control_state_.target,
+          .broken_since = std::exchange(control_state_.broken_since, std::nullopt)};
 }
 
-void PeerSendStream::Follow(const Lead& lead) {
+void PeerSendStream::Follow(const ControlState& control_state) {
   MutexLock lock(&mutex_);
-  lead_.target = lead.target;
-  if (broken_ || !call_ || !lead.broken_since || call_->opened > *lead.broken_since) {
+  control_state_.target = control_state.target;
+  if (broken_ || !call_ || !control_state.broken_since ||
+      call_->opened > *control_state.broken_since) {
     return;
   }
   broken_ = needs_new_channel_ = true;
@@ -213,12 +216,12 @@ void PeerSendStream::StartCall() {
   {
     MutexLock lock(&mutex_);
     needs_new_channel = std::exchange(needs_new_channel_, false);
-    target = lead_.target.empty() ? address_ : lead_.target;
+    target = control_state_.target.empty() ? address_ : control_state_.target;
   }
   if (needs_new_channel || stub_ == nullptr || keys != keys_ || target != target_) {
     keys_ = std::move(keys);
     target_ = std::move(target);
-    stub_ = internal::v1::Peer::NewStub(MakeChannel(target_, lane_, options_, keys_.get()));
+    stub_ = internal::v1::Peer::NewStub(MakeChannel(target_, connection_, options_, keys_.get()));
   }
   auto call = std::make_shared<Call>();
   call->opened = clock_->Now();
@@ -254,13 +257,13 @@ void PeerSendStream::Proceed(bool ok) {
   if (phase_ == Phase::kStarting) {
     was_open_ = true;
     cause_told_.clear();
-    if (lane_ == PeerLane::kHeartbeat) {
+    if (connection_ == PeerConnection::kControl) {
       LogInfo("peer/connected", {{"address", address_}});
     }
     MutexLock lock(&mutex_);
     broken_ = false;
-    if (lane_ == PeerLane::kHeartbeat) {
-      lead_.target = TargetReachedBy(call_->context);
+    if (connection_ == PeerConnection::kControl) {
+      control_state_.target = TargetReachedBy(call_->context);
     }
   }
   worked_at_ = clock_->Now();
@@ -273,8 +276,8 @@ void PeerSendStream::CallEnded() {
   {
     MutexLock lock(&mutex_);
     broken_ = true;
-    if (lane_ == PeerLane::kHeartbeat && was_open_) {
-      lead_ = {.broken_since = worked_at_};
+    if (connection_ == PeerConnection::kControl && was_open_) {
+      control_state_ = {.broken_since = worked_at_};
     }
     ended = std::move(call_);
     call_.reset();
@@ -288,7 +291,7 @@ void PeerSendStream::CallEnded() {
   }
   if (was_open_ && ended->status.error_code() != grpc::StatusCode::CANCELLED) {
     LogInfo("peer/disconnected", {{"address", address_}, {"cause", ended->status.error_message()}});
-  } else if (!was_open_ && lane_ == PeerLane::kHeartbeat) {
+  } else if (!was_open_ && connection_ == PeerConnection::kControl) {
     TellWhyNotConnected();
   }
   Step();

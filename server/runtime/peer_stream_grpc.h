@@ -34,22 +34,19 @@ struct PeerTransportCounters {
   std::atomic<uint64_t> frames_sent{0};
 };
 
-// The connections to one address; see PeerNetwork.
-enum class PeerLane : uint8_t { kMain, kBulk, kHeartbeat };
-
 // What PeerNetwork::NoteAddressee has said of an envelope.
 enum class Addressee : uint8_t { kNotTold, kThisNode, kAnother };
 
-// The sending end of one lane to one address, connected when there is something to send.
+// The sending end of one connection to one address, connected when there is something to send.
 //
 // At most one gRPC operation is in flight. `busy_` says that somebody owns the stream: first the
 // sender that set it, then a thread of the loop with each operation's end; only the owner gives
 // operations, and never under the lock. Kept alive by its operation, else by the transport.
 class PeerSendStream final : public GrpcTag, public std::enable_shared_from_this<PeerSendStream> {
  public:
-  PeerSendStream(std::string address, PeerLane lane, const GrpcPeerTransportOptions& options,
-                 const Clock* clock, GrpcWork* work, PeerTransportCounters* counters,
-                 ConnectionProbes* probes);
+  PeerSendStream(std::string address, PeerConnection connection,
+                 const GrpcPeerTransportOptions& options, const Clock* clock, GrpcWork* work,
+                 PeerTransportCounters* counters, ConnectionProbes* probes);
 
   // Any thread. What is sent within a Burst leaves at its end at the latest, in one frame.
   void Send(std::string bytes) ABSL_LOCKS_EXCLUDED(mutex_);
@@ -69,16 +66,16 @@ class PeerSendStream final : public GrpcTag, public std::enable_shared_from_this
   }
   // True when it carried nothing since `since` and is now closed for good.
   bool CloseIfUnusedSince(MonotonicTime since) ABSL_LOCKS_EXCLUDED(mutex_);
-  // What the lane of heartbeats knows for the other lanes.
-  struct Lead {
+  // What the control connection knows for the other connections.
+  struct ControlState {
     // Where it is connected. The others dial that, so they need no name server. Empty: nowhere.
     std::string target{};
     // When a connection that has broken last worked. Older ones of the others are given up.
     std::optional<MonotonicTime> broken_since{};
   };
   // Tells each break once.
-  [[nodiscard]] Lead TakeLead() ABSL_LOCKS_EXCLUDED(mutex_);
-  void Follow(const Lead& lead) ABSL_LOCKS_EXCLUDED(mutex_);
+  [[nodiscard]] ControlState TakeControlState() ABSL_LOCKS_EXCLUDED(mutex_);
+  void Follow(const ControlState& control_state) ABSL_LOCKS_EXCLUDED(mutex_);
   // Drops what waits and cancels what is under way. Later sends are dropped.
   void Close() ABSL_LOCKS_EXCLUDED(mutex_);
 
@@ -105,7 +102,7 @@ class PeerSendStream final : public GrpcTag, public std::enable_shared_from_this
   void DropQueue() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const std::string address_;
-  const PeerLane lane_;
+  const PeerConnection connection_;
   const GrpcPeerTransportOptions options_;
   const Clock* const clock_;
   GrpcWork* const work_;
@@ -125,7 +122,7 @@ class PeerSendStream final : public GrpcTag, public std::enable_shared_from_this
   bool busy_ ABSL_GUARDED_BY(mutex_) = false;
   bool broken_ ABSL_GUARDED_BY(mutex_) = false;
   bool closed_ ABSL_GUARDED_BY(mutex_) = false;
-  Lead lead_ ABSL_GUARDED_BY(mutex_);
+  ControlState control_state_ ABSL_GUARDED_BY(mutex_);
   bool needs_new_channel_ ABSL_GUARDED_BY(mutex_) = false;
   std::optional<MonotonicTime> writing_since_ ABSL_GUARDED_BY(mutex_);
   std::shared_ptr<PeerSendStream> self_ ABSL_GUARDED_BY(mutex_);  // while busy

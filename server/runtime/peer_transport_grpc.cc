@@ -69,13 +69,10 @@ class GrpcPeerTransportImpl final : public GrpcPeerTransport {
   absl::Status Listen();
 
   void Send(const std::string& address, std::string bytes) override {
-    SendOn(PeerLane::kMain, address, std::move(bytes));
+    SendOn(PeerConnection::kMain, address, std::move(bytes));
   }
-  void SendBulk(const std::string& address, std::string bytes) override {
-    SendOn(PeerLane::kBulk, address, std::move(bytes));
-  }
-  void SendHeartbeat(const std::string& address, std::string bytes,
-                     const std::string& marker) override;
+  void SendOn(PeerConnection connection, const std::string& address, std::string bytes) override;
+  void KeepConnected(const std::string& address, const std::string& marker) override;
   void NoteAddressee(bool is_this_node) override {
     addressee_ = is_this_node ? Addressee::kThisNode : Addressee::kAnother;
   }
@@ -92,9 +89,9 @@ class GrpcPeerTransportImpl final : public GrpcPeerTransport {
   [[nodiscard]] PeerTransportStats stats() const override;
 
  private:
-  // By PeerLane; null: not in use.
-  using Lanes = std::array<std::shared_ptr<PeerSendStream>, 3>;
-  using Streams = std::map<std::string, Lanes>;
+  // By PeerConnection; null: not in use.
+  using Connections = std::array<std::shared_ptr<PeerSendStream>, 3>;
+  using Streams = std::map<std::string, Connections>;
 
   Addressee Receive(std::string envelope) {
     // Held during the call, so that calls come one by one and SetReceiver(nullptr) waits for them.
@@ -104,11 +101,10 @@ class GrpcPeerTransportImpl final : public GrpcPeerTransport {
     }
     return std::exchange(addressee_, Addressee::kNotTold);
   }
-  // Of all lanes; only the bulk lane's time of writing.
-  static PeerSendStream::Queue QueueOf(const Lanes& lanes);
+  // Of all connections; only the bulk connection's time of writing.
+  static PeerSendStream::Queue QueueOf(const Connections& connections);
   void AddCollectors();
-  void SendOn(PeerLane lane, const std::string& address, std::string bytes);
-  std::shared_ptr<PeerSendStream> StreamTo(PeerLane lane, const std::string& address);
+  std::shared_ptr<PeerSendStream> StreamTo(PeerConnection connection, const std::string& address);
   void CloseUnusedStreams(MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(streams_mutex_);
 
   const GrpcPeerTransportOptions options_;
@@ -149,8 +145,8 @@ GrpcPeerTransportImpl::~GrpcPeerTransportImpl() {
     closed_ = true;
     streams.swap(streams_);
   }
-  for (const auto& [address, lanes] : streams) {
-    for (const auto& stream : lanes) {
+  for (const auto& [address, connections] : streams) {
+    for (const auto& stream : connections) {
       if (stream != nullptr) {
         stream->Close();
       }
@@ -220,8 +216,8 @@ void GrpcPeerTransportImpl::AddCollectors() {
     add(name, help, {"peer"}, "gauge", [this, field] {
       std::vector<Sample> samples;
       MutexLock lock(&streams_mutex_);
-      for (const auto& [address, lanes] : streams_) {
-        samples.push_back({{address}, static_cast<double>(QueueOf(lanes).*field)});
+      for (const auto& [address, connections] : streams_) {
+        samples.push_back({{address}, static_cast<double>(QueueOf(connections).*field)});
       }
       return samples;
     });
@@ -239,40 +235,40 @@ void GrpcPeerTransportImpl::AddCollectors() {
   queues("quorate_peer_queue_bytes", "Size of the envelopes that wait to be sent.", &Queue::bytes);
 }
 
-PeerSendStream::Queue GrpcPeerTransportImpl::QueueOf(const Lanes& lanes) {
+PeerSendStream::Queue GrpcPeerTransportImpl::QueueOf(const Connections& connections) {
   PeerSendStream::Queue all;
-  for (size_t lane = 0; lane < lanes.size(); ++lane) {
-    const PeerSendStream::Queue one =
-        lanes[lane] == nullptr ? PeerSendStream::Queue() : lanes[lane]->queue();
+  for (size_t connection = 0; connection < connections.size(); ++connection) {
+    const PeerSendStream::Queue one = connections[connection] == nullptr
+                                          ? PeerSendStream::Queue()
+                                          : connections[connection]->queue();
     all.envelopes += one.envelopes;
     all.bytes += one.bytes;
     all.broken = all.broken || one.broken;
-    if (static_cast<PeerLane>(lane) == PeerLane::kBulk) {
+    if (static_cast<PeerConnection>(connection) == PeerConnection::kBulk) {
       all.writing_since = one.writing_since;
     }
   }
   return all;
 }
 
-void GrpcPeerTransportImpl::SendOn(PeerLane lane, const std::string& address, std::string bytes) {
-  if (const auto stream = StreamTo(lane, address)) {
+void GrpcPeerTransportImpl::SendOn(PeerConnection connection, const std::string& address,
+                                   std::string bytes) {
+  if (const auto stream = StreamTo(connection, address)) {
     stream->Send(std::move(bytes));
   } else {
     counters_.envelopes_dropped.fetch_add(1, std::memory_order_relaxed);
   }
 }
 
-void GrpcPeerTransportImpl::SendHeartbeat(const std::string& address, std::string bytes,
-                                          const std::string& marker) {
-  SendOn(PeerLane::kHeartbeat, address, std::move(bytes));
-  const auto heartbeats = marker.empty() ? nullptr : StreamTo(PeerLane::kHeartbeat, address);
-  if (heartbeats == nullptr) {
+void GrpcPeerTransportImpl::KeepConnected(const std::string& address, const std::string& marker) {
+  const auto control = StreamTo(PeerConnection::kControl, address);
+  if (control == nullptr) {
     return;
   }
-  const PeerSendStream::Lead lead = heartbeats->TakeLead();
-  for (const PeerLane lane : {PeerLane::kMain, PeerLane::kBulk}) {
-    if (const auto stream = StreamTo(lane, address)) {
-      stream->Follow(lead);
+  const PeerSendStream::ControlState control_state = control->TakeControlState();
+  for (const PeerConnection connection : {PeerConnection::kMain, PeerConnection::kBulk}) {
+    if (const auto stream = StreamTo(connection, address)) {
+      stream->Follow(control_state);
       stream->Send(marker);
     }
   }
@@ -290,7 +286,7 @@ PeerNetwork::Way GrpcPeerTransportImpl::WayTo(const std::string& address) const 
           .broken = queue.broken};
 }
 
-std::shared_ptr<PeerSendStream> GrpcPeerTransportImpl::StreamTo(PeerLane lane,
+std::shared_ptr<PeerSendStream> GrpcPeerTransportImpl::StreamTo(PeerConnection connection,
                                                                 const std::string& address) {
   const MonotonicTime now = clock_->Now();
   MutexLock lock(&streams_mutex_);
@@ -303,24 +299,24 @@ std::shared_ptr<PeerSendStream> GrpcPeerTransportImpl::StreamTo(PeerLane lane,
   if (streams_.size() >= options_.streams_max && !streams_.contains(address)) {
     return nullptr;
   }
-  std::shared_ptr<PeerSendStream>& stream = streams_[address][static_cast<size_t>(lane)];
+  std::shared_ptr<PeerSendStream>& stream = streams_[address][static_cast<size_t>(connection)];
   if (stream == nullptr) {
-    stream = std::make_shared<PeerSendStream>(address, lane, options_, clock_, &*work_, &counters_,
-                                              &probes_);
+    stream = std::make_shared<PeerSendStream>(address, connection, options_, clock_, &*work_,
+                                              &counters_, &probes_);
   }
   return stream;
 }
 
 void GrpcPeerTransportImpl::CloseUnusedStreams(MonotonicTime now) {
   next_sweep_ = now + options_.sweep_interval;
-  for (auto& [address, lanes] : streams_) {
-    for (std::shared_ptr<PeerSendStream>& stream : lanes) {
+  for (auto& [address, connections] : streams_) {
+    for (std::shared_ptr<PeerSendStream>& stream : connections) {
       if (stream != nullptr && stream->CloseIfUnusedSince(now - options_.idle_max)) {
         stream = nullptr;
       }
     }
   }
-  std::erase_if(streams_, [](const auto& each) { return each.second == Lanes(); });
+  std::erase_if(streams_, [](const auto& each) { return each.second == Connections(); });
 }
 
 PeerTransportStats GrpcPeerTransportImpl::stats() const {

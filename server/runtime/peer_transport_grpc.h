@@ -1,4 +1,4 @@
-// PeerNetwork over gRPC: one client stream of internal.v1.Peer.Deliver to each address in use.
+// PeerNetwork over gRPC: one client stream of internal.v1.Peer.Deliver for each connection.
 #ifndef SERVER_RUNTIME_PEER_TRANSPORT_GRPC_H_
 #define SERVER_RUNTIME_PEER_TRANSPORT_GRPC_H_
 
@@ -22,7 +22,8 @@ struct PeerTransportStats {
 
 // Batches by back-pressure: what is sent while a frame is on its way into the network goes out as
 // the next frame. A dead link is noticed within about three seconds (HTTP/2 pings and
-// TCP_USER_TIMEOUT), and a healed one is found again within about two.
+// TCP_USER_TIMEOUT), and a healed one is found again within about two. If only the main or the bulk
+// connection dies, noticing takes 70 s, because their pings wait behind data.
 //
 // Owned by main(), which destroys it after the node that sends by it. A loop's thread carries
 // both directions. Send may be called from any thread and from within the receiver.

@@ -168,13 +168,15 @@ TEST(PeerTransportTest, AHeartbeatPassesTheDataThatWaits) {
     }
   });
   ASSERT_TRUE(b.WaitFor([&](const auto&) {
-    a->SendHeartbeat(b.address(), "heartbeat", "marker");
+    a->SendOn(PeerConnection::kControl, b.address(), "heartbeat");
+    a->KeepConnected(b.address(), "marker");
     return heartbeats > 0 && markers > 1;
   }));
   for (int i = 0; i < 100; ++i) {
-    a->SendBulk(b.address(), std::string(size_t{100} << 10, 'x'));
+    a->SendOn(PeerConnection::kBulk, b.address(), std::string(size_t{100} << 10, 'x'));
   }
-  a->SendHeartbeat(b.address(), "last", "marker");
+  a->SendOn(PeerConnection::kControl, b.address(), "last");
+  a->KeepConnected(b.address(), "marker");
   EXPECT_TRUE(b.WaitFor([&](const auto&) { return data_before_last >= 0; }));
   EXPECT_LT(data_before_last, 100);
   b->SetReceiver(nullptr);

@@ -68,6 +68,13 @@ class Random {
   virtual uint64_t Next() = 0;
 };
 
+// A node has three connections to each peer, so that no kind of message waits behind a larger one.
+enum class PeerConnection : uint8_t {
+  kMain,     // Raft's appends, the cluster state and reports
+  kBulk,     // other keys and values of clients
+  kControl,  // heartbeats, elections and joining
+};
+
 // One-way datagrams between nodes, addressed by "host:port" of a node's peer port. Each may be
 // lost, delayed, duplicated or reordered; in practice the production network keeps order per
 // connection. Requests and answers are matched by the layers above.
@@ -79,17 +86,14 @@ class PeerNetwork {
   virtual ~PeerNetwork() = default;
   // Any thread. Never blocks; drops when the peer's queue bound is reached or it cannot be reached.
   virtual void Send(const std::string& address, std::string bytes) = 0;
-  // These two use connections of their own, so that clients' data waits before nothing else, and
-  // nothing waits before a heartbeat. `marker` names only sender and receiver; it goes over the
-  // other connections, so that they too are open and reach the right node when they are needed;
-  // it may be empty.
-  virtual void SendBulk(const std::string& address, std::string bytes) {
+  // Send uses the main connection.
+  virtual void SendOn(PeerConnection /*connection*/, const std::string& address,
+                      std::string bytes) {
     Send(address, std::move(bytes));
   }
-  virtual void SendHeartbeat(const std::string& address, std::string bytes,
-                             const std::string& /*marker*/) {
-    Send(address, std::move(bytes));
-  }
+  // To be called with each heartbeat. Sends `marker`, which names only sender and receiver, over
+  // the main and bulk connections, so that they are open and reach the right node when needed.
+  virtual void KeepConnected(const std::string& /*address*/, const std::string& /*marker*/) {}
   // Only from within the Receiver, for a heartbeat or marker. A connection that for a while brings
   // only those for other nodes is closed, and its sender resolves the name again.
   virtual void NoteAddressee(bool /*is_this_node*/) {}

@@ -54,12 +54,12 @@ SimNetwork::Link& SimNetwork::LinkOf(uint32_t from, uint32_t to) {
 
 void SimNetwork::SetRule(const std::string& from, const std::string& to, const LinkRule& rule) {
   LinkOf(NumberOf(from), NumberOf(to)).rule = rule;
-  BeginFirst(NumberOf(from), NumberOf(to), scheduler_->Now());
+  BeginAnew(NumberOf(from), NumberOf(to));
 }
 
 void SimNetwork::ClearRule(const std::string& from, const std::string& to) {
   LinkOf(NumberOf(from), NumberOf(to)).rule.reset();
-  BeginFirst(NumberOf(from), NumberOf(to), scheduler_->Now());
+  BeginAnew(NumberOf(from), NumberOf(to));
 }
 
 void SimNetwork::SetDefaultRule(const LinkRule& rule) {
@@ -234,81 +234,96 @@ bool SimNetwork::LostOnSend(uint32_t from, uint32_t to, Link& link, const LinkRu
   return true;
 }
 
-bool SimNetwork::Dropped(const Link& link, size_t bytes) {
+bool SimNetwork::Dropped(const Connection* connection, size_t bytes) {
   const bool too_large = bytes > limits_.message_bytes_max;
-  const bool full = link.queue_bytes + bytes > limits_.queue_bytes_max;
+  const bool full = connection->queue_bytes + bytes > limits_.queue_bytes_max;
   counts_.too_large += too_large ? 1 : 0;
   counts_.queue_full += !too_large && full ? 1 : 0;
   return too_large || full;
 }
 
-void SimNetwork::Transmit(uint32_t from, uint32_t to, size_t bytes, Leave leave) {
+void SimNetwork::Transmit(uint32_t from, uint32_t to, Connection* connection, size_t bytes,
+                          Leave leave) {
   Link& link = LinkOf(from, to);
   const MonotonicTime now = scheduler_->Now();
-  const MonotonicTime left = std::max(now, link.busy_until) + TimeOf(RuleOf(from, to, link), bytes);
-  if (link.queue.empty() && left <= now + kMoment) {
-    link.busy_until = left;
+  const MonotonicTime left =
+      std::max(now, connection->busy_until) + TimeOf(RuleOf(from, to, link), bytes);
+  if (connection->queue.empty() && left <= now + kMoment) {
+    connection->busy_until = left;
     return leave(left);
   }
-  link.queue.push_back({.bytes = bytes, .leave = std::move(leave)});
-  if (link.queue.size() == 1) {
-    return BeginFirst(from, to, std::max(now, link.busy_until));
+  connection->queue.push_back({.bytes = bytes, .leave = std::move(leave)});
+  if (connection->queue.size() == 1) {
+    return BeginFirst(from, to, connection, std::max(now, connection->busy_until));
   }
-  link.queue_bytes += bytes;
-  counts_.queue_bytes_peak = std::max(counts_.queue_bytes_peak, link.queue_bytes);
+  connection->queue_bytes += bytes;
+  counts_.queue_bytes_peak = std::max(counts_.queue_bytes_peak, connection->queue_bytes);
 }
 
-void SimNetwork::BeginFirst(uint32_t from, uint32_t to, MonotonicTime begin) {
+void SimNetwork::BeginFirst(uint32_t from, uint32_t to, Connection* connection,
+                            MonotonicTime begin) {
   Link& link = LinkOf(from, to);
-  if (link.queue.empty()) {
+  if (connection->queue.empty()) {
     return;
   }
-  link.busy_until = begin + TimeOf(RuleOf(from, to, link), link.queue.front().bytes);
-  scheduler_->At(link.busy_until, "network/left", endpoints_[from].node,
-                 [this, from, to, plan = ++link.plans] { EndFirst(from, to, plan); });
+  const auto busy = std::count_if(link.connections.begin(), link.connections.end(),
+                                  [](const Connection& each) { return !each.queue.empty(); });
+  connection->busy_until =
+      begin + busy * TimeOf(RuleOf(from, to, link), connection->queue.front().bytes);
+  scheduler_->At(connection->busy_until, "network/left", endpoints_[from].node,
+                 [this, from, to, connection, plan = ++connection->plans] {
+                   EndFirst(from, to, connection, plan);
+                 });
 }
 
-void SimNetwork::EndFirst(uint32_t from, uint32_t to, uint64_t plan) {
-  Link& link = LinkOf(from, to);
-  if (link.plans != plan || link.queue.empty()) {
+void SimNetwork::EndFirst(uint32_t from, uint32_t to, Connection* connection, uint64_t plan) {
+  if (connection->plans != plan || connection->queue.empty()) {
     return;
   }
-  Waiting first = std::move(link.queue.front());
-  link.queue.pop_front();
-  if (!link.queue.empty()) {
-    link.queue_bytes -= link.queue.front().bytes;
+  Waiting first = std::move(connection->queue.front());
+  connection->queue.pop_front();
+  if (!connection->queue.empty()) {
+    connection->queue_bytes -= connection->queue.front().bytes;
   }
   first.leave(scheduler_->Now());
-  BeginFirst(from, to, scheduler_->Now());
+  BeginFirst(from, to, connection, scheduler_->Now());
+}
+
+void SimNetwork::BeginAnew(uint32_t from, uint32_t to) {
+  for (Connection& connection : LinkOf(from, to).connections) {
+    BeginFirst(from, to, &connection, scheduler_->Now());
+  }
 }
 
 void SimNetwork::BeginAllAnew() {
   for (uint32_t from = 0; from < endpoints_.size(); ++from) {
     for (uint32_t to = 0; to < endpoints_[from].links.size(); ++to) {
       if (endpoints_[from].links[to] != nullptr) {
-        BeginFirst(from, to, scheduler_->Now());
+        BeginAnew(from, to);
       }
     }
   }
 }
 
 void SimNetwork::Disconnect(Link& link) {
-  ++link.plans;
-  link.busy_until = {};
-  link.queue_bytes = 0;
-  const std::deque<Waiting> never_sent = std::exchange(link.queue, {});
+  for (Connection& connection : link.connections) {
+    ++connection.plans;
+    connection.busy_until = {};
+    connection.queue_bytes = 0;
+    const std::deque<Waiting> never_sent = std::exchange(connection.queue, {});
+  }
 }
 
-MonotonicTime SimNetwork::ArrivalTime(uint32_t from, uint32_t to, MonotonicTime left,
-                                      bool keep_order) {
+MonotonicTime SimNetwork::ArrivalTime(uint32_t from, uint32_t to, Connection* connection,
+                                      MonotonicTime left, bool keep_order) {
   Link& link = LinkOf(from, to);
   const LinkRule& rule = RuleOf(from, to, link);
   const MonotonicTime arrival = left + UniformDuration(link.random, rule.delay_min, rule.delay_max);
   if (!keep_order) {
     return arrival;
   }
-  link.last_arrival = std::max(link.last_arrival, arrival);
-  return link.last_arrival;
+  connection->last_arrival = std::max(connection->last_arrival, arrival);
+  return connection->last_arrival;
 }
 
 void SimNetwork::Schedule(MonotonicTime arrival, uint32_t from, uint32_t to, Task task) {
@@ -345,29 +360,30 @@ void SimNetwork::DeliverNow(uint32_t from, uint32_t to, size_t bytes, Task task)
   if (LostOnSend(from, to, link, RuleOf(from, to, link))) {
     return;
   }
-  Transmit(
-      from, to, bytes, [this, from, to, message = std::move(task)](MonotonicTime left) mutable {
-        Schedule(ArrivalTime(from, to, left, /*keep_order=*/true), from, to, std::move(message));
-      });
+  Connection* const connection = link.Of(PeerConnection::kMain);
+  Transmit(from, to, connection, bytes,
+           [this, from, to, connection, message = std::move(task)](MonotonicTime left) mutable {
+             Schedule(ArrivalTime(from, to, connection, left, /*keep_order=*/true), from, to,
+                      std::move(message));
+           });
 }
 
-void SimNetwork::SendDatagram(uint32_t from, uint32_t to, std::string bytes, bool replayed,
-                              bool is_heartbeat) {
+void SimNetwork::SendDatagram(uint32_t from, uint32_t to, Connection* connection, std::string bytes,
+                              bool replayed) {
   Link& link = LinkOf(from, to);
   const LinkRule& rule = RuleOf(from, to, link);
-  const bool passes = is_heartbeat && !link.queue.empty();
-  const bool reorder = replayed || Chance(link.random, rule.reorder) || passes;
+  const bool reorder = replayed || Chance(link.random, rule.reorder);
   const bool duplicate = Chance(link.random, rule.duplicate);
   // Drawn only where asked for, so that runs without them are what they were.
   if (rule.replay > 0 && !replayed && Chance(link.random, rule.replay)) {
     ++counts_.replayed;
     scheduler_->After(UniformDuration(link.random, Duration::zero(), rule.replay_delay_max),
                       "network/replay", endpoints_[from].node,
-                      [this, from, to, copy = bytes]() mutable {
-                        SendDatagram(from, to, std::move(copy), /*replayed=*/true);
+                      [this, from, to, connection, copy = bytes]() mutable {
+                        SendDatagram(from, to, connection, std::move(copy), /*replayed=*/true);
                       });
   }
-  if (LostOnSend(from, to, link, rule) || (!passes && Dropped(link, bytes.size()))) {
+  if (LostOnSend(from, to, link, rule) || Dropped(connection, bytes.size())) {
     return;
   }
   if (rule.flip > 0 && !bytes.empty() && Chance(link.random, rule.flip)) {
@@ -376,9 +392,9 @@ void SimNetwork::SendDatagram(uint32_t from, uint32_t to, std::string bytes, boo
     bytes[bit / 8] = static_cast<char>(bytes[bit / 8] ^ (1 << (bit % 8)));
   }
   const size_t size = bytes.size();
-  Leave leave = [this, from, to, reorder, duplicate,
+  Leave leave = [this, from, to, connection, reorder, duplicate,
                  message = std::move(bytes)](MonotonicTime left) mutable {
-    const MonotonicTime arrival = ArrivalTime(from, to, left, !reorder);
+    const MonotonicTime arrival = ArrivalTime(from, to, connection, left, !reorder);
     if (duplicate) {
       ScheduleCopy(arrival, from, to, message);
     }
@@ -386,8 +402,7 @@ void SimNetwork::SendDatagram(uint32_t from, uint32_t to, std::string bytes, boo
       Receive(to, std::move(arrived));
     });
   };
-  passes ? leave(scheduler_->Now() + TimeOf(rule, size))
-         : Transmit(from, to, size, std::move(leave));
+  Transmit(from, to, connection, size, std::move(leave));
 }
 
 void SimNetwork::ScheduleCopy(MonotonicTime arrival, uint32_t from, uint32_t to, std::string copy) {
@@ -422,15 +437,11 @@ SimNetwork::Port::~Port() {
 }
 
 void SimNetwork::Port::Send(const std::string& address, std::string bytes) {
-  Send(address, std::move(bytes), /*is_heartbeat=*/false);
+  SendOn(PeerConnection::kMain, address, std::move(bytes));
 }
 
-void SimNetwork::Port::SendHeartbeat(const std::string& address, std::string bytes,
-                                     const std::string& /*marker*/) {
-  Send(address, std::move(bytes), /*is_heartbeat=*/true);
-}
-
-void SimNetwork::Port::Send(const std::string& address, std::string bytes, bool is_heartbeat) {
+void SimNetwork::Port::SendOn(PeerConnection connection, const std::string& address,
+                              std::string bytes) {
   Endpoint& own = network_->endpoints_[address_];
   if (!own.up || own.life != life_) {
     return;
@@ -439,17 +450,19 @@ void SimNetwork::Port::Send(const std::string& address, std::string bytes, bool 
     return std::exchange(own.at_send, nullptr)();
   }
   const uint32_t to = network_->NumberOf(address);
-  network_->SendInTime(address_, [network = network_, from = address_, to, is_heartbeat,
+  network_->SendInTime(address_, [network = network_, from = address_, to, connection,
                                   message = std::move(bytes)]() mutable {
-    network->SendDatagram(from, to, std::move(message), /*replayed=*/false, is_heartbeat);
+    network->SendDatagram(from, to, network->LinkOf(from, to).Of(connection), std::move(message),
+                          /*replayed=*/false);
   });
 }
 
 PeerNetwork::Way SimNetwork::Port::WayTo(const std::string& address) const {
   const uint32_t to = network_->NumberOf(address);
-  const Link& link = network_->LinkOf(address_, to);
-  const size_t waiting = link.queue.empty() ? 0 : link.queue.front().bytes + link.queue_bytes;
-  return {.queued_bytes = link.queue_bytes,
+  Link& link = network_->LinkOf(address_, to);
+  const Connection& bulk = *link.Of(PeerConnection::kBulk);
+  const size_t waiting = bulk.queue.empty() ? 0 : bulk.queue.front().bytes + bulk.queue_bytes;
+  return {.queued_bytes = link.Of(PeerConnection::kMain)->queue_bytes + bulk.queue_bytes,
           .slow = TimeOf(network_->RuleOf(address_, to, link), waiting) >=
                   std::chrono::milliseconds(250),
           .broken = !network_->IsUp(address)};

@@ -2,6 +2,7 @@
 #ifndef TESTS_SIM_SIM_NETWORK_H_
 #define TESTS_SIM_SIM_NETWORK_H_
 
+#include <array>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -38,7 +39,8 @@ struct LinkRule {
   double flip = 0;
   // Nothing passes, what is under way at that moment included.
   bool cut = false;
-  // Messages wait behind each other (PeerLimits). A gigabit a second.
+  // Messages of a connection wait behind each other (PeerLimits), and busy connections share the
+  // rate. A gigabit a second.
   uint64_t bytes_per_second = 125'000'000;
 };
 
@@ -127,18 +129,13 @@ class SimNetwork {
     ~Port() override;
 
     void Send(const std::string& address, std::string bytes) override;
-    // It passes what waits for the link. Bulk data shares one queue with the rest, which is worse
-    // than in production.
-    void SendHeartbeat(const std::string& address, std::string bytes,
-                       const std::string& marker) override;
+    void SendOn(PeerConnection connection, const std::string& address, std::string bytes) override;
     void SetReceiver(Receiver receiver) override;
     // Broken only where the process is down: a cut link is silent.
     [[nodiscard]] Way WayTo(const std::string& address) const override;
 
    private:
     friend class SimNetwork;
-
-    void Send(const std::string& address, std::string bytes, bool is_heartbeat);
 
     SimNetwork* const network_;
     const uint32_t address_;
@@ -154,17 +151,22 @@ class SimNetwork {
     size_t bytes;
     Leave leave;
   };
-  // One way, from the endpoint that owns it.
-  struct Link {
-    SeededRandom random;
-    std::optional<LinkRule> rule{};
-    bool cut = false;
+  struct Connection {
     MonotonicTime last_arrival{};
     MonotonicTime busy_until{};
     // The first one is on the link until then; those behind it are queue_bytes.
     std::deque<Waiting> queue{};
     size_t queue_bytes = 0;
     uint64_t plans = 0;  // how often the first one's end was foretold
+  };
+  // One way, from the endpoint that owns it.
+  struct Link {
+    SeededRandom random;
+    std::optional<LinkRule> rule{};
+    bool cut = false;
+    std::array<Connection, 3> connections{};  // by PeerConnection
+
+    Connection* Of(PeerConnection kind) { return &connections.at(static_cast<size_t>(kind)); }
   };
   struct Endpoint {
     std::string name;
@@ -187,17 +189,19 @@ class SimNetwork {
   [[nodiscard]] const LinkRule& RuleOf(uint32_t from, uint32_t to, const Link& link) const;
   [[nodiscard]] bool Passes(uint32_t from, uint32_t to, const Link& link) const;
   // When a message arrives that has left then.
-  MonotonicTime ArrivalTime(uint32_t from, uint32_t to, MonotonicTime left, bool keep_order);
+  MonotonicTime ArrivalTime(uint32_t from, uint32_t to, Connection* connection, MonotonicTime left,
+                            bool keep_order);
   // Puts a message on the link, behind those that wait for it.
-  void Transmit(uint32_t from, uint32_t to, size_t bytes, Leave leave);
+  void Transmit(uint32_t from, uint32_t to, Connection* connection, size_t bytes, Leave leave);
   // The first of the queue begins then, by the rule that holds now.
-  void BeginFirst(uint32_t from, uint32_t to, MonotonicTime begin);
-  void EndFirst(uint32_t from, uint32_t to, uint64_t plan);
+  void BeginFirst(uint32_t from, uint32_t to, Connection* connection, MonotonicTime begin);
+  void EndFirst(uint32_t from, uint32_t to, Connection* connection, uint64_t plan);
+  void BeginAnew(uint32_t from, uint32_t to);
   void BeginAllAnew();
   // The connection is gone, and all that waits for it.
   static void Disconnect(Link& link);
   // True when a message between nodes finds no room.
-  bool Dropped(const Link& link, size_t bytes);
+  bool Dropped(const Connection* connection, size_t bytes);
   // True when the message is lost at the sender's end.
   bool LostOnSend(uint32_t from, uint32_t to, Link& link, const LinkRule& rule);
   // Runs `send` when its sender's present task has got so far: now, when the disk has done what the
@@ -206,8 +210,8 @@ class SimNetwork {
   void Schedule(MonotonicTime arrival, uint32_t from, uint32_t to, Task task);
   void Arrive(uint32_t from, uint32_t to, uint64_t life, Task task);
   void DeliverNow(uint32_t from, uint32_t to, size_t bytes, Task task);
-  void SendDatagram(uint32_t from, uint32_t to, std::string bytes, bool replayed,
-                    bool is_heartbeat = false);
+  void SendDatagram(uint32_t from, uint32_t to, Connection* connection, std::string bytes,
+                    bool replayed);
   // A duplicate of what arrives then.
   void ScheduleCopy(MonotonicTime arrival, uint32_t from, uint32_t to, std::string copy);
   void Receive(uint32_t to, std::string bytes);
