@@ -28,6 +28,7 @@ namespace quorate::client {
 
 struct GrpcNode {
   std::string address;
+  MonotonicTime created_at;
   ConnectionProbes* probes = nullptr;  // the transport's
   TokenFile* token = nullptr;          // likewise
   std::shared_ptr<grpc::Channel> channel;

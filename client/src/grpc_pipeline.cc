@@ -54,6 +54,17 @@ void GrpcPipeline::OnEvent(Handler handler, bool ok) {
   }
 }
 
+void GrpcPipeline::Retire() {
+  {
+    MutexLock lock(&mutex_);
+    retired_ = true;
+    if (state_ == State::kOpen) {
+      state_ = State::kEnding;
+    }
+  }
+  WriteGathered();
+}
+
 void GrpcPipeline::Cancel() {
   MutexLock lock(&mutex_);
   cancelled_ = true;
@@ -84,7 +95,7 @@ bool GrpcPipeline::IsOpen() {
   {
     MutexLock lock(&mutex_);
     if (state_ != State::kOpen) {
-      if (state_ == State::kNone && !cancelled_ && clock_->Now() >= open_again_ &&
+      if (state_ == State::kNone && !cancelled_ && !retired_ && clock_->Now() >= open_again_ &&
           channel_->GetState(/*try_to_connect=*/false) == GRPC_CHANNEL_READY) {
         OpenStream(std::move(token));
       }
@@ -137,7 +148,7 @@ void GrpcPipeline::OnRead(bool ok) {
     if (state_ == State::kOpening) {
       state_ = State::kOpen;
     }
-    if (stream_->incoming.closing()) {
+    if (stream_->incoming.closing() || retired_) {
       state_ = State::kEnding;
     }
     answers.reserve(static_cast<size_t>(stream_->incoming.answers_size()));

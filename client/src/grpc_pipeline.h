@@ -50,6 +50,8 @@ class GrpcPipeline final : public std::enable_shared_from_this<GrpcPipeline> {
   void Send(kv::v1::PipelineOperation operation, MonotonicTime deadline, Done done)
       ABSL_LOCKS_EXCLUDED(mutex_);
 
+  // Ends the stream once its operations are answered; none is opened any more.
+  void Retire() ABSL_LOCKS_EXCLUDED(mutex_);
   // Breaks the stream off; none is opened any more.
   void Cancel() ABSL_LOCKS_EXCLUDED(mutex_);
   // After Cancel: no event is under way, and the completion queue may be shut down.
@@ -114,6 +116,7 @@ class GrpcPipeline final : public std::enable_shared_from_this<GrpcPipeline> {
   size_t events_ ABSL_GUARDED_BY(mutex_) = 0;
   std::shared_ptr<GrpcPipeline> self_ ABSL_GUARDED_BY(mutex_);  // while there are any
   bool cancelled_ ABSL_GUARDED_BY(mutex_) = false;
+  bool retired_ ABSL_GUARDED_BY(mutex_) = false;
 
   State state_ ABSL_GUARDED_BY(mutex_) = State::kNone;
   MonotonicTime open_again_ ABSL_GUARDED_BY(mutex_){};  // not before

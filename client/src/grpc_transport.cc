@@ -2,9 +2,11 @@
 
 #include <grpcpp/grpcpp.h>
 
+#include <chrono>
 #include <map>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "client/src/grpc_call.h"
 #include "client/src/grpc_watch.h"
@@ -22,6 +24,8 @@ constexpr int kMessageBytesMax = 20 << 20;
 constexpr size_t kPipelinedBytesMax = size_t{256} << 10;
 // Servers bound the streams of a connection; those beyond would wait, and look like silence.
 constexpr size_t kWatchesPerConnectionMax = 512;
+// Many calls find out at once that a connection leads to the wrong node, and names lag.
+constexpr Duration kReconnectInterval = std::chrono::seconds(1);
 
 grpc::ChannelArguments ChannelArgs(const GrpcDial& dial, const std::string& address) {
   grpc::ChannelArguments args;
@@ -208,6 +212,7 @@ class Impl final : public GrpcTransport {
     Administer(NodeAt(address), request, deadline, std::move(done), &AdminStub::AsyncChangeAccess);
   }
 
+  void Reconnect(const std::string& address) override;
   void Shutdown() override;
 
  private:
@@ -244,7 +249,8 @@ class Impl final : public GrpcTransport {
                   kv::v1::KeyValue::Stub::*method)(grpc::ClientContext*, const Request&,
                                                    grpc::CompletionQueue*),
               size_t bytes = 0) {
-    GrpcPipeline& pipeline = *NodeAt(address)->pipeline;
+    const std::shared_ptr<GrpcNode> at = NodeAt(address);
+    GrpcPipeline& pipeline = *at->pipeline;
     if (!pipeline.IsOpen() || bytes > kPipelinedBytesMax) {
       Unary<Response>(address, deadline, std::move(done),
                       [request = request, method](GrpcNode& node, grpc::ClientContext* context,
@@ -285,6 +291,8 @@ class Impl final : public GrpcTransport {
   bool closed_ ABSL_GUARDED_BY(mutex_) = false;
   bool poll_ended_ ABSL_GUARDED_BY(mutex_) = false;
   std::map<std::string, std::shared_ptr<GrpcNode>> nodes_ ABSL_GUARDED_BY(mutex_);
+  // These belong to replaced connections, and keep themselves alive until their streams end.
+  std::vector<std::weak_ptr<GrpcPipeline>> retired_ ABSL_GUARDED_BY(mutex_);
 };
 
 std::shared_ptr<GrpcNode> Impl::NodeAt(const std::string& address, const std::string& name) {
@@ -297,6 +305,7 @@ std::shared_ptr<GrpcNode> Impl::NodeAt(const std::string& address, const std::st
   }
   auto node = std::make_shared<GrpcNode>();
   node->address = address;
+  node->created_at = clock_->Now();
   node->probes = &probes_;
   node->token = &token_;
   node->channel = dial_.ChannelTo(address, ChannelArgs(dial_, address));
@@ -305,6 +314,24 @@ std::shared_ptr<GrpcNode> Impl::NodeAt(const std::string& address, const std::st
   node->pipeline = std::make_shared<GrpcPipeline>(clock_, &queue_, node->channel, &token_);
   MutexLock lock(&mutex_);
   return nodes_.try_emplace(name, std::move(node)).first->second;
+}
+
+void Impl::Reconnect(const std::string& address) {
+  std::vector<std::shared_ptr<GrpcNode>> replaced;
+  {
+    MutexLock lock(&mutex_);
+    std::erase_if(retired_, [](const auto& pipeline) { return pipeline.expired(); });
+    for (auto& [name, node] : nodes_) {
+      if (node->address == address && clock_->Now() - node->created_at >= kReconnectInterval) {
+        retired_.push_back(node->pipeline);
+        replaced.push_back(std::exchange(node, nullptr));
+      }
+    }
+    std::erase_if(nodes_, [](const auto& each) { return each.second == nullptr; });
+  }
+  for (const auto& node : replaced) {
+    node->pipeline->Retire();
+  }
 }
 
 void Impl::Poll() {
@@ -319,23 +346,30 @@ void Impl::Poll() {
 }
 
 void Impl::Shutdown() {
-  std::map<std::string, std::shared_ptr<GrpcNode>> nodes;
+  std::vector<std::shared_ptr<GrpcPipeline>> pipelines;
   {
     MutexLock lock(&mutex_);
     if (closed_) {
       return;
     }
     closed_ = true;
-    nodes = nodes_;
+    for (const auto& [name, node] : nodes_) {
+      pipelines.push_back(node->pipeline);
+    }
+    for (const auto& retired : retired_) {
+      if (auto pipeline = retired.lock()) {
+        pipelines.push_back(std::move(pipeline));
+      }
+    }
   }
   // gRPC aborts the process when an operation is given to a queue that is shut down, so every call
   // and stream has ended before. All streams are broken off before the first is awaited.
   calls_.Close();
-  for (const auto& [address, node] : nodes) {
-    node->pipeline->Cancel();
+  for (const auto& pipeline : pipelines) {
+    pipeline->Cancel();
   }
-  for (const auto& [address, node] : nodes) {
-    node->pipeline->AwaitIdle();
+  for (const auto& pipeline : pipelines) {
+    pipeline->AwaitIdle();
   }
   queue_.Shutdown();
   MutexLock lock(&mutex_);

@@ -35,7 +35,7 @@ class TestService final : public kv::v1::KeyValue::Service {
     if (request->key() == "absent") {
       return ToGrpc(MakeError(kv::v1::REASON_KEY_NOT_FOUND, kv::v1::OUTCOME_NOT_DONE, "absent"));
     }
-    response->set_value("value of " + request->key());
+    response->set_value(request->key() == "peer" ? context->peer() : "value of " + request->key());
     return grpc::Status::OK;
   }
 
@@ -181,6 +181,20 @@ TEST_F(GrpcTransportTest, ShutdownAnswersWhatIsUnderWayAndRefusesTheRest) {
   transport_->Shutdown();
   EXPECT_EQ(answers, 10);
   EXPECT_EQ(OutcomeOf(Get("k").status()), kv::v1::OUTCOME_NOT_DONE);
+}
+
+TEST_F(GrpcTransportTest, ReconnectReplacesTheConnectionButNotAtOnce) {
+  const MonotonicTime begun = clock_.Now();
+  Connect();
+  const std::string first = Get("peer").value().value();
+  std::string peer = first;
+  while (peer == first && clock_.Now() - begun < seconds(60)) {
+    transport_->Reconnect(address_);
+    Connect();
+    peer = Get("peer").value().value();
+  }
+  EXPECT_NE(peer, first);
+  EXPECT_GE(clock_.Now() - begun, seconds(1));
 }
 
 }  // namespace

@@ -407,6 +407,10 @@ void Operation::LearnFrom(const Target& target, const absl::Status& status,
     told_status_ = absl::Status(
         status.code(), fmt::format("node {}: {}", target.address, std::string(status.message())));
   }
+  if (!decision.settles_earlier_attempts &&
+      MayBeWrongNode(status, target.address, target.node_id)) {
+    parts_->transport->Reconnect(target.address);
+  }
   Router& router = *parts_->router;
   if (decision.settles_earlier_attempts) {
     router.NoteServed(route_, target);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "client/src/one_cluster.h"
+#include "client/src/retry_policy.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "server/runtime/step_pump.h"
@@ -164,6 +165,9 @@ void Refresher::Take(kv::v1::GetClusterStateResponse answer, Question question, 
 void Refresher::OnFailure(std::shared_ptr<Progress> progress, const Target& target,
                           const absl::Status& status) {
   const kv::v1::Reason reason = ReasonOf(status);
+  if (MayBeWrongNode(status, target.address)) {
+    transport_->Reconnect(target.address);
+  }
   // One of another cluster is of no more use than one that is silent.
   if (reason != kv::v1::REASON_UNSPECIFIED && reason != kv::v1::REASON_WRONG_CLUSTER) {
     router_->NoteAnswer(target.address);

@@ -132,6 +132,22 @@ Decision Decide(const AttemptEnd& end) {
   return decision;
 }
 
+bool MayBeWrongNode(const absl::Status& status, const std::string& address, uint64_t node_id) {
+  const auto detail = DetailOf(status).value_or(kv::v1::ErrorDetail());
+  switch (detail.reason()) {
+    case kv::v1::REASON_WRONG_CLUSTER:
+    case kv::v1::REASON_NOT_INITIALISED:
+      return true;
+    case kv::v1::REASON_WRONG_NODE:  // the right node says so too, but without naming itself
+      return std::any_of(detail.placement().replicas().begin(), detail.placement().replicas().end(),
+                         [node_id](const auto& replica) { return replica.node_id() == node_id; });
+    case kv::v1::REASON_NOT_LEADER:  // no node names itself
+      return detail.leader().address() == address;
+    default:
+      return false;
+  }
+}
+
 Duration Backoff(int round, Random& random) {
   const int doublings = std::clamp(round - 1, 0, kBackoffDoublings);
   const Duration whole = kBackoffFirst * (1 << doublings);

@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string>
 
 #include "absl/status/status.h"
 #include "kv/v1/errors.pb.h"
@@ -87,6 +88,12 @@ struct AttemptNeeds {
 // The first attempt may go on at its node for all the time that its call has. Later ones are over
 // after twice the time that a live node has, or a node that is stuck would hold them all.
 AttemptTerms TermsOf(const AttemptNeeds& needs, MonotonicTime now);
+
+// Whether the error suggests that the connection to `address` leads to another node than the one
+// that has this address in the cluster state. `node_id` is that node, where the request was routed
+// to it.
+[[nodiscard]] bool MayBeWrongNode(const absl::Status& status, const std::string& address,
+                                  uint64_t node_id = 0);
 
 }  // namespace quorate::client
 

@@ -174,5 +174,13 @@ TEST(RetryPolicyTest, ANodeThatLivesIsWaitedForWhereNoOtherCouldServe) {
             MonotonicTime::max());
 }
 
+TEST(MayBeWrongNodeTest, ANodeWithoutAReplicaIsWrongOnlyIfItNamesTheOneMeant) {
+  kv::v1::ErrorDetail detail;
+  detail.set_reason(kv::v1::REASON_WRONG_NODE);
+  detail.mutable_placement()->add_replicas()->set_node_id(2);
+  EXPECT_TRUE(MayBeWrongNode(MakeError(detail, "not here"), "n2", 2));
+  EXPECT_FALSE(MayBeWrongNode(MakeError(detail, "not here"), "n3", 3));
+}
+
 }  // namespace
 }  // namespace quorate::client

@@ -65,6 +65,9 @@ class TestTransport final : public Transport {
   // Is shown each new line. Without it they are silent.
   std::function<void(TestLine& line)> watch;
 
+  void Reconnect(const std::string& address) override { reconnected.push_back(address); }
+  std::vector<std::string> reconnected;
+
   // What was sent.
   struct Sent {
     std::string address;

@@ -35,6 +35,10 @@ class Transport {
  public:
   virtual ~Transport() = default;
 
+  // The connections to `address` may lead to another node than the one meant. Later calls resolve
+  // the name again and use new connections; calls under way continue.
+  virtual void Reconnect(const std::string& /*address*/) {}
+
   virtual void Get(const std::string& address, const kv::v1::GetRequest& request,
                    MonotonicTime deadline, Done<kv::v1::GetResponse> done) = 0;
   virtual void Put(const std::string& address, const kv::v1::PutRequest& request,

@@ -384,6 +384,9 @@ void WatchCall::OnFailure(const absl::Status& status) {
   if (decision.suspect_node) {
     parts_->router->NoteNoAnswer(line_.address, line_.opened, parts_->clock->Now());
   }
+  if (MayBeWrongNode(status, line_.address)) {
+    parts_->transport->Reconnect(line_.address);
+  }
   met_older_node_ = met_older_node_ || absl::IsUnimplemented(status);
   LeaveLine(status);
   if (decision.refresh) {
