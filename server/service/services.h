@@ -6,6 +6,7 @@
 #include <atomic>
 #include <memory>
 #include <string>
+#include <string_view>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
@@ -48,6 +49,12 @@ class KeyValueService {
                    Reply<kv::v1::GetResponse> reply) = 0;
   virtual void Put(const CallContext& context, const kv::v1::PutRequest& request,
                    Reply<kv::v1::PutResponse> reply) = 0;
+  // The error with which any call of the node would refuse this caller, for a front that has not
+  // read the request yet. `method` is for the audit log.
+  [[nodiscard]] virtual absl::Status Authenticate(
+      const std::shared_ptr<const internal::v1::Caller>& /*caller*/, std::string_view /*method*/) {
+    return absl::OkStatus();
+  }
   // The error with which Put would refuse this caller, for a front that has not read the value yet.
   [[nodiscard]] virtual absl::Status CheckPutCaller(const CallContext& /*context*/,
                                                     const kv::v1::PutRequest& /*request*/) {

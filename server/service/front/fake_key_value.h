@@ -24,7 +24,12 @@ class FakeKeyValue : public KeyValueService {
       put = [](const auto&, const auto&, auto reply) { reply(kv::v1::PutResponse()); };
   std::function<void(const CallContext&, const kv::v1::ScanRequest&, Reply<kv::v1::ScanResponse>)>
       scan;
+  absl::Status authentication;
 
+  absl::Status Authenticate(const std::shared_ptr<const internal::v1::Caller>& /*caller*/,
+                            std::string_view /*method*/) override {
+    return authentication;
+  }
   void Get(const CallContext& context, const kv::v1::GetRequest& request,
            Reply<kv::v1::GetResponse> reply) override {
     get(context, request, std::move(reply));

@@ -3,8 +3,9 @@
 #define SERVER_SERVICE_FRONT_GRPC_CALL_H_
 
 #include <grpcpp/server_context.h>
-#include <grpcpp/support/async_unary_call.h>
+#include <grpcpp/support/async_stream.h>
 
+#include <grpcpp/impl/codegen/proto_utils.h>
 #include <atomic>
 #include <functional>
 #include <utility>
@@ -17,6 +18,7 @@
 #include "server/runtime/grpc_completion_loop.h"
 #include "server/service/admission.h"
 #include "server/service/front/grpc_call_context.h"
+#include "server/service/front/grpc_incoming_call.h"
 #include "server/service/front/pending_writes.h"
 #include "server/service/front/request_metrics.h"
 #include "server/service/services.h"
@@ -55,16 +57,13 @@ class GrpcReplyOnce {
   Call* call_;
 };
 
-// A method: how gRPC is asked for a call of it, and who serves it. Outlives its calls.
+// A unary method, and who serves it.
 template <class Request, class Response>
-struct GrpcUnaryMethod {
-  using Writer = grpc::ServerAsyncResponseWriter<Response>;
-  std::function<void(grpc::ServerContext*, Request*, Writer*, void* tag)> accept;
+struct GrpcUnaryMethod : GrpcMethod {
   std::function<void(const CallContext&, const Request&, Reply<Response>)> serve;
   bool writes = false;  // a lost reply leaves the outcome unknown
   bool administers = false;
   Duration default_timeout = std::chrono::seconds(5);  // for callers that give no deadline
-  RequestMethodMetrics* metrics = nullptr;             // null: not observed
 
   // Whose bounds hold.
   [[nodiscard]] RequestKind kind() const {
@@ -78,30 +77,14 @@ struct GrpcUnaryMethod {
 // Owns itself: lives from Accept until both the service has returned and the reply has left (or the
 // client is gone). Deleted on the loop's threads only. The reply may come on any thread.
 template <class Request, class Response>
-class GrpcUnaryCall final : public GrpcTag, public PendingWrites::Write {
+class GrpcUnaryCall final : public GrpcIncomingCall, public PendingWrites::Write {
  public:
   using Method = GrpcUnaryMethod<Request, Response>;
 
   // Waits for one more call of the method.
   static void Accept(const Method* method, const GrpcCallEnvironment& environment) {
     auto* call = new GrpcUnaryCall(method, environment);
-    method->accept(&call->server_context_, &call->request_, &call->writer_, call);
-  }
-
-  void Proceed(bool ok) override {
-    if (accepted_) {
-      environment_.writes->End(this);
-      Release();
-      return;
-    }
-    if (!ok) {  // the server is shutting down: no call came
-      End();
-      return;
-    }
-    accepted_ = true;
-    Accept(method_, environment_);
-    Serve();
-    Release();
+    method->Accept(&call->server_context_, &call->stream_, environment.work, call);
   }
 
   void Reply(absl::StatusOr<Response> answer) {
@@ -109,11 +92,11 @@ class GrpcUnaryCall final : public GrpcTag, public PendingWrites::Write {
     environment_.writes->Begin(this);
     // The writer comes last: when the reply has left, another thread may delete the call.
     if (!answer.ok()) {
-      writer_.FinishWithError(ToGrpc(answer.status()), this);
+      stream_.FinishWithError(ToGrpc(answer.status()), this);
       return;
     }
     ticket_.Answered(answer->ByteSizeLong());
-    writer_.Finish(*answer, grpc::Status::OK, this);
+    stream_.Finish(*answer, grpc::Status::OK, this);
   }
 
   void CutOff() override { BreakOffUnread(server_context_); }
@@ -122,11 +105,25 @@ class GrpcUnaryCall final : public GrpcTag, public PendingWrites::Write {
 
  private:
   GrpcUnaryCall(const Method* method, const GrpcCallEnvironment& environment)
-      : method_(method),
+      : GrpcIncomingCall(method, environment.clock),
+        method_(method),
         environment_(environment),
-        writer_(&server_context_),
+        stream_(&server_context_),
         ticket_(environment.admission, method->kind()) {
     environment_.work->Begin();
+  }
+
+  void Abandon() override { End(); }
+  void AcceptNext() override { Accept(method_, environment_); }
+  void ReadRequest() override { stream_.Read(&request_, this); }
+  void Refuse(const absl::Status& status) override {
+    environment_.writes->Begin(this);
+    stream_.FinishWithError(ToGrpc(status), this);
+    Release();
+  }
+  void OnWritten(bool /*ok*/) override {
+    environment_.writes->End(this);
+    Release();
   }
 
   void Observe(const absl::Status& status) {
@@ -137,23 +134,23 @@ class GrpcUnaryCall final : public GrpcTag, public PendingWrites::Write {
     });
   }
 
-  void Serve() {
+  void Serve() override {
     observation_.Begin(method_->metrics, HeaderOf(request_), environment_.clock->Now());
     if (absl::Status admission = ticket_.Enter(request_.ByteSizeLong()); !admission.ok()) {
       Observe(admission);
-      environment_.writes->Begin(this);
-      writer_.FinishWithError(ToGrpc(admission), this);
+      Refuse(admission);
       return;
     }
     CallContext context = MakeCallContext(server_context_, HeaderOf(request_),
                                           method_->default_timeout, *environment_.clock);
     context.trace = observation_.trace();
     context.ticket = &ticket_;
-    context.caller = CallerOf(server_context_);
+    context.caller = caller_;
     if (method_->kind() == RequestKind::kRead) {  // most are answered at once
       environment_.corks->BeforeAnswer(context.caller->address());
     }
     method_->serve(context, request_, GrpcReplyOnce<GrpcUnaryCall, Response>(this));
+    Release();
   }
 
   void Release() {
@@ -169,11 +166,9 @@ class GrpcUnaryCall final : public GrpcTag, public PendingWrites::Write {
 
   const Method* const method_;
   const GrpcCallEnvironment environment_;
-  grpc::ServerContext server_context_;
   Request request_;
-  grpc::ServerAsyncResponseWriter<Response> writer_;
+  grpc::ServerAsyncReader<Response, Request> stream_;
   RequestObservation observation_;
-  bool accepted_ = false;
   AdmissionTicket ticket_;
   // The service's use of the request, and the reply's way out.
   std::atomic<int> holders_{2};

@@ -233,5 +233,28 @@ TEST_F(GrpcLoopTest, ServersShareALoop) {
   EXPECT_TRUE(is_listed(first->port()));
 }
 
+TEST_F(GrpcLoopTest, RefusesAnUnauthenticatedCallerWithoutWaitingForTheRequest) {
+  key_value_.authentication = MakeError(kv::v1::REASON_NO_NAME, kv::v1::OUTCOME_NOT_DONE, "who?");
+  Start();
+  for (const char* path : {"/kv.v1.KeyValue/Put", "/kv.v1.KeyValue/Scan", "/kv.v1.KeyValue/Watch",
+                           "/kv.v1.KeyValue/Pipeline", "/kv.v1.Admin/Init"}) {
+    grpc::ClientContext context;
+    context.set_deadline(std::chrono::system_clock::now() + kPatience);
+    using Factory =
+        grpc::internal::ClientReaderWriterFactory<kv::v1::PutRequest, kv::v1::PutResponse>;
+    const std::unique_ptr<grpc::ClientReaderWriter<kv::v1::PutRequest, kv::v1::PutResponse>> call(
+        Factory::Create(channel_.get(), {path, grpc::internal::RpcMethod::BIDI_STREAMING},
+                        &context));
+    ASSERT_EQ(ReasonOf(FromGrpc(call->Finish())), kv::v1::REASON_NO_NAME) << path;
+  }
+  grpc::ClientContext context;
+  kv::v1::PutRequest large;
+  large.set_value(std::string(size_t{15} << 20, 'v'));
+  kv::v1::PutResponse response;
+  EXPECT_EQ(
+      ReasonOf(FromGrpc(kv::v1::KeyValue::NewStub(channel_)->Put(&context, large, &response))),
+      kv::v1::REASON_NO_NAME);
+}
+
 }  // namespace
 }  // namespace quorate

@@ -168,6 +168,12 @@ void GrpcPipelineCall::OnAccepted(bool ok) {
   }
   Accept(pipelines_, environment_);
   caller_ = CallerOf(server_context_);
+  if (const absl::Status status =
+          pipelines_->methods_.pipeline.Authenticate(caller_, *environment_.clock);
+      !status.ok()) {
+    End(status);
+    return;
+  }
   last_used_.store(environment_.clock->Now());
   {
     MutexLock lock(&mutex_);

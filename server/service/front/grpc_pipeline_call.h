@@ -27,7 +27,8 @@ class GrpcPipelines {
 
   // The methods of the single calls serve the operations too.
   struct Methods {
-    std::function<void(grpc::ServerContext*, Stream*, void* tag)> accept{};
+    std::function<void(grpc::ServerContext*, Stream*, GrpcTag*)> accept{};
+    GrpcMethod pipeline{};
     const GrpcUnaryMethod<kv::v1::GetRequest, kv::v1::GetResponse>* get = nullptr;
     const GrpcUnaryMethod<kv::v1::PutRequest, kv::v1::PutResponse>* put = nullptr;
     const GrpcUnaryMethod<kv::v1::DeleteRequest, kv::v1::DeleteResponse>* remove = nullptr;

@@ -37,13 +37,14 @@ class GrpcScanCall::EndOfCall final : public GrpcTag {
 
 void GrpcScanCall::Accept(const GrpcScanMethod* method, const GrpcCallEnvironment& environment) {
   auto* call = new GrpcScanCall(method, environment);
-  method->accept(&call->server_context_, &call->request_, &call->writer_, call);
+  method->Accept(&call->server_context_, &call->stream_, environment.work, call);
 }
 
 GrpcScanCall::GrpcScanCall(const GrpcScanMethod* method, const GrpcCallEnvironment& environment)
-    : method_(method),
+    : GrpcIncomingCall(method, environment.clock),
+      method_(method),
       environment_(environment),
-      writer_(&server_context_),
+      stream_(&server_context_),
       end_of_call_(new EndOfCall(environment.work, given_up_)) {
   environment_.work->Begin();
   // gRPC takes it only before the call is asked for.
@@ -63,26 +64,27 @@ void GrpcScanCall::End() {
   work->End();
 }
 
-void GrpcScanCall::Proceed(bool ok) {
-  if (accepted_) {
-    environment_.writes->End(this);
-    client_is_gone_ = !ok;
-    if (EndOfStep()) {
-      AskForPages();
-    }
-    return;
-  }
-  if (!ok) {  // the server is shutting down: no call came, and none will be over
-    end_of_call_->Proceed(ok);
-    End();
-    return;
-  }
-  accepted_ = true;
-  Accept(method_, environment_);
-  Begin();
+void GrpcScanCall::Abandon() {
+  end_of_call_->Proceed(false);  // gRPC does not give the tag back
+  End();
 }
 
-void GrpcScanCall::Begin() {
+void GrpcScanCall::OnWritten(bool ok) {
+  environment_.writes->End(this);
+  client_is_gone_ = !ok;
+  if (EndOfStep()) {
+    AskForPages();
+  }
+}
+
+void GrpcScanCall::Refuse(const absl::Status& status) {
+  holders_.store(1);  // only the network is to come
+  finished_ = true;
+  environment_.writes->Begin(this);
+  stream_.Finish(ToGrpc(status), this);
+}
+
+void GrpcScanCall::Serve() {
   Admission& scans = *environment_.admission;
   request_bytes_ = request_.ByteSizeLong();
   page_bytes_ = scans.ExpectedAnswerBytes(RequestKind::kScan);
@@ -91,11 +93,7 @@ void GrpcScanCall::Begin() {
   if (!admitted_) {
     observation_.Begin(method_->metrics, &request_.header(), environment_.clock->Now());
     Observe(admission);
-    // Only the network is to come: no service is asked.
-    holders_.store(1);
-    finished_ = true;
-    environment_.writes->Begin(this);
-    writer_.Finish(ToGrpc(admission), this);
+    Refuse(admission);
     return;
   }
   deadline_ = ExplicitDeadline(server_context_, &request_.header(), environment_.clock->Now());
@@ -116,7 +114,7 @@ void GrpcScanCall::AskForPage() {
   context.deadline = deadline_.value_or(environment_.clock->Now() + kPageTimeout);
   context.trace_id = request_.header().trace().trace_id();
   context.given_up = given_up_;
-  context.caller = CallerOf(server_context_);
+  context.caller = caller_;
   method_->serve_page(context, request_, GrpcReplyOnce<GrpcScanCall, kv::v1::ScanResponse>(this));
 }
 
@@ -157,21 +155,21 @@ void GrpcScanCall::Reply(absl::StatusOr<kv::v1::ScanResponse> page) {
   environment_.writes->Begin(this);
   if (!page.ok()) {
     finished_ = true;
-    writer_.Finish(ToGrpc(page.status()), this);
+    stream_.Finish(ToGrpc(page.status()), this);
     return;
   }
   const auto entries = static_cast<uint64_t>(page->entries_size());
   const bool limit_reached = request_.limit() != 0 && entries >= request_.limit();
   if (page->next_page_token().empty() || request_.single_page() || limit_reached) {
     finished_ = true;
-    writer_.WriteAndFinish(*page, grpc::WriteOptions(), grpc::Status::OK, this);
+    stream_.WriteAndFinish(*page, grpc::WriteOptions(), grpc::Status::OK, this);
     return;
   }
   // The service may still be reading the request: changed only at the end of the step.
   // These are set before the write, whose end another thread may see at once.
   next_page_token_ = page->next_page_token();
   next_limit_ = request_.limit() == 0 ? 0 : request_.limit() - entries;
-  writer_.Write(*page, this);
+  stream_.Write(*page, this);
 }
 
 bool GrpcScanCall::EndOfStep() {
@@ -183,10 +181,7 @@ bool GrpcScanCall::EndOfStep() {
     return false;
   }
   if (client_is_gone_) {
-    holders_.store(1);
-    finished_ = true;
-    environment_.writes->Begin(this);
-    writer_.Finish(grpc::Status::CANCELLED, this);
+    Refuse(absl::CancelledError());
     return false;
   }
   request_.set_page_token(std::move(next_page_token_));

@@ -13,13 +13,10 @@
 
 namespace quorate {
 
-// See GrpcUnaryMethod.
-struct GrpcScanMethod {
-  using Writer = grpc::ServerAsyncWriter<kv::v1::ScanResponse>;
-  std::function<void(grpc::ServerContext*, kv::v1::ScanRequest*, Writer*, void* tag)> accept;
+// See GrpcUnaryMethod. Its metrics count each page as a request.
+struct GrpcScanMethod : GrpcMethod {
   std::function<void(const CallContext&, const kv::v1::ScanRequest&, Reply<kv::v1::ScanResponse>)>
       serve_page;
-  RequestMethodMetrics* metrics = nullptr;  // null: not observed; each page is a request
 };
 
 // Asks for a page, writes it, and asks for the next one only when the network has taken it: a slow
@@ -34,11 +31,10 @@ struct GrpcScanMethod {
 //
 // Owns itself, as GrpcUnaryCall. A step is over when both the service has returned and the network
 // has taken the page; steps never overlap.
-class GrpcScanCall final : public GrpcTag, public PendingWrites::Write {
+class GrpcScanCall final : public GrpcIncomingCall, public PendingWrites::Write {
  public:
   static void Accept(const GrpcScanMethod* method, const GrpcCallEnvironment& environment);
 
-  void Proceed(bool ok) override;
   void CutOff() override { BreakOffUnread(server_context_); }
 
   // For GrpcReplyOnce. Any thread.
@@ -52,7 +48,13 @@ class GrpcScanCall final : public GrpcTag, public PendingWrites::Write {
   ~GrpcScanCall() override;
   void End();
 
-  void Begin();
+  void Abandon() override;
+  void AcceptNext() override { Accept(method_, environment_); }
+  void ReadRequest() override { stream_.Read(&request_, this); }
+  void Serve() override;
+  void Refuse(const absl::Status& status) override;
+  void OnWritten(bool ok) override;
+
   void AskForPages();
   void AskForPage();
   // The scan holds a page of so many bytes instead of what was charged so far. An error: the bound
@@ -65,14 +67,12 @@ class GrpcScanCall final : public GrpcTag, public PendingWrites::Write {
 
   const GrpcScanMethod* const method_;
   const GrpcCallEnvironment environment_;
-  grpc::ServerContext server_context_;
   kv::v1::ScanRequest request_;
-  grpc::ServerAsyncWriter<kv::v1::ScanResponse> writer_;
+  grpc::ServerAsyncReaderWriter<kv::v1::ScanResponse, kv::v1::ScanRequest> stream_;
   RequestObservation observation_;  // of the present page
   // Set when the call is over for its client.
   const std::shared_ptr<std::atomic<bool>> given_up_ = std::make_shared<std::atomic<bool>>(false);
   EndOfCall* const end_of_call_;  // owns itself once the call has come
-  bool accepted_ = false;
   bool admitted_ = false;
   bool finished_ = false;  // the stream's end has been given to gRPC
   bool client_is_gone_ = false;

@@ -7,11 +7,10 @@
 #include <algorithm>
 #include <chrono>
 #include <optional>
-#include <type_traits>
 
-#include "grpc/health/v1/health.grpc.pb.h"
-#include "kv/v1/admin.grpc.pb.h"
-#include "kv/v1/key_value.grpc.pb.h"
+#include "grpc/health/v1/health.pb.h"
+#include "kv/v1/admin.pb.h"
+#include "kv/v1/key_value.pb.h"
 #include "server/runtime/grpc_completion_loop.h"
 #include "server/runtime/log.h"
 #include "server/runtime/tls/grpc_port.h"
@@ -47,9 +46,11 @@ constexpr Duration kPipelinesInterval = std::chrono::seconds(10);
 // A node that stops waits no longer for a watcher that does not read.
 constexpr Duration kEndedWatchTimeout = std::chrono::milliseconds(500);
 
-// Watch is left to GrpcUnknownMethods. Its default would be served by a thread of gRPC's own.
-using HealthService = health::Health::WithAsyncMethod_Check<
-    health::Health::WithGenericMethod_Watch<health::Health::Service>>;
+// The service that is declared in the same file as this message.
+template <class Message>
+const google::protobuf::ServiceDescriptor* ServiceBeside() {
+  return Message::descriptor()->file()->service(0);
+}
 
 // "GetRequest" → "Get", the method's name in our services.
 std::string MethodName(const std::string& request_type) {
@@ -115,21 +116,19 @@ class GrpcServerImpl final : public GrpcServer {
     AdminService* admin;
   };
 
-  // Binds one method of the generated service to one of ours and waits for its calls.
-  template <class Request, class Response, class GrpcBase, class Service>
-  void Bind(GrpcUnaryMethod<Request, Response>* method,
-            std::type_identity_t<GrpcBase>* grpc_service,
-            void (GrpcBase::*accept)(grpc::ServerContext*, Request*,
-                                     grpc::ServerAsyncResponseWriter<Response>*,
-                                     grpc::CompletionQueue*, grpc::ServerCompletionQueue*, void*),
+  void Name(GrpcMethod* method, GrpcStreamedService* service, const std::string& name) {
+    *method = {.service = service,
+               .descriptor = service->descriptor().FindMethodByName(name),
+               .authenticator = services_.key_value,
+               .metrics = metrics_.MethodOf(name)};
+  }
+
+  // Binds one method of gRPC's service to one of ours.
+  template <class Request, class Response, class Service>
+  void Bind(GrpcUnaryMethod<Request, Response>* method, GrpcStreamedService* grpc_service,
             Service* service,
             void (Service::*serve)(const CallContext&, const Request&, Reply<Response>)) {
-    grpc::ServerCompletionQueue* queue = work_->queue();
-    method->metrics = metrics_.MethodOf(MethodName(Request::descriptor()->name()));
-    method->accept = [grpc_service, accept, queue](auto* context, Request* request, auto* writer,
-                                                   void* tag) {
-      (grpc_service->*accept)(context, request, writer, queue, queue, tag);
-    };
+    Name(method, grpc_service, MethodName(Request::descriptor()->name()));
     method->serve = [service, serve](const CallContext& context, const Request& request,
                                      Reply<Response> reply) {
       (service->*serve)(context, request, std::move(reply));
@@ -171,12 +170,11 @@ class GrpcServerImpl final : public GrpcServer {
   std::atomic<bool> serving_{false};
   bool drained_ = false;
 
-  kv::v1::KeyValue::AsyncService key_value_;
-  kv::v1::Admin::AsyncService admin_;
-  HealthService health_;
-  GrpcReflection reflection_{{kv::v1::KeyValue::service_full_name(),
-                              kv::v1::Admin::service_full_name(),
-                              health::Health::service_full_name(), GrpcReflection::name()}};
+  GrpcStreamedService key_value_{ServiceBeside<kv::v1::GetRequest>()};
+  GrpcStreamedService admin_{ServiceBeside<kv::v1::InitRequest>()};
+  GrpcStreamedService health_{ServiceBeside<health::HealthCheckRequest>(), /*unserved=*/"Watch"};
+  GrpcReflection reflection_{{key_value_.descriptor().full_name(), admin_.descriptor().full_name(),
+                              health_.descriptor().full_name(), GrpcReflection::name()}};
 
   GrpcUnaryMethod<kv::v1::GetRequest, kv::v1::GetResponse> get_;
   GrpcUnaryMethod<kv::v1::PutRequest, kv::v1::PutResponse> put_;
@@ -333,24 +331,17 @@ void GrpcServerImpl::AddCollectors() {
 }
 
 void GrpcServerImpl::BindKeyValue() {
-  using GrpcService = kv::v1::KeyValue::AsyncService;
-  Bind(&get_, &key_value_, &GrpcService::RequestGet, services_.key_value, &KeyValueService::Get);
-  Bind(&put_, &key_value_, &GrpcService::RequestPut, services_.key_value, &KeyValueService::Put);
-  Bind(&delete_, &key_value_, &GrpcService::RequestDelete, services_.key_value,
-       &KeyValueService::Delete);
-  Bind(&increment_, &key_value_, &GrpcService::RequestIncrement, services_.key_value,
-       &KeyValueService::Increment);
-  Bind(&touch_, &key_value_, &GrpcService::RequestTouch, services_.key_value,
-       &KeyValueService::Touch);
-  Bind(&batch_, &key_value_, &GrpcService::RequestBatch, services_.key_value,
-       &KeyValueService::Batch);
+  Bind(&get_, &key_value_, services_.key_value, &KeyValueService::Get);
+  Bind(&put_, &key_value_, services_.key_value, &KeyValueService::Put);
+  Bind(&delete_, &key_value_, services_.key_value, &KeyValueService::Delete);
+  Bind(&increment_, &key_value_, services_.key_value, &KeyValueService::Increment);
+  Bind(&touch_, &key_value_, services_.key_value, &KeyValueService::Touch);
+  Bind(&batch_, &key_value_, services_.key_value, &KeyValueService::Batch);
   get_.default_timeout = put_.default_timeout = delete_.default_timeout =
       increment_.default_timeout = touch_.default_timeout = batch_.default_timeout =
           kKeyValueTimeout;
   put_.writes = delete_.writes = increment_.writes = touch_.writes = batch_.writes = true;
-  scan_.accept = [this](auto* context, auto* request, auto* writer, void* tag) {
-    key_value_.RequestScan(context, request, writer, work_->queue(), work_->queue(), tag);
-  };
+  Name(&scan_, &key_value_, "Scan");
   scan_.serve_page = [this](const CallContext& context, const kv::v1::ScanRequest& request,
                             Reply<kv::v1::ScanResponse> reply) {
     services_.key_value->ScanPage(context, request, std::move(reply));
@@ -361,30 +352,28 @@ void GrpcServerImpl::BindKeyValue() {
   Accept(increment_, options_.accepts_per_method);
   Accept(touch_, options_.accepts_per_method);
   Accept(batch_, options_.accepts_per_method);
-  scan_.metrics = metrics_.MethodOf("Scan");
   for (size_t i = 0; i < options_.accepts_per_method; ++i) {
     GrpcScanCall::Accept(&scan_, environment_);
   }
 }
 
 void GrpcServerImpl::AcceptPipelines() {
-  grpc::ServerCompletionQueue* const queue = work_->queue();
-  pipelines_.Start({.accept =
-                        [this, queue](auto* context, auto* stream, void* tag) {
-                          key_value_.RequestPipeline(context, stream, queue, queue, tag);
-                        },
-                    .get = &get_,
-                    .put = &put_,
-                    .remove = &delete_,
-                    .increment = &increment_,
-                    .touch = &touch_},
-                   environment_);
+  GrpcMethod pipeline;
+  Name(&pipeline, &key_value_, "Pipeline");
+  pipelines_.Start(
+      {.accept = [this, pipeline](auto* context, auto* stream,
+                                  GrpcTag* tag) { pipeline.Accept(context, stream, &*work_, tag); },
+       .pipeline = pipeline,
+       .get = &get_,
+       .put = &put_,
+       .remove = &delete_,
+       .increment = &increment_,
+       .touch = &touch_},
+      environment_);
 }
 
 void GrpcServerImpl::AcceptWatches() {
-  watch_.accept = [this](auto* context, auto* request, auto* writer, void* tag) {
-    key_value_.RequestWatch(context, request, writer, work_->queue(), work_->queue(), tag);
-  };
+  Name(&watch_, &key_value_, "Watch");
   watch_.watches = &watches_;
   GrpcCallEnvironment environment = environment_;
   environment.writes = &watch_writes_;
@@ -394,45 +383,41 @@ void GrpcServerImpl::AcceptWatches() {
 }
 
 void GrpcServerImpl::BindAdmin() {
-  using GrpcService = kv::v1::Admin::AsyncService;
   // All that a method needs at once: one that is not accepted would let its callers wait.
-  const auto bind = [this](auto* method, auto accept, auto serve,
-                           Duration timeout = kAdminTimeout) {
-    Bind(method, &admin_, accept, services_.admin, serve);
+  const auto bind = [this](auto* method, auto serve, Duration timeout = kAdminTimeout) {
+    Bind(method, &admin_, services_.admin, serve);
     method->default_timeout = timeout;
     method->administers = true;
     method->writes = true;  // but for the readers below
     Accept(*method, kAcceptsPerRareMethod);
   };
-  bind(&init_, &GrpcService::RequestInit, &AdminService::Init);
-  bind(&get_cluster_state_, &GrpcService::RequestGetClusterState, &AdminService::GetClusterState);
-  bind(&get_node_status_, &GrpcService::RequestGetNodeStatus, &AdminService::GetNodeStatus);
-  bind(&create_keyspace_, &GrpcService::RequestCreateKeyspace, &AdminService::CreateKeyspace);
-  bind(&alter_keyspace_, &GrpcService::RequestAlterKeyspace, &AdminService::AlterKeyspace);
-  bind(&drop_keyspace_, &GrpcService::RequestDropKeyspace, &AdminService::DropKeyspace);
-  bind(&list_replicas_, &GrpcService::RequestListReplicas, &AdminService::ListReplicas,
-       kListReplicasTimeout);
-  bind(&move_partition_, &GrpcService::RequestMovePartition, &AdminService::MovePartition);
-  bind(&recover_partition_, &GrpcService::RequestRecoverPartition, &AdminService::RecoverPartition);
-  bind(&transfer_leader_, &GrpcService::RequestTransferLeader, &AdminService::TransferLeader);
-  bind(&drain_node_, &GrpcService::RequestDrainNode, &AdminService::DrainNode);
-  bind(&run_repair_, &GrpcService::RequestRunRepair, &AdminService::RunRepair);
-  bind(&get_repair_status_, &GrpcService::RequestGetRepairStatus, &AdminService::GetRepairStatus);
-  bind(&list_conflicts_, &GrpcService::RequestListConflicts, &AdminService::ListConflicts);
-  bind(&list_tasks_, &GrpcService::RequestListTasks, &AdminService::ListTasks);
-  bind(&explain_partition_, &GrpcService::RequestExplainPartition, &AdminService::ExplainPartition);
-  bind(&recover_cluster_, &GrpcService::RequestRecoverCluster, &AdminService::RecoverCluster);
-  bind(&get_access_, &GrpcService::RequestGetAccess, &AdminService::GetAccess);
-  bind(&change_access_, &GrpcService::RequestChangeAccess, &AdminService::ChangeAccess);
+  bind(&init_, &AdminService::Init);
+  bind(&get_cluster_state_, &AdminService::GetClusterState);
+  bind(&get_node_status_, &AdminService::GetNodeStatus);
+  bind(&create_keyspace_, &AdminService::CreateKeyspace);
+  bind(&alter_keyspace_, &AdminService::AlterKeyspace);
+  bind(&drop_keyspace_, &AdminService::DropKeyspace);
+  bind(&list_replicas_, &AdminService::ListReplicas, kListReplicasTimeout);
+  bind(&move_partition_, &AdminService::MovePartition);
+  bind(&recover_partition_, &AdminService::RecoverPartition);
+  bind(&transfer_leader_, &AdminService::TransferLeader);
+  bind(&drain_node_, &AdminService::DrainNode);
+  bind(&run_repair_, &AdminService::RunRepair);
+  bind(&get_repair_status_, &AdminService::GetRepairStatus);
+  bind(&list_conflicts_, &AdminService::ListConflicts);
+  bind(&list_tasks_, &AdminService::ListTasks);
+  bind(&explain_partition_, &AdminService::ExplainPartition);
+  bind(&recover_cluster_, &AdminService::RecoverCluster);
+  bind(&get_access_, &AdminService::GetAccess);
+  bind(&change_access_, &AdminService::ChangeAccess);
   get_cluster_state_.writes = get_node_status_.writes = list_replicas_.writes =
       get_repair_status_.writes = list_conflicts_.writes = list_tasks_.writes =
           explain_partition_.writes = get_access_.writes = false;
 }
 
 void GrpcServerImpl::BindHealth() {
-  check_.accept = [this](auto* context, auto* request, auto* writer, void* tag) {
-    health_.RequestCheck(context, request, writer, work_->queue(), work_->queue(), tag);
-  };
+  check_.service = &health_;
+  check_.descriptor = health_.descriptor().FindMethodByName("Check");
   check_.serve = [this](const CallContext&, const health::HealthCheckRequest& request,
                         Reply<health::HealthCheckResponse> reply) { reply(CheckHealth(request)); };
   check_.administers = true;
@@ -442,8 +427,8 @@ void GrpcServerImpl::BindHealth() {
 absl::StatusOr<health::HealthCheckResponse> GrpcServerImpl::CheckHealth(
     const health::HealthCheckRequest& request) const {
   const std::string& name = request.service();
-  if (!name.empty() && name != kv::v1::KeyValue::service_full_name() &&
-      name != kv::v1::Admin::service_full_name()) {
+  if (!name.empty() && name != key_value_.descriptor().full_name() &&
+      name != admin_.descriptor().full_name()) {
     return absl::NotFoundError("this node has no service " + name);
   }
   health::HealthCheckResponse response;

@@ -11,31 +11,26 @@ void GrpcWatchCall::Over::Proceed(bool /*ok*/) {
 
 void GrpcWatchCall::Accept(const GrpcWatchMethod* method, const GrpcCallEnvironment& environment) {
   auto* call = new GrpcWatchCall(method, environment);
-  method->accept(&call->server_context_, &call->request_, &call->writer_, call);
+  method->Accept(&call->server_context_, &call->stream_, environment.work, call);
 }
 
 GrpcWatchCall::GrpcWatchCall(const GrpcWatchMethod* method, const GrpcCallEnvironment& environment)
-    : method_(method),
+    : GrpcIncomingCall(method, environment.clock),
+      method_(method),
       environment_(environment),
-      writer_(&server_context_),
+      stream_(&server_context_),
       watch_(method->watches) {
   // gRPC takes it only before the call is asked for.
   server_context_.AsyncNotifyWhenDone(&over_);
   environment_.work->Begin();
 }
 
-void GrpcWatchCall::Proceed(bool ok) {
-  if (!accepted_) {
-    if (!ok) {  // the server is shutting down: no call came, and none will be over
-      End();
-      return;
-    }
-    accepted_ = true;
-    Accept(method_, environment_);
-    watch_.Begin(&request_, CallerOf(server_context_));
-    AskForMessage();
-    return;
-  }
+void GrpcWatchCall::Serve() {
+  watch_.Begin(&request_, caller_);
+  AskForMessage();
+}
+
+void GrpcWatchCall::OnWritten(bool ok) {
   environment_.writes->End(this);
   if (finished_) {
     Release();
@@ -56,9 +51,9 @@ void GrpcWatchCall::Send(const absl::StatusOr<kv::v1::WatchResponse>& message) {
   environment_.writes->Begin(this);
   // The writer comes last: when the stream's end has left, another thread may delete the call.
   if (message.ok()) {
-    writer_.Write(*message, this);
+    stream_.Write(*message, this);
   } else {
-    writer_.Finish(ToGrpc(message.status()), this);
+    stream_.Finish(ToGrpc(message.status()), this);
   }
 }
 

@@ -5,7 +5,6 @@
 #include <grpcpp/support/async_stream.h>
 
 #include <atomic>
-#include <functional>
 
 #include "server/service/front/grpc_call.h"
 #include "server/service/front/open_watch.h"
@@ -13,9 +12,7 @@
 namespace quorate {
 
 // See GrpcUnaryMethod.
-struct GrpcWatchMethod {
-  using Writer = grpc::ServerAsyncWriter<kv::v1::WatchResponse>;
-  std::function<void(grpc::ServerContext*, kv::v1::WatchRequest*, Writer*, void* tag)> accept;
+struct GrpcWatchMethod : GrpcMethod {
   OpenWatches* watches = nullptr;
 };
 
@@ -25,11 +22,10 @@ struct GrpcWatchMethod {
 //
 // Owns itself, and is deleted on the loop's threads when its last write has ended and gRPC has said
 // that the call is over. Messages come on any thread.
-class GrpcWatchCall final : public GrpcTag, public PendingWrites::Write {
+class GrpcWatchCall final : public GrpcIncomingCall, public PendingWrites::Write {
  public:
   static void Accept(const GrpcWatchMethod* method, const GrpcCallEnvironment& environment);
 
-  void Proceed(bool ok) override;
   void CutOff() override { BreakOffUnread(server_context_); }
 
  private:
@@ -42,6 +38,13 @@ class GrpcWatchCall final : public GrpcTag, public PendingWrites::Write {
 
   GrpcWatchCall(const GrpcWatchMethod* method, const GrpcCallEnvironment& environment);
 
+  void Abandon() override { End(); }
+  void AcceptNext() override { Accept(method_, environment_); }
+  void ReadRequest() override { stream_.Read(&request_, this); }
+  void Serve() override;
+  void Refuse(const absl::Status& status) override { Send(status); }
+  void OnWritten(bool ok) override;
+
   void AskForMessage();
   void Send(const absl::StatusOr<kv::v1::WatchResponse>& message);
   void Release();
@@ -49,11 +52,9 @@ class GrpcWatchCall final : public GrpcTag, public PendingWrites::Write {
 
   const GrpcWatchMethod* const method_;
   const GrpcCallEnvironment environment_;
-  grpc::ServerContext server_context_;
   kv::v1::WatchRequest request_;
-  GrpcWatchMethod::Writer writer_;
+  grpc::ServerAsyncReaderWriter<kv::v1::WatchResponse, kv::v1::WatchRequest> stream_;
   Over over_{this};
-  bool accepted_ = false;
   bool finished_ = false;  // the stream's end has been given to gRPC
   // The writes, and `over_`.
   std::atomic<int> holders_{2};

@@ -151,9 +151,9 @@ absl::Status Guard::CountAnswer(Passage* passage, const google::protobuf::Messag
   return status;
 }
 
-absl::Status Guard::JudgeEarly(Passage* passage, const google::protobuf::Message& request) {
+absl::Status Guard::JudgeEarly(Passage* passage, const google::protobuf::Message* request) {
   passage->view_ = parts_.view->Get();
-  return passage->view_ != nullptr && IsEnforced(*passage) ? JudgeCaller(passage, &request)
+  return passage->view_ != nullptr && IsEnforced(*passage) ? JudgeCaller(passage, request)
                                                            : absl::OkStatus();
 }
 

@@ -79,7 +79,7 @@ class Guard {
   [[nodiscard]] absl::Status Enter(Passage* passage, const google::protobuf::Message* request);
   // Only whether Enter would refuse the caller, for a request whose body is still to come. Logs a
   // refusal, and counts nothing. The passage is not used again.
-  [[nodiscard]] absl::Status JudgeEarly(Passage* passage, const google::protobuf::Message& request);
+  [[nodiscard]] absl::Status JudgeEarly(Passage* passage, const google::protobuf::Message* request);
   // With how the call has ended, once; `answer` may be null. An error is to be answered instead:
   // the caller may not read this any more.
   [[nodiscard]] absl::Status Leave(Passage* passage, const absl::Status& end,

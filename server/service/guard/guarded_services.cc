@@ -34,9 +34,9 @@ class GuardedService : public Service {
                      });
   }
 
-  [[nodiscard]] absl::Status JudgeEarly(const CallContext& call,
-                                        const kv::v1::PutRequest& request) {
-    Guard::Passage passage(call.caller, from_, AskedBy(request));
+  [[nodiscard]] absl::Status JudgeEarly(std::shared_ptr<const internal::v1::Caller> caller,
+                                        Asked asked, const google::protobuf::Message* request) {
+    Guard::Passage passage(std::move(caller), from_, std::move(asked));
     return guard_->JudgeEarly(&passage, request);
   }
 
@@ -59,7 +59,11 @@ class GuardedKeyValue final : public GuardedService<KeyValueService> {
     Pass(&KeyValueService::Put, call, request, std::move(reply));
   }
   absl::Status CheckPutCaller(const CallContext& call, const kv::v1::PutRequest& request) override {
-    return JudgeEarly(call, request);
+    return JudgeEarly(call.caller, AskedBy(request), &request);
+  }
+  absl::Status Authenticate(const std::shared_ptr<const internal::v1::Caller>& caller,
+                            std::string_view method) override {
+    return JudgeEarly(caller, {.call = method}, nullptr);
   }
   void Delete(const CallContext& call, const kv::v1::DeleteRequest& request,
               Reply<kv::v1::DeleteResponse> reply) override {

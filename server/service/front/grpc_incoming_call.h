@@ -1,0 +1,91 @@
+// The start of a client's call: the caller is authenticated before the request is read.
+#ifndef SERVER_SERVICE_FRONT_GRPC_INCOMING_CALL_H_
+#define SERVER_SERVICE_FRONT_GRPC_INCOMING_CALL_H_
+
+#include <google/protobuf/descriptor.h>
+#include <grpcpp/impl/service_type.h>
+#include <grpcpp/server_context.h>
+
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <string>
+
+#include "absl/status/status.h"
+#include "server/runtime/grpc_completion_loop.h"
+#include "server/service/front/request_metrics.h"
+#include "server/service/services.h"
+
+namespace quorate {
+
+// Registers every method of a service as a stream, which is the same on the wire. A generated
+// service would not do: gRPC buffers a whole unary request before it shows who has sent it.
+//
+// Owned by the server, and outlives its calls.
+class GrpcStreamedService final : public grpc::Service {
+ public:
+  // The method named `unserved` is left to GrpcUnknownMethods.
+  explicit GrpcStreamedService(const google::protobuf::ServiceDescriptor* descriptor,
+                               const std::string& unserved = "");
+
+  [[nodiscard]] const google::protobuf::ServiceDescriptor& descriptor() const {
+    return *descriptor_;
+  }
+  using grpc::Service::RequestAsyncBidiStreaming;
+
+ private:
+  const google::protobuf::ServiceDescriptor* const descriptor_;
+  std::deque<std::string> paths_;  // gRPC keeps pointers to them
+};
+
+// One method of such a service. It outlives its calls.
+struct GrpcMethod {
+  GrpcStreamedService* service = nullptr;
+  const google::protobuf::MethodDescriptor* descriptor = nullptr;
+  KeyValueService* authenticator = nullptr;  // null: anybody may call it
+  RequestMethodMetrics* metrics = nullptr;   // null: not observed
+
+  // `tag` comes when the headers of the next call have arrived.
+  template <class Stream>
+  void Accept(grpc::ServerContext* context, Stream* stream, GrpcWork* work, GrpcTag* tag) const {
+    service->RequestAsyncBidiStreaming(descriptor->index(), context, stream, work->queue(),
+                                       work->queue(), tag);
+  }
+  // Counts a refusal as a request.
+  [[nodiscard]] absl::Status Authenticate(const std::shared_ptr<const internal::v1::Caller>& caller,
+                                          const Clock& clock) const;
+};
+
+// The base of calls with one request. It is the tag of their operations, one at a time, and runs on
+// the loop's threads.
+class GrpcIncomingCall : public GrpcTag {
+ public:
+  void Proceed(bool ok) final;
+
+ protected:
+  GrpcIncomingCall(const GrpcMethod* method, const Clock* clock) : called_(method), clock_(clock) {}
+  ~GrpcIncomingCall() = default;
+
+  // The server is shutting down, and no call came.
+  virtual void Abandon() = 0;
+  virtual void AcceptNext() = 0;
+  virtual void ReadRequest() = 0;
+  // Either of these two follows AcceptNext, and writes the answer.
+  virtual void Serve() = 0;
+  virtual void Refuse(const absl::Status& status) = 0;
+  virtual void OnWritten(bool ok) = 0;
+
+  grpc::ServerContext server_context_;
+  std::shared_ptr<const internal::v1::Caller> caller_;
+
+ private:
+  enum class Phase : uint8_t { kAccepting, kReading, kAnswering };
+
+  const GrpcMethod* const called_;
+  const Clock* const clock_;
+  Phase phase_ = Phase::kAccepting;
+};
+
+}  // namespace quorate
+
+#endif  // SERVER_SERVICE_FRONT_GRPC_INCOMING_CALL_H_
