@@ -46,11 +46,11 @@ class DataTest(ClusterTest):
             self.assert_code(USAGE, self.kvctl("put", "t", "c", "5", *unset))
         self.assertEqual(self.kvctl("get", "t", "c", output="raw").output, "3")
 
-    def test_a_routing_key_leaves_out_its_neighbours(self):
+    def test_a_routing_key_selects_its_whole_partition(self):
         self.cluster.create_keyspace("one", "--partitions", "1")
         for key in ("{a}1", "{b}1"):
             self.assert_code(DONE, self.cluster.kvctl_again("put", "one", key, "v"))
-        self.assertEqual(self.cluster.kvctl_again("count", "one", "--routing-key", "a", output="plain").output, "1\n")
+        self.assertEqual(self.cluster.kvctl_again("count", "one", "--routing-key", "a", output="plain").output, "2\n")
 
     def test_incr(self):
         self.assertEqual(self.kvctl("incr", "t", "n").json()["value"], 1)

@@ -204,13 +204,15 @@ void AddBulkCommands(CLI::App& app, CommandLine& line) {
   scan->add_option("--limit", line.scan.limit, "most entries");
   scan->add_flag("--keys-only", line.scan.keys_only, "leave values out");
   NotFromEnvironment(line, scan->add_flag("--ttl", line.scan.show_ttl, "also the time left"));
-  scan->add_option("--routing-key", line.scan.routing_key, "only keys of this hash tag");
+  scan->add_option("--routing-key", line.scan.routing_key,
+                   "only the partition of this hash tag, including its other keys");
   scan->add_flag("--receipt", line.scan.receipt, "say how each page was served");
   scan->add_flag("--reverse", line.scan.reverse, "the last key first");
   CLI::App* count = Command(app, line, "count", "Counts keys, by reading each",
                             [&line](Context& context) { return RunCount(context, line.scan); });
   AddScanFlags(count, line.scan, line);
-  count->add_option("--routing-key", line.scan.routing_key, "only keys of this hash tag");
+  count->add_option("--routing-key", line.scan.routing_key,
+                    "only the partition of this hash tag, including its other keys");
   AddImportCommand(app, line);
   CLI::App* export_command =
       Command(app, line, "export", "Prints records as lines of JSON or as CSV, in key order",

@@ -173,7 +173,7 @@ void AddBulkExamples(ExampleTable* table) {
   (*table)["scan"] = {
       {"kvctl scan orders --prefix cart --limit 10", "the first ten keys, with their values"},
       {"kvctl scan events --reverse --limit 1", "the last key"},
-      {"kvctl scan orders --routing-key anna --keys-only", "the keys with the tag {anna}"},
+      {"kvctl scan orders --routing-key anna --keys-only", "all keys in the partition of {anna}"},
       {"kvctl scan sessions --keys-only --ttl", "each key with the time that it has left"}};
   (*table)["import"] = {
       {"kvctl import orders orders.jsonl", "one record a line, checked before anything is written"},

@@ -10,7 +10,6 @@
 
 #include "fmt/format.h"
 #include "nlohmann/json.hpp"
-#include "server/placement/routing_key.h"
 #include "tools/kvctl/commands.h"
 #include "tools/kvctl/entry_printer.h"
 #include "tools/kvctl/key_flags.h"
@@ -91,20 +90,13 @@ int RangeWalk::Open(bool newest) {
 int RangeWalk::Run(uint32_t page_bytes, const std::function<int(Entries&)>& on_page) {
   client::ScanOptions options = options_;
   options.page_bytes = page_bytes;
-  uint64_t left = flags_.limit;
+  options.limit = flags_.limit;
   do {
-    options.limit = range_.routing_key.empty() ? left : 0;
     client::ScanPage page = keyspace().Scan(range_, options);
     if (!page.ok()) {
       std::fflush(stdout);
       return context_.Fail(command_, page);
     }
-    // The routing key only chooses the partition, which has other keys too.
-    std::erase_if(page.entries, [&tag = range_.routing_key](const client::ScanEntry& entry) {
-      return !tag.empty() && entry.key != tag && RoutingKey(entry.key, RoutingRule::kTag) != tag;
-    });
-    page.entries.resize(flags_.limit > 0 ? std::min<size_t>(page.entries.size(), left)
-                                         : page.entries.size());
     if (const int code = on_page(page.entries); code != kExitDone) {
       return code;
     }
@@ -114,10 +106,10 @@ int RangeWalk::Run(uint32_t page_bytes, const std::function<int(Entries&)>& on_p
     } else if (flags_.receipt) {
       PrintReceipt(page.receipt, page.attempts);
     }
-    if (flags_.limit > 0 && page.entries.size() >= left) {
+    if (flags_.limit > 0 && page.entries.size() >= options.limit) {
       break;
     }
-    left -= flags_.limit > 0 ? page.entries.size() : 0;
+    options.limit -= flags_.limit > 0 ? page.entries.size() : 0;
     options.page_token = std::move(page.next_page_token);
   } while (!options.page_token.empty() && std::ferror(stdout) == 0);
   return kExitDone;
