@@ -1,5 +1,7 @@
 #include "server/runtime/address.h"
 
+#include <arpa/inet.h>
+
 #include <algorithm>
 #include <cctype>
 #include <charconv>
@@ -59,6 +61,12 @@ HostAndPort HostAndPortOf(const std::string& address) {
     host = host.substr(1, host.size() - 2);
   }
   return {.host = host, .port = colon == std::string::npos ? "" : address.substr(colon + 1)};
+}
+
+bool IsNumericHost(const std::string& host) {
+  in6_addr unused{};
+  return inet_pton(AF_INET, host.c_str(), &unused) == 1 ||
+         inet_pton(AF_INET6, host.c_str(), &unused) == 1;
 }
 
 bool IsLoopback(const std::string& address) {

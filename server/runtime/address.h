@@ -18,6 +18,9 @@ struct HostAndPort {
 
 // "[::1]:7400" → "::1" and "7400".
 [[nodiscard]] HostAndPort HostAndPortOf(const std::string& address);
+// Whether `host`, without port or brackets, is an IPv4 or IPv6 address rather than a name.
+[[nodiscard]] bool IsNumericHost(const std::string& host);
+
 // Of this machine, by its text alone.
 [[nodiscard]] bool IsLoopback(const std::string& address);
 

@@ -1,6 +1,5 @@
 #include "server/runtime/resolved_names.h"
 
-#include <arpa/inet.h>
 #include <fmt/format.h>
 #include <netdb.h>
 
@@ -39,12 +38,6 @@ std::vector<std::string> HostsBySystem(const std::string& host, int family) {
   }
   freeaddrinfo(found);
   return hosts;
-}
-
-bool IsNumericHost(const std::string& host) {
-  in6_addr unused{};
-  return inet_pton(AF_INET, host.c_str(), &unused) == 1 ||
-         inet_pton(AF_INET6, host.c_str(), &unused) == 1;
 }
 
 std::vector<std::string> NodesOfName(const ResolvedNames::Lookup& lookup,

@@ -21,11 +21,6 @@ constexpr std::chrono::seconds kStatusTimeoutMax(2);
 // The resolver waits so long for a name server that is down, also if the hosts file has the name.
 constexpr std::chrono::milliseconds kResolveTimeMax(2500);
 
-bool HasHostName(const std::string& address) {
-  return !IsLoopback(address) && !address.starts_with('[') &&
-         address.find_first_not_of("0123456789.:") != std::string::npos;
-}
-
 // "-" for 0, which a node says that does not know.
 std::string Bytes(uint64_t bytes) { return bytes == 0 ? "-" : BytesText(bytes); }
 
@@ -195,6 +190,15 @@ client::AdminOptions OptionsForEachNode(const Context& context) {
   return options;
 }
 
+client::AdminOptions OptionsForStatus(const Context& context, const std::string& address) {
+  client::AdminOptions options = OptionsForEachNode(context);
+  if (!IsLoopback(address) && !IsNumericHost(HostAndPortOf(address).host)) {
+    options.timeout = std::min<std::chrono::nanoseconds>(options.timeout + kResolveTimeMax,
+                                                         context.options().timeout);
+  }
+  return options;
+}
+
 bool AskNodes(Context& context, std::string_view command, NodeAnswers* answers, int* code) {
   client::Client* client = context.Connect(command);
   if (client == nullptr) {
@@ -223,12 +227,8 @@ NodeAnswers AskNodesOf(const Context& context, client::Client* client, client::C
       handler(std::move(answer));
       return;
     }
-    client::AdminOptions options = OptionsForEachNode(context);
-    if (HasHostName(nodes[i].address)) {
-      options.timeout = std::min<std::chrono::nanoseconds>(options.timeout + kResolveTimeMax,
-                                                           context.options().timeout);
-    }
-    client->NodeStatusAsync(nodes[i].address, options, std::move(handler));
+    client->NodeStatusAsync(nodes[i].address, OptionsForStatus(context, nodes[i].address),
+                            std::move(handler));
   });
   answers.when = std::chrono::steady_clock::now();
   for (size_t i = 0; i < nodes.size(); ++i) {

@@ -29,6 +29,8 @@ struct NodeAnswers {
 
 // For a question to all nodes, of which some may be silent.
 client::AdminOptions OptionsForEachNode(const Context& context);
+// The same for the first request to `address`, with extra time to resolve a host name.
+client::AdminOptions OptionsForStatus(const Context& context, const std::string& address);
 
 // The cluster's state and each node's own word. False: reported, the exit code is in *code.
 bool AskNodes(Context& context, std::string_view command, NodeAnswers* answers, int* code);

@@ -32,5 +32,14 @@ TEST(NodeAnswersTest, ANodeMayGoOnceOthersHaveAllItKeptForThem) {
   EXPECT_EQ(LeftAt(answers, 7), kSilentNode);
 }
 
+// With DNS down, resolving takes over 2 s. `health` must not report such a node as lost.
+TEST(NodeAnswersTest, AHostNameGetsExtraTimeToResolve) {
+  const Context context{GlobalOptions()};
+  EXPECT_GT(OptionsForStatus(context, "db1:7400").timeout, std::chrono::seconds(4));
+  for (const char* address : {"192.0.2.1:7400", "[2001:db8::1]:7400", "localhost:7400"}) {
+    EXPECT_EQ(OptionsForStatus(context, address).timeout, std::chrono::seconds(2)) << address;
+  }
+}
+
 }  // namespace
 }  // namespace quorate::kvctl

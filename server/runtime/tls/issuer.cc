@@ -1,6 +1,5 @@
 #include "server/runtime/tls/issuer.h"
 
-#include <arpa/inet.h>
 #include <fmt/format.h>
 #include <strings.h>
 
@@ -8,6 +7,7 @@
 #include <cctype>
 #include <utility>
 
+#include "server/runtime/address.h"
 #include "server/runtime/random.h"
 #include "server/runtime/tls/openssl.h"
 #include "server/runtime/tls/tls_settings.h"
@@ -30,9 +30,7 @@ bool IsHostName(std::string_view text) {
 
 // In the words of OpenSSL's configuration, where a comma would begin another one.
 absl::StatusOr<std::string> AlternativeName(const std::string& host) {
-  in6_addr address{};
-  if (inet_pton(AF_INET, host.c_str(), &address) == 1 ||
-      inet_pton(AF_INET6, host.c_str(), &address) == 1) {
+  if (IsNumericHost(host)) {
     return "IP:" + host;
   }
   if (IsHostName(host.starts_with("*.") ? host.substr(2) : host)) {
