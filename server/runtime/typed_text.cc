@@ -148,6 +148,11 @@ std::optional<double> ParseMilliseconds(std::string_view text) {
   return sum;
 }
 
+std::string_view WithoutBlanks(std::string_view text) {
+  text.remove_prefix(std::min(text.find_first_not_of(" \t"), text.size()));
+  return text.substr(0, text.find_last_not_of(" \t") + 1);
+}
+
 std::string NearestWord(std::string_view typed, const std::vector<std::string>& known) {
   constexpr size_t kWordBytesMax = 256;
   const std::string word = LowerCaseOf(typed.substr(0, kWordBytesMax));

@@ -24,6 +24,9 @@ absl::StatusOr<uint64_t> ParseSize(std::string_view text);
 // "1.5 seconds". Not a number alone.
 [[nodiscard]] std::optional<double> ParseMilliseconds(std::string_view text);
 
+// Removes spaces and tabs from both ends.
+[[nodiscard]] std::string_view WithoutBlanks(std::string_view text);
+
 // The one of `known` that was most likely meant; empty: none is near.
 [[nodiscard]] std::string NearestWord(std::string_view typed,
                                       const std::vector<std::string>& known);

@@ -33,8 +33,6 @@ absl::Status ReadQuotedCell(TextStream* text, size_t* at, std::string* cell) {
 // *at is behind a backslash, and then behind the escape. cqlsh shows control characters as Python
 // does.
 std::string ReadEscape(TextStream* text, size_t* at) {
-  constexpr std::string_view kEscapes = "nrt";
-  constexpr std::string_view kEscaped = "\n\r\t";
   const char byte = text->held()[(*at)++];
   if (byte == 'x' && text->Has(*at + 2)) {
     if (const auto code = FromHex(text->held().substr(*at, 2)); code.ok()) {
@@ -45,8 +43,7 @@ std::string ReadEscape(TextStream* text, size_t* at) {
                                         static_cast<char>(0x80 | (point & 0x3f))};
     }
   }
-  const size_t known = kEscapes.find(byte);
-  return {known == std::string_view::npos ? byte : kEscaped[known]};
+  return {UnescapedByte(byte)};
 }
 
 // A cell with backslash escapes, in quotes or not.

@@ -21,6 +21,11 @@ absl::StatusOr<std::string> FromBase64(std::string_view text);
 std::string Encode(std::string_view bytes, Encoding encoding);
 absl::StatusOr<std::string> Decode(std::string_view text, Encoding encoding);
 
+// What `byte` means after a backslash: n, r and t are control characters, others are themselves.
+constexpr char UnescapedByte(char byte) {
+  return byte == 'n' ? '\n' : byte == 'r' ? '\r' : byte == 't' ? '\t' : byte;
+}
+
 // Strict: no overlong forms, no surrogates, nothing above U+10FFFF.
 bool IsUtf8(std::string_view bytes);
 

@@ -4,16 +4,12 @@
 #include <string_view>
 #include <utility>
 
+#include "server/runtime/typed_text.h"
 #include "tools/kvctl/encoding.h"
 #include "tools/kvctl/record_reader.h"
 
 namespace quorate::kvctl {
 namespace {
-
-std::string_view WithoutBlanks(std::string_view text) {
-  text.remove_prefix(std::min(text.find_first_not_of(" \t"), text.size()));
-  return text.substr(0, text.find_last_not_of(" \t") + 1);
-}
 
 class EnvReader final : public RecordReader {
  public:
@@ -87,7 +83,6 @@ class EnvReader final : public RecordReader {
   // Single quotes keep every byte. Both kinds may span lines.
   absl::StatusOr<std::string> TakeQuoted(char quote) {
     constexpr std::string_view kEscapes = "\"\\$nrt";
-    constexpr std::string_view kEscaped = "\"\\$\n\r\t";
     std::string value;
     for (size_t at = 1; text_->Has(at + 1); ++at) {
       const char byte = text_->held()[at];
@@ -96,14 +91,12 @@ class EnvReader final : public RecordReader {
         NoteVariables(quote == '"' ? written : "");
         return value;
       }
-      const size_t escape = quote == '"' && byte == '\\' && text_->Has(at + 2)
-                                ? kEscapes.find(text_->held()[at + 1])
-                                : std::string_view::npos;
-      if (escape != std::string_view::npos) {
+      const bool is_escape = quote == '"' && byte == '\\' && text_->Has(at + 2) &&
+                             kEscapes.find(text_->held()[at + 1]) != std::string_view::npos;
+      if (is_escape) {
         NoteFirstLine("a backslash in double quotes is an escape; single quotes keep it");
       }
-      value += escape == std::string_view::npos ? byte : kEscaped[escape];
-      at += escape == std::string_view::npos ? 0 : 1;
+      value += is_escape ? UnescapedByte(text_->held()[++at]) : byte;
     }
     return absl::InvalidArgumentError(
         "the value begins with a quote that is never closed; if quotes are part of it, say "

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "proto/error_detail.h"
+#include "server/runtime/typed_text.h"
 #include "server/service/front/http_text.h"
 
 namespace quorate {

@@ -18,8 +18,6 @@ namespace quorate {
 [[nodiscard]] std::optional<std::string> PercentDecoded(std::string_view text);
 
 [[nodiscard]] std::string LowerCase(std::string_view text);
-// Without spaces and tabs at its ends.
-[[nodiscard]] std::string_view WithoutBlanks(std::string_view text);
 // One more than there are separators.
 [[nodiscard]] std::vector<std::string_view> PartsOf(std::string_view text, char separator);
 
