@@ -94,6 +94,18 @@ class ImportTest(ClusterTest):
         self.assert_code(DONE, self.nodes.kvctl_again("keyspace", "alter", "t", "--value-bytes-max", "4MiB", "--wait"))
         self.assertEqual(self.nodes.kvctl("import", "t", path).json()["records"], 3)
 
+    def test_resume_refuses_to_drop_if_absent(self):
+        self.assert_code(DONE, self.nodes.kvctl_again("put", "t", "b", "old"))
+        words, records = ["import", "t", "-"], lines_of({"a": "1", "b": "new"})
+        self.assert_code(REFUSED, self.nodes.kvctl(*words, "--if-absent", stdin=lines_of({"a": "1"}) + b"bad\n"))
+        self.assert_code(REFUSED, self.nodes.kvctl(*words, "--resume", stdin=records))
+        self.assert_code(DONE, self.nodes.kvctl(*words, "--resume", "--if-absent", stdin=records))
+        self.assertEqual(self.nodes.export("t"), {"a": "1", "b": "old"})
+
+    def test_an_import_does_not_start_without_the_cluster_state(self):
+        self.nodes.nodes[0].kill()
+        self.assert_code(cluster.UNREACHABLE, self.nodes.kvctl("import", "t", "-", timeout=1))
+
     def test_a_killed_import_goes_on_where_it_was(self):
         first = {f"k{number}": str(number) for number in range(3000)}
         rest = {f"r{number}": str(number) for number in range(500)}

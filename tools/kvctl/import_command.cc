@@ -284,7 +284,12 @@ int ImportRun::Run(bool resumes) {
 }
 
 absl::Status ImportRun::PassOver(const ImportMark& mark) {
-  ImportMark read;
+  if (mark.if_absent && !if_absent_) {
+    return absl::InvalidArgumentError(
+        "--resume: the earlier run used --if-absent; repeat that flag, or leave out --resume to "
+        "overwrite existing keys");
+  }
+  ImportMark read{.if_absent = mark.if_absent};
   while (read.records < mark.records) {
     const auto record = input_.Next();
     if (!record.ok()) {
@@ -355,7 +360,8 @@ void ImportRun::SaveMark() {
        !marks_.empty() && marks_.front().first <= done; marks_.pop_front()) {
     mark = marks_.front().second;
   }
-  if (mark != saved_ && SaveImportMark(target_.mark_path, mark).ok()) {
+  mark.if_absent = if_absent_;
+  if (mark.records != saved_.records && SaveImportMark(target_.mark_path, mark).ok()) {
     saved_ = mark;
   }
   saved_at_ = SteadyClock::now();
@@ -378,7 +384,13 @@ int RunImport(Context& context, const ImportFlags& flags) {
   if (client == nullptr) {
     return kExitUsage;
   }
-  ImportTarget target = TargetOf(client->GetClusterState(context.admin_options()).state, flags);
+  // Without the keyspace's policy, the import would drop siblings and ignore --resume.
+  const auto state = client->GetClusterState(context.admin_options());
+  if (!state.ok()) {
+    PrintSummary(context, {}, 0, flags.if_absent);
+    return context.Fail("import", state);
+  }
+  ImportTarget target = TargetOf(state.state, flags);
   // Once more, to name the record.
   if (*largest > target.value_bytes_max) {
     largest = CheckFile(context, flags.file, *form, target.value_bytes_max);

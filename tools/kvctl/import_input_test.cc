@@ -96,6 +96,7 @@ TEST(RecordTest, CarriesTheTimeLeft) {
 TEST(RecordTest, SaysWhatIsWrongWithALine) {
   const std::pair<const char*, const char*> table[] = {
       {"[1]", "not a JSON object"},
+      {R"({ "Items": [{"id": {"S": "a"}}], "Count": 1})", "jq -c '.Items[]'"},
       {R"({"key":"a","value":"b")", "it ends where a comma"},
       {R"({"value":"b"})", "neither \"key\" nor \"key_b64\""},
       {R"({"key":"a"})", "neither \"value\" nor"},

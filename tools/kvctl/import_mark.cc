@@ -36,12 +36,18 @@ std::string ImportMarkPath(const std::string& cluster_id, uint64_t keyspace_id,
 std::optional<ImportMark> LoadImportMark(const std::string& path) {
   ImportMark mark;
   std::ifstream file(path);
-  return file >> mark.records >> mark.sum ? std::optional(mark) : std::nullopt;
+  if (!(file >> mark.records >> mark.sum)) {
+    return std::nullopt;
+  }
+  file >> mark.if_absent;  // earlier versions did not write it
+  return mark;
 }
 
 absl::Status SaveImportMark(const std::string& path, const ImportMark& mark) {
-  return path.empty() ? absl::NotFoundError("there is no home directory")
-                      : WriteWhole(fmt::format("{} {}\n", mark.records, mark.sum), path);
+  return path.empty()
+             ? absl::NotFoundError("there is no home directory")
+             : WriteWhole(fmt::format("{} {} {:d}\n", mark.records, mark.sum, mark.if_absent),
+                          path);
 }
 
 }  // namespace quorate::kvctl

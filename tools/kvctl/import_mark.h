@@ -16,6 +16,7 @@ namespace quorate::kvctl {
 struct ImportMark {
   uint64_t records = 0;
   uint64_t sum = 0;
+  bool if_absent = false;  // the run used --if-absent
 
   void Add(const Record& record);
   friend bool operator==(const ImportMark&, const ImportMark&) = default;

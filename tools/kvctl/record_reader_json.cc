@@ -192,7 +192,8 @@ class JsonReader final : public RecordReader {
           next == ']' && !is_outermost ? "not JSON: a comma stands before ]" : "not a JSON object");
     } else if (is_outermost && form_.format == "map") {
       Open(Within::kMap);
-    } else if (is_outermost && BeginsAsEtcd()) {
+    } else if (is_outermost &&
+               (form_.format == "etcd" || BeginsWith(R"({"header":{"cluster_id")"))) {
       Open(Within::kEtcdAnswer);
     } else if (within_ == Within::kEtcdKeys) {
       return TakeKeyOfEtcd(&record->emplace());
@@ -201,29 +202,37 @@ class JsonReader final : public RecordReader {
       const absl::Status status = TakeMembers(text_, /*of_record=*/false, &members_);
       return status.ok() ? TakeConsulMembers(&record->emplace()) : status;
     } else {
-      return form_.key_column.empty() && form_.value_column.empty()
-                 ? TakeRecord(&record->emplace())
-                 : TakeColumns(&record->emplace());
+      return TakeObject(&record->emplace());
     }
     return absl::OkStatus();
   }
 
-  // Told by the first two names.
-  bool BeginsAsEtcd() {
-    if (form_.format == "etcd") {
-      return true;
+  absl::Status TakeObject(Record* record) {
+    const bool is_dynamodb_scan = BeginsWith(R"({"Items":[)");
+    absl::Status status = form_.key_column.empty() && form_.value_column.empty()
+                              ? TakeRecord(record)
+                              : TakeColumns(record);
+    if (status.ok() || !is_dynamodb_scan) {
+      return status;
     }
-    constexpr std::string_view kBeginning = R"({"header":{"cluster_id")";
+    return absl::InvalidArgumentError(
+        fmt::format("{}. If this is the output of aws dynamodb scan, pipe it through jq -c "
+                    "'.Items[]' and name the key, as in --key-column id.S",
+                    std::string(status.message())));
+  }
+
+  // Ignores white space, and consumes nothing.
+  bool BeginsWith(std::string_view beginning) {
     size_t matched = 0;
-    for (size_t at = 0; matched < kBeginning.size() && text_->Has(at + 1); ++at) {
+    for (size_t at = 0; matched < beginning.size() && text_->Has(at + 1); ++at) {
       const char byte = text_->held()[at];
-      if (byte == kBeginning[matched]) {
+      if (byte == beginning[matched]) {
         ++matched;
       } else if (static_cast<uint8_t>(byte) > ' ') {
         return false;
       }
     }
-    return matched == kBeginning.size();
+    return matched == beginning.size();
   }
 
   // Of the object that comes next. `of_record`: it has no others than a record.
