@@ -240,6 +240,17 @@ class KvctlTest(ClusterTest):
         self.assertIn("bufered", refused.errors)
         self.assertEqual(self.kvctl_run(*words, "--durability", "buffered", KVCTL_DURABILITY="bufered").code, DONE)
 
+    def test_a_flag_without_effect_gets_a_warning(self):
+        for words, warning in ((["count", "t", "--keyspace", "other"], "--keyspace is ignored"),
+                               (["context", "set", "warned", "timeout=3s", "--keyspace", "t"], "is not saved"),
+                               (["batch", "t", "-", "--hex"], "only to the output")):
+            with self.subTest(words=words):
+                result = self.kvctl_run(*words, stdin=b'{"op":"get","key":"k"}')
+                self.assertEqual(result.code, DONE, result.errors)
+                self.assertIn(warning, result.errors)
+        self.assertNotIn("ignored", self.kvctl_run("count", "--keyspace", "t").errors)
+        self.assertNotIn("ignored", self.kvctl_run("count", "t", KVCTL_KEYSPACE="other").errors)
+
     def test_interrupted_is_130_for_shells(self):
         with socket.socket() as silent:
             silent.bind(("127.0.0.1", 0))

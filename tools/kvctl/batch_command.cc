@@ -142,6 +142,11 @@ int RunBatch(Context& context, const BatchFlags& flags) {
   if (!operations.ok()) {
     return context.FailUsage("batch", std::string(operations.status().message()));
   }
+  if (context.options().is_encoding_typed) {
+    context.Warn(
+        "batch",
+        "--hex and --base64 apply only to the output; use key_b64 and value_b64 for binary input");
+  }
   client::BatchOptions options;
   options.timeout = context.options().timeout;
   options.atomic = flags.atomic;

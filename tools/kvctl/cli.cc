@@ -563,8 +563,9 @@ int RunCommandLine(int argc, char** argv) {
   if (typed.command_name() != "help" && !typed.flags.contains("--help-all")) {
     DropEnvironmentOfOthers(&parser.app(), typed, 0);
   }
+  words = WithKeyspace(typed, words, options.ok() ? options->keyspace : "");
   try {
-    parser.Parse(WithKeyspace(typed, words, options.ok() ? options->keyspace : ""), program);
+    parser.Parse(words, program);
   } catch (const CLI::Success& success) {  // --help
     return parser.app().exit(success);
   } catch (const CLI::ParseError& error) {
@@ -579,7 +580,10 @@ int RunCommandLine(int argc, char** argv) {
                                              : Encoding::kText;
   options->is_encoding_typed = typed.flags.contains("--hex") || typed.flags.contains("--base64");
   options->raw_csv = parser.line().raw_csv;
+  options->typed_flags = typed.flags;
+  options->keyspace_argument = KeyspaceArgument(ReadWords(parser.info(), words));
   Context context(*std::move(options));
+  context.WarnOfUnusedKeyspace(typed.command_name());
   return parser.line().run(context);
 }
 

@@ -27,16 +27,14 @@ std::string Dump(const Json& json, int indent) {
   return json.dump(indent, ' ', false, Json::error_handler_t::replace);
 }
 
-// Behind a message that ends in the name of a keyspace which is not there.
-std::string OtherKeyspaces(std::string_view message, client::Client* client) {
+// Advice to append to the error that the keyspace `typed` does not exist.
+std::string OtherKeyspaces(std::string_view typed, client::Client* client) {
   const auto state = client->GetClusterState({.timeout = std::chrono::milliseconds(300)});
-  const std::string_view typed = message.substr(message.rfind(' ') + 1);
   std::vector<std::string> names;
   for (const client::KeyspaceInfo& keyspace : state.state.keyspaces) {
     names.push_back(keyspace.name);
   }
-  if (!state.ok() || !message.starts_with("no keyspace is ") ||
-      std::find(names.begin(), names.end(), typed) != names.end()) {
+  if (!state.ok() || typed.empty() || std::find(names.begin(), names.end(), typed) != names.end()) {
     return "";
   }
   if (const std::string nearest = NearestWord(typed, names); !nearest.empty()) {
@@ -161,10 +159,24 @@ void Context::Notify(std::string_view command, std::string_view state,
   std::fwrite(line.data(), 1, line.size(), stderr);
 }
 
+void Context::Warn(std::string_view command, std::string_view message) const {
+  if (!json()) {
+    Notify(command, "", message);
+  }
+}
+
+void Context::WarnOfUnusedKeyspace(std::string_view command) const {
+  const std::string& used = options_.keyspace_argument;
+  if (options_.typed_flags.contains("--keyspace") && !used.empty() && used != options_.keyspace) {
+    Warn(command, fmt::format("--keyspace is ignored: the first argument, {}, is the keyspace",
+                              Printable(used)));
+  }
+}
+
 ErrorReport Context::ReportOf(std::string_view command, const client::Result& result) {
   std::string message(result.status.message());
   if (result.reason == client::Reason::kKeyspaceNotFound && client_ != nullptr && !json()) {
-    message += OtherKeyspaces(message, client_.get());
+    message += OtherKeyspaces(options_.keyspace_argument, client_.get());
   }
   if (!json()) {
     // The name of the API's field; here it is an argument.

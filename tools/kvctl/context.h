@@ -61,6 +61,9 @@ class Context {
   // How a command that runs for long is faring: one line on standard error, as text or as
   // {"notice": {…}}. `state` is a word for programs.
   void Notify(std::string_view command, std::string_view state, std::string_view message) const;
+  // Reports a typed flag that has no effect. Silent with JSON, where scripts parse standard error.
+  void Warn(std::string_view command, std::string_view message) const;
+  void WarnOfUnusedKeyspace(std::string_view command) const;
 
   // Reports a failed call and returns its exit code. `receipt`: also how it was served, where it
   // was, as when the key is absent.

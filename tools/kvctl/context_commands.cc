@@ -195,6 +195,12 @@ int RunContextSet(Context& context, const ContextFlags& flags) {
     }
     settings[name] = value;
   }
+  for (const SettingOrigin& origin : context.options().origins) {
+    if (origin.from == "flag" && origin.name != "output") {
+      context.Warn("context set",
+                   fmt::format("--{0} is not saved; write {0}=VALUE to save it", origin.name));
+    }
+  }
   return SaveConfig(context, "context set", config, flags.name);
 }
 

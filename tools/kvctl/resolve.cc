@@ -151,6 +151,12 @@ std::vector<std::string> WithKeyspace(const TypedLine& line, std::vector<std::st
   return words;
 }
 
+std::string KeyspaceArgument(const TypedLine& line) {
+  const auto& arguments = line.command().arguments;
+  const bool takes_keyspace = !arguments.empty() && arguments[0].meaning == "KEYSPACE";
+  return takes_keyspace && !line.arguments.empty() ? line.arguments[0] : "";
+}
+
 std::optional<std::vector<std::string>> TakeProgram(const CommandInfo& root,
                                                     std::vector<std::string>* words) {
   for (auto word = words->begin(); word != words->end(); ++word) {

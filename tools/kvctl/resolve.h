@@ -39,6 +39,9 @@ std::vector<std::string> WithKeyspace(const TypedLine& line, std::vector<std::st
 std::optional<std::vector<std::string>> TakeProgram(const CommandInfo& root,
                                                     std::vector<std::string>* words);
 
+// The argument that names an existing keyspace, or an empty string if there is none.
+std::string KeyspaceArgument(const TypedLine& line);
+
 }  // namespace quorate::kvctl
 
 #endif  // TOOLS_KVCTL_RESOLVE_H_

@@ -48,6 +48,8 @@ struct GlobalOptions {
   std::string context;             // its name; empty: none
   std::string config_file;  // its path, whether it exists or not; empty: no home folder either
   std::vector<SettingOrigin> origins;
+  std::map<std::string, std::string> typed_flags;  // from the command line, not the environment
+  std::string keyspace_argument;  // the keyspace that the command works on; empty: none
 };
 
 // Setting name → value as text, as a context holds it.
