@@ -251,6 +251,24 @@ class KvctlTest(ClusterTest):
         self.assertNotIn("ignored", self.kvctl_run("count", "--keyspace", "t").errors)
         self.assertNotIn("ignored", self.kvctl_run("count", "t", KVCTL_KEYSPACE="other").errors)
 
+    def test_an_empty_file_name_is_refused(self):
+        for words in (["get", "t", "k", "--session-file", ""], ["token", "create", "anna", "--save", ""]):
+            with self.subTest(words=words):
+                self.check_error(self.kvctl_run(*words), "plain", USAGE)
+
+    def test_the_dry_run_variable_never_deletes(self):
+        self.assertEqual(self.kvctl_run("put", "t", "dry", "v").code, DONE)
+        self.check_error(self.kvctl_run("del", "t", "dry", KVCTL_DRY_RUN="1"), "plain", USAGE)
+        self.assertTrue(json.loads(self.kvctl_run("del", "t", "dry", "-ojson", KVCTL_DRY_RUN="0").output)["existed"])
+
+    def test_linearizable_reads_of_a_quorum_keyspace_need_atomic(self):
+        create = ["keyspace", "create", "q", "--replication", "quorum", "--replicas", "1", "--partitions", "1"]
+        for words in (create, ["keyspace", "alter", "q"]):
+            with self.subTest(words=words):
+                self.check_error(self.kvctl_run(*words, "--read", "linearizable"), "plain", cluster.REFUSED)
+                self.assertEqual(self.kvctl_run(*words, "--read", "linearizable", "--atomic", "--dry-run").code, DONE)
+                self.assertEqual(self.kvctl_run(*words, KVCTL_READ="linearizable").code, DONE)
+
     def test_interrupted_is_130_for_shells(self):
         with socket.socket() as silent:
             silent.bind(("127.0.0.1", 0))

@@ -200,6 +200,11 @@ class MoveTest(ClusterTest):
         self.process_of(nodes, outside).kill()
         self.assert_code(DONE, nodes.kvctl_again(*move, str(held[0]), "--to", str(outside)))
         wait_until(lambda: self.describe(nodes, 0)["moving"], PATIENCE_S, "the move is known")
+        cancel = ["--to", str(outside), "--cancel", "--dry-run"]
+        wait_until(lambda: nodes.kvctl(*move, str(held[1]), *cancel).code == REFUSED, PATIENCE_S,
+                   "cancelling another move is refused")
+        for _ in range(2):
+            self.assert_code(DONE, nodes.kvctl_again(*move, str(held[0]), "--to", str(outside), "--cancel"))
         cancelled = nodes.kvctl_again("partition", "move", "t", "0", "--cancel", "--wait")
         self.assert_code(DONE, cancelled)
         self.assertEqual(set(cancelled.json()["replicas"]), set(held))

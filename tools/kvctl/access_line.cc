@@ -74,10 +74,10 @@ void AddUserCommands(CLI::App& app, CommandLine& line) {
     command->add_option("USER", flags.user)->required();
   }
   for (CLI::App* command : {create, add}) {
-    NotFromEnvironment(line, command
-                                 ->add_option("--save", flags.save,
-                                              "put the token there, for its owner alone, instead")
-                                 ->type_name("FILE"));
+    NotFromEnvironment(
+        line, NotEmpty(command->add_option("--save", flags.save,
+                                           "put the token there, for its owner alone, instead"))
+                  ->type_name("FILE"));
   }
   NotFromEnvironment(
       line, create->add_flag("--no-token", flags.no_token, "it comes with certificates alone")

@@ -32,6 +32,12 @@ CLI::Option* OptionalText(CLI::App* command, const std::string& name,
       name, [&text](const std::string& given) { text = given; }, help);
 }
 
+CLI::Option* NotEmpty(CLI::Option* option) {
+  return option->check([](const std::string& text) {
+    return text.empty() ? "it is empty; give a value or leave the flag out" : "";
+  });
+}
+
 CLI::Option* AsSize(CLI::Option* option) {
   const auto in_bytes = [](std::string& text) {
     const auto bytes = ParseSize(text);

@@ -67,6 +67,8 @@ CLI::Option* NotFromEnvironment(CommandLine& line, CLI::Option* option);
 // A flag for which an empty text is another thing than none.
 CLI::Option* OptionalText(CLI::App* command, const std::string& name,
                           std::optional<std::string>& text, const std::string& help);
+// Refuses an empty value, which usually comes from a shell variable that is not set.
+CLI::Option* NotEmpty(CLI::Option* option);
 // Lets a number of bytes be typed with a unit.
 CLI::Option* AsSize(CLI::Option* option);
 // --ttl with a value.

@@ -155,6 +155,10 @@ int RunPut(Context& context, const DataFlags& flags) {
 }
 
 int RunDelete(Context& context, const DataFlags& flags) {
+  if (flags.dry_run && !flags.prefix) {
+    return context.FailUsage(
+        "del", "KVCTL_DRY_RUN is set, but only del --prefix has a dry run; nothing was deleted");
+  }
   if (flags.prefix || !flags.more_keys.empty()) {
     return flags.prefix ? RunDeletePrefix(context, flags) : RunDeleteMany(context, flags);
   }

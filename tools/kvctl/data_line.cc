@@ -23,13 +23,8 @@ void AddConditionFlags(CLI::App* command, DataFlags& flags) {
   OptionalText(command, "--if-value", flags.if_value,
                "only when the key has this value: text, @FILE, - for standard input")
       ->type_name("VALUE");
-  command
-      ->add_option("--if-version", flags.if_version,
-                   "only when the key has this version (32 hexadecimal digits)")
-      ->check([](const std::string& text) {
-        // As from a variable that is not set. It must not make the write unconditional.
-        return text.empty() ? "it is empty; leave it out to write whatever the key holds" : "";
-      });
+  NotEmpty(command->add_option("--if-version", flags.if_version,
+                               "only when the key has this version (32 hexadecimal digits)"));
 }
 
 void AddWriteFlags(CLI::App* command, DataFlags& flags, bool is_put) {
@@ -43,9 +38,9 @@ void AddWriteFlags(CLI::App* command, DataFlags& flags, bool is_put) {
 }
 
 void AddSessionFlag(CLI::App* command, DataFlags& flags) {
-  command
-      ->add_option("--session-file", flags.session_file,
-                   "keeps what was seen; reads with the same file never go back behind it")
+  NotEmpty(
+      command->add_option("--session-file", flags.session_file,
+                          "keeps what was seen; reads with the same file never go back behind it"))
       ->type_name("FILE");
 }
 
@@ -324,8 +319,10 @@ void PrepareKeys(CLI::App& app, const TypedLine& typed, std::vector<std::string>
   }
   if (command == "del" && typed.flags.contains("--prefix")) {
     app.get_subcommand("del")->get_option("KEY")->required(false);
-  } else if (command == "del") {
-    app.get_subcommand("del")->get_option("--dry-run")->envname("");
+  } else if (command == "del" && !typed.flags.contains("--dry-run")) {
+    // KVCTL_DRY_RUN may be false. RunDelete refuses it if it is true.
+    CLI::App* del = app.get_subcommand("del");
+    del->get_option("--dry-run")->remove_needs(del->get_option("--prefix"));
   }
 }
 

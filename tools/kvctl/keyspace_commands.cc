@@ -108,6 +108,26 @@ void PrintChange(Context& context, const client::KeyspaceInfo& keyspace,
   context.Print(table, json);
 }
 
+// Nodes cannot tell this from the default read mode, so kvctl checks it. KVCTL_READ does not
+// count: it is usually set for reads.
+bool AsksForLinearizable(const Context& context, const KeyspaceFlags& flags) {
+  return flags.read == "linearizable" && context.options().typed_flags.contains("--read");
+}
+
+bool IsNonAtomicQuorum(const client::Policy& policy) {
+  return policy.replication == client::Replication::kQuorum && !policy.atomic;
+}
+
+int RefuseLinearizable(Context& context, std::string_view command) {
+  return context.FailAs(
+      command, kExitRefused, ReasonName(client::Reason::kInvalidArgument),
+      "--read linearizable: a quorum keyspace is linearizable only with --atomic");
+}
+
+const client::Policy& TargetPolicy(const client::KeyspaceInfo& keyspace) {
+  return keyspace.change ? keyspace.change->to : keyspace.policy;
+}
+
 // What was typed, or nothing when there is nobody to ask.
 bool Confirmed(const std::string& name) {
   if (isatty(STDIN_FILENO) == 0) {
@@ -126,13 +146,17 @@ int RunKeyspaceCreate(Context& context, const KeyspaceFlags& flags) {
   if (!knobs.ok()) {
     return context.FailUsage("keyspace create", std::string(knobs.status().message()));
   }
+  const client::Policy policy = client::Altered({}, *knobs);
+  if (AsksForLinearizable(context, flags) && IsNonAtomicQuorum(policy)) {
+    return RefuseLinearizable(context, "keyspace create");
+  }
   client::Client* client = context.Connect("keyspace create");
   if (client == nullptr) {
     return kExitUsage;
   }
   client::AdminOptions options = context.admin_options();
   options.dry_run = flags.dry_run;
-  const auto result = client->CreateKeyspace(flags.name, client::Altered({}, *knobs), options);
+  const auto result = client->CreateKeyspace(flags.name, policy, options);
   if (!result.ok()) {
     return context.Fail("keyspace create", result);
   }
@@ -176,6 +200,16 @@ int RunKeyspaceAlter(Context& context, const KeyspaceFlags& flags) {
     return kExitUsage;
   }
   client::AdminOptions options = context.admin_options();
+  if (AsksForLinearizable(context, flags)) {
+    options.dry_run = true;
+    const auto planned = client->AlterKnobs(flags.name, *knobs, options);
+    if (!planned.ok()) {
+      return context.Fail(kCommand, planned);
+    }
+    if (IsNonAtomicQuorum(TargetPolicy(planned.keyspace))) {
+      return RefuseLinearizable(context, kCommand);
+    }
+  }
   options.dry_run = flags.dry_run;
   auto result = client->AlterKnobs(flags.name, *knobs, options);
   const bool changed = result.changed && !flags.dry_run;
@@ -183,8 +217,7 @@ int RunKeyspaceAlter(Context& context, const KeyspaceFlags& flags) {
     return context.Fail(kCommand, result);
   }
   const client::Policy from = result.from;
-  const client::Policy to =
-      result.keyspace.change ? result.keyspace.change->to : result.keyspace.policy;
+  const client::Policy to = TargetPolicy(result.keyspace);
   options.dry_run = true;
   WaitNotice notice(context, kCommand);
   while (flags.wait && !flags.dry_run && result.keyspace.change) {

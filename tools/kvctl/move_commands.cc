@@ -74,6 +74,35 @@ bool AwaitMove(Context& context, client::Client* client, const MoveFlags& flags,
   return true;
 }
 
+// Returns kExitDone unless --cancel would hit another move than the one that --from and --to name.
+int CheckMoveToCancel(Context& context, client::Client* client, const MoveFlags& flags) {
+  if (!flags.cancel || (flags.from == 0 && flags.to == 0)) {
+    return kExitDone;
+  }
+  const auto state = client->GetClusterState(context.admin_options());
+  if (!state.ok()) {
+    return context.Fail("partition move", state);
+  }
+  const client::Partition* open = FindPartition(state.state, flags.keyspace, flags.partition);
+  if (open == nullptr || open->coming.empty()) {
+    return kExitDone;
+  }
+  const bool leaves = Holds(open->replicas, flags.from) && !Holds(open->coming, flags.from);
+  const bool arrives = Holds(open->coming, flags.to) && !Holds(open->replicas, flags.to);
+  if ((flags.from == 0 || leaves) && (flags.to == 0 || arrives)) {
+    return kExitDone;
+  }
+  // A move that was cancelled runs backwards, and cancelling it again changes nothing.
+  const auto trial = client->CancelMove(flags.keyspace, flags.partition,
+                                        {.timeout = context.options().timeout, .dry_run = true});
+  if (!trial.ok() || !trial.changed) {
+    return trial.ok() ? kExitDone : context.Fail("partition move", trial);
+  }
+  return context.FailAs("partition move", kExitRefused, "refused",
+                        "the open move is between other nodes, so it was not cancelled; kvctl "
+                        "partition describe shows it");
+}
+
 void PrintMove(Context& context, const MoveFlags& flags, const client::Partition& partition,
                bool changed) {
   std::string state = partition.coming.empty() ? "done" : "moving";
@@ -240,6 +269,9 @@ int RunPartitionMove(Context& context, const MoveFlags& flags) {
   client::Client* client = context.Connect("partition move");
   if (client == nullptr) {
     return kExitUsage;
+  }
+  if (const int code = CheckMoveToCancel(context, client, flags); code != kExitDone) {
+    return code;
   }
   client::AdminOptions options = context.admin_options();
   options.dry_run = flags.dry_run;
