@@ -269,6 +269,20 @@ class KvctlTest(ClusterTest):
                 self.assertEqual(self.kvctl_run(*words, "--read", "linearizable", "--atomic", "--dry-run").code, DONE)
                 self.assertEqual(self.kvctl_run(*words, KVCTL_READ="linearizable").code, DONE)
 
+    def test_load_decodes_its_prefix(self):
+        self.cluster.create_keyspace("loaded", "--partitions", "1")
+        words = ["loaded", "--hex", "--prefix", "fe"]
+        journal = os.path.join(self.folder, "journal")
+        self.assertEqual(self.kvctl_run("load", *words, "--seconds", "0.1", "--journal", journal).code, DONE)
+        self.assertGreater(int(self.kvctl_run("count", *words).output), 0)
+
+    def test_lock_wait_also_limits_the_first_request(self):
+        with socket.socket() as closed:
+            closed.bind(("127.0.0.1", 0))
+            result = self.kvctl_run("lock", "t", "l", "--wait", "1s", "--timeout", "1h",
+                                    "--endpoints", f"127.0.0.1:{closed.getsockname()[1]}", "--", "true")
+        self.check_error(result, "plain", UNREACHABLE)
+
     def test_interrupted_is_130_for_shells(self):
         with socket.socket() as silent:
             silent.bind(("127.0.0.1", 0))

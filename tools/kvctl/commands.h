@@ -299,7 +299,7 @@ struct LoadFlags {
   uint32_t value_bytes = 64;
   std::string journal;
 };
-int RunLoad(Context& context, const LoadFlags& flags);
+int RunLoad(Context& context, LoadFlags flags);
 
 }  // namespace quorate::kvctl
 

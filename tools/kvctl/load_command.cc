@@ -12,6 +12,7 @@
 #include "server/runtime/mutex.h"
 #include "server/runtime/step_pump.h"
 #include "tools/kvctl/commands.h"
+#include "tools/kvctl/record.h"
 
 namespace quorate::kvctl {
 namespace {
@@ -109,8 +110,11 @@ bool Load::OnAnswer(const std::string& key, const std::string& value,
     }
   }
   if (journal_ != nullptr) {
-    fmt::print(journal_, "{}\n",
-               Json({{"key", key}, {"value", value}, {"outcome", outcome}}).dump());
+    Json line;
+    SetBytes(line, "key", key, false);
+    line["value"] = value;
+    line["outcome"] = outcome;
+    fmt::print(journal_, "{}\n", line.dump());
   }
   if (!stopping_) {
     return true;
@@ -170,7 +174,14 @@ void PrintSummary(Context& context, const LoadSummary& summary, double seconds) 
 
 }  // namespace
 
-int RunLoad(Context& context, const LoadFlags& flags) {
+int RunLoad(Context& context, LoadFlags flags) {
+  if (context.options().is_encoding_typed && context.options().typed_flags.contains("--prefix")) {
+    auto prefix = Decode(flags.prefix, context.options().encoding);
+    if (!prefix.ok()) {
+      return context.FailUsage("load", "--prefix: " + std::string(prefix.status().message()));
+    }
+    flags.prefix = *std::move(prefix);
+  }
   std::FILE* journal = nullptr;
   if (!flags.journal.empty()) {
     journal = std::fopen(flags.journal.c_str(), "w");

@@ -248,7 +248,13 @@ int RunLock(Context& context, const LockFlags& flags) {
     return kExitUsage;
   }
   // Wrong endpoints are not to be waited out.
-  if (const auto state = client->GetClusterState(context.admin_options()); !state.ok()) {
+  client::AdminOptions options = context.admin_options();
+  if (flags.wait) {
+    // As in the library, even a very short wait allows a request one second.
+    const std::chrono::nanoseconds least = std::chrono::seconds(1);
+    options.timeout = std::min(options.timeout, std::max(order->wait_max.value_or(least), least));
+  }
+  if (const auto state = client->GetClusterState(options); !state.ok()) {
     return context.Fail("lock", state);
   }
   if (!CatchSignals({SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2})) {
