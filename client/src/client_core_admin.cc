@@ -50,6 +50,15 @@ void TellEarlierVersion(std::string_view node, std::string_view call, Result* re
       fmt::format("{} runs an earlier version, which cannot {}: upgrade it", node, call));
 }
 
+// For calls that have no dry run. Returns true if it has answered the handler with a refusal.
+template <class R>
+bool RefuseDryRun(const AdminOptions& options, Handler<R>& handler) {
+  if (options.dry_run) {
+    handler(Refused<R>(InvalidField("dry_run", "this call has no dry run; nothing was done")));
+  }
+  return options.dry_run;
+}
+
 }  // namespace
 
 void ClientCore::GetClusterState(const AdminOptions& options, Handler<ClusterStateResult> handler) {
@@ -330,6 +339,9 @@ void ClientCore::RecoverCluster(const std::string& address, const ClusterRecover
 void ClientCore::TransferLeader(const std::string& address, const PartitionMove& to,
                                 const AdminOptions& options,
                                 Handler<TransferLeaderResult> handler) {
+  if (RefuseDryRun<TransferLeaderResult>(options, handler)) {
+    return;
+  }
   using Response = kv::v1::TransferLeaderResponse;
   kv::v1::TransferLeaderRequest request;
   request.set_keyspace(to.keyspace);
@@ -349,6 +361,9 @@ void ClientCore::TransferLeader(const std::string& address, const PartitionMove&
 
 void ClientCore::Init(const std::string& address, bool force, const AdminOptions& options,
                       Handler<InitResult> handler) {
+  if (RefuseDryRun<InitResult>(options, handler)) {
+    return;
+  }
   kv::v1::InitRequest request;
   request.set_force(force);
   using Response = kv::v1::InitResponse;
@@ -406,6 +421,9 @@ void ClientCore::ListReplicas(const std::string& address, const std::string& key
 
 void ClientCore::RunRepair(const std::string& address, const std::string& keyspace,
                            const AdminOptions& options, Handler<RunRepairResult> handler) {
+  if (RefuseDryRun<RunRepairResult>(options, handler)) {
+    return;
+  }
   using Response = kv::v1::RunRepairResponse;
   kv::v1::RunRepairRequest request;
   request.set_keyspace(keyspace);

@@ -64,6 +64,19 @@ TEST_F(DirectCallTest, ConnectsAgainWhenTheFirstConnectionsTookTooLong) {
   EXPECT_EQ(result.attempts, 5);
 }
 
+TEST_F(DirectCallTest, CallsWithoutADryRunRefuseOne) {
+  FailToConnect(0, {});
+  int refused = 0;
+  const auto count = [&refused](const Result& result) {
+    refused += result.reason == Reason::kInvalidArgument && result.attempts == 0 ? 1 : 0;
+  };
+  core_->Init("n1", false, {.dry_run = true}, count);
+  core_->TransferLeader("n1", {}, {.dry_run = true}, count);
+  core_->RunRepair("n1", "", {.dry_run = true}, count);
+  time_.RunFor(seconds(1));
+  EXPECT_EQ(refused, 3);
+}
+
 // The transport of tests has no such call, as a node of an earlier version.
 TEST_F(DirectCallTest, ARecoveryAtANodeOfAnEarlierVersionIsNotDoneAndSaysSo) {
   std::optional<RecoverClusterResult> result;

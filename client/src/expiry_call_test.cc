@@ -253,6 +253,10 @@ TEST_F(ExpiryCallTest, WhatMakesNoSenseIsNotSent) {
   ExpectInvalid(atomic({.kind = Kind::kCheck, .key = "k"}), "operations[1].condition");
   ExpectInvalid(atomic({.kind = Kind::kIncrement, .key = "k", .condition = Condition::IfPresent()}),
                 "operations[1].condition");
+  for (const Kind kind : {Kind::kIncrement, Kind::kGet}) {
+    ExpectInvalid(atomic({.kind = kind, .key = "k", .condition = {.if_absent = true}}),
+                  "operations[1].condition");
+  }
   ExpectInvalid(atomic({.kind = Kind::kDelete, .key = "k", .ttl = seconds(1)}),
                 "operations[1].ttl");
   ExpectInvalid(atomic({.kind = Kind::kCheck,

@@ -34,10 +34,7 @@ std::string WrongWithCondition(BatchOperation::Kind kind, const Condition& condi
       return condition.if_absent ? "if_absent has no meaning for a touch" : "";
     case BatchOperation::Kind::kGet:
     case BatchOperation::Kind::kIncrement:
-      // Programs may rely on it that the other two are passed over here.
-      return condition.if_present || condition.if_value
-                 ? "gets and increments take none; in an atomic batch add a check"
-                 : "";
+      return !named.empty() ? "gets and increments take none; in an atomic batch add a check" : "";
     case BatchOperation::Kind::kPut:
     case BatchOperation::Kind::kDelete:
       break;

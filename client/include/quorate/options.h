@@ -187,7 +187,7 @@ struct ScanOptions {
 struct AdminOptions {
   // As ReadOptions::timeout.
   std::chrono::nanoseconds timeout = kDefaultTimeout;
-  // Creating and dropping: only say what would happen.
+  // Only report what a change would do. Init, TransferLeader and RunRepair refuse it.
   bool dry_run = false;
 };
 
