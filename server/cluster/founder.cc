@@ -125,11 +125,12 @@ absl::Status Founder::Unanswered() const {
       addresses.push_back(question.address);
     }
   }
-  return Refused(kv::v1::REASON_DEADLINE,
-                 fmt::format("no cluster was made: {} named by --join did not answer, and may "
-                             "belong to a cluster; start what is missing, or use --force if it is "
-                             "gone for good",
-                             fmt::join(addresses, ", ")));
+  return Refused(
+      kv::v1::REASON_DEADLINE,
+      fmt::format("no cluster was made: {} named by --join did not answer, and may "
+                  "belong to a cluster; start what is missing, check that --join names peer ports "
+                  "(--peer-listen) and not client ports, or use --force if it is gone for good",
+                  fmt::join(addresses, ", ")));
 }
 
 void Founder::OnProbeRequest(const Envelope& envelope) {

@@ -54,6 +54,13 @@ class StartupTest(ClusterTest):
         self.assert_refused(second.run_to_end(), nodes.nodes[0].data_dir, "in use", "Stop it")
         self.assertEqual(nodes.nodes[0].get("/healthz")[0], 200)
 
+    def test_init_says_that_join_takes_peer_ports(self):
+        nodes = self.new_cluster(2)
+        nodes.nodes[0].join = [nodes.nodes[1].address]
+        nodes.start()
+        cluster.wait_until(lambda: "not client ports" in nodes.kvctl("init", timeout=2).errors,
+                           cluster.PATIENCE_S, "init names the likely mistake")
+
     def test_refuses_taken_ports(self):
         nodes = self.new_cluster(1)
         first = nodes.nodes[0]
