@@ -9,5 +9,5 @@ quorate_test(quorum_test ONE_THREAD OPTIMISED
           digest_watch_test.cc hint_records_test.cc hint_store_test.cc hybrid_clock_test.cc
           owner_exchange_test.cc owner_round_test.cc
           owner_test.cc page_read_test.cc placed_owners_test.cc quorum_view_test.cc
-          repair_sweep_test.cc sibling_write_test.cc
+          repair_sweep_test.cc sibling_write_test.cc verdict_test.cc
   DEPENDS quorate_quorum quorate_replication_testing)

@@ -283,6 +283,14 @@ class KvctlTest(ClusterTest):
                                     "--endpoints", f"127.0.0.1:{closed.getsockname()[1]}", "--", "true")
         self.check_error(result, "plain", UNREACHABLE)
 
+    def test_incr_advances_its_session_file(self):
+        path, sessions = os.path.join(self.folder, "session"), set()
+        for form in ("raw", "json", "raw"):
+            self.assertEqual(self.kvctl_run("incr", "t", "seen", "--session-file", path, "-o", form).code, DONE)
+            with open(path, encoding="ascii") as file:
+                sessions.add(file.read())
+        self.assertEqual(len(sessions), 3)
+
     def test_interrupted_is_130_for_shells(self):
         with socket.socket() as silent:
             silent.bind(("127.0.0.1", 0))
