@@ -183,6 +183,13 @@ NodeStatus NodeStatusOf(const kv::v1::GetNodeStatusResponse& status) {
   out.errors_total = status.errors_total();
   out.memory_bytes = status.memory_bytes();
   out.disk_bytes = status.disk_bytes();
+  out.disk_total_bytes = status.disk_total_bytes();
+  out.disk_free_bytes = status.disk_free_bytes();
+  // Nodes up to 0.2.0 lack these two fields.
+  out.failures_total = status.has_failures_total() ? status.failures_total() : out.errors_total;
+  out.store_failed = status.has_store_failed()
+                         ? status.store_failed()
+                         : out.not_ready_reason.starts_with("the store failed");
   out.replicas = status.replicas();
   out.leaders = status.leaders();
   out.meta_leader = status.meta_leader();

@@ -33,9 +33,11 @@ void DiskGauge::Tick() {
   background_->Post([this, view = std::move(view), with_sizes] {
     auto sizes = with_sizes ? MeasureSizes(*view) : nullptr;
     const VolumeSpace space = SpaceOfVolume(env_, disk_.folder);
-    control_->Post([this, self = view->self(), sizes = std::move(sizes), space] {
+    const uint64_t data_bytes = with_sizes ? SizeOfDirectory(env_, disk_.folder) : 0;
+    control_->Post([this, self = view->self(), sizes = std::move(sizes), space, data_bytes] {
       measuring_ = false;
       space_ = space;
+      data_bytes_ = sizes == nullptr ? data_bytes_ : data_bytes;
       sizes_ = sizes == nullptr ? sizes_ : sizes;
       Publish(self);
     });
@@ -58,7 +60,8 @@ std::shared_ptr<const ReplicaBytes> DiskGauge::MeasureSizes(const ClusterView& v
 void DiskGauge::Publish(NodeId self) const {
   parts_.liveness->SetDisk(self, {.total_bytes = space_.total_bytes,
                                   .free_bytes = space_.free_bytes,
-                                  .failed = !parts_.host->StoreHealth().ok()});
+                                  .failed = !parts_.host->StoreHealth().ok(),
+                                  .data_bytes = data_bytes_});
 }
 
 void DiskGauge::OnHeartbeat(const internal::v1::Envelope& envelope) const {

@@ -71,6 +71,7 @@ class DiskGauge {
   const Disk disk_;
   bool measuring_ = false;
   VolumeSpace space_;
+  uint64_t data_bytes_ = 0;  // measured together with sizes_
   std::shared_ptr<const ReplicaBytes> sizes_;
   // When that began, and by which state.
   MonotonicTime sizes_at_;

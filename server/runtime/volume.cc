@@ -3,6 +3,9 @@
 #include <rocksdb/env.h>
 #include <sys/statvfs.h>
 
+#include <filesystem>
+#include <system_error>
+
 namespace quorate {
 
 VolumeSpace SpaceOfVolume(const rocksdb::Env* env, const std::string& folder) {
@@ -16,6 +19,22 @@ VolumeSpace SpaceOfVolume(const rocksdb::Env* env, const std::string& folder) {
   }
   return {.total_bytes = (told.f_blocks - told.f_bfree + told.f_bavail) * told.f_frsize,
           .free_bytes = told.f_bavail * told.f_frsize};
+}
+
+uint64_t SizeOfDirectory(const rocksdb::Env* env, const std::string& folder) {
+  if (env != nullptr && env != rocksdb::Env::Default()) {
+    return 0;
+  }
+  uint64_t total = 0;
+  std::error_code error;
+  std::filesystem::recursive_directory_iterator file(
+      folder, std::filesystem::directory_options::skip_permission_denied, error);
+  for (; !error && file != end(file); file.increment(error)) {
+    std::error_code no_size;  // a directory, or a file that was just deleted
+    const uint64_t bytes = file->file_size(no_size);
+    total += no_size ? 0 : bytes;
+  }
+  return total;
 }
 
 }  // namespace quorate

@@ -28,6 +28,9 @@ class SizedVolumes {
 // `env` is Runtime::env. Unknown where that cannot tell. May wait for the disk.
 [[nodiscard]] VolumeSpace SpaceOfVolume(const rocksdb::Env* env, const std::string& folder);
 
+// The total size of the files under `folder`, or 0 if `env` is simulated. May wait for the disk.
+[[nodiscard]] uint64_t SizeOfDirectory(const rocksdb::Env* env, const std::string& folder);
+
 }  // namespace quorate
 
 #endif  // SERVER_RUNTIME_VOLUME_H_

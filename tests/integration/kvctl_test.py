@@ -291,6 +291,25 @@ class KvctlTest(ClusterTest):
                 sessions.add(file.read())
         self.assertEqual(len(sessions), 3)
 
+    def test_status_does_not_count_absent_keys_as_failures(self):
+        def expected_errors():
+            node = self.cluster.status()["nodes"][0]
+            return node["errors_total"] - node["failures_total"]
+        before = expected_errors()
+        self.assertEqual(self.kvctl_run("get", "t", "absent").code, NOT_FOUND)
+        self.assertEqual(self.kvctl_run("put", "t", "absent", "v", "--if-present").code, cluster.CONDITION_FALSE)
+        self.assertEqual(self.kvctl_run("put", "t", "huge", "-", stdin=bytes(2 << 20)).code, cluster.REFUSED)
+        self.assertEqual(expected_errors() - before, 2)
+
+    def test_status_measures_the_whole_data_directory(self):
+        with open(os.path.join(self.cluster.nodes[0].data_dir, "sparse"), "wb") as file:
+            file.truncate(80 << 20)
+        self.cluster.create_keyspace("measured", "--partitions", "1")  # a new keyspace prompts a measurement
+        cluster.wait_until(lambda: self.cluster.status()["nodes"][0]["disk_bytes"] > 80 << 20,
+                           cluster.PATIENCE_S, "files other than sorted ones are counted")
+        node = self.cluster.status()["nodes"][0]
+        self.assertTrue(0 < node["disk_free_bytes"] < node["disk_total_bytes"], node)
+
     def test_interrupted_is_130_for_shells(self):
         with socket.socket() as silent:
             silent.bind(("127.0.0.1", 0))

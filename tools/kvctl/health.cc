@@ -18,8 +18,9 @@ namespace {
 
 constexpr size_t kPartitionsNamed = 5;
 constexpr size_t kTasksNamed = 3;
-// How a node's reason begins when all its replicas have stopped (server/cluster/readiness.cc).
-constexpr std::string_view kStoreFailed = "the store failed";
+// A disk with less than a tenth free is reported, as by the alert QuorateDiskNearlyFull. A large
+// one may last long even so, and degrades the cluster only below this.
+constexpr uint64_t kDiskFreeBytesMin = uint64_t{1} << 30;
 // As the alert QuorateClockOff.
 constexpr std::chrono::milliseconds kClockOffsetMax{1000};
 
@@ -42,7 +43,7 @@ class Holdings {
     return static_cast<size_t>(
         std::count_if(partition.replicas.begin(), partition.replicas.end(), [this](auto replica) {
           const client::NodeStatus* status = answers_.StatusOf(replica.node_id);
-          return status != nullptr && !status->not_ready_reason.starts_with(kStoreFailed) &&
+          return status != nullptr && !status->store_failed &&
                  !unsound_.contains(replica.incarnation);
         }));
   }
@@ -155,6 +156,11 @@ void AddNodeFindings(const NodeAnswers& answers, size_t index, std::vector<Findi
     const double seconds = std::chrono::duration<double>(*status.clock_offset).count();
     add(Health::kDegraded, fmt::format(": its clock is {:.1f} s {} the others'", std::abs(seconds),
                                        seconds > 0 ? "ahead of" : "behind"));
+  }
+  if (status.disk_free_bytes < status.disk_total_bytes / 10) {
+    add(status.disk_free_bytes < kDiskFreeBytesMin ? Health::kDegraded : Health::kHealthy,
+        fmt::format(": its disk is nearly full, with {} of {} free",
+                    BytesText(status.disk_free_bytes), BytesText(status.disk_total_bytes)));
   }
   if (status.epoch != answers.state.epoch) {
     add(Health::kHealthy, fmt::format(" is at epoch {} of the cluster state", status.epoch));

@@ -59,8 +59,20 @@ TEST_F(HealthTest, GetsWorseWithEachNodeThatIsLost) {
 TEST_F(HealthTest, ANodeWhoseStoreFailedIsNoPartOfAMajority) {
   Silence(3);
   answers_.statuses[1].node.ready = false;
-  answers_.statuses[1].node.not_ready_reason = "the store failed: no space";
+  answers_.statuses[1].node.store_failed = true;
   EXPECT_THAT(text(), testing::StartsWith("NO MAJORITY"));
+}
+
+TEST_F(HealthTest, AFillingDiskIsReportedAndThenDegradesTheCluster) {
+  client::NodeStatus& node = answers_.statuses[1].node;
+  node.disk_total_bytes = uint64_t{100} << 30;
+  node.disk_free_bytes = uint64_t{10} << 30;
+  EXPECT_EQ(text(), "");
+  --node.disk_free_bytes;
+  EXPECT_THAT(text(), HasSubstr("node 2: its disk is nearly full"));
+  EXPECT_EQ(health(), Health::kHealthy);
+  node.disk_free_bytes = uint64_t{900} << 20;
+  EXPECT_EQ(health(), Health::kDegraded);
 }
 
 TEST_F(HealthTest, ThreeNodesAreNotHealthyUntilTheClusterStateSurvivesOne) {

@@ -39,12 +39,12 @@ std::optional<Rates> RatesOf(uint64_t node_id, const NodeAnswers& answers,
       before == nullptr ? 0 : std::chrono::duration<double>(answers.when - before->when).count();
   if (now == nullptr || then == nullptr || now->boot != then->boot || seconds <= 0 ||
       now->requests_total == 0 || now->requests_total < then->requests_total ||
-      now->errors_total < then->errors_total) {
+      now->failures_total < then->failures_total) {
     return std::nullopt;
   }
   return Rates{
       .requests = static_cast<double>(now->requests_total - then->requests_total) / seconds,
-      .errors = static_cast<double>(now->errors_total - then->errors_total) / seconds};
+      .errors = static_cast<double>(now->failures_total - then->failures_total) / seconds};
 }
 
 constexpr std::string_view kStrangerWords = " answers at this address";
@@ -115,6 +115,9 @@ Json NodeJson(const client::Node& node, const client::NodeStatusResult& answer) 
           {"errors_total", status.errors_total},
           {"memory_bytes", status.memory_bytes},
           {"disk_bytes", status.disk_bytes},
+          {"disk_total_bytes", status.disk_total_bytes},
+          {"disk_free_bytes", status.disk_free_bytes},
+          {"failures_total", status.failures_total},
           {"hints", status.hints},
           {"clock_offset_ms", status.clock_offset ? Json(status.clock_offset->count()) : Json()},
           {"line", status.line},

@@ -32,6 +32,16 @@ TEST(NodeAnswersTest, ANodeMayGoOnceOthersHaveAllItKeptForThem) {
   EXPECT_EQ(LeftAt(answers, 7), kSilentNode);
 }
 
+TEST(NodeAnswersTest, TheErrorRateCountsOnlyFailures) {
+  const NodeAnswers before = OneNode();
+  NodeAnswers after = before;
+  after.when += std::chrono::seconds(1);
+  client::NodeStatus& status = after.statuses[0].node;
+  status.requests_total = status.errors_total = 9;
+  status.failures_total = 2;
+  EXPECT_THAT(NodeTable(after, &before).Tabbed(false), HasSubstr("\t9.0\t2.0\t"));
+}
+
 // With DNS down, resolving takes over 2 s. `health` must not report such a node as lost.
 TEST(NodeAnswersTest, AHostNameGetsExtraTimeToResolve) {
   const Context context{GlobalOptions()};

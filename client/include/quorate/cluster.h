@@ -180,7 +180,7 @@ struct NodeStatus {
   uint64_t requests_total = 0;
   uint64_t errors_total = 0;     // of them, answered with an error
   uint64_t memory_bytes = 0;     // in RAM now
-  uint64_t disk_bytes = 0;       // of the stores' sorted files now
+  uint64_t disk_bytes = 0;       // of the files in its data directory
   uint64_t hints = 0;            // writes that it keeps for owners that could not be reached
   bool hints_uncounted = false;  // it has not looked through them yet since its start
   std::vector<DifferingReplica> differing;  // found in partitions that it leads
@@ -190,6 +190,11 @@ struct NodeStatus {
   std::optional<std::chrono::milliseconds> clock_offset{};
   // Client::NodeSettingsAsync; none from a node of a version that does not tell.
   std::vector<NodeSetting> settings{};
+  // errors_total without absent keys and false conditions; nodes up to 0.2.0 include them.
+  uint64_t failures_total = 0;
+  uint64_t disk_total_bytes = 0;  // of the volume that holds its data; 0: unknown
+  uint64_t disk_free_bytes = 0;
+  bool store_failed = false;  // all its replicas have stopped
 };
 
 // kOwner: of a quorum keyspace, where nobody leads.

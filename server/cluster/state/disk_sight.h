@@ -11,6 +11,8 @@ struct DiskSight {
   uint64_t free_bytes = 0;
   // A store has failed, and takes no writes until the node's next start.
   bool failed = false;
+  // Size of the data directory. A node knows only its own; 0: unknown.
+  uint64_t data_bytes = 0;
 
   friend bool operator==(const DiskSight&, const DiskSight&) = default;
 };

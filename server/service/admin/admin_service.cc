@@ -154,7 +154,13 @@ void NodeAdminService::GetNodeStatus(const CallContext& /*call*/,
   response.set_requests_total(sum("quorate_requests_total"));
   response.set_errors_total(sum("quorate_request_errors_total"));
   response.set_memory_bytes(sum("process_resident_memory_bytes"));
-  response.set_disk_bytes(sum("quorate_rocksdb_sst_bytes"));
+  response.set_failures_total(sum("quorate_request_failures_total"));
+  const DiskSight disk = parts_.liveness->DiskOf(self.node_id);
+  response.set_disk_bytes(disk.data_bytes != 0 ? disk.data_bytes
+                                               : sum("quorate_rocksdb_sst_bytes"));
+  response.set_disk_total_bytes(disk.total_bytes);
+  response.set_disk_free_bytes(disk.free_bytes);
+  response.set_store_failed(!parts_.readiness->Health().ready());
   if (const auto offset = parts_.liveness->OwnClockOffset()) {
     response.set_clock_offset_ms(std::chrono::round<std::chrono::milliseconds>(*offset).count());
   }

@@ -67,6 +67,9 @@ void RequestMethodMetrics::CountError(const absl::Status& status, kv::v1::Reason
     }
   }
   counter->Add();
+  if (reason != kv::v1::REASON_KEY_NOT_FOUND && reason != kv::v1::REASON_CONDITION_FALSE) {
+    shared_->failures_.Add();
+  }
 }
 
 RequestMetrics::RequestMetrics(RequestMetricsOptions options)
@@ -85,7 +88,12 @@ RequestMetrics::RequestMetrics(RequestMetricsOptions options)
           {.name = "quorate_request_errors_total",
            .help = "Requests answered with an error, by the reason in its detail; answers such as "
                    "KEY_NOT_FOUND are among them.",
-           .labels = {"method", "reason"}})) {}
+           .labels = {"method", "reason"}})),
+      failures_(options_.registry
+                    ->CounterFamily({.name = "quorate_request_failures_total",
+                                     .help = "Errors other than KEY_NOT_FOUND and CONDITION_FALSE.",
+                                     .labels = {}})
+                    .With({})) {}
 
 RequestMethodMetrics* RequestMetrics::MethodOf(const std::string& name) {
   auto& method = methods_[name];

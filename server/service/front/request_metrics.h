@@ -81,6 +81,7 @@ class RequestMetrics {
   MetricFamily<Counter>& requests_;
   MetricFamily<Histogram>& latency_;
   MetricFamily<Counter>& errors_;
+  Counter& failures_;
   std::map<std::string, std::unique_ptr<RequestMethodMetrics>> methods_;
 };
 
