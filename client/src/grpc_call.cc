@@ -113,7 +113,8 @@ bool GrpcCall::Begin(grpc::CompletionQueue* queue, MonotonicTime now, absl::Stat
         return true;
       }
       const std::string cause = finding.cause.empty() ? ProxyAdvice(node_->address) : finding.cause;
-      *failure = NeverSent("cannot connect" + (cause.empty() ? "" : ": " + cause));
+      *failure =
+          NeverSent("cannot connect" + (cause.empty() ? "; is kvd running there?" : ": " + cause));
       return false;
     }
     default:

@@ -404,8 +404,9 @@ void Operation::LearnFrom(const Target& target, const absl::Status& status,
   // That one node went to another cluster says nothing of the others.
   if (ReasonOf(status) != kv::v1::REASON_WRONG_CLUSTER && Weight(reason) >= Weight(told_reason_)) {
     told_reason_ = reason;
-    told_status_ = absl::Status(
-        status.code(), fmt::format("node {}: {}", target.address, std::string(status.message())));
+    const std::string message =
+        fmt::format("node {}: {}", target.address, std::string(status.message()));
+    told_status_ = IsNeverSent(status) ? NeverSent(message) : absl::Status(status.code(), message);
   }
   if (!decision.settles_earlier_attempts &&
       MayBeWrongNode(status, target.address, target.node_id)) {

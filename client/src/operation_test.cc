@@ -33,6 +33,7 @@ TEST(OperationTest, ReportsEachPauseWithItsCauseAndItsTimes) {
   ASSERT_GT(retries.size(), 3u);
   for (const Retry& retry : retries) {
     EXPECT_TRUE(std::string(retry.cause.message()).ends_with("cannot connect")) << retry.cause;
+    EXPECT_TRUE(IsNeverSent(retry.cause));
     EXPECT_EQ(retry.spent + retry.left, seconds(8));
   }
   EXPECT_LT(retries.front().spent, seconds(1));

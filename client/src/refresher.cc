@@ -189,7 +189,8 @@ void Refresher::OnFailure(std::shared_ptr<Progress> progress, const Target& targ
                       ", of which no node answers any more: it was created again, or its "
                       "addresses were given away. If that is meant, begin a new client");
   }
-  progress->last_status = absl::Status(status.code(), message);
+  progress->last_status =
+      IsNeverSent(status) ? NeverSent(message) : absl::Status(status.code(), message);
   AskNext(std::move(progress));
 }
 

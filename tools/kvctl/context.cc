@@ -9,6 +9,7 @@
 
 #include "fmt/format.h"
 #include "nlohmann/json.hpp"
+#include "proto/error_detail.h"
 #include "server/runtime/typed_text.h"
 #include "tools/kvctl/prose.h"
 #include "tools/kvctl/receipt_text.h"
@@ -19,8 +20,6 @@ namespace quorate::kvctl {
 namespace {
 
 using Json = nlohmann::ordered_json;
-
-constexpr std::string_view kNodeField = "node_id: ";
 
 // Names from the outside may hold any bytes; a report must not fail over them.
 std::string Dump(const Json& json, int indent) {
@@ -178,10 +177,10 @@ ErrorReport Context::ReportOf(std::string_view command, const client::Result& re
   if (result.reason == client::Reason::kKeyspaceNotFound && client_ != nullptr && !json()) {
     message += OtherKeyspaces(options_.keyspace_argument, client_.get());
   }
-  if (!json()) {
-    // The name of the API's field; here it is an argument.
-    message.erase(0, message.starts_with(kNodeField) ? kNodeField.size() : 0);
-    message += ConnectionAdvice(message);
+  // The message begins with the name of the API's field, which here is an argument.
+  if (const auto detail = DetailOf(result.status);
+      detail && detail->field() == "node_id" && !json()) {
+    message.erase(0, message.find(' ') + 1);
   }
   return {.command = command,
           .code = ExitCodeOf(result),

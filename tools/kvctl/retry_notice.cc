@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "fmt/format.h"
+#include "proto/error_detail.h"
 #include "tools/kvctl/encoding.h"
 
 namespace quorate::kvctl {
@@ -23,24 +24,19 @@ bool IsStandardErrorRead() {
 
 }  // namespace
 
-std::string_view ConnectionAdvice(std::string_view failure) {
-  return failure.ends_with("cannot connect") ? "; is kvd running there?" : "";
-}
-
 std::function<void(const client::Retry&)> RetryNotice(std::function<void(std::string_view)> say) {
   using std::chrono::seconds;
   const auto next = std::make_shared<std::atomic<std::chrono::steady_clock::time_point>>();
   return [say = std::move(say), next](const client::Retry& retry) {
     const std::string cause = Printable(std::string(retry.cause.message()));
-    const std::string_view advice = ConnectionAdvice(cause);
     // By then the client's probe has found a better cause, if there is one.
-    const bool is_prompt = !advice.empty() && isatty(STDERR_FILENO) != 0;
+    const bool is_prompt = IsNeverSent(retry.cause) && isatty(STDERR_FILENO) != 0;
     const bool matters = retry.spent >= std::chrono::milliseconds(is_prompt ? 200 : 1000);
     const auto now = std::chrono::steady_clock::now();
     auto due = next->load();
     if (matters && retry.left >= seconds(1) && now >= due && IsStandardErrorRead() &&
         next->compare_exchange_strong(due, now + seconds(10))) {
-      say(fmt::format("{}{} (trying for {} s more)", cause, advice,
+      say(fmt::format("{} (trying for {} s more)", cause,
                       std::chrono::round<seconds>(retry.left).count()));
     }
   };

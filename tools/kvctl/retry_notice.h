@@ -9,9 +9,6 @@
 
 namespace quorate::kvctl {
 
-// To put behind a failure that names no other cause than that there is no connection; else empty.
-[[nodiscard]] std::string_view ConnectionAdvice(std::string_view failure);
-
 // For ClientOptions::on_retry: says why a request is tried again, once it has taken a second, and
 // then every ten. A terminal hears sooner that nobody listens. `say` runs on any thread.
 [[nodiscard]] std::function<void(const client::Retry&)> RetryNotice(
