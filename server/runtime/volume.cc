@@ -1,6 +1,7 @@
 #include "server/runtime/volume.h"
 
 #include <rocksdb/env.h>
+#include <sys/stat.h>
 #include <sys/statvfs.h>
 
 #include <filesystem>
@@ -30,9 +31,12 @@ uint64_t SizeOfDirectory(const rocksdb::Env* env, const std::string& folder) {
   std::filesystem::recursive_directory_iterator file(
       folder, std::filesystem::directory_options::skip_permission_denied, error);
   for (; !error && file != end(file); file.increment(error)) {
-    std::error_code no_size;  // a directory, or a file that was just deleted
-    const uint64_t bytes = file->file_size(no_size);
-    total += no_size ? 0 : bytes;
+    // Blocks, not lengths: RocksDB allocates tens of megabytes ahead of what it has written.
+    constexpr uint64_t kBlockBytes = 512;
+    struct stat status{};
+    if (stat(file->path().c_str(), &status) == 0) {  // else it was just deleted
+      total += static_cast<uint64_t>(status.st_blocks) * kBlockBytes;
+    }
   }
   return total;
 }

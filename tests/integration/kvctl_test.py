@@ -302,12 +302,16 @@ class KvctlTest(ClusterTest):
         self.assertEqual(expected_errors() - before, 2)
 
     def test_status_measures_the_whole_data_directory(self):
+        before = self.cluster.status()["nodes"][0]["disk_bytes"]
         with open(os.path.join(self.cluster.nodes[0].data_dir, "sparse"), "wb") as file:
-            file.truncate(80 << 20)
+            file.truncate(1 << 40)
+            file.write(os.urandom(81 << 20))
+            os.fsync(file.fileno())
         self.cluster.create_keyspace("measured", "--partitions", "1")  # a new keyspace prompts a measurement
-        cluster.wait_until(lambda: self.cluster.status()["nodes"][0]["disk_bytes"] > 80 << 20,
+        cluster.wait_until(lambda: self.cluster.status()["nodes"][0]["disk_bytes"] > before + (40 << 20),
                            cluster.PATIENCE_S, "files other than sorted ones are counted")
         node = self.cluster.status()["nodes"][0]
+        self.assertLess(node["disk_bytes"], 1 << 40, "allocated space counts, as for du")
         self.assertTrue(0 < node["disk_free_bytes"] < node["disk_total_bytes"], node)
 
     def test_interrupted_is_130_for_shells(self):
