@@ -179,7 +179,8 @@ void AlterCall::OnAltered(AlterKeyspaceResult result) {
     ReadLater(std::move(result));
     return;
   }
-  result.from = from_;
+  // Taking a ttl back begins another change than the one that was read.
+  result.from = result.keyspace.change ? result.keyspace.change->from : from_;
   handler_(std::move(result));
 }
 

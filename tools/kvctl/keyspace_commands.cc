@@ -80,7 +80,7 @@ std::variant<int, client::KeyspaceInfo> AskForKeyspace(Context& context, const s
 std::string WaitingText(const client::KeyspaceInfo& keyspace) {
   return fmt::format(
       "{}{}",
-      keyspace.change->catching_up ? "bringing what was written up to it" : "until all go by it",
+      keyspace.change->catching_up ? "replicas are catching up" : "nodes are confirming the change",
       keyspace.change->waits_for.empty()
           ? ""
           : fmt::format("; waits for node {}", fmt::join(keyspace.change->waits_for, ", ")));

@@ -20,6 +20,7 @@ class StalePolicyTest : public testing::Test, protected ExpiringNodes {
     const auto altered = Await<client::AlterKeyspaceResult>(
         [&](auto done) { client_.core().AlterKnobs(kExpiring, {.ttl = ttl}, {}, done); });
     ASSERT_TRUE(altered.ok()) << altered.status;
+    EXPECT_NE(altered.from.ttl.value_or(milliseconds(0)), ttl);
     scheduler_.RunFor(seconds(5));
   }
   kv::v1::Keyspace KeyspaceOn(uint32_t machine) {
