@@ -1,4 +1,4 @@
-// DataStore: snapshots of single replicas, out of the store and into it.
+// DataStore: snapshots for reads, and those of single replicas, out of the store and into it.
 #include <fmt/format.h>
 #include <rocksdb/env.h>
 
@@ -24,6 +24,26 @@ rocksdb::Env* EnvOf(const StoreOptions& options) {
 }
 
 }  // namespace
+
+DataSnapshot::DataSnapshot(DataSnapshot&& other) noexcept
+    : db_(other.db_), snapshot_(std::exchange(other.snapshot_, nullptr)) {}
+
+DataSnapshot& DataSnapshot::operator=(DataSnapshot&& other) noexcept {
+  if (this != &other) {
+    Release();
+    db_ = other.db_;
+    snapshot_ = std::exchange(other.snapshot_, nullptr);
+  }
+  return *this;
+}
+
+DataSnapshot::~DataSnapshot() { Release(); }
+
+void DataSnapshot::Release() {
+  if (snapshot_ != nullptr) {
+    db_->ReleaseSnapshot(std::exchange(snapshot_, nullptr));
+  }
+}
 
 absl::Status DataStore::ClearStage() const {
   rocksdb::Env* const env = EnvOf(options_);
