@@ -4,7 +4,7 @@ quorate_library(quorate_client_core
           src/feature_mark.cc src/known_keyspaces.cc src/lock_call.cc src/lock_key.cc src/lock_loop.cc src/node_error.cc src/one_cluster.cc src/operation.cc src/parking.cc src/patience.cc src/policy_knobs.cc src/refresher.cc src/request_ids.cc src/result.cc
           src/printed_text.cc src/retry_policy.cc src/router.cc src/scan_call.cc src/session.cc src/split_batch.cc src/watch_call.cc src/witness.cc src/write_terms.cc
           src/access_convert.cc
-  DEPENDS quorate_proto_kv_service quorate_errors quorate_placement quorate_runtime quorate_tls
+  DEPENDS quorate_proto_kv_service quorate_errors quorate_tls
           absl::statusor absl::any_invocable absl::inlined_vector fmt::fmt)
 target_include_directories(quorate_client_core PUBLIC include)
 
@@ -12,7 +12,7 @@ target_include_directories(quorate_client_core PUBLIC include)
 quorate_library(quorate_client
   SOURCES src/call_future.cc src/client.cc src/grpc_call.cc src/grpc_pipeline.cc src/grpc_transport.cc src/keyspace.cc
           src/grpc_watch.cc src/election.cc src/lock.cc src/scanned_entries.cc src/token_file.cc src/watch.cc
-  DEPENDS quorate_client_core quorate_tls_dial absl::btree absl::flat_hash_map)
+  DEPENDS quorate_client_core quorate_common_grpc absl::btree absl::flat_hash_map)
 
 quorate_test(client_test
   SOURCES src/alter_call_test.cc src/batch_call_test.cc src/client_core_test.cc src/direct_call_test.cc

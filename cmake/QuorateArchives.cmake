@@ -53,13 +53,10 @@ function(quorate_objects out)
 endfunction()
 
 # One archive for what users link, made of all that the client library needs of ours
-# (docs/decisions/0003-static-client-archive.md). What is left out of it nothing in the client
-# calls; it would make every user link spdlog and RocksDB.
-set(QUORATE_NOT_IN_CLIENT "/(log|production_runtime|volume)\\.cc\\.o$")
+# (docs/decisions/0003-static-client-archive.md).
 quorate_own_targets(client_targets quorate_client)
 quorate_objects(client_objects ${client_targets})
 quorate_foreign_libraries(client_foreign ${client_targets})
-list(REMOVE_ITEM client_foreign spdlog::spdlog RocksDB::rocksdb-shared)
 # An archive may end in a user's shared library.
 foreach(target ${client_targets})
   get_target_property(type ${target} TYPE)
@@ -68,8 +65,7 @@ foreach(target ${client_targets})
   endif()
 endforeach()
 
-add_library(quorate_client_archive STATIC
-  "$<FILTER:${client_objects},EXCLUDE,${QUORATE_NOT_IN_CLIENT}>")
+add_library(quorate_client_archive STATIC ${client_objects})
 set_target_properties(quorate_client_archive PROPERTIES
   OUTPUT_NAME quorate EXPORT_NAME client LINKER_LANGUAGE CXX)
 target_compile_features(quorate_client_archive INTERFACE cxx_std_20)
@@ -89,9 +85,7 @@ quorate_own_targets(testing_targets quorate_local_node)
 list(REMOVE_ITEM testing_targets ${client_targets})
 quorate_objects(testing_objects ${testing_targets})
 quorate_foreign_libraries(testing_foreign ${testing_targets} ${client_targets})
-add_library(quorate_testing_archive STATIC
-  ${testing_objects}
-  "$<FILTER:$<TARGET_OBJECTS:quorate_runtime>,INCLUDE,${QUORATE_NOT_IN_CLIENT}>")
+add_library(quorate_testing_archive STATIC ${testing_objects})
 set_target_properties(quorate_testing_archive PROPERTIES
   OUTPUT_NAME quorate_testing EXPORT_NAME testing LINKER_LANGUAGE CXX)
 target_link_libraries(quorate_testing_archive PUBLIC quorate_client_archive ${testing_foreign})

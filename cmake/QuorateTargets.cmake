@@ -80,7 +80,7 @@ function(quorate_together out name)
 endfunction()
 
 # quorate_library(NAME SOURCES a.cc… [ALONE b.cc…] DEPENDS lib…)
-# ALONE: sources that some who link the library must be able to leave out.
+# ALONE: sources that are compiled by themselves.
 function(quorate_library name)
   cmake_parse_arguments(ARG "" "" "SOURCES;ALONE;DEPENDS" ${ARGN})
   quorate_refuse_unknown(${name} ${ARG_UNPARSED_ARGUMENTS})

@@ -1,10 +1,6 @@
 add_subdirectory(runtime)
 add_subdirectory(runtime/tls)
 add_subdirectory(placement)
-# The client library needs those only.
-if(NOT QUORATE_WITH_NODE)
-  return()
-endif()
 add_subdirectory(storage)
 add_subdirectory(cluster/state)
 add_subdirectory(cluster/state/testing)

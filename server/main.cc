@@ -18,6 +18,8 @@
 #include <thread>
 
 #include "absl/synchronization/mutex.h"
+#include "common/event_loop.h"
+#include "common/grpc_log.h"
 #include "server/cluster/state/access.h"
 #include "server/cluster/state/cluster_state.h"
 #include "server/cluster/state/cluster_view.h"
@@ -25,9 +27,7 @@
 #include "server/node.h"
 #include "server/node_options.h"
 #include "server/runtime/audit_files.h"
-#include "server/runtime/event_loop.h"
 #include "server/runtime/grpc_completion_loop.h"
-#include "server/runtime/grpc_log.h"
 #include "server/runtime/log.h"
 #include "server/runtime/peer_transport_grpc.h"
 #include "server/runtime/process_figures.h"

@@ -9,13 +9,13 @@
 #include <string>
 #include <vector>
 
+#include "common/mutex.h"
 #include "server/cluster/liveness.h"
 #include "server/cluster/peer_messenger.h"
 #include "server/cluster/readiness.h"
 #include "server/cluster/state/cluster_view.h"
 #include "server/replication/replica_host.h"
 #include "server/runtime/metrics.h"
-#include "server/runtime/mutex.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/data_store.h"
 #include "server/storage/log_store.h"

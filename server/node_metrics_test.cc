@@ -4,12 +4,12 @@
 #include <memory>
 #include <string>
 
+#include "common/testing/manual_loops.h"
 #include "fmt/format.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "kv/v1/admin.pb.h"
 #include "server/cluster/address_book.h"
-#include "server/runtime/testing/manual_loops.h"
 #include "server/storage/test_folder.h"
 #include "tests/fakes/fake_replica_host.h"
 

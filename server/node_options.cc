@@ -9,10 +9,10 @@
 #include <string_view>
 #include <utility>
 
+#include "common/address.h"
+#include "common/typed_text.h"
 #include "server/node_options_config.h"
 #include "server/node_options_values.h"
-#include "server/runtime/address.h"
-#include "server/runtime/typed_text.h"
 
 namespace quorate {
 namespace {

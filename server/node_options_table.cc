@@ -6,8 +6,8 @@
 #include <cctype>
 #include <chrono>
 
-#include "server/runtime/address.h"
-#include "server/runtime/typed_text.h"
+#include "common/address.h"
+#include "common/typed_text.h"
 
 namespace quorate {
 namespace {

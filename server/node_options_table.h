@@ -11,11 +11,11 @@
 #include <string>
 #include <vector>
 
+#include "common/tls/tls_settings.h"
 #include "raft/types.h"
 #include "server/node_options_values.h"
 #include "server/runtime/log.h"
 #include "server/runtime/runtime.h"
-#include "server/runtime/tls/tls_settings.h"
 
 namespace quorate {
 

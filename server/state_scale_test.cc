@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/testing/manual_loops.h"
 #include "fmt/format.h"
 #include "gtest/gtest.h"
 #include "server/cluster/state/cluster_delta.h"
@@ -19,7 +20,6 @@
 #include "server/cluster/state/replica_specs.h"
 #include "server/cluster/state/state_keeper.h"
 #include "server/cluster/state/stored_state.h"
-#include "server/runtime/testing/manual_loops.h"
 #include "server/service/admin/state_answer.h"
 #include "server/storage/apply_batch.h"
 #include "server/storage/log_store.h"

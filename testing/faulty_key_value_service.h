@@ -2,8 +2,8 @@
 #ifndef TESTING_FAULTY_KEY_VALUE_SERVICE_H_
 #define TESTING_FAULTY_KEY_VALUE_SERVICE_H_
 
+#include "common/mutex.h"
 #include "quorate/testing/local_node.h"
-#include "server/runtime/mutex.h"
 #include "server/runtime/runtime.h"
 #include "server/service/services.h"
 

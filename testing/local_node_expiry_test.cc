@@ -7,8 +7,8 @@
 #include <optional>
 #include <string>
 
+#include "common/clock.h"
 #include "quorate/testing/local_node.h"
-#include "server/runtime/clock.h"
 
 namespace quorate::testing {
 namespace {

@@ -14,7 +14,7 @@
 #include <thread>
 #include <vector>
 
-#include "server/runtime/clock.h"
+#include "common/clock.h"
 
 namespace quorate::testing {
 namespace {

@@ -4,10 +4,10 @@
 #include <charconv>
 #include <utility>
 
+#include "common/tls/token.h"
+#include "common/tls/user_names.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
-#include "server/runtime/tls/token.h"
-#include "server/runtime/tls/user_names.h"
 
 namespace quorate::client {
 namespace {

@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "client/src/operation.h"
+#include "common/mutex.h"
 #include "quorate/batch.h"
-#include "server/runtime/mutex.h"
 
 namespace quorate::client {
 

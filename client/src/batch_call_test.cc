@@ -10,9 +10,9 @@
 
 #include "client/src/client_core.h"
 #include "client/src/test_transport.h"
+#include "common/routing_key.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "server/placement/routing_key.h"
 
 namespace quorate::client {
 namespace {

@@ -9,7 +9,7 @@
 #include "client/src/batch_call.h"
 #include "client/src/client_core.h"
 #include "client/src/wait.h"
-#include "server/runtime/mutex.h"
+#include "common/mutex.h"
 
 namespace quorate::client {
 namespace {

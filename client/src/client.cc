@@ -6,13 +6,13 @@
 #include "client/src/client_core.h"
 #include "client/src/grpc_transport.h"
 #include "client/src/wait.h"
+#include "common/address.h"
+#include "common/clock.h"
+#include "common/event_loop.h"
+#include "common/random.h"
+#include "common/tls/tls_material.h"
+#include "common/tls/token.h"
 #include "fmt/format.h"
-#include "server/runtime/address.h"
-#include "server/runtime/clock.h"
-#include "server/runtime/event_loop.h"
-#include "server/runtime/random.h"
-#include "server/runtime/tls/tls_material.h"
-#include "server/runtime/tls/token.h"
 
 namespace quorate::client {
 namespace {

@@ -13,9 +13,9 @@
 #include "client/src/scan_call.h"
 #include "client/src/split_batch.h"
 #include "client/src/write_terms.h"
+#include "common/random.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
-#include "server/runtime/random.h"
 
 namespace quorate::client {
 namespace {

@@ -16,13 +16,13 @@
 #include <vector>
 
 #include "client/src/transport.h"
+#include "common/executor.h"
 #include "quorate/access.h"
 #include "quorate/batch.h"
 #include "quorate/cluster.h"
 #include "quorate/options.h"
 #include "quorate/result.h"
 #include "quorate/watch.h"
-#include "server/runtime/runtime.h"
 
 namespace quorate::client {
 

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
+#include "common/address.h"
 #include "fmt/format.h"
-#include "server/runtime/address.h"
 
 namespace quorate::client {
 namespace {

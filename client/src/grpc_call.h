@@ -17,12 +17,12 @@
 #include "client/src/grpc_event.h"
 #include "client/src/grpc_pipeline.h"
 #include "client/src/transport.h"
+#include "common/mutex.h"
+#include "common/tls/connection_probes.h"
 #include "kv/v1/admin.grpc.pb.h"
 #include "kv/v1/key_value.grpc.pb.h"
 #include "proto/error_detail.h"
 #include "proto/grpc_status.h"
-#include "server/runtime/mutex.h"
-#include "server/runtime/tls/connection_probes.h"
 
 namespace quorate::client {
 

@@ -4,8 +4,8 @@
 #include <chrono>
 
 #include "client/src/grpc_error.h"
+#include "common/burst.h"
 #include "proto/error_detail.h"
-#include "server/runtime/burst.h"
 
 namespace quorate::client {
 namespace {

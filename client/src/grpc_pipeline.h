@@ -18,9 +18,9 @@
 #include "absl/status/statusor.h"
 #include "client/src/grpc_event.h"
 #include "client/src/token_file.h"
+#include "common/executor.h"
+#include "common/mutex.h"
 #include "kv/v1/key_value.grpc.pb.h"
-#include "server/runtime/mutex.h"
-#include "server/runtime/runtime.h"
 
 namespace quorate::client {
 

@@ -10,12 +10,12 @@
 
 #include "client/src/feature_mark.h"
 #include "client/src/grpc_transport.h"
+#include "common/clock.h"
+#include "common/event_loop.h"
+#include "common/mutex.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "proto/result_status.h"
-#include "server/runtime/clock.h"
-#include "server/runtime/event_loop.h"
-#include "server/runtime/mutex.h"
 
 namespace quorate::client {
 namespace {

@@ -11,10 +11,10 @@
 #include "client/src/grpc_call.h"
 #include "client/src/grpc_watch.h"
 #include "client/src/node_error.h"
+#include "common/address.h"
+#include "common/mutex.h"
+#include "common/tls/grpc_dial.h"
 #include "proto/pipeline_fields.h"
-#include "server/runtime/address.h"
-#include "server/runtime/mutex.h"
-#include "server/runtime/tls/grpc_dial.h"
 
 namespace quorate::client {
 namespace {

@@ -6,8 +6,8 @@
 #include <string>
 
 #include "client/src/transport.h"
-#include "server/runtime/runtime.h"
-#include "server/runtime/tls/tls_settings.h"
+#include "common/executor.h"
+#include "common/tls/tls_settings.h"
 
 namespace quorate::client {
 

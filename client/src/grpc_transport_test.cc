@@ -5,14 +5,14 @@
 #include <functional>
 #include <optional>
 
+#include "common/clock.h"
+#include "common/event_loop.h"
+#include "common/mutex.h"
 #include "fmt/format.h"
 #include "gtest/gtest.h"
 #include "kv/v1/key_value.grpc.pb.h"
 #include "proto/error_detail.h"
 #include "proto/grpc_status.h"
-#include "server/runtime/clock.h"
-#include "server/runtime/event_loop.h"
-#include "server/runtime/mutex.h"
 
 namespace quorate::client {
 namespace {

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "client/src/grpc_error.h"
-#include "server/runtime/mutex.h"
+#include "common/mutex.h"
 
 namespace quorate::client {
 namespace {

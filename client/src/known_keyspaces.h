@@ -11,10 +11,10 @@
 #include <vector>
 
 #include "absl/container/inlined_vector.h"
+#include "common/routing_key.h"
 #include "kv/v1/admin.pb.h"
 #include "kv/v1/placement.pb.h"
 #include "quorate/options.h"
-#include "server/placement/routing_key.h"
 
 namespace quorate::client {
 

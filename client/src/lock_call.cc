@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/routing_key.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "quorate/lock.h"
-#include "server/placement/routing_key.h"
 
 namespace quorate::client {
 namespace {

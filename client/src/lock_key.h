@@ -11,10 +11,10 @@
 #include <utility>
 
 #include "client/src/lock_loop.h"
+#include "common/executor.h"
+#include "common/mutex.h"
 #include "quorate/batch.h"
 #include "quorate/result.h"
-#include "server/runtime/mutex.h"
-#include "server/runtime/runtime.h"
 
 namespace quorate::client {
 

@@ -14,8 +14,8 @@
 
 #include "client/src/client_core.h"
 #include "client/src/operation.h"
-#include "server/runtime/mutex.h"
-#include "server/runtime/runtime.h"
+#include "common/executor.h"
+#include "common/mutex.h"
 
 namespace quorate::client {
 

@@ -6,9 +6,9 @@
 #include <memory>
 #include <utility>
 
+#include "common/mutex.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
-#include "server/runtime/mutex.h"
 
 namespace quorate::client {
 namespace {

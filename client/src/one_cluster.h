@@ -8,7 +8,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "client/src/transport.h"
-#include "server/runtime/runtime.h"
+#include "common/executor.h"
 
 namespace quorate::client {
 

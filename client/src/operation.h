@@ -19,11 +19,11 @@
 #include "client/src/router.h"
 #include "client/src/transport.h"
 #include "client/src/witness.h"
+#include "common/executor.h"
+#include "common/mutex.h"
+#include "common/random.h"
 #include "quorate/options.h"
 #include "quorate/result.h"
-#include "server/runtime/mutex.h"
-#include "server/runtime/random.h"
-#include "server/runtime/runtime.h"
 
 namespace quorate::client {
 

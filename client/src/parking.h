@@ -8,8 +8,8 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
-#include "server/runtime/mutex.h"
-#include "server/runtime/runtime.h"
+#include "common/executor.h"
+#include "common/mutex.h"
 
 namespace quorate::client {
 

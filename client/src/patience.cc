@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "client/src/operation.h"
+#include "common/burst.h"
 #include "proto/error_detail.h"
-#include "server/runtime/burst.h"
 
 namespace quorate::client {
 namespace {

@@ -6,9 +6,9 @@
 
 #include "client/src/one_cluster.h"
 #include "client/src/retry_policy.h"
+#include "common/step_pump.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
-#include "server/runtime/step_pump.h"
 
 namespace quorate::client {
 namespace {

@@ -12,8 +12,8 @@
 #include "client/src/request_ids.h"
 #include "client/src/router.h"
 #include "client/src/transport.h"
-#include "server/runtime/mutex.h"
-#include "server/runtime/runtime.h"
+#include "common/executor.h"
+#include "common/mutex.h"
 
 namespace quorate::client {
 

@@ -5,9 +5,9 @@
 #include <array>
 #include <cstdint>
 
+#include "common/executor.h"
+#include "common/mutex.h"
 #include "quorate/result.h"
-#include "server/runtime/mutex.h"
-#include "server/runtime/runtime.h"
 
 namespace quorate::client {
 

@@ -4,8 +4,8 @@
 #include <chrono>
 
 #include "client/src/node_error.h"
+#include "common/random.h"
 #include "proto/error_detail.h"
-#include "server/runtime/random.h"
 
 namespace quorate::client {
 namespace {

@@ -8,8 +8,8 @@
 #include <string>
 
 #include "absl/status/status.h"
+#include "common/executor.h"
 #include "kv/v1/errors.pb.h"
-#include "server/runtime/runtime.h"
 
 namespace quorate::client {
 

@@ -2,9 +2,9 @@
 
 #include <string>
 
+#include "common/random.h"
 #include "gtest/gtest.h"
 #include "proto/error_detail.h"
-#include "server/runtime/random.h"
 
 namespace quorate::client {
 namespace {

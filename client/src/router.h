@@ -12,11 +12,11 @@
 #include "absl/container/inlined_vector.h"
 #include "absl/status/status.h"
 #include "client/src/known_keyspaces.h"
+#include "common/executor.h"
+#include "common/mutex.h"
 #include "kv/v1/admin.pb.h"
 #include "kv/v1/placement.pb.h"
 #include "quorate/options.h"
-#include "server/runtime/mutex.h"
-#include "server/runtime/runtime.h"
 
 namespace quorate::client {
 

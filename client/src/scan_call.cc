@@ -7,7 +7,7 @@
 
 #include "client/src/call.h"
 #include "client/src/convert.h"
-#include "server/runtime/step_pump.h"
+#include "common/step_pump.h"
 
 namespace quorate::client {
 namespace {

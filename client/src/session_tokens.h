@@ -4,8 +4,8 @@
 
 #include <cstdint>
 
+#include "common/mutex.h"
 #include "kv/v1/placement.pb.h"
-#include "server/runtime/mutex.h"
 
 namespace quorate::client {
 

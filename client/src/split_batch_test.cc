@@ -13,9 +13,9 @@
 
 #include "client/src/client_core.h"
 #include "client/src/test_transport.h"
+#include "common/routing_key.h"
 #include "gtest/gtest.h"
 #include "proto/result_status.h"
-#include "server/placement/routing_key.h"
 
 namespace quorate::client {
 namespace {

@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "client/src/transport.h"
+#include "common/testing/manual_loops.h"
 #include "proto/error_detail.h"
-#include "server/runtime/testing/manual_loops.h"
 
 namespace quorate::client {
 

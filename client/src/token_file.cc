@@ -2,7 +2,7 @@
 
 #include <chrono>
 
-#include "server/runtime/tls/token.h"
+#include "common/tls/token.h"
 
 namespace quorate::client {
 

@@ -6,8 +6,8 @@
 #include <string>
 #include <utility>
 
-#include "server/runtime/mutex.h"
-#include "server/runtime/runtime.h"
+#include "common/executor.h"
+#include "common/mutex.h"
 
 namespace quorate::client {
 

@@ -8,9 +8,9 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
+#include "common/executor.h"
 #include "kv/v1/admin.pb.h"
 #include "kv/v1/key_value.pb.h"
-#include "server/runtime/runtime.h"
 
 namespace quorate::client {
 

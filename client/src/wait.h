@@ -8,8 +8,8 @@
 #include <utility>
 
 #include "client/src/client_core.h"
+#include "common/mutex.h"
 #include "quorate/result.h"
-#include "server/runtime/mutex.h"
 
 namespace quorate::client {
 

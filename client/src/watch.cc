@@ -7,8 +7,8 @@
 #include "client/src/client_core.h"
 #include "client/src/wait.h"
 #include "client/src/watch_call.h"
+#include "common/mutex.h"
 #include "quorate/keyspace.h"
-#include "server/runtime/mutex.h"
 
 namespace quorate::client {
 namespace {

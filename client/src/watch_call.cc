@@ -9,9 +9,9 @@
 #include "client/src/client_core.h"
 #include "client/src/convert.h"
 #include "client/src/operation.h"
+#include "common/routing_key.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
-#include "server/placement/routing_key.h"
 
 namespace quorate::client {
 namespace {

@@ -12,10 +12,10 @@
 #include "absl/status/statusor.h"
 #include "client/src/router.h"
 #include "client/src/transport.h"
+#include "common/executor.h"
+#include "common/mutex.h"
 #include "quorate/result.h"
 #include "quorate/watch.h"
-#include "server/runtime/mutex.h"
-#include "server/runtime/runtime.h"
 
 namespace quorate::client {
 

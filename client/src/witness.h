@@ -12,10 +12,10 @@
 
 #include "client/src/router.h"
 #include "client/src/transport.h"
+#include "common/executor.h"
+#include "common/mutex.h"
 #include "kv/v1/receipt.pb.h"
 #include "quorate/breach.h"
-#include "server/runtime/mutex.h"
-#include "server/runtime/runtime.h"
 
 namespace quorate::client {
 

@@ -7,9 +7,9 @@
 #include <string>
 
 #include "absl/status/status.h"
+#include "common/mutex.h"
 #include "internal/v1/cluster_state.pb.h"
 #include "raft/types.h"
-#include "server/runtime/mutex.h"
 
 namespace quorate {
 

@@ -5,8 +5,8 @@
 #include <cstdint>
 #include <list>
 
+#include "common/mutex.h"
 #include "server/cluster/state/authorize.h"
-#include "server/runtime/mutex.h"
 
 namespace quorate {
 

@@ -4,13 +4,13 @@
 #include <memory>
 #include <utility>
 
+#include "common/random.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "server/cluster/identity.h"
 #include "server/cluster/state/cluster_state.h"
 #include "server/cluster/state/replica_specs.h"
 #include "server/runtime/log.h"
-#include "server/runtime/random.h"
 
 namespace quorate {
 namespace {

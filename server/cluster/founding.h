@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "common/callback.h"
 #include "raft/types.h"
 #include "server/cluster/founder.h"
 #include "server/cluster/membership_options.h"
@@ -15,7 +16,6 @@
 #include "server/cluster/peer_messenger.h"
 #include "server/cluster/state/cluster_view.h"
 #include "server/replication/replica_host.h"
-#include "server/runtime/callback.h"
 #include "server/runtime/runtime.h"
 
 namespace quorate {

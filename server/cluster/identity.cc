@@ -2,9 +2,9 @@
 
 #include <string>
 
+#include "common/random.h"
 #include "server/cluster/state/cluster_state.h"
 #include "server/runtime/log.h"
-#include "server/runtime/random.h"
 #include "server/storage/log_store.h"
 
 namespace quorate {

@@ -9,9 +9,9 @@
 #include <optional>
 #include <vector>
 
+#include "common/mutex.h"
 #include "raft/types.h"
 #include "server/cluster/state/disk_sight.h"
-#include "server/runtime/mutex.h"
 #include "server/runtime/runtime.h"
 
 namespace quorate {

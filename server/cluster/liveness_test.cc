@@ -1,7 +1,7 @@
 #include "server/cluster/liveness.h"
 
+#include "common/testing/manual_loops.h"
 #include "gtest/gtest.h"
-#include "server/runtime/testing/manual_loops.h"
 
 namespace quorate {
 namespace {

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "common/callback.h"
 #include "internal/v1/cluster_state.pb.h"
 #include "internal/v1/peer.pb.h"
 #include "server/cluster/address_book.h"
@@ -32,7 +33,6 @@
 #include "server/cluster/steward.h"
 #include "server/replication/replica_host.h"
 #include "server/replication/replica_listener.h"
-#include "server/runtime/callback.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/node_records.h"
 

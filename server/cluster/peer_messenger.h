@@ -9,11 +9,11 @@
 #include <string_view>
 #include <vector>
 
+#include "common/mutex.h"
 #include "internal/v1/peer.pb.h"
 #include "raft/types.h"
 #include "server/cluster/address_book.h"
 #include "server/replication/replica_mail.h"
-#include "server/runtime/mutex.h"
 #include "server/runtime/runtime.h"
 
 namespace quorate {

@@ -4,12 +4,12 @@
 #include <utility>
 #include <vector>
 
+#include "common/random.h"
 #include "google/protobuf/stubs/logging.h"
 #include "gtest/gtest.h"
 #include "server/cluster/envelope_seal.h"
 #include "server/cluster/state/cluster_state.h"
 #include "server/runtime/log.h"
-#include "server/runtime/random.h"
 #include "tests/fakes/fake_log_writer.h"
 #include "tests/fakes/fake_replica_host.h"
 

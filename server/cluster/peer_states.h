@@ -8,10 +8,10 @@
 #include <set>
 
 #include "absl/status/status.h"
+#include "common/mutex.h"
 #include "internal/v1/peer.pb.h"
 #include "raft/types.h"
 #include "server/cluster/state/cluster_view.h"
-#include "server/runtime/mutex.h"
 #include "server/runtime/runtime.h"
 
 namespace quorate {

@@ -7,13 +7,13 @@
 #include <map>
 #include <optional>
 
+#include "common/mutex.h"
 #include "internal/v1/peer.pb.h"
 #include "raft/types.h"
 #include "server/cluster/liveness.h"
 #include "server/cluster/meta_link.h"
 #include "server/cluster/state/cluster_view.h"
 #include "server/cluster/stored_count.h"
-#include "server/runtime/mutex.h"
 #include "server/runtime/runtime.h"
 
 namespace quorate {

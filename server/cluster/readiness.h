@@ -4,10 +4,10 @@
 
 #include <optional>
 
+#include "common/mutex.h"
 #include "server/cluster/node_readiness.h"
 #include "server/cluster/state/cluster_view.h"
 #include "server/replication/replica_host.h"
-#include "server/runtime/mutex.h"
 #include "server/runtime/runtime.h"
 
 namespace quorate {

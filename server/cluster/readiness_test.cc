@@ -5,8 +5,8 @@
 
 #include <memory>
 
+#include "common/testing/manual_loops.h"
 #include "server/cluster/state/cluster_view.h"
-#include "server/runtime/testing/manual_loops.h"
 #include "tests/fakes/fake_replica_host.h"
 
 namespace quorate {

@@ -5,12 +5,12 @@
 #include <utility>
 #include <vector>
 
+#include "common/random.h"
 #include "gtest/gtest.h"
 #include "server/cluster/state/drawn_changes.h"
 #include "server/cluster/state/meta_group.h"
 #include "server/cluster/state_news.h"
 #include "server/cluster/test_node.h"
-#include "server/runtime/random.h"
 
 namespace quorate {
 namespace {

@@ -9,6 +9,7 @@
 #include <set>
 #include <vector>
 
+#include "common/mutex.h"
 #include "internal/v1/cluster_state.pb.h"
 #include "internal/v1/peer.pb.h"
 #include "raft/types.h"
@@ -21,7 +22,6 @@
 #include "server/cluster/state/reconciler.h"
 #include "server/replication/replica_host.h"
 #include "server/runtime/metrics.h"
-#include "server/runtime/mutex.h"
 #include "server/runtime/runtime.h"
 
 namespace quorate {

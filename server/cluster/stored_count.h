@@ -9,9 +9,9 @@
 #include <string>
 #include <vector>
 
+#include "common/mutex.h"
 #include "raft/types.h"
 #include "server/cluster/state/node_standings.h"
-#include "server/runtime/mutex.h"
 #include "server/runtime/runtime.h"
 
 namespace quorate {

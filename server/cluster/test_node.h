@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/testing/manual_loops.h"
 #include "fmt/format.h"
 #include "gtest/gtest.h"
 #include "server/cluster/address_book.h"
@@ -21,7 +22,6 @@
 #include "server/cluster/state/cluster_state.h"
 #include "server/cluster/state/cluster_view.h"
 #include "server/cluster/state/state_keeper.h"
-#include "server/runtime/testing/manual_loops.h"
 #include "server/storage/log_store.h"
 #include "server/storage/node_records.h"
 #include "server/storage/test_folder.h"

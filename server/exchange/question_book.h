@@ -9,8 +9,8 @@
 #include <utility>
 
 #include "absl/status/statusor.h"
-#include "server/runtime/callback.h"
-#include "server/runtime/mutex.h"
+#include "common/callback.h"
+#include "common/mutex.h"
 #include "server/runtime/runtime.h"
 
 namespace quorate {

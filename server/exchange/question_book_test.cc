@@ -4,9 +4,9 @@
 #include <utility>
 #include <vector>
 
+#include "common/testing/manual_loops.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "server/runtime/testing/manual_loops.h"
 
 namespace quorate {
 namespace {

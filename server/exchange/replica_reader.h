@@ -12,9 +12,9 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "common/mutex.h"
 #include "server/exchange/question_book.h"
 #include "server/replication/replica_host.h"
-#include "server/runtime/mutex.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/version.h"
 

@@ -9,9 +9,9 @@
 #include <utility>
 #include <vector>
 
+#include "common/testing/manual_loops.h"
 #include "proto/error_detail.h"
 #include "server/exchange/test_lines.h"
-#include "server/runtime/testing/manual_loops.h"
 #include "tests/fakes/fake_replica_host.h"
 
 namespace quorate {

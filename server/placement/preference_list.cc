@@ -4,7 +4,7 @@
 
 #include <array>
 
-#include "server/placement/routing_key.h"
+#include "common/routing_key.h"
 
 namespace quorate {
 

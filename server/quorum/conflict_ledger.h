@@ -8,9 +8,9 @@
 #include <string>
 #include <vector>
 
+#include "common/mutex.h"
 #include "internal/v1/command.pb.h"
 #include "server/runtime/metrics.h"
-#include "server/runtime/mutex.h"
 #include "server/runtime/runtime.h"
 
 namespace quorate {

@@ -2,8 +2,8 @@
 
 #include <string>
 
+#include "common/testing/manual_loops.h"
 #include "gtest/gtest.h"
-#include "server/runtime/testing/manual_loops.h"
 
 namespace quorate::testing {
 namespace {

@@ -7,12 +7,12 @@
 #include <string>
 #include <vector>
 
+#include "common/callback.h"
 #include "server/quorum/hybrid_clock.h"
 #include "server/quorum/operation_parts.h"
 #include "server/quorum/quorum_partition.h"
 #include "server/quorum/verdict.h"
 #include "server/replication/replica_answers.h"
-#include "server/runtime/callback.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/version.h"
 

@@ -9,10 +9,10 @@
 #include <string>
 #include <utility>
 
+#include "common/testing/manual_loops.h"
 #include "gtest/gtest.h"
 #include "server/quorum/coordinator.h"
 #include "server/quorum/test_owner_line.h"
-#include "server/runtime/testing/manual_loops.h"
 
 namespace quorate::testing {
 

@@ -5,9 +5,9 @@
 #include <string>
 #include <utility>
 
+#include "common/testing/manual_loops.h"
 #include "gtest/gtest.h"
 #include "server/cluster/state/replica_specs.h"
-#include "server/runtime/testing/manual_loops.h"
 #include "server/storage/version.h"
 #include "tests/fakes/fake_replica_host.h"
 

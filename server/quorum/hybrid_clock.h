@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <optional>
 
-#include "server/runtime/mutex.h"
+#include "common/mutex.h"
 #include "server/runtime/runtime.h"
 
 namespace quorate {

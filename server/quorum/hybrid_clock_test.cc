@@ -3,8 +3,8 @@
 #include <set>
 #include <utility>
 
+#include "common/testing/manual_loops.h"
 #include "gtest/gtest.h"
-#include "server/runtime/testing/manual_loops.h"
 #include "server/storage/version.h"
 
 namespace quorate::testing {

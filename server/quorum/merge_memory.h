@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
+#include "common/mutex.h"
 #include "internal/v1/peer.pb.h"
-#include "server/runtime/mutex.h"
 #include "server/storage/version.h"
 
 namespace quorate {

@@ -8,6 +8,7 @@
 #include <set>
 #include <utility>
 
+#include "common/mutex.h"
 #include "internal/v1/peer.pb.h"
 #include "server/cluster/peer_messenger.h"
 #include "server/cluster/state/cluster_view.h"
@@ -19,7 +20,6 @@
 #include "server/quorum/quorum_partition.h"
 #include "server/replication/replica_host.h"
 #include "server/runtime/fair_share.h"
-#include "server/runtime/mutex.h"
 #include "server/runtime/runtime.h"
 
 namespace quorate {

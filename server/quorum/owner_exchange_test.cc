@@ -5,10 +5,10 @@
 #include <utility>
 #include <vector>
 
+#include "common/testing/manual_loops.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "server/cluster/state/replica_specs.h"
-#include "server/runtime/testing/manual_loops.h"
 #include "server/storage/version.h"
 #include "tests/fakes/fake_log_writer.h"
 #include "tests/fakes/fake_replica_host.h"

@@ -5,10 +5,10 @@
 #include <optional>
 #include <vector>
 
+#include "common/callback.h"
 #include "internal/v1/peer.pb.h"
 #include "server/quorum/quorum_partition.h"
 #include "server/replication/replica_answers.h"
-#include "server/runtime/callback.h"
 #include "server/runtime/runtime.h"
 
 namespace quorate {

@@ -10,9 +10,9 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "common/mutex.h"
 #include "internal/v1/peer.pb.h"
 #include "server/quorum/quorum_partition.h"
-#include "server/runtime/mutex.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/version.h"
 

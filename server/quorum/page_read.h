@@ -7,10 +7,10 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "common/callback.h"
+#include "common/mutex.h"
 #include "server/quorum/quorum_partition.h"
 #include "server/replication/replica_answers.h"
-#include "server/runtime/callback.h"
-#include "server/runtime/mutex.h"
 #include "server/runtime/runtime.h"
 
 namespace quorate {

@@ -10,11 +10,11 @@
 #include <utility>
 #include <vector>
 
+#include "common/testing/manual_loops.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "proto/error_detail.h"
 #include "server/quorum/test_owner_line.h"
-#include "server/runtime/testing/manual_loops.h"
 
 namespace quorate {
 namespace {

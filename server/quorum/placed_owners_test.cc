@@ -2,9 +2,9 @@
 
 #include <memory>
 
+#include "common/testing/manual_loops.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "server/runtime/testing/manual_loops.h"
 
 namespace quorate::testing {
 namespace {

@@ -4,9 +4,9 @@
 #include <memory>
 #include <utility>
 
+#include "common/step_pump.h"
 #include "server/replication/applying/record_digest.h"
 #include "server/replication/expiry_time.h"
-#include "server/runtime/step_pump.h"
 #include "server/storage/version.h"
 
 namespace quorate {

@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
+#include "common/routing_key.h"
 #include "fmt/format.h"
 #include "gtest/gtest.h"
-#include "server/placement/routing_key.h"
 #include "server/quorum/owner.h"
 #include "server/quorum/test_owner_line.h"
 #include "server/replication/applying/record_digest.h"

@@ -7,10 +7,10 @@
 #include <string>
 #include <vector>
 
+#include "common/callback.h"
 #include "server/quorum/hybrid_clock.h"
 #include "server/quorum/operation_parts.h"
 #include "server/quorum/quorum_partition.h"
-#include "server/runtime/callback.h"
 #include "server/runtime/runtime.h"
 
 namespace quorate {

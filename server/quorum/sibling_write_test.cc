@@ -8,11 +8,11 @@
 #include <string>
 #include <utility>
 
+#include "common/testing/manual_loops.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "proto/error_detail.h"
 #include "server/quorum/test_owner_line.h"
-#include "server/runtime/testing/manual_loops.h"
 
 namespace quorate::testing {
 namespace {

@@ -13,9 +13,9 @@
 #include <set>
 #include <vector>
 
+#include "common/mutex.h"
 #include "internal/v1/command.pb.h"
 #include "raft/types.h"
-#include "server/runtime/mutex.h"
 
 namespace quorate {
 

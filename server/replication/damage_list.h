@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "common/mutex.h"
 #include "raft/types.h"
 #include "server/replication/replica_health.h"
-#include "server/runtime/mutex.h"
 
 namespace quorate {
 

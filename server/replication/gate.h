@@ -4,7 +4,7 @@
 
 #include <utility>
 
-#include "server/runtime/mutex.h"
+#include "common/mutex.h"
 
 namespace quorate {
 

@@ -9,10 +9,10 @@
 #include <memory>
 #include <vector>
 
+#include "common/mutex.h"
 #include "kv/v1/admin.pb.h"
 #include "server/replication/lease_view.h"
 #include "server/replication/replica_figures.h"
-#include "server/runtime/mutex.h"
 #include "server/runtime/runtime.h"
 
 namespace quorate {

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "common/mutex.h"
 #include "server/replication/damage_list.h"
 #include "server/replication/expiry_time.h"
 #include "server/replication/group_directory.h"
@@ -21,7 +22,6 @@
 #include "server/replication/replica_mail.h"
 #include "server/replication/start_check.h"
 #include "server/runtime/log.h"
-#include "server/runtime/mutex.h"
 #include "server/runtime/runtime.h"
 
 namespace quorate {

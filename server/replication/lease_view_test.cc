@@ -7,10 +7,10 @@
 #include <string>
 #include <vector>
 
+#include "common/clock.h"
+#include "common/event_loop.h"
 #include "gtest/gtest.h"
 #include "server/replication/group_directory.h"
-#include "server/runtime/clock.h"
-#include "server/runtime/event_loop.h"
 
 namespace quorate {
 namespace {

@@ -7,8 +7,8 @@
 #include <set>
 #include <utility>
 
+#include "common/mutex.h"
 #include "raft/types.h"
-#include "server/runtime/mutex.h"
 
 namespace quorate {
 

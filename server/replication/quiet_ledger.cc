@@ -1,6 +1,6 @@
 #include "server/replication/quiet_ledger.h"
 
-#include "server/runtime/random.h"
+#include "common/random.h"
 
 namespace quorate {
 namespace {

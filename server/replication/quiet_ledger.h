@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "absl/container/btree_map.h"
+#include "common/mutex.h"
 #include "server/replication/quiet_group.h"
-#include "server/runtime/mutex.h"
 
 namespace quorate {
 

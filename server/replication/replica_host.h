@@ -17,6 +17,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
+#include "common/callback.h"
 #include "internal/v1/command.pb.h"
 #include "internal/v1/peer.pb.h"
 #include "kv/v1/key_value.pb.h"
@@ -28,7 +29,6 @@
 #include "server/replication/replica_health.h"
 #include "server/replication/replica_spec.h"
 #include "server/replication/request_trace.h"
-#include "server/runtime/callback.h"
 #include "server/runtime/runtime.h"
 
 namespace kv::v1 {

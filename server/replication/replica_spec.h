@@ -7,8 +7,8 @@
 #include <utility>
 #include <vector>
 
+#include "common/routing_key.h"
 #include "raft/types.h"
-#include "server/placement/routing_key.h"
 
 namespace quorate {
 

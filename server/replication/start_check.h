@@ -7,10 +7,10 @@
 #include <cstdint>
 #include <set>
 
+#include "common/mutex.h"
 #include "raft/config.h"
 #include "server/replication/replica_health.h"
 #include "server/replication/replica_spec.h"
-#include "server/runtime/mutex.h"
 #include "server/storage/node_records.h"
 
 namespace quorate {

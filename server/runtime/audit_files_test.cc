@@ -7,7 +7,7 @@
 #include <fstream>
 #include <iterator>
 
-#include "server/runtime/testing/manual_loops.h"
+#include "common/testing/manual_loops.h"
 
 namespace quorate {
 namespace {

@@ -6,9 +6,9 @@
 #include <optional>
 #include <utility>
 
-#include "server/runtime/mutex.h"
+#include "common/mutex.h"
+#include "common/timer_table.h"
 #include "server/runtime/runtime.h"
-#include "server/runtime/timer_table.h"
 
 namespace quorate {
 

@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "server/runtime/testing/manual_loops.h"
+#include "common/testing/manual_loops.h"
 
 namespace quorate {
 namespace {

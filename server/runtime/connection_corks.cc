@@ -8,7 +8,7 @@
 #include <charconv>
 #include <vector>
 
-#include "server/runtime/burst.h"
+#include "common/burst.h"
 
 namespace quorate {
 namespace {

@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "absl/container/flat_hash_map.h"
-#include "server/runtime/mutex.h"
+#include "common/mutex.h"
 
 namespace quorate {
 

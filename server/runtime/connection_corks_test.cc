@@ -10,7 +10,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "server/runtime/burst.h"
+#include "common/burst.h"
 
 namespace quorate {
 namespace {

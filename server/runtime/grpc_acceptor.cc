@@ -14,8 +14,8 @@
 #include <cerrno>
 #include <chrono>
 
-#include "server/runtime/address.h"
-#include "server/runtime/check.h"
+#include "common/address.h"
+#include "common/check.h"
 #include "server/runtime/grpc_listen.h"
 
 namespace quorate {

@@ -14,9 +14,9 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "server/runtime/clock.h"
+#include "common/clock.h"
+#include "common/mutex.h"
 #include "server/runtime/connection_corks.h"
-#include "server/runtime/mutex.h"
 #include "server/runtime/silent_connections.h"
 
 struct addrinfo;  // NOLINT(readability-identifier-naming): the C library's own

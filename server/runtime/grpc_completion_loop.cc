@@ -8,10 +8,10 @@
 #include <chrono>
 #include <mutex>
 
-#include "server/runtime/burst.h"
-#include "server/runtime/check.h"
+#include "common/burst.h"
+#include "common/check.h"
+#include "common/lent_thread.h"
 #include "server/runtime/grpc_unknown_methods.h"
-#include "server/runtime/lent_thread.h"
 
 namespace quorate {
 namespace {

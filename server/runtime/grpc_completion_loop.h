@@ -13,7 +13,7 @@
 #include <thread>
 #include <vector>
 
-#include "server/runtime/mutex.h"
+#include "common/mutex.h"
 #include "server/runtime/runtime.h"
 
 namespace quorate {

@@ -8,7 +8,7 @@
 #include <cerrno>
 #include <cstring>
 
-#include "server/runtime/address.h"
+#include "common/address.h"
 
 namespace quorate {
 namespace {

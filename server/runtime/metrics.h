@@ -17,7 +17,7 @@
 #include <string_view>
 #include <vector>
 
-#include "server/runtime/mutex.h"
+#include "common/mutex.h"
 
 namespace quorate {
 

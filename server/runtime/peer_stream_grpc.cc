@@ -5,11 +5,11 @@
 #include <chrono>
 #include <utility>
 
-#include "server/runtime/burst.h"
-#include "server/runtime/check.h"
-#include "server/runtime/lent_thread.h"
+#include "common/burst.h"
+#include "common/check.h"
+#include "common/lent_thread.h"
+#include "common/tls/grpc_dial.h"
 #include "server/runtime/log.h"
-#include "server/runtime/tls/grpc_dial.h"
 #include "server/runtime/tls/grpc_port.h"
 #include "server/runtime/tls/node_tls.h"
 

@@ -16,11 +16,11 @@
 #include <string>
 #include <utility>
 
+#include "common/mutex.h"
+#include "common/tls/connection_probes.h"
 #include "internal/v1/peer.grpc.pb.h"
 #include "server/runtime/grpc_completion_loop.h"
-#include "server/runtime/mutex.h"
 #include "server/runtime/peer_transport_options.h"
-#include "server/runtime/tls/connection_probes.h"
 
 namespace quorate {
 

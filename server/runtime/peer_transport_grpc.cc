@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/runtime/address.h"
+#include "common/address.h"
 #include "server/runtime/peer_stream_grpc.h"
 #include "server/runtime/resolved_names.h"
 #include "server/runtime/tls/grpc_port.h"

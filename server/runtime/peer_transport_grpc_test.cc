@@ -14,9 +14,9 @@
 #include <thread>
 #include <vector>
 
-#include "server/runtime/burst.h"
-#include "server/runtime/clock.h"
-#include "server/runtime/mutex.h"
+#include "common/burst.h"
+#include "common/clock.h"
+#include "common/mutex.h"
 #include "server/runtime/resolved_names.h"
 
 namespace quorate {

@@ -5,8 +5,8 @@
 
 #include <algorithm>
 
+#include "common/random.h"
 #include "server/runtime/proc_file.h"
-#include "server/runtime/random.h"
 
 namespace quorate {
 

@@ -5,8 +5,8 @@
 #include <memory>
 #include <vector>
 
-#include "server/runtime/clock.h"
-#include "server/runtime/event_loop.h"
+#include "common/clock.h"
+#include "common/event_loop.h"
 #include "server/runtime/runtime.h"
 
 namespace quorate {

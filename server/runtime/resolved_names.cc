@@ -10,8 +10,8 @@
 #include <thread>
 #include <utility>
 
-#include "server/runtime/address.h"
-#include "server/runtime/mutex.h"
+#include "common/address.h"
+#include "common/mutex.h"
 
 namespace quorate {
 namespace {

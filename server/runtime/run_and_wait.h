@@ -5,7 +5,7 @@
 #include <memory>
 #include <utility>
 
-#include "server/runtime/mutex.h"
+#include "common/mutex.h"
 #include "server/runtime/runtime.h"
 
 namespace quorate {

@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-#include "server/runtime/step_pump.h"
+#include "common/step_pump.h"
 #include "server/service/batch_result.h"
 #include "server/service/validate.h"
 

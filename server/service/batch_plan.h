@@ -8,8 +8,8 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/status/status.h"
+#include "common/routing_key.h"
 #include "kv/v1/key_value.pb.h"
-#include "server/placement/routing_key.h"
 
 namespace quorate {
 

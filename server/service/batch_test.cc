@@ -4,11 +4,11 @@
 #include <string>
 #include <vector>
 
+#include "common/testing/manual_loops.h"
 #include "fmt/format.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "proto/error_detail.h"
-#include "server/runtime/testing/manual_loops.h"
 #include "server/service/key_value_service.h"
 #include "tests/fakes/fake_replica_host.h"
 

@@ -3,12 +3,12 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/routing_key.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "server/cluster/state/cluster_state.h"
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/cluster/state/replica_specs.h"
-#include "server/placement/routing_key.h"
 #include "server/replication/feature_level.h"
 #include "server/service/admission.h"
 #include "server/service/batch_result.h"

@@ -5,11 +5,11 @@
 #include <string>
 #include <utility>
 
+#include "common/routing_key.h"
 #include "proto/error_detail.h"
 #include "proto/session_token.h"
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/exchange/replica_reader.h"
-#include "server/placement/routing_key.h"
 #include "server/service/key_value_service.h"
 
 namespace quorate {

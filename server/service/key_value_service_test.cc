@@ -8,12 +8,12 @@
 #include <utility>
 #include <vector>
 
+#include "common/random.h"
+#include "common/testing/manual_loops.h"
 #include "fmt/format.h"
 #include "gtest/gtest.h"
 #include "proto/error_detail.h"
 #include "server/exchange/replica_reader.h"
-#include "server/runtime/random.h"
-#include "server/runtime/testing/manual_loops.h"
 #include "server/service/admission.h"
 #include "server/service/test_service_context.h"
 #include "tests/fakes/fake_replica_host.h"

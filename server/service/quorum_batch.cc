@@ -5,9 +5,9 @@
 #include <string>
 #include <utility>
 
+#include "common/step_pump.h"
 #include "proto/error_detail.h"
 #include "proto/result_status.h"
-#include "server/runtime/step_pump.h"
 #include "server/service/batch_plan.h"
 #include "server/service/batch_result.h"
 #include "server/service/quorum_values.h"

@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
+#include "common/mutex.h"
 #include "kv/v1/key_value.pb.h"
 #include "server/quorum/coordinator.h"
-#include "server/runtime/mutex.h"
 #include "server/runtime/runtime.h"
 #include "server/service/read_ahead.h"
 

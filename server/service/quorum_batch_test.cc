@@ -7,11 +7,11 @@
 #include <utility>
 #include <vector>
 
+#include "common/testing/manual_loops.h"
 #include "fmt/format.h"
 #include "gtest/gtest.h"
 #include "server/quorum/test_owner_line.h"
 #include "server/replication/applying/sibling_set.h"
-#include "server/runtime/testing/manual_loops.h"
 #include "tests/fakes/stack_use.h"
 
 namespace quorate {

@@ -6,7 +6,7 @@
 #include <cstdint>
 
 #include "absl/container/flat_hash_map.h"
-#include "server/runtime/mutex.h"
+#include "common/mutex.h"
 
 namespace quorate {
 

@@ -3,11 +3,11 @@
 #include <memory>
 #include <utility>
 
+#include "common/testing/manual_loops.h"
 #include "gtest/gtest.h"
 #include "proto/error_detail.h"
 #include "server/exchange/read_index_exchange.h"
 #include "server/exchange/replica_reader.h"
-#include "server/runtime/testing/manual_loops.h"
 #include "server/service/key_value_service.h"
 #include "server/service/test_service_context.h"
 #include "tests/fakes/fake_replica_host.h"

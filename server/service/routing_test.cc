@@ -3,9 +3,9 @@
 #include <memory>
 #include <string>
 
+#include "common/testing/manual_loops.h"
 #include "gtest/gtest.h"
 #include "proto/error_detail.h"
-#include "server/runtime/testing/manual_loops.h"
 #include "server/service/key_value_service.h"
 #include "server/service/test_service_context.h"
 

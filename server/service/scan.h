@@ -10,9 +10,9 @@
 #include <string>
 #include <vector>
 
+#include "common/mutex.h"
 #include "raft/types.h"
 #include "server/cluster/state/cluster_view.h"
-#include "server/runtime/mutex.h"
 #include "server/service/scan_merger.h"
 #include "server/service/service_context.h"
 

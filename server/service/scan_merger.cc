@@ -4,7 +4,7 @@
 #include <string_view>
 #include <utility>
 
-#include "server/runtime/check.h"
+#include "common/check.h"
 
 namespace quorate {
 

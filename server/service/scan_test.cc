@@ -13,14 +13,14 @@
 #include <thread>
 #include <vector>
 
+#include "common/mutex.h"
+#include "common/testing/manual_loops.h"
 #include "fmt/format.h"
 #include "gtest/gtest.h"
 #include "proto/error_detail.h"
 #include "server/cluster/liveness.h"
 #include "server/quorum/coordinator.h"
 #include "server/quorum/test_owner_line.h"
-#include "server/runtime/mutex.h"
-#include "server/runtime/testing/manual_loops.h"
 #include "server/service/test_service_context.h"
 #include "tests/fakes/fake_replica_host.h"
 

@@ -17,7 +17,7 @@ struct Envelope {
   Version version{};
   // In microseconds: of the group's time, and in quorum keyspaces since 1970. 0: never.
   uint64_t expiry_us = 0;
-  // The routing key's hash (server/placement/routing_key.h), so that a split need not know the
+  // The routing key's hash (common/routing_key.h), so that a split need not know the
   // keyspace's routing rule.
   uint64_t key_hash = 0;
   // The version that the writer had read; none: it did not say.

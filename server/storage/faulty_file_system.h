@@ -16,7 +16,7 @@
 #include <string>
 #include <utility>
 
-#include "server/runtime/mutex.h"
+#include "common/mutex.h"
 
 namespace quorate {
 

@@ -9,8 +9,8 @@
 
 #include "absl/container/btree_map.h"
 #include "absl/container/flat_hash_map.h"
+#include "common/mutex.h"
 #include "raft/types.h"
-#include "server/runtime/mutex.h"
 
 namespace quorate {
 

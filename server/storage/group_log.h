@@ -7,10 +7,10 @@
 #include <utility>
 #include <vector>
 
+#include "common/mutex.h"
 #include "raft/config.h"
 #include "raft/log_storage.h"
 #include "raft/types.h"
-#include "server/runtime/mutex.h"
 #include "server/storage/log_append.h"
 #include "server/storage/log_sizes.h"
 

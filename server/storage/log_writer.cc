@@ -4,8 +4,8 @@
 #include <iterator>
 #include <utility>
 
+#include "common/mutex.h"
 #include "server/runtime/log.h"
-#include "server/runtime/mutex.h"
 #include "server/storage/log_store.h"
 
 namespace quorate {

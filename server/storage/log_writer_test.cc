@@ -3,10 +3,10 @@
 #include <gtest/gtest.h>
 #include <rocksdb/env.h>
 
-#include "server/runtime/clock.h"
-#include "server/runtime/event_loop.h"
-#include "server/runtime/mutex.h"
-#include "server/runtime/testing/manual_loops.h"
+#include "common/clock.h"
+#include "common/event_loop.h"
+#include "common/mutex.h"
+#include "common/testing/manual_loops.h"
 #include "server/storage/faulty_file_system.h"
 #include "server/storage/log_store.h"
 #include "server/storage/test_folder.h"

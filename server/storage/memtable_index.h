@@ -11,7 +11,7 @@
 #include "absl/container/btree_set.h"
 #include "absl/container/inlined_vector.h"
 #include "absl/functional/function_ref.h"
-#include "server/runtime/mutex.h"
+#include "common/mutex.h"
 
 namespace quorate {
 

@@ -8,7 +8,7 @@
 #include <filesystem>
 #include <random>
 
-#include "server/runtime/testing/manual_loops.h"
+#include "common/testing/manual_loops.h"
 #include "server/storage/data_store.h"
 #include "server/storage/key_format.h"
 #include "server/storage/log_store.h"

@@ -8,13 +8,13 @@
 #include <utility>
 #include <vector>
 
+#include "common/mutex.h"
 #include "internal/v1/peer.pb.h"
 #include "server/cluster/peer_messenger.h"
 #include "server/cluster/state/cluster_view.h"
 #include "server/replication/replica_host.h"
 #include "server/replication/replica_listener.h"
 #include "server/runtime/metrics.h"
-#include "server/runtime/mutex.h"
 #include "server/runtime/runtime.h"
 
 namespace quorate {

@@ -2,10 +2,10 @@
 
 #include <memory>
 
+#include "common/testing/manual_loops.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "server/cluster/test_node.h"
-#include "server/runtime/testing/manual_loops.h"
 #include "tests/fakes/fake_log_writer.h"
 #include "tests/fakes/fake_replica_host.h"
 

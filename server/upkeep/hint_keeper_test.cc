@@ -7,12 +7,12 @@
 #include <string>
 #include <vector>
 
+#include "common/testing/manual_loops.h"
 #include "fmt/format.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "server/cluster/state/replica_specs.h"
 #include "server/quorum/test_owner_line.h"
-#include "server/runtime/testing/manual_loops.h"
 #include "server/storage/byte_codec.h"
 #include "server/storage/version.h"
 #include "tests/fakes/fake_replica_host.h"

@@ -3,11 +3,11 @@
 #include <memory>
 #include <set>
 
+#include "common/testing/manual_loops.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "server/exchange/test_lines.h"
 #include "server/quorum/test_owner_line.h"
-#include "server/runtime/testing/manual_loops.h"
 #include "tests/fakes/fake_log_writer.h"
 #include "tests/fakes/fake_replica_host.h"
 

@@ -4,7 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "server/placement/routing_key.h"
+#include "common/routing_key.h"
 #include "server/storage/data_store.h"
 #include "server/storage/version.h"
 

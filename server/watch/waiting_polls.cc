@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "server/placement/routing_key.h"
+#include "common/routing_key.h"
 
 namespace quorate {
 

@@ -4,9 +4,9 @@
 #include <optional>
 #include <utility>
 
+#include "common/routing_key.h"
 #include "proto/error_detail.h"
 #include "server/cluster/state/keyspace_policy.h"
-#include "server/placement/routing_key.h"
 
 namespace quorate {
 namespace {

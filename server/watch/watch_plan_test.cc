@@ -1,7 +1,7 @@
 #include "server/watch/watch_plan.h"
 
+#include "common/routing_key.h"
 #include "gtest/gtest.h"
-#include "server/placement/routing_key.h"
 
 namespace quorate {
 namespace {

@@ -10,9 +10,9 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "common/callback.h"
 #include "kv/v1/key_value.pb.h"
 #include "server/cluster/state/cluster_view.h"
-#include "server/runtime/callback.h"
 #include "server/watch/change_exchange.h"
 #include "server/watch/replica_choice.h"
 #include "server/watch/watch_loop.h"

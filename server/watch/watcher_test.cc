@@ -3,9 +3,9 @@
 #include <map>
 #include <optional>
 
+#include "common/testing/manual_loops.h"
 #include "gtest/gtest.h"
 #include "server/cluster/liveness.h"
-#include "server/runtime/testing/manual_loops.h"
 #include "server/watch/test_rows.h"
 
 namespace quorate {

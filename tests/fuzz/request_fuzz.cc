@@ -2,11 +2,11 @@
 // each is answered exactly once, and an error says that nothing was done or that it is not known.
 #include <string>
 
+#include "common/testing/manual_loops.h"
 #include "proto/error_detail.h"
 #include "raft/check.h"
 #include "server/exchange/replica_reader.h"
 #include "server/exchange/test_lines.h"
-#include "server/runtime/testing/manual_loops.h"
 #include "server/service/key_value_service.h"
 #include "tests/fakes/fake_replica_host.h"
 #include "tests/fuzz/fuzz_input.h"

@@ -3,8 +3,8 @@
 #include <bit>
 #include <string>
 
+#include "common/routing_key.h"
 #include "raft/check.h"
-#include "server/placement/routing_key.h"
 #include "tests/fuzz/fuzz_input.h"
 
 namespace quorate {

@@ -38,8 +38,8 @@
 #include <vector>
 
 #include "absl/strings/str_split.h"
+#include "common/random.h"
 #include "quorate/client.h"
-#include "server/runtime/random.h"
 #include "tests/integration/history_record.h"
 #include "tests/integration/history_user.h"
 #include "tests/sim/checkers/check_history.h"

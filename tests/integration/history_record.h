@@ -12,9 +12,9 @@
 #include <utility>
 #include <vector>
 
+#include "common/mutex.h"
+#include "common/random.h"
 #include "quorate/result.h"
-#include "server/runtime/mutex.h"
-#include "server/runtime/random.h"
 #include "tests/sim/checkers/check_history.h"
 #include "tests/sim/checkers/history.h"
 

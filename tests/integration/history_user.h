@@ -11,8 +11,8 @@
 #include <string>
 #include <vector>
 
+#include "common/random.h"
 #include "quorate/client.h"
-#include "server/runtime/random.h"
 #include "tests/integration/history_record.h"
 
 namespace quorate {

@@ -12,9 +12,9 @@
 #include <string_view>
 #include <vector>
 
+#include "common/mutex.h"
+#include "common/routing_key.h"
 #include "quorate/client.h"
-#include "server/placement/routing_key.h"
-#include "server/runtime/mutex.h"
 
 namespace quorate {
 namespace {

@@ -3,7 +3,7 @@
 #include <cmath>
 #include <utility>
 
-#include "server/runtime/check.h"
+#include "common/check.h"
 
 namespace quorate::sim {
 namespace {

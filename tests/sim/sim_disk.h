@@ -27,7 +27,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/runtime/random.h"
+#include "common/random.h"
 #include "tests/sim/sim_clock.h"
 #include "tests/sim/sim_scheduler.h"
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "server/runtime/check.h"
+#include "common/check.h"
 
 namespace quorate::sim {
 namespace {

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
-#include "server/runtime/random.h"
+#include "common/random.h"
 #include "server/runtime/runtime.h"
 #include "tests/sim/sim_scheduler.h"
 

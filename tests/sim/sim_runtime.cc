@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "server/runtime/check.h"
+#include "common/check.h"
 
 namespace quorate::sim {
 

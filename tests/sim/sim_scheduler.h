@@ -13,7 +13,7 @@
 #include <string_view>
 #include <vector>
 
-#include "server/runtime/random.h"
+#include "common/random.h"
 #include "server/runtime/runtime.h"
 
 namespace quorate::sim {

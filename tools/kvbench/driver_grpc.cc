@@ -9,7 +9,7 @@
 #include <random>
 #include <thread>
 
-#include "server/runtime/burst.h"
+#include "common/burst.h"
 #include "tools/kvbench/cpu_time.h"
 #include "tools/kvbench/timetable.h"
 

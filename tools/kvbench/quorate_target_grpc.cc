@@ -7,6 +7,8 @@
 #include <utility>
 
 #include "client/src/grpc_pipeline.h"
+#include "common/clock.h"
+#include "common/routing_key.h"
 #include "fmt/format.h"
 #include "kv/v1/admin.grpc.pb.h"
 #include "kv/v1/key_value.grpc.pb.h"
@@ -14,8 +16,6 @@
 #include "proto/grpc_status.h"
 #include "proto/pipeline_fields.h"
 #include "proto/result_status.h"
-#include "server/placement/routing_key.h"
-#include "server/runtime/clock.h"
 #include "tools/kvbench/target_grpc.h"
 
 namespace quorate::kvbench {

@@ -1,7 +1,7 @@
 #include "tools/kvbench/target_grpc.h"
 
+#include "common/tls/grpc_dial.h"
 #include "fmt/format.h"
-#include "server/runtime/tls/grpc_dial.h"
 
 namespace quorate::kvbench {
 

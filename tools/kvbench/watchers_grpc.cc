@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <vector>
 
+#include "common/mutex.h"
 #include "fmt/format.h"
 #include "quorate/client.h"
 #include "quorate/watch.h"
-#include "server/runtime/mutex.h"
 #include "tools/kvbench/cpu_time.h"
 #include "tools/kvbench/target_grpc.h"
 

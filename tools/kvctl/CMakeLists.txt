@@ -21,7 +21,7 @@ quorate_library(quorate_kvctl
           PkgConfig::LIBEDIT PkgConfig::UNPACKERS BZip2::BZip2 absl::flat_hash_map absl::strings fmt::fmt)
 target_compile_definitions(quorate_kvctl PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")
 
-quorate_binary(kvctl SOURCES main.cc DEPENDS quorate_kvctl quorate_runtime_grpc absl::synchronization)
+quorate_binary(kvctl SOURCES main.cc DEPENDS quorate_kvctl absl::synchronization)
 # As kvd: with the C library's allocator an import took a fifth more processor time.
 if(NOT QUORATE_SANITIZE)
   target_link_libraries(kvctl PRIVATE PkgConfig::JEMALLOC)

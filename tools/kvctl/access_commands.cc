@@ -9,9 +9,9 @@
 #include <thread>
 #include <utility>
 
+#include "common/tls/token.h"
 #include "fmt/format.h"
 #include "nlohmann/json.hpp"
-#include "server/runtime/tls/token.h"
 #include "tools/kvctl/access_text.h"
 #include "tools/kvctl/commands.h"
 #include "tools/kvctl/config_file.h"

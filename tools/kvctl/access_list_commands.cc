@@ -3,10 +3,10 @@
 #include <string>
 #include <utility>
 
+#include "common/tls/user_names.h"
 #include "fmt/format.h"
 #include "fmt/ranges.h"
 #include "nlohmann/json.hpp"
-#include "server/runtime/tls/user_names.h"
 #include "tools/kvctl/access_text.h"
 #include "tools/kvctl/commands.h"
 #include "tools/kvctl/prose.h"

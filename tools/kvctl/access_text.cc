@@ -3,10 +3,10 @@
 #include <charconv>
 #include <utility>
 
+#include "common/typed_text.h"
 #include "fmt/format.h"
 #include "fmt/ranges.h"
 #include "nlohmann/json.hpp"
-#include "server/runtime/typed_text.h"
 
 namespace quorate::kvctl {
 

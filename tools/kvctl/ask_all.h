@@ -6,8 +6,8 @@
 #include <utility>
 #include <vector>
 
+#include "common/mutex.h"
 #include "quorate/result.h"
-#include "server/runtime/mutex.h"
 
 namespace quorate::kvctl {
 

@@ -3,12 +3,12 @@
 #include <string>
 #include <utility>
 
+#include "common/address.h"
+#include "common/clock.h"
+#include "common/tls/tls_material.h"
 #include "fmt/format.h"
 #include "fmt/ranges.h"
 #include "nlohmann/json.hpp"
-#include "server/runtime/address.h"
-#include "server/runtime/clock.h"
-#include "server/runtime/tls/tls_material.h"
 #include "tools/kvctl/cert_folder.h"
 #include "tools/kvctl/commands.h"
 #include "tools/kvctl/ttl_text.h"

@@ -8,9 +8,9 @@
 #include <filesystem>
 #include <system_error>
 
+#include "common/clock.h"
+#include "common/tls/tls_material.h"
 #include "fmt/format.h"
-#include "server/runtime/clock.h"
-#include "server/runtime/tls/tls_material.h"
 #include "tools/kvctl/config_file.h"
 
 namespace quorate::kvctl {

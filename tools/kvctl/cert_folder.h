@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "server/runtime/tls/issuer.h"
-#include "server/runtime/tls/tls_settings.h"
+#include "common/tls/issuer.h"
+#include "common/tls/tls_settings.h"
 
 namespace quorate::kvctl {
 

@@ -2,9 +2,9 @@
 
 #include <utility>
 
+#include "common/typed_text.h"
 #include "fmt/format.h"
 #include "fmt/ranges.h"
-#include "server/runtime/typed_text.h"
 
 namespace quorate::kvctl {
 

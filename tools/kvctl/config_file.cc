@@ -13,8 +13,8 @@
 #include <optional>
 #include <system_error>
 
+#include "common/address.h"
 #include "fmt/format.h"
-#include "server/runtime/address.h"
 
 #define TOML_EXCEPTIONS 0
 #include <toml++/toml.h>

@@ -7,10 +7,10 @@
 #include <cstdlib>
 #include <utility>
 
+#include "common/typed_text.h"
 #include "fmt/format.h"
 #include "nlohmann/json.hpp"
 #include "proto/error_detail.h"
-#include "server/runtime/typed_text.h"
 #include "tools/kvctl/prose.h"
 #include "tools/kvctl/receipt_text.h"
 #include "tools/kvctl/record.h"

@@ -5,9 +5,9 @@
 #include <system_error>
 #include <utility>
 
+#include "common/address.h"
 #include "fmt/format.h"
 #include "nlohmann/json.hpp"
-#include "server/runtime/address.h"
 #include "tools/kvctl/commands.h"
 #include "tools/kvctl/config_file.h"
 

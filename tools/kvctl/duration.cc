@@ -1,6 +1,6 @@
 #include "tools/kvctl/duration.h"
 
-#include "server/runtime/typed_text.h"
+#include "common/typed_text.h"
 
 namespace quorate::kvctl {
 

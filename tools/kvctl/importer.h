@@ -11,8 +11,8 @@
 #include <string>
 #include <vector>
 
+#include "common/mutex.h"
 #include "quorate/keyspace.h"
-#include "server/runtime/mutex.h"
 #include "tools/kvctl/record.h"
 
 namespace quorate::kvctl {

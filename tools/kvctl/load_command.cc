@@ -7,10 +7,10 @@
 #include <utility>
 #include <vector>
 
+#include "common/mutex.h"
+#include "common/step_pump.h"
 #include "fmt/format.h"
 #include "nlohmann/json.hpp"
-#include "server/runtime/mutex.h"
-#include "server/runtime/step_pump.h"
 #include "tools/kvctl/commands.h"
 #include "tools/kvctl/record.h"
 

@@ -2,7 +2,7 @@
 #include <cstdio>
 
 #include "absl/synchronization/mutex.h"
-#include "server/runtime/grpc_log.h"
+#include "common/grpc_log.h"
 #include "tools/kvctl/cli.h"
 #include "tools/kvctl/exit_code.h"
 

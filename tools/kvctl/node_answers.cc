@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "absl/status/status.h"
+#include "common/address.h"
 #include "fmt/format.h"
 #include "nlohmann/json.hpp"
-#include "server/runtime/address.h"
 #include "tools/kvctl/ask_all.h"
 #include "tools/kvctl/prose.h"
 

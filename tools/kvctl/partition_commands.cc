@@ -4,9 +4,9 @@
 #include <utility>
 #include <vector>
 
+#include "common/routing_key.h"
 #include "fmt/format.h"
 #include "nlohmann/json.hpp"
-#include "server/placement/routing_key.h"
 #include "tools/kvctl/byte_argument.h"
 #include "tools/kvctl/commands.h"
 #include "tools/kvctl/partition_answers.h"

@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <cstdint>
 
+#include "common/typed_text.h"
 #include "fmt/format.h"
 #include "nlohmann/json.hpp"
 #include "quorate/options.h"
-#include "server/runtime/typed_text.h"
 #include "tools/kvctl/encoding.h"
 #include "tools/kvctl/table.h"
 

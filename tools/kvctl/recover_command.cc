@@ -7,9 +7,9 @@
 #include <tuple>
 #include <vector>
 
+#include "common/routing_key.h"
 #include "fmt/format.h"
 #include "nlohmann/json.hpp"
-#include "server/placement/routing_key.h"
 #include "tools/kvctl/cluster_survivor.h"
 #include "tools/kvctl/commands.h"
 #include "tools/kvctl/node_answers.h"

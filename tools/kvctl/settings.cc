@@ -5,10 +5,10 @@
 #include <filesystem>
 #include <system_error>
 
+#include "common/address.h"
+#include "common/tls/token.h"
 #include "fmt/format.h"
 #include "fmt/ranges.h"
-#include "server/runtime/address.h"
-#include "server/runtime/tls/token.h"
 #include "tools/kvctl/duration.h"
 
 namespace quorate::kvctl {

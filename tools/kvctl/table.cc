@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "server/runtime/typed_text.h"
+#include "common/typed_text.h"
 #include "tools/kvctl/prose.h"
 
 namespace quorate::kvctl {

@@ -4,9 +4,9 @@
 #include <cstdint>
 #include <utility>
 
+#include "common/typed_text.h"
 #include "fmt/format.h"
 #include "quorate/options.h"
-#include "server/runtime/typed_text.h"
 #include "tools/kvctl/encoding.h"
 
 namespace quorate::kvctl {

@@ -5,9 +5,9 @@
 #include <utility>
 #include <vector>
 
+#include "common/typed_text.h"
 #include "fmt/format.h"
 #include "fmt/ranges.h"
-#include "server/runtime/typed_text.h"
 #include "tools/kvctl/encoding.h"
 
 namespace quorate::kvctl {

@@ -6,7 +6,7 @@ from tidy_rules import cpp_source
 
 # Where the world is reached on purpose: the production side of the runtime, the simulator, tests
 # that drive real processes, command-line tools, main functions and gRPC adapters.
-_WORLD = re.compile(r"^(server/runtime/|tests/|tools/)|(^|/)([a-z0-9_]+_)?main\.cc$")
+_WORLD = re.compile(r"^(common/|server/runtime/|tests/|tools/)|(^|/)([a-z0-9_]+_)?main\.cc$")
 _GRPC_ADAPTER = re.compile(r"(^|/)[a-z0-9_]*grpc[a-z0-9_]*\.(cc|h)$")
 
 _LOOP = "post to an Executor of server/runtime"
@@ -33,10 +33,10 @@ _NOT_IN_TESTS = (
 )
 _MUTEX = (
     ("absl::Mutex", r"\babsl::(Mutex|MutexLock|ReaderMutexLock|CondVar)\b",
-     "Debian's aborts on lock inversion and hides from TSan; use server/runtime/mutex.h"),
+     "Debian's aborts on lock inversion and hides from TSan; use common/mutex.h"),
     ("std::mutex", r"\bstd::((recursive_|shared_|timed_)*mutex|condition_variable(_any)?|"
      r"lock_guard|unique_lock|scoped_lock)\b",
-     "use the annotated Mutex of server/runtime/mutex.h, so that clang checks what it guards"),
+     "use the annotated Mutex of common/mutex.h, so that clang checks what it guards"),
 )
 
 
@@ -64,6 +64,6 @@ def check(files):
             findings.extend(_findings(path, stripped, _WORLD_CALLS))
             if not path.endswith("_test.cc"):
                 findings.extend(_findings(path, stripped, _NOT_IN_TESTS))
-        if path != "server/runtime/mutex.h" and not path.startswith("tests/"):
+        if path != "common/mutex.h" and not path.startswith("tests/"):
             findings.extend(_findings(path, stripped, _MUTEX))
     return findings

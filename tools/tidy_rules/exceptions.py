@@ -20,10 +20,10 @@ ALLOWED = {
         "a file of gRPC's",
     ("examples/unit_test/cart.cc", "first-include"):
         "an application of its own, whose includes begin in its own folder",
-    ("server/runtime/event_loop.cc", "circle"): _LOOPS,
+    ("common/event_loop.cc", "circle"): _LOOPS,
     ("server/runtime/grpc_completion_loop.cc", "circle"): _METHODS,
     ("server/runtime/grpc_unknown_methods.h", "circle"): _METHODS,
-    ("server/runtime/lent_thread.cc", "circle"): _LOOPS,
+    ("common/lent_thread.cc", "circle"): _LOOPS,
     ("server/service/front/http_data_server_test.cc", "banned-call"):
         "a request must lie whole at the port before the server starts, which no HTTP client does",
 }

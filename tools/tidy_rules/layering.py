@@ -11,23 +11,19 @@ LAYERS = ("runtime", "storage", "placement", "replication", "replication/applyin
           "upkeep", "watch", "service", "service/passing", "service/guard", "service/admin", "service/front")
 
 # gRPC's types stay in adapters: files with `grpc` in their name in these folders, and nowhere else.
-GRPC_FOLDERS = ("proto/", "server/service/front/", "server/runtime/",
+GRPC_FOLDERS = ("common/", "proto/", "server/service/front/", "server/runtime/",
                 "client/src/", "tests/", "tools/kvbench/")
 _GRPC_HEADER = re.compile(r"^(grpcpp|grpc|grpc\+\+)/|\.grpc\.pb\.h$")
 
 # Rooms whose includes are a closed list: what they need beside the standard library.
 _CLOSED = {
     "raft/": ("raft/", "absl/", "fmt/"),
-    "server/placement/": ("server/placement/", "server/runtime/check.h", "raft/types.h",
+    "server/placement/": ("server/placement/", "common/check.h", "common/routing_key.h", "raft/types.h",
                           "raft/check.h", "absl/", "fmt/", "xxhash.h"),
     "client/include/": ("quorate/", "client/include/", "absl/"),
 }
 _TEST_ONLY = ("gtest/", "gmock/", "tests/")
-# Rooms that may use a part of server/ only.
-_PARTS_OF_SERVER = {
-    "client/": ("server/runtime/", "server/placement/"),
-    "tools/kvctl/": ("server/runtime/", "server/placement/"),
-}
+_WITHOUT_SERVER = ("common/", "proto/", "client/", "tools/kvctl/")
 
 
 def layer_of(path):
@@ -67,10 +63,11 @@ def _upward(path, target):
         return f"{path} is in no layer of server/ that tools/tidy_rules/layering.py knows"
     if own is not None and theirs is not None and theirs > own:
         return f"{target} is a layer above; a layer knows only the ones below it"
-    for room, parts in _PARTS_OF_SERVER.items():
-        if path.startswith(room) and theirs is not None and not target.startswith(parts):
-            return f"{room} may use of server/ only {' and '.join(parts)}"
-    if path.startswith(("server/", "raft/", "client/")) and target.startswith("tools/"):
+    if path.startswith(_WITHOUT_SERVER) and theirs is not None:
+        return "clients include nothing of server/; what both sides share belongs in common/"
+    if path.startswith("common/") and target.startswith(("client/", "quorate/")):
+        return "common/ lies below the client"
+    if path.startswith(("common/", "server/", "raft/", "client/")) and target.startswith("tools/"):
         return "nothing includes a tool"
     if not is_test(path) and not path.startswith("tests/") and target.startswith("tests/"):
         return "only tests include tests/"

@@ -6,7 +6,7 @@ import re
 
 from tidy_rules import cpp_source
 
-FOLDERS = ("server/", "raft/")
+FOLDERS = ("common/", "server/", "raft/")
 
 _OF_TESTS = re.compile(r"/testing/|_fixture\.h$")
 _CLASS = re.compile(r"^(?:template <[^\n]*\n)?class (?:\[\[\w+\]\] |[A-Z]+_[A-Z_]+(?:\([^)\n]*\))? )*(\w+)[^;{]*\{",

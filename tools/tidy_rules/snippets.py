@@ -40,7 +40,7 @@ CASES = (
     (banned, "server/main.cc", 'getenv("HOME");', None),
     (banned, "server/runtime/a.cc", "std::thread t;", None),
     (banned, "server/runtime/a.cc", "std::mutex m;", "std::mutex"),
-    (banned, "server/runtime/mutex.h", "std::mutex m;", None),
+    (banned, "common/mutex.h", "std::mutex m;", None),
     (banned, "examples/a/b.cc", "std::mutex m; std::thread t;", None),
     (banned, "client/src/a.cc", "absl::MutexLock lock(&m);", "absl::Mutex"),
     (banned, "server/service/front/grpc_server.cc", "std::thread poller;", None),

@@ -5,11 +5,11 @@
 #include <utility>
 #include <vector>
 
+#include "common/tls/user_names.h"
 #include "fmt/format.h"
 #include "fmt/ranges.h"
 #include "proto/error_detail.h"
 #include "server/cluster/state/keyspace_policy.h"
-#include "server/runtime/tls/user_names.h"
 
 namespace quorate {
 namespace {

@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <array>
 
+#include "common/tls/user_names.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "server/cluster/state/access.h"
 #include "server/cluster/state/keyspace_policy.h"
-#include "server/runtime/tls/user_names.h"
 
 namespace quorate {
 namespace {

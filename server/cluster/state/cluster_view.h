@@ -11,11 +11,11 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/status/statusor.h"
+#include "common/mutex.h"
 #include "internal/v1/cluster_state.pb.h"
 #include "raft/types.h"
 #include "server/cluster/state/shared_state.h"
 #include "server/cluster/state/state_lookup.h"
-#include "server/runtime/mutex.h"
 
 namespace kv::v1 {
 class Access;

@@ -4,8 +4,8 @@
 
 #include <cstdint>
 
+#include "common/random.h"
 #include "internal/v1/cluster_state.pb.h"
-#include "server/runtime/random.h"
 
 namespace quorate::fakes {
 

@@ -8,8 +8,8 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "common/routing_key.h"
 #include "kv/v1/placement.pb.h"
-#include "server/placement/routing_key.h"
 
 namespace quorate {
 

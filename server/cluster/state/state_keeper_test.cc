@@ -4,11 +4,11 @@
 #include <string>
 #include <vector>
 
+#include "common/testing/manual_loops.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "server/cluster/state/cluster_delta.h"
 #include "server/cluster/state/descent.h"
-#include "server/runtime/testing/manual_loops.h"
 #include "server/storage/log_store.h"
 #include "server/storage/test_folder.h"
 

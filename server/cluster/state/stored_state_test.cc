@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "common/testing/manual_loops.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "server/cluster/state/cluster_delta.h"
@@ -11,7 +12,6 @@
 #include "server/cluster/state/drawn_changes.h"
 #include "server/cluster/state/meta_group.h"
 #include "server/cluster/state/state_keeper.h"
-#include "server/runtime/testing/manual_loops.h"
 #include "server/storage/data_store.h"
 #include "server/storage/faulty_file_system.h"
 #include "server/storage/log_store.h"

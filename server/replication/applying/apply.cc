@@ -5,9 +5,9 @@
 #include <iterator>
 #include <string>
 
+#include "common/burst.h"
 #include "fmt/format.h"
 #include "server/replication/applying/recovery.h"
-#include "server/runtime/burst.h"
 #include "server/runtime/log.h"
 
 namespace quorate {

@@ -8,9 +8,9 @@
 #include <memory>
 
 #include "absl/functional/any_invocable.h"
+#include "common/mutex.h"
 #include "internal/v1/peer.pb.h"
 #include "server/replication/host_context.h"
-#include "server/runtime/mutex.h"
 #include "server/storage/data_store.h"
 
 namespace quorate {

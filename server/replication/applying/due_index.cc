@@ -5,8 +5,8 @@
 #include <set>
 #include <vector>
 
+#include "common/check.h"
 #include "server/replication/expiry_time.h"
-#include "server/runtime/check.h"
 
 namespace quorate {
 namespace {

@@ -3,10 +3,10 @@
 #include <charconv>
 #include <limits>
 
+#include "common/check.h"
 #include "fmt/format.h"
 #include "server/replication/applying/due_index.h"
 #include "server/replication/expiry_time.h"
-#include "server/runtime/check.h"
 
 namespace quorate {
 namespace {

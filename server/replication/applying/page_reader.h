@@ -12,9 +12,9 @@
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
+#include "common/mutex.h"
 #include "server/replication/applying/apply_work.h"
 #include "server/replication/host_context.h"
-#include "server/runtime/mutex.h"
 #include "server/storage/data_store.h"
 
 namespace quorate {

@@ -8,8 +8,8 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
+#include "common/routing_key.h"
 #include "raft/types.h"
-#include "server/placement/routing_key.h"
 #include "server/storage/apply_batch.h"
 #include "server/storage/data_store.h"
 

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/check.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "server/replication/applying/batch_writes.h"
@@ -12,7 +13,6 @@
 #include "server/replication/applying/key_writes.h"
 #include "server/replication/expiry_time.h"
 #include "server/replication/feature_level.h"
-#include "server/runtime/check.h"
 #include "server/storage/byte_codec.h"
 #include "xxhash.h"
 

@@ -8,10 +8,10 @@
 #include <utility>
 
 #include "absl/status/statusor.h"
+#include "common/routing_key.h"
 #include "internal/v1/command.pb.h"
 #include "raft/configuration.h"
 #include "raft/types.h"
-#include "server/placement/routing_key.h"
 #include "server/replication/applying/owner_records.h"
 #include "server/replication/applying/record_digest.h"
 #include "server/replication/applying/replica_data.h"

@@ -1,10 +1,10 @@
 #include "server/replication/applying/request.h"
 
 #include <algorithm>
+#include "common/check.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "server/replication/feature_level.h"
-#include "server/runtime/check.h"
 #include "server/runtime/fair_share.h"
 
 namespace quorate {

@@ -12,11 +12,11 @@
 #include <variant>
 
 #include "absl/status/status.h"
+#include "common/callback.h"
 #include "kv/v1/errors.pb.h"
 #include "raft/types.h"
 #include "server/replication/replica_answers.h"
 #include "server/replication/request_trace.h"
-#include "server/runtime/callback.h"
 #include "server/storage/data_store.h"
 
 namespace quorate {

@@ -4,7 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "server/runtime/check.h"
+#include "common/check.h"
 
 namespace quorate {
 

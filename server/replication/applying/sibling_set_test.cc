@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
+#include "common/random.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "server/runtime/random.h"
 
 namespace quorate {
 namespace {

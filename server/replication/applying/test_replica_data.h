@@ -8,8 +8,8 @@
 #include <optional>
 #include <string>
 
+#include "common/check.h"
 #include "server/replication/applying/replica_data.h"
-#include "server/runtime/check.h"
 #include "server/storage/data_store.h"
 
 namespace quorate::testing {

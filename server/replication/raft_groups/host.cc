@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/check.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "server/replication/applying/apply.h"
@@ -16,7 +17,6 @@
 #include "server/replication/raft_groups/status_query.h"
 #include "server/replication/raft_groups/worker.h"
 #include "server/replication/snapshots/snapshot_exchange.h"
-#include "server/runtime/check.h"
 #include "server/runtime/log.h"
 #include "server/storage/data_store.h"
 #include "server/storage/log_store.h"

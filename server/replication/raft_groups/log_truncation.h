@@ -7,9 +7,9 @@
 #include <optional>
 #include <utility>
 
+#include "common/clock.h"
 #include "raft/raft_node.h"
 #include "raft/types.h"
-#include "server/runtime/clock.h"
 
 namespace quorate {
 

@@ -6,9 +6,9 @@
 #include <utility>
 #include <vector>
 
+#include "common/random.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "server/runtime/random.h"
 
 namespace quorate {
 namespace {

@@ -3,7 +3,7 @@
 #include <iterator>
 #include <utility>
 
-#include "server/runtime/check.h"
+#include "common/check.h"
 #include "server/storage/staged_snapshot.h"
 
 namespace quorate {

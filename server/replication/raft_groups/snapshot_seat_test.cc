@@ -2,12 +2,12 @@
 
 #include <utility>
 
+#include "common/testing/manual_loops.h"
 #include "gtest/gtest.h"
 #include "rocksdb/env.h"
 #include "rocksdb/options.h"
 #include "server/replication/host_context.h"
 #include "server/replication/replica_mail.h"
-#include "server/runtime/testing/manual_loops.h"
 #include "server/storage/staged_snapshot.h"
 
 namespace quorate {

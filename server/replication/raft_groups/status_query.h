@@ -9,13 +9,13 @@
 #include <utility>
 #include <vector>
 
+#include "common/callback.h"
+#include "common/mutex.h"
 #include "kv/v1/admin.pb.h"
 #include "server/replication/applying/apply.h"
 #include "server/replication/host_context.h"
 #include "server/replication/raft_groups/worker.h"
 #include "server/replication/replica_host.h"
-#include "server/runtime/callback.h"
-#include "server/runtime/mutex.h"
 #include "server/storage/data_store.h"
 
 namespace quorate {

@@ -4,9 +4,9 @@
 
 #include <deque>
 
+#include "common/testing/manual_loops.h"
 #include "gtest/gtest.h"
 #include "rocksdb/env.h"
-#include "server/runtime/testing/manual_loops.h"
 #include "server/storage/data_store.h"
 
 namespace quorate {

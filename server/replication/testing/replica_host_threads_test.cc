@@ -8,12 +8,12 @@
 #include <utility>
 #include <vector>
 
+#include "common/mutex.h"
 #include "gtest/gtest.h"
 #include "kv/v1/admin.pb.h"
 #include "rocksdb/env.h"
 #include "server/replication/replica_host.h"
 #include "server/replication/replica_mail.h"
-#include "server/runtime/mutex.h"
 #include "server/runtime/production_runtime.h"
 #include "server/storage/data_store.h"
 #include "server/storage/log_store.h"

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
+#include "common/check.h"
 #include "proto/error_detail.h"
 #include "rocksdb/db.h"
-#include "server/runtime/check.h"
 #include "server/storage/key_format.h"
 
 namespace quorate::testing {

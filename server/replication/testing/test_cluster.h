@@ -12,13 +12,13 @@
 #include <utility>
 #include <vector>
 
+#include "common/testing/manual_loops.h"
 #include "kv/v1/admin.pb.h"
 #include "rocksdb/env.h"
 #include "server/replication/quiet_watch.h"
 #include "server/replication/replica_host.h"
 #include "server/replication/replica_listener.h"
 #include "server/replication/replica_mail.h"
-#include "server/runtime/testing/manual_loops.h"
 #include "server/storage/data_store.h"
 #include "server/storage/log_store.h"
 #include "server/storage/log_writer.h"

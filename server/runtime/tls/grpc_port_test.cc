@@ -11,12 +11,12 @@
 #include <functional>
 #include <thread>
 
+#include "common/tls/connection_probes.h"
+#include "common/tls/grpc_dial.h"
+#include "common/tls/test_authority.h"
 #include "internal/v1/peer.grpc.pb.h"
 #include "server/runtime/peer_transport_grpc.h"
-#include "server/runtime/tls/connection_probes.h"
-#include "server/runtime/tls/grpc_dial.h"
 #include "server/runtime/tls/node_tls.h"
-#include "server/runtime/tls/test_authority.h"
 
 namespace quorate {
 namespace {

@@ -8,10 +8,10 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "common/mutex.h"
+#include "common/tls/tls_material.h"
+#include "common/tls/tls_socket.h"
 #include "server/runtime/metrics.h"
-#include "server/runtime/mutex.h"
-#include "server/runtime/tls/tls_material.h"
-#include "server/runtime/tls/tls_socket.h"
 
 namespace quorate {
 

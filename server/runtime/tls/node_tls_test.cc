@@ -3,8 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "server/runtime/testing/manual_loops.h"
-#include "server/runtime/tls/test_authority.h"
+#include "common/testing/manual_loops.h"
+#include "common/tls/test_authority.h"
 
 namespace quorate {
 namespace {

@@ -3,8 +3,8 @@
 #include <chrono>
 #include <utility>
 
+#include "common/tls/user_names.h"
 #include "server/cluster/state/access.h"
-#include "server/runtime/tls/user_names.h"
 #include "server/service/admin/admin_service.h"
 #include "server/service/known_fields.h"
 #include "server/service/validate.h"

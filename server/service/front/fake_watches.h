@@ -8,7 +8,7 @@
 #include <string>
 #include <utility>
 
-#include "server/runtime/mutex.h"
+#include "common/mutex.h"
 #include "server/service/services.h"
 
 namespace quorate {

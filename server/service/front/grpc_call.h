@@ -11,9 +11,9 @@
 #include <utility>
 
 #include "absl/status/statusor.h"
+#include "common/check.h"
 #include "internal/v1/caller.pb.h"
 #include "proto/grpc_status.h"
-#include "server/runtime/check.h"
 #include "server/runtime/connection_corks.h"
 #include "server/runtime/grpc_completion_loop.h"
 #include "server/service/admission.h"

@@ -20,11 +20,11 @@
 #include <thread>
 #include <vector>
 
+#include "common/clock.h"
 #include "kv/v1/admin.grpc.pb.h"
 #include "kv/v1/key_value.grpc.pb.h"
 #include "proto/error_detail.h"
 #include "proto/grpc_status.h"
-#include "server/runtime/clock.h"
 #include "server/runtime/grpc_completion_loop.h"
 #include "server/service/front/fake_admin.h"
 #include "server/service/front/fake_key_value.h"

@@ -2,11 +2,11 @@
 
 #include <utility>
 
+#include "common/burst.h"
+#include "common/lent_thread.h"
 #include "fmt/format.h"
 #include "proto/pipeline_fields.h"
 #include "proto/result_status.h"
-#include "server/runtime/burst.h"
-#include "server/runtime/lent_thread.h"
 #include "server/service/known_fields.h"
 
 namespace quorate {

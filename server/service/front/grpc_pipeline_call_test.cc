@@ -13,10 +13,10 @@
 #include <set>
 #include <thread>
 
+#include "common/clock.h"
 #include "kv/v1/key_value.grpc.pb.h"
 #include "proto/grpc_status.h"
 #include "proto/result_status.h"
-#include "server/runtime/clock.h"
 #include "server/runtime/grpc_completion_loop.h"
 #include "server/runtime/process_memory.h"
 #include "server/service/front/fake_admin.h"

@@ -13,13 +13,13 @@
 #include <iostream>
 #include <thread>
 
+#include "common/clock.h"
+#include "common/mutex.h"
 #include "grpc/health/v1/health.grpc.pb.h"
 #include "kv/v1/admin.grpc.pb.h"
 #include "kv/v1/key_value.grpc.pb.h"
 #include "proto/error_detail.h"
 #include "proto/grpc_status.h"
-#include "server/runtime/clock.h"
-#include "server/runtime/mutex.h"
 #include "server/service/front/fake_admin.h"
 #include "server/service/front/fake_key_value.h"
 

@@ -9,10 +9,10 @@
 #include <thread>
 #include <vector>
 
+#include "common/clock.h"
 #include "kv/v1/key_value.grpc.pb.h"
 #include "proto/error_detail.h"
 #include "proto/grpc_status.h"
-#include "server/runtime/clock.h"
 #include "server/service/front/fake_admin.h"
 #include "server/service/front/fake_key_value.h"
 #include "server/service/front/fake_watches.h"

@@ -12,8 +12,8 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "common/mutex.h"
 #include "server/runtime/grpc_acceptor.h"
-#include "server/runtime/mutex.h"
 #include "server/runtime/runtime.h"
 #include "server/service/front/http_connection.h"
 

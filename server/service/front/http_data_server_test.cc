@@ -15,7 +15,7 @@
 #include <thread>
 #include <vector>
 
-#include "server/runtime/clock.h"
+#include "common/clock.h"
 #include "server/service/front/fake_key_value.h"
 #include "server/service/front/http_exchange.h"
 

@@ -7,8 +7,8 @@
 #include <boost/beast/http/status.hpp>
 #include <vector>
 
+#include "common/typed_text.h"
 #include "proto/error_detail.h"
-#include "server/runtime/typed_text.h"
 #include "server/service/front/http_text.h"
 
 namespace quorate {

@@ -5,7 +5,7 @@
 
 #include <cstdlib>
 
-#include "server/runtime/address.h"
+#include "common/address.h"
 
 namespace quorate {
 namespace {

@@ -10,10 +10,10 @@
 #include <type_traits>
 #include <utility>
 
+#include "common/typed_text.h"
 #include "proto/error_detail.h"
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/replication/feature_level.h"
-#include "server/runtime/typed_text.h"
 #include "server/service/front/http_text.h"
 #include "server/service/validate.h"
 

@@ -8,9 +8,9 @@
 #include <atomic>
 #include <csignal>
 
-#include "server/runtime/clock.h"
+#include "common/clock.h"
+#include "common/tls/test_authority.h"
 #include "server/runtime/tls/node_tls.h"
-#include "server/runtime/tls/test_authority.h"
 #include "server/service/front/http_ready_check.h"
 
 namespace quorate {

@@ -6,7 +6,7 @@
 #include <cstddef>
 #include <optional>
 
-#include "server/runtime/mutex.h"
+#include "common/mutex.h"
 #include "server/service/front/http_exchange.h"
 #include "server/service/front/open_watch.h"
 

@@ -6,8 +6,8 @@
 
 #include <future>
 
+#include "common/clock.h"
 #include "proto/error_detail.h"
-#include "server/runtime/clock.h"
 #include "server/service/front/fake_key_value.h"
 #include "server/service/front/fake_watches.h"
 #include "server/service/front/http_data_server.h"

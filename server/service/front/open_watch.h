@@ -7,7 +7,7 @@
 #include <set>
 #include <string>
 
-#include "server/runtime/mutex.h"
+#include "common/mutex.h"
 #include "server/service/front/request_metrics.h"
 #include "server/service/services.h"
 

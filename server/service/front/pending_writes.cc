@@ -1,6 +1,6 @@
 #include "server/service/front/pending_writes.h"
 
-#include "server/runtime/check.h"
+#include "common/check.h"
 
 namespace quorate {
 

@@ -4,7 +4,7 @@
 
 #include <cstddef>
 
-#include "server/runtime/mutex.h"
+#include "common/mutex.h"
 #include "server/runtime/runtime.h"
 
 namespace quorate {

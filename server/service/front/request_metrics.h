@@ -11,10 +11,10 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/status/status.h"
+#include "common/mutex.h"
 #include "kv/v1/errors.pb.h"
 #include "server/replication/request_trace.h"
 #include "server/runtime/metrics.h"
-#include "server/runtime/mutex.h"
 #include "server/runtime/runtime.h"
 #include "server/service/front/request_log.h"
 

@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
+#include "common/testing/manual_loops.h"
 #include "proto/error_detail.h"
 #include "server/runtime/log.h"
-#include "server/runtime/testing/manual_loops.h"
 
 namespace quorate {
 namespace {

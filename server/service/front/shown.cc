@@ -4,8 +4,8 @@
 
 #include <utility>
 
+#include "common/tls/token.h"
 #include "internal/v1/caller.pb.h"
-#include "server/runtime/tls/token.h"
 
 namespace quorate {
 

@@ -8,12 +8,12 @@
 #include <memory>
 #include <utility>
 
+#include "common/tls/user_names.h"
 #include "fmt/chrono.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "proto/result_status.h"
 #include "server/cluster/state/cluster_state.h"
-#include "server/runtime/tls/user_names.h"
 #include "server/service/batch_plan.h"
 #include "server/service/json_text.h"
 #include "server/service/validate.h"

@@ -6,10 +6,10 @@
 #include <string>
 
 #include "absl/status/status.h"
+#include "common/mutex.h"
 #include "google/protobuf/message.h"
 #include "server/cluster/state/cluster_view.h"
 #include "server/runtime/audit_log.h"
-#include "server/runtime/mutex.h"
 #include "server/runtime/runtime.h"
 #include "server/service/guard/asked.h"
 

@@ -5,13 +5,13 @@
 #include <string>
 #include <vector>
 
+#include "common/testing/manual_loops.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "proto/error_detail.h"
 #include "proto/result_status.h"
 #include "server/cluster/state/access.h"
 #include "server/cluster/state/test_access.h"
-#include "server/runtime/testing/manual_loops.h"
 
 namespace quorate {
 namespace {

@@ -11,11 +11,11 @@
 #include <utility>
 #include <vector>
 
+#include "common/testing/manual_loops.h"
 #include "fmt/format.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "proto/error_detail.h"
-#include "server/runtime/testing/manual_loops.h"
 #include "server/service/admission.h"
 #include "server/service/key_value_service.h"
 #include "server/service/validate.h"

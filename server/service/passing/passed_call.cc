@@ -4,7 +4,7 @@
 #include <optional>
 #include <utility>
 
-#include "server/runtime/step_pump.h"
+#include "common/step_pump.h"
 #include "server/service/admission.h"
 #include "server/service/batch_plan.h"
 

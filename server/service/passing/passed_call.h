@@ -5,8 +5,8 @@
 #include <memory>
 
 #include "absl/status/status.h"
+#include "common/callback.h"
 #include "internal/v1/peer.pb.h"
-#include "server/runtime/callback.h"
 #include "server/service/passing/leader_search.h"
 #include "server/service/passing/passing_context.h"
 #include "server/service/services.h"

@@ -4,11 +4,11 @@
 #include <string>
 #include <utility>
 
+#include "common/routing_key.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "server/cluster/state/cluster_state.h"
 #include "server/cluster/state/keyspace_policy.h"
-#include "server/placement/routing_key.h"
 #include "server/replication/feature_level.h"
 
 namespace quorate {

@@ -9,6 +9,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "common/mutex.h"
 #include "internal/v1/peer.pb.h"
 #include "raft/types.h"
 #include "server/cluster/address_book.h"
@@ -16,7 +17,6 @@
 #include "server/cluster/peer_messenger.h"
 #include "server/cluster/state/cluster_view.h"
 #include "server/runtime/metrics.h"
-#include "server/runtime/mutex.h"
 #include "server/service/admission.h"
 #include "server/service/passing/request_line.h"
 #include "server/service/passing/seen_window.h"

@@ -2,9 +2,9 @@
 #ifndef SERVER_SERVICE_PASSING_REQUEST_LINE_H_
 #define SERVER_SERVICE_PASSING_REQUEST_LINE_H_
 
+#include "common/callback.h"
 #include "internal/v1/peer.pb.h"
 #include "raft/types.h"
-#include "server/runtime/callback.h"
 #include "server/runtime/runtime.h"
 #include "server/service/services.h"
 

@@ -3,8 +3,8 @@
 #include <cstdint>
 #include <set>
 
+#include "common/random.h"
 #include "gtest/gtest.h"
-#include "server/runtime/random.h"
 
 namespace quorate {
 namespace {

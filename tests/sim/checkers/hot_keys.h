@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/runtime/random.h"
+#include "common/random.h"
 
 namespace quorate::sim {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <array>
 
-#include "server/runtime/random.h"
+#include "common/random.h"
 #include "tests/sim/cluster/by_time.h"
 #include "tests/sim/cluster/fault_draw.h"
 #include "tests/sim/sim_scheduler.h"

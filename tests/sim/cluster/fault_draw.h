@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "server/runtime/random.h"
+#include "common/random.h"
 #include "tests/sim/cluster/fault_schedule.h"
 
 namespace quorate::sim {

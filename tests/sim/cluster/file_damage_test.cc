@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "server/placement/routing_key.h"
-#include "server/runtime/random.h"
+#include "common/random.h"
+#include "common/routing_key.h"
 #include "tests/sim/cluster/file_harm.h"
 #include "tests/sim/cluster/rebuild_nodes.h"
 

@@ -9,8 +9,8 @@
 #include <utility>
 #include <vector>
 
+#include "common/routing_key.h"
 #include "server/cluster/state/state_lookup.h"
-#include "server/placement/routing_key.h"
 #include "tests/sim/cluster/whole_nodes.h"
 
 namespace quorate::sim {

@@ -6,7 +6,7 @@
 #include <memory>
 #include <string>
 
-#include "server/runtime/random.h"
+#include "common/random.h"
 #include "tests/sim/cluster/watching_nodes.h"
 
 namespace quorate::sim {

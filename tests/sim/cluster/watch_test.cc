@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "server/placement/routing_key.h"
+#include "common/routing_key.h"
 #include "server/replication/feature_level.h"
 #include "server/watch/watch_token.h"
 #include "tests/sim/cluster/watching_nodes.h"

@@ -5,7 +5,7 @@
 #include <array>
 #include <utility>
 
-#include "server/placement/routing_key.h"
+#include "common/routing_key.h"
 #include "tests/sim/cluster/by_time.h"
 #include "tests/sim/workloads/load_workload.h"
 

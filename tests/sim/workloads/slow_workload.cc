@@ -7,8 +7,8 @@
 #include <string_view>
 #include <utility>
 
+#include "common/routing_key.h"
 #include "raft/log_storage.h"
-#include "server/placement/routing_key.h"
 #include "tests/sim/checkers/recency.h"
 #include "tests/sim/cluster/plan_words.h"
 

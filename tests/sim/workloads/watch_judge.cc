@@ -7,7 +7,7 @@
 #include <string_view>
 #include <utility>
 
-#include "server/placement/routing_key.h"
+#include "common/routing_key.h"
 
 namespace quorate::sim {
 namespace {

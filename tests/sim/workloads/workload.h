@@ -13,9 +13,9 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "common/random.h"
 #include "quorate/options.h"
 #include "quorate/result.h"
-#include "server/runtime/random.h"
 #include "tests/sim/checkers/history.h"
 #include "tests/sim/cluster/sim_client.h"
 #include "tests/sim/cluster/sim_cluster.h"

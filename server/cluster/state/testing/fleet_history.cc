@@ -6,9 +6,9 @@
 #include <sstream>
 #include <utility>
 
+#include "common/random.h"
 #include "fmt/format.h"
 #include "server/cluster/state/testing/fleet.h"
-#include "server/runtime/random.h"
 
 namespace quorate::fakes {
 
