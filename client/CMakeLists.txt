@@ -1,22 +1,22 @@
 # The logic alone, without gRPC: what the simulator runs.
 quorate_library(quorate_client_core
-  SOURCES src/alter_call.cc src/batch_call.cc src/batch_share.cc src/client_core.cc src/client_core_admin.cc src/convert.cc src/explain.cc src/explain_change.cc
-          src/feature_mark.cc src/known_keyspaces.cc src/lock_call.cc src/lock_key.cc src/lock_loop.cc src/node_error.cc src/one_cluster.cc src/operation.cc src/parking.cc src/patience.cc src/policy_knobs.cc src/refresher.cc src/request_ids.cc src/result.cc
-          src/printed_text.cc src/retry_policy.cc src/router.cc src/scan_call.cc src/session.cc src/split_batch.cc src/watch_call.cc src/witness.cc src/write_terms.cc
-          src/access_convert.cc
+  SOURCES src/admin/alter_call.cc src/batch/batch_call.cc src/batch/batch_share.cc src/client_core.cc src/admin/client_core_admin.cc src/convert.cc src/admin/explain.cc src/admin/explain_change.cc
+          src/calls/feature_mark.cc src/routing/known_keyspaces.cc src/lock/lock_call.cc src/lock/lock_key.cc src/lock/lock_loop.cc src/transport/node_error.cc src/routing/one_cluster.cc src/calls/operation.cc src/calls/parking.cc src/calls/patience.cc src/admin/policy_knobs.cc src/routing/refresher.cc src/calls/request_ids.cc src/result.cc
+          src/printed_text.cc src/calls/retry_policy.cc src/routing/router.cc src/calls/scan_call.cc src/session.cc src/batch/split_batch.cc src/watch/watch_call.cc src/calls/witness.cc src/calls/write_terms.cc
+          src/admin/access_convert.cc
   DEPENDS quorate_proto_kv_service quorate_errors quorate_tls
           absl::statusor absl::any_invocable absl::inlined_vector fmt::fmt)
 target_include_directories(quorate_client_core PUBLIC include)
 
 # What users link.
 quorate_library(quorate_client
-  SOURCES src/call_future.cc src/client.cc src/grpc_call.cc src/grpc_pipeline.cc src/grpc_transport.cc src/keyspace.cc
-          src/grpc_watch.cc src/election.cc src/lock.cc src/scanned_entries.cc src/token_file.cc src/watch.cc
+  SOURCES src/call_future.cc src/client.cc src/transport/grpc_call.cc src/transport/grpc_pipeline.cc src/transport/grpc_transport.cc src/keyspace.cc
+          src/transport/grpc_watch.cc src/lock/election.cc src/lock/lock.cc src/scanned_entries.cc src/transport/token_file.cc src/watch/watch.cc
   DEPENDS quorate_client_core quorate_common_grpc absl::btree absl::flat_hash_map)
 
 quorate_test(client_test
-  SOURCES src/alter_call_test.cc src/batch_call_test.cc src/client_core_test.cc src/direct_call_test.cc
-          src/grpc_pipeline_test.cc src/grpc_transport_test.cc src/known_keyspaces_test.cc
-          src/patience_test.cc src/refresher_test.cc src/replica_read_test.cc src/result_test.cc src/retry_policy_test.cc src/router_test.cc src/session_test.cc src/witness_test.cc src/operation_test.cc
-          src/expiry_call_test.cc src/grpc_client_test.cc src/node_error_test.cc src/split_batch_test.cc src/watch_call_test.cc
+  SOURCES src/admin/alter_call_test.cc src/batch/batch_call_test.cc src/client_core_test.cc src/calls/direct_call_test.cc
+          src/transport/grpc_pipeline_test.cc src/transport/grpc_transport_test.cc src/routing/known_keyspaces_test.cc
+          src/calls/patience_test.cc src/routing/refresher_test.cc src/calls/replica_read_test.cc src/result_test.cc src/calls/retry_policy_test.cc src/routing/router_test.cc src/session_test.cc src/calls/witness_test.cc src/calls/operation_test.cc
+          src/calls/expiry_call_test.cc src/grpc_client_test.cc src/transport/node_error_test.cc src/batch/split_batch_test.cc src/watch/watch_call_test.cc
   DEPENDS quorate_client quorate_runtime_testing)

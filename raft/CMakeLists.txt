@@ -33,14 +33,14 @@ quorate_library(quorate_raft
 
 # What tests of the core, and simulations above it, share.
 quorate_library(quorate_raft_testing
-  SOURCES invariants.cc memory_log.cc test_cluster.cc
+  SOURCES testing/invariants.cc testing/memory_log.cc testing/test_cluster.cc
   DEPENDS quorate_raft)
 
 quorate_test(raft_test ONE_THREAD OPTIMISED
   SOURCES
     configuration_test.cc
     disk_lag_test.cc
-    invariants_test.cc
+    testing/invariants_test.cc
     lives_test.cc
     membership_rules_test.cc
     message_rules_test.cc
@@ -51,10 +51,10 @@ quorate_test(raft_test ONE_THREAD OPTIMISED
     quorum_test.cc
     random_test.cc
     replication_test.cc
-    scenario.cc
-    scenario_commands.cc
-    scenario_expect.cc
-    scenario_test.cc
+    testing/scenario.cc
+    testing/scenario_commands.cc
+    testing/scenario_expect.cc
+    testing/scenario_test.cc
     slow_disk_test.cc
     standing_test.cc
     succession_test.cc

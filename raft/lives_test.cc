@@ -4,7 +4,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "raft/raft_core.h"
-#include "raft/test_cluster.h"
+#include "raft/testing/test_cluster.h"
 
 namespace quorate::raft {
 namespace {

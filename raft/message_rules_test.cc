@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "gtest/gtest.h"
-#include "raft/memory_log.h"
+#include "raft/testing/memory_log.h"
 
 namespace quorate::raft {
 namespace {

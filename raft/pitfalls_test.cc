@@ -9,7 +9,7 @@
 #include "raft/heartbeat_rounds.h"
 #include "raft/raft_core.h"
 #include "raft/replication.h"
-#include "raft/test_cluster.h"
+#include "raft/testing/test_cluster.h"
 
 namespace quorate::raft {
 namespace {

@@ -1,7 +1,7 @@
 #include "raft/replication.h"
 
 #include "gtest/gtest.h"
-#include "raft/memory_log.h"
+#include "raft/testing/memory_log.h"
 
 namespace quorate::raft {
 namespace {

@@ -27,10 +27,10 @@ quorate_test(state_scale_test ONE_THREAD OPTIMISED SOURCES state_scale_test.cc
 if(NOT QUORATE_WITH_PROGRAMS)
   return()
 endif()
-quorate_library(quorate_node_options SOURCES node_options.cc node_options_config.cc node_options_table.cc
-          node_options_values.cc
+quorate_library(quorate_node_options SOURCES options/kvd_options.cc options/config_keys.cc options/option_table.cc
+          options/option_values.cc
   DEPENDS quorate_runtime absl::statusor fmt::fmt)
-quorate_test(node_options_test ONE_THREAD SOURCES connection_bounds_test.cc node_options_test.cc
+quorate_test(node_options_test ONE_THREAD SOURCES options/connection_limits_test.cc options/kvd_options_test.cc
   DEPENDS quorate_node_options
   DEFINES QUORATE_SAMPLE_CONFIG="${PROJECT_SOURCE_DIR}/deploy/kvd.toml")
 

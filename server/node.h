@@ -15,7 +15,7 @@
 #include "absl/status/status.h"
 #include "raft/types.h"
 #include "server/cluster/membership_options.h"
-#include "server/cluster/peer_messenger.h"
+#include "server/cluster/peers/peer_messenger.h"
 #include "server/cluster/readiness.h"
 #include "server/replication/replica_host.h"
 #include "server/runtime/runtime.h"

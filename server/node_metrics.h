@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "common/mutex.h"
-#include "server/cluster/liveness.h"
-#include "server/cluster/peer_messenger.h"
+#include "server/cluster/peers/liveness.h"
+#include "server/cluster/peers/peer_messenger.h"
 #include "server/cluster/readiness.h"
 #include "server/cluster/state/cluster_view.h"
 #include "server/replication/replica_host.h"

@@ -9,7 +9,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "kv/v1/admin.pb.h"
-#include "server/cluster/address_book.h"
+#include "server/cluster/peers/address_book.h"
 #include "server/storage/test_folder.h"
 #include "tests/fakes/fake_replica_host.h"
 

@@ -5,10 +5,10 @@
 #include <atomic>
 #include <memory>
 
-#include "server/cluster/address_book.h"
-#include "server/cluster/liveness.h"
 #include "server/cluster/membership.h"
 #include "server/cluster/meta_link.h"
+#include "server/cluster/peers/address_book.h"
+#include "server/cluster/peers/liveness.h"
 #include "server/cluster/state/cluster_view.h"
 #include "server/cluster/state/meta_group.h"
 #include "server/cluster/state/state_keeper.h"

@@ -3,9 +3,9 @@
 
 #include "fmt/format.h"
 #include "rocksdb/env.h"
-#include "server/cluster/identity.h"
+#include "server/cluster/startup/identity.h"
+#include "server/cluster/startup/stored_fit.h"
 #include "server/cluster/state/cluster_state.h"
-#include "server/cluster/stored_fit.h"
 #include "server/node.h"
 #include "server/node_parts.h"
 

@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/src/batch_call.h"
+#include "client/src/batch/batch_call.h"
 #include "client/src/client_core.h"
 #include "client/src/wait.h"
 #include "common/mutex.h"

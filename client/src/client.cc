@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "client/src/client_core.h"
-#include "client/src/grpc_transport.h"
+#include "client/src/transport/grpc_transport.h"
 #include "client/src/wait.h"
 #include "common/address.h"
 #include "common/clock.h"

@@ -5,14 +5,14 @@
 #include <iterator>
 #include <utility>
 
-#include "client/src/batch_call.h"
-#include "client/src/call.h"
+#include "client/src/batch/batch_call.h"
+#include "client/src/batch/split_batch.h"
+#include "client/src/calls/call.h"
+#include "client/src/calls/direct_call.h"
+#include "client/src/calls/operation.h"
+#include "client/src/calls/scan_call.h"
+#include "client/src/calls/write_terms.h"
 #include "client/src/convert.h"
-#include "client/src/direct_call.h"
-#include "client/src/operation.h"
-#include "client/src/scan_call.h"
-#include "client/src/split_batch.h"
-#include "client/src/write_terms.h"
 #include "common/random.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"

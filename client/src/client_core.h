@@ -15,7 +15,7 @@
 #include <thread>
 #include <vector>
 
-#include "client/src/transport.h"
+#include "client/src/transport/transport.h"
 #include "common/executor.h"
 #include "quorate/access.h"
 #include "quorate/batch.h"
@@ -87,7 +87,7 @@ class ClientCore {
              const BatchOptions& options, Handler<BatchResult> handler);
   void Scan(const std::string& keyspace, const ScanRange& range, const ScanOptions& options,
             Handler<ScanPage> handler);
-  // Never null; see client/src/watch_call.h.
+  // Never null; see client/src/watch/watch_call.h.
   [[nodiscard]] std::shared_ptr<WatchCall> Watch(const std::string& keyspace,
                                                  const WatchRange& range,
                                                  const WatchOptions& options);

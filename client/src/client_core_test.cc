@@ -2,7 +2,7 @@
 
 #include <optional>
 
-#include "client/src/test_transport.h"
+#include "client/src/transport/test_transport.h"
 #include "gtest/gtest.h"
 
 namespace quorate::client {

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "client/src/batch_call.h"
+#include "client/src/batch/batch_call.h"
 #include "client/src/client_core.h"
 #include "client/src/wait.h"
 

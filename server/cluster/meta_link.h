@@ -11,8 +11,8 @@
 #include "raft/types.h"
 #include "server/cluster/membership_options.h"
 #include "server/cluster/node_readiness.h"
-#include "server/cluster/peer_messenger.h"
-#include "server/cluster/peer_states.h"
+#include "server/cluster/peers/peer_messenger.h"
+#include "server/cluster/peers/peer_states.h"
 #include "server/cluster/state/cluster_view.h"
 #include "server/replication/replica_host.h"
 

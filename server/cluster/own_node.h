@@ -9,7 +9,7 @@
 #include "absl/status/status.h"
 #include "internal/v1/cluster_state.pb.h"
 #include "raft/types.h"
-#include "server/cluster/peer_messenger.h"
+#include "server/cluster/peers/peer_messenger.h"
 #include "server/cluster/state/state_keeper.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/node_records.h"

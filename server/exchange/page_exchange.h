@@ -9,7 +9,7 @@
 #include "absl/status/statusor.h"
 #include "internal/v1/peer.pb.h"
 #include "raft/types.h"
-#include "server/cluster/peer_messenger.h"
+#include "server/cluster/peers/peer_messenger.h"
 #include "server/cluster/state/cluster_view.h"
 #include "server/exchange/question_book.h"
 #include "server/replication/replica_host.h"

@@ -7,7 +7,7 @@
 
 #include "internal/v1/peer.pb.h"
 #include "raft/types.h"
-#include "server/cluster/peer_messenger.h"
+#include "server/cluster/peers/peer_messenger.h"
 #include "server/exchange/question_book.h"
 #include "server/replication/replica_host.h"
 #include "server/runtime/fair_share.h"

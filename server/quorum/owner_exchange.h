@@ -10,7 +10,7 @@
 
 #include "common/mutex.h"
 #include "internal/v1/peer.pb.h"
-#include "server/cluster/peer_messenger.h"
+#include "server/cluster/peers/peer_messenger.h"
 #include "server/cluster/state/cluster_view.h"
 #include "server/exchange/page_exchange.h"
 #include "server/exchange/question_book.h"

@@ -5,7 +5,7 @@
 #include <optional>
 #include <vector>
 
-#include "server/cluster/liveness.h"
+#include "server/cluster/peers/liveness.h"
 #include "server/cluster/state/cluster_view.h"
 #include "server/quorum/owner_exchange.h"
 #include "server/quorum/owner_line.h"

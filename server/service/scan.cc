@@ -6,7 +6,7 @@
 
 #include "fmt/format.h"
 #include "proto/error_detail.h"
-#include "server/cluster/liveness.h"
+#include "server/cluster/peers/liveness.h"
 #include "server/cluster/state/state_lookup.h"
 #include "server/exchange/page_exchange.h"
 #include "server/exchange/replica_reader.h"

@@ -18,7 +18,7 @@
 #include "fmt/format.h"
 #include "gtest/gtest.h"
 #include "proto/error_detail.h"
-#include "server/cluster/liveness.h"
+#include "server/cluster/peers/liveness.h"
 #include "server/quorum/coordinator.h"
 #include "server/quorum/test_owner_line.h"
 #include "server/service/test_service_context.h"

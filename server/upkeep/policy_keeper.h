@@ -11,7 +11,7 @@
 #include "absl/functional/any_invocable.h"
 #include "internal/v1/peer.pb.h"
 #include "server/cluster/meta_link.h"
-#include "server/cluster/peer_messenger.h"
+#include "server/cluster/peers/peer_messenger.h"
 #include "server/cluster/state/cluster_view.h"
 #include "server/replication/replica_host.h"
 #include "server/runtime/runtime.h"

@@ -8,7 +8,7 @@
 #include "absl/functional/any_invocable.h"
 #include "internal/v1/peer.pb.h"
 #include "raft/types.h"
-#include "server/cluster/peer_messenger.h"
+#include "server/cluster/peers/peer_messenger.h"
 #include "server/watch/watch_loop.h"
 
 namespace quorate {

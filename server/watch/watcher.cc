@@ -5,7 +5,7 @@
 
 #include "fmt/format.h"
 #include "proto/error_detail.h"
-#include "server/cluster/liveness.h"
+#include "server/cluster/peers/liveness.h"
 #include "server/cluster/state/replica_specs.h"
 #include "server/watch/change_page.h"
 

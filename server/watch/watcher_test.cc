@@ -5,7 +5,7 @@
 
 #include "common/testing/manual_loops.h"
 #include "gtest/gtest.h"
-#include "server/cluster/liveness.h"
+#include "server/cluster/peers/liveness.h"
 #include "server/watch/test_rows.h"
 
 namespace quorate {

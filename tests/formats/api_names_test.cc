@@ -18,7 +18,7 @@
 #include "kv/v1/admin.pb.h"
 #include "kv/v1/key_value.pb.h"
 #include "kv/v1/rpc_status.pb.h"
-#include "server/node_options.h"
+#include "server/options/kvd_options.h"
 #include "server/service/front/http_request.h"
 #include "tools/kvctl/cli.h"
 #include "tools/kvctl/exit_code.h"

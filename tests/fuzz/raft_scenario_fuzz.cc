@@ -3,7 +3,7 @@
 #include <string>
 
 #include "raft/check.h"
-#include "raft/scenario.h"
+#include "raft/testing/scenario.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using quorate::raft::ParseNumbers;

@@ -6,7 +6,7 @@
 #include <random>
 #include <utility>
 
-#include "client/src/grpc_pipeline.h"
+#include "client/src/transport/grpc_pipeline.h"
 #include "common/clock.h"
 #include "common/routing_key.h"
 #include "fmt/format.h"

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "client/src/grpc_event.h"
+#include "client/src/transport/grpc_event.h"
 #include "tools/kvbench/options.h"
 
 namespace quorate::kvbench {

@@ -2,7 +2,7 @@
 #include <cstdio>
 
 #include "fmt/format.h"
-#include "server/node_options.h"
+#include "server/options/kvd_options.h"
 #include "tools/man/roff.h"
 
 namespace quorate {

@@ -10,10 +10,10 @@ _LOOPS = "a loop is visited by threads of other loops, and lends them its own"
 _METHODS = "the answer to unknown calls is one of the loop's own calls"
 
 ALLOWED = {
-    ("client/src/batch_call.cc", "circle"): _BATCH,
-    ("client/src/batch_share.h", "circle"): _BATCH,
-    ("client/src/operation.h", "circle"): _PATIENCE,
-    ("client/src/patience.cc", "circle"): _PATIENCE,
+    ("client/src/batch/batch_call.cc", "circle"): _BATCH,
+    ("client/src/batch/batch_share.h", "circle"): _BATCH,
+    ("client/src/calls/operation.h", "circle"): _PATIENCE,
+    ("client/src/calls/patience.cc", "circle"): _PATIENCE,
     ("cmake/precompiled.h", "layering"):
         "no source includes it, and clang-tidy compiles without it",
     ("docs/decisions/0005-one-polling-thread.md", "pointer"):

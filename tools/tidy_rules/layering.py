@@ -6,9 +6,10 @@ from tidy_rules import cpp_source
 
 # Folders of server/, lowest first; what a folder that is not named holds belongs to the one around it. Files
 # directly in server/ form the layer on top.
-LAYERS = ("runtime", "storage", "placement", "replication", "replication/applying", "replication/snapshots",
-          "replication/raft_groups", "replication/testing", "cluster/state", "cluster", "exchange", "quorum",
-          "upkeep", "watch", "service", "service/passing", "service/guard", "service/admin", "service/front")
+LAYERS = ("runtime", "options", "storage", "placement", "replication", "replication/applying",
+          "replication/snapshots", "replication/raft_groups", "replication/testing", "cluster/state", "cluster",
+          "exchange", "quorum", "upkeep", "watch", "service", "service/passing", "service/guard", "service/admin",
+          "service/front")
 
 # gRPC's types stay in adapters: files with `grpc` in their name in these folders, and nowhere else.
 GRPC_FOLDERS = ("common/", "proto/", "server/service/front/", "server/runtime/",

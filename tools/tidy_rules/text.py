@@ -29,7 +29,7 @@ def _first_include(path, content, files):
     included = cpp_source.includes(content)
     spelled = {own, own[len("client/include/"):] if own.startswith("client/include/") else own}
     if path.startswith("client/src/"):
-        public = "client/include/quorate/" + own[len("client/src/"):]
+        public = "client/include/quorate/" + os.path.basename(own)
         if public in files and own not in files:
             own, spelled = public, {public, "quorate/" + public.rsplit("/", 1)[-1]}
     if own in files and (not included or included[0][1] not in spelled):

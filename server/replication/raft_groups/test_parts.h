@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "gtest/gtest.h"
-#include "raft/test_cluster.h"
+#include "raft/testing/test_cluster.h"
 #include "server/replication/host_context.h"
 #include "server/replication/replica_spec.h"
 

@@ -9,7 +9,7 @@
 #include "absl/status/statusor.h"
 #include "gtest/gtest.h"
 #include "proto/error_detail.h"
-#include "server/cluster/liveness.h"
+#include "server/cluster/peers/liveness.h"
 #include "server/cluster/state/cluster_state.h"
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/cluster/state/state_lookup.h"

@@ -7,10 +7,10 @@
 #include <string>
 #include <vector>
 
-#include "server/cluster/liveness.h"
 #include "server/cluster/membership.h"
 #include "server/cluster/meta_link.h"
-#include "server/cluster/peer_messenger.h"
+#include "server/cluster/peers/liveness.h"
+#include "server/cluster/peers/peer_messenger.h"
 #include "server/cluster/readiness.h"
 #include "server/cluster/state/reconciler.h"
 #include "server/quorum/conflict_ledger.h"

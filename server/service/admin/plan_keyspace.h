@@ -6,7 +6,7 @@
 
 #include "absl/status/statusor.h"
 #include "kv/v1/placement.pb.h"
-#include "server/cluster/liveness.h"
+#include "server/cluster/peers/liveness.h"
 #include "server/cluster/state/cluster_view.h"
 #include "server/runtime/runtime.h"
 

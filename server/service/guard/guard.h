@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "absl/status/status.h"
-#include "server/cluster/authorized_writes.h"
+#include "server/cluster/gossip/authorized_writes.h"
 #include "server/cluster/state/cluster_view.h"
 #include "server/runtime/metrics.h"
 #include "server/service/guard/asked.h"

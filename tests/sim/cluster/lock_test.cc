@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "client/src/lock_call.h"
-#include "client/src/watch_call.h"
+#include "client/src/lock/lock_call.h"
+#include "client/src/watch/watch_call.h"
 #include "tests/sim/cluster/expiring_nodes.h"
 #include "tests/sim/workloads/lock_process.h"
 

@@ -9,8 +9,8 @@
 #include <utility>
 #include <vector>
 
-#include "raft/invariants.h"
 #include "raft/raft_node.h"
+#include "raft/testing/invariants.h"
 #include "tests/sim/cluster/sim_cluster.h"
 
 namespace quorate::sim {

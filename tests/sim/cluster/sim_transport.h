@@ -9,7 +9,7 @@
 #include <string>
 #include <utility>
 
-#include "client/src/transport.h"
+#include "client/src/transport/transport.h"
 #include "server/service/admin_interface.h"
 #include "server/service/admission.h"
 #include "server/service/services.h"

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "client/src/client_core.h"
-#include "client/src/lock_call.h"
+#include "client/src/lock/lock_call.h"
 #include "tests/sim/cluster/sim_cluster.h"
 #include "tests/sim/cluster/sim_transport.h"
 #include "tests/sim/sim_clock.h"

@@ -23,7 +23,7 @@
 #include <string>
 #include <vector>
 
-#include "client/src/lock_call.h"
+#include "client/src/lock/lock_call.h"
 #include "tests/sim/workloads/lock_process.h"
 #include "tests/sim/workloads/workload.h"
 

@@ -4,7 +4,7 @@
 #include <array>
 #include <utility>
 
-#include "client/src/watch_call.h"
+#include "client/src/watch/watch_call.h"
 #include "tests/sim/cluster/sim_watch_line.h"
 
 namespace quorate::sim {

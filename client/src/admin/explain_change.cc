@@ -1,0 +1,99 @@
+// What a change of policy gives and takes.
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <utility>
+
+#include "client/src/calls/write_terms.h"
+#include "fmt/format.h"
+#include "quorate/explain.h"
+
+namespace quorate::client {
+namespace {
+
+constexpr uint32_t kReplicas = 3;
+constexpr uint32_t kStalenessMs = 5000;
+constexpr uint32_t kValueBytes = 1u << 20;
+
+uint32_t CountOf(QuorumSize size, uint32_t replicas) {
+  if (size == QuorumSize::kDefault || size == QuorumSize::kQuorum) {
+    return replicas / 2 + 1;
+  }
+  return size == QuorumSize::kAll ? replicas : static_cast<uint32_t>(size);
+}
+
+std::pair<uint64_t, std::string> PromiseToKeep(const Policy& policy) {
+  const auto ttl = policy.ttl.value_or(kNeverExpires);
+  if (ttl <= kNeverExpires) {
+    return {UINT64_MAX, "a write that names no ttl stays until it is deleted"};
+  }
+  return {static_cast<uint64_t>(ttl.count()),
+          fmt::format("a write that names no ttl stays for {}", TtlInWords(ttl))};
+}
+
+// How well each promise is kept, the more the better and 0 not at all, and what it says; in one
+// order for all policies.
+std::vector<std::pair<uint64_t, std::string>> PromisesOf(const Policy& policy) {
+  const uint32_t replicas = policy.replicas == 0 ? kReplicas : policy.replicas;
+  const uint32_t majority = replicas / 2 + 1;
+  const bool quorum = policy.replication == Replication::kQuorum;
+  const uint32_t read = quorum ? CountOf(policy.read_quorum, replicas) : majority;
+  const uint32_t write = quorum ? CountOf(policy.write_quorum, replicas) : majority;
+  const bool sloppy = policy.on_partition == OnPartition::kSloppy;
+  const ReadMode mode = policy.read == ReadMode::kDefault ? ReadMode::kLinearizable : policy.read;
+  const bool fsync = policy.durability != Durability::kBuffered;
+  // Then receipts of reads say an age of zero. Of two writes one after the other on different
+  // owners a clock may keep the first; an owner that does not fsync may have forgotten one.
+  const bool kept = write >= majority || policy.conflict == Conflict::kSiblings;
+  const bool newest = quorum ? read + write > replicas && kept && fsync && !sloppy
+                             : mode == ReadMode::kLinearizable;
+  const bool linearizable = quorum ? policy.atomic : mode == ReadMode::kLinearizable;
+  const uint32_t bound = policy.staleness_bound_ms == 0 ? kStalenessMs : policy.staleness_bound_ms;
+  const bool any_owner = !quorum && !linearizable;
+  const uint32_t reached = sloppy || any_owner ? 1 : read;
+  const uint32_t taken = sloppy ? 1 : write;
+  const auto changes = policy.changes.value_or(std::chrono::milliseconds::zero());
+  const auto changes_ms = static_cast<uint64_t>(std::max<int64_t>(changes.count(), 0));
+  const uint32_t bytes = policy.value_bytes_max == 0 ? kValueBytes : policy.value_bytes_max;
+  return {
+      {linearizable ? 1 : 0, "keys are linearizable"},
+      {newest ? 1 : 0, "a read sees every write that was acknowledged before it began"},
+      {newest                       ? UINT64_MAX
+       : mode == ReadMode::kBounded ? UINT64_MAX - bound
+                                    : 0,
+       newest ? "no read is old" : fmt::format("no read is older than {} ms", bound)},
+      {!quorum && (newest || mode == ReadMode::kSession) ? 1 : 0, "a session sees its own writes"},
+      {quorum || policy.lease == LeaseUse::kOff ? 1 : 0, "reads do not trust clocks"},
+      {write - 1, fmt::format("an acknowledged write survives the loss of {} disk{}", write - 1,
+                              write == 2 ? "" : "s")},
+      {replicas - reached,
+       fmt::format("reads go on where {} of {} replicas can be reached", reached, replicas)},
+      {replicas - taken, fmt::format("writes go on where {} of {} replicas can be reached{}", taken,
+                                     replicas, sloppy ? ", or other nodes in their place" : "")},
+      {fsync ? 1 : 0, "an acknowledged write survives power loss of all machines at once"},
+      {bytes, fmt::format("values may have {} bytes", bytes)},
+      PromiseToKeep(policy),
+      {changes_ms,
+       fmt::format("a watch can go on from a token that is up to {} old", TtlInWords(changes))},
+      {UINT64_MAX - changes_ms,
+       changes_ms == 0 ? "no write is stored twice for the sake of watches"
+                       : fmt::format("a write is stored twice for {} only", TtlInWords(changes))}};
+}
+
+}  // namespace
+
+ChangeExplanation ExplainChange(const Policy& from, const Policy& to) {
+  const auto before = PromisesOf(from);
+  const auto after = PromisesOf(to);
+  ChangeExplanation change;
+  for (size_t i = 0; i < before.size(); ++i) {
+    if (after[i].first > before[i].first) {
+      change.gained.push_back(after[i].second);
+    } else if (after[i].first < before[i].first) {
+      change.lost.push_back(before[i].second);
+    }
+  }
+  return change;
+}
+
+}  // namespace quorate::client

@@ -1,0 +1,103 @@
+// An Operation that carries one kind of request.
+#ifndef CLIENT_SRC_CALLS_CALL_H_
+#define CLIENT_SRC_CALLS_CALL_H_
+
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "absl/functional/any_invocable.h"
+#include "client/src/calls/feature_mark.h"
+#include "client/src/calls/operation.h"
+#include "client/src/convert.h"
+#include "client/src/session_tokens.h"
+
+namespace quorate::client {
+
+// Keeps the request for repeats and hands the response of the attempt that succeeded to `finish`
+// (empty unless the outcome is kDone).
+template <class Request, class Response>
+class Call final : public Operation {
+ public:
+  using Method = void (Transport::*)(const std::string&, const Request&, MonotonicTime,
+                                     Done<Response>);
+  using FinishHandler = absl::AnyInvocable<void(Ended, Response)>;
+
+  Call(std::shared_ptr<CoreParts> parts, OperationSpec spec, Request request, Method method,
+       FinishHandler finish)
+      : Operation(std::move(parts), std::move(spec)),
+        request_(std::move(request)),
+        novelty_(MarkNovelty(&request_)),
+        method_(method),
+        finish_(std::move(finish)) {}
+
+ private:
+  void Send(const Target& target, const Stamp& stamp, MonotonicTime deadline) override {
+    if constexpr (requires { request_.mutable_header(); }) {
+      auto* header = request_.mutable_header();
+      header->set_placement_epoch(stamp.placement_epoch);
+      header->set_policy_epoch(stamp.policy_epoch);
+      header->set_cluster(stamp.cluster);
+      header->set_timeout_ms(stamp.timeout_ms);
+      if (stamp.request_id) {
+        ToWire(*stamp.request_id, header->mutable_request_id());
+      }
+      if (session() != nullptr) {
+        *header->mutable_session_token() = session()->PartOf(stamp.hash);
+      }
+    }
+    (parts().transport->*method_)(
+        target.address, request_, deadline,
+        [self = std::static_pointer_cast<Call>(shared_from_this()), target,
+         mark = stamp.mark](absl::StatusOr<Response> answer) {
+          if (!answer.ok()) {
+            answer = WithUpgradeAdvice(self->novelty_, answer.status());
+          }
+          if (!self->ClaimAnswer(mark, answer.status(), /*late_counts=*/true)) {
+            return;
+          }
+          if (!answer.ok()) {
+            self->OnAttemptEnd(target, answer.status());
+            return;
+          }
+          self->response_ = std::move(*answer);
+          if constexpr (requires { self->response_.header(); }) {
+            self->NoteReceipt(target, self->response_.header().receipt());
+            self->parts().ids->NoteClusterTime(self->response_.header().cluster_time_us(),
+                                               self->parts().clock->Now());
+            if (self->session() != nullptr) {
+              self->session()->Add(self->response_.header().session_token());
+            }
+          }
+          self->OnAttemptEnd(target, absl::OkStatus());
+        });
+  }
+
+  void Finish(Ended ended) override {
+    // One that was cut off may hold this for a while; one that is being sent reads it.
+    if (ended.attempts > 1 && !IsSending()) {
+      Request().Swap(&request_);
+    }
+    finish_(std::move(ended), std::move(response_));
+  }
+
+  Request request_;
+  const Novelty novelty_;
+  const Method method_;
+  FinishHandler finish_;
+  Response response_;
+};
+
+template <class Request, class Response>
+void StartCall(std::shared_ptr<CoreParts> parts, OperationSpec spec, Request request,
+               void (Transport::*method)(const std::string&, const Request&, MonotonicTime,
+                                         Done<Response>),
+               absl::AnyInvocable<void(Ended, Response)> finish) {
+  std::make_shared<Call<Request, Response>>(std::move(parts), std::move(spec), std::move(request),
+                                            method, std::move(finish))
+      ->Start();
+}
+
+}  // namespace quorate::client
+
+#endif  // CLIENT_SRC_CALLS_CALL_H_

@@ -1,0 +1,581 @@
+#include "client/src/calls/operation.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "client/src/convert.h"
+#include "client/src/session_tokens.h"
+#include "fmt/format.h"
+#include "proto/error_detail.h"
+
+namespace quorate::client {
+namespace {
+
+// Asked of different nodes before "no such keyspace" is believed.
+constexpr int kKeyspaceLookupsMax = 3;
+constexpr int kRenewalsMax = 3;
+// A server that gets at least this long can answer in time that it ran out.
+constexpr Duration kAnswerMargin = std::chrono::milliseconds(20);
+// Servers refuse to be given more (timeout_ms, proto/kv/v1/key_value.proto).
+constexpr Duration kServerTimeMax = std::chrono::hours(1);
+
+// Which of two failures says more about why a call did not come through.
+int Weight(Reason reason) {
+  switch (reason) {
+    case Reason::kUnreachable:
+      return 0;
+    case Reason::kDeadline:
+      return 1;
+    case Reason::kOverloaded:
+      return 2;
+    default:
+      return 3;
+  }
+}
+
+// Of an error that no server of ours gave.
+Reason ReasonOfCode(absl::StatusCode code) {
+  switch (code) {
+    case absl::StatusCode::kUnauthenticated:
+    case absl::StatusCode::kPermissionDenied:
+      return Reason::kNotAuthorised;
+    case absl::StatusCode::kInvalidArgument:
+    case absl::StatusCode::kOutOfRange:
+      return Reason::kInvalidArgument;
+    case absl::StatusCode::kUnimplemented:
+      return Reason::kNotAvailableYet;
+    case absl::StatusCode::kResourceExhausted:
+      return Reason::kOverloaded;
+    default:
+      return Reason::kUnreachable;
+  }
+}
+
+// Of a node's error whose reason this version does not know. Never one that tells what a key holds,
+// as kKeyNotFound would: programs act on those.
+Reason ReasonOfUnknown(absl::StatusCode code) {
+  switch (code) {
+    case absl::StatusCode::kUnavailable:
+      return Reason::kCannotServe;
+    case absl::StatusCode::kDeadlineExceeded:
+      return Reason::kDeadline;
+    case absl::StatusCode::kDataLoss:
+      return Reason::kCorrupt;
+    case absl::StatusCode::kInternal:
+      return Reason::kInternal;
+    default:
+      return ReasonOfCode(code) == Reason::kUnreachable ? Reason::kRefused : ReasonOfCode(code);
+  }
+}
+
+}  // namespace
+
+Reason PublicReason(const absl::Status& status) {
+  switch (ReasonOf(status)) {
+    case kv::v1::REASON_INVALID_FIELD:
+    case kv::v1::REASON_ANSWER_TOO_LARGE:
+      return Reason::kInvalidArgument;
+    case kv::v1::REASON_KEY_NOT_FOUND:
+      return Reason::kKeyNotFound;
+    case kv::v1::REASON_KEYSPACE_NOT_FOUND:
+      return Reason::kKeyspaceNotFound;
+    case kv::v1::REASON_KEYSPACE_EXISTS:
+      return Reason::kKeyspaceExists;
+    case kv::v1::REASON_CONDITION_FALSE:
+    case kv::v1::REASON_BATCH_NOT_APPLIED:
+      return Reason::kConditionFalse;
+    case kv::v1::REASON_NOT_A_NUMBER:
+      return Reason::kNotANumber;
+    case kv::v1::REASON_NUMBER_OVERFLOW:
+      return Reason::kNumberOverflow;
+    case kv::v1::REASON_NOT_INITIALISED:
+      return Reason::kNotInitialised;
+    case kv::v1::REASON_NOT_AVAILABLE_YET:
+      return Reason::kNotAvailableYet;
+    case kv::v1::REASON_WRONG_CLUSTER:
+    case kv::v1::REASON_TOKEN_OF_OLDER_ERA:
+    case kv::v1::REASON_NEEDS_RAFT:
+    case kv::v1::REASON_TOO_MANY_SIBLINGS:
+    case kv::v1::REASON_CHANGES_GONE:
+      return Reason::kRefused;
+    case kv::v1::REASON_NOT_LEADER:
+    case kv::v1::REASON_NO_LEADER:
+    case kv::v1::REASON_WRONG_NODE:
+    case kv::v1::REASON_STALE_EPOCH:
+    case kv::v1::REASON_LEADER_LOST:
+    case kv::v1::REASON_SHUTTING_DOWN:
+    case kv::v1::REASON_STORE_POISONED:
+    case kv::v1::REASON_TOO_FEW_OWNERS:
+    case kv::v1::REASON_TOO_STALE:
+      return Reason::kCannotServe;
+    case kv::v1::REASON_DEADLINE:
+      return Reason::kDeadline;
+    case kv::v1::REASON_QUEUE_FULL:
+    case kv::v1::REASON_LOG_FULL:
+    case kv::v1::REASON_MEMORY_PRESSURE:
+      return Reason::kOverloaded;
+    case kv::v1::REASON_QUOTA_EXCEEDED:  // programs wait where they are told kOverloaded
+      return DetailOf(status)->retry_delay_ms() > 0 ? Reason::kOverloaded : Reason::kRefused;
+    case kv::v1::REASON_REQUEST_ID_EXPIRED:
+      return Reason::kRequestIdExpired;
+    case kv::v1::REASON_CORRUPT:
+      return Reason::kCorrupt;
+    case kv::v1::REASON_UNSPECIFIED:
+      return ReasonOfCode(status.code());
+    default:  // INTERNAL_FAULT too
+      return ReasonOfUnknown(status.code());
+  }
+}
+
+Operation::Operation(std::shared_ptr<CoreParts> parts, OperationSpec spec)
+    : parts_(std::move(parts)),
+      spec_(std::move(spec)),
+      turn_(spec_.scope == Scope::kPartition ? 0 : spec_.turn.value_or(parts_->Turn())),
+      maybe_applied_(spec_.repeats) {}
+
+Operation::~Operation() {
+  if (entered_) {
+    parts_->Leave(spec_.bytes);
+  }
+}
+
+void Operation::Start() {
+  entered_ = parts_->Enter(spec_.bytes);
+  if (entered_) {
+    Step();
+    return;
+  }
+  EndRefused(MakeError(kv::v1::REASON_QUEUE_FULL, kv::v1::OUTCOME_NOT_DONE,
+                       fmt::format("this client has {} operations in flight, at most {} ({} bytes) "
+                                   "are begun; wait for some of them",
+                                   parts_->inflight.load(), parts_->inflight_max,
+                                   parts_->inflight_bytes_max)),
+             false);
+}
+
+Router::Lookup Operation::FindRoute() {
+  route_ = {};
+  switch (spec_.scope) {
+    case Scope::kPartition: {
+      const auto found = parts_->router->FindKey(spec_.keyspace, spec_.routing, &route_);
+      if (route_.quorum) {
+        spec_.repeatable = !spec_.write;
+        spec_.named = false;
+        spec_.request_id.reset();
+      }
+      if (route_.quorum || MayBeOld()) {
+        parts_->router->PreferNearest(&route_, /*looks_around=*/spec_.read.has_value());
+      }
+      return found;
+    }
+    case Scope::kKeyspace:
+      return parts_->router->FindKeyspace(spec_.keyspace, turn_, &route_);
+    case Scope::kMeta:
+      return parts_->router->FindMeta(&route_);
+    case Scope::kAnyNode:
+      route_.leader_only = false;
+      break;
+  }
+  return Router::Lookup::kFound;
+}
+
+bool Operation::MayBeOld() const {
+  if (!spec_.read) {
+    return false;
+  }
+  const ReadMode mode = *spec_.read == ReadMode::kDefault ? route_.read : *spec_.read;
+  return mode != ReadMode::kDefault && mode != ReadMode::kLinearizable;
+}
+
+void Operation::Step() {
+  if (parts_->closed.load(std::memory_order_acquire)) {
+    EndCancelled();
+    return;
+  }
+  const MonotonicTime now = parts_->clock->Now();
+  began_ = began_.value_or(now);
+  if (now >= spec_.deadline) {
+    EndAtDeadline();
+    return;
+  }
+  switch (FindRoute()) {
+    case Router::Lookup::kFound:
+      spec_.unrouted = false;
+      // Also where the keyspace was created anew since an attempt that may have applied.
+      if (route_.quorum && spec_.write && maybe_applied_) {
+        EndRefused(MakeError(kv::v1::REASON_NEEDS_RAFT, kv::v1::OUTCOME_NOT_DONE,
+                             "no request id makes a repeat safe in a keyspace with replication = "
+                             "quorum: read the key instead"),
+                   false);
+        return;
+      }
+      if (route_.outdated && parts_->router->TakeRenewal(spec_.keyspace)) {
+        parts_->refresher->Refresh(spec_.keyspace, spec_.deadline, [](const absl::Status&) {});
+      }
+      break;
+    case Router::Lookup::kNoState:
+      AwaitRefresh();
+      return;
+    case Router::Lookup::kNoKeyspace:
+      if (!spec_.unrouted || !SendUnrouted(now)) {
+        OnKeyspaceUnknown();
+      }
+      return;
+  }
+  // Who said that too few can be reached has counted those that could stand in.
+  route_.sloppy = route_.sloppy && too_few_owners_.ok();
+  const auto target = spec_.scope == Scope::kAnyNode
+                          ? parts_->router->PickAny(tried_, now, turn_)
+                          : parts_->router->Pick(route_, tried_, now, !spec_.repeatable);
+  if (!target) {
+    NextRound();
+    return;
+  }
+  SendTo(*target, now);
+}
+
+bool Operation::SendUnrouted(MonotonicTime now) {
+  const std::optional<Target> endpoint = parts_->router->PickToPassOn(now, &route_);
+  if (!endpoint) {
+    spec_.unrouted = false;
+    return false;
+  }
+  SendTo(*endpoint, now);
+  return true;
+}
+
+void Operation::SendTo(const Target& target, MonotonicTime now) {
+  if (spec_.named && !spec_.request_id) {
+    spec_.request_id = parts_->ids->Next(now, spec_.names);
+  }
+  open_.operation = this;
+  open_.target = target;
+  open_.sent = now;
+  // What cannot be tried a second time is never cut off.
+  open_.terms =
+      spec_.repeatable
+          ? TermsOf({.timeouts = timeouts_,
+                     .bytes = std::max(spec_.bytes, spec_.bytes_together),
+                     .before = parts_->inflight_bytes.load(std::memory_order_relaxed) - spec_.bytes,
+                     .only_here = route_.leader_only},
+                    now)
+          : AttemptTerms();
+  Stamp stamp;
+  stamp.placement_epoch = route_.placement_epoch;
+  stamp.policy_epoch = route_.policy_epoch;
+  stamp.cluster = route_.cluster;
+  // Patience may cut the attempt off long before.
+  const MonotonicTime deadline = std::min(spec_.deadline, open_.terms.over_at);
+  const Duration left = deadline - now;
+  const Duration server_time =
+      std::min(left > 2 * kAnswerMargin ? left - kAnswerMargin : left, kServerTimeMax);
+  const auto milliseconds =
+      std::chrono::duration_cast<std::chrono::milliseconds>(server_time).count();
+  stamp.timeout_ms = static_cast<uint32_t>(std::max<int64_t>(milliseconds, 1));
+  stamp.request_id = spec_.request_id;
+  stamp.hash = route_.hash;
+  stamp.mark.number = ++attempts_;
+  if (spec_.scope == Scope::kPartition && !route_.quorum) {
+    // Now, not when the answer comes: only what has ended by now must not be ahead of it.
+    stamp.mark.floor = parts_->witness->FloorOf(route_.group);
+  }
+  BeginSending();  // before a late answer can end the operation
+  parts_->patience->Begin(&open_, attempts_);
+  Send(target, stamp, deadline);
+  EndSending();
+}
+
+bool Operation::ClaimAnswer(const AttemptMark& mark, const absl::Status& status, bool late_counts) {
+  bool is_answer = status.ok();
+  bool settles = status.ok();
+  if (!status.ok()) {
+    const kv::v1::Reason reason = ReasonOf(status);
+    is_answer = reason != kv::v1::REASON_UNSPECIFIED;
+    settles = Decide({.code = status.code(), .reason = reason}).settles_earlier_attempts;
+  }
+  if (!parts_->patience->End(&open_, mark.number, is_answer, late_counts && settles)) {
+    return false;
+  }
+  if (mark.number != attempts_) {
+    route_.nearest = false;  // how long it took is not known
+  }
+  floor_ = mark.floor;
+  return true;
+}
+
+void Operation::NoteReceipt(const Target& target, const kv::v1::ConsistencyReceipt& receipt) {
+  parts_->witness->Note(
+      floor_, receipt,
+      {.keyspace = &spec_.keyspace, .partition = route_.partition, .address = &target.address});
+}
+
+void Operation::OnSilence(bool node_lives) {
+  const Target target = open_.target;
+  OnCutOff(target, node_lives ? MakeError(kv::v1::REASON_DEADLINE, kv::v1::OUTCOME_UNKNOWN,
+                                          "it lives, but has not answered in time")
+                              : absl::DeadlineExceededError("no answer in time"));
+}
+
+void Operation::OnAttemptEnd(const Target& target, const absl::Status& status) {
+  if (status.ok()) {
+    parts_->router->NoteServed(route_, target);
+    NoteRoundTrip(target);
+    EndDone();
+    return;
+  }
+  OnFailure(target, status);
+}
+
+void Operation::NoteRoundTrip(const Target& target) {
+  // Writes wait for disks, and batches take longer the more they carry.
+  if (route_.nearest && spec_.read) {
+    parts_->router->NoteRoundTrip(target.node_id, parts_->clock->Now() - open_.sent);
+  }
+}
+
+void Operation::OnPartlyServed(const Target& target) {
+  parts_->router->NoteServed(route_, target);
+  tried_.clear();
+  Step();
+}
+
+void Operation::OnFailure(const Target& target, const absl::Status& status) {
+  // Judged by what earlier attempts left open; this one counts only afterwards.
+  const AttemptEnd end = EndOf(status, spec_.write, spec_.repeatable, maybe_applied_);
+  const Decision decision = Decide(end);
+  maybe_applied_ = maybe_applied_ || end.maybe_applied;
+  LearnFrom(target, status, decision);
+  // What a node says that only passed it on is not the last word, unless it tells of the key.
+  if (std::exchange(spec_.unrouted, false) && !decision.settles_earlier_attempts &&
+      (decision.action == Action::kElsewhere || decision.action == Action::kGiveUp)) {
+    Step();  // as if for the first time: that node may be the very one to ask
+    return;
+  }
+  tried_.push_back(target.address);
+  if (end.reason != kv::v1::REASON_NOT_INITIALISED) {
+    uninitialised_only_ = false;
+  }
+  if (end.known_beforehand) {
+    too_few_owners_ = status;
+  } else if (!decision.suspect_node) {
+    may_be_served_ = true;
+  }
+  if (end.code == absl::StatusCode::kDeadlineExceeded) {
+    ++timeouts_;
+  }
+  // That the leader of the meta group knows no such keyspace is the last word.
+  if ((spec_.planned && end.reason == kv::v1::REASON_STALE_EPOCH) ||
+      (spec_.scope == Scope::kMeta && end.reason == kv::v1::REASON_KEYSPACE_NOT_FOUND)) {
+    EndRefused(status, false);
+    return;
+  }
+  switch (decision.action) {
+    case Action::kGiveUp:
+      EndRefused(status, decision.settles_earlier_attempts);
+      return;
+    case Action::kLater:
+      tried_.clear();
+      [[fallthrough]];
+    case Action::kElsewhereLater: {
+      const Duration advice = std::chrono::milliseconds(end.retry_delay_ms);
+      Pause(parts_->AdvisedPause(advice, ++round_));
+      return;
+    }
+    case Action::kRenewRequestId:
+      if (++renewals_ > kRenewalsMax) {
+        EndRefused(status, false);
+        return;
+      }
+      // Who answers with the state also tells the cluster's time, which the next id needs.
+      spec_.request_id.reset();
+      tried_.clear();
+      AwaitRefresh();
+      return;
+    case Action::kElsewhere:
+      decision.refresh ? AwaitRefresh() : Step();
+      return;
+  }
+}
+
+void Operation::LearnFrom(const Target& target, const absl::Status& status,
+                          const Decision& decision) {
+  const Reason reason = PublicReason(status);
+  // That one node went to another cluster says nothing of the others.
+  if (ReasonOf(status) != kv::v1::REASON_WRONG_CLUSTER && Weight(reason) >= Weight(told_reason_)) {
+    told_reason_ = reason;
+    const std::string message =
+        fmt::format("node {}: {}", target.address, std::string(status.message()));
+    told_status_ = IsNeverSent(status) ? NeverSent(message) : absl::Status(status.code(), message);
+  }
+  if (!decision.settles_earlier_attempts &&
+      MayBeWrongNode(status, target.address, target.node_id)) {
+    parts_->transport->Reconnect(target.address);
+  }
+  Router& router = *parts_->router;
+  if (decision.settles_earlier_attempts) {
+    router.NoteServed(route_, target);
+    NoteRoundTrip(target);  // that a key is absent takes as long to say as its value
+  } else if (decision.suspect_node) {
+    router.NoteNoAnswer(target.address, open_.sent, parts_->clock->Now());
+  } else {
+    router.NoteAnswer(target.address);
+  }
+  // Before the refusal's own hint is taken below, which this could forget again.
+  if (route_.leader_only && (decision.forget_leader || decision.action == Action::kElsewhere)) {
+    router.ForgetLeader(route_.group, target.node_id);
+  }
+  const auto detail = DetailOf(status);
+  if (!detail) {
+    return;
+  }
+  NoteReceipt(target, detail->receipt());
+  if (detail->has_session_token() && spec_.session != nullptr) {
+    spec_.session->Add(detail->session_token());
+  }
+  if (detail->has_leader() && route_.leader_only) {
+    router.NoteLeader(route_.group, detail->leader(), target.address);
+  } else if (detail->reason() == kv::v1::REASON_NO_LEADER && route_.leader_only) {
+    router.NoteNoLeader(route_.group, target.address, parts_->clock->Now());
+  }
+  if (detail->has_placement()) {
+    router.NotePlacement(spec_.keyspace, detail->placement());
+  }
+}
+
+void Operation::AwaitRefresh() {
+  // Parked before the refresh is asked for, which may answer at once.
+  const uint64_t ticket = parts_->parking->Park(
+      spec_.deadline,
+      [self = shared_from_this()](const absl::Status& status) {
+        if (status.ok()) {
+          self->Step();
+          return;
+        }
+        if (self->attempts_ == 0) {
+          self->told_status_ = status;
+        }
+        self->keyspace_lookups_ = 0;  // nobody has said that there is none
+        const kv::v1::Reason reason = ReasonOf(status);
+        if (reason == kv::v1::REASON_WRONG_CLUSTER || reason == kv::v1::REASON_NO_NAME ||
+            (reason == kv::v1::REASON_NOT_INITIALISED && !self->KnowsCluster())) {
+          self->EndRefused(status, false);
+        } else {
+          self->NextRound();
+        }
+      },
+      absl::DeadlineExceededError("no answer about the cluster state"));
+  if (ticket == 0) {
+    EndCancelled();
+    return;
+  }
+  parts_->refresher->Refresh(spec_.unrouted ? std::string() : spec_.keyspace, spec_.deadline,
+                             [parts = parts_, ticket](absl::Status status) {
+                               parts->parking->Wake(ticket, std::move(status));
+                             });
+}
+
+void Operation::OnKeyspaceUnknown() {
+  const bool can_exist = IsKeyspaceName(spec_.keyspace);
+  if (can_exist && ++keyspace_lookups_ <= kKeyspaceLookupsMax) {
+    AwaitRefresh();
+    return;
+  }
+  if (can_exist && parts_->router->KnownEpoch({spec_.keyspace}) < parts_->router->epoch()) {
+    told_reason_ = Reason::kCannotServe;
+    told_status_ = absl::UnavailableError(
+        fmt::format("only nodes answer that are behind the others; they know of no keyspace {}",
+                    spec_.keyspace));
+    NextRound();
+    return;
+  }
+  EndRefused(MakeError(kv::v1::REASON_KEYSPACE_NOT_FOUND, kv::v1::OUTCOME_NOT_DONE,
+                       fmt::format("no keyspace is named {}", spec_.keyspace)),
+             false);
+}
+
+// Then a node that belongs to none has lost its folder, say, and the others may serve soon.
+bool Operation::KnowsCluster() const { return parts_->router->epoch() != 0; }
+
+void Operation::NextRound() {
+  if (uninitialised_only_ && !tried_.empty() && !KnowsCluster()) {
+    EndRefused(MakeError(kv::v1::REASON_NOT_INITIALISED, kv::v1::OUTCOME_NOT_DONE,
+                         std::string(told_status_.message())),
+               false);
+    return;
+  }
+  if (!too_few_owners_.ok() && !may_be_served_) {
+    EndRefused(too_few_owners_, false);
+    return;
+  }
+  tried_.clear();
+  uninitialised_only_ = true;
+  too_few_owners_ = absl::OkStatus();
+  may_be_served_ = false;
+  if (spec_.scope != Scope::kAnyNode) {
+    parts_->refresher->Refresh(spec_.keyspace, spec_.deadline, [](const absl::Status&) {});
+  }
+  Pause(parts_->JitteredBackoff(++round_));
+}
+
+void Operation::Pause(Duration delay) {
+  const MonotonicTime now = parts_->clock->Now();
+  const MonotonicTime wake_at = std::min(now + delay, spec_.deadline);
+  if (parts_->on_retry && wake_at < spec_.deadline) {
+    parts_->on_retry(
+        {.cause = told_status_.ok() ? absl::UnavailableError("no node answers") : told_status_,
+         .spent = now - began_.value_or(now),
+         .left = spec_.deadline - now});
+  }
+  const auto step = [self = shared_from_this()](const absl::Status&) { self->Step(); };
+  if (parts_->parking->Park(wake_at, step) == 0) {
+    EndCancelled();
+  }
+}
+
+void Operation::EndDone() { End(absl::OkStatus(), Reason::kNone, Outcome::kDone); }
+
+void Operation::EndRefused(const absl::Status& status, bool settles_earlier_attempts) {
+  const bool unknown = maybe_applied_ && !settles_earlier_attempts;
+  End(status, PublicReason(status), unknown ? Outcome::kUnknown : Outcome::kNotDone);
+}
+
+void Operation::EndAtDeadline() {
+  const char* what = maybe_applied_ ? "it may or may not have been applied" : "nothing was applied";
+  std::string message = told_reason_ == Reason::kUnreachable
+                            ? std::string("no node answered before the deadline")
+                            : fmt::format("the deadline passed after {} attempt{}", attempts_,
+                                          attempts_ == 1 ? "" : "s");
+  message += fmt::format("; {}", spec_.write ? what : "nothing was read");
+  if (!told_status_.ok()) {
+    message += fmt::format("; {}", std::string(told_status_.message()));
+  }
+  End(absl::DeadlineExceededError(message), told_reason_,
+      maybe_applied_ ? Outcome::kUnknown : Outcome::kNotDone);
+}
+
+void Operation::EndCancelled() {
+  End(absl::CancelledError("the client was closed"), Reason::kCancelled,
+      maybe_applied_ ? Outcome::kUnknown : Outcome::kNotDone);
+}
+
+void Operation::End(absl::Status status, Reason reason, Outcome outcome) {
+  // Before Finish: the user's handler may begin the next operation, which needs the room.
+  if (std::exchange(entered_, false)) {
+    parts_->Leave(spec_.bytes);
+  }
+  Ended ended;
+  if (const auto detail = DetailOf(status)) {
+    ended.current_version = VersionOf(detail->current_version());
+    ended.current_value = CurrentValueOf(*detail);
+    ended.receipt = ReceiptOf(detail->receipt());
+  }
+  ended.status = std::move(status);
+  ended.reason = reason;
+  ended.outcome = outcome;
+  ended.attempts = attempts_;
+  ended.request_id = spec_.request_id;
+  Finish(std::move(ended));
+}
+
+}  // namespace quorate::client

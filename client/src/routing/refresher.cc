@@ -1,0 +1,233 @@
+#include "client/src/routing/refresher.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "client/src/calls/retry_policy.h"
+#include "client/src/routing/one_cluster.h"
+#include "common/step_pump.h"
+#include "fmt/format.h"
+#include "proto/error_detail.h"
+
+namespace quorate::client {
+namespace {
+
+constexpr Duration kAskTimeout = std::chrono::seconds(1);
+// How long other endpoints are waited for at the start, against what the first answer took.
+constexpr Duration kOthersTimeoutMin = std::chrono::milliseconds(250);
+constexpr int kOthersFactor = 4;
+
+}  // namespace
+
+// One question: whom it was put to, and what they said.
+struct Refresher::Progress {
+  uint64_t turn = 0;
+  KeyspaceNames keyspaces;
+  Tried asked;
+  MonotonicTime asked_at;  // the last of them
+  size_t uninitialised = 0;
+  size_t foreign = 0;
+  absl::Status uninitialised_status;
+  absl::Status foreign_status;
+  absl::Status nameless_status;
+  absl::Status last_status = absl::UnavailableError("no endpoint");
+};
+
+void Refresher::Refresh(const std::string& keyspace, MonotonicTime deadline, Waiter waiter) {
+  auto progress = std::make_shared<Progress>();
+  const auto is_closed = [this] {
+    MutexLock lock(&mutex_);
+    return closed_;
+  };
+  if (is_closed()) {
+    waiter(absl::CancelledError("the client was closed"));
+    return;
+  }
+  {
+    // One that slips in while Close is called is answered by the end of the asking below.
+    MutexLock lock(&mutex_);
+    waiting_.push_back({.keyspace = IsKeyspaceName(keyspace) ? keyspace : std::string(),
+                        .deadline = deadline,
+                        .waiter = std::move(waiter)});
+    if (running_) {
+      return;
+    }
+    running_ = true;
+    progress->turn = turn_++;
+  }
+  AskNext(std::move(progress));
+}
+
+void Refresher::Close() {
+  std::vector<Waiting> waiting;
+  {
+    MutexLock lock(&mutex_);
+    closed_ = true;
+    waiting.swap(waiting_);
+  }
+  // They hold what holds this: an answer that never comes must not keep all of it alive.
+  for (Waiting& each : waiting) {
+    each.waiter(absl::CancelledError("the client was closed"));
+  }
+}
+
+void Refresher::AskNext(std::shared_ptr<Progress> progress) {
+  const auto target = router_->PickAny(progress->asked, clock_->Now(), progress->turn);
+  bool closed = false;
+  {
+    MutexLock lock(&mutex_);
+    closed = closed_;
+    progress->keyspaces.clear();
+    for (const Waiting& each : waiting_) {
+      if (!each.keyspace.empty()) {
+        progress->keyspaces.insert(each.keyspace);
+      }
+    }
+  }
+  if (!target || closed) {
+    Complete(*progress, Verdict(*progress));
+    return;
+  }
+  progress->asked.push_back(target->address);
+  progress->asked_at = clock_->Now();
+  kv::v1::GetClusterStateRequest request;
+  request.set_known_epoch(router_->KnownEpoch(progress->keyspaces));
+  request.set_named_only(true);
+  request.mutable_keyspaces()->Assign(progress->keyspaces.begin(), progress->keyspaces.end());
+  transport_->GetClusterState(target->address, request, clock_->Now() + kAskTimeout,
+                              [self = shared_from_this(), progress, target = *target](
+                                  absl::StatusOr<kv::v1::GetClusterStateResponse> answer) {
+                                self->OnAnswer(progress, target, std::move(answer));
+                              });
+}
+
+void Refresher::OnAnswer(std::shared_ptr<Progress> progress, const Target& target,
+                         absl::StatusOr<kv::v1::GetClusterStateResponse> answer) {
+  if (!answer.ok()) {
+    OnFailure(std::move(progress), target, answer.status());
+    return;
+  }
+  Take(*std::move(answer),
+       {.keyspaces = progress->keyspaces,
+        .took = clock_->Now() - progress->asked_at,
+        .deadline = DeadlineAfter(clock_->Now()),
+        .answered_by = target.address},
+       [self = shared_from_this(), progress, target](const absl::Status& status) {
+         // Before there is a first state, it is the endpoints that do not agree.
+         if (!status.ok() && self->router_->epoch() != 0) {
+           self->OnFailure(progress, target, status);
+           return;
+         }
+         self->router_->NoteAnswer(target.address);
+         self->Complete(*progress, status);
+       });
+}
+
+MonotonicTime Refresher::DeadlineAfter(MonotonicTime now) {
+  MutexLock lock(&mutex_);
+  MonotonicTime earliest = MonotonicTime::max();
+  for (const Waiting& each : waiting_) {
+    if (each.deadline > now) {
+      earliest = std::min(earliest, each.deadline);
+    }
+  }
+  return earliest;
+}
+
+void Refresher::Take(kv::v1::GetClusterStateResponse answer, Question question, Waiter done) {
+  const MonotonicTime now = clock_->Now();
+  const Duration patience =
+      std::clamp(kOthersFactor * question.took, kOthersTimeoutMin, kAskTimeout);
+  // Half of the callers' time at most: the rest is for what they want to know it for.
+  OneClusterQuestion others{.cluster_id = answer.cluster_id(),
+                            .until = now + std::min(patience, (question.deadline - now) / 2)};
+  if (router_->epoch() == 0) {
+    others.endpoints = router_->EndpointsOutside(answer, now);
+    std::erase(others.endpoints, question.answered_by);
+  }
+  AskForOneCluster(
+      transport_, others,
+      [self = shared_from_this(), answer = std::move(answer),
+       keyspaces = std::move(question.keyspaces), from = std::move(question.answered_by), now,
+       done = std::move(done)](absl::Status status) mutable {
+        if (status.ok()) {
+          status = self->router_->Install(answer, keyspaces);
+        }
+        if (status.ok()) {
+          self->router_->NoteStateFrom(from);
+          self->ids_->NoteClusterTime(answer.cluster_time_us(), now);
+        }
+        done(std::move(status));
+      });
+}
+
+void Refresher::OnFailure(std::shared_ptr<Progress> progress, const Target& target,
+                          const absl::Status& status) {
+  const kv::v1::Reason reason = ReasonOf(status);
+  if (MayBeWrongNode(status, target.address)) {
+    transport_->Reconnect(target.address);
+  }
+  // One of another cluster is of no more use than one that is silent.
+  if (reason != kv::v1::REASON_UNSPECIFIED && reason != kv::v1::REASON_WRONG_CLUSTER) {
+    router_->NoteAnswer(target.address);
+  } else {
+    router_->NoteNoAnswer(target.address, progress->asked_at, clock_->Now());
+  }
+  const std::string message =
+      fmt::format("node {}: {}", target.address, std::string(status.message()));
+  if (reason == kv::v1::REASON_NOT_INITIALISED) {
+    ++progress->uninitialised;
+    progress->uninitialised_status = status;
+  } else if (reason == kv::v1::REASON_NO_NAME) {
+    progress->nameless_status = status;
+  } else if (reason == kv::v1::REASON_WRONG_CLUSTER) {
+    ++progress->foreign;
+    progress->foreign_status =
+        MakeError(reason, kv::v1::OUTCOME_NOT_DONE,
+                  message +
+                      ", of which no node answers any more: it was created again, or its "
+                      "addresses were given away. If that is meant, begin a new client");
+  }
+  progress->last_status =
+      IsNeverSent(status) ? NeverSent(message) : absl::Status(status.code(), message);
+  AskNext(std::move(progress));
+}
+
+absl::Status Refresher::Verdict(const Progress& progress) {
+  if (progress.uninitialised > 0 && progress.uninitialised == progress.asked.size()) {
+    return progress.uninitialised_status;
+  }
+  if (progress.foreign > 0 && progress.foreign == progress.asked.size()) {
+    return progress.foreign_status;
+  }
+  return progress.nameless_status.ok() ? progress.last_status : progress.nameless_status;
+}
+
+void Refresher::Complete(const Progress& progress, const absl::Status& status) {
+  std::vector<Waiting> ended;
+  std::shared_ptr<Progress> next;
+  {
+    MutexLock lock(&mutex_);
+    std::vector<Waiting> left;
+    for (Waiting& each : waiting_) {
+      const bool was_asked_for =
+          each.keyspace.empty() || progress.keyspaces.contains(each.keyspace);
+      (status.ok() && !was_asked_for ? left : ended).push_back(std::move(each));
+    }
+    waiting_.swap(left);
+    running_ = !waiting_.empty();
+    if (running_) {
+      next = std::make_shared<Progress>();
+      next->turn = turn_++;
+    }
+  }
+  for (Waiting& each : ended) {
+    each.waiter(status);
+  }
+  if (next != nullptr) {
+    StepPump::Run([self = shared_from_this(), next] { self->AskNext(next); });
+  }
+}
+
+}  // namespace quorate::client

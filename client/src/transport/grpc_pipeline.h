@@ -1,0 +1,140 @@
+// Single operations to one node over one stream, kv.v1.KeyValue.Pipeline.
+#ifndef CLIENT_SRC_TRANSPORT_GRPC_PIPELINE_H_
+#define CLIENT_SRC_TRANSPORT_GRPC_PIPELINE_H_
+
+#include <grpcpp/alarm.h>
+#include <grpcpp/grpcpp.h>
+
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "absl/container/btree_set.h"
+#include "absl/container/flat_hash_map.h"
+#include "absl/functional/any_invocable.h"
+#include "absl/status/statusor.h"
+#include "client/src/transport/grpc_event.h"
+#include "client/src/transport/token_file.h"
+#include "common/executor.h"
+#include "common/mutex.h"
+#include "kv/v1/key_value.grpc.pb.h"
+
+namespace quorate::client {
+
+// Sends in one message all operations that gathered while the one before was on its way, and those
+// that a Burst gives (the answers of one message, each followed by the next operation, say).
+//
+// A stream is opened when somebody asks whether there is one and the channel is connected, and
+// counts once the node has said its first word. So a node that knows no pipelines, or cannot be
+// reached, costs nobody an operation: there is just never a stream, and calls take their own way.
+//
+// Threads: any, but events arrive on those of the completion queue. Held by its events under way.
+class GrpcPipeline final : public std::enable_shared_from_this<GrpcPipeline> {
+ public:
+  using Done = absl::AnyInvocable<void(absl::StatusOr<kv::v1::PipelineAnswer>)>;
+
+  // All outlive its events. Made by std::make_shared. Without a `token` none is shown.
+  GrpcPipeline(const Clock* clock, grpc::CompletionQueue* queue,
+               std::shared_ptr<grpc::Channel> channel, TokenFile* token = nullptr);
+  ~GrpcPipeline();
+  GrpcPipeline(const GrpcPipeline&) = delete;
+  GrpcPipeline& operator=(const GrpcPipeline&) = delete;
+
+  // Whether it takes operations; if not, it may soon.
+  [[nodiscard]] bool IsOpen() ABSL_LOCKS_EXCLUDED(mutex_);
+  // `done` is called once: with the answer, its status still to be looked at, or with an error of
+  // the transport (see Transport). The operation's id is given here.
+  void Send(kv::v1::PipelineOperation operation, MonotonicTime deadline, Done done)
+      ABSL_LOCKS_EXCLUDED(mutex_);
+
+  // Ends the stream once its operations are answered; none is opened any more.
+  void Retire() ABSL_LOCKS_EXCLUDED(mutex_);
+  // Breaks the stream off; none is opened any more.
+  void Cancel() ABSL_LOCKS_EXCLUDED(mutex_);
+  // After Cancel: no event is under way, and the completion queue may be shut down.
+  [[nodiscard]] bool IsIdle() ABSL_LOCKS_EXCLUDED(mutex_);
+  void AwaitIdle() ABSL_LOCKS_EXCLUDED(mutex_);
+
+ private:
+  enum class State : uint8_t { kNone, kOpening, kOpen, kEnding };
+  using Handler = void (GrpcPipeline::*)(bool ok);
+  struct Event final : GrpcEvent {
+    Event(GrpcPipeline* owner, Handler handler) : pipeline(owner), on(handler) {}
+    void Happened(bool ok) override { pipeline->OnEvent(on, ok); }
+    GrpcPipeline* const pipeline;
+    const Handler on;
+  };
+  struct Open {
+    Done done;
+    MonotonicTime deadline;
+    bool written = false;  // it may have been taken
+  };
+  struct Stream {
+    grpc::ClientContext context;
+    TokenFile::Header token;  // counts for all its operations
+    std::unique_ptr<
+        grpc::ClientAsyncReaderWriter<kv::v1::PipelineRequest, kv::v1::PipelineResponse>>
+        calls;
+    kv::v1::PipelineRequest outgoing;
+    kv::v1::PipelineResponse incoming;
+    grpc::Status status;
+  };
+
+  void OnEvent(Handler handler, bool ok) ABSL_LOCKS_EXCLUDED(mutex_);
+  void OnStarted(bool ok);
+  void OnRead(bool ok);
+  void OnWritten(bool ok);
+  void OnSaidAll(bool ok);
+  void OnFinished(bool ok);
+  void OnAlarm(bool ok);
+
+  // An event is about to be asked of gRPC.
+  void Expect() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void OpenStream(TokenFile::Header token) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void WriteGathered() ABSL_LOCKS_EXCLUDED(mutex_);
+  void FinishIfDone() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void SetAlarm() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  std::optional<Open> TakeOpen(uint64_t id) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+
+  const Clock* const clock_;
+  grpc::CompletionQueue* const queue_;
+  const std::shared_ptr<grpc::Channel> channel_;
+  TokenFile* const token_;
+  const std::unique_ptr<kv::v1::KeyValue::Stub> stub_;
+  Event started_{this, &GrpcPipeline::OnStarted};
+  Event read_{this, &GrpcPipeline::OnRead};
+  Event written_{this, &GrpcPipeline::OnWritten};
+  Event said_all_{this, &GrpcPipeline::OnSaidAll};
+  Event finished_{this, &GrpcPipeline::OnFinished};
+  Event alarm_event_{this, &GrpcPipeline::OnAlarm};
+
+  Mutex mutex_;
+  CondVar idle_;
+  size_t events_ ABSL_GUARDED_BY(mutex_) = 0;
+  std::shared_ptr<GrpcPipeline> self_ ABSL_GUARDED_BY(mutex_);  // while there are any
+  bool cancelled_ ABSL_GUARDED_BY(mutex_) = false;
+  bool retired_ ABSL_GUARDED_BY(mutex_) = false;
+
+  State state_ ABSL_GUARDED_BY(mutex_) = State::kNone;
+  MonotonicTime open_again_ ABSL_GUARDED_BY(mutex_){};  // not before
+  // Between the opening of a stream and its end; what is in it belongs to the events, one each.
+  std::unique_ptr<Stream> stream_;
+  bool reading_ ABSL_GUARDED_BY(mutex_) = false;
+  bool writing_ ABSL_GUARDED_BY(mutex_) = false;
+  bool write_planned_ ABSL_GUARDED_BY(mutex_) = false;  // at the end of a burst
+  bool said_all_given_ ABSL_GUARDED_BY(mutex_) = false;
+
+  uint64_t last_id_ ABSL_GUARDED_BY(mutex_) = 0;
+  std::deque<kv::v1::PipelineOperation> waiting_ ABSL_GUARDED_BY(mutex_);
+  absl::flat_hash_map<uint64_t, Open> open_ ABSL_GUARDED_BY(mutex_);
+  absl::btree_set<std::pair<MonotonicTime, uint64_t>> deadlines_ ABSL_GUARDED_BY(mutex_);
+  grpc::Alarm alarm_ ABSL_GUARDED_BY(mutex_);
+  std::optional<MonotonicTime> alarm_at_ ABSL_GUARDED_BY(mutex_);  // none: not set
+};
+
+}  // namespace quorate::client
+
+#endif  // CLIENT_SRC_TRANSPORT_GRPC_PIPELINE_H_

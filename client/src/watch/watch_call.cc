@@ -1,0 +1,448 @@
+#include "client/src/watch/watch_call.h"
+
+#include <algorithm>
+#include <chrono>
+#include <string_view>
+#include <type_traits>
+#include <utility>
+
+#include "client/src/calls/operation.h"
+#include "client/src/client_core.h"
+#include "client/src/convert.h"
+#include "common/routing_key.h"
+#include "fmt/format.h"
+#include "proto/error_detail.h"
+
+namespace quorate::client {
+namespace {
+
+// Nodes say something every 5 s: two messages are missing.
+constexpr Duration kWatchSilenceMax = std::chrono::seconds(12);
+// Then it may be the node that is cut off, not the partition that is down.
+constexpr Duration kWatchStallMax = std::chrono::seconds(10);
+// A line that held so long ends the round. Longer than it takes to find one stalled, or two nodes
+// that are cut off together would be asked in turn, and never a third.
+constexpr Duration kWatchRoundMemory = std::chrono::seconds(60);
+// Watches do not give up, and there may be thousands: from this round on their pauses grow beyond
+// those of other calls, up to so many times.
+constexpr int kWatchQuickRounds = 4;
+constexpr int kWatchBackoffFactorMax = 4;
+// Asked of different nodes before "no such keyspace" is believed.
+constexpr int kWatchLookupsMax = 3;
+
+kv::v1::WatchRequest WatchRequestOf(const std::string& keyspace, const WatchRange& range,
+                                    const WatchOptions& options) {
+  kv::v1::WatchRequest request;
+  request.mutable_header()->set_keyspace(keyspace);
+  request.set_key(range.key);
+  request.set_prefix(range.prefix);
+  request.set_begin(range.begin);
+  request.set_end(range.end);
+  request.set_routing_key(range.routing_key);
+  request.set_from_now(options.from_now);
+  request.set_resume_token(options.resume_token);
+  request.set_fail_on_gap(options.fail_on_gap);
+  request.set_keys_only(options.keys_only);
+  return request;
+}
+
+std::optional<WatchEvent::Kind> KindOfEvent(kv::v1::WatchEventKind kind) {
+  switch (kind) {
+    case kv::v1::WATCH_EVENT_KIND_PUT:
+      return WatchEvent::Kind::kPut;
+    case kv::v1::WATCH_EVENT_KIND_DELETE:
+      return WatchEvent::Kind::kDelete;
+    case kv::v1::WATCH_EVENT_KIND_EXPIRE:
+      return WatchEvent::Kind::kExpire;
+    case kv::v1::WATCH_EVENT_KIND_PRESENT:
+      return WatchEvent::Kind::kPresent;
+    case kv::v1::WATCH_EVENT_KIND_READY:
+      return WatchEvent::Kind::kReady;
+    case kv::v1::WATCH_EVENT_KIND_RESET:
+      return WatchEvent::Kind::kReset;
+    default:
+      return std::nullopt;
+  }
+}
+
+// Takes keys and values out of `response`.
+WatchUpdate UpdateOf(kv::v1::WatchResponse* response) {
+  WatchUpdate update;
+  update.events.reserve(static_cast<size_t>(response->events_size()));
+  for (kv::v1::WatchEvent& event : *response->mutable_events()) {
+    if (const auto kind = KindOfEvent(event.kind())) {
+      update.events.push_back({.kind = *kind,
+                               .key = std::move(*event.mutable_key()),
+                               .value = std::move(*event.mutable_value()),
+                               .version = VersionOf(event.version()).value_or(Version{}),
+                               .partition = event.partition(),
+                               .as_of = VersionOf(event.as_of()).value_or(Version{})});
+    }
+  }
+  update.stalled_partitions.assign(response->stalled_partitions().begin(),
+                                   response->stalled_partitions().end());
+  return update;
+}
+
+// Something that is routed as all watched keys are; empty: they may be of any partition.
+std::string_view RoutedAs(const kv::v1::WatchRequest& request) {
+  if (!request.key().empty()) {
+    return request.key();
+  }
+  if (!request.routing_key().empty()) {
+    return request.routing_key();
+  }
+  return RoutingKeyOfPrefix(request.prefix(), RoutingRule::kTag) ? request.prefix()
+                                                                 : std::string_view();
+}
+
+Decision DecideForWatch(const AttemptEnd& end, const absl::Status& status) {
+  if (end.reason == kv::v1::REASON_UNSPECIFIED && absl::IsUnimplemented(status)) {
+    return {.action = Action::kElsewhere};
+  }
+  // A node whose buffers are full breaks streams off. gRPC has the same code for a message that is
+  // too large, which would be so again.
+  if (end.reason == kv::v1::REASON_UNSPECIFIED && absl::IsResourceExhausted(status) &&
+      std::string(status.message()).find("larger than max") == std::string::npos) {
+    return {.action = Action::kElsewhereLater};
+  }
+  return Decide(end);
+}
+
+}  // namespace
+
+std::shared_ptr<WatchCall> ClientCore::Watch(const std::string& keyspace, const WatchRange& range,
+                                             const WatchOptions& options) {
+  return std::make_shared<WatchCall>(parts_, keyspace, range, options);
+}
+
+WatchCall::WatchCall(std::shared_ptr<CoreParts> parts, const std::string& keyspace,
+                     const WatchRange& range, const WatchOptions& options)
+    : parts_(std::move(parts)),
+      give_up_after_(options.give_up_after),
+      turn_(parts_->Turn()),
+      request_(WatchRequestOf(keyspace, range, options)),
+      unserved_since_(parts_->clock->Now()),
+      idle_since_(unserved_since_) {}
+
+void WatchCall::Next(Handler<WatchUpdate> handler) {
+  Run([this, handler = std::move(handler)]() mutable { OnNext(std::move(handler)); });
+}
+
+void WatchCall::Cancel() {
+  Run([this] { End(absl::CancelledError("the watch was cancelled"), Reason::kCancelled); });
+}
+
+void WatchCall::Run(Task step) {
+  {
+    MutexLock lock(&mutex_);
+    steps_.push_back(std::move(step));
+    if (std::exchange(stepping_, true)) {
+      return;
+    }
+  }
+  const auto self = shared_from_this();  // a handler may drop the last owner
+  for (std::vector<Task> taken;; taken.clear()) {
+    {
+      MutexLock lock(&mutex_);
+      if (steps_.empty()) {
+        stepping_ = false;
+        return;
+      }
+      taken.swap(steps_);
+    }
+    for (Task& each : taken) {
+      each();
+    }
+  }
+}
+
+template <class Argument>
+auto WatchCall::InThisWait(void (WatchCall::*step)(Argument)) {
+  // Weak: the line holds what it is to call, and the watch holds the line.
+  return [weak = weak_from_this(), wait = wait_, step](std::decay_t<Argument> outcome) {
+    if (const auto self = weak.lock()) {
+      self->Run([call = self.get(), wait, step, outcome = std::move(outcome)]() mutable {
+        if (call->wait_ == wait) {
+          call->EndWait();
+          (call->*step)(std::forward<Argument>(outcome));
+        }
+      });
+    }
+  };
+}
+
+bool WatchCall::WaitUntil(MonotonicTime when, void (WatchCall::*step)(const absl::Status&)) {
+  ticket_ = parts_->parking->Park(std::min(when, GiveUpAt()),
+                                  [owner = shared_from_this(), wake = InThisWait(step)](
+                                      absl::Status status) { wake(std::move(status)); });
+  if (ticket_ == 0) {
+    End(absl::CancelledError("the client was closed"), Reason::kCancelled);
+    return false;
+  }
+  return true;
+}
+
+void WatchCall::EndWait() {
+  ++wait_;
+  if (ticket_ != 0) {
+    parts_->parking->Wake(std::exchange(ticket_, 0), absl::OkStatus());
+  }
+}
+
+void WatchCall::OnNext(Handler<WatchUpdate> handler) {
+  if (handler_) {
+    handler(Refused<WatchUpdate>(InvalidField("handler", "comes while another one waits")));
+    return;
+  }
+  handler_ = std::move(handler);
+  if (end_) {
+    Deliver({});
+    return;
+  }
+  unserved_since_ += parts_->clock->Now() - idle_since_;
+  GoOn();
+}
+
+MonotonicTime WatchCall::GiveUpAt() const {
+  if (!give_up_after_ || line_.answered) {
+    return MonotonicTime::max();
+  }
+  return unserved_since_ + std::clamp<Duration>(*give_up_after_, Duration::zero(), kTtlMax);
+}
+
+void WatchCall::GoOn() {
+  if (parts_->closed.load(std::memory_order_acquire)) {
+    End(absl::CancelledError("the client was closed"), Reason::kCancelled);
+  } else if (parts_->clock->Now() >= GiveUpAt()) {
+    End(absl::DeadlineExceededError(fmt::format("no node has served the watch in time{}{}",
+                                                told_.ok() ? "" : "; ",
+                                                std::string(told_.message()))),
+        told_reason_);
+  } else if (line_.stream != nullptr) {
+    Read();
+  } else {
+    Connect();
+  }
+}
+
+Router::Lookup WatchCall::FindRoute(Route* route) const {
+  const std::string& keyspace = request_.header().keyspace();
+  const Router::Lookup found = parts_->router->FindKeyspace(keyspace, turn_, route);
+  const std::string_view key = RoutedAs(request_);
+  Route partition;
+  if (found == Router::Lookup::kFound && (!key.empty() || route->partitions == 1) &&
+      parts_->router->FindKey(keyspace, key, &partition) == Router::Lookup::kFound) {
+    // Its replicas first, in the same order for all: the one that is asked remembers the changes.
+    route->nodes.insert(route->nodes.begin(), partition.nodes.begin(), partition.nodes.end());
+    route->group = partition.group;
+    route->leader_only = prefers_leader_;
+  }
+  return found;
+}
+
+void WatchCall::Connect() {
+  Route route;
+  switch (FindRoute(&route)) {
+    case Router::Lookup::kFound:
+      break;
+    case Router::Lookup::kNoState:
+      Refresh();
+      return;
+    case Router::Lookup::kNoKeyspace:
+      OnKeyspaceUnknown();
+      return;
+  }
+  keyspace_lookups_ = 0;
+  const MonotonicTime now = parts_->clock->Now();
+  const std::optional<Target> target = parts_->router->Pick(route, tried_, now);
+  if (!target) {
+    NextRound();
+    return;
+  }
+  ++attempts_;
+  request_.mutable_header()->set_cluster(route.cluster);
+  line_ = {.stream = parts_->transport->Watch(target->address, request_),
+           .address = target->address,
+           .opened = now};
+  Read();
+}
+
+void WatchCall::OnKeyspaceUnknown() {
+  const std::string& keyspace = request_.header().keyspace();
+  const bool can_exist = IsKeyspaceName(keyspace);
+  if (can_exist && ++keyspace_lookups_ <= kWatchLookupsMax) {
+    Refresh();
+  } else if (can_exist && parts_->router->KnownEpoch({keyspace}) < parts_->router->epoch()) {
+    told_ = absl::UnavailableError("only nodes answer that are behind the others");
+    told_reason_ = Reason::kCannotServe;
+    NextRound();
+  } else {
+    EndRefused(MakeError(kv::v1::REASON_KEYSPACE_NOT_FOUND, kv::v1::OUTCOME_NOT_DONE,
+                         fmt::format("no keyspace is named {}", keyspace)));
+  }
+}
+
+void WatchCall::Refresh() {
+  const MonotonicTime until = std::min(parts_->clock->Now() + kWatchSilenceMax, GiveUpAt());
+  if (WaitUntil(until, &WatchCall::OnTime)) {
+    parts_->refresher->Refresh(request_.header().keyspace(), until,
+                               InThisWait(&WatchCall::OnRefreshed));
+  }
+}
+
+void WatchCall::OnRefreshed(const absl::Status& status) {
+  if (status.ok() || parts_->closed.load(std::memory_order_acquire)) {
+    GoOn();
+    return;
+  }
+  const kv::v1::Reason reason = ReasonOf(status);
+  if (reason == kv::v1::REASON_WRONG_CLUSTER || reason == kv::v1::REASON_NO_NAME ||
+      (reason == kv::v1::REASON_NOT_INITIALISED && parts_->router->epoch() == 0)) {
+    EndRefused(status);
+    return;
+  }
+  told_ = status;
+  keyspace_lookups_ = 0;  // nobody has said that there is none
+  NextRound();
+}
+
+void WatchCall::NextRound() {
+  // Behind a first answer it is known that the cluster has the level.
+  if (met_older_node_ && !was_served_) {
+    EndRefused(MakeError(kv::v1::REASON_NOT_AVAILABLE_YET, kv::v1::OUTCOME_NOT_DONE,
+                         "a watch needs feature level 13, which not all nodes have yet: upgrade "
+                         "the nodes"));
+    return;
+  }
+  tried_.clear();
+  parts_->refresher->Refresh(request_.header().keyspace(), parts_->clock->Now() + kWatchSilenceMax,
+                             [](const absl::Status&) {});
+  round_ = std::min(round_ + 1, kWatchQuickRounds + kWatchBackoffFactorMax);
+  Pause(parts_->JitteredBackoff(round_) * std::max(round_ - kWatchQuickRounds, 1));
+}
+
+void WatchCall::Pause(Duration delay) {
+  WaitUntil(parts_->clock->Now() + delay, &WatchCall::OnTime);
+}
+
+void WatchCall::OnTime(const absl::Status& /*status*/) { GoOn(); }
+
+void WatchCall::Read() {
+  if (WaitUntil(parts_->clock->Now() + kWatchSilenceMax, &WatchCall::OnSilence)) {
+    line_.stream->Next(InThisWait(&WatchCall::OnAnswer));
+  }
+}
+
+void WatchCall::OnAnswer(absl::StatusOr<kv::v1::WatchResponse> answer) {
+  if (!answer.ok()) {
+    OnFailure(answer.status());
+    return;
+  }
+  const MonotonicTime now = parts_->clock->Now();
+  WatchUpdate update = UpdateOf(&*answer);
+  if (!answer->resume_token().empty()) {
+    request_.set_resume_token(answer->resume_token());
+  }
+  const bool stalled = !update.stalled_partitions.empty();
+  line_.proven = line_.proven || !update.events.empty() || (line_.answered && !stalled);
+  if (!std::exchange(line_.answered, true)) {
+    parts_->router->NoteAnswer(line_.address);
+    was_served_ = true;
+  }
+  if (!stalled) {
+    line_.stalled_since.reset();
+  } else if (!line_.stalled_since) {
+    line_.stalled_since = now;
+  } else if (now - *line_.stalled_since >= kWatchStallMax) {
+    LeaveLine(absl::UnavailableError("partitions are stalled there"));
+  }
+  Deliver(std::move(update));
+}
+
+void WatchCall::OnSilence(const absl::Status& status) {
+  if (!status.ok() || parts_->clock->Now() >= GiveUpAt()) {
+    GoOn();  // to its end
+    return;
+  }
+  OnFailure(absl::DeadlineExceededError("no answer in time"));
+}
+
+void WatchCall::OnFailure(const absl::Status& status) {
+  if (parts_->closed.load(std::memory_order_acquire)) {
+    GoOn();
+    return;
+  }
+  const AttemptEnd end = EndOf(status, /*write=*/false, /*repeatable=*/true, /*repeat=*/false);
+  const Decision decision = DecideForWatch(end, status);
+  // A node that has not served the keyspace yet may only be behind.
+  const bool dropped = end.reason == kv::v1::REASON_KEYSPACE_NOT_FOUND && line_.answered;
+  if (decision.action == Action::kGiveUp || dropped) {
+    EndRefused(status);
+    return;
+  }
+  if (decision.suspect_node) {
+    parts_->router->NoteNoAnswer(line_.address, line_.opened, parts_->clock->Now());
+  }
+  if (MayBeWrongNode(status, line_.address)) {
+    parts_->transport->Reconnect(line_.address);
+  }
+  met_older_node_ = met_older_node_ || absl::IsUnimplemented(status);
+  LeaveLine(status);
+  if (decision.refresh) {
+    Refresh();
+  } else if (decision.action == Action::kElsewhere) {
+    GoOn();
+  } else {
+    Pause(parts_->AdvisedPause(std::chrono::milliseconds(end.retry_delay_ms), round_ + 1));
+  }
+}
+
+void WatchCall::LeaveLine(const absl::Status& why) {
+  const MonotonicTime now = parts_->clock->Now();
+  const kv::v1::Reason reason = ReasonOf(why);
+  const bool served_nothing =
+      reason == kv::v1::REASON_TOO_STALE || reason == kv::v1::REASON_NO_LEADER;
+  if (line_.proven || (line_.answered && !served_nothing)) {
+    unserved_since_ = now;
+  }
+  if (now - std::exchange(left_at_, now) >= kWatchRoundMemory) {
+    tried_.clear();
+    round_ = 0;
+  }
+  // What a node says tells more than that another one says nothing.
+  if (line_.answered || told_reason_ == Reason::kUnreachable ||
+      PublicReason(why) != Reason::kUnreachable) {
+    told_reason_ = PublicReason(why);
+    told_ = absl::Status(why.code(),
+                         fmt::format("node {}: {}", line_.address, std::string(why.message())));
+  }
+  tried_.push_back(line_.address);
+  line_ = Line();
+}
+
+void WatchCall::EndRefused(const absl::Status& status) { End(status, PublicReason(status)); }
+
+void WatchCall::End(absl::Status status, Reason reason) {
+  if (end_) {
+    return;
+  }
+  end_ = Result{.status = std::move(status), .outcome = Outcome::kNotDone, .reason = reason};
+  EndWait();
+  line_ = Line();
+  if (handler_) {
+    Deliver({});
+  }
+}
+
+void WatchCall::Deliver(WatchUpdate update) {
+  if (end_) {
+    static_cast<Result&>(update) = *end_;
+  }
+  update.attempts = attempts_;
+  update.resume_token = request_.resume_token();
+  idle_since_ = parts_->clock->Now();
+  std::exchange(handler_, nullptr)(std::move(update));
+}
+
+}  // namespace quorate::client

@@ -1,0 +1,74 @@
+#include "server/cluster/controllers/disk_gauge.h"
+
+#include <chrono>
+#include <utility>
+
+#include "server/cluster/state/replica_specs.h"
+
+namespace quorate {
+namespace {
+
+constexpr Duration kSizesEvery = std::chrono::seconds(10);
+// While the cluster state changes: replicas come and go then.
+constexpr Duration kSizesSoonest = std::chrono::seconds(2);
+
+}  // namespace
+
+void DiskGauge::Tick() {
+  auto view = parts_.view->Get();
+  if (view == nullptr) {
+    return;
+  }
+  Publish(view->self());
+  const bool with_sizes = SizesAreDue(*view);
+  // A volume that cannot be measured is asked seldom.
+  if (measuring_ || !disk_.bytes_of || (!with_sizes && space_.total_bytes == 0)) {
+    return;
+  }
+  measuring_ = true;
+  if (with_sizes) {
+    sizes_at_ = clock_->Now();
+    sizes_epoch_ = view->epoch();
+  }
+  background_->Post([this, view = std::move(view), with_sizes] {
+    auto sizes = with_sizes ? MeasureSizes(*view) : nullptr;
+    const VolumeSpace space = SpaceOfVolume(env_, disk_.folder);
+    const uint64_t data_bytes = with_sizes ? SizeOfDirectory(env_, disk_.folder) : 0;
+    control_->Post([this, self = view->self(), sizes = std::move(sizes), space, data_bytes] {
+      measuring_ = false;
+      space_ = space;
+      data_bytes_ = sizes == nullptr ? data_bytes_ : data_bytes;
+      sizes_ = sizes == nullptr ? sizes_ : sizes;
+      Publish(self);
+    });
+  });
+}
+
+bool DiskGauge::SizesAreDue(const ClusterView& view) const {
+  return sizes_ == nullptr ||
+         clock_->Now() - sizes_at_ >= (view.epoch() == sizes_epoch_ ? kSizesEvery : kSizesSoonest);
+}
+
+std::shared_ptr<const ReplicaBytes> DiskGauge::MeasureSizes(const ClusterView& view) const {
+  auto sizes = std::make_shared<ReplicaBytes>();
+  for (const ReplicaSpec& spec : SpecsOf(view.state(), view.self())) {
+    (*sizes)[spec.self.value()] = disk_.bytes_of(spec.self);
+  }
+  return sizes;
+}
+
+void DiskGauge::Publish(NodeId self) const {
+  parts_.liveness->SetDisk(self, {.total_bytes = space_.total_bytes,
+                                  .free_bytes = space_.free_bytes,
+                                  .failed = !parts_.host->StoreHealth().ok(),
+                                  .data_bytes = data_bytes_});
+}
+
+void DiskGauge::OnHeartbeat(const internal::v1::Envelope& envelope) const {
+  const internal::v1::DiskReport& told = envelope.heartbeat().disk();
+  parts_.liveness->SetDisk(NodeId(envelope.from_node()), {.total_bytes = told.total_bytes(),
+                                                          .free_bytes = told.free_bytes(),
+                                                          .failed = told.failed()});
+}
+
+}  // namespace quorate

@@ -1,0 +1,48 @@
+#include "server/cluster/peers/liveness.h"
+
+#include "common/testing/manual_loops.h"
+#include "gtest/gtest.h"
+
+namespace quorate {
+namespace {
+
+using std::chrono::seconds;
+
+TEST(LivenessTest, WhoWasNeverHeardIsTakenForDeadInTheEnd) {
+  ManualScheduler time;
+  Liveness liveness(&time, seconds(3));
+  const NodeId peer(2);
+  liveness.Knows(peer);
+  EXPECT_FALSE(liveness.IsAlive(peer));
+  time.RunFor(seconds(3));
+  liveness.Knows(peer);
+  EXPECT_TRUE(liveness.SeemsAlive(peer)) << "there was hardly time";
+  time.RunFor(seconds(1));
+  EXPECT_FALSE(liveness.SeemsAlive(peer)) << "it was gone before this node knew of it";
+  liveness.Heard(peer, /*epoch=*/1, /*ready=*/true);
+  time.RunFor(seconds(3));
+  EXPECT_TRUE(liveness.SeemsAlive(peer));
+  time.RunFor(seconds(1));
+  EXPECT_FALSE(liveness.SeemsAlive(peer));
+}
+
+TEST(LivenessTest, OnlyTheClockThatDiffersFromMostIsOff) {
+  ManualScheduler time;
+  Liveness right(&time, seconds(3));
+  Liveness wrong(&time, seconds(3));
+  EXPECT_EQ(right.OwnClockOffset(), std::nullopt);
+  for (const NodeId peer : {NodeId(2), NodeId(3)}) {
+    right.Heard(peer, /*epoch=*/1, /*ready=*/true);
+    right.HeardClock(peer, seconds(peer == NodeId(3) ? 60 : 0));
+    wrong.Heard(peer, /*epoch=*/1, /*ready=*/true);
+    wrong.HeardClock(peer, seconds(-60));
+    wrong.HeardClock(peer, seconds(-62));  // it was held up on its way
+  }
+  EXPECT_EQ(right.OwnClockOffset(), seconds(0));
+  EXPECT_EQ(wrong.OwnClockOffset(), seconds(60));
+  time.RunFor(seconds(4));
+  EXPECT_EQ(wrong.OwnClockOffset(), std::nullopt);
+}
+
+}  // namespace
+}  // namespace quorate

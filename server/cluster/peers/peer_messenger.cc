@@ -1,0 +1,340 @@
+#include "server/cluster/peers/peer_messenger.h"
+
+#include <algorithm>
+#include <bit>
+#include <iterator>
+#include <optional>
+#include <utility>
+
+#include "fmt/format.h"
+#include "google/protobuf/unknown_field_set.h"
+#include "server/cluster/peers/envelope_seal.h"
+#include "server/cluster/state/cluster_state.h"
+#include "server/replication/replica_host.h"
+#include "server/runtime/log.h"
+#include "server/storage/log_writer.h"
+
+namespace quorate {
+namespace {
+
+using internal::v1::Envelope;
+
+constexpr size_t kLoggedSendersMax = 1000;
+
+bool IsAboutJoining(const Envelope& envelope) {
+  switch (envelope.control_case()) {
+    case Envelope::kProbeRequest:
+    case Envelope::kProbeResponse:
+    case Envelope::kJoinRequest:
+    case Envelope::kJoinResponse:
+      return true;
+    default:
+      return false;
+  }
+}
+
+// A successor that is told to campaign must have received the last entries first.
+bool KeepsLogOrder(const internal::v1::RaftMessage& message) {
+  return message.has_append_request() || message.has_append_response() || message.has_timeout_now();
+}
+
+// Answers to reminders must not overtake the answers that they are about, so all messages of a kind
+// share a connection.
+PeerConnection ConnectionFor(const Envelope& envelope) {
+  // An unknown node may get no heartbeats, and only their connection notices soon that it is dead.
+  if (envelope.to_node() == 0 || envelope.has_heartbeat() ||
+      (!envelope.raft().empty() && !KeepsLogOrder(envelope.raft(0)))) {
+    return PeerConnection::kControl;
+  }
+  switch (envelope.control_case()) {
+    case Envelope::kSnapshot:
+    case Envelope::kReadPageRequest:
+    case Envelope::kReadPageResponse:
+    case Envelope::kOwnerRequest:
+    case Envelope::kOwnerAnswer:
+    case Envelope::kChangesRequest:
+    case Envelope::kChangesResponse:
+    case Envelope::kPassedRequest:
+    case Envelope::kPassedAnswer:
+      return PeerConnection::kBulk;
+    default:
+      return PeerConnection::kMain;
+  }
+}
+
+std::string SealedBytesOf(const Envelope& envelope) {
+  std::string bytes;
+  bytes.reserve(envelope.ByteSizeLong() + kEnvelopeSealBytes);
+  envelope.AppendToString(&bytes);
+  SealEnvelope(&bytes);
+  return bytes;
+}
+
+// The address in a damaged envelope, which most likely is whole; empty when it cannot be found.
+// Parsed without the schema, since protobuf complains about damaged text on standard error.
+std::string SenderIn(std::string_view bytes) {
+  const size_t size = bytes.size() - std::min(bytes.size(), kEnvelopeSealBytes);
+  google::protobuf::UnknownFieldSet fields;
+  if (!fields.ParseFromArray(bytes.data(), static_cast<int>(size))) {
+    return "";
+  }
+  for (int i = 0; i < fields.field_count(); ++i) {
+    const google::protobuf::UnknownField& field = fields.field(i);
+    if (field.number() == Envelope::kFromAddressFieldNumber &&
+        field.type() == google::protobuf::UnknownField::TYPE_LENGTH_DELIMITED) {
+      return field.length_delimited();
+    }
+  }
+  return "";
+}
+
+}  // namespace
+
+void PeerMessenger::SetSelf(const PeerSelf& self) {
+  const MutexLock lock(&mutex_);
+  self_ = self;
+}
+
+PeerSelf PeerMessenger::self() const {
+  const MutexLock lock(&mutex_);
+  return self_;
+}
+
+NodeId PeerMessenger::node_id() const {
+  const MutexLock lock(&mutex_);
+  return self_.node_id;
+}
+
+void PeerMessenger::Start(const Receivers& receivers) {
+  receivers_ = receivers;
+  network_->SetReceiver([this](const std::string& bytes) { Receive(bytes); });
+}
+
+void PeerMessenger::Stop() { network_->SetReceiver(nullptr); }
+
+void PeerMessenger::Send(NodeId node_id, Envelope envelope) {
+  const std::string address = addresses_->Resolve(node_id);
+  if (!address.empty()) {
+    SendFilled(node_id, address, envelope);
+  }
+}
+
+void PeerMessenger::SendTo(const std::string& address, Envelope envelope) {
+  SendFilled(NodeId(), address, envelope);
+}
+
+void PeerMessenger::Reply(const Envelope& received, Envelope envelope) {
+  const NodeId sender(received.from_node());
+  std::string address;
+  if (!sender.IsZero() && received.cluster_id() == self().cluster_id) {
+    address = addresses_->Resolve(sender);
+  }
+  SendFilled(address.empty() ? NodeId() : sender,
+             address.empty() ? received.from_address() : address, envelope);
+}
+
+void PeerMessenger::SendRaft(NodeId node_id, std::vector<internal::v1::RaftMessage> messages) {
+  Envelope appends;
+  Envelope others;
+  for (internal::v1::RaftMessage& message : messages) {
+    Envelope& envelope = KeepsLogOrder(message) ? appends : others;
+    *envelope.add_raft() = std::move(message);
+  }
+  for (Envelope* envelope : {&appends, &others}) {
+    if (!envelope->raft().empty()) {
+      Send(node_id, std::move(*envelope));
+    }
+  }
+}
+
+void PeerMessenger::SendSnapshot(NodeId node_id, internal::v1::SnapshotMessage message) {
+  Envelope envelope;
+  *envelope.mutable_snapshot() = std::move(message);
+  Send(node_id, std::move(envelope));
+}
+
+PeerNetwork::Way PeerMessenger::WayTo(NodeId node_id) const {
+  const std::string address = addresses_->Resolve(node_id);
+  return address.empty() ? PeerNetwork::Way{.broken = true} : network_->WayTo(address);
+}
+
+void PeerMessenger::SendFilled(NodeId node_id, const std::string& address, Envelope& envelope) {
+  if (address.empty()) {
+    return;
+  }
+  {
+    const MutexLock lock(&mutex_);
+    envelope.set_cluster_id(self_.cluster_id);
+    envelope.set_from_node(self_.node_id.value());
+    envelope.set_from_address(self_.address);
+    envelope.set_disk_id(self_.disk_id);
+    envelope.set_boot(self_.boot);
+    envelope.set_nonce(self_.nonce);
+  }
+  envelope.set_to_node(node_id.value());
+  envelope.set_durable_batch(log_->DurableBatch());
+  network_->SendOn(ConnectionFor(envelope), address, SealedBytesOf(envelope));
+  if (envelope.has_heartbeat() && !node_id.IsZero()) {
+    envelope.clear_heartbeat();
+    network_->KeepConnected(address, /*marker=*/SealedBytesOf(envelope));
+  }
+}
+
+void PeerMessenger::Receive(const std::string& bytes) {
+  const std::optional<std::string_view> sealed = OpenSealedEnvelope(bytes);
+  if (!sealed) {
+    DropDamaged(bytes);
+    return;
+  }
+  Envelope envelope;
+  if (!envelope.ParseFromArray(sealed->data(), static_cast<int>(sealed->size()))) {
+    Drop(envelope, "it cannot be read");
+    return;
+  }
+  if (!Admit(envelope)) {
+    return;
+  }
+  if (envelope.raft_size() > 0) {
+    auto* raft = envelope.mutable_raft();
+    receivers_.replicas->StepRaft(
+        NodeId(envelope.from_node()),
+        std::vector<internal::v1::RaftMessage>(std::make_move_iterator(raft->begin()),
+                                               std::make_move_iterator(raft->end())));
+    envelope.clear_raft();
+  }
+  switch (envelope.control_case()) {
+    case Envelope::CONTROL_NOT_SET:
+      break;
+    case Envelope::kSnapshot:
+      receivers_.replicas->StepSnapshot(NodeId(envelope.from_node()),
+                                        std::move(*envelope.mutable_snapshot()));
+      break;
+    case Envelope::kReadPageRequest:
+    case Envelope::kReadPageResponse:
+      receivers_.pages->OnEnvelope(std::move(envelope));
+      break;
+    case Envelope::kOwnerRequest:
+    case Envelope::kOwnerAnswer:
+      receivers_.owners->OnEnvelope(std::move(envelope));
+      break;
+    case Envelope::kReadIndexQuestion:
+    case Envelope::kReadIndexAnswer:
+      receivers_.read_indexes->OnEnvelope(std::move(envelope));
+      break;
+    case Envelope::kPolicyReport:
+      (envelope.policy_report().purge_floor() == 0 ? receivers_.policies : receivers_.purges)
+          ->OnEnvelope(std::move(envelope));
+      break;
+    case Envelope::kCheckReport:
+      receivers_.checks->OnEnvelope(std::move(envelope));
+      break;
+    case Envelope::kChangesRequest:
+    case Envelope::kChangesResponse:
+      receivers_.changes->OnEnvelope(std::move(envelope));
+      break;
+    case Envelope::kPassedRequest:
+    case Envelope::kPassedAnswer:
+      receivers_.requests->OnEnvelope(std::move(envelope));
+      break;
+    default:
+      receivers_.control->OnEnvelope(std::move(envelope));
+  }
+}
+
+bool PeerMessenger::Admit(Envelope& envelope) {
+  const PeerSelf own = self();
+  const bool is_marker =
+      envelope.control_case() == Envelope::CONTROL_NOT_SET && envelope.raft().empty();
+  if (envelope.to_node() != 0 && (is_marker || envelope.has_heartbeat())) {
+    network_->NoteAddressee(NodeId(envelope.to_node()) == own.node_id &&
+                            envelope.cluster_id() == own.cluster_id);
+  }
+  if (envelope.disk_id() == own.disk_id && envelope.nonce() == own.nonce) {
+    return IsAboutJoining(envelope);  // from itself, by way of its own address in --join
+  }
+  if (envelope.to_node() != 0 && NodeId(envelope.to_node()) != own.node_id) {
+    if (own.node_id.IsZero()) {
+      return false;  // given an id that it has not written down yet, or a wiped folder
+    }
+    return Drop(envelope, fmt::format("it is for node {}", envelope.to_node()));
+  }
+  if (own.cluster_id.empty() || envelope.cluster_id() != own.cluster_id) {
+    return AdmitStranger(envelope, own);
+  }
+  if (envelope.from_node() == 0 || NodeId(envelope.from_node()) == own.node_id) {
+    return Drop(envelope, fmt::format("its sender says it is node {}", envelope.from_node()));
+  }
+  const absl::Status admitted = addresses_->Admit({.node_id = NodeId(envelope.from_node()),
+                                                   .disk_id = envelope.disk_id(),
+                                                   .boot = envelope.boot(),
+                                                   .nonce = envelope.nonce(),
+                                                   .address = envelope.from_address(),
+                                                   .durable_batch = envelope.durable_batch()});
+  if (admitted.ok()) {
+    return true;
+  }
+  // Who went back in time is not listened to, but must learn of it: another peer, which remembers
+  // nothing, would let it speak.
+  if (absl::IsAborted(admitted) &&
+      envelope.control_case() == internal::v1::Envelope::kStartQuestion) {
+    envelope.clear_raft();
+    return true;
+  }
+  return Drop(envelope, std::string(admitted.message()));
+}
+
+bool PeerMessenger::AdmitStranger(Envelope& envelope, const PeerSelf& own) {
+  envelope.clear_raft();
+  if (IsAboutJoining(envelope)) {
+    return true;
+  }
+  if (own.cluster_id.empty()) {
+    return false;  // a member that knows this address from --join; nothing to complain about
+  }
+  return Drop(envelope, envelope.cluster_id().empty()
+                            ? "its sender belongs to no cluster"
+                            : fmt::format("its sender belongs to cluster {}, this node to {}",
+                                          HexId(envelope.cluster_id()), HexId(own.cluster_id)));
+}
+
+bool PeerMessenger::Drop(const Envelope& envelope, std::string_view reason) {
+  bool first = false;
+  {
+    const MutexLock lock(&mutex_);
+    ++dropped_;
+    first = logged_.size() < kLoggedSendersMax &&
+            logged_.insert(fmt::format("{} {}", envelope.from_address(), reason)).second;
+  }
+  if (first) {
+    LogWarning("peer_messenger/dropped", {{"from", envelope.from_address()}, {"reason", reason}});
+  }
+  return false;
+}
+
+void PeerMessenger::DropDamaged(std::string_view bytes) {
+  uint64_t damaged = 0;
+  {
+    const MutexLock lock(&mutex_);
+    damaged = ++damaged_;
+  }
+  // However many there are, the log gets few lines.
+  if (!std::has_single_bit(damaged)) {
+    return;
+  }
+  LogWarning("peer_messenger/damaged",
+             {{"from", SenderIn(bytes)},
+              {"reason", "its checksum is wrong: damaged on its way, or sent by another build"},
+              {"count", damaged}});
+}
+
+uint64_t PeerMessenger::damaged() const {
+  const MutexLock lock(&mutex_);
+  return damaged_;
+}
+
+uint64_t PeerMessenger::dropped() const {
+  const MutexLock lock(&mutex_);
+  return dropped_;
+}
+
+}  // namespace quorate

@@ -1,0 +1,82 @@
+// Every option of kvd: its name, its help, and how its text becomes a value.
+#ifndef SERVER_OPTIONS_OPTION_TABLE_H_
+#define SERVER_OPTIONS_OPTION_TABLE_H_
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "common/tls/tls_settings.h"
+#include "raft/types.h"
+#include "server/options/option_values.h"
+#include "server/runtime/log.h"
+#include "server/runtime/runtime.h"
+
+namespace quorate {
+
+// Meaning, default and unit of each field: OptionSpecs(), or `kvd --help`.
+struct KvdOptions {
+  std::string data_dir;
+  std::string listen = "127.0.0.1:7400";
+  std::string http = "127.0.0.1:7401";
+  std::string http_data;  // empty: off
+  std::string peer_listen = "127.0.0.1:7402";
+  std::string advertise;       // never empty after parsing
+  std::string advertise_peer;  // never empty after parsing
+  // Where others find the HTTP port: --http, or where that is a wildcard the host of --advertise.
+  std::string advertise_http;
+  std::map<NodeId, std::string> peer_addresses;
+  std::vector<std::string> join;
+  std::string zone;
+  uint32_t weight = 1;
+  size_t cache_bytes = size_t{256} << 20;
+  size_t workers = 1;
+  size_t grpc_threads = 1;
+  std::optional<size_t> memory_limit_bytes;
+  uint64_t log_keep_bytes = uint64_t{16} << 20;
+  Duration log_age_max = std::chrono::minutes(10);
+  uint64_t log_bytes_max = uint64_t{1} << 30;
+  uint64_t snapshot_bytes_per_second = uint64_t{64} << 20;
+  size_t snapshots_max = 4;
+  size_t connections_max = 10'000;
+  Duration slow_reader_timeout = std::chrono::seconds(30);
+  LogLevel log_level = LogLevel::kInfo;
+  std::string log_file;
+  uint32_t slow_request_ms = 500;
+  std::string audit_dir;  // empty: in data_dir
+  bool insecure = false;
+  // Clients reach it from other machines, and `insecure` does not let them in without a name.
+  bool closed = false;
+  std::optional<TlsMode> tls;  // never unset after parsing
+  TlsPaths tls_paths;
+
+  struct Typed {
+    std::string where;  // the flag, the variable, or file, line and key
+    std::vector<std::string> values;
+  };
+  // By the option's name: what the fields above were made of.
+  std::map<std::string, Typed> typed;
+};
+
+struct OptionSpec {
+  std::string name;      // without dashes; the key in the configuration file
+  std::string value;     // what it takes, for people; empty: a switch
+  std::string standard;  // the default, for people; empty: none
+  std::string help;
+  std::function<Problem(const std::string& value, KvdOptions* options)> set;
+  bool repeatable = false;
+};
+
+// In the order of the help.
+const std::vector<OptionSpec>& OptionSpecs();
+// Null: there is none of that name.
+const OptionSpec* FindOption(const std::string& name);
+
+}  // namespace quorate
+
+#endif  // SERVER_OPTIONS_OPTION_TABLE_H_
