@@ -1,4 +1,4 @@
-# What `cmake --install` puts where (docs/install.md), in three components: server, cli, dev.
+# What `cmake --install` puts where (docs/operating/install.md), in three components: server, cli, dev.
 include(GNUInstallDirs)
 include(CMakePackageConfigHelpers)
 

@@ -1,4 +1,4 @@
-# How much of the tree is configured and built (docs/install.md). Being the top project does not mean
+# How much of the tree is configured and built (docs/operating/install.md). Being the top project does not mean
 # that tests are wanted, since ExternalProject makes it one too: the presets ask for them.
 
 # A build folder from before these options, which CMake renews without its preset, goes on as it was.

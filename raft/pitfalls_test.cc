@@ -1,5 +1,5 @@
 // Pitfalls that need hand-made messages or several lives, each under its name in
-// docs/fault-catalogue.md.
+// docs/internals/fault-catalogue.md.
 #include <algorithm>
 #include <set>
 

@@ -113,8 +113,8 @@ struct DataPage {
 };
 
 struct ReplicaChecksum {
-  // XXH3 over key, version, expiry and value of all keys in order, in parts (docs/formats.md):
-  // equal content, equal hash, on any node.
+  // XXH3 over key, version, expiry and value of all keys in order, in parts
+  // (docs/internals/formats.md): equal content, equal hash, on any node.
   uint64_t hash = 0;
   uint64_t keys = 0;
 

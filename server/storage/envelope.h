@@ -1,5 +1,5 @@
 // What is stored for one key: the value in an envelope that has room for what later features need.
-// docs/formats.md draws the bytes.
+// docs/internals/formats.md draws the bytes.
 #ifndef SERVER_STORAGE_ENVELOPE_H_
 #define SERVER_STORAGE_ENVELOPE_H_
 

@@ -1,4 +1,4 @@
-// Where records lie in the two RocksDB instances. docs/formats.md draws the keys.
+// Where records lie in the two RocksDB instances. docs/internals/formats.md draws the keys.
 //
 // Data store: everything of one replica lies under one prefix, its incarnation:
 //

@@ -1,4 +1,4 @@
-// The values of the log store's records. docs/formats.md draws the bytes.
+// The values of the log store's records. docs/internals/formats.md draws the bytes.
 //
 // All decoders are total: any bytes give a record, kDataLoss or kUnimplemented (newer format). Each
 // checksum is seeded with the record's place, so a record that turns up elsewhere is noticed.

@@ -52,7 +52,7 @@ struct MachineRecord {
   friend bool operator==(const MachineRecord&, const MachineRecord&) = default;
 };
 
-// docs/formats.md draws the bytes.
+// docs/internals/formats.md draws the bytes.
 [[nodiscard]] std::string EncodeIdentity(const NodeIdentity& identity);
 // Total: any bytes give an identity, kDataLoss or kUnimplemented (newer format).
 [[nodiscard]] absl::StatusOr<NodeIdentity> DecodeIdentity(std::string_view bytes);

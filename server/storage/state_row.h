@@ -1,5 +1,5 @@
 // How a cluster state lies in either store: whole in one record, or as a row of parts behind a head
-// that counts them and sums them up. docs/formats.md draws the records.
+// that counts them and sums them up. docs/internals/formats.md draws the records.
 //
 // What the parts mean is not known here (server/cluster/state/stored_state.h). Between there and
 // the stores goes a *text*: a whole state as it is, or a row's head with its last parts. A text

@@ -13,7 +13,7 @@
 namespace quorate {
 
 // It names no node, replica or log index, so it outlives restarts and moves. It holds no secret and
-// gives no right. docs/formats.md draws the bytes.
+// gives no right. docs/internals/formats.md draws the bytes.
 struct WatchToken {
   uint64_t bounds_hash = 0;  // WatchBoundsHash
   uint64_t keyspace_id = 0;

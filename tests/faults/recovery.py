@@ -1,5 +1,5 @@
 """Measures how fast a cluster of three real processes recovers. `tools/recovery --help` is for people;
-docs/reliability.md says what exactly is measured."""
+docs/internals/reliability.md says what exactly is measured."""
 
 import argparse
 import base64
@@ -244,7 +244,7 @@ def rebuild(series):
 
 
 def replace(series, node, lost, index):
-    """What the operator does, without a pause (docs/operations.md)."""
+    """What the operator does, without a pause (docs/operating/operations.md)."""
     def has_joined():
         time.sleep(0.1)
         listed = kvctl("node", "list")

@@ -9,4 +9,4 @@ quorate_test(api_names_test ONE_THREAD SOURCES api_names_test.cc
   DEPENDS quorate_http_translation quorate_kvctl quorate_node_options quorate_proto_kv_service)
 target_compile_definitions(api_names_test PRIVATE
   QUORATE_API_NAMES="${CMAKE_CURRENT_SOURCE_DIR}/api_names.txt"
-  QUORATE_METRICS_PAGE="${PROJECT_SOURCE_DIR}/docs/metrics.md")
+  QUORATE_METRICS_PAGE="${PROJECT_SOURCE_DIR}/docs/operating/metrics.md")

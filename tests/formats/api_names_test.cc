@@ -2,8 +2,9 @@
 // and mean what it says: calls, fields and numbers of proto/kv, what kvctl and kvd can be told with
 // its defaults, exit codes, metrics, and the routes and parameters of the HTTP API.
 //
-// Oracle: the parser's own tables, the descriptors that are compiled in, and docs/metrics.md, which
-// another test holds to a live node. Prints what is new; a release adds that to the file.
+// Oracle: the parser's own tables, the descriptors that are compiled in, and
+// docs/operating/metrics.md, which another test holds to a live node. Prints what is new; a release
+// adds that to the file.
 #include <google/protobuf/descriptor.h>
 #include <gtest/gtest.h>
 

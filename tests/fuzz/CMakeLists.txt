@@ -1,4 +1,4 @@
-# Fuzz targets of our decoders (docs/testing.md). Small ones, so one program each: a crash is
+# Fuzz targets of our decoders (docs/internals/testing.md). Small ones, so one program each: a crash is
 # then one decoder's.
 if(NOT QUORATE_FUZZ)
   return()

@@ -33,7 +33,8 @@ void TryEntry(GroupId group, raft::LogIndex index, const std::string& bytes) {
   QUORATE_CHECK(again == bytes);
 }
 
-// The checksum's seed, as docs/formats.md has it: group, index, and the ten bytes of the head.
+// The checksum's seed, as docs/internals/formats.md has it: group, index, and the ten bytes of the
+// head.
 uint64_t EntrySeedOf(GroupId group, raft::LogIndex index, const std::string& head) {
   std::string place;
   AppendBigEndian<8>(&place, group.value());

@@ -1,5 +1,5 @@
 """Users, grants, the audit log and quotas as their users meet them, those that are refused above all. The way there
-under load is run from docs/operations.md."""
+under load is run from docs/operating/operations.md."""
 
 import csv
 import glob
@@ -31,7 +31,7 @@ GRANTS = {"nobody": [], "reader": [("read", "k")], "writer": [("write", "k")], "
 
 def table_of_calls():
     """call → what it needs, from the manual."""
-    table = re.search(r"<!-- calls -->(.*)<!-- /calls -->", read(f"{TREE}/docs/security.md"), re.DOTALL).group(1)
+    table = re.search(r"<!-- calls -->(.*)<!-- /calls -->", read(f"{TREE}/docs/operating/security.md"), re.DOTALL).group(1)
     return {call: need for need, calls in re.findall(r"^\| (.+?) \| (.+) \|$", table, re.MULTILINE)
             for call in re.findall("`(.+?)`", calls)}
 
@@ -176,7 +176,7 @@ class OneNodeTest(Secured):
     def test_each_call_is_refused_without_its_grant_and_with_one_on_something_else(self):
         table = table_of_calls()
         self.assertEqual({call for call in table if "." in call}, set(calls_of_protos()), "each call has its line")
-        by_http = re.findall(r"^\| ((?:`\w+`, )?`\w+) /v1/keyspaces/NAME/([\w/]+)", read(f"{TREE}/docs/http.md"), re.M)
+        by_http = re.findall(r"^\| ((?:`\w+`, )?`\w+) /v1/keyspaces/NAME/([\w/]+)", read(f"{TREE}/docs/using/http.md"), re.M)
         self.assertEqual({call for call in table if " " in call},
                          {f"{method} {path}" for methods, path in by_http for method in re.findall(r"\w+", methods)})
         for user, grants in GRANTS.items():

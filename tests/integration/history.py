@@ -4,7 +4,7 @@ import json
 
 
 def operations(path):
-    """(invocation, end) of each operation of a history, as docs/formats.md has them; no end: None."""
+    """(invocation, end) of each operation of a history, as docs/internals/formats.md has them; no end: None."""
     found, open_ones = [], {}
     with open(path, encoding="utf-8") as lines:
         for line in lines:

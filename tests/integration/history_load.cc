@@ -2,8 +2,8 @@
 //              [--guest NUMBER:NAME] [--with FILE]…
 //
 // Logical clients use an empty keyspace through the client library, until SIGINT. Then all keys are
-// read, the history of what each client saw is written to FILE (docs/formats.md) and checked as the
-// simulator checks its own. Prints counts, and what each checker said, as JSON.
+// read, the history of what each client saw is written to FILE (docs/internals/formats.md) and
+// checked as the simulator checks its own. Prints counts, and what each checker said, as JSON.
 //   register   read, write, delete, compare and set few hot keys, increment counters; the default
 //   quorum     read, write and delete few hot keys of a quorum keyspace with atomic keys
 //   append     read lists and append to them in atomic batches, several at one moment

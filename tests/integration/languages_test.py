@@ -1,4 +1,4 @@
-"""The programs of docs/clients.md, in Python, Node.js and Go, count exactly while nodes die and answers are lost."""
+"""The programs of docs/using/clients.md, in Python, Node.js and Go, count exactly while nodes die and answers are lost."""
 
 import collections
 import concurrent.futures
@@ -18,7 +18,7 @@ from cluster import PATIENCE_S, ClusterTest, wait_until
 from plain_grpc import CHANNEL_OPTIONS, messages
 
 TREE = pathlib.Path(cluster.TREE)
-PAGE = (TREE / "docs/clients.md").read_text(encoding="utf-8")
+PAGE = (TREE / "docs/using/clients.md").read_text(encoding="utf-8")
 NODE_MODULES = TREE / "build/node/node_modules"
 COMMANDS = {"python": [sys.executable, "count.py"], "node": ["node", str(TREE / "examples/node/count.js")],
             "go": ["./count"]}
@@ -151,7 +151,7 @@ class LanguagesTest(ClusterTest):
     def test_the_page_shows_the_programs(self):
         for language, path in (("python", "python/count.py"), ("js", "node/count.js"), ("go", "go/count.go")):
             self.assertEqual(blocks(language), [(TREE / "examples" / path).read_text(encoding="utf-8")],
-                             f"docs/clients.md and examples/{path} differ")
+                             f"docs/using/clients.md and examples/{path} differ")
 
     def test_counters_are_exact_while_nodes_are_killed_in_turn(self):
         nodes = self.start_cluster(3)

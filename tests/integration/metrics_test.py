@@ -1,7 +1,7 @@
 """What a node tells of itself: metrics, health, readiness, and its slow requests; and that the
 table of metrics, the dashboard and the alerts fit what a live node exposes.
 
-With QUORATE_WRITE_METRICS_PAGE=1 the test first rewrites the rows of docs/metrics.md that differ.
+With QUORATE_WRITE_METRICS_PAGE=1 the test first rewrites the rows of docs/operating/metrics.md that differ.
 The row of a new metric has to be put into one of the page's tables by hand."""
 
 import json
@@ -15,7 +15,7 @@ import cluster
 from cluster import wait_until
 
 ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "..", ".."))
-TABLE = os.path.join(ROOT, "docs", "metrics.md")
+TABLE = os.path.join(ROOT, "docs", "operating", "metrics.md")
 ALERTS = os.path.join(ROOT, "deploy", "prometheus", "alerts.yml")
 DASHBOARD = os.path.join(ROOT, "deploy", "grafana", "quorate.json")
 NAME = re.compile(r"\b(?:quorate|process)_[a-z0-9_]+\b")
@@ -44,7 +44,7 @@ def parse(text):
 
 
 def table():
-    """The rows of docs/metrics.md: name → (type, labels, meaning). A row without a name continues
+    """The rows of docs/operating/metrics.md: name → (type, labels, meaning). A row without a name continues
     the meaning above it."""
     rows = {}
     name = None
@@ -143,7 +143,7 @@ class MetricsTest(cluster.ClusterTest):
                     rewrite(name, right)
                 else:
                     rows.append(right)
-        self.assertEqual("", "".join(rows), "rows of docs/metrics.md that are missing or wrong")
+        self.assertEqual("", "".join(rows), "rows of docs/operating/metrics.md that are missing or wrong")
         self.assertEqual([], sorted(wanted.keys() - told.keys()), "in the table, but never told")
 
     def test_dashboard_and_alerts_name_only_what_there_is(self):

@@ -233,7 +233,7 @@ class PlainGrpcTest(OneNodeTest):
         value = bytes(16 << 20)
         self.assert_code(DONE, self.nodes.kvctl_again("put", "large", "k", "-", stdin=value))
         self.assertTrue(self.nodes.kvctl_again("get", "large", "k", output="raw").bytes == value)
-        with open(os.path.join(cluster.TREE, "docs", "api.md"), encoding="utf-8") as page:
+        with open(os.path.join(cluster.TREE, "docs", "using", "api.md"), encoding="utf-8") as page:
             advice = re.search(r"`(grpc\.max_receive_message_length)`\s+to\s+(\d+)\s+MiB", page.read())
         self.assertIsNotNone(advice)
         self.assertTrue(self.get("large", b"k", [(advice[1], int(advice[2]) << 20)]).value == value)

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Holds docs/fault-catalogue.md to the tests: every pitfall has one, or a reason why not yet.
+"""Holds docs/internals/fault-catalogue.md to the tests: every pitfall has one, or a reason why not yet.
 
   catalogue.py [ROOT]
 
@@ -13,7 +13,7 @@ import pathlib
 import re
 import sys
 
-PAGE = pathlib.Path("docs/fault-catalogue.md")
+PAGE = pathlib.Path("docs/internals/fault-catalogue.md")
 PENDING = pathlib.Path("tests/catalogue_pending.txt")
 GOOGLE_TEST = re.compile(r"\bTEST(?:_F|_P)?\(\s*(\w+),\s*(\w+)\)")
 CTEST = re.compile(r"\badd_(?:test\(\s*NAME|seeds\()\s*(\w+)")

@@ -37,7 +37,7 @@ def flags_of(tool: str) -> list[str]:
 
 def faults_of(block: Block) -> Iterator[str]:
     if block.mark is None:
-        yield "commands without a mark (docs/testing.md, Commands in the manual)"
+        yield "commands without a mark (docs/internals/testing.md, Commands in the manual)"
     elif block.mark.startswith("by ") and block.mark.removeprefix("by ") not in steps():
         yield f"tools/check has no step {block.mark.removeprefix('by ')}"
     for tool, words in _CALL.findall("\n".join(block.commands).replace("\\\n", " ")):

@@ -1,4 +1,4 @@
-"""docs/errors.md has one row for each reason of errors.proto, under the gRPC status that it is sent with."""
+"""docs/using/errors.md has one row for each reason of errors.proto, under the gRPC status that it is sent with."""
 
 import pathlib
 import re
@@ -22,7 +22,7 @@ def rows_of_page() -> list[tuple[str, str]]:
     """(reason, the heading above it) of each complete row."""
     rows = []
     heading = ""
-    for line in read("docs/errors.md").splitlines():
+    for line in read("docs/using/errors.md").splitlines():
         if line.startswith("#"):
             heading = line.strip("# `")
         elif row := _ROW.fullmatch(line):
@@ -42,7 +42,7 @@ class ErrorsPageTest(unittest.TestCase):
     def test_each_reason_has_one_row(self) -> None:
         self.assertIn("KEY_NOT_FOUND", reasons_of_proto())
         self.assertCountEqual(reasons_of_proto(), [reason for reason, _ in rows_of_page()],
-                              "first: errors.proto, second: docs/errors.md")
+                              "first: errors.proto, second: docs/using/errors.md")
 
     def test_each_reason_stands_under_its_grpc_status(self) -> None:
         statuses = statuses_of_source()

@@ -140,7 +140,7 @@ def build_by_cmake(example, jobs):
 
 
 def build_by_pkg_config(example):
-    say(f"examples/{example} by pkg-config, as docs/install.md says")
+    say(f"examples/{example} by pkg-config, as docs/operating/install.md says")
     os.makedirs(READER, exist_ok=True)
     shutil.copy(os.path.join(ROOT, "examples", example, "main.cc"), READER)
     os.symlink(PREFIX, os.path.join(READER, "PREFIX"))
@@ -148,15 +148,15 @@ def build_by_pkg_config(example):
     compiler = pathlib.Path(READER, "c++")
     compiler.write_text(f'#!/bin/sh\nexec {COMPILER} "$@"\n')
     compiler.chmod(0o755)
-    run_marked("install", "docs/install.md", READER, PATH=f"{READER}:{os.environ['PATH']}")
+    run_marked("install", "docs/operating/install.md", READER, PATH=f"{READER}:{os.environ['PATH']}")
     return os.path.join(READER, "my_program")
 
 
 def build_cookbook(jobs: str) -> None:
-    say("the cookbook, built and tried as docs/cookbook.md says")
+    say("the cookbook, built and tried as docs/using/cookbook.md says")
     os.makedirs(READER, exist_ok=True)
     os.symlink(os.path.join(ROOT, "examples"), os.path.join(READER, "examples"))
-    run_marked("install", "docs/cookbook.md", READER, PATH=f"{PREFIX}/bin:{os.environ['PATH']}", KVCTL_TIMEOUT="60s",
+    run_marked("install", "docs/using/cookbook.md", READER, PATH=f"{PREFIX}/bin:{os.environ['PATH']}", KVCTL_TIMEOUT="60s",
                CMAKE_PREFIX_PATH=PREFIX, CMAKE_GENERATOR="Ninja", CMAKE_BUILD_PARALLEL_LEVEL=jobs,
                CXX=COMPILER, CXXFLAGS=WARNINGS, LDFLAGS="-fuse-ld=mold")
 
@@ -183,9 +183,9 @@ def check_cookbook_is_listed() -> None:
     say("each program of the cookbook is run here, and named by its page")
     there = {name.removesuffix(".cc") for name in os.listdir(os.path.join(ROOT, "examples", "cookbook"))
              if name.endswith(".cc")}
-    with open(os.path.join(ROOT, "docs", "cookbook.md"), encoding="utf-8") as page:
+    with open(os.path.join(ROOT, "docs", "using", "cookbook.md"), encoding="utf-8") as page:
         named = set(re.findall(r"examples/cookbook/(\w+)\.cc", page.read()))
-    for where, names in (("COOKBOOK", set(COOKBOOK)), ("docs/cookbook.md", named)):
+    for where, names in (("COOKBOOK", set(COOKBOOK)), ("docs/using/cookbook.md", named)):
         if names != there:
             fail(f"examples/cookbook and {where} differ in {sorted(names ^ there)}")
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Keeps the table of options in docs/kvd.md equal to `kvd --help`.
+"""Keeps the table of options in docs/operating/kvd.md equal to `kvd --help`.
 
     kvd_options.py [KVD]            fail if the page is out of date
     kvd_options.py --write [KVD]    rewrite the table
@@ -16,7 +16,7 @@ import sys
 import textwrap
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
-PAGE = ROOT / "docs" / "kvd.md"
+PAGE = ROOT / "docs" / "operating" / "kvd.md"
 ROW_COLUMNS_MAX = 120
 _TABLE = re.compile(r"(?<=<!-- options -->\n).*?(?=<!-- /options -->)", re.DOTALL)
 # The padding after a long option is one blank, so a value is recognised by its capitals.
@@ -60,12 +60,12 @@ def main() -> None:
     page = PAGE.read_text(encoding="utf-8")
     wanted, count = _TABLE.subn(lambda _: table, page)
     if count != 1:
-        sys.exit("docs/kvd.md needs one table between <!-- options --> and <!-- /options -->")
+        sys.exit("docs/operating/kvd.md needs one table between <!-- options --> and <!-- /options -->")
     if arguments.write:
         PAGE.write_text(wanted, encoding="utf-8")
     elif wanted != page:
         sys.stdout.writelines(difflib.unified_diff(page.splitlines(True), wanted.splitlines(True), "page", "--help"))
-        sys.exit("docs/kvd.md is out of date: run tools/check_steps/kvd_options.py --write")
+        sys.exit("docs/operating/kvd.md is out of date: run tools/check_steps/kvd_options.py --write")
 
 
 if __name__ == "__main__":

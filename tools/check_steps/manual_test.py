@@ -1,4 +1,4 @@
-"""The manual keeps its shape: docs/style.md, "Docs"."""
+"""The manual keeps its shape: docs/internals/style.md, "Docs"."""
 
 import collections
 import pathlib
@@ -6,7 +6,7 @@ import re
 import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
-MANUAL = sorted(str(path.relative_to(ROOT)) for path in ROOT.glob("docs/*.md"))
+MANUAL = sorted(str(path.relative_to(ROOT)) for path in ROOT.glob("docs/**/*.md") if path.parent.name != "decisions")
 PAGES = {name: (ROOT / name).read_text(encoding="utf-8")
          for name in [*MANUAL, "README.md", "CONTRIBUTING.md", "CHANGELOG.md", "SECURITY.md", "deploy/README.md"]}
 OLD_WORDS = (r"anew|(turn(s|ed|ing)?) back|marks? of (a )?deletions?|request memory|knobs?|mend(s|ed|ing)?|told|"
@@ -85,15 +85,15 @@ class ManualTest(unittest.TestCase):
             self.assertTrue(any(line.startswith(command) for line in screen), command)
 
     def test_the_readme_lists_every_page(self):
-        listed = re.findall(r"\]\((docs/[\w-]+\.md)\)", "".join(rows_of(section("README.md", "Documentation"))))
+        listed = re.findall(r"\]\((docs/[\w/-]+\.md)\)", "".join(rows_of(section("README.md", "Documentation"))))
         self.assertCountEqual([*listed, "docs/README.md"], MANUAL)
 
     def test_consistency_opens_with_five_policies_to_choose_from(self):
-        self.assertIn("## Choose a policy", PAGES["docs/consistency.md"].splitlines()[:8])
-        self.assertEqual(len(rows_of(section("docs/consistency.md", "Choose a policy"))), 5)
+        self.assertIn("## Choose a policy", PAGES["docs/using/consistency.md"].splitlines()[:8])
+        self.assertEqual(len(rows_of(section("docs/using/consistency.md", "Choose a policy"))), 5)
 
     def test_the_cost_of_policies_is_a_short_table(self):
-        self.assertIn(len(rows_of(section("docs/benchmarks.md", "What other policies cost"))), range(1, 13))
+        self.assertIn(len(rows_of(section("docs/operating/benchmarks.md", "What other policies cost"))), range(1, 13))
 
 
 if __name__ == "__main__":

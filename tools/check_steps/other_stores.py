@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Provides Debian's etcd and Redis to the commands of docs/coming-from.md: unpacked, never installed.
+"""Provides Debian's etcd and Redis to the commands of docs/using/coming-from.md: unpacked, never installed.
 
 Each program gets a script of its name in build/other-stores/. Exit code 77: they cannot be fetched.
 """

@@ -42,11 +42,11 @@ FILES = (
 
 def build_packages():
     """Name → file."""
-    say("the packages, built as docs/install.md says")
+    say("the packages, built as docs/operating/install.md says")
     for folder in (PLACE, BUILT):
         shutil.rmtree(folder, ignore_errors=True)
     os.makedirs(PLACE)
-    run_marked("package", "docs/install.md", ROOT)
+    run_marked("package", "docs/operating/install.md", ROOT)
     shutil.rmtree(os.path.join(BUILT, "_CPack_Packages"))
     found = {os.path.basename(path).split("_")[0]: path for path in glob.glob(BUILT + "/*.deb")}
     if set(found) != set(PACKAGES):

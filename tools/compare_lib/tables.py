@@ -1,4 +1,4 @@
-"""Markdown tables: for eyes on a terminal, and to copy from into docs/benchmarks.md."""
+"""Markdown tables: for eyes on a terminal, and to copy from into docs/operating/benchmarks.md."""
 
 import figures
 

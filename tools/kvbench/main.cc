@@ -1,4 +1,5 @@
-// kvbench: measures Quorate, and what it is compared with, from outside (docs/benchmarks.md).
+// kvbench: measures Quorate, and what it is compared with, from outside
+// (docs/operating/benchmarks.md).
 #include <fmt/format.h>
 #include <pthread.h>
 

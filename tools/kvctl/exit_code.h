@@ -1,4 +1,4 @@
-// kvctl's exit codes: an API for scripts, documented in docs/cli.md.
+// kvctl's exit codes: an API for scripts, documented in docs/using/cli.md.
 #ifndef TOOLS_KVCTL_EXIT_CODE_H_
 #define TOOLS_KVCTL_EXIT_CODE_H_
 

@@ -1,4 +1,4 @@
-// Locks and elections; docs/locks.md.
+// Locks and elections; docs/using/locks.md.
 //
 //   auto taken = quorate::client::Lock::Acquire(keyspace, "report", std::chrono::seconds(10));
 //   if (taken.ok()) {

@@ -40,8 +40,8 @@ Decision DecideUntyped(const AttemptEnd& end) {
   }
 }
 
-// A reason of a later version: its code and its delay say what to do, as in docs/errors.md. The
-// node has answered, so it is not suspect.
+// A reason of a later version: its code and its delay say what to do, as in docs/using/errors.md.
+// The node has answered, so it is not suspect.
 Decision DecideUnknown(const AttemptEnd& end) {
   const bool waits = end.retry_delay_ms > 0;
   if (end.code == absl::StatusCode::kUnavailable ||

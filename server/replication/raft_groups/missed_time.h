@@ -36,7 +36,7 @@ constexpr Duration kMissedTimeMin = std::chrono::milliseconds(5);
 // the next the boot clock counts at least what the wall clock does.
 //
 // Each turn of a worker looks, every 25 ms at least. What is read under a lease before the wall
-// clock is right, and from then until the turn, is not protected (docs/consistency.md).
+// clock is right, and from then until the turn, is not protected (docs/using/consistency.md).
 [[nodiscard]] constexpr bool MissedTime(const ClockReading& before, const ClockReading& now) {
   return std::chrono::microseconds(now.wall - before.wall) - (now.ended - before.begun) >=
          kMissedTimeMin;

@@ -1,4 +1,4 @@
-// From the answers of the data API to those of HTTP (docs/http.md). Pure.
+// From the answers of the data API to those of HTTP (docs/using/http.md). Pure.
 #ifndef SERVER_SERVICE_FRONT_HTTP_ANSWER_H_
 #define SERVER_SERVICE_FRONT_HTTP_ANSWER_H_
 

@@ -1,4 +1,4 @@
-// The HTTP port for data: keys, scans and watches for what has no gRPC (docs/http.md).
+// The HTTP port for data: keys, scans and watches for what has no gRPC (docs/using/http.md).
 #ifndef SERVER_SERVICE_FRONT_HTTP_DATA_SERVER_H_
 #define SERVER_SERVICE_FRONT_HTTP_DATA_SERVER_H_
 

@@ -1,5 +1,5 @@
 // From the head of an HTTP request to the request of the data API that it stands for
-// (docs/http.md). Pure.
+// (docs/using/http.md). Pure.
 #ifndef SERVER_SERVICE_FRONT_HTTP_REQUEST_H_
 #define SERVER_SERVICE_FRONT_HTTP_REQUEST_H_
 

@@ -1,5 +1,5 @@
-// From the messages of a watch to server-sent events (HTML Standard, section 9.2; docs/http.md).
-// Pure.
+// From the messages of a watch to server-sent events (HTML Standard, section 9.2;
+// docs/using/http.md). Pure.
 #ifndef SERVER_SERVICE_FRONT_HTTP_WATCH_EVENTS_H_
 #define SERVER_SERVICE_FRONT_HTTP_WATCH_EVENTS_H_
 

@@ -1,5 +1,5 @@
 // The table of all calls: what each is, and what it needs of its caller. A call without a line here
-// does not compile; docs/security.md has the same for people. Pure.
+// does not compile; docs/operating/security.md has the same for people. Pure.
 #ifndef SERVER_SERVICE_GUARD_ASKED_H_
 #define SERVER_SERVICE_GUARD_ASKED_H_
 

@@ -1,4 +1,4 @@
-// What the audit log says of a call (docs/security.md has the fields).
+// What the audit log says of a call (docs/operating/security.md has the fields).
 #ifndef SERVER_SERVICE_GUARD_AUDIT_TRAIL_H_
 #define SERVER_SERVICE_GUARD_AUDIT_TRAIL_H_
 

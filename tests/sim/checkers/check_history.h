@@ -11,7 +11,7 @@
 namespace quorate::sim {
 
 struct KindResult {
-  std::string kind;  // the checker's name, as in docs/formats.md
+  std::string kind;  // the checker's name, as in docs/internals/formats.md
   CheckResult result;
 };
 

@@ -1,5 +1,5 @@
 // What clients saw: operations with their beginning, end and outcome. The checkers' only input; the
-// format of its lines is in docs/formats.md.
+// format of its lines is in docs/internals/formats.md.
 #ifndef TESTS_SIM_CHECKERS_HISTORY_H_
 #define TESTS_SIM_CHECKERS_HISTORY_H_
 

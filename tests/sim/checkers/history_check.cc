@@ -1,8 +1,8 @@
 // history_check FILE
 //
-// Checks a history of docs/formats.md, whatever kinds of operations are in it. Prints a line for
-// each kind, and the smallest part of the history that shows what is wrong. Exit code: 0 right, 1
-// wrong, 2 not decided, or called wrongly.
+// Checks a history of docs/internals/formats.md, whatever kinds of operations are in it. Prints a
+// line for each kind, and the smallest part of the history that shows what is wrong. Exit code: 0
+// right, 1 wrong, 2 not decided, or called wrongly.
 #include <fmt/format.h>
 
 #include <fstream>

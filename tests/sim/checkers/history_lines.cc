@@ -1,4 +1,4 @@
-// The history format: docs/formats.md.
+// The history format: docs/internals/formats.md.
 #include <fmt/format.h>
 
 #include <algorithm>

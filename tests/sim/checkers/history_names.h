@@ -1,4 +1,4 @@
-// The words of the history format (docs/formats.md).
+// The words of the history format (docs/internals/formats.md).
 #ifndef TESTS_SIM_CHECKERS_HISTORY_NAMES_H_
 #define TESTS_SIM_CHECKERS_HISTORY_NAMES_H_
 

@@ -15,8 +15,8 @@ namespace quorate::sim {
 //   duplicated  twice in one scan
 //   forked      two scans, each a snapshot, each with an element that the other lacks
 // Merged pages of several partitions, and several pages of one, are no snapshot
-// (docs/consistency.md, "Scans"): the last rule is not for them. Record each page as a scan of its
-// own, with its bounds, and it is judged by its own time rather than by that of the whole.
+// (docs/using/consistency.md, "Scans"): the last rule is not for them. Record each page as a scan
+// of its own, with its bounds, and it is judged by its own time rather than by that of the whole.
 // Elements that were acknowledged and that no scan can have shown leave a history not decided.
 [[nodiscard]] CheckResult CheckSets(const History& history);
 

@@ -5,7 +5,8 @@
 //
 //   --print-plan    prints the run as text instead of running it
 //   --trace         tells faults, elections and operations as they happen, and a timeline
-//   --history FILE  writes what all clients saw there, for history_check (docs/formats.md)
+//   --history FILE  writes what all clients saw there, for history_check
+//   (docs/internals/formats.md)
 //   --log           the nodes' log lines
 //   --floors off    a run in which little happened may pass; so with --plan, unless "on" is said
 //   --expect EVENT  fails where this was counted not once

@@ -21,8 +21,8 @@ struct RunOptions {
   bool floors = true;
   // Null: says nothing.
   RunTrace::Print trace{};
-  // Gets what all clients saw and what was done to the cluster, as docs/formats.md has it. Null:
-  // not wanted.
+  // Gets what all clients saw and what was done to the cluster, as docs/internals/formats.md has
+  // it. Null: not wanted.
   std::ostream* history = nullptr;
   // Stands between the clients and the store. Null: nothing does.
   SimCluster::Front front{};

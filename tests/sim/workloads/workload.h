@@ -96,7 +96,8 @@ class Workload {
   // Adds how often things happened that a batch of runs must have seen, by name.
   virtual void Count(std::map<std::string, uint64_t>* counts) const = 0;
   [[nodiscard]] const Tally& tally() const { return tally_; }
-  // What its clients saw, where that has a form in docs/formats.md. Times count from its making.
+  // What its clients saw, where that has a form in docs/internals/formats.md. Times count from its
+  // making.
   [[nodiscard]] const History& history() const { return history_; }
 
  protected:
