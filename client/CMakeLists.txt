@@ -1,8 +1,8 @@
 # The logic alone, without gRPC: what the simulator runs.
 quorate_library(quorate_client_core
-  SOURCES src/admin/alter_call.cc src/batch/batch_call.cc src/batch/batch_share.cc src/client_core.cc src/admin/client_core_admin.cc src/convert.cc src/admin/explain.cc src/admin/explain_change.cc
-          src/calls/feature_mark.cc src/routing/known_keyspaces.cc src/lock/lock_call.cc src/lock/lock_key.cc src/lock/lock_loop.cc src/transport/node_error.cc src/routing/one_cluster.cc src/calls/operation.cc src/calls/parking.cc src/calls/patience.cc src/admin/policy_knobs.cc src/routing/refresher.cc src/calls/request_ids.cc src/result.cc
-          src/printed_text.cc src/calls/retry_policy.cc src/routing/router.cc src/calls/scan_call.cc src/session.cc src/batch/split_batch.cc src/watch/watch_call.cc src/calls/witness.cc src/calls/write_terms.cc
+  SOURCES src/admin/alter_call.cc src/batch/batch_call.cc src/batch/partition_batch.cc src/client_core.cc src/admin/client_core_admin.cc src/convert.cc src/admin/explain.cc src/admin/explain_change.cc
+          src/calls/feature_gate.cc src/routing/known_keyspaces.cc src/lock/lock_call.cc src/lock/lock_key.cc src/lock/lock_loop.cc src/transport/node_error.cc src/routing/cluster_id_check.cc src/calls/operation.cc src/calls/wait_list.cc src/calls/attempt_timeouts.cc src/admin/policy_knobs.cc src/routing/refresher.cc src/calls/request_ids.cc src/result.cc
+          src/printed_text.cc src/calls/retry_policy.cc src/routing/router.cc src/calls/scan_call.cc src/session.cc src/batch/split_batch.cc src/watch/watch_call.cc src/calls/stale_read_detector.cc src/calls/write_validation.cc
           src/admin/access_convert.cc
   DEPENDS quorate_proto_kv_service quorate_errors quorate_tls
           absl::statusor absl::any_invocable absl::inlined_vector fmt::fmt)
@@ -17,6 +17,6 @@ quorate_library(quorate_client
 quorate_test(client_test
   SOURCES src/admin/alter_call_test.cc src/batch/batch_call_test.cc src/client_core_test.cc src/calls/direct_call_test.cc
           src/transport/grpc_pipeline_test.cc src/transport/grpc_transport_test.cc src/routing/known_keyspaces_test.cc
-          src/calls/patience_test.cc src/routing/refresher_test.cc src/calls/replica_read_test.cc src/result_test.cc src/calls/retry_policy_test.cc src/routing/router_test.cc src/session_test.cc src/calls/witness_test.cc src/calls/operation_test.cc
+          src/calls/attempt_timeouts_test.cc src/routing/refresher_test.cc src/calls/replica_read_test.cc src/result_test.cc src/calls/retry_policy_test.cc src/routing/router_test.cc src/session_test.cc src/calls/stale_read_detector_test.cc src/calls/operation_test.cc
           src/calls/expiry_call_test.cc src/grpc_client_test.cc src/transport/node_error_test.cc src/batch/split_batch_test.cc src/watch/watch_call_test.cc
   DEPENDS quorate_client quorate_runtime_testing)

@@ -1,6 +1,6 @@
 quorate_library(quorate_common
   SOURCES address.cc burst.cc clock.cc event_loop.cc lent_thread.cc random.cc routing_key.cc step_pump.cc
-          typed_text.cc
+          text_parsing.cc
   DEPENDS absl::flat_hash_map absl::btree absl::any_invocable absl::inlined_vector absl::status
           absl::statusor PkgConfig::XXHASH fmt::fmt Threads::Threads)
 quorate_library(quorate_runtime_testing SOURCES testing/manual_loops.cc DEPENDS quorate_common)
@@ -13,7 +13,7 @@ quorate_library(quorate_common_grpc SOURCES grpc_log.cc tls/grpc_dial.cc DEPENDS
 
 quorate_test(common_test
   SOURCES address_test.cc burst_test.cc clock_test.cc event_loop_test.cc lent_thread_test.cc random_test.cc
-          routing_key_test.cc step_pump_test.cc timer_table_test.cc typed_text_test.cc
+          routing_key_test.cc step_pump_test.cc timer_table_test.cc text_parsing_test.cc
           testing/manual_loops_test.cc
   DEPENDS quorate_runtime_testing)
 quorate_test(tls_test

@@ -25,8 +25,8 @@ quorate_library(quorate_raft
     raft_node.cc
     reads.cc
     replication.cc
-    standing.cc
-    succession.cc
+    role_state.cc
+    leadership_transfer.cc
     unstable_log.cc
     withdrawal.cc
   DEPENDS absl::status absl::statusor fmt::fmt)
@@ -56,8 +56,8 @@ quorate_test(raft_test ONE_THREAD OPTIMISED
     testing/scenario_expect.cc
     testing/scenario_test.cc
     slow_disk_test.cc
-    standing_test.cc
-    succession_test.cc
+    role_state_test.cc
+    leadership_transfer_test.cc
     wait_clock_test.cc
     withdrawal_test.cc
   DEPENDS quorate_raft_testing

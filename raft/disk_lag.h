@@ -4,7 +4,7 @@
 
 #include <optional>
 
-#include "raft/disk_pace.h"
+#include "raft/disk_latency.h"
 #include "raft/types.h"
 
 namespace quorate::raft {
@@ -38,8 +38,8 @@ class DiskLag {
   // Writes wait for this disk. But those under way get no answer when the leader leaves office, and
   // the next ones wait for an election, which takes about two time-outs. So a disk that has a few
   // megabytes to write at once may take as long; what a stuck one costs is at most doubled.
-  [[nodiscard]] bool IsTooLong(const DiskPace& pace, MonotonicTime now) const {
-    return behind_ && now - behind_->since >= pace.Patience(2 * timeout_min_, now);
+  [[nodiscard]] bool IsTooLong(const DiskLatency& pace, MonotonicTime now) const {
+    return behind_ && now - behind_->since >= pace.AttemptTimeouts(2 * timeout_min_, now);
   }
 
  private:

@@ -12,7 +12,7 @@ constexpr MonotonicTime kMeasured{std::chrono::seconds(100)};
 
 TEST(DiskLagTest, CountsFromWhenOthersWereAheadUntilThisDiskIsThere) {
   DiskLag lag(kTimeout);
-  const DiskPace quick;
+  const DiskLatency quick;
   lag.Measure({.here = LogIndex(1), .elsewhere = LogIndex(5)}, kMeasured);
   // More comes here, and more still there.
   lag.Measure({.here = LogIndex(4), .elsewhere = LogIndex(9)}, kMeasured + kTimeout);
@@ -25,12 +25,12 @@ TEST(DiskLagTest, CountsFromWhenOthersWereAheadUntilThisDiskIsThere) {
 TEST(DiskLagTest, NoDiskLagsWhereOthersCannotDecide) {
   DiskLag lag(kTimeout);
   lag.Measure({.here = LogIndex(1), .elsewhere = LogIndex()}, kMeasured);
-  EXPECT_FALSE(lag.IsTooLong(DiskPace(), kMeasured + 100 * kTimeout));
+  EXPECT_FALSE(lag.IsTooLong(DiskLatency(), kMeasured + 100 * kTimeout));
 }
 
 TEST(DiskLagTest, SlowDiskGetsTheTimeThatItsWritesTake) {
   DiskLag lag(kTimeout);
-  DiskPace slow;
+  DiskLatency slow;
   slow.Took(milliseconds(1000), kMeasured);
   lag.Measure({.here = LogIndex(1), .elsewhere = LogIndex(5)}, kMeasured);
   EXPECT_FALSE(lag.IsTooLong(slow, kMeasured + 2 * kTimeout));

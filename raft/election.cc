@@ -42,12 +42,12 @@ void Election::RestartShortly(const WaitClock& clock, Duration grace, Duration s
   awaits_leader_ = false;
 }
 
-void Election::AwaitVotes(const WaitClock& clock, const DiskPace& pace) {
+void Election::AwaitVotes(const WaitClock& clock, const DiskLatency& pace) {
   RestartTimer(clock);
   deadline_ += pace.Wait(clock.for_waits());
 }
 
-void Election::GiveWay(const WaitClock& clock, const DiskPace& pace) {
+void Election::GiveWay(const WaitClock& clock, const DiskLatency& pace) {
   if (std::exchange(gave_way_, true)) {
     return;
   }

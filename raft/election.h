@@ -8,7 +8,7 @@
 #include <optional>
 
 #include "raft/config.h"
-#include "raft/disk_pace.h"
+#include "raft/disk_latency.h"
 #include "raft/quorum.h"
 #include "raft/random.h"
 #include "raft/types.h"
@@ -40,11 +40,11 @@ class Election {
   void RestartShortly(const WaitClock& clock, Duration grace, Duration spread);
   // As RestartTimer for a vote that was just given: its way over a disk of this pace is not held
   // against the candidate.
-  void AwaitVotes(const WaitClock& clock, const DiskPace& pace);
+  void AwaitVotes(const WaitClock& clock, const DiskLatency& pace);
   // Another replica is about to campaign: it gets the time that its own vote needs on such a disk,
   // during which nothing is heard of it. Once for each time-out of this replica's, so that one that
   // only ever announces its campaigns holds nobody up.
-  void GiveWay(const WaitClock& clock, const DiskPace& pace);
+  void GiveWay(const WaitClock& clock, const DiskLatency& pace);
 
   [[nodiscard]] bool TimedOut(const WaitClock& clock) const {
     return clock.for_waits() >= deadline_;

@@ -9,14 +9,14 @@
 #include "raft/config.h"
 #include "raft/message.h"
 #include "raft/raft_log.h"
-#include "raft/standing.h"
+#include "raft/role_state.h"
 #include "raft/types.h"
 
 namespace quorate::raft {
 
 // What a message finds where it arrives.
 struct Receiver {
-  const Standing& standing;
+  const RoleState& standing;
   const Configuration& configuration;  // in force
   const RaftLog& log;
 };

@@ -15,18 +15,18 @@ constexpr ReplicaId kStranger(9);
 class MessageRulesTest : public testing::Test {
  protected:
   MessageRulesTest() {
-    standing_.Follow(Term(5), kLeaderOfThree);
+    role_state_.Follow(Term(5), kLeaderOfThree);
     log_.Append(Entry{Term(4), LogIndex(1), EntryKind::kNoop, nullptr});
   }
 
   [[nodiscard]] bool Takes(ReplicaId from, MessageBody body, uint64_t term = 5) const {
     return TakesFromSender(Message{from, ReplicaId(1), Term(term), std::move(body)},
-                           {standing_, group_, log_});
+                           {role_state_, group_, log_});
   }
 
   MemoryLog storage_;
   RaftLog log_{&storage_, LogIndex(0)};
-  Standing standing_{ReplicaId(1), HardState{}};
+  RoleState role_state_{ReplicaId(1), HardState{}};
   Configuration group_{
       .voters = {ReplicaId(1), ReplicaId(2), ReplicaId(3)}, .outgoing = {}, .learners = {}};
 };

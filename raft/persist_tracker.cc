@@ -40,7 +40,7 @@ void PersistTracker::Complete(uint64_t token, MonotonicTime now) {
 }
 
 bool PersistTracker::IsStuck(Duration usual, MonotonicTime now) const {
-  return !under_way_.empty() && now - under_way_.front().since >= pace_.Patience(usual, now);
+  return !under_way_.empty() && now - under_way_.front().since >= pace_.AttemptTimeouts(usual, now);
 }
 
 }  // namespace quorate::raft

@@ -6,7 +6,7 @@
 #include <deque>
 #include <optional>
 
-#include "raft/disk_pace.h"
+#include "raft/disk_latency.h"
 #include "raft/ready.h"
 #include "raft/types.h"
 
@@ -36,9 +36,9 @@ class PersistTracker {
   // Term and vote that a crash now would bring back.
   [[nodiscard]] const HardState& durable() const { return durable_; }
   [[nodiscard]] bool idle() const { return under_way_.empty(); }
-  // The oldest Ready under way takes longer than this disk does at present; `usual`: DiskPace.
+  // The oldest Ready under way takes longer than this disk does at present; `usual`: DiskLatency.
   [[nodiscard]] bool IsStuck(Duration usual, MonotonicTime now) const;
-  [[nodiscard]] const DiskPace& pace() const { return pace_; }
+  [[nodiscard]] const DiskLatency& pace() const { return pace_; }
 
  private:
   struct UnderWay {
@@ -51,7 +51,7 @@ class PersistTracker {
   HardState durable_;
   LogIndex persisted_;
   std::deque<UnderWay> under_way_;
-  DiskPace pace_;
+  DiskLatency pace_;
 };
 
 }  // namespace quorate::raft

@@ -15,16 +15,16 @@ RaftCore::RaftCore(const RaftConfig& config, const LogStorage* storage, LogIndex
                    MonotonicTime now)
     : config_(config),
       clock_(config.wait_step_max, now),
-      standing_(config.self, storage->InitialHardState()),
+      role_state_(config.self, storage->InitialHardState()),
       // Who never had a term never answered a leader.
-      election_(config, !standing_.term().IsZero(), clock_),
+      election_(config, !role_state_.term().IsZero(), clock_),
       quiescence_(config.quiet_after),
       configurations_(storage->CompactedIndex(), storage->CompactedConfiguration()),
       // What was applied was committed, even if the stored commit index lags behind.
-      log_(storage, std::max(standing_.held().commit, applied)),
-      disk_(standing_.held(), log_.last_index()),
+      log_(storage, std::max(role_state_.held().commit, applied)),
+      disk_(role_state_.held(), log_.last_index()),
       applies_(std::max(applied, storage->CompactedIndex()), config.unapplied_bytes_max),
-      next_(standing_.held()),
+      next_(role_state_.held()),
       replication_(config_),
       rounds_(config),
       reads_(config.pending_reads_max),
@@ -42,7 +42,7 @@ RaftCore::RaftCore(const RaftConfig& config, const LogStorage* storage, LogIndex
 void RaftCore::Send(ReplicaId to, Term term, MessageBody body) {
   const HardState& durable = disk_.durable();
   next_.outbox().Send(
-      Message{config_.self, to, term, std::move(body), standing_.held().life, durable.cured},
+      Message{config_.self, to, term, std::move(body), role_state_.held().life, durable.cured},
       durable.term);
 }
 
@@ -53,23 +53,23 @@ void RaftCore::Step(const Message& message, MonotonicTime now) {
   if (message.to != config_.self || message.from == config_.self || message.from.IsZero()) {
     return;
   }
-  if (!TakesFromSender(message, {standing_, configuration(), log_})) {
+  if (!TakesFromSender(message, {role_state_, configuration(), log_})) {
     return;
   }
   // Before the term rule: one of another term wakes too, even if it is not followed.
   if (quiet()) {
     RouseFor(message);
   }
-  if (message.term < standing_.term()) {
+  if (message.term < role_state_.term()) {
     if (auto answer = AnswerToOlderTerm(message.body, log_.last_index())) {
       Send(message.from, *std::move(answer));
     }
     return;
   }
-  if (message.term > standing_.term() && !EnterTermOf(message)) {
+  if (message.term > role_state_.term() && !EnterTermOf(message)) {
     return;
   }
-  if (const Handler handler = FindHandler(standing_.role(), message.body)) {
+  if (const Handler handler = FindHandler(role_state_.role(), message.body)) {
     handler(*this, message);
   }
 }
@@ -83,7 +83,7 @@ bool RaftCore::EnterTermOf(const Message& message) {
 }
 
 bool RaftCore::MustProtectLeader() const {
-  if (standing_.leads()) {
+  if (role_state_.leads()) {
     return true;
   }
   // Where no other vote counts, no other leader can exist.
@@ -93,8 +93,8 @@ bool RaftCore::MustProtectLeader() const {
 // ---- Roles.
 
 void RaftCore::BecomeFollower(Term term, ReplicaId leader) {
-  const bool led = standing_.leads();
-  if (standing_.Follow(term, leader)) {
+  const bool led = role_state_.leads();
+  if (role_state_.Follow(term, leader)) {
     next_.SetRoleChanged();
   }
   if (led) {
@@ -103,13 +103,13 @@ void RaftCore::BecomeFollower(Term term, ReplicaId leader) {
     uncommitted_.Reset();
     reads_.RefuseAll(next_.reads_refused());
     next_.WantNoSnapshots();
-    succession_.End();
+    transfer_.End();
     election_.RestartTimer(clock_);
   }
 }
 
 bool RaftCore::MayCampaign() const {
-  return !standing_.leads() && log_error_.ok() && !next_.IsInstalling() && !IsReturning() &&
+  return !role_state_.leads() && log_error_.ok() && !next_.IsInstalling() && !IsReturning() &&
          IsEligible() && !MustProtectLeader();
 }
 
@@ -126,7 +126,7 @@ void RaftCore::Tick(MonotonicTime now) {
   if (quiet()) {
     return;
   }
-  if (standing_.leads()) {
+  if (role_state_.leads()) {
     TickLeader();
     return;
   }
@@ -148,12 +148,12 @@ void RaftCore::Tick(MonotonicTime now) {
 void RaftCore::StartPreVote() {
   election_.RestartTimer(clock_);
   if (IsSoleVoter(configuration(), config_.self)) {
-    if (standing_.role() != Role::kCandidate) {
+    if (role_state_.role() != Role::kCandidate) {
       StartElection(false);
     }
     return;
   }
-  if (standing_.PreCampaign()) {
+  if (role_state_.PreCampaign()) {
     next_.SetRoleChanged();
   }
   election_.StartTally();
@@ -162,12 +162,12 @@ void RaftCore::StartPreVote() {
     if (member == config_.self || !IsVoter(configuration(), member)) {
       continue;
     }
-    Send(member, standing_.term().Next(), PreVoteRequest{log_.last_index(), log_.last_term()});
+    Send(member, role_state_.term().Next(), PreVoteRequest{log_.last_index(), log_.last_term()});
   }
 }
 
 void RaftCore::StartElection(bool transfer) {
-  standing_.Campaign();
+  role_state_.Campaign();
   next_.SetRoleChanged();
   election_.AwaitVotes(clock_, disk_.pace());
   election_.StartTally();
@@ -185,10 +185,10 @@ void RaftCore::ActOnVotes() {
     return;
   }
   if (result == VoteResult::kLost) {
-    BecomeFollower(standing_.term(), ReplicaId());
-  } else if (standing_.role() == Role::kPreCandidate) {
+    BecomeFollower(role_state_.term(), ReplicaId());
+  } else if (role_state_.role() == Role::kPreCandidate) {
     StartElection(false);
-  } else if (standing_.role() == Role::kCandidate) {
+  } else if (role_state_.role() == Role::kCandidate) {
     BecomeLeader();
   }
 }

@@ -26,6 +26,7 @@
 #include "raft/disk_lag.h"
 #include "raft/election.h"
 #include "raft/heartbeat_rounds.h"
+#include "raft/leadership_transfer.h"
 #include "raft/lives.h"
 #include "raft/log_storage.h"
 #include "raft/message.h"
@@ -36,8 +37,7 @@
 #include "raft/reads.h"
 #include "raft/ready.h"
 #include "raft/replication.h"
-#include "raft/standing.h"
-#include "raft/succession.h"
+#include "raft/role_state.h"
 #include "raft/types.h"
 #include "raft/uncommitted.h"
 #include "raft/wait_clock.h"
@@ -63,7 +63,7 @@ class RaftCore {
   void StepDown(MonotonicTime now);
   [[nodiscard]] bool quiet() const { return quiescence_.quiet(); }
   [[nodiscard]] bool awaits_leader() const {
-    return standing_.role() == Role::kFollower && election_.awaits_leader();
+    return role_state_.role() == Role::kFollower && election_.awaits_leader();
   }
   void Wake(MonotonicTime now);
   void SuspectLeader(MonotonicTime now);
@@ -86,7 +86,7 @@ class RaftCore {
   [[nodiscard]] const RaftConfig& config() const { return config_; }
   [[nodiscard]] const Configuration& configuration() const { return configurations_.latest(); }
   [[nodiscard]] const ConfigurationHistory& configurations() const { return configurations_; }
-  [[nodiscard]] const Standing& standing() const { return standing_; }
+  [[nodiscard]] const RoleState& standing() const { return role_state_; }
   [[nodiscard]] bool DiskLagsBehind() const;
   [[nodiscard]] const WaitClock& clock() const { return clock_; }
 
@@ -102,7 +102,7 @@ class RaftCore {
   [[nodiscard]] Replication::News NewsNow() const;
 
   // ---- What handlers do.
-  void Send(ReplicaId to, MessageBody body) { Send(to, standing_.term(), std::move(body)); }
+  void Send(ReplicaId to, MessageBody body) { Send(to, role_state_.term(), std::move(body)); }
   void Send(ReplicaId to, Term term, MessageBody body);
   [[nodiscard]] bool IsEligible() const {
     return configurations_.MayLead(config_.self, log_.commit());
@@ -118,7 +118,7 @@ class RaftCore {
   void AppendFromLeader(const Entry& entry);
   // Acts on the tally: wins, loses or waits.
   void ActOnVotes();
-  void Vote(ReplicaId candidate) { standing_.Vote(candidate); }
+  void Vote(ReplicaId candidate) { role_state_.Vote(candidate); }
   void WantFlush() { replication_.WantFlush(); }
   // What this follower needs next is compacted: the driver has to bring it the state.
   void WantSnapshot(ReplicaId follower, Progress* progress);
@@ -136,7 +136,7 @@ class RaftCore {
   // Notes what a message says of the life of its sender, a follower, and sees to its cure. False:
   // the message means nothing any more.
   bool KnowLife(const Message& message, Progress* progress);
-  void TakeCure(const Cure& cure) { standing_.TakeCure(cure, log_.commit()); }
+  void TakeCure(const Cure& cure) { role_state_.TakeCure(cure, log_.commit()); }
   // Not quiet any more, and not soon again.
   void Rouse();
 
@@ -150,7 +150,7 @@ class RaftCore {
   void BecomeLeader();
   void TickLeader();
   [[nodiscard]] bool CommittedInOwnTerm() const {
-    return standing_.leads() && log_.commit() >= term_start_;
+    return role_state_.leads() && log_.commit() >= term_start_;
   }
   // Who was heard of after that counts as alive. While the group is quiet nobody has to say
   // anything.
@@ -190,7 +190,7 @@ class RaftCore {
   const RaftConfig config_;
   WaitClock clock_;
 
-  Standing standing_;
+  RoleState role_state_;
   Election election_;
   Quiescence quiescence_;
 
@@ -209,7 +209,7 @@ class RaftCore {
   ReadQueue reads_;
   UncommittedBytes uncommitted_;
   DiskLag disk_lag_;
-  Succession succession_;
+  LeadershipTransfer transfer_;
 };
 
 }  // namespace quorate::raft

@@ -10,7 +10,7 @@ namespace quorate::raft {
 
 void RaftCore::BecomeLeader() {
   QUORATE_CHECK(!IsReturning());
-  standing_.Lead();
+  role_state_.Lead();
   next_.SetRoleChanged();
   term_start_ = log_.last_index().Next();
   disk_lag_.Forget();
@@ -20,7 +20,7 @@ void RaftCore::BecomeLeader() {
   uncommitted_.Reset();
   rounds_.Reset();
   // Commits what earlier terms left, which may not be counted by itself (Raft paper, section 8).
-  log_.Append(Entry{standing_.term(), term_start_, EntryKind::kNoop, nullptr});
+  log_.Append(Entry{role_state_.term(), term_start_, EntryKind::kNoop, nullptr});
   // The first round is the appends that carry this entry.
   OpenRound();
   WantFlush();
@@ -43,7 +43,7 @@ void RaftCore::TickLeader() {
                      .elsewhere = replication_.QuorumMatch(configuration(), LogIndex())},
                     clock_.for_waits());
   if (clock_.for_waits() - heard >= config_.election_timeout_min || DiskLagsBehind()) {
-    BecomeFollower(standing_.term(), ReplicaId());
+    BecomeFollower(role_state_.term(), ReplicaId());
     return;
   }
   // What is slow answers heartbeats all the same, if late.
@@ -53,7 +53,7 @@ void RaftCore::TickLeader() {
       progress.FellSilent();
     }
   }
-  succession_.EndIfLate(clock_.now());
+  transfer_.EndIfLate(clock_.now());
   if (clock_.now() - rounds_.newest_sent() >= config_.heartbeat_interval) {
     BroadcastHeartbeat();
   }
@@ -68,14 +68,15 @@ absl::StatusOr<ProposalPosition> RaftCore::Propose(std::shared_ptr<const std::st
                                                    MonotonicTime now) {
   QUORATE_CHECK(payload != nullptr);
   clock_.Advance(now);
-  if (!standing_.leads()) {
+  if (!role_state_.leads()) {
     return absl::UnavailableError("not the leader");
   }
   Rouse();
-  if (succession_.IsUnderWay()) {
+  if (transfer_.IsUnderWay()) {
     return absl::UnavailableError("leadership is being handed over");
   }
-  Entry entry{standing_.term(), log_.last_index().Next(), EntryKind::kCommand, std::move(payload)};
+  Entry entry{role_state_.term(), log_.last_index().Next(), EntryKind::kCommand,
+              std::move(payload)};
   const size_t bytes = entry.ByteSize();
   if (!uncommitted_.Admits(bytes)) {
     return absl::ResourceExhaustedError("too many bytes wait for a majority");
@@ -89,7 +90,7 @@ absl::StatusOr<ProposalPosition> RaftCore::Propose(std::shared_ptr<const std::st
 
 absl::Status RaftCore::ReadIndex(uint64_t context, MonotonicTime now) {
   clock_.Advance(now);
-  if (!standing_.leads()) {
+  if (!role_state_.leads()) {
     return absl::UnavailableError("not the leader");
   }
   Rouse();
@@ -102,16 +103,16 @@ absl::Status RaftCore::ReadIndex(uint64_t context, MonotonicTime now) {
 
 void RaftCore::StepDown(MonotonicTime now) {
   clock_.Advance(now);
-  if (!standing_.leads()) {
+  if (!role_state_.leads()) {
     return;
   }
   Rouse();
-  BecomeFollower(standing_.term(), ReplicaId());
+  BecomeFollower(role_state_.term(), ReplicaId());
 }
 
 absl::Status RaftCore::TransferLeadership(ReplicaId target, MonotonicTime now) {
   clock_.Advance(now);
-  if (!standing_.leads()) {
+  if (!role_state_.leads()) {
     return absl::UnavailableError("not the leader");
   }
   const std::vector<ReplicaId>& voters = configuration().voters;
@@ -122,19 +123,19 @@ absl::Status RaftCore::TransferLeadership(ReplicaId target, MonotonicTime now) {
     return absl::FailedPreconditionError("the target lost power and is not whole yet");
   }
   Rouse();
-  if (succession_.target() == target) {
+  if (transfer_.target() == target) {
     return absl::OkStatus();
   }
-  if (succession_.IsUnderWay()) {
+  if (transfer_.IsUnderWay()) {
     return absl::FailedPreconditionError("a transfer is under way");
   }
-  succession_.Begin(target, clock_.now() + config_.election_timeout_min);
+  transfer_.Begin(target, clock_.now() + config_.election_timeout_min);
   MaybeFinishTransfer();
   return absl::OkStatus();
 }
 
 void RaftCore::MaybeFinishTransfer() {
-  const ReplicaId target = succession_.awaited();
+  const ReplicaId target = transfer_.awaited();
   if (target.IsZero()) {
     return;
   }
@@ -142,7 +143,7 @@ void RaftCore::MaybeFinishTransfer() {
   if (progress == nullptr || progress->match() < log_.last_index()) {
     return;
   }
-  succession_.Asked();
+  transfer_.Asked();
   // However late the request arrives, its receiver campaigns past every promise.
   rounds_.ForbidLease();
   next_.SetRoleChanged();  // the driver withdraws the lease before it sends anything
@@ -194,14 +195,14 @@ void RaftCore::OnRoundsAnswered() {
 }
 
 std::optional<Lease> RaftCore::CurrentLease(MonotonicTime now) const {
-  if (!standing_.leads() || quiet() || applies_.applied() < term_start_) {
+  if (!role_state_.leads() || quiet() || applies_.applied() < term_start_) {
     return std::nullopt;
   }
   const std::optional<MonotonicTime> end = rounds_.LeaseEnd();
   if (!end || now >= *end) {
     return std::nullopt;
   }
-  return Lease{standing_.term(), *end};
+  return Lease{role_state_.term(), *end};
 }
 
 // ---- Entries: to the followers, and committed by them.
@@ -230,10 +231,10 @@ bool RaftCore::KnowLife(const Message& message, Progress* progress) {
     case LifeNews::kPast:
       return false;
     case LifeNews::kReturning:
-      if (succession_.target() == message.from) {
-        succession_.End();
+      if (transfer_.target() == message.from) {
+        transfer_.End();
       }
-      log_.Append(Entry{standing_.term(), progress->cure_index(), EntryKind::kNoop, nullptr});
+      log_.Append(Entry{role_state_.term(), progress->cure_index(), EntryKind::kNoop, nullptr});
       break;
     case LifeNews::kWhole:
       break;

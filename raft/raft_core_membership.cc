@@ -53,8 +53,8 @@ absl::StatusOr<ProposalPosition> RaftCore::ProposeConfiguration(const Configurat
   }
   if (TakesBackOwnVote(target)) {
     // Ends what the old term allowed, if this replica still leads it.
-    BecomeFollower(standing_.term(), ReplicaId());
-    standing_.Campaign();
+    BecomeFollower(role_state_.term(), ReplicaId());
+    role_state_.Campaign();
     BecomeLeader();
     return AppendConfiguration(target);
   }
@@ -83,15 +83,15 @@ bool RaftCore::TakesBackOwnVote(const Configuration& target) const {
   const absl::StatusOr<Term> appended_in = log_.TermAt(configurations_.latest_index());
   return appended_in.ok() && MayWithdraw(config_.self, {.configuration = joint,
                                                         .appended_in = *appended_in,
-                                                        .term = standing_.term(),
+                                                        .term = role_state_.term(),
                                                         .has_led = !term_start_.IsZero()});
 }
 
 absl::Status RaftCore::WhyNoChangeNow() const {
-  if (!standing_.leads()) {
+  if (!role_state_.leads()) {
     return absl::UnavailableError("not the leader");
   }
-  if (succession_.IsUnderWay()) {
+  if (transfer_.IsUnderWay()) {
     return absl::UnavailableError("leadership is being handed over");
   }
   // Before that an earlier leader's uncommitted change could still be cut and come back.
@@ -106,7 +106,7 @@ absl::Status RaftCore::WhyNoChangeNow() const {
 
 ProposalPosition RaftCore::AppendConfiguration(Configuration configuration) {
   const LogIndex index = log_.last_index().Next();
-  log_.Append(Entry{standing_.term(), index, EntryKind::kConfig,
+  log_.Append(Entry{role_state_.term(), index, EntryKind::kConfig,
                     std::make_shared<const std::string>(EncodeConfiguration(configuration))});
   configurations_.Add(index, std::move(configuration));
   replication_.SetMembers(this->configuration(), log_.last_index(), clock_.for_waits());
@@ -114,7 +114,7 @@ ProposalPosition RaftCore::AppendConfiguration(Configuration configuration) {
   rounds_.ForgetLease();
   next_.SetRoleChanged();
   WantFlush();
-  return {standing_.term(), index};
+  return {role_state_.term(), index};
 }
 
 void RaftCore::OnCommitted() {
@@ -136,7 +136,7 @@ void RaftCore::ResignAsRemoved() {
     rounds_.ForbidLease();
     Send(successor, TimeoutNowRequest{});
   }
-  BecomeFollower(standing_.term(), ReplicaId());
+  BecomeFollower(role_state_.term(), ReplicaId());
 }
 
 }  // namespace quorate::raft

@@ -13,8 +13,8 @@ bool RaftCore::IsLogAtRest() const {
 
 // Members that are not heard from are waited for: without heartbeats nobody would tell them more.
 bool RaftCore::IsGroupAtRest() const {
-  return quiescence_.IsDue(clock_.now()) && standing_.leads() && CommittedInOwnTerm() &&
-         IsLogAtRest() && !succession_.IsUnderWay() && reads_.size() == 0 &&
+  return quiescence_.IsDue(clock_.now()) && role_state_.leads() && CommittedInOwnTerm() &&
+         IsLogAtRest() && !transfer_.IsUnderWay() && reads_.size() == 0 &&
          configuration().outgoing.empty() && IsVoter(configuration(), config_.self) &&
          replication_.IsAtRest(log_.last_index(), AliveSince());
 }
@@ -40,7 +40,7 @@ void RaftCore::Rouse() {
   if (!quiescence_.Disturb(clock_.now())) {
     return;
   }
-  if (!standing_.leads()) {
+  if (!role_state_.leads()) {
     election_.RestartTimer(clock_);
     return;
   }
@@ -52,12 +52,12 @@ void RaftCore::RouseFor(const Message& message) {
   const auto* request = std::get_if<HeartbeatRequest>(&message.body);
   const auto* response = std::get_if<HeartbeatResponse>(&message.body);
   const bool agrees =
-      message.term == standing_.term() &&
+      message.term == role_state_.term() &&
       ((request != nullptr && request->quiet) || (response != nullptr && response->quiet));
   if (agrees) {
     return;
   }
-  if (message.from == standing_.leader() && message.term == standing_.term()) {
+  if (message.from == role_state_.leader() && message.term == role_state_.term()) {
     return Rouse();
   }
   Wake(clock_.now());
@@ -69,7 +69,7 @@ void RaftCore::RouseFor(const Message& message) {
 // finds a majority; sooner where the driver finds out meanwhile that its node is silent.
 void RaftCore::Wake(MonotonicTime now) {
   clock_.Advance(now);
-  const bool asks = quiet() && !standing_.leads();
+  const bool asks = quiet() && !role_state_.leads();
   Rouse();
   if (!asks) {
     return;
@@ -88,14 +88,14 @@ void RaftCore::AskForLeader() {
 
 void RaftCore::SuspectLeader(MonotonicTime now) {
   clock_.Advance(now);
-  if (standing_.leads() || !(quiet() || election_.awaits_leader())) {
+  if (role_state_.leads() || !(quiet() || election_.awaits_leader())) {
     return;
   }
   Rouse();
   // Three quarters of the usual spread: the silence that was waited for is longer than a time-out.
   election_.RestartShortly(clock_, config_.heartbeat_interval,
                            (config_.election_timeout_max - config_.election_timeout_min) * 3 / 4);
-  Send(standing_.leader(), HeartbeatResponse{});  // should it live after all
+  Send(role_state_.leader(), HeartbeatResponse{});  // should it live after all
 }
 
 }  // namespace quorate::raft

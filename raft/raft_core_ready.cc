@@ -7,7 +7,7 @@
 namespace quorate::raft {
 
 HardState RaftCore::HeldNow() const {
-  HardState held = standing_.held();
+  HardState held = role_state_.held();
   held.commit = log_.commit();
   return held;
 }
@@ -18,7 +18,7 @@ bool RaftCore::HasCommittedToHandOut() const {
 }
 
 bool RaftCore::HasReady() const {
-  return replication_.flush_wanted() || next_.HasAny(standing_.held(), log_.unstable()) ||
+  return replication_.flush_wanted() || next_.HasAny(role_state_.held(), log_.unstable()) ||
          HasCommittedToHandOut();
 }
 
@@ -64,12 +64,12 @@ void RaftCore::OnPersisted(uint64_t token, MonotonicTime now) {
   disk_.Complete(token, clock_.for_waits());
   const HardState& durable = disk_.durable();
   // A candidate's own vote counts like any other: when it is durable.
-  if (standing_.role() == Role::kCandidate && durable.term == standing_.term() &&
+  if (role_state_.role() == Role::kCandidate && durable.term == role_state_.term() &&
       durable.voted_for == config_.self) {
     election_.Record(config_.self, true);
     ActOnVotes();
   }
-  if (standing_.leads()) {
+  if (role_state_.leads()) {
     MaybeCommit();
   }
   ReleaseMemory();
@@ -88,10 +88,10 @@ void RaftCore::OnApplied(LogIndex index) {
 
 RaftStatus RaftCore::Status() const {
   RaftStatus status;
-  status.role = standing_.role();
+  status.role = role_state_.role();
   status.hard_state = HeldNow();
   status.returning = IsReturning();
-  status.leader = standing_.leader();
+  status.leader = role_state_.leader();
   status.compacted_index = log_.compacted_index();
   status.last_index = log_.last_index();
   status.persisted_index = disk_.persisted();
@@ -101,7 +101,7 @@ RaftStatus RaftCore::Status() const {
   status.log_error = log_error_;
   status.configuration = configuration();
   status.configuration_index = configurations_.latest_index();
-  status.transfer_target = succession_.target();
+  status.transfer_target = transfer_.target();
   status.followers = replication_.Describe(AliveSince());
   return status;
 }

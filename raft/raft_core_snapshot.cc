@@ -47,11 +47,11 @@ SnapshotOutcome RaftCore::InstallSnapshot(const SnapshotMeta& snapshot, ReplicaI
     return SnapshotOutcome::kIgnored;
   }
   Rouse();
-  if (leader_term > standing_.term()) {
+  if (leader_term > role_state_.term()) {
     BecomeFollower(leader_term, leader);
   }
   // A leader's log holds all that was ever committed.
-  if (standing_.leads() || next_.IsInstalling()) {
+  if (role_state_.leads() || next_.IsInstalling()) {
     return SnapshotOutcome::kIgnored;
   }
   if (snapshot.index <= log_.commit()) {
@@ -64,7 +64,7 @@ SnapshotOutcome RaftCore::InstallSnapshot(const SnapshotMeta& snapshot, ReplicaI
     return SnapshotOutcome::kLogHolds;
   }
   // It stands for committed entries, so what contradicts it here never can be committed.
-  BecomeFollower(standing_.term(), standing_.leader());
+  BecomeFollower(role_state_.term(), role_state_.leader());
   log_.Reset(snapshot.index, snapshot.term);
   disk_.Reset();
   applies_.Reset(snapshot.index);
@@ -77,8 +77,9 @@ SnapshotOutcome RaftCore::InstallSnapshot(const SnapshotMeta& snapshot, ReplicaI
 
 // To the leader of today, who need not be the one that sent it.
 void RaftCore::AnswerSnapshot(ReplicaId leader, Term leader_term, LogIndex match) {
-  const ReplicaId to =
-      standing_.leader().IsZero() && leader_term == standing_.term() ? leader : standing_.leader();
+  const ReplicaId to = role_state_.leader().IsZero() && leader_term == role_state_.term()
+                           ? leader
+                           : role_state_.leader();
   if (to.IsZero() || to == config_.self) {
     return;
   }

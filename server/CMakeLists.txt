@@ -7,17 +7,17 @@ add_subdirectory(cluster/state/testing)
 add_subdirectory(cluster)
 add_subdirectory(exchange)
 add_subdirectory(quorum)
-add_subdirectory(upkeep)
+add_subdirectory(maintenance)
 add_subdirectory(replication)
 add_subdirectory(watch)
 add_subdirectory(service)
-add_subdirectory(service/passing)
+add_subdirectory(service/forwarding)
 add_subdirectory(service/guard)
 add_subdirectory(service/admin)
 add_subdirectory(service/front)
 
 quorate_library(quorate_node SOURCES node.cc node_metrics.cc node_stores.cc
-  DEPENDS quorate_admin quorate_passing quorate_upkeep quorate_replication quorate_storage quorate_runtime
+  DEPENDS quorate_admin quorate_forwarding quorate_maintenance quorate_replication quorate_storage quorate_runtime
           RocksDB::rocksdb-shared fmt::fmt)
 quorate_test(node_metrics_test ONE_THREAD SOURCES node_metrics_test.cc
   DEPENDS quorate_node quorate_runtime_testing)

@@ -30,8 +30,8 @@
 #include "server/runtime/grpc_completion_loop.h"
 #include "server/runtime/log.h"
 #include "server/runtime/peer_transport_grpc.h"
-#include "server/runtime/process_figures.h"
 #include "server/runtime/process_memory.h"
+#include "server/runtime/process_stats.h"
 #include "server/runtime/production_runtime.h"
 #include "server/runtime/tls/node_tls.h"
 #include "server/service/admission.h"
@@ -100,11 +100,11 @@ size_t MemoryLimit(const KvdOptions& options) {
   return options.memory_limit_bytes.value_or(AvailableMemoryBytes() / 100 * 70);
 }
 
-ConnectionBounds BoundConnections(const KvdOptions& options) {
-  const ConnectionRoom room{.open_files = OpenFilesMax(),
-                            .memory_bytes = MemoryLimit(options),
-                            .has_tls = options.tls != TlsMode::kOff};
-  const ConnectionBounds bounds = ConnectionBoundsFor(options.connections_max, room);
+ConnectionLimits BoundConnections(const KvdOptions& options) {
+  const ConnectionResources room{.open_files = OpenFilesMax(),
+                                 .memory_bytes = MemoryLimit(options),
+                                 .has_tls = options.tls != TlsMode::kOff};
+  const ConnectionLimits bounds = ConnectionBoundsFor(options.connections_max, room);
   if (bounds.clients < options.connections_max) {
     LogWarning("kvd/connections_limited", {{"connections_max", bounds.clients},
                                            {"wanted", options.connections_max},
@@ -122,7 +122,7 @@ HttpConnectionLimits HttpDataLimits(const KvdOptions& options, size_t connection
   return limits;
 }
 
-void BoundClientPort(const KvdOptions& options, const ConnectionBounds& connections,
+void BoundClientPort(const KvdOptions& options, const ConnectionLimits& connections,
                      GrpcServerOptions* port) {
   const size_t memory = port->admission->limits().memory_bytes_max;
   port->memory_bytes = ResidentBytes;
@@ -215,7 +215,7 @@ class Process {
   void HandOver();
 
   const KvdOptions options_;
-  ConnectionBounds connections_;  // `clients` less those of --http-data
+  ConnectionLimits connections_;  // `clients` less those of --http-data
   Admission admission_;           // for requests by whichever way they come
   ProductionRuntime runtime_;
   const std::vector<std::shared_ptr<void>> process_metrics_;

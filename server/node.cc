@@ -78,7 +78,7 @@ void Node::Compose() {
   if (const auto& wrap = options_.adjust_log_writer) {
     parts.writer = wrap(std::move(parts.writer));
   }
-  parts.call_time = std::make_unique<CallTime>(runtime_.clock, runtime_.workers[0]);
+  parts.call_time = std::make_unique<CallDeadline>(runtime_.clock, runtime_.workers[0]);
   parts.calls = runtime_;
   parts.calls.clock = parts.call_time.get();
   parts.calls.workers[0] = parts.call_time.get();
@@ -108,7 +108,8 @@ void Node::Compose() {
 
 void Node::ComposeReplicas() {
   Parts& parts = *parts_;
-  parts.state_keeper = std::make_unique<StateKeeper>(runtime_, parts.records.get(), parts.stored);
+  parts.state_keeper =
+      std::make_unique<StatePublisher>(runtime_, parts.records.get(), parts.stored);
   parts.meta = std::make_unique<MetaGroup>(parts.state_keeper.get());
   parts.feed = std::make_unique<ChangeFeed>(options_.watches.feed_bytes_each,
                                             options_.watches.feed_bytes_max);
@@ -119,11 +120,12 @@ void Node::ComposeReplicas() {
                                     .mail = parts.messenger.get(),
                                     .cluster = parts.meta.get(),
                                     .changes = parts.feed.get()});
-  parts.meta_link = std::make_unique<MetaLink>(MetaLink::Parts{.clock = runtime_.clock,
-                                                               .host = parts.host.get(),
-                                                               .messenger = parts.messenger.get(),
-                                                               .view = &parts.view},
-                                               options_.membership);
+  parts.meta_link =
+      std::make_unique<MetaClient>(MetaClient::Parts{.clock = runtime_.clock,
+                                                     .host = parts.host.get(),
+                                                     .messenger = parts.messenger.get(),
+                                                     .view = &parts.view},
+                                   options_.membership);
   parts.readiness = std::make_unique<Readiness>(Readiness::Parts{.clock = runtime_.clock,
                                                                  .host = parts.host.get(),
                                                                  .view = &parts.view,
@@ -154,11 +156,11 @@ void Node::ComposeKeyValue() {
                              .metrics = runtime_.metrics.get(),
                              .nonce = parts.identity.nonce,
                              .silence_max = options_.membership.dead_after / 2});
-  parts.key_value = std::make_unique<AnyNodeService>(
-      parts.served_here.get(), PassingContext::Parts{.clock = parts.context.clock,
-                                                     .control = parts.context.control,
-                                                     .view = &parts.view,
-                                                     .line = parts.requests.get()});
+  parts.key_value = std::make_unique<ForwardingService>(
+      parts.served_here.get(), ForwardingContext::Parts{.clock = parts.context.clock,
+                                                        .control = parts.context.control,
+                                                        .view = &parts.view,
+                                                        .line = parts.requests.get()});
   parts.guarded_key_value = Guarded(parts.guard.get(), parts.key_value.get(), ComesFrom::kClient);
 }
 
@@ -180,11 +182,12 @@ void Node::ComposeWatches() {
 
 void Node::ComposeServices() {
   Parts& parts = *parts_;
-  parts.tasks = std::make_unique<TaskKeeper>(TaskKeeper::Parts{.clock = runtime_.clock,
-                                                               .control = runtime_.workers[0],
-                                                               .membership = parts.membership.get(),
-                                                               .policies = parts.policies.get(),
-                                                               .metrics = runtime_.metrics.get()});
+  parts.tasks =
+      std::make_unique<TaskMonitor>(TaskMonitor::Parts{.clock = runtime_.clock,
+                                                       .control = runtime_.workers[0],
+                                                       .membership = parts.membership.get(),
+                                                       .policies = parts.policies.get(),
+                                                       .metrics = runtime_.metrics.get()});
   parts.admin = std::make_unique<NodeAdminService>(
       NodeAdminService::Parts{.context = &parts.context,
                               .membership = parts.membership.get(),
@@ -240,7 +243,7 @@ void Node::ComposeContext() {
 
 void Node::ComposeOwners() {
   Parts& parts = *parts_;
-  parts.conflicts = std::make_unique<ConflictLedger>(runtime_.clock, runtime_.metrics.get());
+  parts.conflicts = std::make_unique<ConflictLog>(runtime_.clock, runtime_.metrics.get());
   parts.hint_store =
       std::make_unique<HintStore>(HintStore::Parts{.clock = parts.calls.clock,
                                                    .host = parts.host.get(),
@@ -289,50 +292,52 @@ void Node::ComposeCoordinator() {
 
 void Node::ComposeKeepers() {
   Parts& parts = *parts_;
-  parts.repair = std::make_unique<RepairKeeper>(
-      RepairKeeper::Parts{.tools = {.context = &parts.quorum,
-                                    .host = parts.host.get(),
-                                    .coordinator = parts.coordinator.get(),
-                                    .bytes_per_second = options_.repair.bytes_per_second},
-                          .view = &parts.view,
-                          .metrics = runtime_.metrics.get()},
+  parts.repair = std::make_unique<RepairScheduler>(
+      RepairScheduler::Parts{.tools = {.context = &parts.quorum,
+                                       .host = parts.host.get(),
+                                       .coordinator = parts.coordinator.get(),
+                                       .bytes_per_second = options_.repair.bytes_per_second},
+                             .view = &parts.view,
+                             .metrics = runtime_.metrics.get()},
       options_.repair);
-  parts.hints = std::make_unique<HintKeeper>(HintKeeper::Parts{.context = &parts.quorum,
-                                                               .store = parts.hint_store.get(),
-                                                               .host = parts.host.get(),
-                                                               .view = &parts.view,
-                                                               .metrics = runtime_.metrics.get()},
-                                             options_.hints);
+  parts.hints =
+      std::make_unique<HintedHandoff>(HintedHandoff::Parts{.context = &parts.quorum,
+                                                           .store = parts.hint_store.get(),
+                                                           .host = parts.host.get(),
+                                                           .view = &parts.view,
+                                                           .metrics = runtime_.metrics.get()},
+                                      options_.hints);
   ComposePolicies();
-  parts.data_checks =
-      std::make_unique<DataCheckKeeper>(DataCheckKeeper::Parts{.clock = runtime_.clock,
-                                                               .control = runtime_.workers[0],
-                                                               .host = parts.host.get(),
-                                                               .view = &parts.view,
-                                                               .metrics = runtime_.metrics.get(),
-                                                               .messenger = parts.messenger.get()},
-                                        options_.data_checks);
+  parts.data_checks = std::make_unique<ConsistencyChecker>(
+      ConsistencyChecker::Parts{.clock = runtime_.clock,
+                                .control = runtime_.workers[0],
+                                .host = parts.host.get(),
+                                .view = &parts.view,
+                                .metrics = runtime_.metrics.get(),
+                                .messenger = parts.messenger.get()},
+      options_.data_checks);
 }
 
 void Node::ComposePolicies() {
   Parts& parts = *parts_;
-  parts.purges = std::make_unique<PurgeKeeper>(PurgeKeeper::Parts{.clock = runtime_.clock,
-                                                                  .control = runtime_.workers[0],
-                                                                  .host = parts.host.get(),
-                                                                  .view = &parts.view,
-                                                                  .metrics = runtime_.metrics.get(),
-                                                                  .liveness = parts.liveness.get(),
-                                                                  .meta = parts.meta_link.get()},
-                                               options_.purge);
+  parts.purges =
+      std::make_unique<TombstonePurger>(TombstonePurger::Parts{.clock = runtime_.clock,
+                                                               .control = runtime_.workers[0],
+                                                               .host = parts.host.get(),
+                                                               .view = &parts.view,
+                                                               .metrics = runtime_.metrics.get(),
+                                                               .liveness = parts.liveness.get(),
+                                                               .meta = parts.meta_link.get()},
+                                        options_.purge);
   parts.policies =
-      std::make_unique<PolicyKeeper>(PolicyKeeper::Parts{.clock = runtime_.clock,
-                                                         .control = runtime_.workers[0],
-                                                         .host = parts.host.get(),
-                                                         .view = &parts.view,
-                                                         .hints = parts.hints.get(),
-                                                         .repair = parts.repair.get(),
-                                                         .log = parts.writer.get(),
-                                                         .meta = parts.meta_link.get()});
+      std::make_unique<PolicyChanger>(PolicyChanger::Parts{.clock = runtime_.clock,
+                                                           .control = runtime_.workers[0],
+                                                           .host = parts.host.get(),
+                                                           .view = &parts.view,
+                                                           .hints = parts.hints.get(),
+                                                           .repair = parts.repair.get(),
+                                                           .log = parts.writer.get(),
+                                                           .meta = parts.meta_link.get()});
 }
 
 void Node::ComposeMembership() {

@@ -17,14 +17,14 @@
 #include "server/cluster/membership_options.h"
 #include "server/cluster/peers/peer_messenger.h"
 #include "server/cluster/readiness.h"
+#include "server/maintenance/consistency_checker.h"
+#include "server/maintenance/hinted_handoff.h"
+#include "server/maintenance/repair_scheduler.h"
+#include "server/maintenance/tombstone_purger.h"
 #include "server/replication/replica_host.h"
 #include "server/runtime/runtime.h"
 #include "server/service/admin_interface.h"
 #include "server/service/services.h"
-#include "server/upkeep/data_check_keeper.h"
-#include "server/upkeep/hint_keeper.h"
-#include "server/upkeep/purge_keeper.h"
-#include "server/upkeep/repair_keeper.h"
 #include "server/watch/watch_limits.h"
 
 namespace rocksdb {

@@ -9,7 +9,7 @@
 #include "rocksdb/env.h"
 #include "server/cluster/state/partition_counts.h"
 #include "server/runtime/volume.h"
-#include "server/storage/rocks_figures.h"
+#include "server/storage/rocks_metrics.h"
 
 namespace quorate {
 namespace {
@@ -32,10 +32,10 @@ std::vector<std::string> LabelsOf(const ClusterView* view, GroupId group) {
 
 // The groups with the largest figure, largest first.
 template <class Figure>
-std::vector<const ReplicaFigures*> Worst(const std::vector<ReplicaFigures>& replicas,
-                                         const Figure& figure) {
-  std::vector<const ReplicaFigures*> worst;
-  for (const ReplicaFigures& replica : replicas) {
+std::vector<const ReplicaStats*> Worst(const std::vector<ReplicaStats>& replicas,
+                                       const Figure& figure) {
+  std::vector<const ReplicaStats*> worst;
+  for (const ReplicaStats& replica : replicas) {
     if (figure(replica) >= NodeMetrics::kLagTold) {
       worst.push_back(&replica);
     }
@@ -60,12 +60,12 @@ NodeMetrics::NodeMetrics(const Runtime& runtime, Parts parts)
 }
 
 NodeMetrics::Summary NodeMetrics::Look() const {
-  const HostFigures host = parts_.host->Figures();
+  const HostStats host = parts_.host->Figures();
   Summary all;
   all.pending_write_bytes = host.pending_write_bytes;
   all.replicas = host.replicas.size();
   const MonotonicTime now = runtime_.clock->Now();
-  for (const ReplicaFigures& replica : host.replicas) {
+  for (const ReplicaStats& replica : host.replicas) {
     size_t& role = replica.quarantined                              ? all.quarantined
                    : replica.role == kv::v1::REPLICA_ROLE_LEADER    ? all.leaders
                    : replica.role == kv::v1::REPLICA_ROLE_FOLLOWER  ? all.followers
@@ -94,9 +94,9 @@ NodeMetrics::Summary NodeMetrics::Look() const {
   return all;
 }
 
-void NodeMetrics::TellGroups(const std::vector<ReplicaFigures>& replicas, Summary* summary) const {
+void NodeMetrics::TellGroups(const std::vector<ReplicaStats>& replicas, Summary* summary) const {
   const auto view = parts_.view->Get();
-  for (const ReplicaFigures& replica : replicas) {
+  for (const ReplicaStats& replica : replicas) {
     if (summary->groups_in_trouble.size() == kGroupsTold) {
       break;
     }
@@ -112,13 +112,13 @@ void NodeMetrics::TellGroups(const std::vector<ReplicaFigures>& replicas, Summar
     summary->groups_in_trouble.push_back({std::move(labels), 1});
   }
   const auto tell = [&](const auto& figure, Samples* samples) {
-    for (const ReplicaFigures* replica : Worst(replicas, figure)) {
+    for (const ReplicaStats* replica : Worst(replicas, figure)) {
       samples->push_back(
           {LabelsOf(view.get(), replica->group), static_cast<double>(figure(*replica))});
     }
   };
-  tell([](const ReplicaFigures& replica) { return replica.apply_lag; }, &summary->apply_lags);
-  tell([](const ReplicaFigures& replica) { return replica.follower_lag; }, &summary->follower_lags);
+  tell([](const ReplicaStats& replica) { return replica.apply_lag; }, &summary->apply_lags);
+  tell([](const ReplicaStats& replica) { return replica.follower_lag; }, &summary->follower_lags);
 }
 
 std::shared_ptr<const NodeMetrics::Summary> NodeMetrics::Latest() {
@@ -226,7 +226,7 @@ void NodeMetrics::AddLags() {
 }
 
 void NodeMetrics::AddStores() {
-  for (const RocksFigure& figure : RocksFigures()) {
+  for (const RocksMetric& figure : RocksFigures()) {
     Add({.name = figure.metric, .help = figure.help, .labels = {"store"}}, "gauge",
         [this, &figure] {
           return Samples{

@@ -87,7 +87,7 @@ class NodeMetrics {
   using Samples = std::vector<Sample>;
 
   [[nodiscard]] Summary Look() const;
-  void TellGroups(const std::vector<ReplicaFigures>& replicas, Summary* summary) const;
+  void TellGroups(const std::vector<ReplicaStats>& replicas, Summary* summary) const;
   [[nodiscard]] std::shared_ptr<const Summary> Latest();
   void Add(MetricName name, const std::string& kind, std::function<Samples()> collect);
   void AddGauge(const char* name, const char* help, std::function<double()> value);

@@ -93,7 +93,7 @@ class NodeMetricsTest : public testing::Test {
 };
 
 TEST_F(NodeMetricsTest, SeriesDoNotGrowWithGroups) {
-  for (ReplicaFigures& replica : host_.figures.replicas) {
+  for (ReplicaStats& replica : host_.figures.replicas) {
     replica.leader_node = NodeId();
     replica.apply_lag = 1000 + replica.group.value();
     replica.follower_lag = 1000 + replica.group.value();

@@ -6,27 +6,31 @@
 #include <memory>
 
 #include "server/cluster/membership.h"
-#include "server/cluster/meta_link.h"
+#include "server/cluster/meta_client.h"
 #include "server/cluster/peers/address_book.h"
 #include "server/cluster/peers/liveness.h"
 #include "server/cluster/state/cluster_view.h"
 #include "server/cluster/state/meta_group.h"
-#include "server/cluster/state/state_keeper.h"
+#include "server/cluster/state/state_publisher.h"
 #include "server/cluster/state/stored_state.h"
 #include "server/exchange/page_exchange.h"
 #include "server/exchange/read_index_exchange.h"
 #include "server/exchange/replica_reader.h"
+#include "server/maintenance/consistency_checker.h"
+#include "server/maintenance/owner_stream.h"
+#include "server/maintenance/policy_changer.h"
+#include "server/maintenance/tombstone_purger.h"
 #include "server/node_metrics.h"
 #include "server/quorum/owner_exchange.h"
 #include "server/quorum/placed_owners.h"
-#include "server/runtime/call_time.h"
+#include "server/runtime/call_deadline.h"
 #include "server/service/admin/admin_service.h"
-#include "server/service/admin/task_keeper.h"
+#include "server/service/admin/task_monitor.h"
 #include "server/service/admission.h"
+#include "server/service/forwarding/forwarding_service.h"
+#include "server/service/forwarding/request_exchange.h"
 #include "server/service/guard/guarded_services.h"
 #include "server/service/key_value_service.h"
-#include "server/service/passing/any_node_service.h"
-#include "server/service/passing/request_exchange.h"
 #include "server/service/service_context.h"
 #include "server/service/watch_service.h"
 #include "server/storage/data_store.h"
@@ -34,10 +38,6 @@
 #include "server/storage/log_writer.h"
 #include "server/storage/node_records.h"
 #include "server/storage/space_reclaimer.h"
-#include "server/upkeep/data_check_keeper.h"
-#include "server/upkeep/owner_stream.h"
-#include "server/upkeep/policy_keeper.h"
-#include "server/upkeep/purge_keeper.h"
 #include "server/watch/watches.h"
 
 namespace quorate {
@@ -63,20 +63,20 @@ struct NodeParts {
 
   // What serves calls goes by it, and by `calls`, which has it in the place of the clock and of the
   // control loop's timers: a stop ends them all.
-  std::unique_ptr<CallTime> call_time;
+  std::unique_ptr<CallDeadline> call_time;
   Runtime calls;
   std::unique_ptr<AddressBook> addresses;
   std::unique_ptr<PeerMessenger> messenger;
   PublishedView view;
   std::unique_ptr<Guard> guard;
-  std::unique_ptr<StateKeeper> state_keeper;
+  std::unique_ptr<StatePublisher> state_keeper;
   std::unique_ptr<Liveness> liveness;
   ServiceContext context;
   std::unique_ptr<MetaGroup> meta;
-  std::unique_ptr<ConflictLedger> conflicts;
+  std::unique_ptr<ConflictLog> conflicts;
   std::unique_ptr<ChangeFeed> feed;
   std::unique_ptr<ReplicaHost> host;
-  std::unique_ptr<MetaLink> meta_link;
+  std::unique_ptr<MetaClient> meta_link;
   std::unique_ptr<Readiness> readiness;
   std::unique_ptr<Membership> membership;
   std::unique_ptr<ReadIndexExchange> read_indexes;
@@ -86,22 +86,22 @@ struct NodeParts {
   std::unique_ptr<OwnerExchange> owners;
   std::unique_ptr<PlacedOwners> placed_owners;
   std::unique_ptr<OwnerStream> owner_stream;
-  AnswerTimes read_times;
+  LatencyTracker read_times;
   QuorumContext quorum;
   std::unique_ptr<Coordinator> coordinator;
-  std::unique_ptr<RepairKeeper> repair;
-  std::unique_ptr<HintKeeper> hints;
-  std::unique_ptr<PolicyKeeper> policies;
-  std::unique_ptr<PurgeKeeper> purges;
-  std::unique_ptr<DataCheckKeeper> data_checks;
-  std::unique_ptr<TaskKeeper> tasks;
+  std::unique_ptr<RepairScheduler> repair;
+  std::unique_ptr<HintedHandoff> hints;
+  std::unique_ptr<PolicyChanger> policies;
+  std::unique_ptr<TombstonePurger> purges;
+  std::unique_ptr<ConsistencyChecker> data_checks;
+  std::unique_ptr<TaskMonitor> tasks;
   // What the node serves itself: for clients' threads, and for its own.
   std::unique_ptr<NodeKeyValueService> served_here;
   ServiceContext context_of_loops;
   std::unique_ptr<NodeKeyValueService> served_on_loops;
   std::unique_ptr<KeyValueService> for_nodes;
   std::unique_ptr<RequestExchange> requests;
-  std::unique_ptr<AnyNodeService> key_value;
+  std::unique_ptr<ForwardingService> key_value;
   std::unique_ptr<Watches> watches;
   std::unique_ptr<NodeWatchService> watch;
   std::unique_ptr<NodeAdminService> admin;

@@ -4,7 +4,7 @@
 #include "fmt/format.h"
 #include "rocksdb/env.h"
 #include "server/cluster/startup/identity.h"
-#include "server/cluster/startup/stored_fit.h"
+#include "server/cluster/startup/stored_state_check.h"
 #include "server/cluster/state/cluster_state.h"
 #include "server/node.h"
 #include "server/node_parts.h"
@@ -71,7 +71,7 @@ absl::Status Node::LoadRecords() {
         options_.data_dir, std::string(stored.status().message())));
   }
   parts.stored = *stored;
-  if (auto fits = CheckFitsStored(parts.cached, AnnouncedBy(options_), options_.data_dir);
+  if (auto fits = CheckMatchesStoredState(parts.cached, AnnouncedBy(options_), options_.data_dir);
       !fits.ok()) {
     return fits;
   }

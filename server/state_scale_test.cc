@@ -18,7 +18,7 @@
 #include "server/cluster/state/cluster_state.h"
 #include "server/cluster/state/meta_group.h"
 #include "server/cluster/state/replica_specs.h"
-#include "server/cluster/state/state_keeper.h"
+#include "server/cluster/state/state_publisher.h"
 #include "server/cluster/state/stored_state.h"
 #include "server/service/admin/state_answer.h"
 #include "server/storage/apply_batch.h"
@@ -122,7 +122,7 @@ class FleetNode : public ViewListener {
   explicit FleetNode(const ClusterState& state) {
     runtime_.workers = {&loop_};
     runtime_.log_writer = &loop_;
-    keeper_ = std::make_unique<StateKeeper>(runtime_, &disk_.records());
+    keeper_ = std::make_unique<StatePublisher>(runtime_, &disk_.records());
     keeper_->SetSelf(NodeId(5));
     keeper_->Start(nullptr, this);
     keeper_->Offer(state);
@@ -134,7 +134,7 @@ class FleetNode : public ViewListener {
     EXPECT_FALSE(SpecsOf(view->state(), view->self()).empty());
     view_ = std::move(view);
   }
-  StateKeeper& keeper() { return *keeper_; }
+  StatePublisher& keeper() { return *keeper_; }
   FleetDisk& disk() { return disk_; }
   [[nodiscard]] const ClusterView& view() const { return *view_; }
   void Run() { time_.RunFor(std::chrono::seconds(1)); }
@@ -144,7 +144,7 @@ class FleetNode : public ViewListener {
   ManualLoop loop_{&time_};
   Runtime runtime_;
   FleetDisk disk_;
-  std::unique_ptr<StateKeeper> keeper_;
+  std::unique_ptr<StatePublisher> keeper_;
   std::shared_ptr<const ClusterView> view_;
 };
 

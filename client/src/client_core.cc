@@ -11,7 +11,7 @@
 #include "client/src/calls/direct_call.h"
 #include "client/src/calls/operation.h"
 #include "client/src/calls/scan_call.h"
-#include "client/src/calls/write_terms.h"
+#include "client/src/calls/write_validation.h"
 #include "client/src/convert.h"
 #include "common/random.h"
 #include "fmt/format.h"
@@ -50,10 +50,11 @@ std::shared_ptr<CoreParts> MakeParts(const ClientCoreOptions& options) {
   parts->ids = std::make_shared<RequestIds>(options.client_id.value_or(ClientIdFrom(options.seed)));
   parts->refresher = std::make_shared<Refresher>(parts->transport, parts->clock, parts->router,
                                                  parts->ids, parts->Turn() >> 1);
-  parts->witness =
-      std::make_shared<Witness>(parts->transport, parts->clock, parts->router, options.on_breach);
-  parts->parking = std::make_shared<Parking>(parts->executor);
-  parts->patience = std::make_shared<Patience>(parts->transport, parts->clock, parts->executor);
+  parts->witness = std::make_shared<StaleReadDetector>(parts->transport, parts->clock,
+                                                       parts->router, options.on_breach);
+  parts->parking = std::make_shared<WaitList>(parts->executor);
+  parts->patience =
+      std::make_shared<AttemptTimeouts>(parts->transport, parts->clock, parts->executor);
   return parts;
 }
 

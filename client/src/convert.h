@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "client/src/calls/write_terms.h"
+#include "client/src/calls/write_validation.h"
 #include "kv/v1/admin.pb.h"
 #include "kv/v1/errors.pb.h"
 #include "kv/v1/key_value.pb.h"

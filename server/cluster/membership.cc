@@ -33,15 +33,15 @@ Membership::Membership(const Runtime& runtime, const Parts& parts, const Members
       own_(runtime,
            {.records = parts.records, .messenger = parts.messenger, .keeper = parts.keeper},
            options.announced, identity),
-      founding_(
+      bootstrap_(
           runtime,
           {.own = &own_, .messenger = parts.messenger, .host = parts.host, .view = parts.view},
           options.join, options.timing),
-      joining_(runtime, {.own = &own_, .messenger = parts.messenger, .meta = parts.meta}),
-      doorkeeper_(runtime, {.own = &own_,
-                            .messenger = parts.messenger,
-                            .addresses = parts.addresses,
-                            .meta = parts.meta}),
+      join_client_(runtime, {.own = &own_, .messenger = parts.messenger, .meta = parts.meta}),
+      join_handler_(runtime, {.own = &own_,
+                              .messenger = parts.messenger,
+                              .addresses = parts.addresses,
+                              .meta = parts.meta}),
       gauge_(runtime, {.host = parts.host, .view = parts.view, .liveness = parts.liveness},
              DiskOf(parts.data, options.data_dir)),
       news_(runtime,
@@ -55,18 +55,18 @@ Membership::Membership(const Runtime& runtime, const Parts& parts, const Members
              .keeper = parts.keeper,
              .authorized_writes = parts.authorized_writes},
             options.timing),
-      quiet_talk_(runtime, parts.messenger, parts.host, options.timing),
-      start_questions_({.own = &own_,
-                        .messenger = parts.messenger,
-                        .addresses = parts.addresses,
-                        .host = parts.host}),
-      steward_(runtime,
-               {.host = parts.host,
-                .view = parts.view,
-                .liveness = parts.liveness,
-                .meta = parts.meta,
-                .gauge = &gauge_},
-               options.timing),
+      quiescence_gossip_(runtime, parts.messenger, parts.host, options.timing),
+      rollback_probe_({.own = &own_,
+                       .messenger = parts.messenger,
+                       .addresses = parts.addresses,
+                       .host = parts.host}),
+      placement_controller_(runtime,
+                            {.host = parts.host,
+                             .view = parts.view,
+                             .liveness = parts.liveness,
+                             .meta = parts.meta,
+                             .gauge = &gauge_},
+                            options.timing),
       quotas_(runtime, {.liveness = parts.liveness, .meta = parts.meta, .data = parts.data}),
       recovery_(runtime, {.own = &own_,
                           .host = parts.host,
@@ -90,11 +90,11 @@ void Membership::Start(internal::v1::ClusterState cached, ViewListener* listener
   }
   control_->Post([this] {
     Tick();
-    quiet_talk_.Start();
+    quiescence_gossip_.Start();
     if (const auto view = parts_.view->Get(); view != nullptr) {
       listener_->OnView(view);
     } else if (own_.id() == kFounderNode) {
-      founding_.GoOn();
+      bootstrap_.GoOn();
     }
   });
 }
@@ -103,10 +103,10 @@ void Membership::StopOnLoop() {
   stopped_ = true;
   parts_.keeper->Stop();
   own_.Stop();
-  founding_.Stop();
-  doorkeeper_.Stop();
-  quiet_talk_.Stop();
-  steward_.Stop();
+  bootstrap_.Stop();
+  join_handler_.Stop();
+  quiescence_gossip_.Stop();
+  placement_controller_.Stop();
   recovery_.Stop();
 }
 
@@ -116,12 +116,12 @@ void Membership::Tick() {
   }
   const auto view = parts_.view->Get();
   const std::set<std::string> addresses = KnownAddresses(view.get());
-  if (own_.IsUnjoined() && !founding_.IsProbing()) {
-    joining_.Ask(addresses);
+  if (own_.IsUnjoined() && !bootstrap_.IsProbing()) {
+    join_client_.Ask(addresses);
   } else if (own_.IsMember()) {
     if (view != nullptr) {
-      start_questions_.Ask(*view);
-      joining_.Announce(*view, addresses);
+      rollback_probe_.Ask(*view);
+      join_client_.Announce(*view, addresses);
       recovery_.BeginLine(*view);
       quotas_.Tick(*view);
     }
@@ -130,8 +130,8 @@ void Membership::Tick() {
     if (view == nullptr) {
       news_.PullFromAll(addresses);
     }
-    steward_.ReportDamage();
-    steward_.Reconcile();
+    placement_controller_.ReportDamage();
+    placement_controller_.Reconcile();
   }
   control_->PostAt(clock_->Now() + tick_interval_, [this] { Tick(); });
 }
@@ -150,9 +150,9 @@ void Membership::OnEnvelope(Envelope envelope) {
 void Membership::Dispatch(const Envelope& envelope) {
   switch (envelope.control_case()) {
     case Envelope::kProbeRequest:
-      return founding_.OnProbeRequest(envelope);
+      return bootstrap_.OnProbeRequest(envelope);
     case Envelope::kProbeResponse:
-      return founding_.OnProbeResponse(envelope);
+      return bootstrap_.OnProbeResponse(envelope);
     case Envelope::kJoinResponse:
       return OnJoinResponse(envelope);
     default:
@@ -164,25 +164,25 @@ void Membership::Dispatch(const Envelope& envelope) {
   const auto view = parts_.view->Get();
   switch (envelope.control_case()) {
     case Envelope::kJoinRequest:
-      return doorkeeper_.OnRequest(envelope, view.get());
+      return join_handler_.OnRequest(envelope, view.get());
     case Envelope::kHeartbeat:
       return OnHeartbeat(envelope, view.get());
     case Envelope::kQuietQuestion:
-      return quiet_talk_.OnQuestion(envelope);
+      return quiescence_gossip_.OnQuestion(envelope);
     case Envelope::kQuietAnswer:
-      return quiet_talk_.OnAnswer(envelope);
+      return quiescence_gossip_.OnAnswer(envelope);
     case Envelope::kPullRequest:
       return news_.OnPullRequest(envelope, view.get());
     case Envelope::kPullResponse:
       return news_.OnPullResponse(envelope);
     case Envelope::kMembershipSettled:
-      return steward_.FinishMove(envelope.membership_settled());
+      return placement_controller_.FinishMove(envelope.membership_settled());
     case Envelope::kStartQuestion:
-      return start_questions_.OnQuestion(envelope, view.get());
+      return rollback_probe_.OnQuestion(envelope, view.get());
     case Envelope::kStartAnswer:
-      return start_questions_.OnAnswer(envelope);
+      return rollback_probe_.OnAnswer(envelope);
     case Envelope::kDamageReport:
-      return steward_.OnDamageReport(envelope);
+      return placement_controller_.OnDamageReport(envelope);
     case Envelope::kStoredReport:
       return quotas_.OnReport(envelope);
     default:
@@ -197,27 +197,27 @@ void Membership::OnHeartbeat(const Envelope& envelope, const ClusterView* view) 
   // First: the others ask it whether the sender is of this node's history.
   parts_.meta->OnHeartbeat(envelope, parts_.keeper->RefusalOf(mark));
   gauge_.OnHeartbeat(envelope);
-  steward_.OnHeartbeat(envelope);
-  quiet_talk_.OnHeartbeat(envelope);
+  placement_controller_.OnHeartbeat(envelope);
+  quiescence_gossip_.OnHeartbeat(envelope);
   news_.OnHeartbeat(envelope, view);
 }
 
 void Membership::OnJoinResponse(const Envelope& envelope) {
-  const bool free = own_.IsUnjoined() && !founding_.IsProbing();
-  if (!joining_.OnResponse(envelope, free)) {
+  const bool free = own_.IsUnjoined() && !bootstrap_.IsProbing();
+  if (!join_client_.OnResponse(envelope, free)) {
     return;
   }
   own_.Join(envelope.cluster_id(), NodeId(envelope.join_response().node_id()),
-            OwnNode::Told::kOnceSaved, [this, envelope](const absl::Status& saved) {
+            LocalMember::Told::kOnceSaved, [this, envelope](const absl::Status& saved) {
               if (!saved.ok()) {
                 LogError("membership/identity_not_stored", {{"error", saved.ToString()}});
-                founding_.Answer(saved);
+                bootstrap_.Answer(saved);
                 return;
               }
               LogInfo("membership/joined", {{"cluster_id", HexId(own_.identity().cluster_id)},
                                             {"node_id", own_.id().value()},
                                             {"by", envelope.from_address()}});
-              founding_.Answer(absl::OkStatus());
+              bootstrap_.Answer(absl::OkStatus());
               news_.PullFrom(envelope, nullptr);
             });
 }
@@ -228,10 +228,10 @@ void Membership::OnView(std::shared_ptr<const ClusterView> view) {
                                {"keyspaces", view->state().keyspaces_size()}});
   GoBy(*view);
   parts_.view->Set(view);
-  start_questions_.Ask(*view);
+  rollback_probe_.Ask(*view);
   listener_->OnView(view);
-  doorkeeper_.OnView(*view);
-  founding_.Answer(absl::OkStatus());
+  join_handler_.OnView(*view);
+  bootstrap_.Answer(absl::OkStatus());
   // Tell everybody at once: a new keyspace is wanted now, not at the next beat.
   if (parts_.meta->IsLedHere()) {
     news_.SendHeartbeats(view.get(), KnownAddresses(view.get()));
@@ -240,7 +240,7 @@ void Membership::OnView(std::shared_ptr<const ClusterView> view) {
 
 // The order is a promise. Replicas know what all nodes can apply before they go by the state, and
 // go by it before a running node publishes it: whoever acts on the published view finds them there,
-// and under its policies (PolicyKeeper::AskReplicas).
+// and under its policies (PolicyChanger::AskReplicas).
 void Membership::GoBy(const ClusterView& view) {
   const internal::v1::ClusterState& state = view.state();
   for (const internal::v1::NodeRecord& record : state.nodes()) {

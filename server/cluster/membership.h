@@ -13,24 +13,24 @@
 #include "internal/v1/cluster_state.pb.h"
 #include "internal/v1/peer.pb.h"
 #include "server/cluster/controllers/disk_gauge.h"
-#include "server/cluster/controllers/quota_steward.h"
-#include "server/cluster/controllers/steward.h"
-#include "server/cluster/gossip/quiet_talk.h"
-#include "server/cluster/gossip/state_news.h"
+#include "server/cluster/controllers/placement_controller.h"
+#include "server/cluster/controllers/quota_controller.h"
+#include "server/cluster/gossip/cluster_state_gossip.h"
+#include "server/cluster/gossip/quiescence_gossip.h"
+#include "server/cluster/local_member.h"
 #include "server/cluster/membership_options.h"
-#include "server/cluster/meta_link.h"
+#include "server/cluster/meta_client.h"
 #include "server/cluster/meta_recovery.h"
-#include "server/cluster/own_node.h"
 #include "server/cluster/peers/address_book.h"
 #include "server/cluster/peers/liveness.h"
 #include "server/cluster/peers/peer_messenger.h"
 #include "server/cluster/readiness.h"
-#include "server/cluster/startup/doorkeeper.h"
-#include "server/cluster/startup/founding.h"
-#include "server/cluster/startup/joining.h"
-#include "server/cluster/startup/start_questions.h"
+#include "server/cluster/startup/cluster_bootstrap.h"
+#include "server/cluster/startup/join_client.h"
+#include "server/cluster/startup/join_handler.h"
+#include "server/cluster/startup/rollback_probe.h"
 #include "server/cluster/state/cluster_view.h"
-#include "server/cluster/state/state_keeper.h"
+#include "server/cluster/state/state_publisher.h"
 #include "server/replication/replica_host.h"
 #include "server/replication/replica_listener.h"
 #include "server/runtime/runtime.h"
@@ -59,11 +59,11 @@ class Membership : public EnvelopeReceiver, public ReplicaListener, public ViewL
     PeerMessenger* messenger;
     AddressBook* addresses;
     NodeRecords* records;
-    StateKeeper* keeper;
+    StatePublisher* keeper;
     ReplicaHost* host;
     PublishedView* view;
     Liveness* liveness;
-    MetaLink* meta;
+    MetaClient* meta;
     const Readiness* readiness;
     const DataStore* data = nullptr;                // null: the disk is not measured
     AuthorizedWrites* authorized_writes = nullptr;  // null: which access holds is not told
@@ -81,13 +81,13 @@ class Membership : public EnvelopeReceiver, public ReplicaListener, public ViewL
 
   // Any thread. Answers by the deadline.
   void Init(bool force, MonotonicTime deadline, Callback<InitAnswer> done) {
-    founding_.Init(force, deadline, std::move(done));
+    bootstrap_.Init(force, deadline, std::move(done));
   }
   // Any thread. Null where the meta group is not led.
-  [[nodiscard]] std::shared_ptr<const StewardLook> NewestLook() const {
-    return steward_.NewestLook();
+  [[nodiscard]] std::shared_ptr<const ReconcileReport> NewestLook() const {
+    return placement_controller_.NewestLook();
   }
-  [[nodiscard]] const QuotaSteward& quotas() const { return quotas_; }
+  [[nodiscard]] const QuotaController& quotas() const { return quotas_; }
   // Any thread. Answers by the deadline.
   void Recover(const kv::v1::RecoverClusterRequest& request, MonotonicTime deadline,
                Callback<kv::v1::RecoverClusterResponse> done) {
@@ -96,7 +96,7 @@ class Membership : public EnvelopeReceiver, public ReplicaListener, public ViewL
   // Any thread.
   void OnSettled(GroupId group, uint64_t placement_epoch,
                  const std::vector<ReplicaId>& voters) override {
-    steward_.OnSettled(group, placement_epoch, voters);
+    placement_controller_.OnSettled(group, placement_epoch, voters);
   }
   // Any thread. What the messenger received, but for pages and Raft.
   void OnEnvelope(internal::v1::Envelope envelope) override;
@@ -124,16 +124,16 @@ class Membership : public EnvelopeReceiver, public ReplicaListener, public ViewL
 
   // Control loop only, from here on.
   bool stopped_ = false;
-  OwnNode own_;
-  Founding founding_;
-  Joining joining_;
-  Doorkeeper doorkeeper_;
+  LocalMember own_;
+  ClusterBootstrap bootstrap_;
+  JoinClient join_client_;
+  JoinHandler join_handler_;
   DiskGauge gauge_;
-  StateNews news_;
-  QuietTalk quiet_talk_;
-  StartQuestions start_questions_;
-  Steward steward_;
-  QuotaSteward quotas_;
+  ClusterStateGossip news_;
+  QuiescenceGossip quiescence_gossip_;
+  RollbackProbe rollback_probe_;
+  PlacementController placement_controller_;
+  QuotaController quotas_;
   MetaRecovery recovery_;
 };
 

@@ -7,8 +7,8 @@
 
 #include "fmt/format.h"
 #include "proto/error_detail.h"
-#include "server/cluster/state/new_line.h"
 #include "server/cluster/state/state_lookup.h"
+#include "server/cluster/state/state_recovery.h"
 #include "server/runtime/log.h"
 
 namespace quorate {
@@ -113,7 +113,7 @@ MetaRecovery::Answer MetaRecovery::Decide(const ClusterView& view, Call* call) {
   if (!waits_for.empty()) {
     return std::nullopt;
   }
-  NewLine wanted{
+  StateRecovery wanted{
       .voter = view.self(), .line = view.state().line(), .origin = parts_.meta->origin()};
   for (const auto& [node, peer] : parts_.meta->peers().All(view)) {
     wanted.line = std::max(wanted.line, peer.line);
@@ -215,7 +215,7 @@ void MetaRecovery::BeginLine(const ClusterView& view) {
   proposing_ = true;
   internal::v1::ClusterCommand command;
   *command.mutable_begin_line()->mutable_state() = view.state();
-  // Not by MetaLink, which lets nothing through until this is done.
+  // Not by MetaClient, which lets nothing through until this is done.
   parts_.host->ProposeCluster(std::move(command), clock_->Now() + kBeginLineTimeout,
                               [this](const absl::Status& status) {
                                 LogInfo("meta_recovery/begun", {{"status", status.ToString()}});

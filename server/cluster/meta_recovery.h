@@ -11,10 +11,10 @@
 
 #include "absl/status/statusor.h"
 #include "kv/v1/admin.pb.h"
-#include "server/cluster/meta_link.h"
-#include "server/cluster/own_node.h"
+#include "server/cluster/local_member.h"
+#include "server/cluster/meta_client.h"
 #include "server/cluster/state/cluster_view.h"
-#include "server/cluster/state/state_keeper.h"
+#include "server/cluster/state/state_publisher.h"
 #include "server/replication/replica_host.h"
 #include "server/runtime/runtime.h"
 
@@ -22,7 +22,7 @@ namespace quorate {
 
 // Whether the lost voters are gone for good only the operator knows. What this node can see for
 // itself it does: it refuses while anybody of its history leads, and first takes any newer state
-// that a peer holds. state/new_line.h has the steps that follow.
+// that a peer holds. state/state_recovery.h has the steps that follow.
 //
 // Owned by Membership. Control loop, but for what says otherwise.
 class MetaRecovery {
@@ -30,11 +30,11 @@ class MetaRecovery {
   using Response = kv::v1::RecoverClusterResponse;
   // All outlive it.
   struct Parts {
-    const OwnNode* own;
+    const LocalMember* own;
     ReplicaHost* host;
     const PublishedView* view;
-    const MetaLink* meta;
-    StateKeeper* keeper;
+    const MetaClient* meta;
+    StatePublisher* keeper;
   };
 
   MetaRecovery(const Runtime& runtime, const Parts& parts)

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "fmt/format.h"
-#include "server/cluster/meta_link.h"
+#include "server/cluster/meta_client.h"
 #include "server/cluster/state/replica_specs.h"
 
 namespace quorate {
@@ -87,7 +87,7 @@ std::optional<NodeReadiness::Cause> Readiness::LostContact() const {
     next_look_ = now + kLookInterval;
     size_t sound = 0;
     size_t leaderless = 0;
-    for (const ReplicaFigures& replica : parts_.host->Figures().replicas) {
+    for (const ReplicaStats& replica : parts_.host->Figures().replicas) {
       if (!replica.quarantined) {
         ++sound;
         leaderless += replica.leader_node.IsZero() ? 1 : 0;

@@ -12,7 +12,7 @@
 
 namespace quorate {
 
-class MetaLink;
+class MetaClient;
 
 // Ready means: a member with the cluster's state, a sound store, not stopping, since its start each
 // of its replicas has once known a leader, and it has not lost contact to its cluster. That each
@@ -31,7 +31,7 @@ class Readiness {
     const Clock* clock;
     const ReplicaHost* host;
     const PublishedView* view;
-    const MetaLink* meta = nullptr;  // null: nobody is heard
+    const MetaClient* meta = nullptr;  // null: nobody is heard
   };
 
   explicit Readiness(const Parts& parts) : parts_(parts) {}

@@ -14,14 +14,14 @@
 #include "common/testing/manual_loops.h"
 #include "fmt/format.h"
 #include "gtest/gtest.h"
-#include "server/cluster/meta_link.h"
-#include "server/cluster/own_node.h"
+#include "server/cluster/local_member.h"
+#include "server/cluster/meta_client.h"
 #include "server/cluster/peers/address_book.h"
-#include "server/cluster/peers/envelope_seal.h"
+#include "server/cluster/peers/envelope_checksum.h"
 #include "server/cluster/peers/peer_messenger.h"
 #include "server/cluster/state/cluster_state.h"
 #include "server/cluster/state/cluster_view.h"
-#include "server/cluster/state/state_keeper.h"
+#include "server/cluster/state/state_publisher.h"
 #include "server/storage/log_store.h"
 #include "server/storage/node_records.h"
 #include "server/storage/test_folder.h"
@@ -68,12 +68,12 @@ struct TestNode {
     runtime.workers = {&control};
     runtime.log_writer = &disk;
     runtime.network = &network;
-    keeper = std::make_unique<StateKeeper>(runtime, &records);
+    keeper = std::make_unique<StatePublisher>(runtime, &records);
     kv::v1::Node announced;
     announced.set_peer_address("me");
-    own = std::make_unique<OwnNode>(
+    own = std::make_unique<LocalMember>(
         runtime,
-        OwnNode::Parts{.records = &records, .messenger = &messenger, .keeper = keeper.get()},
+        LocalMember::Parts{.records = &records, .messenger = &messenger, .keeper = keeper.get()},
         std::move(announced),
         NodeIdentity{.cluster_id = self == 0 ? "" : ClusterId(),
                      .node_id = NodeId(self),
@@ -124,9 +124,9 @@ struct TestNode {
   PeerMessenger messenger{&network, &addresses, &log};
   FakeReplicaHost host;
   PublishedView view;
-  MetaLink meta{{.clock = &time, .host = &host, .messenger = &messenger, .view = &view}, {}};
-  std::unique_ptr<StateKeeper> keeper;
-  std::unique_ptr<OwnNode> own;
+  MetaClient meta{{.clock = &time, .host = &host, .messenger = &messenger, .view = &view}, {}};
+  std::unique_ptr<StatePublisher> keeper;
+  std::unique_ptr<LocalMember> own;
 };
 
 }  // namespace quorate::fakes

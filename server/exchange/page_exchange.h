@@ -11,7 +11,7 @@
 #include "raft/types.h"
 #include "server/cluster/peers/peer_messenger.h"
 #include "server/cluster/state/cluster_view.h"
-#include "server/exchange/question_book.h"
+#include "server/exchange/pending_rpcs.h"
 #include "server/replication/replica_host.h"
 #include "server/runtime/runtime.h"
 
@@ -23,9 +23,9 @@ class ReplicaReader;
 [[nodiscard]] PageAnswer PageAnswerOf(internal::v1::ReadPageResponse response);
 
 // Any thread.
-class PageLine {
+class PageClient {
  public:
-  virtual ~PageLine() = default;
+  virtual ~PageClient() = default;
   // Asks `node_id`, which may be this node, once, for a page. `done` is called once, by `until`:
   // with the answer, which may say that it was not served, or DEADLINE_EXCEEDED, or
   // RESOURCE_EXHAUSTED when too many questions are open.
@@ -35,10 +35,10 @@ class PageLine {
 
 // Owned by the node. Any thread; callbacks come on the thread that received the answer or on the
 // control loop, and must not block.
-class PageExchange : public PageLine, public EnvelopeReceiver {
+class PageExchange : public PageClient, public EnvelopeReceiver {
  public:
   // The pointers outlive it. `replicas` reads the pages that any replica may serve.
-  // `first_question`: QuestionBook's.
+  // `first_question`: PendingRpcs's.
   PageExchange(const Runtime& runtime, PeerMessenger* messenger, ReplicaHost* host,
                ReplicaReader* replicas, const PublishedView* view, uint64_t first_question)
       : clock_(runtime.clock),
@@ -73,7 +73,7 @@ class PageExchange : public PageLine, public EnvelopeReceiver {
 
   // Pages being read for others; shared with what reads them, which may outlive this.
   const std::shared_ptr<std::atomic<size_t>> serving_ = std::make_shared<std::atomic<size_t>>(0);
-  QuestionBook<internal::v1::ReadPageResponse> questions_;
+  PendingRpcs<internal::v1::ReadPageResponse> questions_;
 };
 
 }  // namespace quorate

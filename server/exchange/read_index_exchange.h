@@ -8,7 +8,7 @@
 #include "internal/v1/peer.pb.h"
 #include "raft/types.h"
 #include "server/cluster/peers/peer_messenger.h"
-#include "server/exchange/question_book.h"
+#include "server/exchange/pending_rpcs.h"
 #include "server/replication/replica_host.h"
 #include "server/runtime/fair_share.h"
 #include "server/runtime/runtime.h"
@@ -16,19 +16,19 @@
 namespace quorate {
 
 // Any thread.
-class IndexLine {
+class ReadIndexClient {
  public:
-  virtual ~IndexLine() = default;
+  virtual ~ReadIndexClient() = default;
   // Asks `node_id`, which may be this node, once. `done` is called once, by `until`: whoever has
   // applied the group's log up to the index has all that was acknowledged before this call. An
   // error when there was no answer, or the node does not lead.
   virtual void Ask(NodeId node_id, GroupId group, MonotonicTime until, Callback<uint64_t> done) = 0;
 };
 
-// Owned by the node. Any thread; callbacks as in question_book.h, or on the loops of replication.
-class ReadIndexExchange : public IndexLine, public EnvelopeReceiver {
+// Owned by the node. Any thread; callbacks as in pending_rpcs.h, or on the loops of replication.
+class ReadIndexExchange : public ReadIndexClient, public EnvelopeReceiver {
  public:
-  // The pointers outlive it. `first_question`: QuestionBook's.
+  // The pointers outlive it. `first_question`: PendingRpcs's.
   ReadIndexExchange(const Runtime& runtime, PeerMessenger* messenger, ReplicaHost* host,
                     uint64_t first_question)
       : clock_(runtime.clock),
@@ -52,7 +52,7 @@ class ReadIndexExchange : public IndexLine, public EnvelopeReceiver {
   PeerMessenger* const messenger_;
   ReplicaHost* const host_;
   SharedPlaces serving_{kServingMax};
-  QuestionBook<internal::v1::ReadIndexAnswer> questions_;
+  PendingRpcs<internal::v1::ReadIndexAnswer> questions_;
 };
 
 }  // namespace quorate

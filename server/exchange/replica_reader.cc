@@ -54,7 +54,7 @@ ReplicaRead ReplicaReader::WithAge(GroupId group, MonotonicTime arrived, ReadAns
   return {.answer = std::move(answer), .age = age};
 }
 
-void ReplicaReader::GetAny(GroupId group, std::string key, CallTerms terms,
+void ReplicaReader::GetAny(GroupId group, std::string key, CallOptions terms,
                            Callback<ReplicaRead> done) {
   parts_.host->GetApplied(group, std::move(key), 0, terms,
                           [this, group, arrived = parts_.clock->Now(),
@@ -89,7 +89,7 @@ void ReplicaReader::AwaitBound(GroupId group, Duration bound, MonotonicTime arri
 }
 
 void ReplicaReader::ReadPage(GroupId group, PageQuery query, std::optional<Duration> bound,
-                             CallTerms terms, Callback<PageAnswer> done) {
+                             CallOptions terms, Callback<PageAnswer> done) {
   const MonotonicTime arrived = parts_.clock->Now();
   if (!bound) {
     query.applied_from = 0;
@@ -122,7 +122,7 @@ void ReplicaReader::ReadPage(GroupId group, PageQuery query, std::optional<Durat
              });
 }
 
-void ReplicaReader::GetBounded(GroupId group, std::string key, Duration bound, CallTerms terms,
+void ReplicaReader::GetBounded(GroupId group, std::string key, Duration bound, CallOptions terms,
                                Callback<ReplicaRead> done) {
   const MonotonicTime arrived = parts_.clock->Now();
   AwaitBound(group, bound, arrived, terms.deadline,
@@ -149,13 +149,13 @@ struct ReplicaReader::SinceRead {
   GroupId group;
   std::string key;
   Version seen;
-  CallTerms terms;
+  CallOptions terms;
   MonotonicTime arrived;
   Callback<ReplicaRead> done;
   Duration pause = kLookAgain;
 };
 
-void ReplicaReader::GetSince(GroupId group, std::string key, Version seen, CallTerms terms,
+void ReplicaReader::GetSince(GroupId group, std::string key, Version seen, CallOptions terms,
                              Callback<ReplicaRead> done) {
   Step(std::make_shared<SinceRead>(SinceRead{.group = group,
                                              .key = std::move(key),
@@ -242,7 +242,7 @@ void ReplicaReader::ForgetRemoved() {
     return;
   }
   std::set<GroupId> here;
-  for (const ReplicaFigures& replica : parts_.host->Figures().replicas) {
+  for (const ReplicaStats& replica : parts_.host->Figures().replicas) {
     here.insert(replica.group);
   }
   std::erase_if(partitions_, [&here](const auto& each) {

@@ -13,14 +13,14 @@
 
 #include "absl/status/status.h"
 #include "common/mutex.h"
-#include "server/exchange/question_book.h"
+#include "server/exchange/pending_rpcs.h"
 #include "server/replication/replica_host.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/version.h"
 
 namespace quorate {
 
-class IndexLine;
+class ReadIndexClient;
 
 struct ReplicaRead {
   ReadAnswer answer;
@@ -45,24 +45,24 @@ class ReplicaReader {
     // For timers; its tasks do not run after this.
     Executor* control = nullptr;
     ReplicaHost* host = nullptr;
-    IndexLine* indexes = nullptr;
+    ReadIndexClient* indexes = nullptr;
     // Two clocks run at rates that differ by less.
     double clock_drift_max = 0.01;
   };
   explicit ReplicaReader(Parts parts) : parts_(std::move(parts)) {}
 
   // What is here, however old.
-  void GetAny(GroupId group, std::string key, CallTerms terms, Callback<ReplicaRead> done);
+  void GetAny(GroupId group, std::string key, CallOptions terms, Callback<ReplicaRead> done);
   // At most `bound` old. Without any message while the last proof is young enough. TOO_STALE when
   // there is none, and no leader gives another one.
-  void GetBounded(GroupId group, std::string key, Duration bound, CallTerms terms,
+  void GetBounded(GroupId group, std::string key, Duration bound, CallOptions terms,
                   Callback<ReplicaRead> done);
   // Waits until the partition's last version here is at least `seen`; TOO_STALE when it is not by
   // the deadline.
-  void GetSince(GroupId group, std::string key, Version seen, CallTerms terms,
+  void GetSince(GroupId group, std::string key, Version seen, CallOptions terms,
                 Callback<ReplicaRead> done);
   // A page with its age. `bound`: as GetBounded; unset: as GetAny.
-  void ReadPage(GroupId group, PageQuery query, std::optional<Duration> bound, CallTerms terms,
+  void ReadPage(GroupId group, PageQuery query, std::optional<Duration> bound, CallOptions terms,
                 Callback<PageAnswer> done);
 
  private:
@@ -115,7 +115,7 @@ class ReplicaReader {
                                     const absl::Status& why);
 
   const Parts parts_;
-  QuestionBook<Proof> waiting_{parts_.control, 0};
+  PendingRpcs<Proof> waiting_{parts_.control, 0};
   Mutex mutex_;
   std::map<GroupId, Partition> partitions_ ABSL_GUARDED_BY(mutex_);
   size_t forget_at_ ABSL_GUARDED_BY(mutex_) = 64;  // the size at which ForgetRemoved next looks

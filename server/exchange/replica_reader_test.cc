@@ -11,7 +11,7 @@
 
 #include "common/testing/manual_loops.h"
 #include "proto/error_detail.h"
-#include "server/exchange/test_lines.h"
+#include "server/exchange/test_clients.h"
 #include "tests/fakes/fake_replica_host.h"
 
 namespace quorate {
@@ -45,7 +45,7 @@ class ReplicaReaderTest : public ::testing::Test {
       return std::chrono::floor<milliseconds>((*read)->age.value_or(seconds(-1))).count();
     }
   };
-  CallTerms Terms(Duration timeout = seconds(5)) { return {.deadline = clock_.Now() + timeout}; }
+  CallOptions Terms(Duration timeout = seconds(5)) { return {.deadline = clock_.Now() + timeout}; }
   Callback<ReplicaRead> Into(Outcome* outcome) {
     return [outcome](absl::StatusOr<ReplicaRead> read) {
       EXPECT_FALSE(outcome->read) << "answered twice";
@@ -67,7 +67,7 @@ class ReplicaReaderTest : public ::testing::Test {
   ManualLoop loop_{&clock_};
   fakes::FakeReplicaHost host_{NodeId(1)};
   std::vector<Callback<uint64_t>> questions_;
-  fakes::FakeIndexLine indexes_;
+  fakes::FakeReadIndexClient indexes_;
   ReplicaReader reader_{ReplicaReader::Parts{.clock = &clock_,
                                              .control = &loop_,
                                              .host = &host_,

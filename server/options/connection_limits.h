@@ -7,14 +7,14 @@
 
 namespace quorate {
 
-struct ConnectionRoom {
+struct ConnectionResources {
   size_t open_files = 0;
   size_t memory_bytes = 0;  // 0: no limit
   bool has_tls = false;
 };
 
 // Open at a time, to this node.
-struct ConnectionBounds {
+struct ConnectionLimits {
   size_t clients = 0;
   size_t peers = 0;
 };
@@ -25,12 +25,13 @@ inline constexpr size_t kTlsConnectionBytes = size_t{256} << 10;
 
 // File descriptors are left to the store: one that it cannot open a file for fails for good. TLS
 // gets a quarter of the memory.
-inline ConnectionBounds ConnectionBoundsFor(size_t clients_wanted, const ConnectionRoom& room) {
+inline ConnectionLimits ConnectionBoundsFor(size_t clients_wanted,
+                                            const ConnectionResources& room) {
   constexpr size_t kPeersMax = 4096;
   constexpr size_t kLeast = 32;
   const size_t files = room.open_files;
   const size_t kept = std::max(files / 4, std::min<size_t>(files / 2, 512));
-  ConnectionBounds bounds{.clients = std::min(clients_wanted, files - kept),
+  ConnectionLimits bounds{.clients = std::min(clients_wanted, files - kept),
                           .peers = std::min(kept / 4, kPeersMax)};
   if (room.has_tls && room.memory_bytes != 0) {
     const size_t all = room.memory_bytes / 4 / kTlsConnectionBytes;

@@ -7,14 +7,14 @@ namespace {
 
 TEST(ConnectionBoundsTest, AllPortsTogetherLeaveFilesToTheStore) {
   for (const size_t files : {256U, 1024U, 4096U, 1U << 20}) {
-    const ConnectionBounds bounds = ConnectionBoundsFor(1'000'000, {.open_files = files});
+    const ConnectionLimits bounds = ConnectionBoundsFor(1'000'000, {.open_files = files});
     EXPECT_LE(bounds.clients + bounds.peers, files - files * 3 / 16) << files;
     EXPECT_GE(bounds.peers, 32U) << files;
   }
 }
 
 TEST(ConnectionBoundsTest, MemoryBoundsThemWithTlsOnly) {
-  ConnectionRoom room{.open_files = size_t{1} << 20, .memory_bytes = size_t{1} << 30};
+  ConnectionResources room{.open_files = size_t{1} << 20, .memory_bytes = size_t{1} << 30};
   EXPECT_EQ(ConnectionBoundsFor(10'000, room).clients, 10'000U);
   room.has_tls = true;
   EXPECT_EQ(ConnectionBoundsFor(10'000, room).clients, 896U);

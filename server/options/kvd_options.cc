@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "common/address.h"
-#include "common/typed_text.h"
+#include "common/text_parsing.h"
 #include "server/options/config_keys.h"
 #include "server/options/option_values.h"
 

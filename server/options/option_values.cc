@@ -3,7 +3,7 @@
 #include <chrono>
 
 #include "common/address.h"
-#include "common/typed_text.h"
+#include "common/text_parsing.h"
 
 namespace quorate {
 

@@ -29,7 +29,7 @@ Problem SetNumber(const std::string& text, T least, T most, T* number) {
   return "";
 }
 
-// These three as common/address.h and typed_text.h read them.
+// These three as common/address.h and text_parsing.h read them.
 Problem SetAddress(const std::string& value, std::string* address);
 Problem SetBytes(const std::string& text, uint64_t least, uint64_t most, uint64_t* bytes);
 Problem SetDuration(const std::string& text, Duration least, Duration* duration);

@@ -1,10 +1,10 @@
 quorate_library(quorate_placement
-  SOURCES leader_balance.cc load_bounds.cc mend_planner.cc node_loads.cc plan_notes.cc
+  SOURCES leader_balance.cc load_bounds.cc replacement_planner.cc node_loads.cc plan_notes.cc
     planner.cc preference_list.cc replica_placer.cc ring.cc
-    spread_check.cc spread_rule.cc takers.cc zone_tree.cc
+    spread_check.cc spread_rule.cc eligible_nodes.cc zone_tree.cc
   DEPENDS quorate_common)
 
 quorate_test(placement_test ONE_THREAD OPTIMISED
-  SOURCES mend_moves_test.cc mend_planner_test.cc mend_property_test.cc planner_oracle.cc
+  SOURCES replacement_moves_test.cc replacement_planner_test.cc replacement_property_test.cc planner_oracle.cc
     planner_property_test.cc planner_scale_test.cc planner_test.cc
   DEPENDS quorate_placement)

@@ -80,7 +80,7 @@ std::vector<std::vector<NodeIndex>> PlaceAll(const NodeList& nodes, const Keyspa
                                              const std::set<NodeId>& full, NodeLoads* loads) {
   const ZoneTree tree(nodes.nodes());
   const std::vector<bool> takes(nodes.size(), true);
-  Takers takers{.at_all = takes, .zones_first = !full.empty()};
+  EligibleNodes takers{.at_all = takes, .zones_first = !full.empty()};
   for (const PlacementNode& node : nodes.nodes()) {
     takers.with_room.push_back(!full.contains(node.node_id));
   }

@@ -53,7 +53,7 @@ struct PlacedKeyspace {
   uint32_t replicas = 0;                    // wanted of each partition
   std::vector<PartitionOwners> partitions;  // a power of two
   std::vector<int64_t> bytes{};             // of one replica of each of them; none: all are empty
-  std::set<uint32_t> in_need{};             // partitions; see NodeRoom
+  std::set<uint32_t> in_need{};             // partitions; see NodeCapacity
 };
 
 // One replica has to be copied.

@@ -13,8 +13,8 @@
 #include <string>
 
 #include "server/placement/load_bounds.h"
-#include "server/placement/mend_planner.h"
 #include "server/placement/planner.h"
+#include "server/placement/replacement_planner.h"
 
 namespace quorate {
 namespace {
@@ -146,12 +146,12 @@ void MendAll(const std::string& what, const std::vector<FleetNode>& nodes,
              std::vector<PlacedKeyspace>* keyspaces) {
   const size_t leaving = HeldBy(nodes, NodeUse::kLeaves, *keyspaces);
   const double start = ProcessorSeconds();
-  const MendPlan plan = PlanMends(nodes, *keyspaces);
+  const ReplacementPlan plan = PlanMends(nodes, *keyspaces);
   const double seconds = ProcessorSeconds() - start;
   EXPECT_THAT(plan.unplaced, IsEmpty());
   EXPECT_EQ(plan.mends.size(), leaving);
   std::map<NodeId, uint64_t> loads;
-  for (const Mend& mend : plan.mends) {
+  for (const PlannedReplacement& mend : plan.mends) {
     PartitionOwners& owners =
         (*keyspaces)[mend.move.keyspace_id - 1].partitions[mend.move.partition];
     std::replace(owners.begin(), owners.end(), mend.move.from, mend.move.to);

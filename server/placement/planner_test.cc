@@ -167,7 +167,7 @@ TEST(ReplicaPlacerTest, RelievesANodeThroughAnother) {
   loads.BeginKeyspace(none);
   const ZoneTree tree(EqualNodes(4));
   uint64_t work_left = 1000;
-  Takers takers{.with_room = {true, false, false, true}, .at_all = {true, true, true, true}};
+  EligibleNodes takers{.with_room = {true, false, false, true}, .at_all = {true, true, true, true}};
   std::vector<bool>& takes = takers.with_room;
   ReplicaPlacer placer(tree, takes, &loads, &work_left);
   placer.Complete({}, 2, takers, [] { return 0; });

@@ -37,8 +37,8 @@ NodeIndex BestPlace(const ZoneUse& use, const std::vector<bool>& takes, const No
   return best;
 }
 
-void ReplicaPlacer::Complete(std::vector<NodeIndex> staying, size_t count, const Takers& takers,
-                             const Preference& preference) {
+void ReplicaPlacer::Complete(std::vector<NodeIndex> staying, size_t count,
+                             const EligibleNodes& takers, const Preference& preference) {
   const auto partition = static_cast<uint32_t>(partitions_.size());
   CompletedPartition& at = partitions_.emplace_back();
   at.staying = staying.size();

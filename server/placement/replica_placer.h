@@ -6,8 +6,8 @@
 #include <functional>
 #include <vector>
 
+#include "server/placement/eligible_nodes.h"
 #include "server/placement/node_loads.h"
-#include "server/placement/takers.h"
 #include "server/placement/zone_tree.h"
 #include "server/placement/zone_use.h"
 
@@ -17,7 +17,7 @@ namespace quorate {
 struct CompletedPartition {
   std::vector<NodeIndex> owners{};
   size_t staying = 0;
-  const Takers* takers = nullptr;  // never null
+  const EligibleNodes* takers = nullptr;  // never null
 };
 
 // Both planners are made of it: a new keyspace is one that lacks all of its replicas. Each
@@ -49,7 +49,7 @@ class ReplicaPlacer {
   using Preference = std::function<NodeIndex()>;
   // Up to `count` more replicas of a partition, fewer if there are no nodes for them. `staying` are
   // counted in the loads already. `takers` are among `takes`, and outlive this.
-  void Complete(std::vector<NodeIndex> staying, size_t count, const Takers& takers,
+  void Complete(std::vector<NodeIndex> staying, size_t count, const EligibleNodes& takers,
                 const Preference& preference);
   // Exchanges newly placed replicas until no node can be brought nearer to its bounds.
   void Balance();

@@ -23,7 +23,7 @@ std::vector<PlacementNode> Only(const std::vector<PlacementNode>& nodes,
 }  // namespace
 
 SpreadCheck::SpreadCheck(const std::vector<PlacementNode>& nodes, const ZoneTree& tree,
-                         const std::vector<bool>& takes, TakersBySize* takers)
+                         const std::vector<bool>& takes, EligibleNodesBySize* takers)
     : tree_(tree), takes_(takes), takers_(*takers), taking_tree_(Only(nodes, takes)), use_(tree) {
   NodeIndex taking = 0;
   for (const bool taken : takes) {

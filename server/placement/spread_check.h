@@ -7,9 +7,9 @@
 #include <optional>
 #include <vector>
 
+#include "server/placement/eligible_nodes.h"
 #include "server/placement/node_loads.h"
 #include "server/placement/spread_rule.h"
-#include "server/placement/takers.h"
 #include "server/placement/zone_tree.h"
 #include "server/placement/zone_use.h"
 
@@ -22,7 +22,7 @@ class SpreadCheck {
   // `tree` is that of `nodes`. `takes`, by node: whether it may get replicas. Those of the others
   // stay. No replica goes to a last resort of `takers` for the sake of zones.
   SpreadCheck(const std::vector<PlacementNode>& nodes, const ZoneTree& tree,
-              const std::vector<bool>& takes, TakersBySize* takers);
+              const std::vector<bool>& takes, EligibleNodesBySize* takers);
 
   // Whether an exchange of one replica leaves the partition less uneven. Where none does it is as
   // even as it can be at all with those that stay: the unevenness is M-natural-convex
@@ -52,7 +52,7 @@ class SpreadCheck {
 
   const ZoneTree& tree_;
   const std::vector<bool>& takes_;
-  TakersBySize& takers_;
+  EligibleNodesBySize& takers_;
   // The nodes that take replicas, alone, and where each of all nodes is among them.
   std::vector<NodeIndex> place_among_taking_;
   const ZoneTree taking_tree_;

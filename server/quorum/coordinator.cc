@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "proto/error_detail.h"
-#include "server/quorum/owner_line.h"
+#include "server/quorum/owner_client.h"
 #include "server/quorum/owner_round.h"
 #include "server/quorum/page_read.h"
 #include "server/quorum/quorum_partition.h"
@@ -28,7 +28,7 @@ OwnerRequest ReadOf(const std::string& key, bool version_only) {
   return request;
 }
 
-bool IsThere(const OwnerVoice& voice, uint64_t now_us) {
+bool IsThere(const OwnerReply& voice, uint64_t now_us) {
   return voice.answer && !voice.version.IsNone() && !voice.answer->deleted() &&
          !HasExpired(voice.answer->expiry_us(), now_us);
 }
@@ -79,7 +79,7 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
         return;
       }
     } else {
-      const OwnerVoice& newest = *Newest(voices);
+      const OwnerReply& newest = *Newest(voices);
       answer_.version = newest.version;
       const uint64_t now_us = WallMicrosOf(*context_);
       answer_.found = IsThere(newest, now_us);
@@ -102,14 +102,14 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
       return;
     }
     // Before the answer, which takes the value along.
-    Mend(voices);
+    PlannedReplacement(voices);
     Answer();
   }
 
   // What all who answered have, as one record.
   absl::Status Unite(const OwnerVoices& voices) {
     united_ = SiblingSet();
-    for (const OwnerVoice& voice : voices) {
+    for (const OwnerReply& voice : voices) {
       if (voice.answer) {
         auto set = SiblingSet::FromRecord(voice.answer->value());
         if (!set.ok()) {
@@ -148,11 +148,11 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
   }
 
   // Once: whoever is missed is met by a later read.
-  void Mend(const OwnerVoices& voices) const {
+  void PlannedReplacement(const OwnerVoices& voices) const {
     OwnerRequest request = MergeOf(found_, answer_.version);
     request.set_group_id(partition_.group);
     request.set_placement_epoch(partition_.placement_epoch);
-    for (const OwnerVoice& voice : voices) {
+    for (const OwnerReply& voice : voices) {
       // Whoever stands in has only what was written meanwhile, and lacks nothing.
       if (voice.answer && !voice.stands_in_for && voice.version < answer_.version) {
         request.set_owner(voice.owner.replica.value());
@@ -234,7 +234,7 @@ class WriteOperation : public std::enable_shared_from_this<WriteOperation> {
             }
             return;
           }
-          const OwnerVoice& newest = *Newest(voices);
+          const OwnerReply& newest = *Newest(voices);
           self->answer_.existed = IsThere(newest, WallMicrosOf(*self->context_));
           self->Send(newest.version.stamp());
         });
@@ -295,7 +295,7 @@ class WriteOperation : public std::enable_shared_from_this<WriteOperation> {
       return;
     }
     bool have_all_told = true;
-    for (const OwnerVoice& voice : voices) {
+    for (const OwnerReply& voice : voices) {
       if (!voice.answer || !voice.answer->has_replaced()) {
         have_all_told = have_all_told && !voice.answer;
         continue;
@@ -314,7 +314,7 @@ class WriteOperation : public std::enable_shared_from_this<WriteOperation> {
   void OnMerged(const OwnerVoices& voices, bool enough) {
     NoteReplaced(voices);
     const bool taken_elsewhere =
-        std::any_of(voices.begin(), voices.end(), [this](const OwnerVoice& voice) {
+        std::any_of(voices.begin(), voices.end(), [this](const OwnerReply& voice) {
           return voice.answer && voice.owner.node != partition_.self;
         });
     if (fresh_ && taken_elsewhere) {

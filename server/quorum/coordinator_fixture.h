@@ -12,7 +12,7 @@
 #include "common/testing/manual_loops.h"
 #include "gtest/gtest.h"
 #include "server/quorum/coordinator.h"
-#include "server/quorum/test_owner_line.h"
+#include "server/quorum/test_owner_client.h"
 
 namespace quorate::testing {
 

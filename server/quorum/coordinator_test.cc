@@ -384,7 +384,7 @@ TEST_F(CoordinatorTest, WhatHasEndedLeavesNoTimerUntilItsDeadline) {
 
 // The slowest answers are spared.
 TEST_F(CoordinatorTest, ReadsRaceAnOwnerThatIsSlowerThanMost) {
-  AnswerTimes times;
+  LatencyTracker times;
   context_.read_times = &times;
   ASSERT_TRUE(Write("v1").ok());
   for (int i = 0; i < 128; ++i) {

@@ -8,7 +8,7 @@
 #include "absl/functional/any_invocable.h"
 #include "internal/v1/peer.pb.h"
 #include "server/cluster/state/cluster_view.h"
-#include "server/quorum/merge_memory.h"
+#include "server/quorum/recent_merges.h"
 #include "server/replication/replica_host.h"
 #include "server/runtime/metrics.h"
 #include "server/runtime/runtime.h"
@@ -16,11 +16,11 @@
 namespace quorate {
 
 // Keeps writes as records of an owner's group of its own (replica_specs.h, HintOwnerOf): durable in
-// the node's one fsync, and of each key only the newest is kept. HintKeeper brings them to their
+// the node's one fsync, and of each key only the newest is kept. HintedHandoff brings them to their
 // owners, and forgets them then.
 //
-// Never holds more than it may: what is taken counts from before it is stored until HintKeeper has
-// looked through all there is and says what that came to. Owned by the node. Any thread.
+// Never holds more than it may: what is taken counts from before it is stored until HintedHandoff
+// has looked through all there is and says what that came to. Owned by the node. Any thread.
 class HintStore {
  public:
   struct Parts {
@@ -50,7 +50,7 @@ class HintStore {
 
   const Parts parts_;
   const uint64_t bytes_max_;
-  MergeMemory merges_;
+  RecentMerges merges_;
   Counter& taken_;
   std::atomic<uint64_t> bytes_{0};
 };

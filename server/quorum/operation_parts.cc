@@ -1,5 +1,5 @@
 #include "server/quorum/operation_parts.h"
-#include "server/quorum/owner_line.h"
+#include "server/quorum/owner_client.h"
 
 #include <algorithm>
 #include <utility>

@@ -10,7 +10,7 @@
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "server/quorum/hybrid_clock.h"
-#include "server/quorum/merge_memory.h"
+#include "server/quorum/recent_merges.h"
 #include "server/quorum/record_range.h"
 #include "server/replication/applying/sibling_set.h"
 #include "server/replication/clock_skew.h"
@@ -26,8 +26,8 @@ using internal::v1::OwnerRequest;
 // An entry that is in the log when its time is up is stored all the same, but nobody could tell.
 constexpr Duration kWriteTimeoutMin = std::chrono::seconds(30);
 
-MergeMemory::Name NameOf(const OwnerRequest& request, std::string_view key,
-                         std::string_view version) {
+RecentMerges::Name NameOf(const OwnerRequest& request, std::string_view key,
+                          std::string_view version) {
   return {.owner = request.owner(),
           .key_hash = XXH3_64bits(key.data(), key.size()),
           .version = Version::FromBytes(version).value_or(Version())};
@@ -65,7 +65,7 @@ OwnerAnswer AnswerOf(absl::StatusOr<ReadAnswer> read, bool version_only) {
   return answer;
 }
 
-void Read(ReplicaHost* host, const OwnerRequest& request, CallTerms terms,
+void Read(ReplicaHost* host, const OwnerRequest& request, CallOptions terms,
           absl::AnyInvocable<void(OwnerAnswer)> done) {
   const GroupId group = GroupOfOwner(ReplicaId(request.owner()));
   const bool version_only = request.read().version_only();
@@ -80,7 +80,7 @@ void Read(ReplicaHost* host, const OwnerRequest& request, CallTerms terms,
 }
 
 void Note(const internal::v1::AppliedResult& result, uint64_t group, bool at_first_hand,
-          ConflictLedger* conflicts) {
+          ConflictLog* conflicts) {
   if (conflicts != nullptr && result.has_lost()) {
     conflicts->Add(group, result.lost());
   } else if (conflicts != nullptr && result.maybe_lost() && at_first_hand) {
@@ -114,8 +114,8 @@ OwnerAnswer AnswerOf(absl::StatusOr<WriteAnswer> written) {
 }
 
 // Writes it unless it is here already.
-void WriteOnce(ReplicaHost* host, uint64_t owner, internal::v1::Command command, CallTerms terms,
-               const MergeMemory::Name& name, MergeMemory* merges,
+void WriteOnce(ReplicaHost* host, uint64_t owner, internal::v1::Command command, CallOptions terms,
+               const RecentMerges::Name& name, RecentMerges* merges,
                absl::AnyInvocable<void(OwnerAnswer)> done,
                absl::AnyInvocable<void(const WriteAnswer&)> note) {
   if (merges != nullptr && !merges->Begin(name, &done)) {
@@ -136,13 +136,13 @@ void WriteOnce(ReplicaHost* host, uint64_t owner, internal::v1::Command command,
               });
 }
 
-void Merge(ReplicaHost* host, OwnerRequest& request, CallTerms terms, const OwnerMemory& memory,
+void Merge(ReplicaHost* host, OwnerRequest& request, CallOptions terms, const OwnerMemory& memory,
            absl::AnyInvocable<void(OwnerAnswer)> done) {
   // It comes again, above what it had lost to.
   if (memory.conflicts != nullptr && !request.merge().earlier().empty()) {
     memory.conflicts->Remove(request.group_id(), request.merge().key(), request.merge().earlier());
   }
-  const MergeMemory::Name name = NameOf(request, request.merge().key(), request.merge().version());
+  const RecentMerges::Name name = NameOf(request, request.merge().key(), request.merge().version());
   internal::v1::Command command;
   *command.mutable_merge() = std::move(*request.mutable_merge());
   command.mutable_merge()->set_placement_epoch(request.placement_epoch());
@@ -155,13 +155,13 @@ void Merge(ReplicaHost* host, OwnerRequest& request, CallTerms terms, const Owne
             });
 }
 
-void WriteSibling(ReplicaHost* host, OwnerRequest& request, CallTerms terms,
+void WriteSibling(ReplicaHost* host, OwnerRequest& request, CallOptions terms,
                   const OwnerMemory& memory, absl::AnyInvocable<void(OwnerAnswer)> done) {
   OwnerRequest read;
   read.set_owner(request.owner());
   read.mutable_read()->set_key(request.sibling_write().key());
   // It has no version before it is applied: what names the write stands in its place.
-  const MergeMemory::Name name =
+  const RecentMerges::Name name =
       NameOf(request, fmt::format("{}/{}", request.request_id().sequence(), read.read().key()),
              request.request_id().client_id());
   internal::v1::Command command;
@@ -181,7 +181,7 @@ void WriteSibling(ReplicaHost* host, OwnerRequest& request, CallTerms terms,
       nullptr);
 }
 
-void Fence(ReplicaHost* host, const OwnerRequest& request, CallTerms terms,
+void Fence(ReplicaHost* host, const OwnerRequest& request, CallOptions terms,
            absl::AnyInvocable<void(OwnerAnswer)> done) {
   internal::v1::Command command;
   command.mutable_fence()->set_placement_epoch(request.placement_epoch());
@@ -195,7 +195,7 @@ void Fence(ReplicaHost* host, const OwnerRequest& request, CallTerms terms,
       });
 }
 
-void Digest(ReplicaHost* host, const OwnerRequest& request, CallTerms terms,
+void Digest(ReplicaHost* host, const OwnerRequest& request, CallOptions terms,
             absl::AnyInvocable<void(OwnerAnswer)> done) {
   host->Digest(GroupOfOwner(ReplicaId(request.owner())), terms,
                [done = std::move(done)](const absl::StatusOr<DigestAnswer>& digest) mutable {
@@ -252,8 +252,8 @@ OwnerAnswer RefusedFor(absl::StatusCode code, const char* why) {
 
 void ServeOwner(ReplicaHost* host, const Clock* clock, OwnerRequest request, MonotonicTime deadline,
                 absl::AnyInvocable<void(OwnerAnswer)> done, const OwnerMemory& memory) {
-  const CallTerms terms{.deadline = deadline};
-  const CallTerms lasting{.deadline = std::max(deadline, clock->Now() + kWriteTimeoutMin)};
+  const CallOptions terms{.deadline = deadline};
+  const CallOptions lasting{.deadline = std::max(deadline, clock->Now() + kWriteTimeoutMin)};
   if (const char* const why = WhyNotByClock(request, clock->WallNow())) {
     OwnerAnswer answer = RefusedFor(absl::StatusCode::kFailedPrecondition, why);
     answer.set_out(request.has_merge());  // a question may have waited behind a long write

@@ -5,8 +5,8 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "internal/v1/peer.pb.h"
-#include "server/quorum/conflict_ledger.h"
-#include "server/quorum/merge_memory.h"
+#include "server/quorum/conflict_log.h"
+#include "server/quorum/recent_merges.h"
 #include "server/replication/replica_host.h"
 #include "server/runtime/runtime.h"
 
@@ -14,8 +14,8 @@ namespace quorate {
 
 // Kept by whoever serves owners; all outlive the answers, and may be null.
 struct OwnerMemory {
-  ConflictLedger* conflicts = nullptr;  // is told of writes that lost against others
-  MergeMemory* merges = nullptr;        // what comes again is not logged again
+  ConflictLog* conflicts = nullptr;  // is told of writes that lost against others
+  RecentMerges* merges = nullptr;    // what comes again is not logged again
 };
 
 // For now: it may be asked again.

@@ -13,24 +13,24 @@
 #include "server/cluster/peers/peer_messenger.h"
 #include "server/cluster/state/cluster_view.h"
 #include "server/exchange/page_exchange.h"
-#include "server/exchange/question_book.h"
-#include "server/quorum/conflict_ledger.h"
+#include "server/exchange/pending_rpcs.h"
+#include "server/quorum/conflict_log.h"
 #include "server/quorum/hint_store.h"
-#include "server/quorum/merge_memory.h"
 #include "server/quorum/quorum_partition.h"
+#include "server/quorum/recent_merges.h"
 #include "server/replication/replica_host.h"
 #include "server/runtime/fair_share.h"
 #include "server/runtime/runtime.h"
 
 namespace quorate {
 
-// Owned by the node. Any thread; callbacks as in question_book.h, or on the loops of replication.
+// Owned by the node. Any thread; callbacks as in pending_rpcs.h, or on the loops of replication.
 class OwnerExchange : public EnvelopeReceiver {
  public:
   // The pointers outlive it. `hints` answers in the place of owners. `first_question`:
-  // QuestionBook's.
+  // PendingRpcs's.
   OwnerExchange(const Runtime& runtime, PeerMessenger* messenger, PageExchange* pages,
-                ReplicaHost* host, const PublishedView* view, ConflictLedger* conflicts,
+                ReplicaHost* host, const PublishedView* view, ConflictLog* conflicts,
                 HintStore* hints, uint64_t first_question)
       : clock_(runtime.clock),
         pages_(pages),
@@ -81,14 +81,14 @@ class OwnerExchange : public EnvelopeReceiver {
   PeerMessenger* const messenger_;
   ReplicaHost* const host_;
   const PublishedView* const view_;
-  ConflictLedger* const conflicts_;
+  ConflictLog* const conflicts_;
   HintStore* const hints_;
-  MergeMemory merges_;
+  RecentMerges merges_;
   SharedPlaces serving_{kServingMax};
-  SharedPlaces asking_{QuestionBook<internal::v1::OwnerAnswer>::kOpenMax};
-  QuestionBook<internal::v1::OwnerAnswer> questions_;
+  SharedPlaces asking_{PendingRpcs<internal::v1::OwnerAnswer>::kOpenMax};
+  PendingRpcs<internal::v1::OwnerAnswer> questions_;
   // What is asked of this node and waits for a write to be stored. The write outlasts its asker.
-  QuestionBook<internal::v1::OwnerAnswer> waiting_;
+  PendingRpcs<internal::v1::OwnerAnswer> waiting_;
 
   // Of sibling writes, the last so many questions.
   static constexpr size_t kTakenMax = 10'000;

@@ -1,5 +1,5 @@
 #include "server/quorum/owner_round.h"
-#include "server/quorum/owner_line.h"
+#include "server/quorum/owner_client.h"
 
 #include <algorithm>
 #include <chrono>
@@ -82,7 +82,7 @@ void OwnerRound::Begin() {
   AskMore(question_.ask_all || too_few ? SIZE_MAX : question_.needed);
   // Writes ask everybody from the beginning: nobody is left who could race the slowest.
   const bool races = question_.request.has_read() && context_->read_times != nullptr;
-  LookIn(races ? context_->read_times->Patience(kPatience) : kPatience);
+  LookIn(races ? context_->read_times->AttemptTimeouts(kPatience) : kPatience);
 }
 
 void OwnerRound::LookIn(Duration next) {
@@ -149,8 +149,8 @@ void OwnerRound::AddStandIns() {
   for (size_t index = partition_.owners.size(); index-- > 0;) {
     const bool has_one = std::any_of(
         voices_.begin(), voices_.end(),
-        [index](const OwnerVoice& voice) { return voice.stands_in_for == std::optional(index); });
-    const OwnerVoice& voice = voices_[index];
+        [index](const OwnerReply& voice) { return voice.stands_in_for == std::optional(index); });
+    const OwnerReply& voice = voices_[index];
     if (voice.answer || has_one || (IsReached(voice.owner) && !(voice.unfit && unfit_too))) {
       continue;
     }
@@ -171,7 +171,7 @@ void OwnerRound::AddStandIns() {
 
 std::vector<NodeId> OwnerRound::FreeStandIns() const {
   std::vector<NodeId> free = context_->owners->StandIns(partition_);
-  for (const OwnerVoice& voice : voices_) {
+  for (const OwnerReply& voice : voices_) {
     std::erase(free, voice.owner.node);
   }
   return free;
@@ -212,12 +212,12 @@ std::optional<size_t> OwnerRound::TakeNext() {
 bool OwnerRound::MustWait(size_t index) const {
   if (!question_.self_last || voices_[index].owner.node != partition_.self ||
       std::any_of(voices_.begin(), voices_.end(),
-                  [](const OwnerVoice& voice) { return voice.answer.has_value(); })) {
+                  [](const OwnerReply& voice) { return voice.answer.has_value(); })) {
     return false;
   }
   // Where one answer is enough, and nobody is left who could look at this node's clock, it goes on
   // alone. Who has refused the stamp has looked.
-  return std::any_of(voices_.begin(), voices_.end(), [this](const OwnerVoice& voice) {
+  return std::any_of(voices_.begin(), voices_.end(), [this](const OwnerReply& voice) {
     return voice.owner.node != partition_.self &&
            (question_.needed > 1 || voice.out || (IsReached(voice.owner) && !voice.unfit));
   });
@@ -265,7 +265,7 @@ void OwnerRound::Ask(size_t index) {
 }
 
 std::optional<Duration> OwnerRound::Note(size_t index, absl::StatusOr<OwnerAnswer> answer) {
-  OwnerVoice& voice = voices_[index];
+  OwnerReply& voice = voices_[index];
   Asked& asked = asks_[index];
   const Duration pause =
       std::min<Duration>(kPauseMax, kPatience * (1 << std::min(asked.questions, 5)));
@@ -297,7 +297,7 @@ std::optional<Duration> OwnerRound::Note(size_t index, absl::StatusOr<OwnerAnswe
   }
   voice.version = Version::FromBytes(answer->version()).value_or(Version());
   voice.answer = *std::move(answer);
-  for (OwnerVoice& other : voices_) {
+  for (OwnerReply& other : voices_) {
     if (other.stands_in_for && other.answer && voices_[*other.stands_in_for].answer) {
       other.doubled = true;
     }
@@ -322,7 +322,7 @@ void OwnerRound::OnAnswer(size_t index, absl::StatusOr<OwnerAnswer> answer) {
     asks_[index].open = again.has_value();
     served = voices_[index].answer.has_value();
     if (question_.needed == 1 && question_.request.has_merge()) {
-      for (OwnerVoice& voice : voices_) {
+      for (OwnerReply& voice : voices_) {
         voice.missed = !voice.answer && !IsReached(voice.owner);
       }
     }
@@ -370,11 +370,11 @@ bool OwnerRound::IsHopeless() const {
     return false;  // somebody may come to stand in
   }
   const size_t left =
-      QuorumPartition::CountLeast(voices_, [](const OwnerVoice& voice) { return !voice.out; });
+      QuorumPartition::CountLeast(voices_, [](const OwnerReply& voice) { return !voice.out; });
   return left < question_.needed ||
          std::all_of(
              voices_.begin(), voices_.end(),
-             [](const OwnerVoice& voice) { return voice.out || voice.answer; });
+             [](const OwnerReply& voice) { return voice.out || voice.answer; });
 }
 
 void OwnerRound::AskAgain(size_t index, Duration pause) {

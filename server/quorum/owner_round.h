@@ -19,7 +19,7 @@
 namespace quorate {
 
 // What one owner has said so far.
-struct OwnerVoice {
+struct OwnerReply {
   QuorumPartition::Owner owner;
   // Its answer, once it gave one.
   std::optional<internal::v1::OwnerAnswer> answer{};
@@ -41,10 +41,10 @@ struct OwnerVoice {
   std::string refusal{};
 };
 
-using OwnerVoices = std::vector<OwnerVoice>;
+using OwnerVoices = std::vector<OwnerReply>;
 
 // Whether the voice counts as an owner's.
-[[nodiscard]] inline bool HasAnswered(const OwnerVoice& voice) {
+[[nodiscard]] inline bool HasAnswered(const OwnerReply& voice) {
   return voice.answer.has_value() && !voice.doubled;
 }
 
@@ -57,7 +57,7 @@ using OwnerVoices = std::vector<OwnerVoice>;
 // So an owner logs a write once, however slow it is.
 //
 // In sloppy keyspaces other nodes are asked in the place of owners that are out of reach, each for
-// one of them: their nodes were not heard from for some time (OwnerLine::SeemsAlive), or say
+// one of them: their nodes were not heard from for some time (OwnerClient::SeemsAlive), or say
 // that they cannot serve.
 //
 // Keeps itself alive until it is done. Any thread.
@@ -78,7 +78,7 @@ class OwnerRound : public std::enable_shared_from_this<OwnerRound> {
     std::function<bool(const OwnerVoices&)> enough;
   };
   // `enough`: the question's. False: the deadline has passed, too few are left that could answer,
-  // or the partition is placed otherwise by now (OwnerLine::Renewed).
+  // or the partition is placed otherwise by now (OwnerClient::Renewed).
   using Done = absl::AnyInvocable<void(OwnerVoices voices, bool enough)>;
 
   // `context` outlives it. `done` is called once, by the deadline, on any thread.
@@ -87,7 +87,7 @@ class OwnerRound : public std::enable_shared_from_this<OwnerRound> {
 
  private:
   // An owner that is silent for so long is not waited for before other owners are asked. Reads do
-  // not wait much longer than most answers take (AnswerTimes).
+  // not wait much longer than most answers take (LatencyTracker).
   static constexpr Duration kPatience = std::chrono::milliseconds(50);
   // When a question may have been lost: doubled each time. Of the small ones, which cost nothing,
   // there is one every kAskEveryMax.

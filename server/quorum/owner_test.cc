@@ -256,7 +256,7 @@ TEST_F(OwnerTest, AWriteThatComesAgainIsLoggedOnce) {
   };
   cluster_.scheduler.RunFor(seconds(2));
   const uint64_t before = entries();
-  MergeMemory merges;
+  RecentMerges merges;
   std::vector<std::string> versions;
   const auto ask = [&](OwnerRequest request) {
     request.set_owner(kOwner);

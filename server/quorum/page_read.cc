@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "server/quorum/operation_parts.h"
-#include "server/quorum/owner_line.h"
+#include "server/quorum/owner_client.h"
 #include "server/quorum/verdict.h"
 #include "server/replication/applying/sibling_set.h"
 #include "server/replication/expiry_time.h"

@@ -14,7 +14,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "proto/error_detail.h"
-#include "server/quorum/test_owner_line.h"
+#include "server/quorum/test_owner_client.h"
 
 namespace quorate {
 namespace {

@@ -7,14 +7,14 @@
 
 #include "server/cluster/peers/liveness.h"
 #include "server/cluster/state/cluster_view.h"
+#include "server/quorum/owner_client.h"
 #include "server/quorum/owner_exchange.h"
-#include "server/quorum/owner_line.h"
 
 namespace quorate {
 
-// The node's own OwnerLine: asks by messages, and goes by the newest view and by who was heard from
-// lately. Owned by the node; what it is given outlives it.
-class PlacedOwners final : public OwnerLine {
+// The node's own OwnerClient: asks by messages, and goes by the newest view and by who was heard
+// from lately. Owned by the node; what it is given outlives it.
+class PlacedOwners final : public OwnerClient {
  public:
   PlacedOwners(OwnerExchange* exchange, const PublishedView* view, const Liveness* liveness)
       : exchange_(exchange), view_(view), liveness_(liveness) {}

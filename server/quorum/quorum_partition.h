@@ -10,12 +10,12 @@
 
 #include "kv/v1/placement.pb.h"
 #include "raft/types.h"
-#include "server/quorum/answer_times.h"
+#include "server/quorum/latency_tracker.h"
 #include "server/runtime/runtime.h"
 
 namespace quorate {
 
-class OwnerLine;
+class OwnerClient;
 
 // A partition as one version of the cluster state has it, with what its policy asks of an
 // operation.
@@ -27,7 +27,7 @@ struct QuorumPartition {
     // those that shall be (kComing). Every quorum is then one of each set, so that whoever goes by
     // the old placement and whoever goes by the new one meet.
     uint32_t sets = kCurrent;
-    // `node` keeps hints in the owner's place (OwnerLine::AskPage).
+    // `node` keeps hints in the owner's place (OwnerClient::AskPage).
     bool stands_in = false;
     friend bool operator==(const Owner&, const Owner&) = default;
   };
@@ -60,7 +60,7 @@ struct QuorumPartition {
   // Of writes that name none.
   uint64_t ttl_ms = 0;
   // No new version has a stamp up to `floor`. Up to `purged` all owners are equal, and tombstones
-  // are gone or going (purge_keeper.h).
+  // are gone or going (tombstone_purger.h).
   uint64_t floor = 0;
   uint64_t purged = 0;
   // What the request asked for beyond the policy.
@@ -100,9 +100,9 @@ struct QuorumPartition {
 struct QuorumContext {
   const Clock* clock = nullptr;
   Executor* control = nullptr;  // for timers
-  OwnerLine* owners = nullptr;
+  OwnerClient* owners = nullptr;
   // Null: reads are as patient as writes.
-  AnswerTimes* read_times = nullptr;
+  LatencyTracker* read_times = nullptr;
 };
 
 }  // namespace quorate

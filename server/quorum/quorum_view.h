@@ -17,7 +17,7 @@ namespace quorate {
                                                 const kv::v1::Keyspace& keyspace,
                                                 const kv::v1::PartitionPlacement& placement,
                                                 kv::v1::QuorumSize asked);
-// OwnerLine::Renewed.
+// OwnerClient::Renewed.
 [[nodiscard]] std::optional<QuorumPartition> RenewedIn(const ClusterView& view,
                                                        const QuorumPartition& partition);
 // All nodes that may stand in for the partition's owners, alive or not, in an order that all nodes

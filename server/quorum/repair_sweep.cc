@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "fmt/format.h"
-#include "server/quorum/owner_line.h"
+#include "server/quorum/owner_client.h"
 #include "server/replication/applying/record_digest.h"
 
 namespace quorate {
@@ -21,7 +21,7 @@ constexpr size_t kMendingMax = 32;
 }  // namespace
 
 std::shared_ptr<RepairSweep> RepairSweep::Start(const Tools& tools, QuorumPartition pair,
-                                                std::shared_ptr<DigestWatch> watch,
+                                                std::shared_ptr<DigestTracker> watch,
                                                 std::function<void(const Result&)> done) {
   std::shared_ptr<RepairSweep> sweep(
       new RepairSweep(tools, std::move(pair), std::move(watch), std::move(done)));

@@ -14,7 +14,7 @@
 #include "absl/status/statusor.h"
 #include "internal/v1/peer.pb.h"
 #include "server/quorum/coordinator.h"
-#include "server/quorum/digest_watch.h"
+#include "server/quorum/digest_tracker.h"
 #include "server/quorum/quorum_partition.h"
 #include "server/quorum/record_range.h"
 #include "server/replication/replica_host.h"
@@ -28,7 +28,7 @@ namespace quorate {
 // such a key on both owners leaves both with the newer one. So what goes over the network grows
 // with what differs, and with the size of the parts that hold it, not with the data.
 //
-// With a DigestWatch only those parts are searched whose difference lasts: what is being written
+// With a DigestTracker only those parts are searched whose difference lasts: what is being written
 // meanwhile is none.
 //
 // Keeps itself alive until it is done. Control loop.
@@ -52,14 +52,14 @@ class RepairSweep : public std::enable_shared_from_this<RepairSweep> {
   // `pair`: the partition with two owners, the one on this node first, and quorums of both.
   // `watch`: of earlier comparisons of the two; null: whatever differs is searched for at once.
   static std::shared_ptr<RepairSweep> Start(const Tools& tools, QuorumPartition pair,
-                                            std::shared_ptr<DigestWatch> watch,
+                                            std::shared_ptr<DigestTracker> watch,
                                             std::function<void(const Result&)> done);
 
   // How far through the keys it is.
   [[nodiscard]] uint32_t percent() const;
 
  private:
-  RepairSweep(const Tools& tools, QuorumPartition pair, std::shared_ptr<DigestWatch> watch,
+  RepairSweep(const Tools& tools, QuorumPartition pair, std::shared_ptr<DigestTracker> watch,
               std::function<void(const Result&)> done)
       : tools_(tools),
         pair_(std::move(pair)),
@@ -86,7 +86,7 @@ class RepairSweep : public std::enable_shared_from_this<RepairSweep> {
 
   const Tools tools_;
   const QuorumPartition pair_;
-  const std::shared_ptr<DigestWatch> watch_;
+  const std::shared_ptr<DigestTracker> watch_;
   const std::function<void(const Result&)> done_;
   Result result_;
   ByteRate rate_;  // of questions and answers

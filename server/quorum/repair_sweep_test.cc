@@ -10,7 +10,7 @@
 #include "fmt/format.h"
 #include "gtest/gtest.h"
 #include "server/quorum/owner.h"
-#include "server/quorum/test_owner_line.h"
+#include "server/quorum/test_owner_client.h"
 #include "server/replication/applying/record_digest.h"
 #include "server/replication/testing/test_cluster.h"
 
@@ -184,7 +184,7 @@ TEST_F(RepairSweepTest, WritesChangeTheDigestAsTheyComeIn) {
 // its digest is complete already. Oracle: that is the digest of one who has them on the disk.
 TEST_F(RepairSweepTest, merkle_after_ingest) {
   ReplicaHost& host = *cluster_.node(1).host;
-  const CallTerms terms{.deadline = cluster_.scheduler.Now() + seconds(10)};
+  const CallOptions terms{.deadline = cluster_.scheduler.Now() + seconds(10)};
   const GroupId group = GroupOfOwner(ReplicaId(101));
   std::optional<uint64_t> records;
   host.Digest(group, terms, [&](absl::StatusOr<DigestAnswer> digest) {

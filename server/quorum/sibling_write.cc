@@ -5,7 +5,7 @@
 
 #include "fmt/format.h"
 #include "proto/error_detail.h"
-#include "server/quorum/owner_line.h"
+#include "server/quorum/owner_client.h"
 #include "server/quorum/owner_round.h"
 #include "server/storage/byte_codec.h"
 
@@ -29,7 +29,7 @@ SiblingWrite::SiblingWrite(const QuorumContext* context, QuorumPartition partiti
   AppendBigEndian<8>(name_.mutable_client_id(), partition_.self.value());
   AppendBigEndian<8>(name_.mutable_client_id(), name.tie);
   name_.set_sequence(name.stamp);
-  // By this an owner tells whether it may have forgotten the write (request_dedup.h).
+  // By this an owner tells whether it may have forgotten the write (deduplication_table.h).
   name_.set_cluster_time_us(StampToMicros(name.stamp));
 }
 

@@ -22,12 +22,12 @@ std::string OwnersNeededText(const QuorumPartition& partition, size_t needed) {
 
 size_t CountAnswers(const OwnerVoices& voices) {
   return QuorumPartition::CountLeast(voices,
-                                     [](const OwnerVoice& voice) { return HasAnswered(voice); });
+                                     [](const OwnerReply& voice) { return HasAnswered(voice); });
 }
 
-const OwnerVoice* Newest(const OwnerVoices& voices) {
-  const OwnerVoice* newest = nullptr;
-  for (const OwnerVoice& voice : voices) {
+const OwnerReply* Newest(const OwnerVoices& voices) {
+  const OwnerReply* newest = nullptr;
+  for (const OwnerReply& voice : voices) {
     if (voice.answer && (newest == nullptr || voice.version > newest->version)) {
       newest = &voice;
     }
@@ -36,14 +36,14 @@ const OwnerVoice* Newest(const OwnerVoices& voices) {
 }
 
 size_t CountWith(const OwnerVoices& voices, const Version& version) {
-  return QuorumPartition::CountLeast(voices, [&version](const OwnerVoice& voice) {
+  return QuorumPartition::CountLeast(voices, [&version](const OwnerReply& voice) {
     return HasAnswered(voice) && voice.version >= version;
   });
 }
 
 AnsweringNodes NodesWith(const OwnerVoices& voices, const Version& version) {
   AnsweringNodes nodes;
-  for (const OwnerVoice& voice : voices) {
+  for (const OwnerReply& voice : voices) {
     if (HasAnswered(voice) && voice.version >= version) {
       (voice.stands_in_for ? nodes.stand_ins : nodes.owners).push_back(voice.owner.node);
     }
@@ -57,22 +57,22 @@ AnsweringNodes NodesWith(const OwnerVoices& voices, const Version& version) {
 
 WriteVerdict JudgeWrite(const OwnerVoices& voices, const Version& version, size_t write_quorum,
                         bool newer_counts) {
-  const auto has_newer = [&version](const OwnerVoice& voice) {
+  const auto has_newer = [&version](const OwnerReply& voice) {
     return HasAnswered(voice) && voice.version > version;
   };
-  const size_t took = QuorumPartition::CountLeast(voices, [&](const OwnerVoice& voice) {
+  const size_t took = QuorumPartition::CountLeast(voices, [&](const OwnerReply& voice) {
     return HasAnswered(voice) && voice.version >= version && (newer_counts || !has_newer(voice));
   });
   if (took >= write_quorum) {
     return WriteVerdict::kDone;
   }
   // An owner and whoever stands in for it are one.
-  const auto stand_in_has_newer = [&](const OwnerVoice& owner) {
-    return std::any_of(voices.begin(), voices.end(), [&](const OwnerVoice& voice) {
+  const auto stand_in_has_newer = [&](const OwnerReply& owner) {
+    return std::any_of(voices.begin(), voices.end(), [&](const OwnerReply& voice) {
       return voice.stands_in_for && &voices[*voice.stands_in_for] == &owner && has_newer(voice);
     });
   };
-  const size_t may_take = QuorumPartition::CountLeast(voices, [&](const OwnerVoice& voice) {
+  const size_t may_take = QuorumPartition::CountLeast(voices, [&](const OwnerReply& voice) {
     // A lone owner that has something newer would wait for the lost ones until the deadline.
     return !voice.stands_in_for && !voice.missed && !has_newer(voice) && !stand_in_has_newer(voice);
   });
@@ -99,13 +99,13 @@ absl::Status TooFewAlive(const QuorumPartition& partition, size_t alive, size_t 
 
 bool MayBeStored(const OwnerVoices& voices) {
   return std::any_of(voices.begin(), voices.end(),
-                     [](const OwnerVoice& voice) { return voice.maybe_stored; });
+                     [](const OwnerReply& voice) { return voice.maybe_stored; });
 }
 
 absl::Status TooFewAnswered(const QuorumPartition& partition, const OwnerVoices& voices,
                             size_t needed, FailedOperation what) {
   std::string why;
-  for (const OwnerVoice& voice : voices) {
+  for (const OwnerReply& voice : voices) {
     if (!voice.answer && !voice.refusal.empty()) {
       why += fmt::format("; node {}: {}", voice.owner.node.value(), voice.refusal);
     }

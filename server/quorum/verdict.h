@@ -15,7 +15,7 @@ namespace quorate {
 // Numbers of owners are those in the set of owners where they are the fewest.
 [[nodiscard]] size_t CountAnswers(const OwnerVoices& voices);
 // Null when nobody has answered.
-[[nodiscard]] const OwnerVoice* Newest(const OwnerVoices& voices);
+[[nodiscard]] const OwnerReply* Newest(const OwnerVoices& voices);
 // Owners known to have this version, or a newer one.
 [[nodiscard]] size_t CountWith(const OwnerVoices& voices, const Version& version);
 // Nodes that have answered, and have at least this version; sorted, each once.

@@ -4,20 +4,20 @@ quorate_library(quorate_replication
     feature_level.cc
     group_directory.cc
     host_metrics.cc
-    leftovers.cc
+    orphaned_replicas.cc
     lease_view.cc
-    logs_kept_for_others.cc
-    quiet_ledger.cc
-    quiet_watch.cc
+    retained_logs.cc
+    quiet_group_index.cc
+    quiescence_monitor.cc
     replica_host.cc
     replica_spec.cc
-    start_check.cc
+    rollback_check.cc
     applying/apply.cc
     applying/batch_writes.cc
     applying/change_history.cc
     applying/data_checks.cc
-    applying/due_index.cc
-    applying/forgotten_times.cc
+    applying/expiry_index.cc
+    applying/evicted_times.cc
     applying/key_writes.cc
     applying/owner_records.cc
     applying/page_reader.cc
@@ -25,30 +25,30 @@ quorate_library(quorate_replication
     applying/recovery.cc
     applying/replica_state.cc
     applying/request.cc
-    applying/request_dedup.cc
+    applying/deduplication_table.cc
     applying/sibling_set.cc
     applying/take_over.cc
     snapshots/snapshot_exchange.cc
     snapshots/snapshot_receiver.cc
     snapshots/snapshot_sender.cc
     raft_groups/append_budget.cc
-    raft_groups/envelope_cut.cc
+    raft_groups/envelope_split.cc
     raft_groups/expiry_pace.cc
     raft_groups/expiry_schedule.cc
     raft_groups/group.cc
-    raft_groups/group_face.cc
+    raft_groups/group_publisher.cc
     raft_groups/group_times.cc
     raft_groups/host.cc
-    raft_groups/log_care.cc
+    raft_groups/log_compaction.cc
     raft_groups/log_truncation.cc
     raft_groups/membership_driver.cc
     raft_groups/next_membership.cc
-    raft_groups/office.cc
-    raft_groups/open_reads.cc
-    raft_groups/open_writes.cc
+    raft_groups/leadership_control.cc
+    raft_groups/inflight_reads.cc
+    raft_groups/inflight_writes.cc
     raft_groups/raft_codec.cc
     raft_groups/replica_status.cc
-    raft_groups/snapshot_seat.cc
+    raft_groups/snapshot_installer.cc
     raft_groups/status_query.cc
     raft_groups/worker.cc
     raft_groups/worker_snapshots.cc
@@ -65,35 +65,35 @@ quorate_library(quorate_replication_testing
 quorate_test(replication_test ONE_THREAD
   SOURCES
     change_feed_test.cc
-    leftovers_test.cc
-    logs_kept_for_others_test.cc
-    start_check_test.cc
+    orphaned_replicas_test.cc
+    retained_logs_test.cc
+    rollback_check_test.cc
     applying/batch_writes_test.cc
     applying/change_history_test.cc
-    applying/due_index_test.cc
-    applying/forgotten_times_test.cc
+    applying/expiry_index_test.cc
+    applying/evicted_times_test.cc
     applying/key_writes_test.cc
     applying/owner_records_test.cc
-    applying/request_dedup_test.cc
+    applying/deduplication_table_test.cc
     applying/request_test.cc
     applying/sibling_set_test.cc
     snapshots/snapshot_exchange_test.cc
     raft_groups/append_budget_test.cc
     raft_groups/command_times_test.cc
-    raft_groups/envelope_cut_test.cc
+    raft_groups/envelope_split_test.cc
     raft_groups/expiry_schedule_test.cc
-    raft_groups/group_face_test.cc
-    raft_groups/leadership_return_test.cc
-    raft_groups/log_care_test.cc
+    raft_groups/group_publisher_test.cc
+    raft_groups/preferred_leader_test.cc
+    raft_groups/log_compaction_test.cc
     raft_groups/log_truncation_test.cc
     raft_groups/membership_driver_test.cc
     raft_groups/next_membership_test.cc
-    raft_groups/office_test.cc
-    raft_groups/open_reads_test.cc
-    raft_groups/open_writes_test.cc
+    raft_groups/leadership_control_test.cc
+    raft_groups/inflight_reads_test.cc
+    raft_groups/inflight_writes_test.cc
     raft_groups/raft_codec_test.cc
     raft_groups/replica_status_test.cc
-    raft_groups/snapshot_seat_test.cc
+    raft_groups/snapshot_installer_test.cc
     testing/data_checks_test.cc
     testing/fairness_test.cc
     testing/host_figures_test.cc

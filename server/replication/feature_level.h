@@ -34,7 +34,7 @@ inline constexpr uint32_t kWatchesFrom = 13;
 inline constexpr uint32_t kAccessFrom = 14;
 // From here on replicas read pages from the last key to the first.
 inline constexpr uint32_t kReverseFrom = 15;
-// From here on records that are overdue count as absent before they are removed (due_index.h).
+// From here on records that are overdue count as absent before they are removed (expiry_index.h).
 inline constexpr uint32_t kOverdueHiddenFrom = 16;
 // From here on taking a ttl back waits for all nodes, and a keyspace's policy epochs begin above
 // those of dropped keyspaces.

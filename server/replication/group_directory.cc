@@ -38,16 +38,16 @@ GroupSlot* GroupDirectory::FindOrMake(GroupId group) {
   return slot.release();
 }
 
-std::vector<ReplicaFigures> GroupDirectory::Figures() const {
+std::vector<ReplicaStats> GroupDirectory::Figures() const {
   const auto read = [](const auto& figure) { return figure.load(std::memory_order_relaxed); };
-  std::vector<ReplicaFigures> all;
+  std::vector<ReplicaStats> all;
   for (const auto& bucket : buckets_) {
     for (const GroupSlot* slot = bucket.load(std::memory_order_acquire); slot != nullptr;
          slot = slot->next) {
       if (!read(slot->wanted)) {
         continue;
       }
-      const GroupFigures& figures = slot->figures;
+      const GroupStats& figures = slot->figures;
       all.push_back({.group = slot->group,
                      .role = read(figures.role),
                      .quarantined = read(figures.quarantined),

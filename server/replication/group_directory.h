@@ -12,14 +12,14 @@
 #include "common/mutex.h"
 #include "kv/v1/admin.pb.h"
 #include "server/replication/lease_view.h"
-#include "server/replication/replica_figures.h"
+#include "server/replication/replica_stats.h"
 #include "server/runtime/runtime.h"
 
 namespace quorate {
 
 // What metrics tell of a replica, as of about the last second. Written by the group's worker
 // (request_rows, deletions and due_at: by the apply loop).
-struct GroupFigures {
+struct GroupStats {
   std::atomic<kv::v1::ReplicaRole> role{kv::v1::REPLICA_ROLE_UNSPECIFIED};
   std::atomic<bool> quarantined{false};
   std::atomic<bool> returning{false};
@@ -61,7 +61,7 @@ struct GroupSlot {
   std::atomic<uint32_t> snapshots_open{0};
   // Of all WriteRequests alive for it.
   std::atomic<size_t> write_bytes{0};
-  GroupFigures figures;
+  GroupStats figures;
 
   GroupSlot* next = nullptr;  // set before the slot is published, then constant
 };
@@ -81,7 +81,7 @@ class GroupDirectory {
   GroupSlot* FindOrMake(GroupId group) ABSL_LOCKS_EXCLUDED(making_);
 
   // Of the groups that are wanted here, by group.
-  [[nodiscard]] std::vector<ReplicaFigures> Figures() const;
+  [[nodiscard]] std::vector<ReplicaStats> Figures() const;
   // Known leaders of the groups that are wanted here.
   [[nodiscard]] std::map<GroupId, NodeId> Leaders() const;
 

@@ -15,12 +15,12 @@
 #include "server/replication/expiry_time.h"
 #include "server/replication/group_directory.h"
 #include "server/replication/host_metrics.h"
-#include "server/replication/logs_kept_for_others.h"
-#include "server/replication/quiet_ledger.h"
+#include "server/replication/quiet_group_index.h"
 #include "server/replication/replica_host.h"
 #include "server/replication/replica_listener.h"
-#include "server/replication/replica_mail.h"
-#include "server/replication/start_check.h"
+#include "server/replication/replica_transport.h"
+#include "server/replication/retained_logs.h"
+#include "server/replication/rollback_check.h"
 #include "server/runtime/log.h"
 #include "server/runtime/runtime.h"
 
@@ -86,7 +86,7 @@ struct HostContext {
   DataStore* const data;
   LogStore* const log;
   LogWriter* const writer;
-  ReplicaMail* const mail;
+  ReplicaTransport* const mail;
   ClusterApplier* const cluster;
   ChangeFeed* const changes;
   // Constant from the first SetReplicas on; called by several loops at once.
@@ -97,12 +97,12 @@ struct HostContext {
 
   GroupDirectory directory;
   DamageList damaged;
-  StartCheck start = StartCheck::Of(log, options.held_at_start);
+  RollbackCheck start = RollbackCheck::Of(log, options.held_at_start);
   // Quiet groups led here by the nodes of their members, and followed here by their leader's node.
-  QuietLedger led_quietly;
-  QuietLedger followed_quietly;
+  QuietGroupIndex led_quietly;
+  QuietGroupIndex followed_quietly;
   // Half of the bound for one, twice the bound for all.
-  LogsKeptForOthers logs_kept_for_others{2 * options.log_bytes_max};
+  RetainedLogs logs_kept_for_others{2 * options.log_bytes_max};
   std::atomic<uint64_t> newest_stamp{0};
   // ReplicaHost::SetFeatureLevel.
   std::atomic<uint32_t> feature_level{options.feature_level};

@@ -10,7 +10,7 @@
 namespace quorate {
 
 // Children of the node's registry, looked up once; any thread. Figures of single groups are not
-// here: GroupFigures in group_directory.h.
+// here: GroupStats in group_directory.h.
 struct HostMetrics {
   explicit HostMetrics(MetricsRegistry& registry);
 

@@ -25,9 +25,9 @@
 #include "server/replication/feature_level.h"
 #include "server/replication/quiet_group.h"
 #include "server/replication/replica_answers.h"
-#include "server/replication/replica_figures.h"
 #include "server/replication/replica_health.h"
 #include "server/replication/replica_spec.h"
+#include "server/replication/replica_stats.h"
 #include "server/replication/request_trace.h"
 #include "server/runtime/runtime.h"
 
@@ -47,7 +47,7 @@ class DataStore;
 class LogStore;
 class LogWriter;
 class ReplicaListener;
-class ReplicaMail;
+class ReplicaTransport;
 
 // Threads: all methods may be called from any thread unless said otherwise; callbacks run on a loop
 // of the runtime (worker or apply) or on the caller's thread, and must not block.
@@ -58,7 +58,7 @@ class ReplicaHost {
     DataStore* data;
     LogStore* log;
     LogWriter* writer;
-    ReplicaMail* mail;
+    ReplicaTransport* mail;
     ClusterApplier* cluster;        // may be null on nodes without a meta replica
     ChangeFeed* changes = nullptr;  // null: nobody watches
   };
@@ -76,8 +76,8 @@ class ReplicaHost {
     uint64_t log_keep_bytes = uint64_t{16} << 20;
     Duration log_age_max = std::chrono::minutes(10);
     // Ids that a group remembers, bytes of the answers to its atomic batches that also read, and
-    // for how long of the group's own age (request_dedup.h). Part of the replicated state machine:
-    // the same on all nodes.
+    // for how long of the group's own age (deduplication_table.h). Part of the replicated state
+    // machine: the same on all nodes.
     size_t request_rows_max = 32768;
     size_t request_answer_bytes_max = size_t{16} << 20;
     Duration request_age_max = std::chrono::minutes(10);
@@ -95,7 +95,7 @@ class ReplicaHost {
     // has been fit to lead for this long: leaders spread again after restarts.
     Duration leadership_return_delay = std::chrono::seconds(10);
     // A group in which nothing has happened for this long goes quiet: it costs neither messages nor
-    // CPU until it is asked for something. Zero: never. Somebody must run a QuietWatch.
+    // CPU until it is asked for something. Zero: never. Somebody must run a QuiescenceMonitor.
     Duration quiet_after{0};
     // Replicas are held after a start until a majority of their group's nodes has said what it
     // remembers (OnRemembered). Only a mutant does without: a disk that was rolled back then votes
@@ -140,7 +140,7 @@ class ReplicaHost {
   // leads already. Errors, all not done: REASON_NOT_LEADER with whom to ask; REASON_INVALID_FIELD
   // when the node holds no voter or cannot take over now; REASON_DEADLINE when it did not in time
   // (an election time-out). Who leads is a hint only: it may change at any time.
-  virtual void TransferLeadership(GroupId group, NodeId node, CallTerms terms,
+  virtual void TransferLeadership(GroupId group, NodeId node, CallOptions terms,
                                   absl::AnyInvocable<void(absl::Status)> done) = 0;
   // Stops all loops' work of the host: pending writes end as unknown or not done. No callback comes
   // after it has returned. Call from outside the loops.
@@ -158,7 +158,7 @@ class ReplicaHost {
 
   // Proposes `command` (format, feature_level and stamp are filled in here) and answers when it is
   // applied on this leader. Errors as in kv/v1/errors.proto, with the outcome.
-  virtual void Write(GroupId group, internal::v1::Command command, CallTerms terms,
+  virtual void Write(GroupId group, internal::v1::Command command, CallOptions terms,
                      Callback<WriteAnswer> done) = 0;
   // Meta group only: as Write, answering when the change is applied here.
   virtual void ProposeCluster(internal::v1::ClusterCommand command, MonotonicTime deadline,
@@ -171,22 +171,23 @@ class ReplicaHost {
   // Linearizable by lease or ReadIndex. An empty key reads nothing, and tells of the partition
   // only: whoever has applied its log up to that `applied_index` has all that was acknowledged
   // before.
-  virtual void Get(GroupId group, std::string key, CallTerms terms, Callback<ReadAnswer> done) = 0;
+  virtual void Get(GroupId group, std::string key, CallOptions terms,
+                   Callback<ReadAnswer> done) = 0;
   // What the replica here has applied, whether or not it leads or hears of a leader, once that is
   // its log up to `from_index` (0: at once). An empty key as in Get. Does not wake a quiet group.
-  virtual void GetApplied(GroupId group, std::string key, uint64_t from_index, CallTerms terms,
+  virtual void GetApplied(GroupId group, std::string key, uint64_t from_index, CallOptions terms,
                           Callback<ReadAnswer> done) = 0;
   // All at one moment, linearizable. Answers the first keys, in their order: as many as `bytes_max`
   // bytes of values admit, and at least one.
   virtual void GetMany(GroupId group, std::vector<std::string> keys, size_t bytes_max,
-                       CallTerms terms, Callback<std::vector<ReadAnswer>> done) = 0;
-  virtual void ReadPage(GroupId group, PageQuery query, CallTerms terms,
+                       CallOptions terms, Callback<std::vector<ReadAnswer>> done) = 0;
+  virtual void ReadPage(GroupId group, PageQuery query, CallOptions terms,
                         Callback<PageAnswer> done) = 0;
   // Owners of quorum partitions: see applying/record_digest.h. The first one in a life takes a
   // while, and goes on when its asker has given up.
-  virtual void Digest(GroupId group, CallTerms terms, Callback<DigestAnswer> done) = 0;
+  virtual void Digest(GroupId group, CallOptions terms, Callback<DigestAnswer> done) = 0;
 
-  // ---- Quiet groups, for a QuietWatch.
+  // ---- Quiet groups, for a QuiescenceMonitor.
   // What this node leads quietly with a member on `node`, and what it follows quietly under it.
   [[nodiscard]] virtual QuietDigest LedQuietly(NodeId node) const = 0;
   [[nodiscard]] virtual QuietDigest FollowedQuietly(NodeId node) const = 0;
@@ -227,7 +228,7 @@ class ReplicaHost {
   virtual void ListReplicasFor(StatusQuestion question,
                                Callback<std::vector<kv::v1::ReplicaStatus>> done);
   // What is published anyway: asks no loop.
-  [[nodiscard]] virtual HostFigures Figures() const = 0;
+  [[nodiscard]] virtual HostStats Figures() const = 0;
   // The newest stamp any group here has given or applied, in microseconds: for request ids.
   [[nodiscard]] virtual uint64_t ClusterTimeMicros() const = 0;
 

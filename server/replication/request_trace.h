@@ -55,7 +55,7 @@ struct RequestTrace {
 };
 
 // What comes with every request to a replica.
-struct CallTerms {
+struct CallOptions {
   MonotonicTime deadline;
   RequestTrace* trace = nullptr;  // null: nobody wants to know
 };

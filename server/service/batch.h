@@ -18,7 +18,7 @@ namespace quorate {
 struct BatchPlan {
   SharedView view;
   const kv::v1::Keyspace* keyspace = nullptr;  // of the view
-  CallTerms terms;                             // a trace only when atomic: it tells of one group
+  CallOptions terms;                           // a trace only when atomic: it tells of one group
   kv::v1::BatchRequest request;
 };
 

@@ -51,7 +51,7 @@ class NodeKeyValueService final : public KeyValueService {
     // What the session has seen; null: the request is of none.
     std::shared_ptr<const kv::v1::SessionToken> session{};
 
-    [[nodiscard]] CallTerms terms() const { return {.deadline = deadline, .trace = trace}; }
+    [[nodiscard]] CallOptions terms() const { return {.deadline = deadline, .trace = trace}; }
     [[nodiscard]] GroupId group() const { return GroupId(placement->group_id()); }
   };
 

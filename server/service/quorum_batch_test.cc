@@ -10,7 +10,7 @@
 #include "common/testing/manual_loops.h"
 #include "fmt/format.h"
 #include "gtest/gtest.h"
-#include "server/quorum/test_owner_line.h"
+#include "server/quorum/test_owner_client.h"
 #include "server/replication/applying/sibling_set.h"
 #include "tests/fakes/stack_use.h"
 

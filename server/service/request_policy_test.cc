@@ -16,7 +16,7 @@ namespace quorate {
 namespace {
 
 // Node 1 has the only partition of the keyspace k, and no leader answers its questions.
-class RequestPolicyTest : public ::testing::Test, public IndexLine {
+class RequestPolicyTest : public ::testing::Test, public ReadIndexClient {
  protected:
   static constexpr GroupId kGroup{10};
 

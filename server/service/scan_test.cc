@@ -20,7 +20,7 @@
 #include "proto/error_detail.h"
 #include "server/cluster/peers/liveness.h"
 #include "server/quorum/coordinator.h"
-#include "server/quorum/test_owner_line.h"
+#include "server/quorum/test_owner_client.h"
 #include "server/service/test_service_context.h"
 #include "tests/fakes/fake_replica_host.h"
 

@@ -15,7 +15,7 @@
 namespace quorate {
 
 class Liveness;
-class PageLine;
+class PageClient;
 class ReplicaReader;
 
 // Owned by the node; outlives the services. What it points to may be used from any thread.
@@ -26,7 +26,7 @@ struct ServiceContext {
   ReplicaHost* host = nullptr;
   const PublishedView* view = nullptr;
   // Reads pages on other nodes.
-  PageLine* pages = nullptr;
+  PageClient* pages = nullptr;
   // Whom to ask first. Null: all nodes seem alive.
   const Liveness* liveness = nullptr;
   // Serves quorum keyspaces.

@@ -14,7 +14,7 @@
 #include "server/storage/envelope.h"
 #include "server/storage/key_format.h"
 #include "server/storage/rocks.h"
-#include "server/storage/rocks_figures.h"
+#include "server/storage/rocks_metrics.h"
 #include "server/storage/state_row.h"
 
 namespace quorate {

@@ -243,7 +243,7 @@ class DataStore {
   [[nodiscard]] std::map<ReplicaId, uint64_t> TakeRemovals();
   // For the SpaceReclaimer, which changes how the records lie and never what they are.
   [[nodiscard]] rocksdb::DB* rocks() const { return db_.get(); }
-  // One of rocks_figures.h's.
+  // One of rocks_metrics.h's.
   [[nodiscard]] uint64_t RocksProperty(const std::string& property) const;
 
  private:

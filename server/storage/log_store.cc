@@ -14,7 +14,7 @@
 #include "server/storage/log_record.h"
 #include "server/storage/manifest_mark.h"
 #include "server/storage/rocks.h"
-#include "server/storage/rocks_figures.h"
+#include "server/storage/rocks_metrics.h"
 #include "server/storage/state_row.h"
 
 namespace quorate {

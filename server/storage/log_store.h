@@ -134,7 +134,7 @@ class LogStore {
   [[nodiscard]] uint64_t EntryBytes() const;
   // For the SpaceReclaimer, which changes how the records lie and never what they are.
   [[nodiscard]] rocksdb::DB* rocks() const { return db_.get(); }
-  // Any thread. One of rocks_figures.h's.
+  // Any thread. One of rocks_metrics.h's.
   [[nodiscard]] uint64_t RocksProperty(const std::string& property) const;
 
  private:

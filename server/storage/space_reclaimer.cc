@@ -10,7 +10,7 @@
 #include "server/storage/key_format.h"
 #include "server/storage/log_store.h"
 #include "server/storage/rocks.h"
-#include "server/storage/rocks_figures.h"
+#include "server/storage/rocks_metrics.h"
 
 namespace quorate {
 namespace {

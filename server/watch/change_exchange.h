@@ -16,11 +16,11 @@ namespace quorate {
 class ChangeServer;
 
 // How a watcher reaches replicas. On the watch loop.
-class ChangeLine {
+class ChangeClient {
  public:
   using Done = absl::AnyInvocable<void(internal::v1::ChangesResponse)>;
 
-  virtual ~ChangeLine() = default;
+  virtual ~ChangeClient() = default;
   // Asks `node_id`, which may be this node. `done` comes once at most, perhaps before this returns,
   // and must not ask again; where a message is lost, never. Returns the question's number.
   virtual uint64_t Ask(NodeId node_id, internal::v1::ChangesRequest request, Done done) = 0;
@@ -29,7 +29,7 @@ class ChangeLine {
 };
 
 // Owned by the node's Watches. OnEnvelope from any thread.
-class ChangeExchange final : public ChangeLine, public EnvelopeReceiver {
+class ChangeExchange final : public ChangeClient, public EnvelopeReceiver {
  public:
   // The pointers outlive the loop's closing. `first_question` differs from start to start.
   ChangeExchange(GatedLoop loop, PeerMessenger* messenger, ChangeServer* server,

@@ -153,7 +153,7 @@ void ChangeServer::ReadKeys(OwnedPoll poll) {
                   .applied_from = 0,
                   .tells_stamp = true};
   const GroupId group = GroupOfPoll(*poll);
-  const CallTerms terms{.deadline = poll->until};
+  const CallOptions terms{.deadline = poll->until};
   parts_.host->ReadPage(
       group, std::move(query), terms,
       [this, loop = parts_.loop, poll = std::move(poll)](absl::StatusOr<PageAnswer> keys) mutable {

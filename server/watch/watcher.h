@@ -15,9 +15,9 @@
 #include "server/cluster/state/cluster_view.h"
 #include "server/watch/change_exchange.h"
 #include "server/watch/replica_choice.h"
+#include "server/watch/watch_budget.h"
 #include "server/watch/watch_loop.h"
 #include "server/watch/watch_plan.h"
-#include "server/watch/watch_room.h"
 
 namespace quorate {
 
@@ -29,8 +29,8 @@ struct WatcherContext {
   GatedLoop loop;
   const PublishedView* view;
   const Liveness* liveness;
-  ChangeLine* line;
-  WatchRoom* room;
+  ChangeClient* line;
+  WatchBudget* room;
   size_t page_bytes;
   Counter* events;
   Counter* resets;

@@ -15,7 +15,7 @@ using internal::v1::ChangesRequest;
 using internal::v1::ChangesResponse;
 
 // The test answers each poll by hand. Partition p is group p + 1, and has one replica.
-class WatcherTest : public ::testing::Test, public ChangeLine {
+class WatcherTest : public ::testing::Test, public ChangeClient {
  protected:
   static constexpr uint32_t kPartitions = 16;
   static constexpr size_t kPageBytes = 10'000;
@@ -89,7 +89,7 @@ class WatcherTest : public ::testing::Test, public ChangeLine {
   ManualLoop loop_{&time_};
   PublishedView view_;
   Liveness liveness_{&time_, std::chrono::seconds(3)};
-  WatchRoom room_{400'000};
+  WatchBudget room_{400'000};
   Counter events_;
   Counter resets_;
   const WatcherContext context_{.clock = &time_,
@@ -144,7 +144,7 @@ TEST_F(WatcherTest, AllWatchersTogetherAreBoundedInMemoryAndInFetches) {
   for (const auto& watcher : watchers) {
     Next(*watcher);
   }
-  EXPECT_EQ(polls_.size(), WatchRoom::kFetchesMax);
+  EXPECT_EQ(polls_.size(), WatchBudget::kFetchesMax);
   AnswerAll(2 * kPageBytes);
   EXPECT_LE(room_.bytes(), 200'000u);
   for (const auto& watcher : watchers) {

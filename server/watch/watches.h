@@ -60,7 +60,7 @@ class Watches {
   // The loop's own.
   ChangeServer server_;
   ChangeExchange exchange_;
-  WatchRoom room_;
+  WatchBudget room_;
   const WatcherContext context_;
   std::map<uint64_t, std::shared_ptr<Watcher>> watchers_;
   bool ticking_ = false;

@@ -39,7 +39,7 @@ class FakeReplicaHost final : public ReplicaHost {
   size_t many_reads = 0;
   size_t page_reads = 0;
   size_t page_bytes_read = 0;
-  HostFigures figures;
+  HostStats figures;
   std::vector<DamagedReplica> damaged;
   std::vector<PeerMemory> remembered;
   absl::Status store_health;
@@ -63,7 +63,7 @@ class FakeReplicaHost final : public ReplicaHost {
   }
   void SetFeatureLevel(uint32_t level) override { feature_level = level; }
   void HandOverLeadership(absl::AnyInvocable<void()> done) override { done(); }
-  void TransferLeadership(GroupId group, NodeId /*node*/, CallTerms /*terms*/,
+  void TransferLeadership(GroupId group, NodeId /*node*/, CallOptions /*terms*/,
                           absl::AnyInvocable<void(absl::Status)> done) override {
     done(Refusal(group));
   }
@@ -79,7 +79,7 @@ class FakeReplicaHost final : public ReplicaHost {
     }
   }
 
-  void Write(GroupId group, internal::v1::Command command, CallTerms /*terms*/,
+  void Write(GroupId group, internal::v1::Command command, CallOptions /*terms*/,
              Callback<WriteAnswer> done) override {
     if (disk_stalls) {
       stalled_.emplace_back(
@@ -121,7 +121,7 @@ class FakeReplicaHost final : public ReplicaHost {
     }
     return Read(group, key, kv::v1::SERVED_BY_LEADER_LEASE);
   }
-  void Get(GroupId group, std::string key, CallTerms /*terms*/,
+  void Get(GroupId group, std::string key, CallOptions /*terms*/,
            Callback<ReadAnswer> done) override {
     if (absl::Status refused = Refusal(group); !refused.ok()) {
       done(std::move(refused));
@@ -130,7 +130,7 @@ class FakeReplicaHost final : public ReplicaHost {
     done(Read(group, key, kv::v1::SERVED_BY_LEADER_READ_INDEX));
   }
   // Ends at once where the real one would wait for the index.
-  void GetApplied(GroupId group, std::string key, uint64_t from_index, CallTerms /*terms*/,
+  void GetApplied(GroupId group, std::string key, uint64_t from_index, CallOptions /*terms*/,
                   Callback<ReadAnswer> done) override {
     if (applied[group] < from_index) {
       done(MakeError(kv::v1::REASON_DEADLINE, kv::v1::OUTCOME_NOT_DONE, "not applied yet"));
@@ -138,8 +138,8 @@ class FakeReplicaHost final : public ReplicaHost {
     }
     done(Read(group, key, kv::v1::SERVED_BY_REPLICA));
   }
-  void GetMany(GroupId group, std::vector<std::string> keys, size_t bytes_max, CallTerms /*terms*/,
-               Callback<std::vector<ReadAnswer>> done) override {
+  void GetMany(GroupId group, std::vector<std::string> keys, size_t bytes_max,
+               CallOptions /*terms*/, Callback<std::vector<ReadAnswer>> done) override {
     ++many_reads;
     if (absl::Status refused = Refusal(group); !refused.ok()) {
       done(std::move(refused));
@@ -157,10 +157,10 @@ class FakeReplicaHost final : public ReplicaHost {
     }
     done(std::move(answers));
   }
-  void Digest(GroupId /*group*/, CallTerms /*terms*/, Callback<DigestAnswer> done) override {
+  void Digest(GroupId /*group*/, CallOptions /*terms*/, Callback<DigestAnswer> done) override {
     done(DigestAnswer());
   }
-  void ReadPage(GroupId group, PageQuery query, CallTerms /*terms*/,
+  void ReadPage(GroupId group, PageQuery query, CallOptions /*terms*/,
                 Callback<PageAnswer> done) override {
     ++page_reads;
     if (absl::Status refused = Refusal(group); !refused.ok()) {
@@ -216,7 +216,7 @@ class FakeReplicaHost final : public ReplicaHost {
   void ListReplicas(bool /*checksum*/, Callback<std::vector<kv::v1::ReplicaStatus>> done) override {
     done(std::vector<kv::v1::ReplicaStatus>());
   }
-  [[nodiscard]] HostFigures Figures() const override { return figures; }
+  [[nodiscard]] HostStats Figures() const override { return figures; }
   [[nodiscard]] uint64_t ClusterTimeMicros() const override { return 1234; }
   void Inspect(const Inspector& /*inspector*/) const override {}
 

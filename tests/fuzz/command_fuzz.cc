@@ -51,7 +51,7 @@ const DataStore& EmptyStore() {
 class Replica {
  public:
   explicit Replica(GroupId group)
-      : state_(SpecOf(group), {}, RequestMemory({.rows_max = 2, .bytes_max = 1000}, {}),
+      : state_(SpecOf(group), {}, DeduplicationTable({.rows_max = 2, .bytes_max = 1000}, {}),
                kFeatureLevelKnown) {}
 
   // True: applied, whatever the answer.

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "raft/check.h"
-#include "server/cluster/peers/envelope_seal.h"
+#include "server/cluster/peers/envelope_checksum.h"
 #include "server/cluster/peers/peer_messenger.h"
 #include "server/cluster/state/cluster_state.h"
 #include "server/replication/raft_groups/raft_codec.h"

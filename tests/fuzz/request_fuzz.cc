@@ -6,7 +6,7 @@
 #include "proto/error_detail.h"
 #include "raft/check.h"
 #include "server/exchange/replica_reader.h"
-#include "server/exchange/test_lines.h"
+#include "server/exchange/test_clients.h"
 #include "server/service/key_value_service.h"
 #include "tests/fakes/fake_replica_host.h"
 #include "tests/fuzz/fuzz_input.h"
@@ -73,7 +73,7 @@ class OneNode {
   ManualLoop loop_{&clock_};
   fakes::FakeReplicaHost host_{NodeId(1)};
   PublishedView view_;
-  fakes::FakeIndexLine indexes_;
+  fakes::FakeReadIndexClient indexes_;
   ReplicaReader reader_{ReplicaReader::Parts{
       .clock = &clock_, .control = &loop_, .host = &host_, .indexes = &indexes_}};
   ServiceContext context_;

@@ -4,7 +4,7 @@
 
 #include "fmt/format.h"
 #include "server/runtime/proc_file.h"
-#include "server/runtime/process_figures.h"
+#include "server/runtime/process_stats.h"
 
 namespace quorate::kvbench {
 

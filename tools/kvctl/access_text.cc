@@ -3,7 +3,7 @@
 #include <charconv>
 #include <utility>
 
-#include "common/typed_text.h"
+#include "common/text_parsing.h"
 #include "fmt/format.h"
 #include "fmt/ranges.h"
 #include "nlohmann/json.hpp"

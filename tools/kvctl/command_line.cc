@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "common/typed_text.h"
+#include "common/text_parsing.h"
 #include "fmt/format.h"
 #include "fmt/ranges.h"
 

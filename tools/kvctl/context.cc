@@ -7,7 +7,7 @@
 #include <cstdlib>
 #include <utility>
 
-#include "common/typed_text.h"
+#include "common/text_parsing.h"
 #include "fmt/format.h"
 #include "nlohmann/json.hpp"
 #include "proto/error_detail.h"

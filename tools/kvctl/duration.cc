@@ -1,6 +1,6 @@
 #include "tools/kvctl/duration.h"
 
-#include "common/typed_text.h"
+#include "common/text_parsing.h"
 
 namespace quorate::kvctl {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cstdint>
 
-#include "common/typed_text.h"
+#include "common/text_parsing.h"
 #include "fmt/format.h"
 #include "nlohmann/json.hpp"
 #include "quorate/options.h"

@@ -4,7 +4,7 @@
 #include <string_view>
 #include <utility>
 
-#include "common/typed_text.h"
+#include "common/text_parsing.h"
 #include "tools/kvctl/encoding.h"
 #include "tools/kvctl/record_reader.h"
 

@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "common/typed_text.h"
+#include "common/text_parsing.h"
 #include "tools/kvctl/prose.h"
 
 namespace quorate::kvctl {

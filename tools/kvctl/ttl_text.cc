@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <utility>
 
-#include "common/typed_text.h"
+#include "common/text_parsing.h"
 #include "fmt/format.h"
 #include "quorate/options.h"
 #include "tools/kvctl/encoding.h"

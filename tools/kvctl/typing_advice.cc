@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "common/typed_text.h"
+#include "common/text_parsing.h"
 #include "fmt/format.h"
 #include "fmt/ranges.h"
 #include "tools/kvctl/encoding.h"

@@ -11,9 +11,9 @@ _METHODS = "the answer to unknown calls is one of the loop's own calls"
 
 ALLOWED = {
     ("client/src/batch/batch_call.cc", "circle"): _BATCH,
-    ("client/src/batch/batch_share.h", "circle"): _BATCH,
+    ("client/src/batch/partition_batch.h", "circle"): _BATCH,
     ("client/src/calls/operation.h", "circle"): _PATIENCE,
-    ("client/src/calls/patience.cc", "circle"): _PATIENCE,
+    ("client/src/calls/attempt_timeouts.cc", "circle"): _PATIENCE,
     ("cmake/precompiled.h", "layering"):
         "no source includes it, and clang-tidy compiles without it",
     ("docs/decisions/0005-one-polling-thread.md", "pointer"):

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "client/src/calls/call.h"
-#include "client/src/calls/write_terms.h"
+#include "client/src/calls/write_validation.h"
 #include "client/src/convert.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"

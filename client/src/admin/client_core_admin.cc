@@ -7,7 +7,7 @@
 #include "client/src/calls/call.h"
 #include "client/src/calls/direct_call.h"
 #include "client/src/calls/operation.h"
-#include "client/src/calls/write_terms.h"
+#include "client/src/calls/write_validation.h"
 #include "client/src/client_core.h"
 #include "client/src/convert.h"
 #include "fmt/format.h"

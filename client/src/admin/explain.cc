@@ -1,6 +1,6 @@
 #include "quorate/explain.h"
 
-#include "client/src/calls/write_terms.h"
+#include "client/src/calls/write_validation.h"
 #include "fmt/format.h"
 
 namespace quorate::client {

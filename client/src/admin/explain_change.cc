@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <utility>
 
-#include "client/src/calls/write_terms.h"
+#include "client/src/calls/write_validation.h"
 #include "fmt/format.h"
 #include "quorate/explain.h"
 

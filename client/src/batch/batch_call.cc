@@ -2,10 +2,10 @@
 
 #include <algorithm>
 
-#include "client/src/batch/batch_share.h"
+#include "client/src/batch/partition_batch.h"
 #include "client/src/calls/call.h"
-#include "client/src/calls/feature_mark.h"
-#include "client/src/calls/write_terms.h"
+#include "client/src/calls/feature_gate.h"
+#include "client/src/calls/write_validation.h"
 #include "client/src/convert.h"
 #include "client/src/transport/node_error.h"
 #include "fmt/format.h"
@@ -217,7 +217,7 @@ void BatchCall::Start() {
     // One for all shares, so that what they have for the same node can go as one request.
     spec.request_id = parts_->ids->Next(parts_->clock->Now(), spec.names);
   }
-  std::vector<std::shared_ptr<BatchShare>> shares;
+  std::vector<std::shared_ptr<PartitionBatch>> shares;
   for (const auto& [group, of_group] : positions) {
     OperationSpec of_share = spec;
     of_share.routing = operation(of_group.front()).key;
@@ -227,8 +227,8 @@ void BatchCall::Start() {
     of_share.write = of_share.named = std::any_of(
         of_group.begin(), of_group.end(),
         [this](size_t position) { return operation(position).kind != BatchOperation::Kind::kGet; });
-    shares.push_back(
-        std::make_shared<BatchShare>(parts_, std::move(of_share), shared_from_this(), of_group));
+    shares.push_back(std::make_shared<PartitionBatch>(parts_, std::move(of_share),
+                                                      shared_from_this(), of_group));
   }
   {
     MutexLock lock(&mutex_);
@@ -298,7 +298,7 @@ void BatchCall::Send(std::vector<Part> parts) {
   if (common.request_id) {
     ToWire(*common.request_id, header->mutable_request_id());
   }
-  const Novelty novelty = MarkNovelty(&request);
+  const RequiredFeature novelty = MarkNovelty(&request);
   const std::string address = parts.front().target.address;
   parts_->transport->Batch(address, request, deadline,
                            [self = shared_from_this(), parts = std::move(parts),

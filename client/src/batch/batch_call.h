@@ -15,7 +15,7 @@
 
 namespace quorate::client {
 
-class BatchShare;
+class PartitionBatch;
 
 // OK, or why no server would take it.
 absl::Status CheckBatch(const BatchOperations& operations, const BatchOptions& options);
@@ -53,7 +53,7 @@ class BatchCall : public std::enable_shared_from_this<BatchCall> {
 
   // One share's part of a request to come.
   struct Part {
-    std::shared_ptr<BatchShare> share;
+    std::shared_ptr<PartitionBatch> share;
     Target target;
     Stamp stamp;
     MonotonicTime deadline;

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "absl/functional/any_invocable.h"
-#include "client/src/calls/feature_mark.h"
+#include "client/src/calls/feature_gate.h"
 #include "client/src/calls/operation.h"
 #include "client/src/convert.h"
 #include "client/src/session_tokens.h"
@@ -82,7 +82,7 @@ class Call final : public Operation {
   }
 
   Request request_;
-  const Novelty novelty_;
+  const RequiredFeature novelty_;
   const Method method_;
   FinishHandler finish_;
   Response response_;

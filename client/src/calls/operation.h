@@ -11,11 +11,11 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "client/src/calls/parking.h"
-#include "client/src/calls/patience.h"
+#include "client/src/calls/attempt_timeouts.h"
 #include "client/src/calls/request_ids.h"
 #include "client/src/calls/retry_policy.h"
-#include "client/src/calls/witness.h"
+#include "client/src/calls/stale_read_detector.h"
+#include "client/src/calls/wait_list.h"
 #include "client/src/routing/refresher.h"
 #include "client/src/routing/router.h"
 #include "client/src/transport/transport.h"
@@ -37,9 +37,9 @@ struct CoreParts {
   std::shared_ptr<Router> router;
   std::shared_ptr<RequestIds> ids;
   std::shared_ptr<Refresher> refresher;
-  std::shared_ptr<Patience> patience;
-  std::shared_ptr<Witness> witness;
-  std::shared_ptr<Parking> parking;
+  std::shared_ptr<AttemptTimeouts> patience;
+  std::shared_ptr<StaleReadDetector> witness;
+  std::shared_ptr<WaitList> parking;
   std::atomic<bool> closed{false};
   bool short_lived = false;
   std::function<void(const Retry& retry)> on_retry;
@@ -128,7 +128,7 @@ struct OperationSpec {
 // Goes along with an attempt, and comes back with its answer.
 struct AttemptMark {
   int number = 0;
-  Shown floor;
+  ObservedAnswer floor;
 };
 
 // What the driver puts into the request's header before each send.
@@ -191,8 +191,8 @@ class Operation : public std::enable_shared_from_this<Operation> {
   // Once. Refused as overloaded when the client has too much in flight.
   void Start();
 
-  // For Patience: the attempt under way has no answer, and none is waited for any more. Not while
-  // an attempt is being sent.
+  // For AttemptTimeouts: the attempt under way has no answer, and none is waited for any more. Not
+  // while an attempt is being sent.
   void OnSilence(bool node_lives);
   // Some thread may be reading what is to be sent.
   [[nodiscard]] bool IsSending() const { return sending_.load(std::memory_order_acquire) > 0; }
@@ -264,7 +264,7 @@ class Operation : public std::enable_shared_from_this<Operation> {
   Tried tried_;
   OpenAttempt open_;
   std::atomic<int> sending_{0};  // an answer may come, and the next be sent, inside Send
-  Shown floor_;                  // of the answer that was claimed last
+  ObservedAnswer floor_;         // of the answer that was claimed last
   int round_ = 0;
   int attempts_ = 0;
   int timeouts_ = 0;

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "client/src/calls/retry_policy.h"
-#include "client/src/routing/one_cluster.h"
+#include "client/src/routing/cluster_id_check.h"
 #include "common/step_pump.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
@@ -140,8 +140,8 @@ void Refresher::Take(kv::v1::GetClusterStateResponse answer, Question question, 
   const Duration patience =
       std::clamp(kOthersFactor * question.took, kOthersTimeoutMin, kAskTimeout);
   // Half of the callers' time at most: the rest is for what they want to know it for.
-  OneClusterQuestion others{.cluster_id = answer.cluster_id(),
-                            .until = now + std::min(patience, (question.deadline - now) / 2)};
+  ClusterIdCheck others{.cluster_id = answer.cluster_id(),
+                        .until = now + std::min(patience, (question.deadline - now) / 2)};
   if (router_->epoch() == 0) {
     others.endpoints = router_->EndpointsOutside(answer, now);
     std::erase(others.endpoints, question.answered_by);

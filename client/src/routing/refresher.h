@@ -23,7 +23,7 @@ namespace quorate::client {
 // the next one. Each begins at another node, so that repeated ones get past a node that is behind
 // the others.
 //
-// The first state decides which cluster it is, once all endpoints agree (one_cluster.h).
+// The first state decides which cluster it is, once all endpoints agree (cluster_id_check.h).
 //
 // One per client, shared with the answers it waits for; any thread.
 class Refresher : public std::enable_shared_from_this<Refresher> {

@@ -15,7 +15,7 @@ gpr_timespec FromNow(Duration left) {
 
 // A call that waits for its channel looks this often whether it was cancelled.
 constexpr Duration kConnectWait = std::chrono::milliseconds(100);
-// Sooner than Patience loses it: that a request never left is worth knowing.
+// Sooner than AttemptTimeouts loses it: that a request never left is worth knowing.
 constexpr Duration kConnectTimeMax = std::chrono::milliseconds(900);
 // The same for one that waits to hear why it cannot connect.
 constexpr Duration kFindingWait = std::chrono::milliseconds(2);

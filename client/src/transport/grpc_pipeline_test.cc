@@ -8,7 +8,7 @@
 #include <map>
 #include <optional>
 
-#include "client/src/calls/feature_mark.h"
+#include "client/src/calls/feature_gate.h"
 #include "client/src/transport/grpc_transport.h"
 #include "common/clock.h"
 #include "common/event_loop.h"
@@ -148,7 +148,8 @@ TEST_F(GrpcPipelineTest, CarriesTouchesUnlessTheirConditionIsLarge) {
   EXPECT_EQ(touch(1), absl::OkStatus());
   const absl::Status alone = touch(size_t{1} << 20);
   EXPECT_TRUE(absl::IsUnimplemented(alone)) << alone;
-  EXPECT_EQ(OutcomeOf(WithUpgradeAdvice(Novelty::kTouchCall, alone)), kv::v1::OUTCOME_NOT_DONE);
+  EXPECT_EQ(OutcomeOf(WithUpgradeAdvice(RequiredFeature::kTouchCall, alone)),
+            kv::v1::OUTCOME_NOT_DONE);
 }
 
 TEST_F(GrpcPipelineTest, CarriesAnswersAndTypedErrorsOnceItIsOpen) {

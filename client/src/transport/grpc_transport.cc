@@ -110,8 +110,8 @@ class Impl final : public GrpcTransport {
     calls_.Run(std::make_unique<GrpcScanCall>(NodeAt(address), deadline, std::move(single),
                                               std::move(done)));
   }
-  std::unique_ptr<WatchLine> Watch(const std::string& address,
-                                   const kv::v1::WatchRequest& request) override {
+  std::unique_ptr<WatchChannel> Watch(const std::string& address,
+                                      const kv::v1::WatchRequest& request) override {
     // Over connections of their own, as many as it takes: they keep their streams for good.
     for (size_t i = 0;; ++i) {
       auto node = NodeAt(address, "watches " + std::to_string(i) + " of " + address);

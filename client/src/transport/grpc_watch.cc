@@ -115,7 +115,7 @@ class GrpcWatchCall final : public GrpcCall {
   grpc::Status status_;
 };
 
-class GrpcWatchLine final : public WatchLine {
+class GrpcWatchLine final : public WatchChannel {
  public:
   explicit GrpcWatchLine(std::shared_ptr<GrpcWatchLink> link) : link_(std::move(link)) {}
   ~GrpcWatchLine() override {
@@ -151,8 +151,8 @@ class GrpcWatchLine final : public WatchLine {
 
 }  // namespace
 
-std::unique_ptr<WatchLine> OpenGrpcWatch(GrpcCalls* calls, std::shared_ptr<GrpcNode> node,
-                                         const kv::v1::WatchRequest& request) {
+std::unique_ptr<WatchChannel> OpenGrpcWatch(GrpcCalls* calls, std::shared_ptr<GrpcNode> node,
+                                            const kv::v1::WatchRequest& request) {
   auto link = std::make_shared<GrpcWatchLink>();
   auto call = std::make_unique<GrpcWatchCall>(std::move(node), request, link);
   {

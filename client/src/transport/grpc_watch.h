@@ -11,9 +11,9 @@ namespace quorate::client {
 
 // Begins a stream as one of `calls`, so that closing those ends it; the line may outlive them. The
 // caller has counted it in node->watches, and it is taken off there when gRPC is through with it.
-[[nodiscard]] std::unique_ptr<WatchLine> OpenGrpcWatch(GrpcCalls* calls,
-                                                       std::shared_ptr<GrpcNode> node,
-                                                       const kv::v1::WatchRequest& request);
+[[nodiscard]] std::unique_ptr<WatchChannel> OpenGrpcWatch(GrpcCalls* calls,
+                                                          std::shared_ptr<GrpcNode> node,
+                                                          const kv::v1::WatchRequest& request);
 
 }  // namespace quorate::client
 

@@ -117,8 +117,8 @@ class TestTransport final : public Transport {
                 MonotonicTime deadline, Done<kv::v1::ScanResponse> done) override {
     Answer(scan, address, request, deadline, std::move(done));
   }
-  std::unique_ptr<WatchLine> Watch(const std::string& address,
-                                   const kv::v1::WatchRequest& request) override {
+  std::unique_ptr<WatchChannel> Watch(const std::string& address,
+                                      const kv::v1::WatchRequest& request) override {
     const auto line = std::make_shared<TestLine>();
     line->address = address;
     line->request = request;
@@ -211,7 +211,7 @@ class TestTransport final : public Transport {
   }
 
  private:
-  class ClientEnd final : public WatchLine {
+  class ClientEnd final : public WatchChannel {
    public:
     explicit ClientEnd(std::shared_ptr<TestLine> line) : line_(std::move(line)) {}
     ~ClientEnd() override { line_->closed = true; }

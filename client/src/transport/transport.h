@@ -19,9 +19,9 @@ using Done = absl::AnyInvocable<void(absl::StatusOr<T>)>;
 
 // One call of KeyValue.Watch. Destroying it breaks the call off, from within `done` too; a `done`
 // that is open then may still be called, or be dropped. Any thread, one call at a time.
-class WatchLine {
+class WatchChannel {
  public:
-  virtual ~WatchLine() = default;
+  virtual ~WatchChannel() = default;
   // The next message, however long that takes; one at a time. Nothing is read ahead but what the
   // network holds. An error is the last one.
   virtual void Next(Done<kv::v1::WatchResponse> done) = 0;
@@ -55,8 +55,8 @@ class Transport {
   virtual void ScanPage(const std::string& address, const kv::v1::ScanRequest& request,
                         MonotonicTime deadline, Done<kv::v1::ScanResponse> done) = 0;
   // Never null: a failure is the first answer.
-  [[nodiscard]] virtual std::unique_ptr<WatchLine> Watch(const std::string& address,
-                                                         const kv::v1::WatchRequest& request) = 0;
+  [[nodiscard]] virtual std::unique_ptr<WatchChannel> Watch(
+      const std::string& address, const kv::v1::WatchRequest& request) = 0;
 
   virtual void Init(const std::string& address, const kv::v1::InitRequest& request,
                     MonotonicTime deadline, Done<kv::v1::InitResponse> done) = 0;

@@ -46,7 +46,7 @@ class WatchCall final : public std::enable_shared_from_this<WatchCall> {
  private:
   // Of the node that is asked now.
   struct Line {
-    std::unique_ptr<WatchLine> stream{};  // null: none is
+    std::unique_ptr<WatchChannel> stream{};  // null: none is
     std::string address{};
     MonotonicTime opened{};
     bool answered = false;

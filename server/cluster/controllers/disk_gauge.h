@@ -12,7 +12,7 @@
 #include "raft/types.h"
 #include "server/cluster/peers/liveness.h"
 #include "server/cluster/state/cluster_view.h"
-#include "server/cluster/state/node_standings.h"
+#include "server/cluster/state/node_conditions.h"
 #include "server/replication/replica_host.h"
 #include "server/runtime/runtime.h"
 #include "server/runtime/volume.h"

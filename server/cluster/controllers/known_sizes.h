@@ -8,7 +8,7 @@
 
 #include "internal/v1/peer.pb.h"
 #include "raft/types.h"
-#include "server/cluster/state/node_standings.h"
+#include "server/cluster/state/node_conditions.h"
 #include "server/runtime/runtime.h"
 
 namespace quorate {
@@ -17,7 +17,7 @@ namespace quorate {
 [[nodiscard]] internal::v1::ReplicaSizes SizesToTell(const ReplicaBytes& sizes);
 [[nodiscard]] ReplicaBytes SizesTold(const internal::v1::ReplicaSizes& sizes);
 
-// What a node told stays until it tells more. Owned by the Steward; control loop.
+// What a node told stays until it tells more. Owned by the PlacementController; control loop.
 class KnownSizes {
  public:
   void Told(NodeId node, const internal::v1::ReplicaSizes& sizes);

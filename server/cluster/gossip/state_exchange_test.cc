@@ -7,7 +7,7 @@
 
 #include "common/random.h"
 #include "gtest/gtest.h"
-#include "server/cluster/gossip/state_news.h"
+#include "server/cluster/gossip/cluster_state_gossip.h"
 #include "server/cluster/state/drawn_changes.h"
 #include "server/cluster/state/meta_group.h"
 #include "server/cluster/test_node.h"
@@ -31,7 +31,7 @@ class NewsNode : public ViewListener {
 
   void Run() { node_.time.RunFor(std::chrono::seconds(1)); }
   [[nodiscard]] std::string State() const { return node_.view.Get()->state().SerializeAsString(); }
-  StateKeeper* keeper() { return node_.keeper.get(); }
+  StatePublisher* keeper() { return node_.keeper.get(); }
 
   // What it sends when this arrives from `from`.
   std::vector<Envelope> Hear(uint64_t from, Envelope envelope) {
@@ -61,16 +61,16 @@ class NewsNode : public ViewListener {
   fakes::TestNode node_;
   Readiness readiness_{{.clock = &node_.time, .host = &node_.host, .view = &node_.view}};
   Liveness liveness_{&node_.time, std::chrono::seconds(3)};
-  StateNews news_{node_.runtime,
-                  {.own = node_.own.get(),
-                   .messenger = &node_.messenger,
-                   .addresses = &node_.addresses,
-                   .host = &node_.host,
-                   .meta = &node_.meta,
-                   .readiness = &readiness_,
-                   .liveness = &liveness_,
-                   .keeper = node_.keeper.get()},
-                  MembershipTiming{}};
+  ClusterStateGossip news_{node_.runtime,
+                           {.own = node_.own.get(),
+                            .messenger = &node_.messenger,
+                            .addresses = &node_.addresses,
+                            .host = &node_.host,
+                            .meta = &node_.meta,
+                            .readiness = &readiness_,
+                            .liveness = &liveness_,
+                            .keeper = node_.keeper.get()},
+                           MembershipTiming{}};
 };
 
 class StateExchangeTest : public ::testing::Test {

@@ -11,7 +11,7 @@
 
 #include "common/mutex.h"
 #include "raft/types.h"
-#include "server/cluster/state/disk_sight.h"
+#include "server/cluster/state/reported_disk.h"
 #include "server/runtime/runtime.h"
 
 namespace quorate {
@@ -101,15 +101,15 @@ class Liveness {
   }
 
   // Of this node too.
-  void SetDisk(NodeId node_id, const DiskSight& disk) {
+  void SetDisk(NodeId node_id, const ReportedDisk& disk) {
     const MutexLock lock(&mutex_);
     disks_[node_id] = disk;
   }
   // As last told, however long ago.
-  [[nodiscard]] DiskSight DiskOf(NodeId node_id) const {
+  [[nodiscard]] ReportedDisk DiskOf(NodeId node_id) const {
     const MutexLock lock(&mutex_);
     const auto found = disks_.find(node_id);
-    return found == disks_.end() ? DiskSight() : found->second;
+    return found == disks_.end() ? ReportedDisk() : found->second;
   }
 
  private:
@@ -122,7 +122,7 @@ class Liveness {
   std::map<NodeId, MonotonicTime> known_ ABSL_GUARDED_BY(mutex_);
   std::map<NodeId, MonotonicTime> slow_links_ ABSL_GUARDED_BY(mutex_);
   std::map<NodeId, std::deque<Duration>> clocks_ ABSL_GUARDED_BY(mutex_);
-  std::map<NodeId, DiskSight> disks_ ABSL_GUARDED_BY(mutex_);
+  std::map<NodeId, ReportedDisk> disks_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace quorate

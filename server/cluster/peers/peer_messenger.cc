@@ -8,7 +8,7 @@
 
 #include "fmt/format.h"
 #include "google/protobuf/unknown_field_set.h"
-#include "server/cluster/peers/envelope_seal.h"
+#include "server/cluster/peers/envelope_checksum.h"
 #include "server/cluster/state/cluster_state.h"
 #include "server/replication/replica_host.h"
 #include "server/runtime/log.h"

@@ -13,7 +13,7 @@
 #include "internal/v1/peer.pb.h"
 #include "raft/types.h"
 #include "server/cluster/peers/address_book.h"
-#include "server/replication/replica_mail.h"
+#include "server/replication/replica_transport.h"
 #include "server/runtime/runtime.h"
 
 namespace quorate {
@@ -44,7 +44,7 @@ class EnvelopeReceiver {
 // comes from an earlier life or a copy of its sender, or from another cluster; of the last only
 // probes and the messages about joining pass, so that the two can tell each other. Reasons are
 // logged once a sender.
-class PeerMessenger : public ReplicaMail {
+class PeerMessenger : public ReplicaTransport {
  public:
   // Who gets what. Most of them send by this messenger, and so are made after it: Start makes them
   // known to it.

@@ -7,7 +7,7 @@
 #include "common/random.h"
 #include "google/protobuf/stubs/logging.h"
 #include "gtest/gtest.h"
-#include "server/cluster/peers/envelope_seal.h"
+#include "server/cluster/peers/envelope_checksum.h"
 #include "server/cluster/state/cluster_state.h"
 #include "server/runtime/log.h"
 #include "tests/fakes/fake_log_writer.h"

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "server/cluster/state/descent.h"
+#include "server/cluster/state/lineage.h"
 
 namespace quorate {
 

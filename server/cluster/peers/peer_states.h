@@ -17,7 +17,7 @@
 namespace quorate {
 
 // Nothing on a disk tells that it went back in time, or that its cluster has been recovered without
-// it: only what others hold does. Owned by MetaLink. Any thread.
+// it: only what others hold does. Owned by MetaClient. Any thread.
 class PeerStates {
  public:
   // Of a peer's state to this node's.

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "server/cluster/state/descent.h"
+#include "server/cluster/state/lineage.h"
 #include "server/cluster/state/state_lookup.h"
 
 namespace quorate {

@@ -12,10 +12,10 @@
 #include "server/cluster/state/access.h"
 #include "server/cluster/state/cluster_state_moves.h"
 #include "server/cluster/state/cluster_state_policy.h"
-#include "server/cluster/state/descent.h"
 #include "server/cluster/state/keyspace_policy.h"
-#include "server/cluster/state/new_line.h"
+#include "server/cluster/state/lineage.h"
 #include "server/cluster/state/state_lookup.h"
+#include "server/cluster/state/state_recovery.h"
 #include "server/replication/feature_level.h"
 
 namespace quorate {

@@ -29,7 +29,7 @@ inline constexpr size_t kIdBytes = 16;
 // the epoch.
 //
 // A command whose proposer went by a state that this one does not come from is refused as CORRUPT:
-// the meta group has lost changes (descent.h).
+// the meta group has lost changes (lineage.h).
 [[nodiscard]] absl::Status ApplyClusterCommand(internal::v1::ClusterState* state,
                                                const internal::v1::ClusterCommand& command);
 

@@ -1,6 +1,6 @@
 // The cluster state machine: changes of a keyspace's policy while it serves.
 //
-// A change is three facts in the state, each of which nodes see and act upon (policy_keeper.h):
+// A change is three facts in the state, each of which nodes see and act upon (policy_changer.h):
 //
 //   begun         `change` says from what to what; in force is, knob by knob, the stricter of both.
 //                 What is written or read by the policy as it was is refused by whoever has heard.

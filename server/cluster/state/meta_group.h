@@ -11,7 +11,7 @@
 #include "absl/status/status.h"
 #include "internal/v1/cluster_state.pb.h"
 #include "server/cluster/state/shared_state.h"
-#include "server/cluster/state/state_keeper.h"
+#include "server/cluster/state/state_publisher.h"
 #include "server/cluster/state/stored_state.h"
 #include "server/replication/cluster_applier.h"
 
@@ -23,7 +23,7 @@ namespace quorate {
 class MetaGroup final : public ClusterApplier {
  public:
   // `keeper` is offered every new state.
-  explicit MetaGroup(StateKeeper* keeper) : keeper_(keeper) {}
+  explicit MetaGroup(StatePublisher* keeper) : keeper_(keeper) {}
 
   absl::Status ApplyCluster(const internal::v1::ClusterCommand& command,
                             std::string* new_state) override;
@@ -37,7 +37,7 @@ class MetaGroup final : public ClusterApplier {
   // Returns the delta, encoded, if there is one.
   std::vector<std::string> OfferChange(const internal::v1::ClusterCommand& command);
 
-  StateKeeper* const keeper_;
+  StatePublisher* const keeper_;
   internal::v1::ClusterState state_;
   // As `state_`; null before there is one.
   std::shared_ptr<const SharedState> shared_;

@@ -22,8 +22,8 @@ struct Wish {
   size_t wanted = 0;
 };
 
-Wish WishFor(const ClusterState& state, const Replicas& voters, const NodeStandings& standings,
-             const DiskRooms& rooms) {
+Wish WishFor(const ClusterState& state, const Replicas& voters, const NodeConditions& standings,
+             const DiskCapacities& rooms) {
   Wish wish;
   wish.nodes.full = rooms.FullNodes();
   size_t staying = 0;
@@ -63,7 +63,7 @@ BeginMove Begin(const PartitionPlacement& meta, const Replicas& voters, const Me
 
 // What is due, if it can end.
 std::optional<BeginMove> Due(const PartitionPlacement& meta, const Replicas& voters,
-                             const MetaChange& change, const NodeStandings& nodes) {
+                             const MetaChange& change, const NodeConditions& nodes) {
   if (change == MetaChange()) {
     return std::nullopt;
   }
@@ -76,9 +76,9 @@ std::optional<BeginMove> Due(const PartitionPlacement& meta, const Replicas& vot
 }  // namespace
 
 std::optional<BeginMove> MetaStep(const ClusterState& state, const NodeSights& sights,
-                                  const DiskRooms& rooms) {
+                                  const DiskCapacities& rooms) {
   const PartitionPlacement meta = *PlacementOf(state, kMetaGroup.value());
-  const NodeStandings nodes(state, sights);
+  const NodeConditions nodes(state, sights);
   if (meta.coming().empty()) {
     const Wish wish = WishFor(state, meta.replicas(), nodes, rooms);
     return Due(meta, meta.replicas(), NextMetaChange(wish.nodes, wish.wanted), nodes);

@@ -5,8 +5,8 @@
 #include <optional>
 
 #include "internal/v1/cluster_state.pb.h"
-#include "server/cluster/state/disk_rooms.h"
-#include "server/cluster/state/node_standings.h"
+#include "server/cluster/state/disk_capacities.h"
+#include "server/cluster/state/node_conditions.h"
 
 namespace quorate {
 
@@ -17,10 +17,10 @@ namespace quorate {
 // (meta_voters.h). One that is lost while it comes gives way once its node is drained. A node
 // with a full disk gets a voter only where no other one is left, and one with a failed store none.
 [[nodiscard]] std::optional<internal::v1::BeginMove> MetaStep(
-    const internal::v1::ClusterState& state, const NodeSights& sights, const DiskRooms& rooms);
+    const internal::v1::ClusterState& state, const NodeSights& sights, const DiskCapacities& rooms);
 [[nodiscard]] inline std::optional<internal::v1::BeginMove> MetaStep(
     const internal::v1::ClusterState& state, const NodeSights& sights) {
-  return MetaStep(state, sights, DiskRooms(state, sights));
+  return MetaStep(state, sights, DiskCapacities(state, sights));
 }
 
 }  // namespace quorate

@@ -46,7 +46,7 @@ std::vector<NodeId> NodesWithout(const Replicas& replicas, const Predicate& is_w
 }
 
 std::string WhyNoMajority(const Replicas& replicas, const Replicas& coming,
-                          const NodeStandings& nodes) {
+                          const NodeConditions& nodes) {
   const std::vector<NodeId> missing = NodesWithout(replicas, [&](const ReplicaRef& replica) {
     return nodes.Votes(replica) && !IsRebuilt(replica, coming);
   });
@@ -66,7 +66,7 @@ std::string WhyNoMajority(const Replicas& replicas, const Replicas& coming,
 }
 
 std::string WhyTooFewOwners(const Keyspace& keyspace, const PartitionPlacement& moving,
-                            const NodeStandings& nodes) {
+                            const NodeConditions& nodes) {
   size_t left = 0;
   size_t readable = 0;
   size_t refusing = 0;
@@ -121,7 +121,7 @@ PartitionPlacement AsBegun(const Keyspace* keyspace, const PartitionPlacement& p
 }
 
 std::string WhyMoveCannotEnd(const Keyspace* keyspace, const PartitionPlacement& moving,
-                             const NodeStandings& nodes) {
+                             const NodeConditions& nodes) {
   const std::vector<NodeId> lost = NodesWithout(moving.coming(), [&](const ReplicaRef& replica) {
     return nodes.IsFit(replica) || IsIn(replica, moving.replicas());
   });

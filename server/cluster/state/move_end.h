@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "internal/v1/cluster_state.pb.h"
-#include "server/cluster/state/node_standings.h"
+#include "server/cluster/state/node_conditions.h"
 
 namespace quorate {
 
@@ -18,7 +18,7 @@ namespace quorate {
 // group.
 [[nodiscard]] std::string WhyMoveCannotEnd(const kv::v1::Keyspace* keyspace,
                                            const kv::v1::PartitionPlacement& moving,
-                                           const NodeStandings& nodes);
+                                           const NodeConditions& nodes);
 
 // What the placement will be once `begin` is applied, also where that takes the place of an open
 // move (cluster_state_moves.h); incarnations of those that come are made up.

@@ -30,7 +30,7 @@ class MoveEndTest : public ::testing::Test {
     for (const uint64_t id : coming) {
       Add(id, moving.add_coming());
     }
-    return WhyMoveCannotEnd(&keyspace_, moving, NodeStandings(state_, sights_));
+    return WhyMoveCannotEnd(&keyspace_, moving, NodeConditions(state_, sights_));
   }
   static void Add(uint64_t incarnation, kv::v1::ReplicaRef* replica) {
     replica->set_incarnation(incarnation);

@@ -26,7 +26,7 @@ struct Patient {
 
 // `only`: no other one may leave; null: any may. One without room is in no other's way.
 template <class Fits>
-Patient PatientOf(const Replicas& replicas, const ReplicaRef* only, const NodeStandings& nodes,
+Patient PatientOf(const Replicas& replicas, const ReplicaRef* only, const NodeConditions& nodes,
                   const Fits& fits) {
   Patient patient;
   for (const ReplicaRef& replica : replicas) {
@@ -52,7 +52,7 @@ Patient PatientOf(const Replicas& replicas, const ReplicaRef* only, const NodeSt
 }  // namespace
 
 Rebuild RebuildOf(const kv::v1::Keyspace* keyspace, const PartitionPlacement& placement,
-                  const NodeStandings& nodes, const DiskRooms& rooms) {
+                  const NodeConditions& nodes, const DiskCapacities& rooms) {
   // While another move is open only who comes by it may give way.
   const ReplicaRef* const only = Retractable(placement);
   const bool open = placement.coming_size() > 0;

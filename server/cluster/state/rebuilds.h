@@ -6,8 +6,8 @@
 #include <string>
 
 #include "internal/v1/cluster_state.pb.h"
-#include "server/cluster/state/disk_rooms.h"
-#include "server/cluster/state/node_standings.h"
+#include "server/cluster/state/disk_capacities.h"
+#include "server/cluster/state/node_conditions.h"
 
 namespace quorate {
 
@@ -28,7 +28,7 @@ struct Rebuild {
 // `keyspace` is null for the meta group.
 [[nodiscard]] Rebuild RebuildOf(const kv::v1::Keyspace* keyspace,
                                 const kv::v1::PartitionPlacement& placement,
-                                const NodeStandings& nodes, const DiskRooms& rooms);
+                                const NodeConditions& nodes, const DiskCapacities& rooms);
 
 }  // namespace quorate
 

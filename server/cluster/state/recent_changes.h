@@ -11,7 +11,7 @@
 namespace quorate {
 
 // Holds a row of changes without gaps, at most 4 MiB of them and no more bytes than the whole state
-// has: who lacks more is better off with that. Owned by the StateKeeper; one thread.
+// has: who lacks more is better off with that. Owned by the StatePublisher; one thread.
 class RecentChanges {
  public:
   static constexpr size_t kBytesMax = size_t{4} << 20;

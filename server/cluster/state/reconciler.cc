@@ -8,11 +8,11 @@
 
 #include "fmt/format.h"
 #include "server/cluster/state/cluster_state_moves.h"
-#include "server/cluster/state/disk_rooms.h"
-#include "server/cluster/state/mendings.h"
+#include "server/cluster/state/disk_capacities.h"
 #include "server/cluster/state/meta_step.h"
 #include "server/cluster/state/move_end.h"
 #include "server/cluster/state/rebuilds.h"
+#include "server/cluster/state/replacements.h"
 #include "server/cluster/state/state_lookup.h"
 #include "server/cluster/state/step_list.h"
 
@@ -38,7 +38,7 @@ std::vector<ReplicaRef> AllOnlyIn(const Replicas& a, const Replicas& b) {
 }
 
 // How much of the worst of them is there; as much as can be: there are none.
-int WorstOf(const std::vector<ReplicaRef>& replicas, const NodeStandings& nodes) {
+int WorstOf(const std::vector<ReplicaRef>& replicas, const NodeConditions& nodes) {
   int worst = 3;
   for (const ReplicaRef& replica : replicas) {
     const int there = !nodes.SightOf(replica).IsThere() ? 0
@@ -55,7 +55,7 @@ int WorstOf(const std::vector<ReplicaRef>& replicas, const NodeStandings& nodes)
 //
 // `keyspace` is null for the meta group.
 bool ShouldCancel(const Keyspace* keyspace, const PartitionPlacement& move,
-                  const NodeStandings& nodes, const DiskRooms& rooms) {
+                  const NodeConditions& nodes, const DiskCapacities& rooms) {
   const std::vector<ReplicaRef> coming = AllOnlyIn(move.coming(), move.replicas());
   const std::vector<ReplicaRef> leaving = AllOnlyIn(move.replicas(), move.coming());
   const auto lost = [&](const ReplicaRef& replica) {
@@ -106,7 +106,7 @@ bool ShouldCancel(const Keyspace* keyspace, const PartitionPlacement& move,
 class Look {
  public:
   // All three outlive it.
-  Look(const ClusterState& state, const NodeSights& sights, const DiskRooms& rooms)
+  Look(const ClusterState& state, const NodeSights& sights, const DiskCapacities& rooms)
       : state_(state),
         sights_(sights),
         nodes_(state, sights),
@@ -114,14 +114,14 @@ class Look {
         meta_(*PlacementOf(state, kMetaGroup.value())),
         meta_step_(MetaStep(state, sights, rooms_)),
         mendings_(MendingsOf(state, sights, rooms_)) {
-    for (const Mending& mending : mendings_) {
+    for (const Replacement& mending : mendings_) {
       if (mending.rank == 2 && mending.begin) {
         exchanges_[mending.placement->group_id()] = &mending;
       }
     }
   }
 
-  Outlook Take() {
+  ReconcilePlan Take() {
     ForEach([this](const Keyspace* keyspace, const PartitionPlacement& placement) {
       if (placement.coming_size() > 0) {
         AddOpen(keyspace, placement);
@@ -130,7 +130,7 @@ class Look {
     AddRebuilds();
     AddMetaStep();
     AddMendings();
-    Outlook outlook;
+    ReconcilePlan outlook;
     for (auto& [group, held_up] : held_up_) {
       if (!steps_.Touches(group)) {
         outlook.held_up.push_back(std::move(held_up));
@@ -155,9 +155,9 @@ class Look {
   void HoldUp(const Keyspace* keyspace, const PartitionPlacement& placement, std::string why) {
     if (!why.empty()) {
       held_up_.try_emplace(placement.group_id(),
-                           HeldUpPartition{.keyspace = keyspace == nullptr ? "" : keyspace->name(),
-                                           .partition = placement.partition(),
-                                           .why = std::move(why)});
+                           BlockedPartition{.keyspace = keyspace == nullptr ? "" : keyspace->name(),
+                                            .partition = placement.partition(),
+                                            .why = std::move(why)});
     }
   }
 
@@ -220,7 +220,7 @@ class Look {
   }
 
   void AddMendings() {
-    for (Mending& mending : mendings_) {
+    for (Replacement& mending : mendings_) {
       if (mending.begin) {
         steps_.BeginWithRoom(*std::move(mending.begin), mending.nodes);
       }
@@ -230,24 +230,24 @@ class Look {
 
   const ClusterState& state_;
   const NodeSights& sights_;
-  const NodeStandings nodes_;
-  const DiskRooms& rooms_;
+  const NodeConditions nodes_;
+  const DiskCapacities& rooms_;
   const PartitionPlacement meta_;
   std::optional<internal::v1::BeginMove> meta_step_;
-  std::vector<Mending> mendings_;
+  std::vector<Replacement> mendings_;
   // Of groups that can be spread better now.
-  std::map<uint64_t /*group*/, const Mending*> exchanges_;
+  std::map<uint64_t /*group*/, const Replacement*> exchanges_;
   StepList steps_{rooms_};
-  std::map<uint64_t /*group*/, HeldUpPartition> held_up_;
+  std::map<uint64_t /*group*/, BlockedPartition> held_up_;
 };
 
 }  // namespace
 
-Outlook LookAhead(const ClusterState& state, const NodeSights& sights) {
-  const DiskRooms rooms(state, sights);
-  Outlook outlook = Look(state, sights, rooms).Take();
+ReconcilePlan LookAhead(const ClusterState& state, const NodeSights& sights) {
+  const DiskCapacities rooms(state, sights);
+  ReconcilePlan outlook = Look(state, sights, rooms).Take();
   if (outlook.steps.empty() && rooms.IsTight()) {
-    const DiskRooms boundless(state, {});
+    const DiskCapacities boundless(state, {});
     outlook.disks_are_tight = !Look(state, sights, boundless).Take().steps.empty();
   }
   return outlook;

@@ -7,24 +7,24 @@
 #include <vector>
 
 #include "internal/v1/cluster_state.pb.h"
-#include "server/cluster/state/mendings.h"
 #include "server/cluster/state/meta_step.h"
-#include "server/cluster/state/node_standings.h"
+#include "server/cluster/state/node_conditions.h"
+#include "server/cluster/state/replacements.h"
 
 namespace quorate {
 
 // What cannot be mended while the nodes stand as they do.
-struct HeldUpPartition {
+struct BlockedPartition {
   std::string keyspace{};  // its name; empty: the cluster state itself
   uint32_t partition = 0;
   std::string why{};  // for people: what it waits for, and what helps
-  friend bool operator==(const HeldUpPartition&, const HeldUpPartition&) = default;
+  friend bool operator==(const BlockedPartition&, const BlockedPartition&) = default;
 };
 
-struct Outlook {
+struct ReconcilePlan {
   // The next changes to propose; none: nothing to do, or nothing can be done now.
   std::vector<internal::v1::ClusterCommand> steps{};
-  std::vector<HeldUpPartition> held_up{};  // as the state lists them, each once
+  std::vector<BlockedPartition> held_up{};  // as the state lists them, each once
   // There are no steps, and with more room on disks there would be.
   bool disks_are_tight = false;
 };
@@ -36,21 +36,22 @@ struct Outlook {
 //   there of the one that would leave; or its node is drained, and the other one is there and
 //   sound; damaged replicas are rebuilt (rebuilds.h); the meta group gets the voters that it
 //   should have (meta_step.h); partitions get the replicas that they lack, drained nodes are
-//   emptied, and what is badly spread over zones is spread better (mendings.h).
+//   emptied, and what is badly spread over zones is spread better (replacements.h).
 //
 // What cannot be done holds up nothing else: no move begins that cannot end (move_end.h), and one
 // that cannot go on any more counts for no node's share of moves. None begins that a disk has no
-// room for (disk_rooms.h); one that is open goes on however full the disk gets, so figures that
-// waver cancel nothing.
-[[nodiscard]] Outlook LookAhead(const internal::v1::ClusterState& state, const NodeSights& sights);
+// room for (disk_capacities.h); one that is open goes on however full the disk gets, so figures
+// that waver cancel nothing.
+[[nodiscard]] ReconcilePlan LookAhead(const internal::v1::ClusterState& state,
+                                      const NodeSights& sights);
 
 // A part of it.
 [[nodiscard]] inline std::vector<internal::v1::ClusterCommand> NextSteps(
     const internal::v1::ClusterState& state, const NodeSights& sights) {
   return LookAhead(state, sights).steps;
 }
-[[nodiscard]] inline std::vector<HeldUpPartition> HeldUp(const internal::v1::ClusterState& state,
-                                                         const NodeSights& sights) {
+[[nodiscard]] inline std::vector<BlockedPartition> HeldUp(const internal::v1::ClusterState& state,
+                                                          const NodeSights& sights) {
   return LookAhead(state, sights).held_up;
 }
 

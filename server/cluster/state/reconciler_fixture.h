@@ -66,7 +66,7 @@ class ReconcilerTest : public ::testing::Test {
     Apply(command);
   }
 
-  NodeSight& Sight(uint64_t node_id) { return sights_[NodeId(node_id)]; }
+  NodeObservation& Sight(uint64_t node_id) { return sights_[NodeId(node_id)]; }
   void Lose(uint64_t node_id) { Sight(node_id) = {.gone = true}; }
   void Apply(const ClusterCommand& command) {
     const absl::Status status = ApplyClusterCommand(&state_, command);

@@ -6,8 +6,8 @@
 
 #include "gmock/gmock.h"
 #include "server/cluster/state/cluster_state_moves.h"
-#include "server/cluster/state/mendings.h"
 #include "server/cluster/state/reconciler_fixture.h"
+#include "server/cluster/state/replacements.h"
 
 namespace quorate {
 namespace {
@@ -78,7 +78,7 @@ TEST_F(ReconcilerTest, ADamagedReplicaDoesNotWaitUntilItsPartitionIsSpreadBetter
   // Node 4 has enough to do.
   ASSERT_EQ(Partitions()[1].coming_size(), 3);
   ASSERT_EQ(Partitions()[2].coming_size(), 0);
-  for (const Mending& mending : MendingsOf(state_, sights_)) {
+  for (const Replacement& mending : MendingsOf(state_, sights_)) {
     if (mending.placement->partition() == 2) {
       const uint64_t leaving = mending.begin.value().leaving(0);
       const bool first = leaving == Partitions()[2].replicas(1).incarnation();
@@ -108,7 +108,7 @@ TEST_F(ReconcilerTest, NothingIsRebuiltWithoutASoundMajority) {
   Run();
   const PartitionPlacement placement = Partitions().front();
   const auto damage = [&](int replica) {
-    NodeSight& sight = Sight(placement.replicas(replica).node_id());
+    NodeObservation& sight = Sight(placement.replicas(replica).node_id());
     sight.damaged = sight.silent = {placement.replicas(replica).incarnation()};
   };
   damage(2);

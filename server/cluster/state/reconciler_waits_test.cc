@@ -63,11 +63,11 @@ TEST_F(ReconcilerWaitsTest, PartitionsWhoseOnlyReplicaIsLostHoldUpNoOther) {
   EXPECT_EQ(HeldIn("scratch", 5), 4u);
   EXPECT_EQ(HeldIn("orders", 5), 0u);
   EXPECT_THAT(HeldUp(state_, sights_),
-              AllOf(SizeIs(4), Each(Field(&HeldUpPartition::keyspace, "scratch")),
-                    Each(Field(&HeldUpPartition::why, HasSubstr("no majority without node 5")))));
+              AllOf(SizeIs(4), Each(Field(&BlockedPartition::keyspace, "scratch")),
+                    Each(Field(&BlockedPartition::why, HasSubstr("no majority without node 5")))));
   Drain(5, /*remove=*/true);
   EXPECT_THAT(HeldUp(state_, sights_),
-              Each(Field(&HeldUpPartition::why, HasSubstr("what they held is lost"))));
+              Each(Field(&BlockedPartition::why, HasSubstr("what they held is lost"))));
 }
 
 // The lost owner may have been the only one to take a write, so the new one would wait for it for
@@ -84,7 +84,7 @@ TEST_F(ReconcilerWaitsTest, AnOwnerThatMayHaveWritesAloneIsWaitedForInNobodysWay
   EXPECT_EQ(HeldIn("carts", 5), 4u);
   EXPECT_EQ(HeldIn("orders", 5), 0u);
   EXPECT_THAT(HeldUp(state_, sights_),
-              Each(Field(&HeldUpPartition::why, HasSubstr("may be on node 5 alone"))));
+              Each(Field(&BlockedPartition::why, HasSubstr("may be on node 5 alone"))));
   Drain(5, /*remove=*/true);
   Run();
   EXPECT_EQ(HeldIn("carts", 5), 0u);
@@ -101,7 +101,7 @@ TEST_F(ReconcilerWaitsTest, AKeyspaceThatIsTooWideHoldsUpNoOther) {
   Run();
   EXPECT_EQ(HeldIn("settings", 5), 1u);
   EXPECT_EQ(HeldIn("orders", 5), 0u);
-  EXPECT_THAT(HeldUp(state_, sights_), ElementsAre(Field(&HeldUpPartition::keyspace, "settings")));
+  EXPECT_THAT(HeldUp(state_, sights_), ElementsAre(Field(&BlockedPartition::keyspace, "settings")));
 }
 
 TEST_F(ReconcilerWaitsTest, MovesThatCannotGoOnCountForNoNodesShare) {
@@ -118,8 +118,9 @@ TEST_F(ReconcilerWaitsTest, MovesThatCannotGoOnCountForNoNodesShare) {
   AddNode(5);
   Step();
   EXPECT_EQ(Open(), 2 * kMovesPerNodeMax);
-  EXPECT_THAT(HeldUp(state_, sights_),
-              AllOf(SizeIs(2), Each(Field(&HeldUpPartition::why, HasSubstr("to come to node 4")))));
+  EXPECT_THAT(
+      HeldUp(state_, sights_),
+      AllOf(SizeIs(2), Each(Field(&BlockedPartition::why, HasSubstr("to come to node 4")))));
 }
 
 TEST_F(ReconcilerWaitsTest, MovesThatCannotGoOnKeepNoLiveNodeBusy) {
@@ -166,8 +167,9 @@ TEST_F(ReconcilerWaitsTest, APartitionWithoutAMajorityHoldsUpNoOther) {
   Run();
   EXPECT_EQ(HeldBy(6), 2u);
   EXPECT_EQ(HeldBy(7), 2u);
-  EXPECT_THAT(HeldUp(state_, sights_), UnorderedElementsAre(Field(&HeldUpPartition::partition, 0),
-                                                            Field(&HeldUpPartition::partition, 1)));
+  EXPECT_THAT(HeldUp(state_, sights_),
+              UnorderedElementsAre(Field(&BlockedPartition::partition, 0),
+                                   Field(&BlockedPartition::partition, 1)));
 }
 
 // Of a whole plan only the moves off the drained node would be carried out: the others count on
@@ -214,7 +216,7 @@ TEST_F(ReconcilerWaitsTest, AVoterOfTheMetaGroupStaysUntilItsSuccessorLives) {
   Drain(3);
   Run();
   EXPECT_THAT(MetaNodes(), UnorderedElementsAre(1, 2, 3));
-  EXPECT_THAT(HeldUp(state_, sights_), ElementsAre(Field(&HeldUpPartition::keyspace, "")));
+  EXPECT_THAT(HeldUp(state_, sights_), ElementsAre(Field(&BlockedPartition::keyspace, "")));
   Sight(4) = {.alive = true, .reported = true};
   Run();
   EXPECT_THAT(MetaNodes(), UnorderedElementsAre(1, 2, 4));
@@ -257,7 +259,7 @@ TEST_F(ReconcilerWaitsTest, ADamagedReplicaThatCannotBeBuiltAnewIsTold) {
   Sight(3).damaged = Sight(3).silent = {Partitions()[0].replicas(2).incarnation()};
   EXPECT_THAT(Step(), IsEmpty()) << "it may have writes that the others have not";
   EXPECT_THAT(HeldUp(state_, sights_),
-              ElementsAre(Field(&HeldUpPartition::why, HasSubstr("on node 3 is damaged"))));
+              ElementsAre(Field(&BlockedPartition::why, HasSubstr("on node 3 is damaged"))));
   MakeQuorum(0, kv::v1::QUORUM_SIZE_QUORUM);
   EXPECT_THAT(Step(), SizeIs(1));
 }

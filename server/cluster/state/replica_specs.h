@@ -8,7 +8,7 @@
 
 #include "internal/v1/cluster_state.pb.h"
 #include "raft/types.h"
-#include "server/replication/lasting_replica.h"
+#include "server/replication/permanent_replica.h"
 #include "server/replication/replica_spec.h"
 
 namespace quorate {
@@ -26,9 +26,9 @@ inline constexpr size_t kMetaFounders = 1;
                                                NodeId node_id);
 // The group that holds a node's hints: an owner of no partition (hint_store.h).
 [[nodiscard]] constexpr ReplicaId HintOwnerOf(NodeId node_id) {
-  return ReplicaId(kFirstLastingReplica.value() | node_id.value());
+  return ReplicaId(kFirstPermanentReplica.value() | node_id.value());
 }
-[[nodiscard]] constexpr bool IsHintOwner(ReplicaId replica) { return IsLasting(replica); }
+[[nodiscard]] constexpr bool IsHintOwner(ReplicaId replica) { return IsPermanent(replica); }
 // Whether nodes keep hints: some keyspace is sloppy, or is only just leaving that.
 [[nodiscard]] bool KeepsHints(const internal::v1::ClusterState& state);
 

@@ -10,7 +10,7 @@
 
 #include "internal/v1/cluster_state.pb.h"
 #include "raft/types.h"
-#include "server/cluster/state/disk_rooms.h"
+#include "server/cluster/state/disk_capacities.h"
 
 namespace quorate {
 
@@ -23,7 +23,7 @@ inline constexpr uint32_t kMovesPerNodeMax = 2;
 class StepList {
  public:
   // `rooms`, which the steps were planned by, outlives it.
-  explicit StepList(const DiskRooms& rooms) : planned_by_(rooms) {}
+  explicit StepList(const DiskCapacities& rooms) : planned_by_(rooms) {}
 
   // An open move that gets along.
   void CountOpen(const kv::v1::PartitionPlacement& move);
@@ -44,8 +44,8 @@ class StepList {
  private:
   [[nodiscard]] bool StillFits(const internal::v1::BeginMove& begin, NodeId node) const;
 
-  const DiskRooms& planned_by_;
-  DiskRooms rooms_ = planned_by_;  // with the steps so far
+  const DiskCapacities& planned_by_;
+  DiskCapacities rooms_ = planned_by_;  // with the steps so far
   std::map<NodeId, uint32_t> moves_;
   std::set<uint64_t> touched_;
   std::vector<internal::v1::ClusterCommand> steps_;

@@ -11,7 +11,7 @@
 #include "server/cluster/state/cluster_state.h"
 #include "server/cluster/state/drawn_changes.h"
 #include "server/cluster/state/meta_group.h"
-#include "server/cluster/state/state_keeper.h"
+#include "server/cluster/state/state_publisher.h"
 #include "server/storage/data_store.h"
 #include "server/storage/faulty_file_system.h"
 #include "server/storage/log_store.h"
@@ -46,7 +46,7 @@ struct VoterLife : ViewListener {
     ClusterState state;
     const StoredState stored = StoredState::Read(Cache(), &state).value();
     adopted = state.epoch();
-    keeper = std::make_unique<StateKeeper>(runtime, &records, stored);
+    keeper = std::make_unique<StatePublisher>(runtime, &records, stored);
     keeper->Start(adopted == 0 ? nullptr : std::make_shared<const SharedState>(state), this);
     meta = std::make_unique<MetaGroup>(keeper.get());
     meta->RestoreCluster(Data());
@@ -79,7 +79,7 @@ struct VoterLife : ViewListener {
   std::unique_ptr<LogStore> log;
   std::unique_ptr<DataStore> data;
   NodeRecords records{log.get()};
-  std::unique_ptr<StateKeeper> keeper;
+  std::unique_ptr<StatePublisher> keeper;
   std::unique_ptr<MetaGroup> meta;
   uint64_t adopted = 0;
 };

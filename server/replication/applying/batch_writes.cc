@@ -113,24 +113,24 @@ AppliedResult BatchWrites::ApplyStep(const BatchStep& step, uint64_t stamp) {
 }
 
 absl::StatusOr<BatchWrites::Separate> BatchWrites::ApplySteps(const Command& command,
-                                                              const RequestMemory& memory,
+                                                              const DeduplicationTable& memory,
                                                               uint64_t last_stamp) {
   if (absl::Status read = ReadKeys(command.batch()); !read.ok()) {
     return read;
   }
-  const bool named = RequestMemory::IsValid(command.request_id());
+  const bool named = DeduplicationTable::IsValid(command.request_id());
   Separate applied{.last_stamp = last_stamp};
   bool full = false;
   for (const BatchStep& step : command.batch().steps()) {
     AppliedResult* const result = applied.result.add_steps();
     if (named) {
       auto found = memory.Find(command.request_id(), step.sequence());
-      if (found.verdict == RequestMemory::Verdict::kRepeat) {
+      if (found.verdict == DeduplicationTable::Verdict::kRepeat) {
         *result = std::move(found.first_answer);
         result->set_repeated_step(true);
         continue;
       }
-      if (found.verdict == RequestMemory::Verdict::kExpired) {
+      if (found.verdict == DeduplicationTable::Verdict::kExpired) {
         result->set_expired_step(true);
         continue;
       }

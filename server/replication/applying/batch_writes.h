@@ -10,9 +10,9 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "internal/v1/command.pb.h"
+#include "server/replication/applying/deduplication_table.h"
 #include "server/replication/applying/key_writes.h"
 #include "server/replication/applying/replica_data.h"
-#include "server/replication/applying/request_dedup.h"
 
 namespace quorate {
 
@@ -43,7 +43,7 @@ class BatchWrites {
                                                           uint64_t stamp);
   // Any other: each step has a request id and a stamp of its own. `last_stamp`: given before.
   absl::StatusOr<Separate> ApplySteps(const internal::v1::Command& command,
-                                      const RequestMemory& memory, uint64_t last_stamp);
+                                      const DeduplicationTable& memory, uint64_t last_stamp);
 
  private:
   absl::Status ReadKeys(const internal::v1::BatchCommand& batch);

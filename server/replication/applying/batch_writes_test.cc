@@ -27,7 +27,7 @@ class BatchWritesTest : public ::testing::Test {
 
   testing::TestReplicaData data_;
   Command command_;
-  RequestMemory memory_{{.rows_max = 10, .bytes_max = 1000}, {}};
+  DeduplicationTable memory_{{.rows_max = 10, .bytes_max = 1000}, {}};
 };
 
 TEST_F(BatchWritesTest, AStepFindsWhatThoseBeforeItLeft) {

@@ -5,7 +5,7 @@
 
 #include "common/check.h"
 #include "fmt/format.h"
-#include "server/replication/applying/due_index.h"
+#include "server/replication/applying/expiry_index.h"
 #include "server/replication/expiry_time.h"
 
 namespace quorate {
@@ -126,7 +126,7 @@ std::optional<AppliedResult> KeyWrites::WhyNot(const TouchCommand& command,
 
 uint64_t KeyWrites::MakeDue(std::string_view key, uint64_t ttl_ms) const {
   const uint64_t due_us = ExpiryAfter(ttl_ms, data_.age_us);
-  DueIndex(data_).Add(due_us, key);
+  ExpiryIndex(data_).Add(due_us, key);
   return due_us;
 }
 

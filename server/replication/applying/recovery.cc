@@ -8,7 +8,7 @@
 #include "fmt/format.h"
 #include "raft/configuration.h"
 #include "raft/lives.h"
-#include "server/replication/lasting_replica.h"
+#include "server/replication/permanent_replica.h"
 #include "server/runtime/log.h"
 #include "server/storage/data_store.h"
 #include "server/storage/log_store.h"
@@ -88,8 +88,8 @@ absl::Status MeetLog(HostContext& context, ReplicaId replica, const GroupLog& lo
   // A replica speaks before it gets a snapshot, so a log that knows no term was lost, votes and
   // all.
   const raft::HardState state = log.InitialHardState();
-  const bool expected =
-      raft::IsReturning(state) || IsLasting(replica) || (meta.installed() && !state.term.IsZero());
+  const bool expected = raft::IsReturning(state) || IsPermanent(replica) ||
+                        (meta.installed() && !state.term.IsZero());
   if (!expected || !configuration.ok()) {
     return absl::DataLossError(fmt::format(
         "entry {} of term {} is applied but not in the log, which ends at {}: the log went back",
@@ -141,17 +141,17 @@ absl::StatusOr<std::optional<internal::v1::ReplicaMeta>> LoadMeta(HostContext& c
   return stored;
 }
 
-absl::StatusOr<RequestMemory> LoadMemory(HostContext& context, ReplicaId replica,
-                                         const internal::v1::ReplicaMeta& meta) {
+absl::StatusOr<DeduplicationTable> LoadMemory(HostContext& context, ReplicaId replica,
+                                              const internal::v1::ReplicaMeta& meta) {
   const auto rows = context.data->LoadRequestRows(replica, meta.requests_from());
   if (!rows.ok()) {
     return rows.status();
   }
-  RequestMemory memory({.rows_max = context.options.request_rows_max,
-                        .bytes_max = context.options.request_answer_bytes_max,
-                        .age_max = std::chrono::duration_cast<std::chrono::microseconds>(
-                            context.options.request_age_max)},
-                       ForgottenTimes(meta));
+  DeduplicationTable memory({.rows_max = context.options.request_rows_max,
+                             .bytes_max = context.options.request_answer_bytes_max,
+                             .age_max = std::chrono::duration_cast<std::chrono::microseconds>(
+                                 context.options.request_age_max)},
+                            EvictedTimes(meta));
   for (const auto& [row, record] : *rows) {
     memory.Restore(row, record);
   }

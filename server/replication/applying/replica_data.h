@@ -25,7 +25,7 @@ struct ReplicaData {
   RoutingRule routing{};
   uint32_t era = 0;                            // of the versions that are given here
   uint64_t age_us = 0;                         // the group's time as of the entry
-  uint64_t* next_due_us = nullptr;             // ReplicaMeta's, which DueIndex keeps
+  uint64_t* next_due_us = nullptr;             // ReplicaMeta's, which ExpiryIndex keeps
   internal::v1::ChangeRow* changes = nullptr;  // gathers what the entry does; null: nobody asks
 
   // As it is behind all that the batch holds already. A longer value is left out.

@@ -9,7 +9,7 @@
 #include "proto/error_detail.h"
 #include "server/replication/applying/batch_writes.h"
 #include "server/replication/applying/change_history.h"
-#include "server/replication/applying/due_index.h"
+#include "server/replication/applying/expiry_index.h"
 #include "server/replication/applying/key_writes.h"
 #include "server/replication/expiry_time.h"
 #include "server/replication/feature_level.h"
@@ -55,7 +55,7 @@ uint64_t HiddenThrough(const Command& command, uint64_t age_us) {
   if (command.feature_level() < kOverdueHiddenFrom) {
     return 0;
   }
-  return command.has_expire() ? age_us : age_us - std::min(age_us, DueIndex::kOverdueMaxUs);
+  return command.has_expire() ? age_us : age_us - std::min(age_us, ExpiryIndex::kOverdueMaxUs);
 }
 
 uint64_t ProposedStamp(const Command& command) {
@@ -80,18 +80,18 @@ internal::v1::RequestRow RowOf(const Command& command, const AppliedResult& resu
 }
 
 // To a repeat, or to an id that may have been forgotten; nothing when the command is new.
-std::optional<absl::StatusOr<WriteAnswer>> AnswerOfMemory(const RequestMemory& memory,
+std::optional<absl::StatusOr<WriteAnswer>> AnswerOfMemory(const DeduplicationTable& memory,
                                                           const Command& command) {
-  if (!RequestMemory::IsValid(command.request_id())) {
+  if (!DeduplicationTable::IsValid(command.request_id())) {
     return std::nullopt;
   }
-  RequestMemory::Lookup found = memory.Find(command.request_id());
+  DeduplicationTable::Lookup found = memory.Find(command.request_id());
   switch (found.verdict) {
-    case RequestMemory::Verdict::kNew:
+    case DeduplicationTable::Verdict::kNew:
       return std::nullopt;
-    case RequestMemory::Verdict::kRepeat:
+    case DeduplicationTable::Verdict::kRepeat:
       return WriteAnswer{.result = std::move(found.first_answer), .repeated = true};
-    case RequestMemory::Verdict::kExpired:
+    case DeduplicationTable::Verdict::kExpired:
       if (command.sibling_write().first_asked()) {
         return std::nullopt;
       }
@@ -105,7 +105,7 @@ std::optional<absl::StatusOr<WriteAnswer>> AnswerOfMemory(const RequestMemory& m
 }  // namespace
 
 ReplicaState::ReplicaState(const ReplicaSpec& spec, internal::v1::ReplicaMeta meta,
-                           RequestMemory memory, uint32_t feature_level)
+                           DeduplicationTable memory, uint32_t feature_level)
     : feature_level_(feature_level),
       group_(spec.group),
       replica_(spec.self),
@@ -182,7 +182,7 @@ absl::StatusOr<ReplicaState::Outcome> ReplicaState::ApplyCommand(const Command& 
   // Hiding takes a stamp even if the command is a repeat, so that sessions can wait for it.
   const uint64_t stamp_before = meta_.last_stamp();
   const uint64_t stamp = NextStamp(stamp_before, command.stamp());
-  const auto expired = DueIndex(data).ExpireKeysOf(command, through_us, stamp);
+  const auto expired = ExpiryIndex(data).ExpireKeysOf(command, through_us, stamp);
   if (!expired.ok()) {
     return expired.status();
   }
@@ -244,7 +244,7 @@ absl::StatusOr<ReplicaState::Outcome> ReplicaState::ApplyBody(const Command& com
     return result.status();
   }
   meta_.set_last_stamp(stamp);
-  if (RequestMemory::IsValid(command.request_id()) && !IsRefusedSibling(*result)) {
+  if (DeduplicationTable::IsValid(command.request_id()) && !IsRefusedSibling(*result)) {
     Remember(RowOf(command, *result), index, data.batch);
   }
   return Outcome{WriteAnswer{.result = *std::move(result), .repeated = false}};
@@ -270,7 +270,7 @@ absl::StatusOr<ReplicaState::Outcome> ReplicaState::ApplyToCluster(
 
 absl::StatusOr<ReplicaState::Outcome> ReplicaState::ApplyExpire(
     const internal::v1::ExpireCommand& command, uint64_t stamp, const ReplicaData& data) {
-  const auto expired = DueIndex(data).Expire(command.rows_max());
+  const auto expired = ExpiryIndex(data).Expire(command.rows_max());
   if (!expired.ok()) {
     return expired.status();
   }

@@ -12,10 +12,10 @@
 #include "internal/v1/command.pb.h"
 #include "raft/configuration.h"
 #include "raft/types.h"
+#include "server/replication/applying/deduplication_table.h"
 #include "server/replication/applying/owner_records.h"
 #include "server/replication/applying/record_digest.h"
 #include "server/replication/applying/replica_data.h"
-#include "server/replication/applying/request_dedup.h"
 #include "server/replication/cluster_applier.h"
 #include "server/replication/lease_view.h"
 #include "server/replication/replica_answers.h"
@@ -24,7 +24,7 @@
 
 namespace quorate {
 
-// Turns committed entries into changes of a batch, by KeyWrites, BatchWrites, DueIndex and
+// Turns committed entries into changes of a batch, by KeyWrites, BatchWrites, ExpiryIndex and
 // OwnerRecords. Equal logs give equal states, request memory and rolling hash included: nothing
 // here reads a clock, the spec's node list, or anything else that replicas do not share. Only
 // which changes it keeps beside the data is each replica's own matter (change_history.h).
@@ -33,7 +33,7 @@ namespace quorate {
 class ReplicaState {
  public:
   // `meta` and `memory` as the store has them. `feature_level`: ReplicaHost::Options'.
-  ReplicaState(const ReplicaSpec& spec, internal::v1::ReplicaMeta meta, RequestMemory memory,
+  ReplicaState(const ReplicaSpec& spec, internal::v1::ReplicaMeta meta, DeduplicationTable memory,
                uint32_t feature_level);
 
   struct Outcome {
@@ -80,7 +80,7 @@ class ReplicaState {
     }
   }
   // A snapshot has replaced the replica's data.
-  void Reload(internal::v1::ReplicaMeta meta, RequestMemory memory) {
+  void Reload(internal::v1::ReplicaMeta meta, DeduplicationTable memory) {
     owner_.DropDigest();
     meta_ = std::move(meta);
     memory_ = std::move(memory);
@@ -141,7 +141,7 @@ class ReplicaState {
   const ReplicaId replica_;
   const RoutingRule routing_;
   internal::v1::ReplicaMeta meta_;
-  RequestMemory memory_;
+  DeduplicationTable memory_;
   std::string fault_;
   bool damaged_ = false;
   bool due_left_ = false;

@@ -67,7 +67,7 @@ void OpenRequest::Refuse(const Refusal& refusal) {
   Finish(MakeError(detail, refusal.message));
 }
 
-WriteRequest::WriteRequest(GroupId group, internal::v1::Command command, CallTerms terms,
+WriteRequest::WriteRequest(GroupId group, internal::v1::Command command, CallOptions terms,
                            Callback<WriteAnswer> done)
     : OpenRequest(group, terms), command_(std::move(command)), done_(std::move(done)) {
   command_.set_format(kCommandFormat);

@@ -48,7 +48,7 @@ class OpenRequest {
     friend auto operator<=>(const DeadlineTicket&, const DeadlineTicket&) = default;
   };
 
-  OpenRequest(GroupId group, CallTerms terms) : group_(group), terms_(terms) {}
+  OpenRequest(GroupId group, CallOptions terms) : group_(group), terms_(terms) {}
   virtual ~OpenRequest() = default;
   OpenRequest(const OpenRequest&) = delete;
   OpenRequest& operator=(const OpenRequest&) = delete;
@@ -73,7 +73,7 @@ class OpenRequest {
 
  private:
   const GroupId group_;
-  const CallTerms terms_;
+  const CallOptions terms_;
   std::atomic<bool> claimed_{false};
 };
 
@@ -81,7 +81,7 @@ class OpenRequest {
 class WriteRequest final : public OpenRequest {
  public:
   // Encodes the command, all but its times, on the calling thread.
-  WriteRequest(GroupId group, internal::v1::Command command, CallTerms terms,
+  WriteRequest(GroupId group, internal::v1::Command command, CallOptions terms,
                Callback<WriteAnswer> done);
   ~WriteRequest() override;
 
@@ -130,7 +130,7 @@ class WriteRequest final : public OpenRequest {
 // A wish that a certain node lead the group.
 class TransferRequest final : public OpenRequest {
  public:
-  TransferRequest(GroupId group, NodeId to_node, CallTerms terms,
+  TransferRequest(GroupId group, NodeId to_node, CallOptions terms,
                   absl::AnyInvocable<void(absl::Status)> done)
       : OpenRequest(group, terms), to_node_(to_node), done_(std::move(done)) {}
 
@@ -170,7 +170,7 @@ class ReadRequest final : public OpenRequest {
     Callback<DigestAnswer> done;
   };
 
-  ReadRequest(GroupId group, CallTerms terms, std::variant<Get, GetMany, Page, Digest> what)
+  ReadRequest(GroupId group, CallOptions terms, std::variant<Get, GetMany, Page, Digest> what)
       : OpenRequest(group, terms), what_(std::move(what)) {
     if (page() != nullptr && page()->query.applied_from) {
       applied_from = raft::LogIndex(*page()->query.applied_from);

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "server/replication/applying/due_index.h"
+#include "server/replication/applying/expiry_index.h"
 
 namespace quorate {
 
@@ -14,7 +14,7 @@ void ExpiryPace::OnApplied(const Applied& applied, MonotonicTime now) {
   // Not earlier than now: groups that have waited go first.
   not_before_ = applied.due_left ? now : std::max(now, open_->at + kPause);
   open_.reset();
-  rows_ = std::clamp(applied.due_left ? 4 * rows_ : rows_ / 2, kRowsMin, DueIndex::kRowsMax);
+  rows_ = std::clamp(applied.due_left ? 4 * rows_ : rows_ / 2, kRowsMin, ExpiryIndex::kRowsMax);
 }
 
 size_t ExpiryPace::OnWritten(size_t rows, size_t value_bytes, MonotonicTime now) {
@@ -22,17 +22,17 @@ size_t ExpiryPace::OnWritten(size_t rows, size_t value_bytes, MonotonicTime now)
   if (!due_at_ || now - *due_at_ <= kPause) {
     return 0;
   }
-  commands_owed_ += 2 * std::max(static_cast<double>(rows) / DueIndex::kRowsMax,
-                                 static_cast<double>(value_bytes) / DueIndex::kValueBytesMax);
+  commands_owed_ += 2 * std::max(static_cast<double>(rows) / ExpiryIndex::kRowsMax,
+                                 static_cast<double>(value_bytes) / ExpiryIndex::kValueBytesMax);
   const auto commands = static_cast<size_t>(commands_owed_);
   commands_owed_ -= static_cast<double>(commands);
   return commands;
 }
 
-std::optional<ExpiryWish> ExpiryPace::Wish(raft::Term term, MonotonicTime logged_at, bool moving,
-                                           MonotonicTime now, bool is_only_replica) const {
+std::optional<ExpiryRequest> ExpiryPace::Wish(raft::Term term, MonotonicTime logged_at, bool moving,
+                                              MonotonicTime now, bool is_only_replica) const {
   if (open_ && open_->term == term) {
-    return ExpiryWish{.rows = now < open_->at + kStuckAfter ? rows_ : 0, .under_way = true};
+    return ExpiryRequest{.rows = now < open_->at + kStuckAfter ? rows_ : 0, .under_way = true};
   }
   if (!due_at_) {
     return std::nullopt;
@@ -43,7 +43,7 @@ std::optional<ExpiryWish> ExpiryPace::Wish(raft::Term term, MonotonicTime logged
         std::clamp((*due_at_ - logged_at) / kLogTimePartAlone, kLogTimeEveryWhileMoving, interval);
   }
   const MonotonicTime log_at = logged_at + interval;
-  return ExpiryWish{.at = std::max(not_before_, std::min(*due_at_, log_at)), .rows = rows_};
+  return ExpiryRequest{.at = std::max(not_before_, std::min(*due_at_, log_at)), .rows = rows_};
 }
 
 }  // namespace quorate

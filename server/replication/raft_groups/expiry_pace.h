@@ -13,12 +13,12 @@
 namespace quorate {
 
 // An ExpireCommand that a group is to propose, or has proposed and not applied.
-struct ExpiryWish {
+struct ExpiryRequest {
   MonotonicTime at{};
   uint32_t rows = 0;
   bool under_way = false;
 
-  friend bool operator==(const ExpiryWish&, const ExpiryWish&) = default;
+  friend bool operator==(const ExpiryRequest&, const ExpiryRequest&) = default;
 };
 
 // One command at a time. It asks for few rows, so that many groups get their turn at once
@@ -56,14 +56,14 @@ class ExpiryPace {
   void OnRefused(MonotonicTime now) { not_before_ = now + kPause; }
 
   // A write with so many rows, and bytes in their values, was proposed. Returns how many commands
-  // of DueIndex::kRowsMax are to follow it.
+  // of ExpiryIndex::kRowsMax are to follow it.
   [[nodiscard]] size_t OnWritten(size_t rows, size_t value_bytes, MonotonicTime now);
 
   [[nodiscard]] bool HasRows() const { return due_at_.has_value(); }
   // Of the leader of `term`. `logged_at`: when the last command was proposed.
-  [[nodiscard]] std::optional<ExpiryWish> Wish(raft::Term term, MonotonicTime logged_at,
-                                               bool moving, MonotonicTime now,
-                                               bool is_only_replica = false) const;
+  [[nodiscard]] std::optional<ExpiryRequest> Wish(raft::Term term, MonotonicTime logged_at,
+                                                  bool moving, MonotonicTime now,
+                                                  bool is_only_replica = false) const;
   [[nodiscard]] uint32_t rows() const { return rows_; }
 
  private:

@@ -2,7 +2,7 @@
 
 namespace quorate {
 
-void ExpirySchedule::Tell(GroupId group, const std::optional<ExpiryWish>& wish) {
+void ExpirySchedule::Tell(GroupId group, const std::optional<ExpiryRequest>& wish) {
   if (const auto told = wishes_.find(group); told != wishes_.end()) {
     if (wish == told->second) {
       return;

@@ -23,12 +23,12 @@ class ExpirySchedule {
   static constexpr uint32_t kRowsUnderWayMax = 4000;
 
   // In place of what the group told before.
-  void Tell(GroupId group, const std::optional<ExpiryWish>& wish);
+  void Tell(GroupId group, const std::optional<ExpiryRequest>& wish);
   // It is named again until it tells something else.
   [[nodiscard]] std::optional<GroupId> Next(MonotonicTime now) const;
 
  private:
-  absl::btree_map<GroupId, ExpiryWish> wishes_;
+  absl::btree_map<GroupId, ExpiryRequest> wishes_;
   absl::btree_set<std::pair<MonotonicTime, GroupId>> waiting_;  // those not under way
   uint32_t rows_under_way_ = 0;
 };

@@ -11,8 +11,8 @@ constexpr MonotonicTime kDueAt{std::chrono::seconds(9)};
 
 TEST(ExpiryScheduleTest, TheEarliestThatIsDueComesFirst) {
   ExpirySchedule schedule;
-  schedule.Tell(GroupId(1), ExpiryWish{.at = kDueAt + Duration(1), .rows = 1});
-  schedule.Tell(GroupId(2), ExpiryWish{.at = kDueAt, .rows = 1});
+  schedule.Tell(GroupId(1), ExpiryRequest{.at = kDueAt + Duration(1), .rows = 1});
+  schedule.Tell(GroupId(2), ExpiryRequest{.at = kDueAt, .rows = 1});
   EXPECT_EQ(schedule.Next(kDueAt - Duration(1)), std::nullopt);
   EXPECT_EQ(schedule.Next(kDueAt + Duration(1)), GroupId(2));
   schedule.Tell(GroupId(2), std::nullopt);
@@ -22,11 +22,11 @@ TEST(ExpiryScheduleTest, TheEarliestThatIsDueComesFirst) {
 TEST(ExpiryScheduleTest, AllGroupsTogetherHaveSoManyRowsUnderWay) {
   ExpirySchedule schedule;
   for (uint64_t group = 1; group <= 100; ++group) {
-    schedule.Tell(GroupId(group), ExpiryWish{.at = kDueAt, .rows = 1000});
+    schedule.Tell(GroupId(group), ExpiryRequest{.at = kDueAt, .rows = 1000});
   }
   uint32_t rows = 0;
   while (const auto next = schedule.Next(kDueAt)) {
-    schedule.Tell(*next, ExpiryWish{.rows = 1000, .under_way = true});
+    schedule.Tell(*next, ExpiryRequest{.rows = 1000, .under_way = true});
     rows += 1000;
   }
   EXPECT_EQ(rows, ExpirySchedule::kRowsUnderWayMax);
@@ -39,16 +39,16 @@ TEST(ExpiryPaceTest, ACommandOfAnEarlierTermIsNotWaitedFor) {
   pace.OnApplied({.index = raft::LogIndex(1), .due_at = kDueAt}, kDueAt);
   pace.OnProposed(raft::Term(1), raft::LogIndex(9), kDueAt);
   EXPECT_EQ(pace.Wish(raft::Term(1), kDueAt, false, kDueAt),
-            (ExpiryWish{.rows = 16, .under_way = true}));
+            (ExpiryRequest{.rows = 16, .under_way = true}));
   EXPECT_EQ(pace.Wish(raft::Term(2), kDueAt, false, kDueAt),
-            (ExpiryWish{.at = kDueAt, .rows = 16}));
+            (ExpiryRequest{.at = kDueAt, .rows = 16}));
 }
 
 TEST(ExpiryPaceTest, ACommandThatIsStuckCountsForNoRows) {
   ExpiryPace pace;
   pace.OnProposed(raft::Term(1), raft::LogIndex(9), kDueAt);
   EXPECT_EQ(pace.Wish(raft::Term(1), kDueAt, false, kDueAt + ExpiryPace::kStuckAfter),
-            (ExpiryWish{.rows = 0, .under_way = true}));
+            (ExpiryRequest{.rows = 0, .under_way = true}));
 }
 
 TEST(ExpiryPaceTest, ATrickleIsGathered) {
@@ -56,7 +56,7 @@ TEST(ExpiryPaceTest, ATrickleIsGathered) {
   pace.OnProposed(raft::Term(1), raft::LogIndex(9), kDueAt);
   pace.OnApplied({.index = raft::LogIndex(9), .due_at = kDueAt + Duration(1)}, kDueAt);
   EXPECT_EQ(pace.Wish(raft::Term(1), kDueAt, false, kDueAt),
-            (ExpiryWish{.at = kDueAt + ExpiryPace::kPause, .rows = 16}));
+            (ExpiryRequest{.at = kDueAt + ExpiryPace::kPause, .rows = 16}));
 }
 
 TEST(ExpiryPaceTest, WritesPayForTwiceTheirRowsWhileExpiryIsBehind) {

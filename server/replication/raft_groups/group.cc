@@ -56,23 +56,23 @@ Group::Group(HostContext* context, DeadlineQueue* deadlines, std::shared_ptr<App
       state_(std::move(replica.state)),
       slot_(context->directory.FindOrMake(spec_.group)),
       self_node_(NodeOf(spec_.self)),
-      face_(context, spec_.group, self_node_),
+      publisher_(context, spec_.group, self_node_),
       node_(ConfigOf(*context, spec_), log_.get(), raft::LogIndex(state_->meta().applied_index()),
             now),
       times_(state_->meta().last_stamp(), now),
       writes_(deadlines),
       reads_(deadlines),
-      office_(context, deadlines),
+      leadership_(context, deadlines),
       snapshots_(context->snapshots),
-      log_care_(spec_.group, context->options, &context->logs_kept_for_others),
+      log_compaction_(spec_.group, context->options, &context->logs_kept_for_others),
       handed_over_(state_->meta().applied_index()) {
   slot_->time_zero = now - std::chrono::microseconds(state_->meta().age_us());
-  face_.ShowRole(node_.role(), node_.term());
+  publisher_.ShowRole(node_.role(), node_.term());
   ShowFigures(node_.Status());
   const bool is_new = log_->LastIndex().IsZero() && log_->InitialHardState().term.IsZero();
   const bool preferred = !spec_.members.empty() && spec_.members.front().first == spec_.self;
   if (spec_.members.size() == 1 || (is_new && preferred && spec_.founding)) {
-    office_.Claim(&node_, now);
+    leadership_.Claim(&node_, now);
   }
 }
 
@@ -91,11 +91,11 @@ void Group::UpdateSpec(ReplicaSpec spec) {
   }
   node_.EnableLease(spec.lease_enabled);
   if (!spec.lease_enabled) {
-    face_.ShowLease(spec, std::nullopt);
+    publisher_.ShowLease(spec, std::nullopt);
   }
   spec_ = std::move(spec);
   membership_.OnNewSpec();
-  office_.OnNewSpec();
+  leadership_.OnNewSpec();
   if (MustStayAwake()) {
     node_.Wake(context_->Now());
   }
@@ -117,25 +117,25 @@ void Group::Tick(MonotonicTime now) {
   backlog_.Tick();
   node_.Tick(now);
   if (led && !IsLeader()) {
-    office_.TellLeft(spec_, node_.DiskLagsBehind()
-                                ? "its log is not durable in time, and others' are"
-                                : "it hears no majority");
+    leadership_.TellLeft(spec_, node_.DiskLagsBehind()
+                                    ? "its log is not durable in time, and others' are"
+                                    : "it hears no majority");
   }
   if (++ticks_ % kTicksBetweenClaims == 0) {
-    office_.ClaimAgain(&node_, now);
+    leadership_.ClaimAgain(&node_, now);
   }
-  office_.Check(node_);
+  leadership_.Check(node_);
   if (ticks_ % kTicksBetweenMembershipChecks == 0) {
     if (membership_.Drive(spec_, &node_, now)) {
       for (ReplicaListener* const listener : context_->listeners) {
         listener->OnSettled(spec_.group, spec_.placement_epoch, spec_.target_voters);
       }
     }
-    office_.YieldIfDamaged(spec_, &node_, now);
+    leadership_.YieldIfDamaged(spec_, &node_, now);
   }
   if (ticks_ % kTicksBetweenLogChecks == 0) {
     LookAfter(now);
-    office_.Return(spec_, &node_, now, [&] { LogTime(now); });
+    leadership_.Return(spec_, &node_, now, [&] { LogTime(now); });
   }
   if (MustStayAwake()) {
     node_.Wake(now);
@@ -146,11 +146,11 @@ bool Group::MustStayAwake() const {
   if (!IsLeader()) {
     return false;
   }
-  if (writes_.size() > 0 || reads_.size() > 0 || office_.IsHandingOver() || spec_.moving ||
+  if (writes_.size() > 0 || reads_.size() > 0 || leadership_.IsHandingOver() || spec_.moving ||
       HasStrayed(spec_, node_.configuration())) {
     return true;
   }
-  // Leadership is to go back where it is wanted; see Office::Return.
+  // Leadership is to go back where it is wanted; see LeadershipControl::Return.
   const ReplicaId wanted = spec_.members.empty() ? ReplicaId() : spec_.members.front().first;
   if (wanted.IsZero() || wanted == spec_.self) {
     return false;
@@ -175,14 +175,14 @@ void Group::TruncateLog(const raft::RaftStatus& status, MonotonicTime now) {
   // After the status: a snapshot that is opened from now on has all that was applied then.
   const bool sends_snapshot = slot_->snapshots_open > 0;
   const raft::LogIndex last =
-      log_care_.Look(status,
-                     {.log_bytes = log_->ByteSize(),
-                      .last_by_size = log_->LastBefore(context_->options.log_keep_bytes),
-                      .flushed = context_->data->FlushedIndex(spec_.self),
-                      .sends_snapshot = sends_snapshot},
-                     now);
+      log_compaction_.Look(status,
+                           {.log_bytes = log_->ByteSize(),
+                            .last_by_size = log_->LastBefore(context_->options.log_keep_bytes),
+                            .flushed = context_->data->FlushedIndex(spec_.self),
+                            .sends_snapshot = sends_snapshot},
+                           now);
   if (!last.IsZero() && node_.CompactTo(last)) {
-    log_care_.Drop(last);
+    log_compaction_.Drop(last);
     LogDebug("replica/log_cut", {{"group", spec_.group.value()}, {"behind", last.value()}});
   }
 }
@@ -282,13 +282,13 @@ void Group::Read(std::shared_ptr<ReadRequest> request, MonotonicTime now) {
 }
 
 void Group::LeaveOffice(std::string_view why, MonotonicTime now) {
-  office_.Leave(spec_, why, &node_, now);
+  leadership_.Leave(spec_, why, &node_, now);
 }
 
 void Group::HandOver(std::shared_ptr<void> under_way, MonotonicTime now) {
   if (InService()) {
     LogTime(now);
-    office_.HandOver(std::move(under_way), &node_, now);
+    leadership_.HandOver(std::move(under_way), &node_, now);
   }
 }
 
@@ -299,7 +299,7 @@ void Group::Transfer(std::shared_ptr<TransferRequest> request, MonotonicTime now
     request->Answer();
   } else {
     LogTime(now);
-    office_.Transfer(std::move(request), spec_, &node_, now);
+    leadership_.Transfer(std::move(request), spec_, &node_, now);
   }
 }
 
@@ -365,18 +365,18 @@ void Group::SetFault(std::string fault, bool damaged, MonotonicTime now) {
   if (damaged) {
     context_->damaged.Add(spec_.group, {.replica = spec_.self, .silent = true});
   }
-  face_.ShowQuarantined();
-  log_care_.Stop();
+  publisher_.ShowQuarantined();
+  log_compaction_.Stop();
   node_.StepDown(now);
 }
 
 void Group::Stop(const Refusal& refusal) {
   stopped_ = true;
-  face_.Withdraw();
+  publisher_.Withdraw();
   snapshots_.Stop();
-  log_care_.Stop();
+  log_compaction_.Stop();
   writes_.RefuseAll(refusal);
-  office_.Stop(refusal);
+  leadership_.Stop(refusal);
   reads_.RefuseAll(refusal);
 }
 
@@ -402,9 +402,10 @@ void Group::Flush(MonotonicTime now, TurnOutput* out) {
     OnRoleChanged();
   }
   EmitReads(now, out);
-  log_care_.Flush(out);
+  log_compaction_.Flush(out);
   // Before any message of this turn leaves: a vote for another must not meet a lease still shown.
-  face_.ShowLease(spec_, fault_.empty() && IsLeader() ? node_.CurrentLease(now) : std::nullopt);
+  publisher_.ShowLease(spec_,
+                       fault_.empty() && IsLeader() ? node_.CurrentLease(now) : std::nullopt);
   ShowQuiet(now);
 }
 
@@ -525,9 +526,9 @@ void Group::EmitReads(MonotonicTime now, TurnOutput* out) {
 }
 
 void Group::OnRoleChanged() {
-  face_.ShowRole(node_.role(), node_.term());
-  face_.ShowLeader(fault_.empty() ? NodeOf(node_.leader()) : NodeId(), node_.term());
-  office_.Check(node_);
+  publisher_.ShowRole(node_.role(), node_.term());
+  publisher_.ShowLeader(fault_.empty() ? NodeOf(node_.leader()) : NodeId(), node_.term());
+  leadership_.Check(node_);
   const raft::Term led = IsLeader() ? node_.term() : raft::Term();
   snapshots_.OnRoleChanged(spec_.group, led);
   writes_.OnRoleChanged(led);

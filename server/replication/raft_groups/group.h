@@ -17,13 +17,13 @@
 #include "server/replication/raft_groups/apply_backlog.h"
 #include "server/replication/raft_groups/command_times.h"
 #include "server/replication/raft_groups/expiry_pace.h"
-#include "server/replication/raft_groups/group_face.h"
-#include "server/replication/raft_groups/log_care.h"
+#include "server/replication/raft_groups/group_publisher.h"
+#include "server/replication/raft_groups/inflight_reads.h"
+#include "server/replication/raft_groups/inflight_writes.h"
+#include "server/replication/raft_groups/leadership_control.h"
+#include "server/replication/raft_groups/log_compaction.h"
 #include "server/replication/raft_groups/membership_driver.h"
-#include "server/replication/raft_groups/office.h"
-#include "server/replication/raft_groups/open_reads.h"
-#include "server/replication/raft_groups/open_writes.h"
-#include "server/replication/raft_groups/snapshot_seat.h"
+#include "server/replication/raft_groups/snapshot_installer.h"
 #include "server/replication/raft_groups/turn_output.h"
 #include "server/replication/snapshots/snapshot_route.h"
 
@@ -55,29 +55,29 @@ class Group : public std::enable_shared_from_this<Group> {
   void SuspectLeader(MonotonicTime now) { node_.SuspectLeader(now); }
   void ForgetTimes() {
     node_.ForgetTimes();
-    face_.ShowLease(spec_, std::nullopt);
+    publisher_.ShowLease(spec_, std::nullopt);
   }
   // Needs no Tick until something else is called.
   [[nodiscard]] bool quiet() const { return node_.quiet() && InService(); }
   // A Tick that leaves nothing behind needs no Flush: most of them, and there is one for each group
   // that is awake.
   [[nodiscard]] bool WantsFlush() const {
-    return node_.HasReady() || log_care_.HasNews() || backlog_.due();
+    return node_.HasReady() || log_compaction_.HasNews() || backlog_.due();
   }
   // Checks and figures, about once a second, or less often while the group is quiet.
   void LookAfter(MonotonicTime now);
   // Takes no part in the group any more; nothing if it does not anyway.
   void Quarantine(std::string_view why, MonotonicTime now);
-  // See Office.
+  // See LeadershipControl.
   void LeaveOffice(std::string_view why, MonotonicTime now);
   void HandOver(std::shared_ptr<void> under_way, MonotonicTime now);
   void Transfer(std::shared_ptr<TransferRequest> request, MonotonicTime now);
   // See ExpirySchedule (group_times.cc). After Expire the wish is not due any more.
-  [[nodiscard]] std::optional<ExpiryWish> WishToExpire(MonotonicTime now) const;
+  [[nodiscard]] std::optional<ExpiryRequest> WishToExpire(MonotonicTime now) const;
   void Expire(MonotonicTime now);
   // The same replica under a newer placement: where its peers are, and what its group shall become.
   void UpdateSpec(ReplicaSpec spec);
-  // Snapshots: see SnapshotSeat. An offer of the leader of that term is welcome.
+  // Snapshots: see SnapshotInstaller. An offer of the leader of that term is welcome.
   [[nodiscard]] bool TakesSnapshot(raft::Term leader_term) const;
   void OnSnapshotArrived(ArrivedSnapshot arrived, MonotonicTime now);
   // To a follower: with the index that its data is as of, or nothing when it was given up.
@@ -149,7 +149,7 @@ class Group : public std::enable_shared_from_this<Group> {
   const std::shared_ptr<ReplicaState> state_;  // for the apply loop; not touched here
   GroupSlot* const slot_;
   const NodeId self_node_;
-  GroupFace face_;
+  GroupPublisher publisher_;
   raft::RaftNode node_;
 
   bool stopped_ = false;
@@ -161,12 +161,12 @@ class Group : public std::enable_shared_from_this<Group> {
 
   CommandTimes times_;
   ExpiryPace expiry_;
-  OpenWrites writes_;
-  OpenReads reads_;
-  Office office_;
+  InflightWrites writes_;
+  InflightReads reads_;
+  LeadershipControl leadership_;
   MembershipDriver membership_;
-  SnapshotSeat snapshots_;
-  LogCare log_care_;
+  SnapshotInstaller snapshots_;
+  LogCompaction log_compaction_;
   ApplyBacklog backlog_;
   // The last entry that went to the apply loop.
   raft::LogIndex handed_over_;

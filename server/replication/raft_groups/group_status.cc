@@ -8,7 +8,7 @@
 namespace quorate {
 
 void Group::ShowFigures(const raft::RaftStatus& raft) {
-  face_.ShowFigures(
+  publisher_.ShowFigures(
       raft,
       {.log_bytes = log_->ByteSize(), .open_writes = writes_.size(), .open_reads = reads_.size()});
 }
@@ -18,12 +18,12 @@ void Group::ShowQuiet(MonotonicTime now) {
   if (quiet() && !IsLeader() && leader_node.IsZero()) {
     node_.Wake(now);  // nobody could watch over a leader that lives nobody knows where
   }
-  face_.ShowQuiet(quiet());
+  publisher_.ShowQuiet(quiet());
   if (!quiet() && !(node_.awaits_leader() && !leader_node.IsZero() && InService())) {
-    face_.Unlist();
+    publisher_.Unlist();
     return;
   }
-  if (face_.IsListed(node_.term(), leader_node)) {
+  if (publisher_.IsListed(node_.term(), leader_node)) {
     return;
   }
   const raft::RaftStatus status = node_.Status();
@@ -32,7 +32,7 @@ void Group::ShowQuiet(MonotonicTime now) {
   for (const raft::FollowerProgress& follower : status.followers) {
     member_nodes.push_back(NodeOf(follower.replica));
   }
-  face_.List(node_.term(), leader_node, std::move(member_nodes));
+  publisher_.List(node_.term(), leader_node, std::move(member_nodes));
 }
 
 kv::v1::ReplicaStatus Group::Status() const {

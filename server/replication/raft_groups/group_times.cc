@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "server/replication/applying/due_index.h"
+#include "server/replication/applying/expiry_index.h"
 #include "server/replication/feature_level.h"
 #include "server/replication/raft_groups/group.h"
 
@@ -39,7 +39,7 @@ absl::StatusOr<raft::LogIndex> Group::ProposeWrite(WriteRequest& request, Monoto
   if (index.ok()) {
     for (size_t left = expiry_.OnWritten(expiring.rows, expiring.value_bytes, now); left > 0;
          --left) {
-      ProposeExpire(DueIndex::kRowsMax, now).IgnoreError();  // the next write is refused too
+      ProposeExpire(ExpiryIndex::kRowsMax, now).IgnoreError();  // the next write is refused too
     }
   }
   return index;
@@ -70,7 +70,7 @@ absl::StatusOr<raft::LogIndex> Group::ProposeExpire(uint32_t rows, MonotonicTime
   return Propose(request, now);
 }
 
-std::optional<ExpiryWish> Group::WishToExpire(MonotonicTime now) const {
+std::optional<ExpiryRequest> Group::WishToExpire(MonotonicTime now) const {
   return InService() && IsLeader() ? expiry_.Wish(node_.term(), times_.last_at(), spec_.moving, now,
                                                   /*is_only_replica=*/spec_.members.size() == 1)
                                    : std::nullopt;

@@ -11,8 +11,8 @@
 #include "server/replication/applying/recovery.h"
 #include "server/replication/applying/take_over.h"
 #include "server/replication/host_context.h"
-#include "server/replication/lasting_replica.h"
-#include "server/replication/leftovers.h"
+#include "server/replication/orphaned_replicas.h"
+#include "server/replication/permanent_replica.h"
 #include "server/replication/raft_groups/raft_codec.h"
 #include "server/replication/raft_groups/status_query.h"
 #include "server/replication/raft_groups/worker.h"
@@ -62,7 +62,7 @@ class ReplicaHostImpl final : public ReplicaHost {
   void SetReplicas(std::vector<ReplicaSpec> specs) override;
   void SetFeatureLevel(uint32_t level) override { context_->feature_level = level; }
   void HandOverLeadership(absl::AnyInvocable<void()> done) override;
-  void TransferLeadership(GroupId group, NodeId node, CallTerms terms,
+  void TransferLeadership(GroupId group, NodeId node, CallOptions terms,
                           absl::AnyInvocable<void(absl::Status)> done) override {
     WorkerOf(group)->Enqueue(
         std::make_shared<TransferRequest>(group, node, terms, std::move(done)));
@@ -71,21 +71,21 @@ class ReplicaHostImpl final : public ReplicaHost {
   void OnRemembered(const PeerMemory& memory) override;
   void StepRaft(NodeId from_node, std::vector<internal::v1::RaftMessage> messages) override;
   void StepSnapshot(NodeId from_node, internal::v1::SnapshotMessage message) override;
-  void Write(GroupId group, internal::v1::Command command, CallTerms terms,
+  void Write(GroupId group, internal::v1::Command command, CallOptions terms,
              Callback<WriteAnswer> done) override;
   void ProposeCluster(internal::v1::ClusterCommand command, MonotonicTime deadline,
                       absl::AnyInvocable<void(absl::Status)> done) override;
   std::optional<ReadAnswer> TryLeaseGet(GroupId group, std::string_view key) override {
     return LeaseGet(*context_, group, key);
   }
-  void Get(GroupId group, std::string key, CallTerms terms, Callback<ReadAnswer> done) override;
-  void GetApplied(GroupId group, std::string key, uint64_t from_index, CallTerms terms,
+  void Get(GroupId group, std::string key, CallOptions terms, Callback<ReadAnswer> done) override;
+  void GetApplied(GroupId group, std::string key, uint64_t from_index, CallOptions terms,
                   Callback<ReadAnswer> done) override;
-  void GetMany(GroupId group, std::vector<std::string> keys, size_t bytes_max, CallTerms terms,
+  void GetMany(GroupId group, std::vector<std::string> keys, size_t bytes_max, CallOptions terms,
                Callback<std::vector<ReadAnswer>> done) override;
-  void ReadPage(GroupId group, PageQuery query, CallTerms terms,
+  void ReadPage(GroupId group, PageQuery query, CallOptions terms,
                 Callback<PageAnswer> done) override;
-  void Digest(GroupId group, CallTerms terms, Callback<DigestAnswer> done) override;
+  void Digest(GroupId group, CallOptions terms, Callback<DigestAnswer> done) override;
   [[nodiscard]] QuietDigest LedQuietly(NodeId node) const override {
     return context_->led_quietly.Digest(node);
   }
@@ -124,7 +124,7 @@ class ReplicaHostImpl final : public ReplicaHost {
   }
   void ListReplicasFor(StatusQuestion question,
                        Callback<std::vector<kv::v1::ReplicaStatus>> done) override;
-  [[nodiscard]] HostFigures Figures() const override {
+  [[nodiscard]] HostStats Figures() const override {
     return {.replicas = context_->directory.Figures(),
             .pending_write_bytes = context_->write_bytes.load(std::memory_order_relaxed)};
   }
@@ -339,7 +339,7 @@ void ReplicaHostImpl::FinishRemoval(const std::shared_ptr<HostContext>& context,
   // Its group still counts it as a member: what it has is the last resort until it is replaced.
   bool keeps_data = false;
   // All that there is of its group.
-  bool keeps_all = IsLasting(spec.self);
+  bool keeps_all = IsPermanent(spec.self);
   {
     MutexLock lock(&replicas->mutex);
     const auto found = replicas->entries.find(spec.group);
@@ -460,9 +460,9 @@ void ReplicaHostImpl::StepSnapshot(NodeId from_node, internal::v1::SnapshotMessa
 
 // ---- Requests.
 
-void ReplicaHostImpl::Write(GroupId group, internal::v1::Command command, CallTerms terms,
+void ReplicaHostImpl::Write(GroupId group, internal::v1::Command command, CallOptions terms,
                             Callback<WriteAnswer> done) {
-  if (command.has_request_id() && !RequestMemory::IsValid(command.request_id())) {
+  if (command.has_request_id() && !DeduplicationTable::IsValid(command.request_id())) {
     done(InvalidField("header.request_id.client_id", "must have 16 bytes"));
     return;
   }
@@ -496,14 +496,14 @@ void ReplicaHostImpl::ProposeCluster(internal::v1::ClusterCommand command, Monot
         });
 }
 
-void ReplicaHostImpl::Get(GroupId group, std::string key, CallTerms terms,
+void ReplicaHostImpl::Get(GroupId group, std::string key, CallOptions terms,
                           Callback<ReadAnswer> done) {
   Enqueue(std::make_shared<ReadRequest>(
       group, terms, ReadRequest::Get{.key = std::move(key), .done = std::move(done)}));
 }
 
 void ReplicaHostImpl::GetApplied(GroupId group, std::string key, uint64_t from_index,
-                                 CallTerms terms, Callback<ReadAnswer> done) {
+                                 CallOptions terms, Callback<ReadAnswer> done) {
   auto request = std::make_shared<ReadRequest>(
       group, terms, ReadRequest::Get{.key = std::move(key), .done = std::move(done)});
   request->applied_from = raft::LogIndex(from_index);
@@ -511,20 +511,20 @@ void ReplicaHostImpl::GetApplied(GroupId group, std::string key, uint64_t from_i
 }
 
 void ReplicaHostImpl::GetMany(GroupId group, std::vector<std::string> keys, size_t bytes_max,
-                              CallTerms terms, Callback<std::vector<ReadAnswer>> done) {
+                              CallOptions terms, Callback<std::vector<ReadAnswer>> done) {
   Enqueue(std::make_shared<ReadRequest>(
       group, terms,
       ReadRequest::GetMany{
           .keys = std::move(keys), .bytes_max = bytes_max, .done = std::move(done)}));
 }
 
-void ReplicaHostImpl::ReadPage(GroupId group, PageQuery query, CallTerms terms,
+void ReplicaHostImpl::ReadPage(GroupId group, PageQuery query, CallOptions terms,
                                Callback<PageAnswer> done) {
   Enqueue(std::make_shared<ReadRequest>(
       group, terms, ReadRequest::Page{.query = std::move(query), .done = std::move(done)}));
 }
 
-void ReplicaHostImpl::Digest(GroupId group, CallTerms terms, Callback<DigestAnswer> done) {
+void ReplicaHostImpl::Digest(GroupId group, CallOptions terms, Callback<DigestAnswer> done) {
   Enqueue(
       std::make_shared<ReadRequest>(group, terms, ReadRequest::Digest{.done = std::move(done)}));
 }

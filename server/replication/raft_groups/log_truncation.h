@@ -51,7 +51,7 @@ struct TruncationStep {
 [[nodiscard]] std::optional<raft::LogIndex> HeldByFollowers(const raft::RaftStatus& status,
                                                             bool sends_snapshot);
 
-// What a log that only its followers keep so long counts for in LogsKeptForOthers. Nothing while it
+// What a log that only its followers keep so long counts for in RetainedLogs. Nothing while it
 // sends a snapshot: that would be for nothing if the log were cut now, and few are sent at a time.
 [[nodiscard]] uint64_t CountsForOthers(const LogFacts& facts, uint64_t keep_bytes);
 

@@ -3,7 +3,7 @@
 #include <iterator>
 
 #include "fmt/format.h"
-#include "server/replication/raft_groups/envelope_cut.h"
+#include "server/replication/raft_groups/envelope_split.h"
 #include "server/replication/raft_groups/replica_status.h"
 #include "server/replication/snapshots/snapshot_exchange.h"
 #include "server/runtime/log.h"

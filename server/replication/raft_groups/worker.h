@@ -97,7 +97,7 @@ class Worker final : public AppliedSink, public std::enable_shared_from_this<Wor
     ReplicaSpec spec;
     std::string fault;
   };
-  // Recovered, and waiting for what the peers remember (start_check.h).
+  // Recovered, and waiting for what the peers remember (rollback_check.h).
   struct Held {
     ReplicaSpec spec;
     RecoveredReplica replica;

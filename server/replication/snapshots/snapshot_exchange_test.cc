@@ -21,7 +21,7 @@ constexpr size_t kChunks = 9;   // of the data that Fill makes
 constexpr uint64_t kNoRate = uint64_t{1} << 60;
 
 // A node with a data store and an exchange.
-class End final : public ReplicaMail {
+class End final : public ReplicaTransport {
  public:
   using Network = std::deque<std::pair<NodeId /*to*/, internal::v1::SnapshotMessage>>;
 

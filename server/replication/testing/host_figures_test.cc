@@ -29,10 +29,10 @@ std::shared_ptr<bool> TracedWrite(TestCluster& cluster, RequestTrace* trace, Dur
   return answered;
 }
 
-ReplicaFigures FiguresOf(TestCluster& cluster, uint64_t node) {
+ReplicaStats FiguresOf(TestCluster& cluster, uint64_t node) {
   // Long enough for figures to be published anew.
   cluster.scheduler.RunFor(seconds(2));
-  const HostFigures figures = cluster.node(node).host->Figures();
+  const HostStats figures = cluster.node(node).host->Figures();
   EXPECT_EQ(figures.replicas.size(), 1);
   return figures.replicas.at(0);
 }
@@ -73,7 +73,7 @@ TEST(HostFiguresTest, TellsRolesTermsAndLags) {
   for (int i = 0; i < 20; ++i) {
     ASSERT_TRUE(cluster.Await(cluster.Put(1, {.key = "k", .value = "v"})).ok());
   }
-  const ReplicaFigures leader = FiguresOf(cluster, 1);
+  const ReplicaStats leader = FiguresOf(cluster, 1);
   EXPECT_EQ(leader.role, kv::v1::REPLICA_ROLE_LEADER);
   EXPECT_EQ(leader.leader_node, NodeId(1));
   EXPECT_GE(leader.term, 1);

@@ -5,7 +5,7 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "server/replication/quiet_ledger.h"
+#include "server/replication/quiet_group_index.h"
 #include "server/replication/testing/test_cluster.h"
 
 namespace quorate {
@@ -24,9 +24,9 @@ ReplicaHost::Options Quiet() {
 }
 
 bool IsQuiet(TestCluster& cluster, uint64_t node) {
-  const HostFigures figures = cluster.node(node).host->Figures();
+  const HostStats figures = cluster.node(node).host->Figures();
   return std::all_of(figures.replicas.begin(), figures.replicas.end(),
-                     [](const ReplicaFigures& replica) { return replica.quiet; });
+                     [](const ReplicaStats& replica) { return replica.quiet; });
 }
 
 bool AllQuiet(TestCluster& cluster) {
@@ -187,8 +187,8 @@ TEST(QuietTest, campaign_storm_is_spread) {
 
 TEST(QuietLedgerTest, DigestsAreEqualForEqualSetsOnly) {
   constexpr NodeId kThere{2};
-  QuietLedger led;
-  QuietLedger followed;
+  QuietGroupIndex led;
+  QuietGroupIndex followed;
   for (uint64_t group = 1; group <= 3; ++group) {
     led.Add(kThere, {GroupId(group), 7});
   }

@@ -13,7 +13,7 @@
 #include "kv/v1/admin.pb.h"
 #include "rocksdb/env.h"
 #include "server/replication/replica_host.h"
-#include "server/replication/replica_mail.h"
+#include "server/replication/replica_transport.h"
 #include "server/runtime/production_runtime.h"
 #include "server/storage/data_store.h"
 #include "server/storage/log_store.h"
@@ -51,7 +51,7 @@ class Answers {
 };
 
 // Groups of one replica have nobody to write to.
-class NoMail final : public ReplicaMail {
+class NoMail final : public ReplicaTransport {
  public:
   void SendRaft(NodeId /*node_id*/, std::vector<internal::v1::RaftMessage> /*messages*/) override {}
   void SendSnapshot(NodeId /*node_id*/, internal::v1::SnapshotMessage /*message*/) override {}

@@ -4,7 +4,7 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "server/replication/lasting_replica.h"
+#include "server/replication/permanent_replica.h"
 #include "server/replication/testing/test_cluster.h"
 #include "server/storage/data_store.h"
 
@@ -102,7 +102,7 @@ TEST(LastingReplicaTest, GoesOnFromItsDataWhereItsLogWentBack) {
   TestNode& node = cluster.node(1);
   ReplicaSpec spec = cluster.SpecOf(1);
   spec.owner = true;
-  spec.self = ReplicaId(kFirstLastingReplica.value() + 1);
+  spec.self = ReplicaId(kFirstPermanentReplica.value() + 1);
   spec.group = GroupOfOwner(spec.self);
   spec.members = {{spec.self, NodeId(1)}};
   node.SetReplicas({spec});
@@ -226,7 +226,7 @@ TEST_F(RebuildTest, WhatIsLaterThanAllThatIsNamedIsNoLeftover) {
   ReplicaSpec spec = cluster_.SpecOf(3);
   ReplicaSpec lasting;
   lasting.owner = true;
-  lasting.self = ReplicaId(kFirstLastingReplica.value() + 3);
+  lasting.self = ReplicaId(kFirstPermanentReplica.value() + 3);
   lasting.group = GroupId(lasting.self.value());
   lasting.members.emplace_back(lasting.self, NodeId(3));
   lasting.target_voters = {lasting.self};

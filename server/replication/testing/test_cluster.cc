@@ -96,7 +96,7 @@ void TestNode::Start() {
                               .mail = this,
                               .cluster = &cluster});
   host->Listen({this});
-  watch = std::make_unique<QuietWatch>(host.get(), std::chrono::seconds(3));
+  watch = std::make_unique<QuiescenceMonitor>(host.get(), std::chrono::seconds(3));
   ++boot;
   if (!specs_.empty()) {
     host->SetReplicas(specs_);
@@ -275,7 +275,7 @@ bool TestCluster::Leads(TestNode& node) {
     return true;
   }
   const auto replicas = node.host->Figures().replicas;
-  return std::any_of(replicas.begin(), replicas.end(), [](const ReplicaFigures& replica) {
+  return std::any_of(replicas.begin(), replicas.end(), [](const ReplicaStats& replica) {
     return replica.group == GroupId(kGroup) && replica.quiet &&
            replica.role == kv::v1::REPLICA_ROLE_LEADER;
   });

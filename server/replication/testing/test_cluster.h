@@ -15,10 +15,10 @@
 #include "common/testing/manual_loops.h"
 #include "kv/v1/admin.pb.h"
 #include "rocksdb/env.h"
-#include "server/replication/quiet_watch.h"
+#include "server/replication/quiescence_monitor.h"
 #include "server/replication/replica_host.h"
 #include "server/replication/replica_listener.h"
-#include "server/replication/replica_mail.h"
+#include "server/replication/replica_transport.h"
 #include "server/storage/data_store.h"
 #include "server/storage/log_store.h"
 #include "server/storage/log_writer.h"
@@ -90,7 +90,7 @@ class NodeClock final : public Clock {
   mutable Duration jump_{0};
 };
 
-class TestNode final : public ReplicaMail, public ReplicaListener {
+class TestNode final : public ReplicaTransport, public ReplicaListener {
  public:
   TestNode(NodeId id, ManualScheduler* scheduler, const ReplicaHost::Options& options,
            std::function<void(NodeId to, std::vector<internal::v1::RaftMessage>)> send,
@@ -133,7 +133,7 @@ class TestNode final : public ReplicaMail, public ReplicaListener {
   std::unique_ptr<LogStore> log;
   std::unique_ptr<FailingLogWriter> writer;
   std::unique_ptr<ReplicaHost> host;
-  std::unique_ptr<QuietWatch> watch;
+  std::unique_ptr<QuiescenceMonitor> watch;
   uint64_t boot = 0;
   // ReplicaHost::Options of the next Start.
   uint64_t power_losses = 0;

@@ -12,7 +12,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "internal/v1/cluster_state.pb.h"
-#include "server/cluster/meta_link.h"
+#include "server/cluster/meta_client.h"
 #include "server/cluster/state/cluster_view.h"
 #include "server/runtime/runtime.h"
 #include "server/service/service_context.h"
@@ -47,7 +47,7 @@ class AdminChanges {
   using View = std::shared_ptr<const ClusterView>;
 
   // `applied_epoch`: of the state that the meta group's replica here has applied.
-  AdminChanges(const ServiceContext* context, const MetaLink* meta,
+  AdminChanges(const ServiceContext* context, const MetaClient* meta,
                const std::atomic<uint64_t>* applied_epoch)
       : context_(context), meta_(meta), applied_epoch_(applied_epoch) {}
 
@@ -66,7 +66,7 @@ class AdminChanges {
   void AwaitShown(const std::shared_ptr<AdminChange>& change) const;
 
   const ServiceContext* const context_;
-  const MetaLink* const meta_;
+  const MetaClient* const meta_;
   const std::atomic<uint64_t>* const applied_epoch_;
 };
 

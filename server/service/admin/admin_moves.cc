@@ -297,7 +297,7 @@ void NodeAdminService::TransferLeader(const CallContext& call,
   }
   const MonotonicTime deadline = DeadlineOf(call, 0, context_->clock->Now()) - kChangeAnswerMargin;
   context_->host->TransferLeadership(
-      GroupId(placement->group_id()), NodeId(request.to_node()), CallTerms{.deadline = deadline},
+      GroupId(placement->group_id()), NodeId(request.to_node()), CallOptions{.deadline = deadline},
       [this, to = request.to_node(), reply = std::move(reply)](const absl::Status& done) mutable {
         if (!done.ok()) {
           reply(changes_.WithLeader(done));

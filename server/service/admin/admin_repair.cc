@@ -63,7 +63,7 @@ void NodeAdminService::GetRepairStatus(const CallContext& /*call*/,
     return;
   }
   parts_.repair->ListProgress(request.keyspace(),
-                              [reply = std::move(reply)](RepairKeeper::Progress all) mutable {
+                              [reply = std::move(reply)](RepairScheduler::Progress all) mutable {
                                 kv::v1::GetRepairStatusResponse response;
                                 for (kv::v1::RepairProgress& progress : all) {
                                   *response.add_progress() = std::move(progress);
@@ -82,7 +82,7 @@ void NodeAdminService::ListConflicts(const CallContext& /*call*/,
     reply(keyspace.status());
     return;
   }
-  const std::vector<ConflictLedger::Entry> all = parts_.conflicts->List();
+  const std::vector<ConflictLog::Entry> all = parts_.conflicts->List();
   kv::v1::ListConflictsResponse response;
   response.set_dropped(parts_.conflicts->dropped());
   size_t bytes = 0;

@@ -31,9 +31,9 @@ uint64_t GroupOfPartition(const ClusterView& view, const kv::v1::ReplicaStatus& 
              : keyspace->partitions(static_cast<int>(owner.partition())).group_id();
 }
 
-void AddDiffering(const DataCheckKeeper& checks, const ClusterView& view,
+void AddDiffering(const ConsistencyChecker& checks, const ClusterView& view,
                   kv::v1::GetNodeStatusResponse* response) {
-  for (const DataCheckKeeper::Differing& differing : checks.ListDiffering()) {
+  for (const ConsistencyChecker::Differing& differing : checks.ListDiffering()) {
     const ClusterView::Group group = view.group(differing.group);
     if (group.placement != nullptr) {
       kv::v1::DifferingReplica& told = *response->add_differing();
@@ -50,7 +50,7 @@ uint64_t MillisOf(Duration duration) {
       std::chrono::duration_cast<std::chrono::milliseconds>(duration).count());
 }
 
-void AddPeers(const ClusterView& view, const Liveness& liveness, const MetaLink& meta,
+void AddPeers(const ClusterView& view, const Liveness& liveness, const MetaClient& meta,
               MonotonicTime now, kv::v1::GetNodeStatusResponse* response) {
   for (const internal::v1::NodeRecord& record : view.state().nodes()) {
     const NodeId node_id(record.node().node_id());
@@ -155,7 +155,7 @@ void NodeAdminService::GetNodeStatus(const CallContext& /*call*/,
   response.set_errors_total(sum("quorate_request_errors_total"));
   response.set_memory_bytes(sum("process_resident_memory_bytes"));
   response.set_failures_total(sum("quorate_request_failures_total"));
-  const DiskSight disk = parts_.liveness->DiskOf(self.node_id);
+  const ReportedDisk disk = parts_.liveness->DiskOf(self.node_id);
   response.set_disk_bytes(disk.data_bytes != 0 ? disk.data_bytes
                                                : sum("quorate_rocksdb_sst_bytes"));
   response.set_disk_total_bytes(disk.total_bytes);

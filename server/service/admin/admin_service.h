@@ -8,24 +8,24 @@
 #include <vector>
 
 #include "server/cluster/membership.h"
-#include "server/cluster/meta_link.h"
+#include "server/cluster/meta_client.h"
 #include "server/cluster/peers/liveness.h"
 #include "server/cluster/peers/peer_messenger.h"
 #include "server/cluster/readiness.h"
 #include "server/cluster/state/reconciler.h"
-#include "server/quorum/conflict_ledger.h"
+#include "server/maintenance/consistency_checker.h"
+#include "server/maintenance/hinted_handoff.h"
+#include "server/maintenance/policy_changer.h"
+#include "server/maintenance/repair_scheduler.h"
+#include "server/quorum/conflict_log.h"
 #include "server/runtime/metrics.h"
 #include "server/service/admin/admin_change.h"
 #include "server/service/admin/replica_sizer.h"
-#include "server/service/admin/task_keeper.h"
+#include "server/service/admin/task_monitor.h"
 #include "server/service/admin_interface.h"
 #include "server/service/guard/guard.h"
 #include "server/service/service_context.h"
 #include "server/service/services.h"
-#include "server/upkeep/data_check_keeper.h"
-#include "server/upkeep/hint_keeper.h"
-#include "server/upkeep/policy_keeper.h"
-#include "server/upkeep/repair_keeper.h"
 
 namespace quorate {
 
@@ -36,17 +36,17 @@ class NodeAdminService final : public AdminService {
   struct Parts {
     const ServiceContext* context;
     Membership* membership;
-    const MetaLink* meta;
+    const MetaClient* meta;
     const std::atomic<uint64_t>* applied_epoch;  // MetaGroup's
     const PeerMessenger* messenger;
     const Liveness* liveness;
     const Readiness* readiness;
-    RepairKeeper* repair;
-    const HintKeeper* hints;
-    PolicyKeeper* policies;
-    const DataCheckKeeper* data_checks;
-    const ConflictLedger* conflicts;
-    TaskKeeper* tasks;
+    RepairScheduler* repair;
+    const HintedHandoff* hints;
+    PolicyChanger* policies;
+    const ConsistencyChecker* data_checks;
+    const ConflictLog* conflicts;
+    TaskMonitor* tasks;
     const Guard* guard;
     AuthorizedWrites* authorized_writes;
     const DataStore* data = nullptr;

@@ -7,9 +7,9 @@
 
 #include "fmt/format.h"
 #include "server/cluster/state/cluster_state_moves.h"
-#include "server/cluster/state/disk_rooms.h"
-#include "server/cluster/state/mendings.h"
+#include "server/cluster/state/disk_capacities.h"
 #include "server/cluster/state/move_end.h"
+#include "server/cluster/state/replacements.h"
 #include "server/placement/load_bounds.h"
 #include "server/placement/node_list.h"
 #include "server/placement/zone_tree.h"
@@ -30,9 +30,9 @@ std::vector<PlacementNode> UndrainedNodes(const internal::v1::ClusterState& stat
   return nodes;
 }
 
-Mending MendingOf(const std::vector<Mending>& mendings,
-                  const kv::v1::PartitionPlacement& placement) {
-  for (const Mending& mending : mendings) {
+Replacement MendingOf(const std::vector<Replacement>& mendings,
+                      const kv::v1::PartitionPlacement& placement) {
+  for (const Replacement& mending : mendings) {
     if (mending.placement->group_id() == placement.group_id()) {
       return mending;
     }
@@ -51,7 +51,7 @@ std::string OriginOf(const kv::v1::ReplicaRef& replica) {
 class Explainer {
  public:
   Explainer(const internal::v1::ClusterState& state, const NodeSights& sights,
-            const std::vector<Mending>& mendings, const GroupPlace& place)
+            const std::vector<Replacement>& mendings, const GroupPlace& place)
       : state_(state),
         keyspace_(*place.keyspace),
         placement_(*place.placement),
@@ -177,7 +177,7 @@ class Explainer {
 
   [[nodiscard]] std::string WhyNone(const kv::v1::Node& node) const {
     const NodeId id(node.node_id());
-    const NodeSight& sight = standings_.SightOf(id);
+    const NodeObservation& sight = standings_.SightOf(id);
     if (node.drained()) {
       return "it is drained, and gets no replicas";
     }
@@ -261,11 +261,11 @@ class Explainer {
   const internal::v1::ClusterState& state_;
   const kv::v1::Keyspace& keyspace_;
   const kv::v1::PartitionPlacement& placement_;
-  const NodeStandings standings_;
-  const DiskRooms rooms_;
+  const NodeConditions standings_;
+  const DiskCapacities rooms_;
   const NodeList nodes_;
   const ZoneTree tree_;
-  const Mending next_;
+  const Replacement next_;
   // Once an open move and the next one are through.
   const PartitionOwners owners_;
   // Of the keyspace, as `nodes_`.
@@ -277,11 +277,11 @@ class Explainer {
 
 kv::v1::ExplainPartitionResponse ExplainPlacement(const internal::v1::ClusterState& state,
                                                   const NodeSights& sights,
-                                                  const std::vector<Mending>& mendings,
-                                                  const std::vector<HeldUpPartition>& held_up,
+                                                  const std::vector<Replacement>& mendings,
+                                                  const std::vector<BlockedPartition>& held_up,
                                                   const GroupPlace& place) {
   const auto found =
-      std::find_if(held_up.begin(), held_up.end(), [&place](const HeldUpPartition& each) {
+      std::find_if(held_up.begin(), held_up.end(), [&place](const BlockedPartition& each) {
         return each.partition == place.placement->partition() &&
                each.keyspace == place.keyspace->name();
       });

@@ -6,9 +6,9 @@
 
 #include "internal/v1/cluster_state.pb.h"
 #include "kv/v1/admin.pb.h"
-#include "server/cluster/state/mendings.h"
-#include "server/cluster/state/node_standings.h"
+#include "server/cluster/state/node_conditions.h"
 #include "server/cluster/state/reconciler.h"
+#include "server/cluster/state/replacements.h"
 #include "server/cluster/state/state_lookup.h"
 
 namespace quorate {
@@ -21,7 +21,7 @@ namespace quorate {
 // `mendings` are MendingsOf the state; they and `place` point into it.
 [[nodiscard]] kv::v1::ExplainPartitionResponse ExplainPlacement(
     const internal::v1::ClusterState& state, const NodeSights& sights,
-    const std::vector<Mending>& mendings, const std::vector<HeldUpPartition>& held_up,
+    const std::vector<Replacement>& mendings, const std::vector<BlockedPartition>& held_up,
     const GroupPlace& place);
 
 }  // namespace quorate

@@ -17,7 +17,7 @@ void AddLastCopies(const internal::v1::ClusterState& state, const NodeSights& si
       given_up.insert(record.node().node_id());
     }
   }
-  const NodeStandings nodes(state, sights);
+  const NodeConditions nodes(state, sights);
   for (const kv::v1::Keyspace& keyspace : state.keyspaces()) {
     for (const kv::v1::PartitionPlacement& placement : keyspace.partitions()) {
       const bool has_one = ReplicaOn(node, placement.replicas()) != nullptr ||

@@ -8,8 +8,8 @@
 #include "fmt/format.h"
 #include "server/cluster/state/cluster_state_moves.h"
 #include "server/cluster/state/cluster_state_policy.h"
-#include "server/cluster/state/mendings.h"
 #include "server/cluster/state/move_end.h"
+#include "server/cluster/state/replacements.h"
 #include "server/cluster/state/step_list.h"
 
 namespace quorate {
@@ -35,7 +35,7 @@ std::vector<const ReplicaRef*> ReplicasBeyond(const Replicas& a, const Replicas&
 
 // Each drained node once, also where it is on both sides of a move.
 template <class Call>
-void ForDrainedOf(const PartitionPlacement& placement, const NodeStandings& nodes,
+void ForDrainedOf(const PartitionPlacement& placement, const NodeConditions& nodes,
                   const Call& call) {
   for (const ReplicaRef& replica : placement.replicas()) {
     if (nodes.IsDrained(replica)) {
@@ -51,7 +51,8 @@ void ForDrainedOf(const PartitionPlacement& placement, const NodeStandings& node
 }
 
 void SurveyHeldUp(const Keyspace* keyspace, const PartitionPlacement& placement,
-                  const HeldUpPartition& held_up, const NodeStandings& nodes, TaskSurvey* survey) {
+                  const BlockedPartition& held_up, const NodeConditions& nodes,
+                  TaskSurvey* survey) {
   ForDrainedOf(placement, nodes, [&](NodeId node) {
     TaskSurvey::Drain& drain = survey->drains[node];
     if (++drain.held_up == 1) {
@@ -73,9 +74,9 @@ void SurveyHeldUp(const Keyspace* keyspace, const PartitionPlacement& placement,
 }
 
 // Those of drains are told by their drain.
-void SurveyQueued(const ClusterState& state, const NodeSights& sights, const NodeStandings& nodes,
+void SurveyQueued(const ClusterState& state, const NodeSights& sights, const NodeConditions& nodes,
                   TaskSurvey* survey) {
-  for (const Mending& mending : MendingsOf(state, sights)) {
+  for (const Replacement& mending : MendingsOf(state, sights)) {
     bool drains = false;
     ForDrainedOf(*mending.placement, nodes, [&drains](NodeId /*node*/) { drains = true; });
     if (mending.begin && !drains) {
@@ -87,7 +88,7 @@ void SurveyQueued(const ClusterState& state, const NodeSights& sights, const Nod
 
 // Each one that comes is to get as much as the largest of those has that are there.
 void TellBytes(const PartitionPlacement& move, const std::vector<const ReplicaRef*>& coming,
-               const NodeStandings& nodes, OpenTask* open) {
+               const NodeConditions& nodes, OpenTask* open) {
   std::optional<uint64_t> whole;
   for (const ReplicaRef& replica : move.replicas()) {
     whole = std::max(whole, nodes.BytesOf(replica));
@@ -109,7 +110,7 @@ void TellBytes(const PartitionPlacement& move, const std::vector<const ReplicaRe
 
 // `keyspace` is null for the meta group.
 OpenTask TaskOfMove(const Keyspace* keyspace, const PartitionPlacement& move,
-                    const NodeStandings& nodes) {
+                    const NodeConditions& nodes) {
   OpenTask open{.subject = move.group_id(), .round = move.epoch()};
   kv::v1::Task& task = open.task;
   task.set_kind(Rebuilt(move) != nullptr ? kv::v1::TASK_KIND_REBUILD : kv::v1::TASK_KIND_MOVE);
@@ -170,7 +171,7 @@ OpenTask TaskOfQueue(const Keyspace& keyspace, uint64_t replicas) {
 
 // `done` and `left` are of the present step.
 OpenTask TaskOfChange(const ClusterState& state, const Keyspace& keyspace,
-                      const std::set<NodeId>& awaited, const NodeStandings& nodes) {
+                      const std::set<NodeId>& awaited, const NodeConditions& nodes) {
   const bool second = keyspace.change().catching_up();
   // Each step raises the policy's epoch.
   OpenTask open{.subject = keyspace.keyspace_id(),
@@ -213,9 +214,9 @@ OpenTask TaskOfHeldUp(const TaskSurvey::HeldUp& held_up) {
 }  // namespace
 
 TaskSurvey SurveyTasks(const ClusterView& view, const NodeSights& sights,
-                       const std::vector<HeldUpPartition>& held_up) {
+                       const std::vector<BlockedPartition>& held_up) {
   const ClusterState& state = view.state();
-  const NodeStandings nodes(state, sights);
+  const NodeConditions nodes(state, sights);
   TaskSurvey survey;
   const auto count = [&survey](NodeId node) { ++survey.drains[node].replicas; };
   const PartitionPlacement meta = *PlacementOf(state, kMetaGroup.value());
@@ -228,7 +229,7 @@ TaskSurvey SurveyTasks(const ClusterView& view, const NodeSights& sights,
       }
     }
   }
-  for (const HeldUpPartition& each : held_up) {
+  for (const BlockedPartition& each : held_up) {
     // It may have been found on an earlier state, with other keyspaces.
     const Keyspace* const keyspace = view.keyspace(each.keyspace);
     const auto partition = static_cast<int>(each.partition);
@@ -248,7 +249,7 @@ TaskSurvey SurveyTasks(const ClusterView& view, const NodeSights& sights,
 std::vector<OpenTask> OpenTasks(const ClusterView& view, const NodeSights& sights,
                                 const TaskSurvey& survey, const AwaitedNodes& awaited) {
   const ClusterState& state = view.state();
-  const NodeStandings nodes(state, sights);
+  const NodeConditions nodes(state, sights);
   std::vector<OpenTask> tasks;
   for (const auto& [node, drain] : survey.drains) {
     tasks.push_back(TaskOfDrain(node, drain));

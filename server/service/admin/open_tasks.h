@@ -12,7 +12,7 @@
 
 #include "kv/v1/admin.pb.h"
 #include "server/cluster/state/cluster_view.h"
-#include "server/cluster/state/node_standings.h"
+#include "server/cluster/state/node_conditions.h"
 #include "server/cluster/state/reconciler.h"
 #include "server/cluster/state/state_lookup.h"
 
@@ -32,7 +32,7 @@ struct TaskSurvey {
   };
   struct HeldUp {
     uint64_t group_id = 0;
-    HeldUpPartition partition{};
+    BlockedPartition partition{};
   };
 
   std::vector<GroupPlace> moves{};   // open ones of keyspaces
@@ -45,7 +45,7 @@ struct TaskSurvey {
 };
 
 [[nodiscard]] TaskSurvey SurveyTasks(const ClusterView& view, const NodeSights& sights,
-                                     const std::vector<HeldUpPartition>& held_up);
+                                     const std::vector<BlockedPartition>& held_up);
 
 // A task without its past: no times yet, and `stuck` only where something stands in its way.
 struct OpenTask {

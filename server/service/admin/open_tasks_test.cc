@@ -8,7 +8,7 @@
 
 #include "gmock/gmock.h"
 #include "server/service/admin/moving_fixture.h"
-#include "server/service/admin/task_ledger.h"
+#include "server/service/admin/task_history.h"
 
 namespace quorate {
 namespace {
@@ -47,7 +47,7 @@ class TasksTest : public MovingTest {
   static constexpr Duration kMinute = std::chrono::minutes(1);
   MonotonicTime now_{};
   TaskSurvey survey_;
-  TaskLedger ledger_;
+  TaskHistory ledger_;
   std::set<NodeId> awaited_;
 };
 

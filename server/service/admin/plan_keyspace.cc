@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "proto/error_detail.h"
-#include "server/cluster/state/disk_rooms.h"
+#include "server/cluster/state/disk_capacities.h"
 #include "server/cluster/state/keyspace_policy.h"
-#include "server/cluster/state/mendings.h"
+#include "server/cluster/state/replacements.h"
 #include "server/placement/planner.h"
 #include "server/runtime/log.h"
 
@@ -65,7 +65,7 @@ std::set<NodeId> FullAmong(const std::vector<PlacementNode>& nodes, const Cluste
   for (const PlacementNode& node : nodes) {
     sights[node.node_id].disk = liveness.DiskOf(node.node_id);
   }
-  return DiskRooms(view.state(), sights).FullNodes();
+  return DiskCapacities(view.state(), sights).FullNodes();
 }
 
 std::vector<PartitionOwners> OwnersOfAll(const ClusterView& view) {

@@ -17,7 +17,7 @@ namespace quorate {
 // replicas asked for; a node that just joined counts as live, and so does one that is silent alone
 // and for less than a minute, if no partition needs all of its replicas. One whose store has failed
 // counts as dead; one whose disk is full gets replicas only for the sake of zones, or where the
-// others are too few (disk_rooms.h). INVALID_FIELD when there are fewer nodes than replicas.
+// others are too few (disk_capacities.h). INVALID_FIELD when there are fewer nodes than replicas.
 [[nodiscard]] absl::StatusOr<kv::v1::Keyspace> PlanNewKeyspace(
     const ClusterView& view, const Liveness& liveness, MonotonicTime now, const std::string& name,
     const kv::v1::KeyspacePolicy& policy);

@@ -8,7 +8,7 @@
 
 #include "proto/error_detail.h"
 #include "server/runtime/tls/grpc_port.h"
-#include "server/service/front/shown.h"
+#include "server/service/front/credentials.h"
 
 namespace quorate {
 namespace {
@@ -51,9 +51,9 @@ std::shared_ptr<const internal::v1::Caller> CallerOf(const grpc::ServerContext& 
     const std::vector<grpc::string_ref> values = auth->FindPropertyValues(name);
     return values.size() == 1 ? std::string(values[0].begin(), values[0].end()) : "";
   };
-  Shown shown{.address = server_context.peer(),
-              .has_tls = property(GRPC_TRANSPORT_SECURITY_TYPE_PROPERTY_NAME) ==
-                         GRPC_SSL_TRANSPORT_SECURITY_TYPE};
+  Credentials shown{.address = server_context.peer(),
+                    .has_tls = property(GRPC_TRANSPORT_SECURITY_TYPE_PROPERTY_NAME) ==
+                               GRPC_SSL_TRANSPORT_SECURITY_TYPE};
   if (shown.has_tls) {
     shown.certificate_name = CertificateNameOf(server_context);
   }

@@ -13,8 +13,8 @@
 #include <utility>
 
 #include "server/runtime/tls/node_tls.h"
+#include "server/service/front/credentials.h"
 #include "server/service/front/http_head.h"
-#include "server/service/front/shown.h"
 
 namespace quorate {
 namespace {
@@ -40,7 +40,7 @@ std::string PeerOfDescriptor(int descriptor) {
 }  // namespace
 
 HttpConnection::HttpConnection(int descriptor, const Clock* clock,
-                               std::function<HttpPatience()> patience, HttpPort port)
+                               std::function<HttpTimeouts()> patience, HttpPort port)
     : descriptor_(descriptor),
       clock_(clock),
       patience_(std::move(patience)),
@@ -197,9 +197,9 @@ bool HttpConnection::LacksTls() const {
 }
 
 std::shared_ptr<const internal::v1::Caller> HttpConnection::CallerWith(const HttpHead& head) const {
-  Shown shown{.address = peer_,
-              .has_tls = tls_ != nullptr,
-              .certificate_name = tls_ == nullptr ? "" : tls_->ClientName()};
+  Credentials shown{.address = peer_,
+                    .has_tls = tls_ != nullptr,
+                    .certificate_name = tls_ == nullptr ? "" : tls_->ClientName()};
   if (const std::string* const header = head.Header("authorization")) {
     shown.authorization = *header;
   }

@@ -29,7 +29,7 @@ inline constexpr Duration kHttpLookInterval = std::chrono::milliseconds(100);
 
 // A client may fall so far behind one that moves so many bytes. A bound on each single wait would
 // let one that sends a byte now and then keep its thread for ever.
-struct HttpPatience {
+struct HttpTimeouts {
   Duration behind_max;  // zero: nothing more is read, not even what has come
   size_t bytes_per_second;
 };
@@ -45,7 +45,7 @@ struct HttpPort {
 class HttpConnection {
  public:
   // `descriptor` does not block. `patience` is asked again and again during a wait.
-  HttpConnection(int descriptor, const Clock* clock, std::function<HttpPatience()> patience,
+  HttpConnection(int descriptor, const Clock* clock, std::function<HttpTimeouts()> patience,
                  HttpPort port = {});
   ~HttpConnection();
   HttpConnection(const HttpConnection&) = delete;
@@ -91,7 +91,7 @@ class HttpConnection {
 
   const int descriptor_;
   const Clock* const clock_;
-  const std::function<HttpPatience()> patience_;
+  const std::function<HttpTimeouts()> patience_;
   const std::string peer_;
   const HttpPort port_;
   bool knows_kind_;                 // whether it is TLS

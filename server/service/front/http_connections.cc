@@ -13,7 +13,7 @@ namespace quorate {
 namespace {
 
 constexpr size_t kSlowBytesPerSecond = size_t{16} << 10;
-constexpr HttpPatience kCrowdedPatience{.behind_max = std::chrono::seconds(2),
+constexpr HttpTimeouts kCrowdedPatience{.behind_max = std::chrono::seconds(2),
                                         .bytes_per_second = size_t{1} << 20};
 // The acceptor learns late which connections have ended, and short ones come by thousands. This
 // bounds its list; what bounds connections is in Take.
@@ -80,8 +80,8 @@ void HttpConnections::Drain(Duration grace) {
   }
 }
 
-HttpPatience HttpConnections::Patience() const {
-  HttpPatience patience{.behind_max = limits_.client_timeout,
+HttpTimeouts HttpConnections::AttemptTimeouts() const {
+  HttpTimeouts patience{.behind_max = limits_.client_timeout,
                         .bytes_per_second = kSlowBytesPerSecond};
   if (busy_.load() > limits_.threads || short_of_room_()) {
     patience = {.behind_max = std::min(patience.behind_max, kCrowdedPatience.behind_max),
@@ -94,8 +94,8 @@ HttpPatience HttpConnections::Patience() const {
 }
 
 void HttpConnections::Take(int descriptor) {
-  auto connection =
-      std::make_shared<HttpConnection>(descriptor, clock_, [this] { return Patience(); }, port_);
+  auto connection = std::make_shared<HttpConnection>(
+      descriptor, clock_, [this] { return AttemptTimeouts(); }, port_);
   const HttpConnection::Arrival arrival = connection->Receive();
   MutexLock lock(&mutex_);
   if (idle_.size() + busy_.load() >= limits_.connections_max) {

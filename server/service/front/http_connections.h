@@ -28,7 +28,7 @@ struct HttpConnectionLimits {
   size_t threads = 128;
   // At the bound a new one takes the place of the one that has been without a request for longest.
   size_t connections_max = 1024;
-  // For the whole head of the next request; and HttpPatience::behind_max.
+  // For the whole head of the next request; and HttpTimeouts::behind_max.
   Duration client_timeout = std::chrono::seconds(30);
 };
 
@@ -68,7 +68,7 @@ class HttpConnections {
   using IdleOnes = std::map<uint64_t, Idle>;
 
   HttpConnections(const HttpConnectionLimits& limits, const Clock* clock, HttpPort port);
-  [[nodiscard]] HttpPatience Patience() const;
+  [[nodiscard]] HttpTimeouts AttemptTimeouts() const;
   void Take(int descriptor) ABSL_LOCKS_EXCLUDED(mutex_);
   void Watch() ABSL_LOCKS_EXCLUDED(mutex_);
   void ReceiveOf(uint64_t number) ABSL_LOCKS_EXCLUDED(mutex_);

@@ -195,7 +195,7 @@ TEST_F(HttpDataServerTest, APutWhoseTimePassedWhileItWaitedForAThreadIsNotDone) 
 TEST_F(HttpDataServerTest, AtTheEndAClientThatKeepsSendingIsNotRead) {
   int ends[2];
   ASSERT_EQ(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends), 0);
-  HttpPatience patience{.behind_max = std::chrono::seconds(1), .bytes_per_second = 1};
+  HttpTimeouts patience{.behind_max = std::chrono::seconds(1), .bytes_per_second = 1};
   HttpConnection connection(ends[0], &clock_, [&] { return patience; });
   char byte = 'v';
   EXPECT_EQ(write(ends[1], &byte, 1), 1);
@@ -210,7 +210,7 @@ TEST_F(HttpDataServerTest, AtTheEndAClientThatKeepsSendingIsNotRead) {
 TEST_F(HttpDataServerTest, AStreamedAnswerEndsWithTheFlushBehindItsExchange) {
   int ends[2];
   ASSERT_EQ(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends), 0);
-  HttpConnection connection(ends[0], &clock_, [] { return HttpPatience{}; });
+  HttpConnection connection(ends[0], &clock_, [] { return HttpTimeouts{}; });
   std::string come;
   const auto is_ended = [&] {
     char bytes[4096];

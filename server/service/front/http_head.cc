@@ -7,7 +7,7 @@
 #include <boost/beast/http/status.hpp>
 #include <vector>
 
-#include "common/typed_text.h"
+#include "common/text_parsing.h"
 #include "proto/error_detail.h"
 #include "server/service/front/http_text.h"
 

@@ -10,7 +10,7 @@
 #include <type_traits>
 #include <utility>
 
-#include "common/typed_text.h"
+#include "common/text_parsing.h"
 #include "proto/error_detail.h"
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/replication/feature_level.h"

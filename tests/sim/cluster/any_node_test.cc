@@ -9,7 +9,7 @@
 #include <string>
 
 #include "proto/error_detail.h"
-#include "server/service/passing/request_exchange.h"
+#include "server/service/forwarding/request_exchange.h"
 #include "tests/sim/cluster/whole_nodes.h"
 
 namespace quorate::sim {

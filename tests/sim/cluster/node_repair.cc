@@ -94,9 +94,9 @@ void NodeRepair::LookAt(uint32_t node) {
   if (!up_since_) {
     up_since_ = scheduler_->Now();
   }
-  const HostFigures figures = cluster_->node(node)->replica_host()->Figures();
+  const HostStats figures = cluster_->node(node)->replica_host()->Figures();
   if (std::any_of(figures.replicas.begin(), figures.replicas.end(),
-                  [](const ReplicaFigures& replica) { return replica.quarantined; })) {
+                  [](const ReplicaStats& replica) { return replica.quarantined; })) {
     NoteQuarantined();
   }
   if (cluster_->machine(node).paused()) {

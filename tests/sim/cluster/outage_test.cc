@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "raft/raft_node.h"
-#include "server/replication/replica_figures.h"
 #include "server/replication/replica_spec.h"
+#include "server/replication/replica_stats.h"
 #include "tests/sim/cluster/whole_nodes.h"
 
 namespace quorate::sim {
@@ -175,8 +175,7 @@ class QuietOutageTest : public OutageTest {
 
   bool AllQuiet() {
     for (uint32_t node = 1; node <= 3; ++node) {
-      for (const ReplicaFigures& replica :
-           cluster_.node(node)->replica_host()->Figures().replicas) {
+      for (const ReplicaStats& replica : cluster_.node(node)->replica_host()->Figures().replicas) {
         if (!replica.quiet) {
           return false;
         }

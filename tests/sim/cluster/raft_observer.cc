@@ -341,7 +341,7 @@ void RaftObserver::CheckBounds(uint32_t machine) {
     return;
   }
   const ReplicaHost::Options& bounds = cluster_->replication();
-  const HostFigures figures = host->Figures();
+  const HostStats figures = host->Figures();
   const auto check = [&](const char* what, uint64_t is, uint64_t max) {
     if (is <= max) {
       return;
@@ -350,7 +350,7 @@ void RaftObserver::CheckBounds(uint32_t machine) {
         fmt::format("bounded: node {} has {} {}, the bound is {}", machine, is, what, max));
   };
   check("bytes of writes waiting", figures.pending_write_bytes, bounds.pending_write_bytes_max);
-  for (const ReplicaFigures& replica : figures.replicas) {
+  for (const ReplicaStats& replica : figures.replicas) {
     check("writes open in a group", replica.open_writes, bounds.pending_writes_max);
     check("request rows in a group", replica.request_rows, bounds.request_rows_max);
   }

@@ -287,8 +287,8 @@ class Runner {
 
   // Within 10 virtual seconds each group has one leader and all replicas are equal. Owners of
   // quorum partitions have 17: questions to a node that has just died hold repair up for 5, the
-  // next look comes within 3, and what is written after the first look of a DigestWatch is left to
-  // a second one, of 4.5 each.
+  // next look comes within 3, and what is written after the first look of a DigestTracker is left
+  // to a second one, of 4.5 each.
   void AwaitAgreement() {
     seconds allowed(10);
     std::string missing = "never asked";

@@ -176,8 +176,8 @@ void SimTransport::ScanPage(const std::string& address, const kv::v1::ScanReques
        &KeyValueService::ScanPage);
 }
 
-std::unique_ptr<client::WatchLine> SimTransport::Watch(const std::string& address,
-                                                       const kv::v1::WatchRequest& request) {
+std::unique_ptr<client::WatchChannel> SimTransport::Watch(const std::string& address,
+                                                          const kv::v1::WatchRequest& request) {
   return OpenWatchLine({.scheduler = scheduler_,
                         .network = network_,
                         .client = name_,

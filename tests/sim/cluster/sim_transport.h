@@ -69,7 +69,7 @@ class SimTransport final : public client::Transport {
              MonotonicTime deadline, client::Done<kv::v1::BatchResponse> done) override;
   void ScanPage(const std::string& address, const kv::v1::ScanRequest& request,
                 MonotonicTime deadline, client::Done<kv::v1::ScanResponse> done) override;
-  [[nodiscard]] std::unique_ptr<client::WatchLine> Watch(
+  [[nodiscard]] std::unique_ptr<client::WatchChannel> Watch(
       const std::string& address, const kv::v1::WatchRequest& request) override;
   void Init(const std::string& address, const kv::v1::InitRequest& request, MonotonicTime deadline,
             client::Done<kv::v1::InitResponse> done) override;

@@ -161,7 +161,7 @@ class WatchConnection : public std::enable_shared_from_this<WatchConnection> {
 
 namespace {
 
-class SimWatchLine final : public client::WatchLine {
+class SimWatchLine final : public client::WatchChannel {
  public:
   explicit SimWatchLine(std::shared_ptr<WatchConnection> connection)
       : connection_(std::move(connection)) {}
@@ -185,8 +185,8 @@ void ServedWatches::BreakAll(bool told) {
   }
 }
 
-std::unique_ptr<client::WatchLine> OpenWatchLine(WatchWay way,
-                                                 const kv::v1::WatchRequest& request) {
+std::unique_ptr<client::WatchChannel> OpenWatchLine(WatchWay way,
+                                                    const kv::v1::WatchRequest& request) {
   return std::make_unique<SimWatchLine>(std::make_shared<WatchConnection>(std::move(way), request));
 }
 

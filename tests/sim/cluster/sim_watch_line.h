@@ -44,8 +44,8 @@ struct WatchWay {
   size_t message_bytes_max = 0;
 };
 
-[[nodiscard]] std::unique_ptr<client::WatchLine> OpenWatchLine(WatchWay way,
-                                                               const kv::v1::WatchRequest& request);
+[[nodiscard]] std::unique_ptr<client::WatchChannel> OpenWatchLine(
+    WatchWay way, const kv::v1::WatchRequest& request);
 
 }  // namespace quorate::sim
 

@@ -6,7 +6,7 @@
 #include <chrono>
 #include <utility>
 
-#include "server/replication/replica_figures.h"
+#include "server/replication/replica_stats.h"
 #include "tests/sim/checkers/linearizability.h"
 #include "tests/sim/cluster/plan_words.h"
 
@@ -284,7 +284,7 @@ void LoadWorkload::BeginCatchUp(uint32_t node, Duration timeout) {
     if (other == node || !cluster.IsRunning(other)) {
       continue;
     }
-    for (const ReplicaFigures& replica : cluster.node(other)->replica_host()->Figures().replicas) {
+    for (const ReplicaStats& replica : cluster.node(other)->replica_host()->Figures().replicas) {
       uint64_t& wanted = catch_up->wanted[replica.group];
       wanted = std::max(wanted, replica.applied_index);
     }
@@ -304,7 +304,7 @@ size_t LoadWorkload::Behind(const CatchUp& catch_up) const {
     return 0;
   }
   size_t behind = catch_up.wanted.size();
-  for (const ReplicaFigures& replica :
+  for (const ReplicaStats& replica :
        cluster.node(catch_up.node)->replica_host()->Figures().replicas) {
     const auto wanted = catch_up.wanted.find(replica.group);
     const bool there = wanted != catch_up.wanted.end() && replica.applied_index >= wanted->second;

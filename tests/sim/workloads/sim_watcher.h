@@ -71,7 +71,7 @@ class SimWatcher {
   std::vector<std::unique_ptr<SimClient>> clients_;
   // One of these while it is open.
   std::shared_ptr<client::WatchCall> call_;
-  std::unique_ptr<client::WatchLine> line_;
+  std::unique_ptr<client::WatchChannel> line_;
 };
 
 }  // namespace quorate::sim

@@ -6,9 +6,9 @@
 #include "fmt/format.h"
 #include "server/cluster/state/cluster_state.h"
 #include "server/cluster/state/cluster_state_moves.h"
-#include "server/cluster/state/disk_rooms.h"
+#include "server/cluster/state/disk_capacities.h"
 #include "server/cluster/state/keyspace_policy.h"
-#include "server/cluster/state/mendings.h"
+#include "server/cluster/state/replacements.h"
 #include "server/cluster/state/state_lookup.h"
 #include "server/placement/planner.h"
 #include "server/replication/feature_level.h"
@@ -76,7 +76,7 @@ bool Fleet::Create(const kv::v1::KeyspacePolicy& policy) {
                                  {.keyspace_id = state_.next_keyspace_id(),
                                   .partitions = policy.partitions(),
                                   .replicas = policy.replicas()},
-                                 DiskRooms(state_, Sights()).FullNodes());
+                                 DiskCapacities(state_, Sights()).FullNodes());
   if (!plan.ok()) {
     return false;
   }
@@ -263,7 +263,7 @@ NodeSights Fleet::Sights() const {
   NodeSights sights = disks_.measured();
   for (const internal::v1::NodeRecord& record : state_.nodes()) {
     const NodeId node_id(record.node().node_id());
-    NodeSight& sight = sights[node_id];
+    NodeObservation& sight = sights[node_id];
     sight.disk.failed = nodes_.at(node_id).life == NodeLife::kFailed;
     sight.alive = IsUp(node_id) || (sight.disk.failed && !record.node().removed());
     sight.gone = record.node().removed() || nodes_.at(node_id).life == NodeLife::kGone;
@@ -271,7 +271,7 @@ NodeSights Fleet::Sights() const {
   }
   for (const FleetGroup& group : Groups()) {
     for (const ReplicaRef& replica : There(group)) {
-      NodeSight& sight = sights[NodeId(replica.node_id())];
+      NodeObservation& sight = sights[NodeId(replica.node_id())];
       const auto damage = damaged_.find(replica.incarnation());
       if (damage == damaged_.end() || !sight.alive) {
         continue;

@@ -8,7 +8,7 @@
 
 #include "internal/v1/cluster_state.pb.h"
 #include "raft/types.h"
-#include "server/cluster/state/node_standings.h"
+#include "server/cluster/state/node_conditions.h"
 
 namespace quorate::fakes {
 

@@ -1,0 +1,70 @@
+#include "client/src/routing/cluster_id_check.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <limits>
+#include <memory>
+#include <utility>
+
+#include "common/mutex.h"
+#include "fmt/format.h"
+#include "proto/error_detail.h"
+
+namespace quorate::client {
+namespace {
+
+// Shared by the answers.
+struct Roll {
+  Mutex mutex;
+  size_t left ABSL_GUARDED_BY(mutex) = 0;
+  absl::AnyInvocable<void(absl::Status)> done ABSL_GUARDED_BY(mutex);
+
+  // The last answer ends it, and so does the first stranger.
+  void Note(absl::Status status) ABSL_LOCKS_EXCLUDED(mutex) {
+    absl::AnyInvocable<void(absl::Status)> end;
+    {
+      MutexLock lock(&mutex);
+      --left;
+      if (done == nullptr || (left > 0 && status.ok())) {
+        return;
+      }
+      end = std::exchange(done, nullptr);
+    }
+    end(std::move(status));
+  }
+};
+
+}  // namespace
+
+void AskForOneCluster(Transport* transport, const ClusterIdCheck& question,
+                      absl::AnyInvocable<void(absl::Status)> done) {
+  if (question.endpoints.empty()) {
+    done(absl::OkStatus());
+    return;
+  }
+  auto roll = std::make_shared<Roll>();
+  {
+    MutexLock lock(&roll->mutex);
+    roll->left = question.endpoints.size();
+    roll->done = std::move(done);
+  }
+  kv::v1::GetClusterStateRequest request;
+  request.set_known_epoch(std::numeric_limits<uint64_t>::max());  // the id is enough
+  request.set_named_only(true);
+  for (const std::string& endpoint : question.endpoints) {
+    transport->GetClusterState(
+        endpoint, request, question.until,
+        [roll, endpoint, cluster_id = question.cluster_id](
+            const absl::StatusOr<kv::v1::GetClusterStateResponse>& answer) {
+          roll->Note(!answer.ok() || answer->cluster_id() == cluster_id
+                         ? absl::OkStatus()
+                         : MakeError(kv::v1::REASON_WRONG_CLUSTER, kv::v1::OUTCOME_NOT_DONE,
+                                     fmt::format("the endpoints are of two clusters: {} belongs to "
+                                                 "cluster {}, others to cluster {}; give those of "
+                                                 "one only",
+                                                 endpoint, answer->cluster_id(), cluster_id)));
+        });
+  }
+}
+
+}  // namespace quorate::client

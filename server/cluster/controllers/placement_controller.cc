@@ -1,0 +1,265 @@
+#include "server/cluster/controllers/placement_controller.h"
+
+#include <algorithm>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "server/cluster/state/state_lookup.h"
+#include "server/runtime/log.h"
+
+namespace quorate {
+namespace {
+
+constexpr Duration kMoveProposalTimeout = std::chrono::seconds(2);
+// Of what is held up, so many that are new to it are told one by one.
+constexpr size_t kHeldUpLogged = 20;
+// Between two looks for which nothing has changed but the figures of disks.
+constexpr Duration kLookForRoomEvery = std::chrono::seconds(5);
+// Nodes tell sizes at once to a new leader; where that is lost, again within this.
+constexpr Duration kSizesAwaited = std::chrono::seconds(12);
+// After its end of office. Who leads again soon is not told anew: others may not have noticed.
+constexpr Duration kSizesKept = std::chrono::seconds(30);
+
+// Without what changes with every heartbeat.
+NodeSights WithoutFigures(NodeSights sights) {
+  for (auto& [node, sight] : sights) {
+    sight.disk = {.failed = sight.disk.failed};
+    sight.sizes = nullptr;
+    sight.arrived.clear();
+  }
+  return sights;
+}
+
+// Replicas here that are not known to be damaged are sound. Not where a store failed: they take no
+// part in their groups until the next start, though the node is heard as ever.
+bool OthersAreSound(const ReplicaHost& host) {
+  return host.AllStarted() && host.StoreHealth().ok();
+}
+
+}  // namespace
+
+void PlacementController::OnSettled(GroupId group, uint64_t placement_epoch,
+                                    const std::vector<ReplicaId>& voters) {
+  internal::v1::MembershipSettled settled;
+  settled.set_group_id(group.value());
+  settled.set_placement_epoch(placement_epoch);
+  for (const ReplicaId voter : voters) {
+    settled.add_voters(voter.value());
+  }
+  control_->Post([this, settled = std::move(settled)] {
+    if (stopped_) {
+      return;
+    }
+    if (parts_.meta->IsLedHere()) {
+      FinishMove(settled);
+    } else {
+      internal::v1::Envelope envelope;
+      *envelope.mutable_membership_settled() = settled;
+      parts_.meta->Tell(std::move(envelope));
+    }
+  });
+}
+
+void PlacementController::FinishMove(const internal::v1::MembershipSettled& settled) {
+  const auto view = parts_.view->Get();
+  if (view == nullptr || !parts_.meta->IsLedHere()) {
+    return;  // told again, and then to the right one
+  }
+  const auto placement = PlacementOf(view->state(), settled.group_id());
+  if (!placement || placement->coming_size() == 0 || finishing_.size() >= kFinishingMax ||
+      !finishing_.insert(settled.group_id()).second) {
+    return;
+  }
+  if (const auto look = NewestLook(); look != nullptr) {
+    sizes_.Arrives(*placement, NodeConditions(view->state(), look->sights).BytesOf(*placement),
+                   clock_->Now());
+  }
+  internal::v1::ClusterCommand command;
+  command.mutable_finish_move()->set_group_id(settled.group_id());
+  command.mutable_finish_move()->set_placement_epoch(settled.placement_epoch());
+  *command.mutable_finish_move()->mutable_voters() = settled.voters();
+  parts_.meta->Propose(std::move(command), clock_->Now() + kMoveProposalTimeout,
+                       [this, group = settled.group_id()](const absl::Status& status) {
+                         LogInfo("membership/move_finished",
+                                 {{"group", group}, {"status", status.ToString()}});
+                         control_->Post([this, group] { finishing_.erase(group); });
+                       });
+}
+
+void PlacementController::ReportDamage() {
+  internal::v1::Envelope envelope;
+  internal::v1::DamageReport& report = *envelope.mutable_damage_report();
+  // Before the list: a replica that is found damaged in between is in it then, and not taken for
+  // sound.
+  report.set_complete(OthersAreSound(*parts_.host));
+  for (const auto& [replica, silent] : parts_.host->Damaged()) {
+    report.add_incarnations(replica.value());
+    if (silent) {
+      report.add_silent(replica.value());
+    }
+  }
+  const NodeId leader = parts_.meta->leader();
+  const auto sizes = parts_.gauge == nullptr ? nullptr : parts_.gauge->sizes();
+  if (sizes != nullptr && (sizes != sizes_told_ || leader != sizes_told_to_)) {
+    *report.mutable_sizes() = SizesToTell(*sizes);
+    sizes_told_ = sizes;
+    sizes_told_to_ = leader;
+  }
+  parts_.meta->Tell(std::move(envelope));
+}
+
+void PlacementController::OnDamageReport(const internal::v1::Envelope& envelope) {
+  const auto& report = envelope.damage_report();
+  if (envelope.from_node() != 0) {
+    damage_[NodeId(envelope.from_node())] = {
+        .incarnations = {report.incarnations().begin(), report.incarnations().end()},
+        .silent = {report.silent().begin(), report.silent().end()},
+        .complete = report.complete(),
+        .boot = envelope.boot(),
+        .heard = clock_->Now()};
+    if (report.has_sizes()) {
+      sizes_.Told(NodeId(envelope.from_node()), report.sizes());
+    }
+  }
+}
+
+void PlacementController::OnHeartbeat(const internal::v1::Envelope& envelope) {
+  const auto damage = damage_.find(NodeId(envelope.from_node()));
+  if (damage != damage_.end() && damage->second.boot != envelope.boot()) {
+    damage_.erase(damage);
+  }
+}
+
+NodeSights PlacementController::Sights(const ClusterView& view) {
+  const MonotonicTime now = clock_->Now();
+  NodeSights sights;
+  for (const internal::v1::NodeRecord& record : view.state().nodes()) {
+    const NodeId node_id(record.node().node_id());
+    const auto heard = parts_.liveness->Of(node_id);
+    const MonotonicTime last = heard ? heard->last_heard : started_;
+    const bool self = node_id == view.self();
+    const bool removed = record.node().removed();
+    sights[node_id] = {.alive = !removed && (self || parts_.liveness->IsAlive(node_id)),
+                       .gone = removed || (!self && now - last > timing_.gone_after),
+                       .disk = parts_.liveness->DiskOf(node_id)};
+    if (const auto damage = damage_.find(node_id);
+        damage != damage_.end() && now - damage->second.heard <= timing_.dead_after) {
+      sights[node_id].damaged = damage->second.incarnations;
+      sights[node_id].silent = damage->second.silent;
+      sights[node_id].reported =
+          damage->second.complete && now - damage->second.heard <= 2 * timing_.heartbeat_interval;
+    }
+  }
+  sights[view.self()].reported = OthersAreSound(*parts_.host);
+  for (const auto& [replica, silent] : parts_.host->Damaged()) {
+    sights[view.self()].damaged.insert(replica.value());
+    if (silent) {
+      sights[view.self()].silent.insert(replica.value());
+    }
+  }
+  sizes_.AddTo(now, &sights);
+  if (parts_.gauge != nullptr) {
+    sights[view.self()].sizes = parts_.gauge->sizes();
+  }
+  return sights;
+}
+
+// Who has just begun to lead knows all disks and no sizes, and would take each replica for empty.
+bool PlacementController::AwaitsSizes(const ClusterView& view, const NodeSights& sights) const {
+  return clock_->Now() - *led_since_ < kSizesAwaited && !view.state().keyspaces().empty() &&
+         std::any_of(
+             sights.begin(), sights.end(),
+             [](const auto& each) {
+               const NodeObservation& sight = each.second;
+               return sight.alive && sight.disk.total_bytes > 0 && sight.sizes == nullptr;
+             });
+}
+
+// Less room makes no work. More does only where it was short, and then that can wait a little.
+bool PlacementController::WouldFindTheSame(const ClusterView* view,
+                                           const NodeSights& sights) const {
+  if (!nothing_to_do_ || view != looked_.view.get()) {
+    return false;
+  }
+  return looked_.disks_are_tight && clock_->Now() - looked_.at >= kLookForRoomEvery
+             ? sights == looked_.sights
+             : WithoutFigures(sights) == WithoutFigures(looked_.sights);
+}
+
+void PlacementController::HoldUp(std::vector<BlockedPartition> held_up) {
+  held_up_.Set(static_cast<int64_t>(held_up.size()));
+  if (held_up == *looked_.held_up) {
+    return;
+  }
+  std::set<std::pair<std::string_view, uint32_t>> known;
+  for (const BlockedPartition& before : *looked_.held_up) {
+    known.emplace(before.keyspace, before.partition);
+  }
+  size_t logged = 0;
+  for (const BlockedPartition& now : held_up) {
+    if (logged < kHeldUpLogged && known.emplace(now.keyspace, now.partition).second) {
+      LogWarning("reconciler/held_up",
+                 {{"keyspace", now.keyspace}, {"partition", now.partition}, {"why", now.why}});
+      ++logged;
+    }
+  }
+  LogInfo("reconciler/waits", {{"partitions", held_up.size()}});
+  looked_.held_up = std::make_shared<const std::vector<BlockedPartition>>(std::move(held_up));
+}
+
+void PlacementController::Reconcile() {
+  auto view = parts_.view->Get();
+  if (view == nullptr || !parts_.meta->IsLedHere()) {
+    // Whoever leads tells it.
+    looked_ = {};
+    held_up_.Set(0);
+    Publish(nullptr);
+    led_since_.reset();
+    if (led_until_ && clock_->Now() - *led_until_ > kSizesKept) {
+      led_until_.reset();
+      sizes_ = {};
+    }
+    return;
+  }
+  led_since_ = led_since_.value_or(clock_->Now());
+  led_until_ = clock_->Now();
+  NodeSights sights = Sights(*view);
+  if (steps_pending_ == 0 && !AwaitsSizes(*view, sights) && !WouldFindTheSame(view.get(), sights)) {
+    LookAt(view, sights);
+  }
+  if (looked_.view == nullptr) {
+    return;  // that nothing is held up would be a guess
+  }
+  Publish(std::make_shared<const ReconcileReport>(ReconcileReport{
+      .view = std::move(view), .sights = std::move(sights), .held_up = looked_.held_up}));
+}
+
+void PlacementController::Publish(std::shared_ptr<const ReconcileReport> look) {
+  const MutexLock lock(&mutex_);
+  newest_.swap(look);  // the one before is destroyed outside of the lock
+}
+
+void PlacementController::LookAt(std::shared_ptr<const ClusterView> view,
+                                 const NodeSights& sights) {
+  ReconcilePlan outlook = LookAhead(view->state(), sights);
+  HoldUp(std::move(outlook.held_up));
+  looked_.view = std::move(view);
+  looked_.sights = sights;
+  looked_.at = clock_->Now();
+  looked_.disks_are_tight = outlook.disks_are_tight;
+  looks_.Add(1);
+  nothing_to_do_ = outlook.steps.empty();
+  for (internal::v1::ClusterCommand& step : outlook.steps) {
+    ++steps_pending_;
+    const std::string what = step.ShortDebugString();
+    parts_.meta->Propose(std::move(step), clock_->Now() + kMoveProposalTimeout,
+                         [this, what](const absl::Status& status) {
+                           LogInfo("reconciler/step",
+                                   {{"what", what}, {"status", status.ToString()}});
+                           control_->Post([this] { --steps_pending_; });
+                         });
+  }
+}
+
+}  // namespace quorate

@@ -1,0 +1,158 @@
+#include "server/cluster/gossip/cluster_state_gossip.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "server/cluster/state/cluster_state.h"
+#include "server/cluster/state/lineage.h"
+#include "server/runtime/log.h"
+
+namespace quorate {
+namespace {
+
+uint64_t EpochOf(const ClusterView* view) { return view == nullptr ? 0 : view->epoch(); }
+
+}  // namespace
+
+// By node id where it is known, so that one which lives at another's old address drops it; the rest
+// by address, which finds nodes whose address is new.
+void ClusterStateGossip::SendHeartbeats(const ClusterView* view,
+                                        std::set<std::string> addresses) const {
+  internal::v1::Envelope envelope;
+  internal::v1::NodeHeartbeat* heartbeat = envelope.mutable_heartbeat();
+  heartbeat->set_epoch(EpochOf(view));
+  heartbeat->set_ready(parts_.readiness->Get().ready());
+  heartbeat->set_meta_leader(parts_.meta->leader().value());
+  heartbeat->set_leads_meta(parts_.meta->CanChange());
+  heartbeat->set_wall_us(static_cast<int64_t>(clock_->WallNow()));
+  const ReportedDisk disk = parts_.liveness->DiskOf(parts_.own->id());
+  heartbeat->mutable_disk()->set_total_bytes(disk.total_bytes);
+  heartbeat->mutable_disk()->set_free_bytes(disk.free_bytes);
+  heartbeat->mutable_disk()->set_failed(disk.failed);
+  if (view != nullptr) {
+    *heartbeat->mutable_mark() = MarkOf(view->state());
+    if (parts_.authorized_writes != nullptr) {
+      heartbeat->set_access_epoch(parts_.authorized_writes->HeldEpoch(view->access()));
+    }
+    for (const internal::v1::NodeRecord& record : view->state().nodes()) {
+      const NodeId node_id(record.node().node_id());
+      if (node_id != parts_.own->id()) {
+        addresses.erase(parts_.addresses->Resolve(node_id));
+        const QuietDigest led = parts_.host->LedQuietly(node_id);
+        heartbeat->mutable_quiet()->set_groups(led.groups);
+        heartbeat->mutable_quiet()->set_sum(led.sum);
+        heartbeat->set_link_is_slow(parts_.messenger->WayTo(node_id).slow);
+        parts_.messenger->Send(node_id, envelope);
+      }
+    }
+  }
+  heartbeat->clear_quiet();
+  heartbeat->clear_link_is_slow();
+  for (const std::string& address : addresses) {
+    parts_.messenger->SendTo(address, envelope);
+  }
+}
+
+bool ClusterStateGossip::IsAskedFor(const internal::v1::Envelope& heartbeat,
+                                    const ClusterView* view) {
+  const uint64_t epoch = heartbeat.heartbeat().epoch();
+  const bool for_all = parts_.keeper->needs_all();
+  const MonotonicTime now = clock_->Now();
+  // Who has not answered comes behind all others, whose heartbeats come sooner than twice.
+  const int beats = heartbeat.from_node() == asked_.node ? 2 : 1;
+  if (asked_.known == EpochOf(view) && epoch <= asked_.epoch && for_all == asked_.for_all &&
+      now - asked_.at < beats * heartbeat_interval_) {
+    return true;
+  }
+  asked_ = {.known = EpochOf(view),
+            .epoch = epoch,
+            .for_all = for_all,
+            .node = heartbeat.from_node(),
+            .at = now};
+  return false;
+}
+
+void ClusterStateGossip::OnHeartbeat(const internal::v1::Envelope& envelope,
+                                     const ClusterView* view) {
+  const internal::v1::NodeHeartbeat& heartbeat = envelope.heartbeat();
+  const NodeId sender(envelope.from_node());
+  if (parts_.meta->IsOfOtherHistory(sender)) {
+    // Not alive: it follows no state from here, so nothing is to be placed on it or wait for it.
+    // A later line may come to be one that this node can follow.
+    if (view != nullptr && heartbeat.mark().line() > view->state().line() &&
+        clock_->Now() >= next_try_) {
+      next_try_ = clock_->Now() + kTryAgainAfter;
+      PullFrom(envelope, view);
+    }
+    return;
+  }
+  parts_.liveness->Heard(sender, heartbeat.epoch(), heartbeat.ready(), heartbeat.access_epoch());
+  if (heartbeat.link_is_slow()) {
+    parts_.liveness->HeardSlowLink(sender);
+  }
+  if (heartbeat.wall_us() > 0) {
+    constexpr int64_t kCenturyUs = int64_t{3'155'760'000} * 1'000'000;  // fits a Duration
+    const int64_t ahead_us = heartbeat.wall_us() - static_cast<int64_t>(clock_->WallNow());
+    parts_.liveness->HeardClock(
+        sender, std::chrono::microseconds(std::clamp(ahead_us, -kCenturyUs, kCenturyUs)));
+  }
+  if (heartbeat.epoch() > EpochOf(view) && !IsAskedFor(envelope, view)) {
+    PullFrom(envelope, view);
+  }
+}
+
+void ClusterStateGossip::PullFrom(const internal::v1::Envelope& sender,
+                                  const ClusterView* view) const {
+  internal::v1::Envelope envelope;
+  envelope.mutable_pull_request()->set_known_epoch(EpochOf(view));
+  envelope.mutable_pull_request()->set_takes_deltas(!parts_.keeper->needs_all());
+  parts_.messenger->Reply(sender, std::move(envelope));
+}
+
+void ClusterStateGossip::PullFromAll(const std::set<std::string>& addresses) const {
+  for (const std::string& address : addresses) {
+    internal::v1::Envelope envelope;
+    envelope.mutable_pull_request()->set_known_epoch(0);
+    parts_.messenger->SendTo(address, std::move(envelope));
+  }
+}
+
+void ClusterStateGossip::OnPullRequest(const internal::v1::Envelope& envelope,
+                                       const ClusterView* view) const {
+  const internal::v1::PullRequest& asked = envelope.pull_request();
+  if (EpochOf(view) <= asked.known_epoch()) {
+    return;
+  }
+  internal::v1::Envelope answer;
+  internal::v1::PullResponse* const response = answer.mutable_pull_response();
+  if (asked.takes_deltas()) {
+    for (const auto& delta : parts_.keeper->ChangesBetween(asked.known_epoch(), view->epoch())) {
+      response->add_deltas()->ParseFromString(delta);
+    }
+  }
+  if (response->deltas().empty()) {
+    *response->mutable_state() = view->state();
+  }
+  parts_.messenger->Reply(envelope, std::move(answer));
+}
+
+void ClusterStateGossip::OnPullResponse(const internal::v1::Envelope& envelope) const {
+  const internal::v1::PullResponse& response = envelope.pull_response();
+  const internal::v1::ClusterState& newest =
+      response.deltas().empty() ? response.state() : response.deltas().rbegin()->head();
+  if (newest.cluster_id() != parts_.own->identity().cluster_id || newest.epoch() == 0) {
+    return;
+  }
+  if (newest.format() > kClusterStateFormat) {
+    LogError("membership/newer_format",
+             {{"format", newest.format()}, {"from", envelope.from_address()}});
+    return;
+  }
+  if (response.deltas().empty()) {
+    parts_.keeper->Offer(response.state());
+  } else {
+    parts_.keeper->OfferChanges({response.deltas().begin(), response.deltas().end()});
+  }
+}
+
+}  // namespace quorate

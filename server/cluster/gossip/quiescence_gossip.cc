@@ -1,0 +1,76 @@
+#include "server/cluster/gossip/quiescence_gossip.h"
+
+#include <utility>
+#include <vector>
+
+namespace quorate {
+namespace {
+
+using Groups = google::protobuf::RepeatedPtrField<internal::v1::QuietGroup>;
+
+void Fill(const std::vector<QuietGroup>& groups, Groups* to) {
+  for (const QuietGroup& group : groups) {
+    internal::v1::QuietGroup* const added = to->Add();
+    added->set_group_id(group.group.value());
+    added->set_term(group.term);
+  }
+}
+
+std::vector<QuietGroup> Read(const Groups& from) {
+  std::vector<QuietGroup> groups;
+  for (const internal::v1::QuietGroup& group : from) {
+    groups.push_back({GroupId(group.group_id()), group.term()});
+  }
+  return groups;
+}
+
+}  // namespace
+
+// More often than they send heartbeats: how exact the bound on their silence is. A look that comes
+// late is left out: this node stood still, and what others said meanwhile waits to be read.
+void QuiescenceGossip::Look(MonotonicTime due) {
+  if (stopped_) {
+    return;
+  }
+  const MonotonicTime now = clock_->Now();
+  if (now - due < heartbeat_interval_) {
+    watch_.Tick(now);
+  }
+  const MonotonicTime next = now + heartbeat_interval_ / 5;
+  control_->PostAt(next, [this, next] { Look(next); });
+}
+
+void QuiescenceGossip::OnHeartbeat(const internal::v1::Envelope& envelope) {
+  // One that was sent by address says nothing of quiet groups.
+  if (!envelope.heartbeat().has_quiet()) {
+    return;
+  }
+  const NodeId sender(envelope.from_node());
+  const auto& led = envelope.heartbeat().quiet();
+  const QuietDigest digest{.groups = led.groups(), .sum = led.sum()};
+  if (!watch_.OnHeartbeat(sender, envelope.boot(), digest, clock_->Now())) {
+    return;
+  }
+  internal::v1::Envelope question;
+  Fill(host_->ListFollowedQuietly(sender), question.mutable_quiet_question()->mutable_groups());
+  messenger_->Send(sender, std::move(question));
+}
+
+void QuiescenceGossip::OnQuestion(const internal::v1::Envelope& envelope) const {
+  const NodeId sender(envelope.from_node());
+  const std::vector<QuietGroup> denied =
+      host_->NotLedFor(sender, Read(envelope.quiet_question().groups()));
+  if (denied.empty()) {
+    return;
+  }
+  internal::v1::Envelope answer;
+  Fill(denied, answer.mutable_quiet_answer()->mutable_groups());
+  messenger_->Send(sender, std::move(answer));
+}
+
+// Whoever leads such a group now, by whatever mistake, shows itself to the woken follower.
+void QuiescenceGossip::OnAnswer(const internal::v1::Envelope& envelope) const {
+  host_->SuspectLeadersOf(Read(envelope.quiet_answer().groups()));
+}
+
+}  // namespace quorate

@@ -1,0 +1,50 @@
+// What nodes tell each other of the groups that one leads quietly with members on the other.
+#ifndef SERVER_CLUSTER_GOSSIP_QUIESCENCE_GOSSIP_H_
+#define SERVER_CLUSTER_GOSSIP_QUIESCENCE_GOSSIP_H_
+
+#include "internal/v1/peer.pb.h"
+#include "server/cluster/membership_options.h"
+#include "server/cluster/peers/peer_messenger.h"
+#include "server/replication/quiescence_monitor.h"
+#include "server/replication/replica_host.h"
+#include "server/runtime/runtime.h"
+
+namespace quorate {
+
+// Brings a QuiescenceMonitor what it goes by: heartbeats, time, and answers. Owned by Membership;
+// control loop only.
+class QuiescenceGossip {
+ public:
+  // All outlive it.
+  QuiescenceGossip(const Runtime& runtime, PeerMessenger* messenger, ReplicaHost* host,
+                   const MembershipTiming& timing)
+      : clock_(runtime.clock),
+        control_(runtime.workers[0]),
+        messenger_(messenger),
+        host_(host),
+        heartbeat_interval_(timing.heartbeat_interval),
+        watch_(host, timing.quiet_silence_max) {}
+
+  // Looks for silent leaders from now on.
+  void Start() { Look(clock_->Now()); }
+  void Stop() { stopped_ = true; }
+
+  void OnHeartbeat(const internal::v1::Envelope& envelope);
+  void OnQuestion(const internal::v1::Envelope& envelope) const;
+  void OnAnswer(const internal::v1::Envelope& envelope) const;
+
+ private:
+  void Look(MonotonicTime due);
+
+  Clock* const clock_;
+  Executor* const control_;
+  PeerMessenger* const messenger_;
+  ReplicaHost* const host_;
+  const Duration heartbeat_interval_;
+  QuiescenceMonitor watch_;
+  bool stopped_ = false;
+};
+
+}  // namespace quorate
+
+#endif  // SERVER_CLUSTER_GOSSIP_QUIESCENCE_GOSSIP_H_

@@ -1,0 +1,25 @@
+#include "server/cluster/peers/envelope_checksum.h"
+
+#include "server/storage/byte_codec.h"
+
+namespace quorate {
+
+void SealEnvelope(std::string* bytes) {
+  AppendBigEndian<kEnvelopeSealBytes>(bytes, Checksum64(*bytes, /*seed=*/0));
+}
+
+std::optional<std::string_view> OpenSealedEnvelope(std::string_view bytes) {
+  if (bytes.size() < kEnvelopeSealBytes) {
+    return std::nullopt;
+  }
+  const std::string_view envelope = bytes.substr(0, bytes.size() - kEnvelopeSealBytes);
+  ByteReader seal(bytes.substr(envelope.size()));
+  uint64_t stored = 0;
+  (void)seal.Read<kEnvelopeSealBytes>(&stored);
+  if (stored != Checksum64(envelope, /*seed=*/0)) {
+    return std::nullopt;
+  }
+  return envelope;
+}
+
+}  // namespace quorate

@@ -1,0 +1,67 @@
+#include "server/cluster/state/node_conditions.h"
+
+#include <algorithm>
+
+namespace quorate {
+namespace {
+
+const NodeObservation& Unseen() {
+  static const NodeObservation unseen;
+  return unseen;
+}
+
+}  // namespace
+
+NodeConditions::NodeConditions(const internal::v1::ClusterState& state, const NodeSights& sights) {
+  for (const internal::v1::NodeRecord& record : state.nodes()) {
+    const NodeId node(record.node().node_id());
+    const auto sight = sights.find(node);
+    nodes_[node] = {.sight = sight == sights.end() ? &Unseen() : &sight->second,
+                    .drained = record.node().drained() || record.node().removed(),
+                    .removed = record.node().removed()};
+  }
+}
+
+std::optional<uint64_t> NodeConditions::BytesOf(const kv::v1::ReplicaRef& replica) const {
+  const ReplicaBytes* const sizes = SightOf(replica).sizes.get();
+  if (sizes == nullptr) {
+    return std::nullopt;
+  }
+  const auto found = sizes->find(replica.incarnation());
+  return found == sizes->end() ? std::nullopt : std::optional(found->second);
+}
+
+uint64_t NodeConditions::BytesOf(const kv::v1::PartitionPlacement& placement) const {
+  uint64_t bytes = 0;
+  for (const auto* replicas : {&placement.replicas(), &placement.coming()}) {
+    for (const kv::v1::ReplicaRef& replica : *replicas) {
+      const auto& arrived = SightOf(replica).arrived;
+      const auto lately = arrived.find(replica.incarnation());
+      bytes = std::max(
+          {bytes, BytesOf(replica).value_or(0), lately == arrived.end() ? 0 : lately->second});
+    }
+  }
+  return bytes;
+}
+
+std::set<NodeId> NodeConditions::FreeFor(
+    const google::protobuf::RepeatedPtrField<kv::v1::ReplicaRef>& replicas) const {
+  std::set<NodeId> free;
+  for (const auto& [node, standing] : nodes_) {
+    if (standing.sight->IsThere() && !standing.drained) {
+      free.insert(node);
+    }
+  }
+  for (const kv::v1::ReplicaRef& replica : replicas) {
+    free.erase(NodeId(replica.node_id()));
+  }
+  return free;
+}
+
+const NodeConditions::Standing& NodeConditions::Of(NodeId node) const {
+  static const Standing unknown{.sight = &Unseen()};
+  const auto found = nodes_.find(node);
+  return found == nodes_.end() ? unknown : found->second;
+}
+
+}  // namespace quorate

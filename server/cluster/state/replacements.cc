@@ -1,0 +1,294 @@
+#include "server/cluster/state/replacements.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <tuple>
+#include <utility>
+
+#include "server/cluster/state/cluster_state_moves.h"
+#include "server/cluster/state/keyspace_policy.h"
+#include "server/cluster/state/move_end.h"
+#include "server/cluster/state/state_lookup.h"
+#include "server/placement/replacement_planner.h"
+
+namespace quorate {
+namespace {
+
+using internal::v1::BeginMove;
+using internal::v1::ClusterState;
+using kv::v1::Keyspace;
+using kv::v1::PartitionPlacement;
+using kv::v1::ReplicaRef;
+
+PlacedKeyspace AsPlaced(const Keyspace& keyspace, const DiskCapacities& rooms) {
+  PlacedKeyspace placed{.keyspace_id = keyspace.keyspace_id(),
+                        .replicas = keyspace.policy().replicas(),
+                        .partitions = {}};
+  placed.partitions.reserve(static_cast<size_t>(keyspace.partitions_size()));
+  for (const PartitionPlacement& placement : keyspace.partitions()) {
+    placed.partitions.push_back(OwnersInTheEnd(placement));
+    placed.bytes.push_back(rooms.BytesOf(placement.group_id()));
+    if (rooms.IsInNeed(placement.group_id())) {
+      placed.in_need.insert(static_cast<uint32_t>(placed.partitions.size() - 1));
+    }
+  }
+  return placed;
+}
+
+// What the planner says of one partition.
+struct Need {
+  std::vector<NodeId> lacking{};                     // nodes for replicas that it lacks
+  std::vector<std::pair<NodeId, NodeId>> leaving{};  // from a drained node to another one
+  std::optional<ReplicaMove> spread{};
+  std::string why_unplaced{};
+};
+using Needs = std::map<std::pair<uint64_t /*keyspace*/, uint32_t /*partition*/>, Need>;
+
+Needs NeedsIn(ReplacementPlan plan) {
+  Needs needs;
+  for (const PlannedReplacement& mend : plan.mends) {
+    const ReplicaMove& move = mend.move;
+    Need& need = needs[{move.keyspace_id, move.partition}];
+    if (mend.reason == MoveReason::kLacks) {
+      need.lacking.push_back(move.to);
+    } else if (mend.reason == MoveReason::kLeaves) {
+      need.leaving.emplace_back(move.from, move.to);
+    } else {
+      need.spread = move;
+    }
+  }
+  for (Unplaced& unplaced : plan.unplaced) {
+    needs[{unplaced.keyspace_id, unplaced.partition}].why_unplaced = std::move(unplaced.why);
+  }
+  return needs;
+}
+
+// Finds what one partition can do about its need.
+class Mender {
+ public:
+  Mender(const Keyspace& keyspace, const PartitionPlacement& placement, const NodeConditions& nodes)
+      : nodes_(nodes), mending_{.keyspace = &keyspace, .placement = &placement} {}
+
+  Replacement PlannedReplacement(const Need& need) {
+    if (mending_.placement->coming_size() > 0) {
+      GiveWay(need);
+    } else if (need.spread) {
+      Spread(*need.spread);
+    } else {
+      Fill(need);
+      if (!mending_.begin) {
+        Empty(need);
+      }
+    }
+    if (!mending_.begin && mending_.why_not.empty()) {
+      mending_.why_not = need.why_unplaced;
+    }
+    return std::move(mending_);
+  }
+
+ private:
+  // `leaving` is null where nothing leaves.
+  void Try(const ReplicaRef* leaving, const std::vector<NodeId>& to) {
+    BeginMove begin;
+    begin.set_group_id(mending_.placement->group_id());
+    begin.set_placement_epoch(mending_.placement->epoch());
+    std::set<NodeId> busy(to.begin(), to.end());
+    if (leaving != nullptr) {
+      begin.add_leaving(leaving->incarnation());
+      // One that is lost gives nothing.
+      if (nodes_.SightOf(*leaving).IsThere()) {
+        busy.emplace(leaving->node_id());
+      }
+    }
+    for (const NodeId node : to) {
+      begin.add_to_nodes(node.value());
+    }
+    std::string why = WhyMoveCannotEnd(
+        mending_.keyspace, AsBegun(mending_.keyspace, *mending_.placement, begin), nodes_);
+    if (why.empty()) {
+      mending_.begin = std::move(begin);
+      mending_.nodes = std::move(busy);
+      mending_.why_not.clear();
+    } else if (mending_.why_not.empty()) {
+      mending_.why_not = std::move(why);
+    }
+  }
+
+  // A replica that is lost while it comes, and whose node is drained, leaves for another one.
+  void GiveWay(const Need& need) {
+    const ReplicaRef* const newcomer = Retractable(*mending_.placement);
+    if (newcomer == nullptr || nodes_.IsFit(*newcomer) || !nodes_.IsDrained(*newcomer)) {
+      return;
+    }
+    // The successor of a single replica may vote alone already, and have what nobody else has: it
+    // is named until the group has settled where it is. Once it is gone, the move is cancelled.
+    const auto& replicas = mending_.placement->replicas();
+    if (replicas.size() == 1 && !IsQuorum(*mending_.keyspace)) {
+      return;
+    }
+    // Whichever replica the place was meant for: others that leave do so later.
+    for (const auto& [from, to] : need.leaving) {
+      // Of two replicas none can be rebuilt beside itself.
+      if (!mending_.begin && (replicas.size() > 2 || ReplicaOn(to, replicas) == nullptr)) {
+        Try(newcomer, {to});
+      }
+    }
+  }
+
+  void Spread(const ReplicaMove& move) {
+    const ReplicaRef* const leaving = ReplicaOn(move.from, mending_.placement->replicas());
+    if (nodes_.SightOf(*leaving).IsThere()) {
+      Try(leaving, {move.to});
+    }
+    mending_.rank = 2;
+    mending_.why_not.clear();  // it has all replicas that it wants
+  }
+
+  // Not before what is to be copied has shown that it is there.
+  void Fill(const Need& need) {
+    const auto& replicas = mending_.placement->replicas();
+    std::vector<NodeId> to = need.lacking;
+    to.resize(AddedAtOnce(static_cast<size_t>(replicas.size()), to.size(),
+                          mending_.keyspace->policy().replicas()));
+    if (to.empty() || IsQuorum(*mending_.keyspace)) {
+      return;
+    }
+    if (std::none_of(replicas.begin(), replicas.end(),
+                     [this](const ReplicaRef& replica) { return nodes_.IsSound(replica); })) {
+      mending_.why_not = "none of its replicas is known to be whole, to be copied";
+      return;
+    }
+    Try(nullptr, to);
+  }
+
+  // One replica leaves its drained node: first one that is lost, to a node that is there.
+  void Empty(const Need& need) {
+    std::vector<const ReplicaRef*> leaving;
+    for (const ReplicaRef& replica : mending_.placement->replicas()) {
+      if (nodes_.IsDrained(replica)) {
+        leaving.push_back(&replica);
+      }
+    }
+    // Where there is no room for all, what was meant for one more takes the place of one.
+    std::vector<NodeId> to = need.lacking;
+    for (const auto& [from, target] : need.leaving) {
+      to.push_back(target);
+    }
+    if (leaving.empty() || to.empty()) {
+      return;
+    }
+    const ReplicaRef* const first = *std::min_element(
+        leaving.begin(), leaving.end(), [this](const ReplicaRef* a, const ReplicaRef* b) {
+          return nodes_.IsFit(*a) < nodes_.IsFit(*b);
+        });
+    const NodeId there = *std::max_element(to.begin(), to.end(), [this](NodeId a, NodeId b) {
+      return nodes_.SightOf(a).IsThere() < nodes_.SightOf(b).IsThere();
+    });
+    Try(first, {there});
+    mending_.rank = nodes_.IsFit(*first) ? 1 : 0;
+  }
+
+  const NodeConditions& nodes_;
+  Replacement mending_;
+};
+
+// A further sentence, or none: such a node looks as if it could take replicas.
+std::string WhoHasFailed(const std::vector<FleetNode>& fleet, const NodeSights& sights) {
+  std::vector<NodeId> failed;
+  for (const FleetNode& each : fleet) {
+    if (each.use == NodeUse::kKeeps && sights.contains(each.node.node_id) &&
+        sights.at(each.node.node_id).disk.failed) {
+      failed.push_back(each.node.node_id);
+    }
+  }
+  return failed.empty() ? "" : ". A disk has failed on " + NamesOf(failed);
+}
+
+// A node that is silent takes replicas like others, or its restart would spread them badly; one
+// that `keeps` gets none.
+template <class Keeps>
+ReplacementPlan PlanFor(const ClusterState& state, const NodeSights& sights,
+                        const DiskCapacities& rooms, const Keeps& keeps) {
+  static const NodeObservation unseen;
+  std::vector<FleetNode> fleet;
+  for (const internal::v1::NodeRecord& record : state.nodes()) {
+    const kv::v1::Node& node = record.node();
+    const NodeId node_id(node.node_id());
+    const auto sight = sights.find(node_id);
+    const bool leaves = node.drained() || node.removed();
+    const bool takes = !keeps(sight == sights.end() ? unseen : sight->second);
+    fleet.push_back({.node = {.node_id = node_id, .zone = node.zone(), .weight = node.weight()},
+                     .use = leaves  ? NodeUse::kLeaves
+                            : takes ? NodeUse::kTakes
+                                    : NodeUse::kKeeps,
+                     .room = rooms.RoomOn(node_id)});
+  }
+  std::vector<PlacedKeyspace> keyspaces;
+  for (const Keyspace& keyspace : state.keyspaces()) {
+    keyspaces.push_back(AsPlaced(keyspace, rooms));
+  }
+  ReplacementPlan plan = PlanMends(fleet, keyspaces);
+  const std::string failed = WhoHasFailed(fleet, sights);
+  for (Unplaced& unplaced : plan.unplaced) {
+    unplaced.why += failed;
+  }
+  return plan;
+}
+
+}  // namespace
+
+PartitionOwners OwnersInTheEnd(const PartitionPlacement& placement) {
+  PartitionOwners owners;
+  for (const ReplicaRef& replica :
+       placement.coming().empty() ? placement.replicas() : placement.coming()) {
+    owners.emplace_back(replica.node_id());
+  }
+  return owners;
+}
+
+absl::StatusOr<std::vector<ReplicaMove>> PlanMoves(const ClusterState& state,
+                                                   const NodeSights& sights) {
+  const ReplacementPlan plan =
+      PlanFor(state, sights, DiskCapacities(state, sights),
+              [](const NodeObservation& sight) { return !sight.IsThere(); });
+  if (!plan.unplaced.empty()) {
+    return absl::FailedPreconditionError(plan.unplaced.front().why);
+  }
+  std::vector<ReplicaMove> moves;
+  for (const PlannedReplacement& mend : plan.mends) {
+    if (mend.reason != MoveReason::kSpread) {
+      moves.push_back(mend.move);
+    }
+  }
+  return moves;
+}
+
+size_t AddedAtOnce(size_t has, size_t places, size_t wanted) {
+  const size_t after = has + places;
+  return places > 0 && after % 2 == 0 && after < wanted ? places - 1 : places;
+}
+
+std::vector<Replacement> MendingsOf(const ClusterState& state, const NodeSights& sights,
+                                    const DiskCapacities& rooms) {
+  const Needs needs = NeedsIn(
+      PlanFor(state, sights, rooms, [](const NodeObservation& sight) { return sight.IsLost(); }));
+  const NodeConditions nodes(state, sights);
+  std::map<uint64_t, const Keyspace*> keyspaces;
+  for (const Keyspace& keyspace : state.keyspaces()) {
+    keyspaces[keyspace.keyspace_id()] = &keyspace;
+  }
+  std::vector<Replacement> mendings;
+  for (const auto& [place, need] : needs) {
+    const Keyspace& keyspace = *keyspaces.at(place.first);
+    const PartitionPlacement& placement = keyspace.partitions(static_cast<int>(place.second));
+    mendings.push_back(Mender(keyspace, placement, nodes).PlannedReplacement(need));
+  }
+  std::sort(mendings.begin(), mendings.end(), [](const Replacement& a, const Replacement& b) {
+    return std::tuple(a.rank, a.keyspace->keyspace_id(), a.placement->partition()) <
+           std::tuple(b.rank, b.keyspace->keyspace_id(), b.placement->partition());
+  });
+  return mendings;
+}
+
+}  // namespace quorate

@@ -1,0 +1,184 @@
+#include "server/maintenance/consistency_checker.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "server/cluster/state/keyspace_policy.h"
+#include "server/cluster/state/state_lookup.h"
+#include "server/runtime/log.h"
+
+namespace quorate {
+namespace {
+
+constexpr size_t kBegunAtOnce = 4;
+constexpr Duration kBeginTimeout = std::chrono::seconds(2);
+
+}  // namespace
+
+ConsistencyChecker::ConsistencyChecker(const Parts& parts, const DataCheckOptions& options)
+    : parts_(parts),
+      options_(options),
+      checked_(parts_.metrics->GetCounter(
+          {.name = "quorate_data_checks_total",
+           .help = "Replicas of raft partitions here that were summed up to be compared."})),
+      told_(parts_.metrics->AddCollector(
+          {.name = "quorate_differing_replicas",
+           .help = "Replicas of partitions led here whose data is not what the others have."},
+          "gauge", [this] {
+            return std::vector<Sample>{{{}, static_cast<double>(ListDiffering().size())}};
+          })) {}
+
+void ConsistencyChecker::Start() { Tick(); }
+
+void ConsistencyChecker::Tick() {
+  if (const auto view = parts_.view->Get(); view != nullptr) {
+    for (const uint64_t group : TakeDue(*view)) {
+      Begin(group);
+    }
+  }
+  parts_.control->PostAt(parts_.clock->Now() + options_.look_every, [this] { Tick(); });
+}
+
+void ConsistencyChecker::TakeView(const ClusterView& view) {
+  if (epoch_ == view.epoch()) {
+    return;
+  }
+  epoch_ = view.epoch();
+  std::map<uint64_t, Group> before = std::exchange(groups_, {});
+  for (const kv::v1::Keyspace& keyspace : view.state().keyspaces()) {
+    if (IsQuorum(keyspace)) {
+      continue;
+    }
+    for (const kv::v1::PartitionPlacement& placement : keyspace.partitions()) {
+      if (ReplicaOn(view.self(), placement.replicas()) == nullptr) {
+        continue;
+      }
+      Group& group = groups_[placement.group_id()];
+      if (const auto known = before.find(placement.group_id()); known != before.end()) {
+        group = std::move(known->second);
+      } else {
+        // Spread over the interval, but for its beginning: a cluster that has just been filled may
+        // go quiet.
+        group.due = parts_.clock->Now() +
+                    options_.interval * (100 + placement.group_id() * 7919 % 900) / 1000;
+      }
+      group.replicas = static_cast<size_t>(placement.replicas_size());
+    }
+  }
+}
+
+std::vector<uint64_t> ConsistencyChecker::TakeDue(const ClusterView& view) {
+  const MonotonicTime now = parts_.clock->Now();
+  std::vector<uint64_t> due;
+  const MutexLock lock(&mutex_);
+  TakeView(view);
+  for (auto& [id, group] : groups_) {
+    if (due.size() < kBegunAtOnce && group.due <= now &&
+        parts_.host->LeaderOf(GroupId(id)) == view.self()) {
+      due.push_back(id);
+      group.due = now + options_.interval;
+    }
+  }
+  if (due.empty()) {
+    return due;
+  }
+  // Nothing new since the last one, of which all have told: let it sleep.
+  for (const ReplicaStats& replica : parts_.host->Figures().replicas) {
+    const auto group = groups_.find(replica.group.value());
+    if (group != groups_.end() && group->second.index == replica.applied_index &&
+        group->second.sums.size() >= group->second.replicas) {
+      std::erase(due, group->first);
+    }
+  }
+  return due;
+}
+
+void ConsistencyChecker::Begin(uint64_t group) {
+  internal::v1::Command command;
+  command.mutable_check();
+  parts_.host->Write(
+      GroupId(group), std::move(command), {.deadline = parts_.clock->Now() + kBeginTimeout},
+      [this, group](const absl::StatusOr<WriteAnswer>& written) {
+        const MutexLock lock(&mutex_);
+        if (const auto found = groups_.find(group); !written.ok() && found != groups_.end()) {
+          found->second.due = parts_.clock->Now();  // at the next look
+        }
+      });
+}
+
+void ConsistencyChecker::OnChecked(const internal::v1::CheckReport& report) {
+  checked_.Add();
+  OnReport(report);
+  const auto view = parts_.view->Get();
+  const ClusterView::Group group =
+      view == nullptr ? ClusterView::Group() : view->group(report.group_id());
+  if (group.placement == nullptr) {
+    return;
+  }
+  for (const kv::v1::ReplicaRef& replica : group.placement->replicas()) {
+    if (const NodeId node_id(replica.node_id()); node_id != view->self()) {
+      internal::v1::Envelope envelope;
+      *envelope.mutable_check_report() = report;
+      parts_.messenger->Send(node_id, std::move(envelope));
+    }
+  }
+}
+
+void ConsistencyChecker::OnReport(const internal::v1::CheckReport& report) {
+  size_t differing = 0;
+  {
+    const MutexLock lock(&mutex_);
+    const auto found = groups_.find(report.group_id());
+    if (found == groups_.end() || report.index() < found->second.index) {
+      return;
+    }
+    Group& group = found->second;
+    if (report.index() > group.index) {
+      group.index = report.index();
+      group.sums.clear();
+    }
+    group.sums[report.replica()] = {report.checksum(), report.records()};
+    differing = DifferingIn(group).size();
+  }
+  if (differing > 0) {
+    LogError("replica/differs", {{"group", report.group_id()}, {"index", report.index()}});
+  }
+}
+
+std::vector<uint64_t> ConsistencyChecker::DifferingIn(const Group& group) {
+  std::map<std::pair<uint64_t, uint64_t>, size_t> votes;
+  for (const auto& [replica, sum] : group.sums) {
+    ++votes[sum];
+  }
+  std::vector<uint64_t> differing;
+  for (const auto& [replica, sum] : group.sums) {
+    if (votes.size() > 1 && votes[sum] * 2 <= group.sums.size()) {
+      differing.push_back(replica);
+    }
+  }
+  return differing;
+}
+
+std::vector<ConsistencyChecker::Differing> ConsistencyChecker::ListDiffering() const {
+  std::vector<Differing> all;
+  const auto view = parts_.view->Get();
+  const MutexLock lock(&mutex_);
+  for (const auto& [id, group] : groups_) {
+    const std::vector<uint64_t> replicas = DifferingIn(group);
+    if (replicas.empty() || parts_.host->LeaderOf(GroupId(id)) != view->self()) {
+      continue;
+    }
+    const ClusterView::Group placed = view->group(id);
+    if (placed.placement == nullptr) {
+      continue;
+    }
+    for (const kv::v1::ReplicaRef& replica : placed.placement->replicas()) {
+      if (std::find(replicas.begin(), replicas.end(), replica.incarnation()) != replicas.end()) {
+        all.push_back({.group = id, .node = NodeId(replica.node_id()), .index = group.index});
+      }
+    }
+  }
+  return all;
+}
+
+}  // namespace quorate

@@ -1,0 +1,117 @@
+// Brings what a node keeps for owners that could not be reached to them.
+#ifndef SERVER_MAINTENANCE_HINTED_HANDOFF_H_
+#define SERVER_MAINTENANCE_HINTED_HANDOFF_H_
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/container/flat_hash_set.h"
+#include "internal/v1/command.pb.h"
+#include "server/cluster/state/cluster_view.h"
+#include "server/quorum/hint_store.h"
+#include "server/quorum/owner_round.h"
+#include "server/quorum/quorum_partition.h"
+#include "server/replication/replica_host.h"
+#include "server/runtime/byte_rate.h"
+#include "server/runtime/metrics.h"
+#include "server/runtime/runtime.h"
+
+namespace quorate {
+
+struct HintOptions {
+  // A node that keeps more takes no further hints: none that was acknowledged is ever dropped.
+  uint64_t bytes_max = uint64_t{1} << 30;
+  // What bringing hints to their owners may take of the network; not 0.
+  uint64_t bytes_per_second = uint64_t{8} << 20;
+};
+
+// Hinted handoff (DeCandia et al., "Dynamo", SOSP 2007, section 4.6). A hint (HintStore) is brought
+// to all owners of its partition as they are by then, and forgotten when all have it or something
+// newer.
+//
+// Owned by the node. Control loop, but for what says otherwise.
+class HintedHandoff {
+ public:
+  struct Parts {
+    const QuorumContext* context = nullptr;
+    HintStore* store = nullptr;
+    ReplicaHost* host = nullptr;
+    const PublishedView* view = nullptr;
+    MetricsRegistry* metrics = nullptr;
+  };
+
+  HintedHandoff(const Parts& parts, const HintOptions& options);
+
+  // Goes on for as long as the loop runs.
+  void Start();
+
+  // Any thread. As of the last look.
+  [[nodiscard]] uint64_t hints() const { return hints_.load(std::memory_order_relaxed); }
+  // Any thread. It has looked through them since its start, or none are kept.
+  [[nodiscard]] bool AreCounted() const;
+  // Nothing is kept for the keyspace, as of a look that was begun by a cluster state of at least
+  // this epoch.
+  [[nodiscard]] bool HasNone(uint64_t keyspace_id, uint64_t epoch) const;
+
+ private:
+  // One look at all hints.
+  struct Pass {
+    std::shared_ptr<const ClusterView> view;
+    uint64_t applied = 0;  // by the hints' group when it began
+    std::string begin{};
+    uint64_t bytes_before = 0;  // HintStore::bytes when it began
+    uint64_t hints = 0;
+    uint64_t bytes = 0;
+    std::map<uint64_t /*keyspace*/, uint64_t> left{};
+    std::vector<NodeId> alive{};
+    bool refused = false;  // an owner that seems alive did not take something
+    size_t open = 0;       // hints of the page that are on their way
+    internal::v1::ForgetCommand forget{};
+  };
+
+  void Tick();
+  [[nodiscard]] bool IsDue(const ClusterView& view) const;
+  [[nodiscard]] uint64_t AppliedHere() const;
+  [[nodiscard]] std::vector<NodeId> AliveNodes(const ClusterView& view) const;
+  void NextPage();
+  void OnPage(absl::StatusOr<PageAnswer> page);
+  void Bring(kv::v1::ScanEntry entry, bool deleted);
+  // Leaves those that may lack it. True: nobody is out of reach, and all are left.
+  bool RemoveOthers(const kv::v1::ScanEntry& entry,
+                    std::vector<QuorumPartition::Owner>* owners) const;
+  void Remember(const std::string& record, const std::string& version, const OwnerVoices& voices);
+  void OnBrought(const std::string& record, const std::string& version, uint64_t keyspace_id,
+                 bool all);
+  void CloseOne();
+  void EndPage();
+  void EndPass(bool complete);
+
+  const Parts parts_;
+  const Clock* const clock_;
+  Gauge& kept_;
+  Counter& brought_;
+  ByteRate rate_;
+  std::atomic<uint64_t> hints_{0};
+
+  std::unique_ptr<Pass> pass_;  // null: none is under way
+  // Of the last complete one.
+  std::atomic<uint64_t> passed_epoch_ = 0;
+  uint64_t passed_applied_ = 0;
+  uint64_t passed_bytes_ = 0;
+  MonotonicTime passed_at_{};
+  std::vector<NodeId> passed_alive_;
+  bool passed_refused_ = false;
+  std::map<uint64_t, uint64_t> left_;
+  // Who has which hint, by a hash of both: a few MB at most. It only spares questions.
+  static constexpr size_t kRememberedMax = size_t{1} << 20;
+  absl::flat_hash_set<uint64_t> have_;
+};
+
+}  // namespace quorate
+
+#endif  // SERVER_MAINTENANCE_HINTED_HANDOFF_H_

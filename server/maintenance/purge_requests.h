@@ -1,0 +1,59 @@
+// Up to which stamp nodes would have tombstones removed.
+#ifndef SERVER_MAINTENANCE_PURGE_REQUESTS_H_
+#define SERVER_MAINTENANCE_PURGE_REQUESTS_H_
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+
+#include "internal/v1/peer.pb.h"
+#include "server/runtime/runtime.h"
+
+namespace quorate {
+
+// A node repeats its wish for as long as it has it. So what was not repeated is forgotten, and of a
+// keyspace that was dropped nothing is left.
+//
+// Pure; owned by the purge keeper, on the control loop.
+class PurgeRequests {
+ public:
+  // A report with a purge floor.
+  void Hear(NodeId from_node, const internal::v1::PolicyReport& report, MonotonicTime now) {
+    wishes_[report.keyspace_id()][from_node] = {.floor = report.purge_floor(), .when = now};
+  }
+  // What was said last before `when`.
+  void ForgetBefore(MonotonicTime when) {
+    for (auto& [keyspace, wishes] : wishes_) {
+      std::erase_if(wishes, [when](const auto& each) { return each.second.when < when; });
+    }
+    std::erase_if(wishes_, [](const auto& each) { return each.second.empty(); });
+  }
+
+  // The lowest floor counts. Nothing: fewer than `nodes_min` nodes have one.
+  [[nodiscard]] std::optional<uint64_t> Floor(uint64_t keyspace_id, size_t nodes_min) const {
+    const auto found = wishes_.find(keyspace_id);
+    if (found == wishes_.end() || found->second.size() < nodes_min) {
+      return std::nullopt;
+    }
+    uint64_t floor = UINT64_MAX;
+    for (const auto& [node, wish] : found->second) {
+      floor = std::min(floor, wish.floor);
+    }
+    return floor;
+  }
+  // Of which anything is known.
+  [[nodiscard]] size_t keyspaces() const { return wishes_.size(); }
+
+ private:
+  struct Wish {
+    uint64_t floor = 0;
+    MonotonicTime when{};
+  };
+  std::map<uint64_t /*keyspace*/, std::map<NodeId, Wish>> wishes_;
+};
+
+}  // namespace quorate
+
+#endif  // SERVER_MAINTENANCE_PURGE_REQUESTS_H_

@@ -1,0 +1,280 @@
+#include "server/maintenance/repair_scheduler.h"
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+#include "server/cluster/state/keyspace_policy.h"
+#include "server/cluster/state/replica_specs.h"
+#include "server/cluster/state/state_lookup.h"
+#include "server/quorum/owner_client.h"
+#include "server/runtime/log.h"
+
+namespace quorate {
+namespace {
+
+constexpr Duration kTick = std::chrono::milliseconds(500);
+
+// Of all that was applied here, by group, what the owner has.
+uint64_t AppliedBy(uint64_t owner, const std::map<uint64_t, uint64_t>& applied) {
+  const auto found = applied.find(GroupOfOwner(ReplicaId(owner)).value());
+  return found == applied.end() ? 0 : found->second;
+}
+
+uint64_t MillisSince(MonotonicTime then, MonotonicTime now) {
+  return static_cast<uint64_t>(
+      std::chrono::duration_cast<std::chrono::milliseconds>(now - then).count());
+}
+
+}  // namespace
+
+RepairScheduler::RepairScheduler(Parts parts, const RepairOptions& options)
+    : parts_(std::move(parts)),
+      options_(options),
+      clock_(parts_.tools.context->clock),
+      keys_mended_(parts_.metrics->GetCounter(
+          {.name = "quorate_repair_keys_total",
+           .help = "Keys of quorum keyspaces that two owners held differently, made equal."})),
+      bytes_(parts_.metrics->GetCounter(
+          {.name = "quorate_repair_bytes_total",
+           .help = "Bytes sent and received to compare owners of quorum keyspaces, about."})) {}
+
+void RepairScheduler::Start() { Tick(); }
+
+void RepairScheduler::Tick() {
+  TakeView();
+  if (sweep_ == nullptr && !pairs_.empty()) {
+    StartNext();
+  }
+  parts_.tools.context->control->PostAt(clock_->Now() + kTick, [this] { Tick(); });
+}
+
+void RepairScheduler::TakeView() {
+  const auto view = parts_.view->Get();
+  if (view == nullptr || view->epoch() == epoch_) {
+    return;
+  }
+  epoch_ = view->epoch();
+  Pairs pairs;
+  for (const kv::v1::Keyspace& keyspace : view->state().keyspaces()) {
+    if (!IsQuorum(keyspace)) {
+      continue;
+    }
+    for (const kv::v1::PartitionPlacement& placement : keyspace.partitions()) {
+      // Also while owners change: a move can take long, or wait for a node that is down.
+      AddPairs(*view, keyspace, placement, &pairs);
+    }
+  }
+  pairs_ = std::move(pairs);
+}
+
+void RepairScheduler::AddPairs(const ClusterView& view, const kv::v1::Keyspace& keyspace,
+                               const kv::v1::PartitionPlacement& placement, Pairs* pairs) const {
+  for (const kv::v1::ReplicaRef& here : placement.replicas()) {
+    if (NodeId(here.node_id()) != view.self()) {
+      continue;
+    }
+    for (const kv::v1::ReplicaRef& other : placement.replicas()) {
+      const internal::v1::NodeRecord* node = view.node(NodeId(other.node_id()));
+      if (other.incarnation() == here.incarnation() ||
+          (node != nullptr && node->node().removed())) {
+        continue;
+      }
+      const Key key(here.incarnation(), other.incarnation());
+      QuorumPartition partition{
+          .self = view.self(),
+          .keyspace = keyspace.name(),
+          .partition = placement.partition(),
+          .group = placement.group_id(),
+          .placement_epoch = placement.epoch(),
+          .era = EraOf(keyspace, placement),
+          .owners = {{.replica = ReplicaId(here.incarnation()), .node = NodeId(here.node_id())},
+                     {.replica = ReplicaId(other.incarnation()), .node = NodeId(other.node_id())}},
+          // Whatever the policy says: an atomic read of both leaves both with the newer record.
+          .read_quorum = 2,
+          .write_quorum = 2,
+          .atomic = true,
+          .siblings = KeepsSiblings(keyspace.policy()),
+          .purged = keyspace.purge_floor()};
+      Pair& pair = (*pairs)[key];
+      if (const auto known = pairs_.find(key); known != pairs_.end()) {
+        pair = known->second;
+      } else {
+        // Spread, so that a start does not read all data at once.
+        const auto share = (here.incarnation() * 7919 + other.incarnation() * 104729) % 1000;
+        pair.next_look = clock_->Now() + options_.interval * share / 1000;
+      }
+      pair.partition = std::move(partition);
+      if (keyspace.change().catching_up() && pair.policy_epoch < keyspace.policy_epoch()) {
+        pair.policy_epoch = keyspace.policy_epoch();
+        pair.wanted = pair.hurried = true;
+        pair.next_look = clock_->Now();
+      }
+    }
+  }
+}
+
+std::map<uint64_t, uint64_t> RepairScheduler::AppliedHere() const {
+  std::map<uint64_t, uint64_t> applied;
+  for (const ReplicaStats& replica : parts_.tools.host->Figures().replicas) {
+    applied.emplace(replica.group.value(), replica.applied_index);
+  }
+  return applied;
+}
+
+bool RepairScheduler::IsDue(const Pair& pair, uint64_t applied, MonotonicTime now) const {
+  return now >= pair.next_look && (pair.wanted || applied != pair.equal_at) &&
+         parts_.tools.context->owners->SeemsAlive(pair.partition.owners[1].node);
+}
+
+void RepairScheduler::StartNext() {
+  // As of before the comparison: what is written during it is compared once more.
+  const std::map<uint64_t, uint64_t> applied = AppliedHere();
+  const MonotonicTime now = clock_->Now();
+  auto next = pairs_.end();
+  for (auto pair = pairs_.begin(); pair != pairs_.end(); ++pair) {
+    if (IsDue(pair->second, AppliedBy(pair->first.first, applied), now) &&
+        (next == pairs_.end() || pair->second.next_look < next->second.next_look)) {
+      next = pair;
+    }
+  }
+  if (next == pairs_.end()) {
+    return;
+  }
+  swept_ = next->first;
+  Pair& pair = next->second;
+  const Begun begun{.applied = AppliedBy(next->first.first, applied),
+                    .policy_epoch = pair.policy_epoch,
+                    .placement_epoch = pair.partition.placement_epoch,
+                    .hurried = std::exchange(pair.hurried, false)};
+  pair.watched_from = pair.watched_from.value_or(begun.applied);
+  sweep_ = RepairSweep::Start(
+      parts_.tools, pair.partition, begun.hurried ? nullptr : pair.watch,
+      [this, key = next->first, begun](const auto& result) { OnSwept(key, begun, result); });
+}
+
+void RepairScheduler::OnSwept(const Key& key, const Begun& begun,
+                              const RepairSweep::Result& result) {
+  sweep_ = nullptr;
+  keys_mended_.Add(result.keys);
+  bytes_.Add(result.bytes);
+  if (const auto found = pairs_.find(key); found != pairs_.end()) {
+    Judge(begun, result, &found->second);
+    if (result.keys > 0) {
+      const QuorumPartition& partition = found->second.partition;
+      LogInfo("repair/mended", {{"keyspace", partition.keyspace},
+                                {"partition", partition.partition},
+                                {"node", partition.owners[1].node.value()},
+                                {"keys", result.keys},
+                                {"bytes", result.bytes}});
+    }
+  }
+  StartNext();
+}
+
+void RepairScheduler::Judge(const Begun& begun, const RepairSweep::Result& result, Pair* pair) {
+  pair->total.status = result.status;
+  pair->total.keys += result.keys;
+  pair->total.bytes += result.bytes;
+  // A policy's change may have asked for a comparison since this one began.
+  const bool asked_since = pair->policy_epoch != begun.policy_epoch;
+  // Where the partition was placed anew meanwhile, others than these two may have answered.
+  const ClusterView::Group group = parts_.view->Get()->group(pair->partition.group);
+  const bool sound = result.status.ok() && group.placement != nullptr &&
+                     group.placement->epoch() == begun.placement_epoch;
+  // All that one of them lacked when it began, the other has brought.
+  const bool made_equal = sound && (result.equal || begun.hurried);
+  pair->wanted = !result.equal || asked_since || !sound;
+  pair->hurried = pair->hurried || (begun.hurried && !made_equal);
+  // Equal under a placement of the past is worth nothing to a policy's change, which must not wait
+  // a whole interval for the next comparison.
+  pair->next_look = clock_->Now() + (asked_since    ? Duration(0)
+                                     : pair->wanted ? options_.again_after
+                                                    : options_.interval);
+  if (result.equal) {
+    pair->equal_since = clock_->Now();
+    // What came later may have been missing at the looks after the one that its part was equal in.
+    pair->equal_at = *pair->watched_from;
+  }
+  if (made_equal) {
+    pair->made_equal_for = begun.policy_epoch;
+  }
+  if (result.equal || result.searched) {
+    pair->watch = std::make_shared<DigestTracker>();
+    pair->watched_from.reset();
+  }
+}
+
+bool RepairScheduler::IsMadeEqual(const kv::v1::Keyspace& keyspace) {
+  // Owners that this keeper has not heard of yet would count as equal.
+  TakeView();
+  const auto view = parts_.view->Get();
+  for (const kv::v1::PartitionPlacement& placement : keyspace.partitions()) {
+    const kv::v1::ReplicaRef* here = ReplicaOn(view->self(), placement.replicas());
+    if (here == nullptr && ReplicaOn(view->self(), placement.coming()) == nullptr) {
+      continue;
+    }
+    if (!placement.coming().empty()) {
+      return false;  // what comes fetches all there is, and is compared afterwards
+    }
+    for (auto pair = pairs_.lower_bound(Key(here->incarnation(), 0));
+         pair != pairs_.end() && pair->first.first == here->incarnation(); ++pair) {
+      if (pair->second.made_equal_for < keyspace.policy_epoch()) {
+        return false;
+      }
+    }
+  }
+  return true;
+}
+
+void RepairScheduler::RunNow(std::string keyspace, absl::AnyInvocable<void(uint32_t due)> done) {
+  parts_.tools.context->control->Post(
+      [this, keyspace = std::move(keyspace), done = std::move(done)]() mutable {
+        TakeView();
+        uint32_t due = 0;
+        for (auto& [key, pair] : pairs_) {
+          if (keyspace.empty() || pair.partition.keyspace == keyspace) {
+            pair.wanted = pair.hurried = true;
+            pair.next_look = clock_->Now();
+            ++due;
+          }
+        }
+        done(due);
+      });
+}
+
+void RepairScheduler::ListProgress(std::string keyspace, absl::AnyInvocable<void(Progress)> done) {
+  parts_.tools.context->control->Post(
+      [this, keyspace = std::move(keyspace), done = std::move(done)]() mutable {
+        TakeView();
+        const std::map<uint64_t, uint64_t> applied = AppliedHere();
+        const MonotonicTime now = clock_->Now();
+        Progress all;
+        for (const auto& [key, pair] : pairs_) {
+          if (!keyspace.empty() && pair.partition.keyspace != keyspace) {
+            continue;
+          }
+          kv::v1::RepairProgress& progress = all.emplace_back();
+          progress.set_keyspace(pair.partition.keyspace);
+          progress.set_partition(pair.partition.partition);
+          progress.set_peer_node(pair.partition.owners[1].node.value());
+          progress.set_running(sweep_ != nullptr && swept_ == key);
+          progress.set_due(!progress.running() &&
+                           (pair.wanted || AppliedBy(key.first, applied) != pair.equal_at));
+          if (pair.equal_since) {
+            progress.set_equal_since_ms(MillisSince(*pair.equal_since, now));
+          }
+          progress.set_keys_mended(pair.total.keys);
+          progress.set_bytes(pair.total.bytes);
+          progress.set_percent(progress.running() ? sweep_->percent() : 0);
+          progress.set_failure(std::string(pair.total.status.message()));
+        }
+        std::sort(all.begin(), all.end(), [](const auto& a, const auto& b) {
+          return std::forward_as_tuple(a.keyspace(), a.partition(), a.peer_node()) <
+                 std::forward_as_tuple(b.keyspace(), b.partition(), b.peer_node());
+        });
+        done(std::move(all));
+      });
+}
+
+}  // namespace quorate

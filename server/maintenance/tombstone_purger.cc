@@ -1,0 +1,275 @@
+#include "server/maintenance/tombstone_purger.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "server/cluster/state/cluster_state_policy.h"
+#include "server/cluster/state/keyspace_policy.h"
+#include "server/cluster/state/replica_specs.h"
+#include "server/replication/applying/sibling_set.h"
+#include "server/runtime/log.h"
+#include "server/storage/version.h"
+
+namespace quorate {
+namespace {
+
+constexpr uint64_t kMarksInPage = 1024;
+constexpr size_t kMarkPageBytes = size_t{1} << 20;
+constexpr Duration kPageTimeout = std::chrono::seconds(5);
+// Between two pages, so that others get their turn.
+constexpr Duration kPagePause = std::chrono::milliseconds(2);
+// So many looks a node's wish counts.
+constexpr int kHeardFor = 3;
+constexpr Duration kPurgeBeginTimeout = std::chrono::seconds(2);
+
+}  // namespace
+
+TombstonePurger::TombstonePurger(Parts parts, const PurgeOptions& options)
+    : parts_(std::move(parts)),
+      options_(options),
+      purged_(parts_.metrics->GetCounter(
+          {.name = "quorate_purged_marks_total",
+           .help = "Tombstones that owners of quorum partitions here have removed."})) {}
+
+void TombstonePurger::Start() { Tick(); }
+
+uint64_t TombstonePurger::FloorNow() const {
+  const auto keep = std::chrono::duration_cast<std::chrono::microseconds>(options_.keep).count();
+  return StampFromMicros(parts_.clock->WallNow() - keep);
+}
+
+void TombstonePurger::Tick() {
+  wishes_.ForgetBefore(parts_.clock->Now() - kHeardFor * options_.look_every);
+  if (const auto view = parts_.view->Get(); view != nullptr) {
+    std::map<uint64_t, uint64_t> deletions;
+    for (const ReplicaStats& replica : parts_.host->Figures().replicas) {
+      deletions.emplace(replica.group.value(), replica.deletions);
+    }
+    std::map<uint64_t, Owned> before = std::exchange(owned_, {});
+    for (const kv::v1::Keyspace& keyspace : view->state().keyspaces()) {
+      if (!IsQuorum(keyspace)) {
+        continue;
+      }
+      // Look in any case: it takes along what is known of the owners.
+      if (Look(*view, keyspace, deletions, &before) && !keyspace.has_change()) {
+        internal::v1::PolicyReport report;
+        report.set_keyspace_id(keyspace.keyspace_id());
+        report.set_purge_floor(FloorNow());
+        wishes_.Hear(view->self(), report, parts_.clock->Now());
+        internal::v1::Envelope envelope;
+        *envelope.mutable_policy_report() = report;
+        parts_.meta->Tell(std::move(envelope));
+      }
+      Lead(*view, keyspace);
+    }
+    if (pass_ == nullptr) {
+      BeginPass();
+    }
+  }
+  parts_.control->PostAt(parts_.clock->Now() + options_.look_every, [this] { Tick(); });
+}
+
+bool TombstonePurger::Look(const ClusterView& view, const kv::v1::Keyspace& keyspace,
+                           const std::map<uint64_t, uint64_t>& deletions,
+                           std::map<uint64_t, Owned>* before) {
+  const MonotonicTime now = parts_.clock->Now();
+  bool wanted = false;
+  for (const kv::v1::PartitionPlacement& placement : keyspace.partitions()) {
+    for (const kv::v1::ReplicaRef& replica : placement.replicas()) {
+      if (NodeId(replica.node_id()) != view.self()) {
+        continue;
+      }
+      Owned& owned = owned_[replica.incarnation()] = (*before)[replica.incarnation()];
+      const ReplicaId owner(replica.incarnation());
+      const auto marks = deletions.find(GroupOfOwner(owner).value());
+      if (marks == deletions.end()) {
+        continue;  // it is still starting
+      }
+      owned.stored_now = marks->second;
+      if (keyspace.purge_floor() > owned.floor) {
+        continue;  // they are about to go
+      }
+      if (!owned.left && marks->second == owned.deletions &&
+          owned.expiry_us > StampToMicros(FloorNow())) {
+        owned.since.reset();
+      } else {
+        owned.since = owned.since.value_or(now);
+        wanted = wanted || now - *owned.since >= options_.keep;
+      }
+    }
+  }
+  return wanted;
+}
+
+void TombstonePurger::BeginPass() {
+  const auto view = parts_.view->Get();
+  Owned* next = nullptr;
+  for (const kv::v1::Keyspace& keyspace : view->state().keyspaces()) {
+    for (const kv::v1::PartitionPlacement& placement : keyspace.partitions()) {
+      for (const kv::v1::ReplicaRef& replica : placement.replicas()) {
+        const auto owned = owned_.find(replica.incarnation());
+        // By turns: an owner that cannot be read must not hold up the others.
+        if (owned == owned_.end() || keyspace.purge_floor() <= owned->second.floor ||
+            (next != nullptr && next->tried <= owned->second.tried)) {
+          continue;
+        }
+        next = &owned->second;
+        // Deletions as of before the pass: tombstones that come during it are new.
+        pass_ = std::make_unique<Pass>(Pass{.owner = ReplicaId(replica.incarnation()),
+                                            .placement_epoch = placement.epoch(),
+                                            .floor = keyspace.purge_floor(),
+                                            .siblings = KeepsSiblings(keyspace.policy()),
+                                            .deletions = next->stored_now});
+      }
+    }
+  }
+  if (next != nullptr) {
+    next->tried = parts_.clock->Now();
+    Fence();
+  }
+}
+
+void TombstonePurger::OnEnvelope(internal::v1::Envelope envelope) {
+  parts_.control->Post([this, envelope = std::move(envelope)] {
+    wishes_.Hear(NodeId(envelope.from_node()), envelope.policy_report(), parts_.clock->Now());
+  });
+}
+
+void TombstonePurger::Lead(const ClusterView& view, const kv::v1::Keyspace& keyspace) {
+  const std::optional<uint64_t> wanted =
+      wishes_.Floor(keyspace.keyspace_id(), std::min<size_t>(keyspace.policy().replicas(), 2));
+  if (!wanted) {
+    return;
+  }
+  const uint64_t floor = std::min(FloorNow(), *wanted);
+  const std::set<NodeId> nodes = NodesOfChange(view.state(), keyspace);
+  const bool all_there = std::all_of(nodes.begin(), nodes.end(), [this](NodeId node_id) {
+    return parts_.liveness->SeemsAlive(node_id);
+  });
+  const auto& partitions = keyspace.partitions();
+  const bool moving = std::any_of(partitions.begin(), partitions.end(), [](const auto& placement) {
+    return placement.coming_size() > 0;
+  });
+  // By the floors and not by when it was done last: whoever leads next knows them, too.
+  const std::chrono::microseconds risen(
+      static_cast<int64_t>(StampToMicros(std::max(floor, keyspace.purge_floor())) -
+                           StampToMicros(keyspace.purge_floor())));
+  // With a node away, or an owner on its way, a purge would not get through, and clients would
+  // fetch the placement anew for nothing.
+  if (proposing_ || !parts_.meta->IsLedHere() || keyspace.has_change() || moving || !all_there ||
+      risen < options_.interval) {
+    return;
+  }
+  proposing_ = true;
+  internal::v1::ClusterCommand command;
+  command.mutable_begin_purge()->set_keyspace_id(keyspace.keyspace_id());
+  command.mutable_begin_purge()->set_policy_epoch(keyspace.policy_epoch());
+  command.mutable_begin_purge()->set_floor(floor);
+  parts_.meta->Propose(std::move(command), parts_.clock->Now() + kPurgeBeginTimeout,
+                       [this, name = keyspace.name()](const absl::Status& status) {
+                         LogInfo("purge/begun",
+                                 {{"keyspace", name}, {"status", status.ToString()}});
+                         parts_.control->Post([this] { proposing_ = false; });
+                       });
+}
+
+// What is still on its way from before the floor was in force finds no tombstone to stop it later.
+void TombstonePurger::Fence() {
+  internal::v1::Command command;
+  command.mutable_fence()->set_placement_epoch(pass_->placement_epoch);
+  parts_.host->Write(GroupOfOwner(pass_->owner), std::move(command),
+                     {.deadline = parts_.clock->Now() + kPageTimeout},
+                     [this](const absl::StatusOr<WriteAnswer>& written) {
+                       parts_.control->Post([this, ok = written.ok()] {
+                         if (ok) {
+                           NextPage();
+                         } else {
+                           EndPass(/*complete=*/false);
+                         }
+                       });
+                     });
+}
+
+void TombstonePurger::NextPage() {
+  parts_.host->ReadPage(
+      GroupOfOwner(pass_->owner),
+      {.begin = pass_->begin,
+       .end = "",
+       .limit = kMarksInPage,
+       .bytes_max = kMarkPageBytes,
+       // When siblings were written last only the record tells.
+       .keys_only = !pass_->siblings},
+      {.deadline = parts_.clock->Now() + kPageTimeout}, [this](absl::StatusOr<PageAnswer> page) {
+        parts_.control->Post([this, page = std::move(page)]() mutable { OnPage(std::move(page)); });
+      });
+}
+
+void TombstonePurger::OnPage(absl::StatusOr<PageAnswer> page) {
+  if (!page.ok()) {
+    EndPass(/*complete=*/false);
+    return;
+  }
+  internal::v1::Command command;
+  for (uint32_t position = 0; position < page->entries.size(); ++position) {
+    const kv::v1::ScanEntry& mark = page->entries[position];
+    const bool deleted = std::binary_search(page->deleted.begin(), page->deleted.end(), position);
+    if (!deleted && mark.expiry_us() == 0) {
+      continue;
+    }
+    // Not by this node's clock too: it would keep what the other owners have removed.
+    if (!deleted && mark.expiry_us() > StampToMicros(pass_->floor)) {
+      pass_->expiry_us = std::min(pass_->expiry_us, mark.expiry_us());
+      continue;
+    }
+    const uint64_t stamp = LatestStampIn(mark.version(), mark.value(), pass_->siblings);
+    if (stamp > pass_->floor) {
+      pass_->left = true;
+      continue;
+    }
+    internal::v1::ForgetCommand::Record& record = *command.mutable_forget()->add_records();
+    record.set_key(mark.key());
+    record.set_version(mark.version());
+  }
+  pass_->begin = page->more ? page->entries.back().key() + '\0' : "";
+  const auto next = [this] {
+    if (pass_->begin.empty()) {
+      EndPass(/*complete=*/true);
+    } else {
+      parts_.control->PostAt(parts_.clock->Now() + kPagePause, [this] { NextPage(); });
+    }
+  };
+  const auto count = static_cast<uint64_t>(command.forget().records_size());
+  if (count == 0) {
+    next();
+    return;
+  }
+  parts_.host->Write(GroupOfOwner(pass_->owner), std::move(command),
+                     {.deadline = parts_.clock->Now() + kPageTimeout},
+                     [this, count, next](const absl::StatusOr<WriteAnswer>& written) {
+                       parts_.control->Post([this, count, next, ok = written.ok()] {
+                         if (!ok) {
+                           EndPass(/*complete=*/false);
+                           return;
+                         }
+                         purged_.Add(count);
+                         next();
+                       });
+                     });
+}
+
+void TombstonePurger::EndPass(bool complete) {
+  const std::unique_ptr<Pass> pass = std::move(pass_);
+  const auto owned = owned_.find(pass->owner.value());
+  // After a failure the next tick goes on: begun again at once it would fail without a pause.
+  if (complete && owned != owned_.end()) {
+    owned->second.floor = pass->floor;
+    owned->second.deletions = pass->deletions;
+    owned->second.left = pass->left;
+    owned->second.expiry_us = pass->expiry_us;
+    owned->second.since.reset();
+    BeginPass();
+  }
+}
+
+}  // namespace quorate

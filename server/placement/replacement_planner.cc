@@ -1,0 +1,243 @@
+#include "server/placement/replacement_planner.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <utility>
+
+#include "server/placement/eligible_nodes.h"
+#include "server/placement/load_bounds.h"
+#include "server/placement/node_list.h"
+#include "server/placement/node_loads.h"
+#include "server/placement/replica_placer.h"
+#include "server/placement/spread_check.h"
+#include "server/placement/zone_tree.h"
+
+namespace quorate {
+namespace {
+
+// Exchanges that all searches for chains of one plan may look at; some tenths of a second.
+constexpr uint64_t kMendWorkMax = 10'000'000;
+
+// Without the nodes that leave: these have no share in anything.
+std::vector<PlacementNode> Staying(const std::vector<FleetNode>& nodes) {
+  std::vector<PlacementNode> staying;
+  for (const FleetNode& each : nodes) {
+    if (each.use != NodeUse::kLeaves) {
+      staying.push_back(each.node);
+    }
+  }
+  return staying;
+}
+
+// Which of them may get replicas.
+std::vector<bool> Taking(const std::vector<FleetNode>& nodes, const NodeList& staying) {
+  std::vector<bool> takes(staying.size());
+  for (const FleetNode& each : nodes) {
+    if (each.use == NodeUse::kTakes) {
+      takes[*staying.IndexOf(each.node.node_id)] = true;
+    }
+  }
+  return takes;
+}
+
+std::vector<NodeCapacity> RoomsOf(const std::vector<FleetNode>& nodes, const NodeList& staying) {
+  std::vector<NodeCapacity> rooms(staying.size());
+  for (const FleetNode& each : nodes) {
+    if (each.use != NodeUse::kLeaves) {
+      rooms[*staying.IndexOf(each.node.node_id)] = each.room;
+    }
+  }
+  return rooms;
+}
+
+int64_t BytesOf(const PlacedKeyspace& keyspace, uint32_t partition) {
+  return keyspace.bytes.empty() ? 0 : keyspace.bytes[partition];
+}
+
+// Replicas of one partition that are to get a place.
+struct OpenPartition {
+  uint32_t partition = 0;
+  std::vector<NodeIndex> staying{};
+  // Where each comes from; zero: from nowhere, the partition lacks it. These are the first, since
+  // there may be too few places for all.
+  std::vector<NodeId> from{};
+};
+
+class MendDraft {
+ public:
+  MendDraft(const std::vector<FleetNode>& nodes,
+            const std::vector<const PlacedKeyspace*>& keyspaces)
+      : nodes_(Staying(nodes)),
+        takes_(Taking(nodes, nodes_)),
+        takers_(takes_, RoomsOf(nodes, nodes_)),
+        tree_(nodes_.nodes()),
+        keyspaces_(keyspaces),
+        spread_(nodes_.nodes(), tree_, takes_, &takers_) {}
+
+  ReplacementPlan Plan() {
+    for (const PlacedKeyspace* keyspace : keyspaces_) {
+      if (std::vector<OpenPartition> open = FindOpen(*keyspace); !open.empty()) {
+        Place(*keyspace, std::move(open));
+      }
+    }
+    return std::move(plan_);
+  }
+
+ private:
+  // Those from which a replica is to be exchanged for a better spread are among them, with nothing
+  // in `from` yet.
+  std::vector<OpenPartition> FindOpen(const PlacedKeyspace& keyspace) {
+    std::vector<OpenPartition> open;
+    std::vector<NodeIndex> staying;
+    for (uint32_t i = 0; i < keyspace.partitions.size(); ++i) {
+      const PartitionOwners& owners = keyspace.partitions[i];
+      staying.clear();
+      for (const NodeId owner : owners) {
+        const std::optional<NodeIndex> index = nodes_.IndexOf(owner);
+        if (index.has_value() &&
+            std::find(staying.begin(), staying.end(), *index) == staying.end()) {
+          staying.push_back(*index);
+        }
+      }
+      if (staying.size() < std::max<size_t>(owners.size(), keyspace.replicas)) {
+        OpenPartition& at = open.emplace_back(OpenPartition{.partition = i, .staying = staying});
+        at.from.resize(keyspace.replicas - std::min<size_t>(keyspace.replicas, owners.size()));
+        std::copy_if(owners.begin(), owners.end(), std::back_inserter(at.from),
+                     [this](NodeId owner) { return !nodes_.IndexOf(owner).has_value(); });
+      } else if (spread_.CanBeBetter(staying, BytesOf(keyspace, i))) {
+        open.push_back({.partition = i, .staying = staying});
+      }
+    }
+    return open;
+  }
+
+  void Place(const PlacedKeyspace& keyspace, std::vector<OpenPartition> open) {
+    if (!loads_.has_value()) {
+      CountLoads();
+    }
+    HeldReplicas own{.bounds = BoundsOf(keyspace),
+                     .replicas = std::vector<uint64_t>(nodes_.size())};
+    CountReplicas(keyspace, &own);
+    loads_->BeginKeyspace(std::move(own));
+    ReplicaPlacer placer(tree_, takes_, &*loads_, &work_left_);
+    for (OpenPartition& at : open) {
+      const int64_t bytes = BytesOf(keyspace, at.partition);
+      if (at.from.empty()) {
+        if (const auto moved = spread_.ToExchange(at.staying, bytes, &*loads_)) {
+          at.from.push_back(nodes_.IdOf(*moved));
+          std::erase(at.staying, *moved);
+          loads_->Remove(*moved);
+        }
+      }
+      placer.Complete(at.staying, at.from.size(),
+                      takers_.Of(bytes, keyspace.in_need.contains(at.partition)), [] { return 0; });
+    }
+    placer.Balance();
+    for (size_t i = 0; i < open.size(); ++i) {
+      Tell(keyspace, open[i], placer.partitions()[i]);
+    }
+  }
+
+  void CountLoads() {
+    PartitionCounts counts;
+    HeldReplicas all{.replicas = std::vector<uint64_t>(nodes_.size())};
+    for (const PlacedKeyspace* keyspace : keyspaces_) {
+      counts[std::min(keyspace->replicas, nodes_.size())] += keyspace->partitions.size();
+      CountReplicas(*keyspace, &all);
+    }
+    all.bounds = ComputeLoadBounds(nodes_.nodes(), counts);
+    loads_.emplace(std::move(all));
+  }
+
+  void CountReplicas(const PlacedKeyspace& keyspace, HeldReplicas* held) const {
+    for (const PartitionOwners& owners : keyspace.partitions) {
+      for (const NodeId owner : owners) {
+        if (const auto index = nodes_.IndexOf(owner)) {
+          ++held->replicas[*index];
+        }
+      }
+    }
+  }
+
+  // Many keyspaces are alike.
+  const std::vector<LoadBounds>& BoundsOf(const PlacedKeyspace& keyspace) {
+    const uint32_t replicas = std::min(keyspace.replicas, nodes_.size());
+    std::vector<LoadBounds>& bounds = bounds_[{replicas, keyspace.partitions.size()}];
+    if (bounds.empty()) {
+      bounds = ComputeLoadBounds(nodes_.nodes(), {{replicas, keyspace.partitions.size()}});
+    }
+    return bounds;
+  }
+
+  void Tell(const PlacedKeyspace& keyspace, const OpenPartition& open,
+            const CompletedPartition& completed) {
+    const size_t placed = completed.owners.size() - completed.staying;
+    for (size_t i = 0; i < placed; ++i) {
+      const NodeId from = open.from[i];
+      const MoveReason lost = from.IsZero() ? MoveReason::kLacks : MoveReason::kLeaves;
+      plan_.mends.push_back(
+          {.move = {.keyspace_id = keyspace.keyspace_id,
+                    .partition = open.partition,
+                    .from = from,
+                    .to = nodes_.IdOf(completed.owners[completed.staying + i])},
+           .reason = nodes_.IndexOf(from).has_value() ? MoveReason::kSpread : lost});
+    }
+    if (placed < open.from.size()) {
+      plan_.unplaced.push_back({.keyspace_id = keyspace.keyspace_id,
+                                .partition = open.partition,
+                                .why = WhyUnplaced(completed)});
+    }
+  }
+
+  [[nodiscard]] std::string WhyUnplaced(const CompletedPartition& completed) const {
+    const std::vector<NodeIndex>& owners = completed.owners;
+    // Any other one that takes replicas would have got it, had it room.
+    size_t full = 0;
+    NodeId first;
+    for (NodeIndex node = 0; node < takes_.size(); ++node) {
+      if (takes_[node] && std::find(owners.begin(), owners.end(), node) == owners.end()) {
+        first = full++ == 0 ? nodes_.IdOf(node) : first;
+      }
+    }
+    if (full > 0) {
+      return fmt::format(
+          "no node has room for a replica of it: the disk of node {}{} would be more than {} % "
+          "full. Make room there, or start another node",
+          first.value(), full == 1 ? "" : fmt::format(" and of {} more", full - 1),
+          kDiskPercentMax);
+    }
+    return fmt::format(
+        "it has or gets replicas on {} nodes, and no other one takes any: of {} nodes that are to "
+        "stay {} can take replicas. Start another node, or bring back one that is away",
+        owners.size(), nodes_.size(), std::count(takes_.begin(), takes_.end(), true));
+  }
+
+  const NodeList nodes_;  // those that stay; what lies on others shall go
+  const std::vector<bool> takes_;
+  EligibleNodesBySize takers_;
+  const ZoneTree tree_;
+  const std::vector<const PlacedKeyspace*>& keyspaces_;
+  SpreadCheck spread_;
+  std::optional<NodeLoads> loads_;  // counted only once something is to be placed
+  std::map<std::pair<uint32_t, size_t>, std::vector<LoadBounds>> bounds_;
+  uint64_t work_left_ = kMendWorkMax;
+  ReplacementPlan plan_;
+};
+
+}  // namespace
+
+ReplacementPlan PlanMends(const std::vector<FleetNode>& nodes,
+                          const std::vector<PlacedKeyspace>& keyspaces) {
+  std::vector<const PlacedKeyspace*> sorted;
+  for (const PlacedKeyspace& keyspace : keyspaces) {
+    sorted.push_back(&keyspace);
+  }
+  std::sort(sorted.begin(), sorted.end(),
+            [](const auto* a, const auto* b) { return a->keyspace_id < b->keyspace_id; });
+  return MendDraft(nodes, sorted).Plan();
+}
+
+}  // namespace quorate

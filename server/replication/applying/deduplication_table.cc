@@ -1,0 +1,151 @@
+#include "server/replication/applying/deduplication_table.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "common/check.h"
+
+namespace quorate {
+
+using internal::v1::AppliedResult;
+using internal::v1::RequestRow;
+
+DeduplicationTable::DeduplicationTable(const Bounds& bounds, EvictedTimes forgotten)
+    : bounds_(bounds), forgotten_(std::move(forgotten)) {}
+
+size_t DeduplicationTable::AnswerBytes(const AppliedResult& answer) {
+  constexpr size_t kStepBytes = 64;  // about what a step without a value takes
+  size_t bytes = 0;
+  for (const AppliedResult& step : answer.steps()) {
+    bytes += kStepBytes + step.value().size();
+  }
+  return bytes;
+}
+
+bool DeduplicationTable::IsValid(const kv::v1::RequestId& id) {
+  return id.client_id().size() == 16;
+}
+
+DeduplicationTable::Key DeduplicationTable::KeyOf(const kv::v1::RequestId& id, uint64_t sequence) {
+  Key key;
+  std::copy_n(id.client_id().data(), key.client.size(), key.client.data());
+  key.sequence = sequence;
+  return key;
+}
+
+AppliedResult DeduplicationTable::AnswerOf(const Row& row) {
+  if (row.whole) {
+    return *row.whole;
+  }
+  AppliedResult answer;
+  if (row.has_version) {
+    answer.set_version(row.version.data(), row.version.size());
+  }
+  answer.set_condition_false(row.condition_false);
+  answer.set_existed(row.existed);
+  if (row.has_number) {
+    answer.set_number(row.number);
+  }
+  answer.set_not_a_number(row.not_a_number);
+  answer.set_number_overflow(row.number_overflow);
+  return answer;
+}
+
+void DeduplicationTable::Insert(const RequestRow& row, uint64_t record) {
+  if (row.step_sequences().empty()) {
+    InsertOne(row, record, row.request_id().sequence(), row.result());
+    return;
+  }
+  const int steps = std::min(row.step_sequences_size(), row.result().steps_size());
+  for (int i = 0; i < steps; ++i) {
+    InsertOne(row, record, row.step_sequences(i), row.result().steps(i));
+  }
+}
+
+void DeduplicationTable::InsertOne(const RequestRow& from, uint64_t record, uint64_t sequence,
+                                   const AppliedResult& answer) {
+  Row row;
+  row.key = KeyOf(from.request_id(), sequence);
+  row.cluster_time_us = from.request_id().cluster_time_us();
+  row.applied_at_age_us = from.applied_at_age_us();
+  row.index = from.index();
+  row.record = record;
+  row.has_version = answer.version().size() == row.version.size();
+  if (row.has_version) {
+    std::copy_n(answer.version().data(), row.version.size(), row.version.data());
+  }
+  row.condition_false = answer.condition_false();
+  row.existed = answer.existed();
+  row.has_number = answer.has_number();
+  row.number = answer.number();
+  row.not_a_number = answer.not_a_number();
+  row.number_overflow = answer.number_overflow();
+  if (answer.steps_size() > 0 || answer.answer_too_large() || answer.absent()) {
+    row.whole = std::make_unique<AppliedResult>(answer);
+    bytes_ += AnswerBytes(answer);
+  }
+  number_of_[row.key] = first_number_ + rows_.size();
+  rows_.push_back(std::move(row));
+}
+
+void DeduplicationTable::Restore(const RequestRow& row, uint64_t record) {
+  if (IsValid(row.request_id())) {
+    Insert(row, record);
+  }
+}
+
+DeduplicationTable::Lookup DeduplicationTable::Find(const kv::v1::RequestId& id) const {
+  return Find(id, id.sequence());
+}
+
+DeduplicationTable::Lookup DeduplicationTable::Find(const kv::v1::RequestId& id,
+                                                    uint64_t sequence) const {
+  const auto found = number_of_.find(KeyOf(id, sequence));
+  if (found != number_of_.end()) {
+    return {.verdict = Verdict::kRepeat,
+            .first_answer = AnswerOf(rows_[found->second - first_number_])};
+  }
+  const bool expired = forgotten_.Contains(id.cluster_time_us());
+  return {.verdict = expired ? Verdict::kExpired : Verdict::kNew, .first_answer = {}};
+}
+
+bool DeduplicationTable::IsTooOld(uint64_t age_us) const {
+  const auto age_max_us = static_cast<uint64_t>(bounds_.age_max.count());
+  const uint64_t then_us = rows_.front().applied_at_age_us;
+  return age_max_us > 0 && age_us > then_us && age_us - then_us > age_max_us;
+}
+
+void DeduplicationTable::ForgetOldest() {
+  const Row& oldest = rows_.front();
+  forgotten_.Add(oldest.cluster_time_us);
+  if (oldest.whole) {
+    bytes_ -= AnswerBytes(*oldest.whole);
+  }
+  number_of_.erase(oldest.key);
+  rows_.pop_front();
+  ++first_number_;
+}
+
+std::vector<uint64_t> DeduplicationTable::Remember(const RequestRow& row, uint64_t record) {
+  QUORATE_CHECK(IsValid(row.request_id()));
+  Insert(row, record);
+  std::vector<uint64_t> emptied;
+  for (size_t entries = 0;
+       !rows_.empty() && rows_.front().index != row.index() &&
+       (IsOverfull() || (entries < kAgedAtOnce && IsTooOld(row.applied_at_age_us())));
+       ++entries) {
+    // The store has one row for the entry: all its ids go together.
+    const uint64_t index = rows_.front().index;
+    const uint64_t holder = rows_.front().record;
+    while (!rows_.empty() && rows_.front().index == index) {
+      ForgetOldest();
+    }
+    if (rows_.empty() || rows_.front().record != holder) {
+      emptied.push_back(holder);
+    }
+  }
+  return emptied;
+}
+
+}  // namespace quorate

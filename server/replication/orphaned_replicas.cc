@@ -1,0 +1,26 @@
+#include "server/replication/orphaned_replicas.h"
+
+#include <iterator>
+
+#include "server/replication/permanent_replica.h"
+
+namespace quorate {
+
+void NamedReplicas::Add(const ReplicaSpec& spec) {
+  named_.insert(spec.self);
+  named_.insert(spec.recovered_from);
+  for (const auto& [member, node] : spec.members) {
+    named_.insert(member);
+  }
+}
+
+bool NamedReplicas::IsLeftOver(ReplicaId stored) const {
+  if (stored.IsZero() || IsPermanent(stored) || named_.contains(stored)) {
+    return false;
+  }
+  const auto lasting = named_.lower_bound(kFirstPermanentReplica);
+  const bool before_latest = lasting != named_.begin() && stored < *std::prev(lasting);
+  return before_latest || stored < known_before_;
+}
+
+}  // namespace quorate

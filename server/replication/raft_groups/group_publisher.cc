@@ -1,0 +1,107 @@
+#include "server/replication/raft_groups/group_publisher.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "server/replication/raft_groups/raft_codec.h"
+#include "server/runtime/log.h"
+
+namespace quorate {
+
+void GroupPublisher::ShowRole(raft::Role role, raft::Term term) {
+  slot_->figures.role.store(RoleOf(role), std::memory_order_relaxed);
+  // A candidate of one voter is leader before anybody sees it, so elections are known by their
+  // term.
+  const bool elects = role == raft::Role::kCandidate || role == raft::Role::kLeader;
+  if (role == raft::Role::kPreCandidate) {
+    context_->metrics.prevotes_started.Add();
+  } else if (elects && std::exchange(counted_term_, term) != term) {
+    context_->metrics.elections_started.Add();
+  }
+}
+
+void GroupPublisher::ShowLeader(NodeId node, raft::Term term) {
+  if (slot_->leader_node.exchange(node, std::memory_order_relaxed) == node) {
+    return;
+  }
+  LogDebug("replica/leader", {{"group", slot_->group.value()},
+                              {"term", term.value()},
+                              {"leader", node.value()},
+                              {"self", self_node_.value()}});
+  context_->metrics.leader_changes.Add();
+}
+
+void GroupPublisher::ShowLease(const ReplicaSpec& spec, const std::optional<raft::Lease>& lease) {
+  if (lease) {
+    slot_->lease.Publish(spec.self, spec.placement_epoch, lease->expires);
+  } else {
+    slot_->lease.Withdraw();
+  }
+}
+
+void GroupPublisher::ShowQuarantined() {
+  slot_->figures.quarantined.store(true, std::memory_order_relaxed);
+}
+
+void GroupPublisher::ShowFigures(const raft::RaftStatus& raft, const Held& held) {
+  const auto behind = [](raft::LogIndex ahead, raft::LogIndex index) {
+    return ahead > index ? ahead.value() - index.value() : 0;
+  };
+  uint64_t follower_lag = 0;
+  for (const raft::FollowerProgress& follower : raft.followers) {
+    follower_lag = std::max(follower_lag, behind(raft.last_index, follower.match));
+  }
+  GroupStats& figures = slot_->figures;
+  if (figures.returning.exchange(raft.returning) != raft.returning) {
+    raft.returning ? ++context_->starting : --context_->starting;
+  }
+  figures.term.store(raft.hard_state.term.value(), std::memory_order_relaxed);
+  figures.apply_lag.store(behind(raft.commit, raft.applied), std::memory_order_relaxed);
+  figures.commit_lag.store(behind(raft.last_index, raft.commit), std::memory_order_relaxed);
+  figures.follower_lag.store(follower_lag, std::memory_order_relaxed);
+  figures.log_bytes.store(held.log_bytes, std::memory_order_relaxed);
+  figures.open_writes.store(held.open_writes, std::memory_order_relaxed);
+  figures.open_reads.store(held.open_reads, std::memory_order_relaxed);
+}
+
+void GroupPublisher::List(raft::Term term, NodeId leader_node, std::vector<NodeId> member_nodes) {
+  Unlist();
+  listed_ = Listed{.group = {slot_->group, term.value()},
+                   .leader_node = leader_node,
+                   .member_nodes = std::move(member_nodes)};
+  for (const NodeId node : listed_->member_nodes) {
+    context_->led_quietly.Add(node, listed_->group);
+  }
+  if (!leader_node.IsZero()) {
+    context_->followed_quietly.Add(leader_node, listed_->group);
+  }
+}
+
+void GroupPublisher::Unlist() {
+  if (!listed_) {
+    return;
+  }
+  for (const NodeId node : listed_->member_nodes) {
+    context_->led_quietly.Remove(node, listed_->group);
+  }
+  context_->followed_quietly.Remove(listed_->leader_node, listed_->group);
+  listed_.reset();
+}
+
+void GroupPublisher::ShowQuiet(bool quiet) {
+  slot_->figures.quiet.store(quiet, std::memory_order_relaxed);
+}
+
+void GroupPublisher::Withdraw() {
+  Unlist();
+  ShowQuiet(false);
+  slot_->lease.Withdraw();
+  slot_->leader_node.store(NodeId(), std::memory_order_relaxed);
+  slot_->figures.role.store(kv::v1::REPLICA_ROLE_UNSPECIFIED, std::memory_order_relaxed);
+  slot_->figures.quarantined.store(false, std::memory_order_relaxed);
+  if (slot_->figures.returning.exchange(false)) {
+    --context_->starting;
+  }
+}
+
+}  // namespace quorate

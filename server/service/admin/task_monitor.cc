@@ -1,0 +1,115 @@
+#include "server/service/admin/task_monitor.h"
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <cstdint>
+#include <utility>
+
+#include "server/service/admin/explain_partition.h"
+
+namespace quorate {
+namespace {
+
+constexpr Duration kTaskLookInterval = std::chrono::seconds(2);
+constexpr size_t kTasksListedMax = 1000;
+
+constexpr std::array<std::pair<kv::v1::TaskKind, const char*>, 6> kTaskLabels = {{
+    {kv::v1::TASK_KIND_MOVE, "move"},
+    {kv::v1::TASK_KIND_REBUILD, "rebuild"},
+    {kv::v1::TASK_KIND_DRAIN, "drain"},
+    {kv::v1::TASK_KIND_POLICY_CHANGE, "policy"},
+    {kv::v1::TASK_KIND_PURGE, "purge"},
+    {kv::v1::TASK_KIND_HELD_UP, "held-up"},
+}};
+
+}  // namespace
+
+TaskMonitor::TaskMonitor(const Parts& parts) : parts_(parts) {
+  MetricFamily<Gauge>& open = parts.metrics->GaugeFamily(
+      {.name = "quorate_tasks",
+       .help = "Long changes of the cluster that are under way or wait; reported by the node that "
+               "leads the meta group, 0 elsewhere.",
+       .labels = {"kind"}});
+  MetricFamily<Gauge>& stuck = parts.metrics->GaugeFamily(
+      {.name = "quorate_tasks_stuck",
+       .help = "Those of quorate_tasks that need a node back or an operator, or have not got "
+               "further for long.",
+       .labels = {"kind"}});
+  for (const auto& [kind, label] : kTaskLabels) {
+    figures_.push_back({.kind = kind, .open = &open.With({label}), .stuck = &stuck.With({label})});
+  }
+}
+
+void TaskMonitor::Start() {
+  plan_ = {};
+  Look();
+  parts_.control->PostAt(parts_.clock->Now() + kTaskLookInterval, [this] { Start(); });
+}
+
+std::optional<kv::v1::ListTasksResponse> TaskMonitor::List() {
+  auto tasks = Look();
+  if (!tasks) {
+    return std::nullopt;
+  }
+  kv::v1::ListTasksResponse response;
+  const size_t listed = std::min(tasks->size(), kTasksListedMax);
+  for (size_t i = 0; i < listed; ++i) {
+    *response.add_tasks() = std::move((*tasks)[i]);
+  }
+  response.set_left_out(tasks->size() - listed + survey_.held_up_more);
+  return response;
+}
+
+std::optional<kv::v1::ExplainPartitionResponse> TaskMonitor::Explain(
+    const std::shared_ptr<const ClusterView>& view, uint64_t group_id) {
+  const std::shared_ptr<const ReconcileReport> look = parts_.membership->NewestLook();
+  if (look == nullptr) {
+    return std::nullopt;
+  }
+  if (plan_.view != view || plan_.look != look) {
+    plan_ = {.view = view, .look = look, .mendings = MendingsOf(view->state(), look->sights)};
+  }
+  return ExplainPlacement(view->state(), look->sights, plan_.mendings, *look->held_up,
+                          view->group(group_id));
+}
+
+std::optional<std::vector<kv::v1::Task>> TaskMonitor::Look() {
+  const std::shared_ptr<const ReconcileReport> look = parts_.membership->NewestLook();
+  if (look == nullptr) {
+    survey_ = {};
+    surveyed_ = nullptr;
+    ledger_ = {};
+    Tell({});
+    return std::nullopt;
+  }
+  const ClusterView& view = *look->view;
+  if (surveyed_ == nullptr || surveyed_->view != look->view ||
+      surveyed_->held_up != look->held_up) {
+    survey_ = SurveyTasks(view, look->sights, *look->held_up);
+    surveyed_ = look;
+  }
+  const auto awaited = [this, &view](const kv::v1::Keyspace& keyspace) {
+    return parts_.policies->Waiting(view, keyspace);
+  };
+  std::vector<kv::v1::Task> tasks =
+      ledger_.Note(OpenTasks(view, look->sights, survey_, awaited), parts_.clock->Now());
+  Tell(tasks);
+  return tasks;
+}
+
+void TaskMonitor::Tell(const std::vector<kv::v1::Task>& tasks) {
+  for (const Figures& figures : figures_) {
+    auto open =
+        static_cast<int64_t>(figures.kind == kv::v1::TASK_KIND_HELD_UP ? survey_.held_up_more : 0);
+    int64_t stuck = open;
+    for (const kv::v1::Task& task : tasks) {
+      open += task.kind() == figures.kind ? 1 : 0;
+      stuck += task.kind() == figures.kind && task.stuck() ? 1 : 0;
+    }
+    figures.open->Set(open);
+    figures.stuck->Set(stuck);
+  }
+}
+
+}  // namespace quorate

@@ -1,0 +1,101 @@
+#include "server/service/forwarding/forwarded_call.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "common/step_pump.h"
+#include "server/service/admission.h"
+#include "server/service/batch_plan.h"
+
+namespace quorate {
+namespace {
+
+std::optional<Destination> DestinationOf(const ForwardingContext& context,
+                                         const internal::v1::PassedRequest& request) {
+  using internal::v1::PassedRequest;
+  const auto find = [&context](const auto& single) {
+    return context.Find(single.header().keyspace(), single.key());
+  };
+  switch (request.request_case()) {
+    case PassedRequest::kGet:
+      return find(request.get());
+    case PassedRequest::kPut:
+      return find(request.put());
+    case PassedRequest::kDelete:
+      return find(request.delete_());
+    case PassedRequest::kIncrement:
+      return find(request.increment());
+    case PassedRequest::kTouch:
+      return find(request.touch());
+    case PassedRequest::kBatch:
+      return context.Find(request.batch().header().keyspace(),
+                          KeyOf(request.batch().operations(0)));
+    case PassedRequest::REQUEST_NOT_SET:
+      break;
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+ForwardedCall::ForwardedCall(ForwardingContext* context, CallContext call,
+                             internal::v1::PassedRequest request,
+                             Callback<internal::v1::PassedAnswer> done)
+    : context_(context),
+      call_(std::move(call)),
+      request_(std::move(request)),
+      search_(context->parts().clock->Now(), call_.deadline),
+      done_(std::move(done)) {}
+
+void ForwardedCall::Start(ForwardingContext* context, CallContext call,
+                          internal::v1::PassedRequest request, absl::Status refusal,
+                          Callback<internal::v1::PassedAnswer> done) {
+  const auto destination = DestinationOf(*context, request);
+  if (!destination) {
+    done(std::move(refusal));
+    return;
+  }
+  // Where this node has no replica, it was not counted for the partition yet.
+  if (absl::Status room = WaitForPartition(call.ticket, destination->group()); !room.ok()) {
+    done(std::move(room));
+    return;
+  }
+  const std::shared_ptr<ForwardedCall> passed(
+      new ForwardedCall(context, std::move(call), std::move(request), std::move(done)));
+  passed->search_.Refused(destination->view->self(), std::move(refusal));
+  passed->Step();
+}
+
+void ForwardedCall::Step() {
+  const auto destination = DestinationOf(*context_, request_);
+  if (!destination || (call_.given_up && call_.given_up->load())) {
+    done_(context_->BrokenOff());
+    return;
+  }
+  const LeaderSearch::Step step = context_->Next(*destination, &search_);
+  const ForwardingContext::Parts& parts = context_->parts();
+  if (!step.ask.IsZero()) {
+    Ask(step.ask);
+  } else if (step.pause > Duration::zero()) {
+    parts.control->PostAt(std::min(call_.deadline, parts.clock->Now() + step.pause),
+                          [self = shared_from_this()] { self->Step(); });
+  } else {
+    done_(context_->NotFound(*destination, search_));
+  }
+}
+
+void ForwardedCall::Ask(NodeId node_id) {
+  context_->parts().line->Ask(
+      node_id, request_, call_.deadline,
+      [self = shared_from_this(), node_id](absl::StatusOr<internal::v1::PassedAnswer> answer) {
+        if (!IsForAnotherNode(answer.status())) {
+          self->done_(std::move(answer));
+          return;
+        }
+        self->search_.Refused(node_id, answer.status());
+        StepPump::Run([self] { self->Step(); });
+      });
+}
+
+}  // namespace quorate

@@ -1,0 +1,92 @@
+#include "server/service/forwarding/forwarding_context.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "common/routing_key.h"
+#include "fmt/format.h"
+#include "proto/error_detail.h"
+#include "server/cluster/state/cluster_state.h"
+#include "server/cluster/state/keyspace_policy.h"
+#include "server/replication/feature_level.h"
+
+namespace quorate {
+namespace {
+
+// While a move is under way, either side may lead.
+std::vector<NodeId> NodesThatMayLead(const kv::v1::PartitionPlacement& placement) {
+  std::vector<NodeId> nodes;
+  for (const auto* replicas : {&placement.replicas(), &placement.coming()}) {
+    for (const kv::v1::ReplicaRef& replica : *replicas) {
+      if (std::find(nodes.begin(), nodes.end(), NodeId(replica.node_id())) == nodes.end()) {
+        nodes.emplace_back(replica.node_id());
+      }
+    }
+  }
+  return nodes;
+}
+
+}  // namespace
+
+std::optional<Destination> ForwardingContext::Find(std::string_view keyspace,
+                                                   std::string_view key) const {
+  auto view = parts_.view->Served();
+  if (!view.ok()) {
+    return std::nullopt;
+  }
+  const kv::v1::Keyspace* found = (*view)->keyspace(keyspace);
+  if (found == nullptr || IsQuorum(*found) || FeatureLevelIn((*view)->state()) < kPassingFrom) {
+    return std::nullopt;
+  }
+  const uint32_t partition =
+      PartitionOfKey(key, RoutingRuleOf(*found), found->policy().partitions());
+  return Destination{.view = *std::move(view),
+                     .keyspace = found,
+                     .placement = &found->partitions(static_cast<int>(partition))};
+}
+
+LeaderSearch::Step ForwardingContext::Next(const Destination& destination, LeaderSearch* search) {
+  std::atomic<uint64_t>& named = named_[destination.group().value() % kNamedLeaders];
+  if (const NodeId leader = LeaderNamedIn(search->refusal()); !leader.IsZero()) {
+    named.store(leader.value(), std::memory_order_relaxed);
+  }
+  std::vector<NodeId> nodes = NodesThatMayLead(*destination.placement);
+  const auto first =
+      std::find(nodes.begin(), nodes.end(), NodeId(named.load(std::memory_order_relaxed)));
+  std::rotate(nodes.begin(), first, nodes.end());
+  return search->Next(
+      nodes, [this](NodeId node) { return parts_.line->Reaches(node); }, parts_.clock->Now());
+}
+
+absl::Status ForwardingContext::NotFound(const Destination& destination,
+                                         const LeaderSearch& search) const {
+  std::string silent;
+  for (const NodeId node : NodesThatMayLead(*destination.placement)) {
+    if (!parts_.line->Reaches(node)) {
+      silent += fmt::format("; node {} is out of reach", node.value());
+    }
+  }
+  kv::v1::ErrorDetail detail = DetailOf(search.refusal()).value_or(kv::v1::ErrorDetail());
+  detail.set_outcome(kv::v1::OUTCOME_NOT_DONE);
+  // Nobody could be asked; or one that has not heard of the keyspace, which is there.
+  if (search.refusal().ok() || detail.reason() == kv::v1::REASON_KEYSPACE_NOT_FOUND) {
+    detail.set_reason(kv::v1::REASON_NO_LEADER);
+  }
+  return MakeError(detail,
+                   fmt::format("node {} found none that serves partition {} of {}{}{}{}",
+                               destination.view->self().value(), destination.placement->partition(),
+                               destination.keyspace->name(), silent,
+                               search.refusal().ok() ? "" : "; the last one asked said: ",
+                               std::string(search.refusal().message())));
+}
+
+absl::Status ForwardingContext::BrokenOff() const {
+  const auto view = parts_.view->Served();
+  return view.ok() ? MakeError(kv::v1::REASON_NO_LEADER, kv::v1::OUTCOME_NOT_DONE,
+                               "the keyspace was dropped, or the request given up, while a node "
+                               "that serves it was looked for")
+                   : view.status();
+}
+
+}  // namespace quorate

@@ -1,0 +1,80 @@
+#include "server/service/forwarding/leader_search.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "proto/error_detail.h"
+
+namespace quorate {
+namespace {
+
+// It may be otherwise in a moment, at the same node too.
+bool MayPass(kv::v1::Reason reason) {
+  switch (reason) {
+    case kv::v1::REASON_NOT_LEADER:
+    case kv::v1::REASON_NO_LEADER:
+    case kv::v1::REASON_LEADER_LOST:
+    case kv::v1::REASON_WRONG_NODE:
+    case kv::v1::REASON_SHUTTING_DOWN:
+    case kv::v1::REASON_KEYSPACE_NOT_FOUND:  // by a node that has not heard of it yet
+      return true;
+    default:
+      return false;
+  }
+}
+
+}  // namespace
+
+bool IsForAnotherNode(const absl::Status& refusal) {
+  const auto detail = DetailOf(refusal);
+  if (!detail || detail->outcome() != kv::v1::OUTCOME_NOT_DONE) {
+    return false;
+  }
+  const kv::v1::Reason reason = detail->reason();
+  return MayPass(reason) || reason == kv::v1::REASON_TOO_STALE ||
+         reason == kv::v1::REASON_STORE_POISONED || reason == kv::v1::REASON_CORRUPT;
+}
+
+NodeId LeaderNamedIn(const absl::Status& refusal) {
+  const auto detail = DetailOf(refusal);
+  // Whom a node without a replica names is a guess.
+  return detail && detail->reason() != kv::v1::REASON_WRONG_NODE
+             ? NodeId(detail->leader().node_id())
+             : NodeId();
+}
+
+LeaderSearch::LeaderSearch(MonotonicTime now, MonotonicTime deadline, NodeId first)
+    : until_(now + std::min(kTimeMax, (deadline - now) / 2)), named_(first) {}
+
+void LeaderSearch::Refused(NodeId by, absl::Status refusal) {
+  asked_.push_back(by);
+  named_ = LeaderNamedIn(refusal);
+  may_pass_ = may_pass_ || MayPass(ReasonOf(refusal));
+  refusal_ = std::move(refusal);
+}
+
+LeaderSearch::Step LeaderSearch::Next(const std::vector<NodeId>& replicas,
+                                      absl::FunctionRef<bool(NodeId)> reaches, MonotonicTime now) {
+  const auto is_left = [&](NodeId node) {
+    if (node.IsZero() || std::find(asked_.begin(), asked_.end(), node) != asked_.end()) {
+      return false;
+    }
+    const bool reached = reaches(node);
+    may_pass_ = may_pass_ || !reached;
+    return reached;
+  };
+  if (is_left(named_)) {
+    return {.ask = named_};
+  }
+  if (const auto next = std::find_if(replicas.begin(), replicas.end(), is_left);
+      next != replicas.end()) {
+    return {.ask = *next};
+  }
+  if (!std::exchange(may_pass_, false) || now + pause_ > until_) {
+    return {};
+  }
+  asked_.clear();
+  return {.pause = std::exchange(pause_, std::min(2 * pause_, kPauseMax))};
+}
+
+}  // namespace quorate

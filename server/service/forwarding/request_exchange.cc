@@ -1,0 +1,291 @@
+#include "server/service/forwarding/request_exchange.h"
+
+#include <algorithm>
+#include <chrono>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "fmt/format.h"
+#include "proto/error_detail.h"
+#include "proto/result_status.h"
+#include "server/service/validate.h"
+
+namespace quorate {
+namespace {
+
+// Between two looks at whether an answer can still come.
+constexpr Duration kLookInterval = std::chrono::milliseconds(200);
+constexpr Duration kRemindInterval = std::chrono::seconds(1);
+// The other node gives up earlier by this much: it may know that nothing was done.
+constexpr Duration kWayBack = std::chrono::milliseconds(20);
+constexpr uint32_t kCrowdedDelayMs = 20;
+
+uint32_t TimeoutMsOf(Duration left) {
+  const Duration given = left - std::min(left / 10, kWayBack);
+  return static_cast<uint32_t>(std::min<int64_t>(
+      std::chrono::ceil<std::chrono::milliseconds>(given).count(), kTimeoutMsMax));
+}
+
+}  // namespace
+
+RequestExchange::RequestExchange(const Parts& parts)
+    : parts_(parts),
+      passed_(parts.metrics->GetCounter(
+          {.name = "quorate_requests_passed_total",
+           .help = "Requests, or parts of batches, that this node sent to another to serve."})),
+      unanswered_(parts.metrics->GetCounter(
+          {.name = "quorate_requests_passed_unanswered_total",
+           .help = "Those of them that ended without an answer of the other node."})),
+      last_number_(parts.nonce) {}
+
+bool RequestExchange::Reaches(NodeId node_id) const {
+  if (node_id == parts_.messenger->node_id()) {
+    return true;
+  }
+  const auto peer = parts_.liveness->Of(node_id);
+  return peer && parts_.clock->Now() - peer->last_heard <= parts_.silence_max &&
+         parts_.addresses->LifeOf(node_id) != 0 && !parts_.messenger->WayTo(node_id).broken;
+}
+
+void RequestExchange::Ask(NodeId node_id, internal::v1::PassedRequest request,
+                          MonotonicTime deadline, Callback<internal::v1::PassedAnswer> done) {
+  const Duration left = deadline - parts_.clock->Now();
+  if (left <= Duration::zero()) {
+    done(MakeError(kv::v1::REASON_DEADLINE, kv::v1::OUTCOME_NOT_DONE,
+                   "the deadline passed before a node that serves this was found"));
+    return;
+  }
+  if (node_id == parts_.messenger->node_id()) {
+    CallContext call;
+    call.deadline = deadline;
+    ServePassed(parts_.here, std::move(call), request, std::move(done));
+    return;
+  }
+  if (absl::Status room = CheckRoomTo(node_id); !room.ok()) {
+    done(std::move(room));
+    return;
+  }
+  const uint64_t life = parts_.addresses->LifeOf(node_id);
+  const uint64_t number = Enter({.question = {.node_id = node_id,
+                                              .life = life,
+                                              .deadline = deadline,
+                                              .remind_at = parts_.clock->Now() + kRemindInterval,
+                                              .writes = Writes(request)},
+                                 .done = std::move(done)});
+  LookLater(number, deadline);
+  request.set_question(number);
+  request.set_life(life);
+  request.set_timeout_ms(TimeoutMsOf(left));
+  internal::v1::Envelope envelope;
+  *envelope.mutable_passed_request() = std::move(request);
+  passed_.Add();
+  parts_.messenger->Send(node_id, std::move(envelope));
+}
+
+absl::Status RequestExchange::CheckRoomTo(NodeId node_id) const {
+  const size_t queued = parts_.messenger->WayTo(node_id).queued_bytes;
+  if (queued <= kQueuedBytesMax) {
+    return absl::OkStatus();
+  }
+  kv::v1::ErrorDetail detail;
+  detail.set_reason(kv::v1::REASON_QUEUE_FULL);
+  detail.set_outcome(kv::v1::OUTCOME_NOT_DONE);
+  detail.set_retry_delay_ms(kCrowdedDelayMs);
+  return MakeError(detail,
+                   fmt::format("the request has to be passed on, and {} bytes wait to be "
+                               "sent from node {} to node {} already",
+                               queued, parts_.messenger->node_id().value(), node_id.value()));
+}
+
+uint64_t RequestExchange::Enter(Open open) {
+  const MutexLock lock(&mutex_);
+  open_.emplace(++last_number_, std::move(open));
+  return last_number_;
+}
+
+void RequestExchange::LookLater(uint64_t number, MonotonicTime deadline) {
+  const TimerId timer = parts_.control->PostAt(
+      std::min(deadline, parts_.clock->Now() + kLookInterval), [this, number] { Look(number); });
+  {
+    const MutexLock lock(&mutex_);
+    if (const auto found = open_.find(number); found != open_.end()) {
+      found->second.timer = timer;
+      return;
+    }
+  }
+  parts_.control->Cancel(timer);  // it has ended meanwhile
+}
+
+void RequestExchange::Look(uint64_t number) {
+  const MonotonicTime now = parts_.clock->Now();
+  Question question;
+  {
+    const MutexLock lock(&mutex_);
+    const auto found = open_.find(number);
+    if (found == open_.end()) {
+      return;
+    }
+    question = found->second.question;
+    if (now >= question.remind_at) {
+      found->second.question.remind_at = now + kRemindInterval;
+    }
+  }
+  if (absl::Status why = WhyUnanswered(question); !why.ok()) {
+    unanswered_.Add();
+    End(number, std::move(why));
+    return;
+  }
+  LookLater(number, question.deadline);
+  if (now >= question.remind_at && CheckRoomTo(question.node_id).ok()) {
+    Remind(number, question);
+  }
+}
+
+void RequestExchange::Remind(uint64_t number, const Question& question) {
+  internal::v1::Envelope envelope;
+  envelope.mutable_passed_request()->set_question(number);
+  envelope.mutable_passed_request()->set_life(question.life);
+  parts_.messenger->Send(question.node_id, std::move(envelope));
+}
+
+absl::Status RequestExchange::WhyUnanswered(const Question& question) const {
+  const auto error = [&question](kv::v1::Reason reason, std::string_view what) {
+    return MakeError(reason, question.writes ? kv::v1::OUTCOME_UNKNOWN : kv::v1::OUTCOME_NOT_DONE,
+                     fmt::format("the request was passed on to node {}, and {} before it answered",
+                                 question.node_id.value(), what));
+  };
+  if (!parts_.view->Served().ok()) {
+    return error(kv::v1::REASON_SHUTTING_DOWN, "this node began to stop");
+  }
+  if (parts_.clock->Now() >= question.deadline) {
+    return error(kv::v1::REASON_DEADLINE, "the deadline passed");
+  }
+  if (parts_.addresses->LifeOf(question.node_id) != question.life) {
+    return error(kv::v1::REASON_LEADER_LOST, "that node restarted");
+  }
+  return Reaches(question.node_id)
+             ? absl::OkStatus()
+             : error(kv::v1::REASON_LEADER_LOST, "that node got out of reach");
+}
+
+void RequestExchange::End(uint64_t number, absl::StatusOr<internal::v1::PassedAnswer> answer) {
+  Open ended;
+  {
+    const MutexLock lock(&mutex_);
+    const auto found = open_.find(number);
+    if (found == open_.end()) {
+      return;
+    }
+    ended = std::move(found->second);
+    open_.erase(found);
+  }
+  parts_.control->Cancel(ended.timer);
+  // Who answers a reminder does not know any more whether it was a read.
+  if (!ended.question.writes && !answer.ok() &&
+      OutcomeOf(answer.status()) == kv::v1::OUTCOME_UNKNOWN) {
+    answer = MakeError(ReasonOf(answer.status()), kv::v1::OUTCOME_NOT_DONE,
+                       std::string(answer.status().message()));
+  }
+  ended.done(std::move(answer));
+}
+
+void RequestExchange::OnEnvelope(internal::v1::Envelope envelope) {
+  if (envelope.has_passed_request()) {
+    OnRequest(envelope);
+    return;
+  }
+  internal::v1::PassedAnswer& answer = *envelope.mutable_passed_answer();
+  const uint64_t number = answer.question();
+  if (absl::Status refused = StatusIn(answer); !refused.ok()) {
+    End(number, std::move(refused));
+  } else {
+    End(number, std::move(answer));
+  }
+}
+
+// A request that is not new gets no answer, since none could say that it was not done.
+void RequestExchange::OnRequest(const internal::v1::Envelope& envelope) {
+  const NodeId asker(envelope.from_node());
+  const internal::v1::PassedRequest& request = envelope.passed_request();
+  const Arrival arrival = Arrive(envelope);
+  const auto lost = [&](kv::v1::Outcome outcome, std::string_view what) {
+    Answer(asker, request.question(),
+           MakeError(kv::v1::REASON_LEADER_LOST, outcome,
+                     fmt::format("the request was passed on to node {}, and {} lost on the way",
+                                 parts_.messenger->node_id().value(), what)));
+  };
+  if (request.request_case() != internal::v1::PassedRequest::REQUEST_NOT_SET) {
+    if (arrival == Arrival::kNew) {
+      Serve(asker, request);
+    }
+  } else if (arrival == Arrival::kNew) {
+    lost(kv::v1::OUTCOME_NOT_DONE, "was");
+  } else if (arrival == Arrival::kAnswered) {
+    lost(kv::v1::OUTCOME_UNKNOWN, "its answer was");
+  }
+}
+
+RequestExchange::Arrival RequestExchange::Arrive(const internal::v1::Envelope& envelope) {
+  if (envelope.passed_request().life() != parts_.nonce) {
+    return Arrival::kOfAnotherLife;
+  }
+  const uint64_t number = envelope.passed_request().question();
+  const MutexLock lock(&mutex_);
+  Asker& asker = askers_[NodeId(envelope.from_node())];
+  if (envelope.boot() > asker.boot) {
+    asker = {.boot = envelope.boot(), .seen = {}, .serving = {}};
+  }
+  if (envelope.boot() != asker.boot) {
+    return Arrival::kOfAnotherLife;
+  }
+  if (!asker.seen.IsNew(number - envelope.nonce())) {
+    return asker.serving.contains(number) ? Arrival::kBeingServed : Arrival::kAnswered;
+  }
+  asker.serving.insert(number);
+  return Arrival::kNew;
+}
+
+void RequestExchange::Serve(NodeId asker, const internal::v1::PassedRequest& request) {
+  const bool writes = Writes(request);
+  auto ticket = std::make_unique<AdmissionTicket>(
+      parts_.admission, writes ? RequestKind::kWrite : RequestKind::kRead);
+  absl::Status room = CheckRoomTo(asker);
+  room = room.ok() ? ticket->Enter(request.ByteSizeLong()) : room;
+  CallContext call;
+  call.deadline = parts_.clock->Now() + std::chrono::milliseconds(request.timeout_ms());
+  call.ticket = ticket.get();
+  auto reply = [this, asker, writes, number = request.question(),
+                ticket = std::move(ticket)](absl::StatusOr<internal::v1::PassedAnswer> answer) {
+    if (answer.ok()) {
+      ticket->Answered(answer->ByteSizeLong());
+      // Many small requests may have come in together whose values no queue holds.
+      if (absl::Status full = writes ? absl::OkStatus() : CheckRoomTo(asker); !full.ok()) {
+        answer = std::move(full);
+      }
+    }
+    Answer(asker, number, std::move(answer));
+  };
+  if (room.ok()) {
+    ServePassed(parts_.here, std::move(call), request, std::move(reply));
+  } else {
+    reply(room);
+  }
+}
+
+void RequestExchange::Answer(NodeId asker, uint64_t number,
+                             absl::StatusOr<internal::v1::PassedAnswer> answer) {
+  internal::v1::Envelope envelope;
+  if (answer.ok()) {
+    *envelope.mutable_passed_answer() = *std::move(answer);
+  } else {
+    PutStatus(answer.status(), envelope.mutable_passed_answer());
+  }
+  envelope.mutable_passed_answer()->set_question(number);
+  parts_.messenger->Send(asker, std::move(envelope));
+  // Only now, so that no answer to a reminder overtakes this one.
+  const MutexLock lock(&mutex_);
+  askers_[asker].serving.erase(number);
+}
+
+}  // namespace quorate
