@@ -106,7 +106,7 @@ void NodeAdminService::ChangeAccess(const CallContext& call,
       [this, caller = CallerIn(call), request, planned_on](
           const ClusterView& view) -> absl::StatusOr<std::optional<internal::v1::ClusterCommand>> {
     // By the very access that the command names: who has lost the right changes nothing any more.
-    absl::Status status = parts_.guard->Judge(&view, caller, AskedBy(request).need);
+    absl::Status status = parts_.guard->Judge(&view, caller, Describe(request).need);
     const auto after = AccessAfter(view.state(), request.change());
     if (status.Update(after.status()); !status.ok()) {
       return status;

@@ -129,7 +129,7 @@ void AddOutcome(const AuditTrail::Entry& entry, std::string* json) {
     AddOutcomes(static_cast<const kv::v1::BatchResponse&>(*entry.answer), json);
     return;
   }
-  AddText("outcome", entry.served ? "served" : OutcomeWord(entry.status, entry.asked.changes()),
+  AddText("outcome", entry.served ? "served" : OutcomeWord(entry.status, entry.call.changes()),
           json);
   if (!entry.status.ok()) {
     const std::string& reason = kv::v1::Reason_Name(ReasonOf(entry.status));
@@ -207,9 +207,9 @@ void AuditTrail::Write(AuditKind kind, const Entry& entry) {
   }
   std::string json = BeginLine(NodeOfEntry(entry));
   AddCaller(entry, &json);
-  AddText("call", entry.asked.call, &json);
-  if (!entry.asked.need.keyspace.empty()) {
-    AddText("keyspace", entry.asked.need.keyspace, &json);
+  AddText("call", entry.call.call, &json);
+  if (!entry.call.need.keyspace.empty()) {
+    AddText("keyspace", entry.call.need.keyspace, &json);
   }
   json += entry.details;
   AddOutcome(entry, &json);

@@ -11,7 +11,7 @@
 #include "server/cluster/state/cluster_view.h"
 #include "server/runtime/audit_log.h"
 #include "server/runtime/runtime.h"
-#include "server/service/guard/asked.h"
+#include "server/service/guard/call_description.h"
 
 namespace quorate {
 
@@ -30,7 +30,7 @@ class AuditTrail {
   struct Entry {
     const ClusterView* view;  // by which the call was judged; null: there was none
     const internal::v1::Caller& caller;
-    const Asked& asked;
+    const CallDescription& call;
     const std::string& details;
     const absl::Status& status;
     const google::protobuf::Message* answer = nullptr;

@@ -49,7 +49,7 @@ absl::Status Guard::Judge(const ClusterView* view, const internal::v1::Caller& c
 }
 
 bool Guard::IsEnforced(const Passage& passage) const {
-  return AccessIn(passage.view_.get()).names_required() || passage.asked_.need.always ||
+  return AccessIn(passage.view_.get()).names_required() || passage.call_.need.always ||
          (parts_.closed && passage.from_ == ComesFrom::kClient);
 }
 
@@ -62,12 +62,12 @@ absl::Status Guard::JudgeCaller(Passage* passage, const google::protobuf::Messag
   if (!is_enforced && !is_rehearsed) {
     return absl::OkStatus();
   }
-  absl::Status status = Authorize(access, passage->caller(), passage->asked_.need);
+  absl::Status status = Authorize(access, passage->caller(), passage->call_.need);
   if (status.ok()) {
     return status;
   }
   // Not what a stranger's request names: it may have megabytes.
-  if (request != nullptr && absl::IsPermissionDenied(status) && passage->asked_.operations == 1) {
+  if (request != nullptr && absl::IsPermissionDenied(status) && passage->call_.operations == 1) {
     passage->details_ = AuditDetailsOf(*request);
   }
   Log(AuditKind::kRefused, *passage, status);
@@ -76,11 +76,11 @@ absl::Status Guard::JudgeCaller(Passage* passage, const google::protobuf::Messag
 }
 
 absl::Status Guard::Enter(Passage* passage, const google::protobuf::Message* request) {
-  const Asked& asked = passage->asked_;
+  const CallDescription& call = passage->call_;
   passage->view_ = parts_.view->Get();
   // Else it would be judged by no state, and served by one that comes a moment later.
-  if (passage->view_ == nullptr && asked.kind != Asked::Kind::kLookAtNode &&
-      asked.kind != Asked::Kind::kFound) {
+  if (passage->view_ == nullptr && call.kind != CallDescription::Kind::kLookAtNode &&
+      call.kind != CallDescription::Kind::kFound) {
     auto served = parts_.view->Served();
     if (!served.ok()) {
       return served.status();
@@ -89,22 +89,22 @@ absl::Status Guard::Enter(Passage* passage, const google::protobuf::Message* req
   }
   absl::Status status = JudgeCaller(passage, request);
   passage->entered_ = true;
-  if (status.ok() && asked.changes() && asked.kind != Asked::Kind::kChangeAccess &&
+  if (status.ok() && call.changes() && call.kind != CallDescription::Kind::kChangeAccess &&
       (parts_.requires_tls || IsEnforced(*passage))) {
-    passage->place_.emplace(parts_.authorized_writes, &passage->caller(), &asked.need,
+    passage->place_.emplace(parts_.authorized_writes, &passage->caller(), &call.need,
                             parts_.closed && passage->from_ == ComesFrom::kClient);
     status = JudgeByNewest(passage);
   }
   if (!status.ok() || passage->from_ == ComesFrom::kNode || request == nullptr) {
     return status;
   }
-  if (asked.is_for_keys() && passage->view_->keyspace(asked.need.keyspace) != nullptr) {
-    const kv::v1::KeyspaceRule rule = RuleFor(passage->view_->access(), asked.need.keyspace);
-    if (rule.audit() >= (asked.changes() ? kv::v1::AUDIT_WRITES : kv::v1::AUDIT_ALL)) {
+  if (call.is_for_keys() && passage->view_->keyspace(call.need.keyspace) != nullptr) {
+    const kv::v1::KeyspaceRule rule = RuleFor(passage->view_->access(), call.need.keyspace);
+    if (rule.audit() >= (call.changes() ? kv::v1::AUDIT_WRITES : kv::v1::AUDIT_ALL)) {
       passage->audited_ = AuditKind::kData;
     }
     status = TakeQuotas(passage, rule, *request);
-  } else if (!asked.is_for_keys() && asked.changes()) {
+  } else if (!call.is_for_keys() && call.changes()) {
     passage->audited_ = AuditKind::kAdmin;
   }
   if (status.ok() && passage->audited_) {
@@ -118,10 +118,10 @@ absl::Status Guard::Enter(Passage* passage, const google::protobuf::Message* req
 
 absl::Status Guard::TakeQuotas(Passage* passage, const kv::v1::KeyspaceRule& rule,
                                const google::protobuf::Message& request) {
-  const Asked& asked = passage->asked_;
-  const std::string& name = asked.need.keyspace;
+  const CallDescription& call = passage->call_;
+  const std::string& name = call.need.keyspace;
   const auto& full = passage->view_->state().full_keyspaces();
-  if (asked.stores && rule.has_stored_bytes() &&
+  if (call.stores && rule.has_stored_bytes() &&
       std::binary_search(full.begin(), full.end(), passage->view_->keyspace(name)->keyspace_id())) {
     return QuotaExceeded(
         "stored_bytes", Duration::zero(),
@@ -132,17 +132,17 @@ absl::Status Guard::TakeQuotas(Passage* passage, const kv::v1::KeyspaceRule& rul
     return absl::OkStatus();
   }
   passage->counts_bytes_ = rule.has_bytes_per_second();
-  return rates_.Take(name, rule,
-                     {.operations = asked.operations,
-                      .bytes = passage->counts_bytes_ ? request.ByteSizeLong() : 0},
-                     parts_.clock->Now());
+  return rates_.Take(
+      name, rule,
+      {.operations = call.operations, .bytes = passage->counts_bytes_ ? request.ByteSizeLong() : 0},
+      parts_.clock->Now());
 }
 
 absl::Status Guard::CountAnswer(Passage* passage, const google::protobuf::Message& answer) {
-  const std::string& keyspace = passage->asked_.need.keyspace;
+  const std::string& keyspace = passage->call_.need.keyspace;
   const MonotonicTime now = parts_.clock->Now();
   absl::Status status =
-      passage->asked_.changes() ? absl::OkStatus() : rates_.CheckAnswer(keyspace, now);
+      passage->call_.changes() ? absl::OkStatus() : rates_.CheckAnswer(keyspace, now);
   if (status.ok()) {
     rates_.AddBytes(keyspace, answer.ByteSizeLong(), now);
   } else {
@@ -175,7 +175,7 @@ absl::Status Guard::JudgeAgain(Passage* passage) {
 absl::Status Guard::Leave(Passage* passage, const absl::Status& end,
                           const google::protobuf::Message* answer) {
   passage->place_.reset();
-  absl::Status refused = passage->asked_.changes() ? absl::OkStatus() : JudgeByNewest(passage);
+  absl::Status refused = passage->call_.changes() ? absl::OkStatus() : JudgeByNewest(passage);
   if (refused.ok() && passage->counts_bytes_ && answer != nullptr) {
     refused = CountAnswer(passage, *answer);
   }
@@ -193,7 +193,7 @@ void Guard::Log(AuditKind kind, const Passage& passage, const absl::Status& stat
   if (passage.from_ == ComesFrom::kClient) {
     trail_.Write(kind, {.view = passage.view_.get(),
                         .caller = passage.caller(),
-                        .asked = passage.asked_,
+                        .call = passage.call_,
                         .details = passage.details_,
                         .status = status,
                         .answer = answer,

@@ -13,8 +13,8 @@
 #include "server/cluster/gossip/authorized_writes.h"
 #include "server/cluster/state/cluster_view.h"
 #include "server/runtime/metrics.h"
-#include "server/service/guard/asked.h"
 #include "server/service/guard/audit_trail.h"
+#include "server/service/guard/call_description.h"
 #include "server/service/guard/rate_quotas.h"
 
 namespace quorate {
@@ -49,8 +49,9 @@ class Guard {
   class Passage {
    public:
     // `caller` may be null.
-    Passage(std::shared_ptr<const internal::v1::Caller> caller, ComesFrom from, Asked asked)
-        : caller_(std::move(caller)), from_(from), asked_(std::move(asked)) {}
+    Passage(std::shared_ptr<const internal::v1::Caller> caller, ComesFrom from,
+            CallDescription call)
+        : caller_(std::move(caller)), from_(from), call_(std::move(call)) {}
 
    private:
     friend class Guard;
@@ -61,7 +62,7 @@ class Guard {
 
     const std::shared_ptr<const internal::v1::Caller> caller_;
     const ComesFrom from_;
-    const Asked asked_;
+    const CallDescription call_;
     std::shared_ptr<const ClusterView> view_;  // by which it was last judged; a stream keeps none
     std::optional<AuthorizedWrites::Place> place_;
     std::optional<AuditKind> audited_;

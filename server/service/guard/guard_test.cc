@@ -66,7 +66,7 @@ class GuardTest : public testing::Test, public AuditLog {
   template <class Request>
   std::unique_ptr<Guard::Passage> Open(const std::string& name, const Request& request) {
     auto passage =
-        std::make_unique<Guard::Passage>(fakes::WithCertificate(name), from_, AskedBy(request));
+        std::make_unique<Guard::Passage>(fakes::WithCertificate(name), from_, Describe(request));
     entered_ = guard_->Enter(passage.get(), &request);
     return passage;
   }

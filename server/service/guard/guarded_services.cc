@@ -20,7 +20,7 @@ class GuardedService : public Service {
       (inner_->*serve)(call, request, std::move(reply));
       return;
     }
-    auto passage = std::make_unique<Guard::Passage>(call.caller, from_, AskedBy(request));
+    auto passage = std::make_unique<Guard::Passage>(call.caller, from_, Describe(request));
     if (absl::Status refused = guard_->Enter(passage.get(), &request); !refused.ok()) {
       reply(std::move(refused));
       return;
@@ -35,7 +35,8 @@ class GuardedService : public Service {
   }
 
   [[nodiscard]] absl::Status JudgeEarly(std::shared_ptr<const internal::v1::Caller> caller,
-                                        Asked asked, const google::protobuf::Message* request) {
+                                        CallDescription asked,
+                                        const google::protobuf::Message* request) {
     Guard::Passage passage(std::move(caller), from_, std::move(asked));
     return guard_->JudgeEarly(&passage, request);
   }
@@ -59,7 +60,7 @@ class GuardedKeyValue final : public GuardedService<KeyValueService> {
     Pass(&KeyValueService::Put, call, request, std::move(reply));
   }
   absl::Status CheckPutCaller(const CallContext& call, const kv::v1::PutRequest& request) override {
-    return JudgeEarly(call.caller, AskedBy(request), &request);
+    return JudgeEarly(call.caller, Describe(request), &request);
   }
   absl::Status Authenticate(const std::shared_ptr<const internal::v1::Caller>& caller,
                             std::string_view method) override {
@@ -177,7 +178,7 @@ class GuardedStream final : public WatchStream {
                 const kv::v1::WatchRequest& request)
       : guard_(guard),
         passage_(
-            std::make_shared<Guard::Passage>(call.caller, ComesFrom::kClient, AskedBy(request))),
+            std::make_shared<Guard::Passage>(call.caller, ComesFrom::kClient, Describe(request))),
         refused_(guard->Enter(passage_.get(), &request)),
         inner_(refused_.ok() ? service->Watch(call, request) : nullptr) {}
 
