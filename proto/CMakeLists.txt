@@ -14,3 +14,6 @@ quorate_proto(quorate_proto_bench GRPC PROTOS bench/echo.proto bench/etcd.proto)
 
 quorate_library(quorate_errors SOURCES error_detail.cc grpc_status.cc session_token.cc
   DEPENDS quorate_proto_kv absl::status absl::cord gRPC::grpc++)
+
+quorate_test(proto_test ONE_THREAD SOURCES method_test.cc
+  DEPENDS quorate_errors quorate_proto_kv_service absl::statusor)

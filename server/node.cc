@@ -402,7 +402,8 @@ WatchService* Node::watch_service() { return parts_->guarded_watch.get(); }
 AdminService* Node::admin_service() { return parts_->guarded_admin.get(); }
 
 absl::Status Node::JudgeForMetrics(std::shared_ptr<const internal::v1::Caller> caller) {
-  Guard::Passage passage(std::move(caller), ComesFrom::kClient, AskedForMetrics());
+  Guard::Passage passage(std::move(caller), ComesFrom::kClient,
+                         {"/metrics", Permission::kNodeStatus});
   return parts_->guard->Enter(&passage, nullptr);
 }
 

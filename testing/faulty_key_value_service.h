@@ -35,28 +35,11 @@ class FaultyKeyValueService final : public KeyValueService {
                         Executor* holder)
       : node_(node), faults_(faults), clock_(clock), holder_(holder) {}
 
-  void Get(const CallContext& context, const kv::v1::GetRequest& request,
-           Reply<kv::v1::GetResponse> reply) override;
-  void Put(const CallContext& context, const kv::v1::PutRequest& request,
-           Reply<kv::v1::PutResponse> reply) override;
-  void Delete(const CallContext& context, const kv::v1::DeleteRequest& request,
-              Reply<kv::v1::DeleteResponse> reply) override;
-  void Increment(const CallContext& context, const kv::v1::IncrementRequest& request,
-                 Reply<kv::v1::IncrementResponse> reply) override;
-  void Touch(const CallContext& context, const kv::v1::TouchRequest& request,
-             Reply<kv::v1::TouchResponse> reply) override;
-  void Batch(const CallContext& context, const kv::v1::BatchRequest& request,
-             Reply<kv::v1::BatchResponse> reply) override;
-  void ScanPage(const CallContext& context, const kv::v1::ScanRequest& request,
-                Reply<kv::v1::ScanResponse> reply) override;
+  void Dispatch(const CallContext& call, const KeyValueRpc& rpc) override;
 
  private:
   template <class Request, class Response>
-  using Method = void (KeyValueService::*)(const CallContext&, const Request&, Reply<Response>);
-
-  template <class Request, class Response>
-  void Forward(Method<Request, Response> method, bool write, const CallContext& context,
-               const Request& request, Reply<Response> reply);
+  void Forward(const CallContext& context, const Request& request, Reply<Response> reply);
 
   KeyValueService* const node_;
   const FaultSwitch* const faults_;

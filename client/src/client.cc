@@ -80,6 +80,14 @@ absl::Status CheckTokenFile(const Credentials& credentials) {
              : ReadTokenFile(credentials.token_file).status();
 }
 
+// Calls a function of the core, and waits for its result.
+template <class R, class Function, class... Arguments>
+R Blocking(Client& client, Function function, const Arguments&... arguments) {
+  ClientCore& core = ClientCore::Of(client);
+  return Wait<R>(core,
+                 [&](Handler<R> handler) { (core.*function)(arguments..., std::move(handler)); });
+}
+
 }  // namespace
 
 // In the order of their making; the destructor of Client takes them down in its own order.
@@ -95,6 +103,8 @@ struct Client::Parts {
 };
 
 Client::Client(std::shared_ptr<Parts> parts) : parts_(std::move(parts)) {}
+
+ClientCore& ClientCore::Of(Client& client) { return *client.parts_->core; }
 
 Client::~Client() {
   // Nothing new is sent; then every answer is in; then no timer can fire into what is gone.
@@ -169,115 +179,87 @@ KeyspaceHandle Client::keyspace(std::string_view name) {
 }
 
 InitResult Client::Init(const std::string& address, bool force, const AdminOptions& options) {
-  return Wait<InitResult>(*parts_->core, [&](Handler<InitResult> handler) {
-    parts_->core->Init(address, force, options, std::move(handler));
-  });
+  return Blocking<InitResult>(*this, &ClientCore::Init, address, force, options);
 }
 
 ClusterStateResult Client::GetClusterState(const AdminOptions& options) {
-  return Wait<ClusterStateResult>(*parts_->core, [&](Handler<ClusterStateResult> handler) {
-    parts_->core->GetClusterState(options, std::move(handler));
-  });
+  return Blocking<ClusterStateResult>(*this, &ClientCore::GetClusterState, options);
 }
 
 CreateKeyspaceResult Client::CreateKeyspace(const std::string& name, const Policy& policy,
                                             const AdminOptions& options) {
-  return Wait<CreateKeyspaceResult>(*parts_->core, [&](Handler<CreateKeyspaceResult> handler) {
-    parts_->core->CreateKeyspace(name, policy, options, std::move(handler));
-  });
+  return Blocking<CreateKeyspaceResult>(*this, &ClientCore::CreateKeyspace, name, policy, options);
 }
 
 AlterKeyspaceResult Client::AlterKeyspace(const std::string& name, const Policy& policy,
                                           uint64_t policy_epoch, const AdminOptions& options) {
-  return Wait<AlterKeyspaceResult>(*parts_->core, [&](Handler<AlterKeyspaceResult> handler) {
-    parts_->core->AlterKeyspace(name, policy, policy_epoch, options, std::move(handler));
-  });
+  return Blocking<AlterKeyspaceResult>(*this, &ClientCore::AlterKeyspace, name, policy,
+                                       policy_epoch, options);
 }
 
 AlterKeyspaceResult Client::AlterKnobs(std::string_view name, const PolicyKnobs& knobs,
                                        const AdminOptions& options) {
-  return Wait<AlterKeyspaceResult>(*parts_->core, [&](Handler<AlterKeyspaceResult> handler) {
-    parts_->core->AlterKnobs(std::string(name), knobs, options, std::move(handler));
-  });
+  return Blocking<AlterKeyspaceResult>(*this, &ClientCore::AlterKnobs, std::string(name), knobs,
+                                       options);
 }
 
 DropKeyspaceResult Client::DropKeyspace(const std::string& name, const AdminOptions& options) {
-  return Wait<DropKeyspaceResult>(*parts_->core, [&](Handler<DropKeyspaceResult> handler) {
-    parts_->core->DropKeyspace(name, options, std::move(handler));
-  });
+  return Blocking<DropKeyspaceResult>(*this, &ClientCore::DropKeyspace, name, options);
 }
 
 MovePartitionResult Client::MovePartition(const PartitionMove& move, const AdminOptions& options) {
-  return Wait<MovePartitionResult>(*parts_->core, [&](Handler<MovePartitionResult> handler) {
-    parts_->core->MovePartition(move, /*cancel=*/false, options, std::move(handler));
-  });
+  return Blocking<MovePartitionResult>(*this, &ClientCore::MovePartition, move, /*cancel=*/false,
+                                       options);
 }
 
 MovePartitionResult Client::CancelMove(const std::string& keyspace, uint32_t partition,
                                        const AdminOptions& options) {
   const PartitionMove move{.keyspace = keyspace, .partition = partition};
-  return Wait<MovePartitionResult>(*parts_->core, [&](Handler<MovePartitionResult> handler) {
-    parts_->core->MovePartition(move, /*cancel=*/true, options, std::move(handler));
-  });
+  return Blocking<MovePartitionResult>(*this, &ClientCore::MovePartition, move, /*cancel=*/true,
+                                       options);
 }
 
 DrainNodeResult Client::RemoveNode(uint64_t node_id, const AdminOptions& options) {
-  return Wait<DrainNodeResult>(*parts_->core, [&](Handler<DrainNodeResult> handler) {
-    parts_->core->RemoveNode(node_id, options, std::move(handler));
-  });
+  return Blocking<DrainNodeResult>(*this, &ClientCore::RemoveNode, node_id, options);
 }
 
 DrainNodeResult Client::DrainNode(uint64_t node_id, bool undo, const AdminOptions& options) {
-  return Wait<DrainNodeResult>(*parts_->core, [&](Handler<DrainNodeResult> handler) {
-    parts_->core->DrainNode(node_id, undo, options, std::move(handler));
-  });
+  return Blocking<DrainNodeResult>(*this, &ClientCore::DrainNode, node_id, undo, options);
 }
 
 RecoverPartitionResult Client::RecoverPartition(const PartitionRecovery& recovery,
                                                 const AdminOptions& options) {
-  return Wait<RecoverPartitionResult>(*parts_->core, [&](Handler<RecoverPartitionResult> handler) {
-    parts_->core->RecoverPartition(recovery, options, std::move(handler));
-  });
+  return Blocking<RecoverPartitionResult>(*this, &ClientCore::RecoverPartition, recovery, options);
 }
 
 TransferLeaderResult Client::TransferLeader(const std::string& address, const PartitionMove& to,
                                             const AdminOptions& options) {
-  return Wait<TransferLeaderResult>(*parts_->core, [&](Handler<TransferLeaderResult> handler) {
-    parts_->core->TransferLeader(address, to, options, std::move(handler));
-  });
+  return Blocking<TransferLeaderResult>(*this, &ClientCore::TransferLeader, address, to, options);
 }
 
 ListTasksResult Client::ListTasks(const AdminOptions& options) {
-  return Wait<ListTasksResult>(*parts_->core, [&](Handler<ListTasksResult> handler) {
-    parts_->core->ListTasks(options, std::move(handler));
-  });
+  return Blocking<ListTasksResult>(*this, &ClientCore::ListTasks, options);
 }
 
 ExplainPartitionResult Client::ExplainPartition(const std::string& keyspace, uint32_t partition,
                                                 const AdminOptions& options) {
-  return Wait<ExplainPartitionResult>(*parts_->core, [&](Handler<ExplainPartitionResult> handler) {
-    parts_->core->ExplainPartition(keyspace, partition, options, std::move(handler));
-  });
+  return Blocking<ExplainPartitionResult>(*this, &ClientCore::ExplainPartition, keyspace, partition,
+                                          options);
 }
 
 AccessResult Client::GetAccess(const AdminOptions& options) {
-  return Wait<AccessResult>(*parts_->core, [&](Handler<AccessResult> handler) {
-    parts_->core->GetAccess(options, std::move(handler));
-  });
+  return Blocking<AccessResult>(*this, &ClientCore::GetAccess, options);
 }
 
 ChangeAccessResult Client::ChangeAccess(const AccessChange& change, const AdminOptions& options) {
-  return Wait<ChangeAccessResult>(*parts_->core, [&](Handler<ChangeAccessResult> handler) {
-    parts_->core->ChangeAccess(change, options, std::move(handler));
-  });
+  return Blocking<ChangeAccessResult>(*this, &ClientCore::ChangeAccess, change, options);
 }
 
 RecoverClusterResult Client::RecoverCluster(const std::string& address,
                                             const ClusterRecovery& recovery,
                                             const AdminOptions& options) {
-  return Wait<RecoverClusterResult>(*parts_->core, [&](Handler<RecoverClusterResult> handler) {
-    parts_->core->RecoverCluster(address, recovery, options, std::move(handler));
-  });
+  return Blocking<RecoverClusterResult>(*this, &ClientCore::RecoverCluster, address, recovery,
+                                        options);
 }
 
 void Client::NodeStatusAsync(const std::string& address, const AdminOptions& options,

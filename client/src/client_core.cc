@@ -148,38 +148,35 @@ void StartPut(std::shared_ptr<CoreParts> parts, OperationSpec spec, std::string_
   request.set_context(options.context);
   SetTtl(options.ttl, &request);
   spec.bytes += value.size();
-  StartCall<kv::v1::PutRequest, kv::v1::PutResponse>(
-      std::move(parts), std::move(spec), std::move(request), &Transport::Put,
-      [handler = std::move(handler)](const Ended& ended,
-                                     const kv::v1::PutResponse& response) mutable {
-        handler(WriteResultOf(ended, response));
-      });
+  StartCall(std::move(parts), std::move(spec), std::move(request),
+            [handler = std::move(handler)](const Ended& ended,
+                                           const kv::v1::PutResponse& response) mutable {
+              handler(WriteResultOf(ended, response));
+            });
 }
 
 void StartDelete(std::shared_ptr<CoreParts> parts, OperationSpec spec, const WriteOptions& options,
                  Handler<WriteResult> handler) {
   auto request = WriteRequestOf<kv::v1::DeleteRequest>(spec, options);
   request.set_context(options.context);
-  StartCall<kv::v1::DeleteRequest, kv::v1::DeleteResponse>(
-      std::move(parts), std::move(spec), std::move(request), &Transport::Delete,
-      [handler = std::move(handler)](const Ended& ended,
-                                     const kv::v1::DeleteResponse& response) mutable {
-        auto result = WriteResultOf(ended, response);
-        result.existed = response.existed();
-        handler(std::move(result));
-      });
+  StartCall(std::move(parts), std::move(spec), std::move(request),
+            [handler = std::move(handler)](const Ended& ended,
+                                           const kv::v1::DeleteResponse& response) mutable {
+              auto result = WriteResultOf(ended, response);
+              result.existed = response.existed();
+              handler(std::move(result));
+            });
 }
 
 void StartTouch(std::shared_ptr<CoreParts> parts, OperationSpec spec, const WriteOptions& options,
                 Handler<WriteResult> handler) {
   auto request = WriteRequestOf<kv::v1::TouchRequest>(spec, options);
   SetTtl(options.ttl, &request);
-  StartCall<kv::v1::TouchRequest, kv::v1::TouchResponse>(
-      std::move(parts), std::move(spec), std::move(request), &Transport::Touch,
-      [handler = std::move(handler)](const Ended& ended,
-                                     const kv::v1::TouchResponse& response) mutable {
-        handler(WriteResultOf(ended, response));
-      });
+  StartCall(std::move(parts), std::move(spec), std::move(request),
+            [handler = std::move(handler)](const Ended& ended,
+                                           const kv::v1::TouchResponse& response) mutable {
+              handler(WriteResultOf(ended, response));
+            });
 }
 
 BatchResult BatchOfOne(const WriteResult& written) {
@@ -299,8 +296,8 @@ void ClientCore::Get(const std::string& keyspace, std::string_view key, const Re
                   (spec.read == ReadMode::kDefault || spec.read == ReadMode::kLinearizable) &&
                   spec.deadline - parts_->clock->Now() >= kUnroutedTimeoutMin;
   request.mutable_header()->set_keyspace(keyspace);
-  StartCall<kv::v1::GetRequest, kv::v1::GetResponse>(
-      parts_, std::move(spec), std::move(request), &Transport::Get,
+  StartCall(
+      parts_, std::move(spec), std::move(request),
       [handler = std::move(handler)](const Ended& ended, kv::v1::GetResponse response) mutable {
         auto result = ResultOf<GetResult>(ended);
         if (result.ok()) {
@@ -362,15 +359,14 @@ void ClientCore::Increment(const std::string& keyspace, std::string_view key, in
   request.set_key(std::string(key));
   request.set_delta(delta);
   SetTtl(options.ttl, &request);
-  StartCall<kv::v1::IncrementRequest, kv::v1::IncrementResponse>(
-      parts_, WriteSpec(keyspace, key, DeadlineAfter(options.timeout), write), std::move(request),
-      &Transport::Increment,
-      [handler = std::move(handler)](const Ended& ended,
-                                     const kv::v1::IncrementResponse& response) mutable {
-        auto result = WriteResultOf<IncrementResult>(ended, response);
-        result.value = response.value();
-        handler(std::move(result));
-      });
+  StartCall(parts_, WriteSpec(keyspace, key, DeadlineAfter(options.timeout), write),
+            std::move(request),
+            [handler = std::move(handler)](const Ended& ended,
+                                           const kv::v1::IncrementResponse& response) mutable {
+              auto result = WriteResultOf<IncrementResult>(ended, response);
+              result.value = response.value();
+              handler(std::move(result));
+            });
 }
 
 void ClientCore::Scan(const std::string& keyspace, const ScanRange& range,

@@ -26,6 +26,7 @@
 
 namespace quorate::client {
 
+class Client;
 struct CoreParts;
 
 struct ClientCoreOptions {
@@ -61,6 +62,8 @@ class ClientCore {
   ClientCore(const ClientCore&) = delete;
   ClientCore& operator=(const ClientCore&) = delete;
 
+  [[nodiscard]] static ClientCore& Of(Client& client);
+
   // Ends what waits for a timer or the cluster state, and lets nothing new be sent. Attempts under
   // way end when the transport ends them. Idempotent.
   void Close();
@@ -95,6 +98,12 @@ class ClientCore {
   // Done when the keyspace is known to exist.
   void FindKeyspace(const std::string& keyspace, const ReadOptions& options,
                     Handler<Result> handler);
+
+  // Sends any admin request. On success, `fill(response, result)` completes the result. It is
+  // defined in admin/admin_call.h; the functions below wrap it for the public types.
+  template <class R, class Request, class Fill>
+  void CallAdmin(const std::string& address, Request request, const AdminOptions& options,
+                 Handler<R> handler, Fill fill);
   void GetClusterState(const AdminOptions& options, Handler<ClusterStateResult> handler);
   void CreateKeyspace(const std::string& name, const Policy& policy, const AdminOptions& options,
                       Handler<CreateKeyspaceResult> handler);
@@ -142,8 +151,6 @@ class ClientCore {
   friend class LockLoop;
 
   [[nodiscard]] MonotonicTime DeadlineAfter(std::chrono::nanoseconds timeout) const;
-  void ChangeNode(kv::v1::DrainNodeRequest request, const AdminOptions& options,
-                  Handler<DrainNodeResult> handler);
 
   const std::shared_ptr<CoreParts> parts_;
   const Executor* const transport_loop_;

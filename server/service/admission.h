@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "proto/method.h"
 #include "server/runtime/runtime.h"
 
 namespace quorate {
@@ -22,6 +23,14 @@ namespace quorate {
 enum class RequestKind : uint8_t { kRead, kWrite, kScan, kAdmin };
 inline constexpr size_t kRequestKinds = 4;
 [[nodiscard]] std::string_view RequestKindName(RequestKind kind);
+
+template <class Request>
+[[nodiscard]] constexpr RequestKind RequestKindOf() {
+  if (kMethodOf<Request>.served_at != ServedAt::kPartition) {
+    return kMethodOf<Request>.is_admin() ? RequestKind::kAdmin : RequestKind::kScan;
+  }
+  return kMethodOf<Request>.writes() ? RequestKind::kWrite : RequestKind::kRead;
+}
 
 struct AdmissionLimits {
   struct Bound {

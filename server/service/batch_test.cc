@@ -88,7 +88,7 @@ class BatchTest : public ::testing::Test {
   absl::StatusOr<kv::v1::BatchResponse> Run() {
     int answers = 0;
     absl::StatusOr<kv::v1::BatchResponse> got = absl::UnknownError("no answer");
-    service_.Batch(CallContext(), request_, [&](absl::StatusOr<kv::v1::BatchResponse> answer) {
+    service_.Call(CallContext(), request_, [&](absl::StatusOr<kv::v1::BatchResponse> answer) {
       ++answers;
       got = std::move(answer);
     });

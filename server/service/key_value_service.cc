@@ -214,8 +214,8 @@ absl::StatusOr<kv::v1::GetResponse> NodeKeyValueService::GetResponseOf(const Clu
   return response;
 }
 
-void NodeKeyValueService::Get(const CallContext& call, const kv::v1::GetRequest& request,
-                              Reply<kv::v1::GetResponse> reply) {
+void NodeKeyValueService::Handle(const CallContext& call, const kv::v1::GetRequest& request,
+                                 Reply<kv::v1::GetResponse> reply) {
   const auto admitted =
       AdmitKey(FirstError({CheckAllKnown(request), CheckReadHeader(request.header())}), call,
                Use::kRead, request.header(), request.key());
@@ -280,8 +280,8 @@ void NodeKeyValueService::Write(const Admitted& admitted, internal::v1::Command 
       });
 }
 
-void NodeKeyValueService::Put(const CallContext& call, const kv::v1::PutRequest& request,
-                              Reply<kv::v1::PutResponse> reply) {
+void NodeKeyValueService::Handle(const CallContext& call, const kv::v1::PutRequest& request,
+                                 Reply<kv::v1::PutResponse> reply) {
   const auto admitted =
       AdmitKey(FirstError({CheckAllKnown(request), CheckWriteHeader(request.header()),
                            CheckCondition(request.condition())}),
@@ -315,7 +315,7 @@ void NodeKeyValueService::Put(const CallContext& call, const kv::v1::PutRequest&
   Write(*admitted, std::move(command), std::move(reply));
 }
 
-void NodeKeyValueService::Delete(const CallContext& call, const kv::v1::DeleteRequest& request,
+void NodeKeyValueService::Handle(const CallContext& call, const kv::v1::DeleteRequest& request,
                                  Reply<kv::v1::DeleteResponse> reply) {
   const auto admitted =
       AdmitKey(FirstError({CheckAllKnown(request), CheckWriteHeader(request.header()),
@@ -341,9 +341,8 @@ void NodeKeyValueService::Delete(const CallContext& call, const kv::v1::DeleteRe
   Write(*admitted, std::move(command), std::move(reply));
 }
 
-void NodeKeyValueService::Increment(const CallContext& call,
-                                    const kv::v1::IncrementRequest& request,
-                                    Reply<kv::v1::IncrementResponse> reply) {
+void NodeKeyValueService::Handle(const CallContext& call, const kv::v1::IncrementRequest& request,
+                                 Reply<kv::v1::IncrementResponse> reply) {
   const auto admitted =
       AdmitKey(FirstError({CheckAllKnown(request), CheckWriteHeader(request.header())}), call,
                Use::kWrite, request.header(), request.key());
@@ -367,8 +366,8 @@ void NodeKeyValueService::Increment(const CallContext& call,
   Write(*admitted, std::move(command), std::move(reply));
 }
 
-void NodeKeyValueService::Touch(const CallContext& call, const kv::v1::TouchRequest& request,
-                                Reply<kv::v1::TouchResponse> reply) {
+void NodeKeyValueService::Handle(const CallContext& call, const kv::v1::TouchRequest& request,
+                                 Reply<kv::v1::TouchResponse> reply) {
   const auto admitted =
       AdmitKey(FirstError({CheckAllKnown(request), CheckWriteHeader(request.header()),
                            CheckDeleteCondition(request.condition())}),
@@ -418,8 +417,8 @@ kv::v1::BatchResponse NodeKeyValueService::BatchResponseOf(const ClusterView& vi
   return response;
 }
 
-void NodeKeyValueService::Batch(const CallContext& call, const kv::v1::BatchRequest& request,
-                                Reply<kv::v1::BatchResponse> reply) {
+void NodeKeyValueService::Handle(const CallContext& call, const kv::v1::BatchRequest& request,
+                                 Reply<kv::v1::BatchResponse> reply) {
   const auto& operations = request.operations();
   const auto admitted =
       Admit(FirstError({CheckAllKnown(request), CheckBatch(request)}), call, request.header());
@@ -519,8 +518,8 @@ absl::StatusOr<ScanPlan> NodeKeyValueService::PlanScan(const Admitted& admitted,
   return plan;
 }
 
-void NodeKeyValueService::ScanPage(const CallContext& call, const kv::v1::ScanRequest& request,
-                                   Reply<kv::v1::ScanResponse> reply) {
+void NodeKeyValueService::Handle(const CallContext& call, const kv::v1::ScanRequest& request,
+                                 Reply<kv::v1::ScanResponse> reply) {
   const auto admitted =
       Admit(FirstError({CheckAllKnown(request), CheckScan(request)}), call, request.header());
   if (!admitted.ok()) {
@@ -574,6 +573,10 @@ void NodeKeyValueService::ScanPage(const CallContext& call, const kv::v1::ScanRe
                        }
                        reply(std::move(response));
                      });
+}
+
+void NodeKeyValueService::Dispatch(const CallContext& call, const KeyValueRpc& rpc) {
+  VisitRpc(rpc, [&](const auto& request, auto reply) { Handle(call, request, std::move(reply)); });
 }
 
 }  // namespace quorate

@@ -23,20 +23,7 @@ class NodeKeyValueService final : public KeyValueService {
   // `context` outlives it.
   explicit NodeKeyValueService(const ServiceContext* context) : context_(context) {}
 
-  void Get(const CallContext& call, const kv::v1::GetRequest& request,
-           Reply<kv::v1::GetResponse> reply) override;
-  void Put(const CallContext& call, const kv::v1::PutRequest& request,
-           Reply<kv::v1::PutResponse> reply) override;
-  void Delete(const CallContext& call, const kv::v1::DeleteRequest& request,
-              Reply<kv::v1::DeleteResponse> reply) override;
-  void Increment(const CallContext& call, const kv::v1::IncrementRequest& request,
-                 Reply<kv::v1::IncrementResponse> reply) override;
-  void Touch(const CallContext& call, const kv::v1::TouchRequest& request,
-             Reply<kv::v1::TouchResponse> reply) override;
-  void Batch(const CallContext& call, const kv::v1::BatchRequest& request,
-             Reply<kv::v1::BatchResponse> reply) override;
-  void ScanPage(const CallContext& call, const kv::v1::ScanRequest& request,
-                Reply<kv::v1::ScanResponse> reply) override;
+  void Dispatch(const CallContext& call, const KeyValueRpc& rpc) override;
 
  private:
   enum class Use : uint8_t { kRead, kWrite };
@@ -54,6 +41,14 @@ class NodeKeyValueService final : public KeyValueService {
     [[nodiscard]] CallOptions terms() const { return {.deadline = deadline, .trace = trace}; }
     [[nodiscard]] GroupId group() const { return GroupId(placement->group_id()); }
   };
+
+  MethodHandler<kv::v1::GetRequest> Handle;
+  MethodHandler<kv::v1::PutRequest> Handle;
+  MethodHandler<kv::v1::DeleteRequest> Handle;
+  MethodHandler<kv::v1::IncrementRequest> Handle;
+  MethodHandler<kv::v1::TouchRequest> Handle;
+  MethodHandler<kv::v1::BatchRequest> Handle;
+  MethodHandler<kv::v1::ScanRequest> Handle;
 
   // `valid`: how the fields of the request were found; all else is looked at only if they are.
   [[nodiscard]] absl::StatusOr<Admitted> Admit(const absl::Status& valid, const CallContext& call,

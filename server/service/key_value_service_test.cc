@@ -132,7 +132,7 @@ class KeyValueServiceTest : public ::testing::Test {
   }
   absl::StatusOr<kv::v1::ScanResponse> ScanPage(const kv::v1::ScanRequest& request) {
     Answer<kv::v1::ScanResponse> answer;
-    service_.ScanPage(CallContext(), request, answer.reply());
+    service_.Call(CallContext(), request, answer.reply());
     if (answer.count == 0) {
       clock_.RunFor(std::chrono::seconds(10));
     }
@@ -193,18 +193,18 @@ TEST_F(KeyValueServiceTest, PutThenGetUnderTheLease) {
   put.set_key(key);
   put.set_value("v");
   Answer<kv::v1::PutResponse> written;
-  service_.Put(CallContext(), put, written.reply());
+  service_.Call(CallContext(), put, written.reply());
   ASSERT_TRUE(written.value.ok()) << written.value.status();
   EXPECT_EQ(written.value->header().receipt().served_by(), kv::v1::SERVED_BY_COMMIT);
   Answer<kv::v1::GetResponse> read;
-  service_.Get(CallContext(), GetOf(key), read.reply());
+  service_.Call(CallContext(), GetOf(key), read.reply());
   ASSERT_TRUE(read.value.ok()) << read.value.status();
   EXPECT_EQ(read.value->value(), "v");
   EXPECT_EQ(read.value->header().receipt().served_by(), kv::v1::SERVED_BY_LEADER_LEASE);
   EXPECT_EQ(read.value->header().receipt().node_id(), 1u);
   EXPECT_EQ(read.value->header().cluster_time_us(), 1234u);
   near_.lease = false;
-  service_.Get(CallContext(), GetOf(key), read.reply());
+  service_.Call(CallContext(), GetOf(key), read.reply());
   EXPECT_EQ(read.value->header().receipt().served_by(), kv::v1::SERVED_BY_LEADER_READ_INDEX);
 }
 
@@ -225,17 +225,17 @@ TEST_F(KeyValueServiceTest, WhatWaitsForOnePartitionLeavesTheFrontDoorToOthers) 
     call.ticket = &open.back();
     const auto status = std::make_shared<absl::Status>();
     if (kind == RequestKind::kRead) {
-      service_.Get(call, GetOf(key), [status](const auto& answer) { *status = answer.status(); });
+      service_.Call(call, GetOf(key), [status](const auto& answer) { *status = answer.status(); });
     } else if (in_batch) {
       kv::v1::BatchRequest batch;
       *batch.mutable_header() = GetOf(key).header();
       batch.add_operations()->mutable_put()->set_key(key);
-      service_.Batch(call, batch, [status](const auto& answer) { *status = answer.status(); });
+      service_.Call(call, batch, [status](const auto& answer) { *status = answer.status(); });
     } else {
       kv::v1::PutRequest put;
       *put.mutable_header() = GetOf(key).header();
       put.set_key(key);
-      service_.Put(call, put, [status](const auto& answer) { *status = answer.status(); });
+      service_.Call(call, put, [status](const auto& answer) { *status = answer.status(); });
     }
     const bool room = ReasonOf(*status) != kv::v1::REASON_QUEUE_FULL;
     if (!room) {
@@ -270,7 +270,7 @@ TEST_F(KeyValueServiceTest, FalseConditionIsDefinitelyNotDone) {
   put.set_key(key);
   put.mutable_condition()->set_if_absent(true);
   Answer<kv::v1::PutResponse> written;
-  service_.Put(CallContext(), put, written.reply());
+  service_.Call(CallContext(), put, written.reply());
   const auto detail = DetailOf(written.value.status());
   ASSERT_TRUE(detail.has_value());
   EXPECT_EQ(detail->reason(), kv::v1::REASON_CONDITION_FALSE);
@@ -287,7 +287,7 @@ TEST_F(KeyValueServiceTest, WhatIsNotThereIsReceiptedToo) {
   Answer<kv::v1::GetResponse> read;
   for (const bool lease : {true, false}) {
     near_.lease = lease;
-    service_.Get(CallContext(), GetOf(KeyOf(0)), read.reply());
+    service_.Call(CallContext(), GetOf(KeyOf(0)), read.reply());
     const auto receipt = receipt_of(read.value.status(), kv::v1::REASON_KEY_NOT_FOUND);
     EXPECT_EQ(receipt.served_by(),
               lease ? kv::v1::SERVED_BY_LEADER_LEASE : kv::v1::SERVED_BY_LEADER_READ_INDEX);
@@ -297,7 +297,7 @@ TEST_F(KeyValueServiceTest, WhatIsNotThereIsReceiptedToo) {
   }
   kv::v1::GetRequest any = GetOf(KeyOf(1));
   any.mutable_header()->set_read_mode(kv::v1::READ_MODE_ANY);
-  service_.Get(CallContext(), any, read.reply());
+  service_.Call(CallContext(), any, read.reply());
   const auto old = receipt_of(read.value.status(), kv::v1::REASON_KEY_NOT_FOUND);
   EXPECT_EQ(old.served_by(), kv::v1::SERVED_BY_REPLICA);
   EXPECT_FALSE(old.linearizable());
@@ -309,7 +309,7 @@ TEST_F(KeyValueServiceTest, WhatIsNotThereIsReceiptedToo) {
   put.set_key(KeyOf(0));
   put.mutable_condition()->set_if_absent(true);
   Answer<kv::v1::PutResponse> written;
-  service_.Put(CallContext(), put, written.reply());
+  service_.Call(CallContext(), put, written.reply());
   EXPECT_EQ(receipt_of(written.value.status(), kv::v1::REASON_CONDITION_FALSE).served_by(),
             kv::v1::SERVED_BY_COMMIT);
 }
@@ -329,7 +329,7 @@ TEST_F(KeyValueServiceTest, IncrementAnswersTheSumOrWhyNot) {
   *request.mutable_header() = GetOf(request.key()).header();
   request.set_delta(2);
   Answer<kv::v1::IncrementResponse> done;
-  service_.Increment(CallContext(), request, done.reply());
+  service_.Call(CallContext(), request, done.reply());
   ASSERT_TRUE(done.value.ok()) << done.value.status();
   EXPECT_EQ(done.value->value(), 2);
   EXPECT_EQ(done.value->header().receipt().served_by(), kv::v1::SERVED_BY_COMMIT);
@@ -337,7 +337,7 @@ TEST_F(KeyValueServiceTest, IncrementAnswersTheSumOrWhyNot) {
 
   const auto refused = [&] {
     Answer<kv::v1::IncrementResponse> answer;
-    service_.Increment(CallContext(), request, answer.reply());
+    service_.Call(CallContext(), request, answer.reply());
     const auto detail = DetailOf(answer.value.status()).value_or(kv::v1::ErrorDetail());
     EXPECT_EQ(detail.outcome(), kv::v1::OUTCOME_NOT_DONE) << answer.value.status();
     EXPECT_EQ(detail.current_version(), std::string(16, 'v'));
@@ -349,13 +349,13 @@ TEST_F(KeyValueServiceTest, IncrementAnswersTheSumOrWhyNot) {
 
   request.clear_key();
   Answer<kv::v1::IncrementResponse> keyless;
-  service_.Increment(CallContext(), request, keyless.reply());
+  service_.Call(CallContext(), request, keyless.reply());
   EXPECT_EQ(ReasonOf(keyless.value.status()), kv::v1::REASON_INVALID_FIELD);
 }
 
 TEST_F(KeyValueServiceTest, NamesTheLeaderWithItsClientAddress) {
   Answer<kv::v1::GetResponse> read;
-  service_.Get(CallContext(), GetOf(KeyOf(1)), read.reply());
+  service_.Call(CallContext(), GetOf(KeyOf(1)), read.reply());
   const auto detail = DetailOf(read.value.status());
   ASSERT_TRUE(detail.has_value());
   EXPECT_EQ(detail->reason(), kv::v1::REASON_NOT_LEADER);
@@ -364,7 +364,7 @@ TEST_F(KeyValueServiceTest, NamesTheLeaderWithItsClientAddress) {
 
 TEST_F(KeyValueServiceTest, SaysWhereThePartitionIs) {
   Answer<kv::v1::GetResponse> read;
-  service_.Get(CallContext(), GetOf(KeyOf(kPartitions - 1)), read.reply());
+  service_.Call(CallContext(), GetOf(KeyOf(kPartitions - 1)), read.reply());
   auto detail = DetailOf(read.value.status());
   ASSERT_TRUE(detail.has_value());
   EXPECT_EQ(detail->reason(), kv::v1::REASON_WRONG_NODE);
@@ -372,7 +372,7 @@ TEST_F(KeyValueServiceTest, SaysWhereThePartitionIs) {
   EXPECT_EQ(detail->leader().address(), "client-2");
   kv::v1::GetRequest stale = GetOf(KeyOf(0));
   stale.mutable_header()->set_placement_epoch(3);
-  service_.Get(CallContext(), stale, read.reply());
+  service_.Call(CallContext(), stale, read.reply());
   detail = DetailOf(read.value.status());
   ASSERT_TRUE(detail.has_value());
   EXPECT_EQ(detail->reason(), kv::v1::REASON_STALE_EPOCH);
@@ -387,7 +387,7 @@ TEST_F(KeyValueServiceTest, AReplicaAnswersWhoeverAsksForNoMore) {
   kv::v1::GetRequest request = GetOf(KeyOf(1));
   request.mutable_header()->set_read_mode(kv::v1::READ_MODE_ANY);
   Answer<kv::v1::GetResponse> read;
-  service_.Get(CallContext(), request, read.reply());
+  service_.Call(CallContext(), request, read.reply());
   ASSERT_TRUE(read.value.ok()) << read.value.status();
   EXPECT_EQ(read.value->value(), "copy");
   const kv::v1::ConsistencyReceipt& receipt = read.value->header().receipt();
@@ -404,7 +404,7 @@ TEST_F(KeyValueServiceTest, ASessionsAnswerTellsThePartitionsVersionAlsoOfWhatIs
   kv::v1::GetRequest request = GetOf(KeyOf(1));
   request.mutable_header()->set_read_mode(kv::v1::READ_MODE_SESSION);
   Answer<kv::v1::GetResponse> read;
-  service_.Get(CallContext(), request, read.reply());
+  service_.Call(CallContext(), request, read.reply());
   ASSERT_TRUE(read.value.ok()) << read.value.status();
   const kv::v1::SessionToken token = read.value->header().session_token();
   ASSERT_EQ(token.entries_size(), 1);
@@ -417,7 +417,7 @@ TEST_F(KeyValueServiceTest, ASessionsAnswerTellsThePartitionsVersionAlsoOfWhatIs
   near_.data[group].clear();
   near_.versions[group] = Version::Make(2, 10);
   *request.mutable_header()->mutable_session_token() = token;
-  service_.Get(CallContext(), request, read.reply());
+  service_.Call(CallContext(), request, read.reply());
   EXPECT_EQ(ReasonOf(read.value.status()), kv::v1::REASON_KEY_NOT_FOUND);
   const auto detail = DetailOf(read.value.status());
   ASSERT_TRUE(detail.has_value());
@@ -431,18 +431,18 @@ TEST_F(KeyValueServiceTest, WritesAndLinearizableReadsOfASessionTellItsNextToken
   request.mutable_header()->set_keyspace("k");
   request.set_key(KeyOf(0));
   Answer<kv::v1::PutResponse> put;
-  service_.Put(CallContext(), request, put.reply());
+  service_.Call(CallContext(), request, put.reply());
   ASSERT_TRUE(put.value.ok()) << put.value.status();
   EXPECT_FALSE(put.value->header().has_session_token());
   request.mutable_header()->mutable_session_token();  // a new session's
-  service_.Put(CallContext(), request, put.reply());
+  service_.Call(CallContext(), request, put.reply());
   ASSERT_TRUE(put.value.ok()) << put.value.status();
   ASSERT_EQ(put.value->header().session_token().entries_size(), 1);
   kv::v1::GetRequest get = GetOf(KeyOf(0));
   get.mutable_header()->set_read_mode(kv::v1::READ_MODE_LINEARIZABLE);
   get.mutable_header()->mutable_session_token();
   Answer<kv::v1::GetResponse> read;
-  service_.Get(CallContext(), get, read.reply());
+  service_.Call(CallContext(), get, read.reply());
   ASSERT_TRUE(read.value.ok()) << read.value.status();
   EXPECT_TRUE(read.value->header().receipt().linearizable());
   ASSERT_EQ(read.value->header().session_token().entries_size(), 1);
@@ -461,7 +461,7 @@ TEST_F(KeyValueServiceTest, SessionsOfQuorumKeyspacesAreRefusedWithWhatHelps) {
   for (const auto& [request, field] :
        {std::pair(by_mode, "header.read_mode"), std::pair(by_token, "header.session_token")}) {
     Answer<kv::v1::GetResponse> read;
-    service_.Get(CallContext(), request, read.reply());
+    service_.Call(CallContext(), request, read.reply());
     const auto detail = DetailOf(read.value.status());
     ASSERT_TRUE(detail.has_value()) << read.value.status();
     EXPECT_EQ(detail->reason(), kv::v1::REASON_INVALID_FIELD);
@@ -476,29 +476,29 @@ TEST_F(KeyValueServiceTest, SessionsOfQuorumKeyspacesAreRefusedWithWhatHelps) {
 
 TEST_F(KeyValueServiceTest, RefusesInTyped) {
   Answer<kv::v1::GetResponse> read;
-  service_.Get(CallContext(), GetOf(""), read.reply());
+  service_.Call(CallContext(), GetOf(""), read.reply());
   EXPECT_EQ(ReasonOf(read.value.status()), kv::v1::REASON_INVALID_FIELD);
-  service_.Get(CallContext(), GetOf(KeyOf(0)), read.reply());
+  service_.Call(CallContext(), GetOf(KeyOf(0)), read.reply());
   EXPECT_EQ(ReasonOf(read.value.status()), kv::v1::REASON_KEY_NOT_FOUND);
   kv::v1::GetRequest unknown = GetOf("x");
   unknown.mutable_header()->set_keyspace("gone");
-  service_.Get(CallContext(), unknown, read.reply());
+  service_.Call(CallContext(), unknown, read.reply());
   EXPECT_EQ(ReasonOf(read.value.status()), kv::v1::REASON_KEYSPACE_NOT_FOUND);
   CallContext late;
   late.deadline = clock_.Now();
-  service_.Get(late, GetOf("x"), read.reply());
+  service_.Call(late, GetOf("x"), read.reply());
   EXPECT_EQ(ReasonOf(read.value.status()), kv::v1::REASON_DEADLINE);
   kv::v1::GetRequest old = GetOf("x");
   auto* entry = old.mutable_header()->mutable_session_token()->add_entries();
   entry->set_keyspace_id(5);
   entry->set_version(std::string("\0\0\1", 3) + std::string(13, 'x'));
-  service_.Get(CallContext(), old, read.reply());
+  service_.Call(CallContext(), old, read.reply());
   EXPECT_EQ(ReasonOf(read.value.status()), kv::v1::REASON_TOKEN_OF_OLDER_ERA);
   view_.Set(nullptr);
-  service_.Get(CallContext(), GetOf("x"), read.reply());
+  service_.Call(CallContext(), GetOf("x"), read.reply());
   EXPECT_EQ(ReasonOf(read.value.status()), kv::v1::REASON_NOT_INITIALISED);
   view_.Stop();
-  service_.Get(CallContext(), GetOf("x"), read.reply());
+  service_.Call(CallContext(), GetOf("x"), read.reply());
   EXPECT_EQ(ReasonOf(read.value.status()), kv::v1::REASON_SHUTTING_DOWN);
   EXPECT_EQ(read.count, 7);
 }
@@ -580,7 +580,7 @@ TEST_F(KeyValueServiceTest, ScanEndsByItsDeadline) {
   kv::v1::ScanRequest request = ScanOf();
   request.mutable_header()->set_timeout_ms(2000);
   Answer<kv::v1::ScanResponse> answer;
-  service_.ScanPage(CallContext(), request, answer.reply());
+  service_.Call(CallContext(), request, answer.reply());
   clock_.RunFor(std::chrono::milliseconds(2000));
   EXPECT_EQ(answer.count, 1);
   EXPECT_EQ(ReasonOf(answer.value.status()), kv::v1::REASON_DEADLINE);

@@ -41,13 +41,13 @@ class RequestPolicyTest : public ::testing::Test, public ReadIndexClient {
     loop_.PostAt(until, [ended = std::move(done)]() mutable { ended(absl::UnavailableError("")); });
   }
 
-  template <class Request, class Method>
-  kv::v1::Reason ReasonFor(Method method, Request request) {
+  template <class Request>
+  kv::v1::Reason ReasonFor(Request request) {
     view_.Set(std::make_shared<const ClusterView>(state_, NodeId(1)));
     request.mutable_header()->set_keyspace("k");
     request.set_key("a");
     absl::Status status = absl::UnknownError("no answer");
-    (service_.*method)(CallContext(), request, [&](const auto& got) { status = got.status(); });
+    service_.Call(CallContext(), request, [&](const auto& got) { status = got.status(); });
     clock_.RunFor(std::chrono::seconds(10));
     EXPECT_FALSE(absl::IsUnknown(status)) << status;
     return ReasonOf(status);
@@ -71,12 +71,12 @@ TEST_F(RequestPolicyTest, ASessionIsKeptWhereTheDefaultIsWeaker) {
   host_.data[kGroup]["a"] = "old";
   host_.versions[kGroup] = Version::Make(2, 9);
   kv::v1::GetRequest request;
-  EXPECT_EQ(ReasonFor(&KeyValueService::Get, request), kv::v1::REASON_UNSPECIFIED);
+  EXPECT_EQ(ReasonFor(request), kv::v1::REASON_UNSPECIFIED);
   auto& seen = *request.mutable_header()->mutable_session_token()->add_entries();
   seen.set_keyspace_id(5);
   seen.set_hash_end(UINT64_MAX);
   seen.set_version(Version::Make(2, 10).ToBytes());
-  EXPECT_EQ(ReasonFor(&KeyValueService::Get, request), kv::v1::REASON_TOO_STALE);
+  EXPECT_EQ(ReasonFor(request), kv::v1::REASON_TOO_STALE);
 }
 
 TEST_F(RequestPolicyTest, ANodeThatHasMissedAChangeOfTheTtlTakesNoWrite) {
@@ -85,9 +85,9 @@ TEST_F(RequestPolicyTest, ANodeThatHasMissedAChangeOfTheTtlTakesNoWrite) {
   host_.leaders[kGroup] = NodeId(1);
   kv::v1::PutRequest request;
   request.mutable_header()->set_policy_epoch(3);
-  EXPECT_EQ(ReasonFor(&KeyValueService::Put, request), kv::v1::REASON_STALE_EPOCH);
+  EXPECT_EQ(ReasonFor(request), kv::v1::REASON_STALE_EPOCH);
   request.mutable_header()->set_policy_epoch(2);
-  EXPECT_EQ(ReasonFor(&KeyValueService::Put, request), kv::v1::REASON_UNSPECIFIED);
+  EXPECT_EQ(ReasonFor(request), kv::v1::REASON_UNSPECIFIED);
 }
 
 }  // namespace

@@ -31,8 +31,8 @@ TEST(RoutingTest, ARequestForAnotherClusterIsRefusedBeforeAllElse) {
     request.mutable_header()->set_cluster(cluster);
     request.set_key("k");
     absl::Status status;
-    service.Put(CallContext(), request,
-                [&](const absl::StatusOr<kv::v1::PutResponse>& got) { status = got.status(); });
+    service.Call(CallContext(), request,
+                 [&](const absl::StatusOr<kv::v1::PutResponse>& got) { status = got.status(); });
     EXPECT_EQ(OutcomeOf(status), kv::v1::OUTCOME_NOT_DONE);
     return ReasonOf(status);
   };

@@ -11,6 +11,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "kv/v1/key_value.pb.h"
+#include "proto/key_value_methods.h"
 #include "server/replication/request_trace.h"
 #include "server/runtime/runtime.h"
 
@@ -40,15 +41,29 @@ struct CallContext {
 template <class T>
 using Reply = absl::AnyInvocable<void(absl::StatusOr<T>)>;
 
-// Threads: any. A reply may come on the calling thread before the call returns, or later on a loop;
-// it comes exactly once, by the deadline. Errors carry an ErrorDetail (proto/error_detail.h).
-class KeyValueService {
+// The type of the function that serves one method.
+template <class Request>
+using MethodHandler = void(const CallContext& call, const Request& request,
+                           Reply<ResponseOf<Request>> reply);
+
+// Serves the methods of one table. Any thread may call it. The reply comes exactly once and by the
+// deadline, either before the call returns or later on a loop. Errors carry an ErrorDetail
+// (proto/error_detail.h).
+template <class AnyRpc>
+class RpcService {
  public:
-  virtual ~KeyValueService() = default;
-  virtual void Get(const CallContext& context, const kv::v1::GetRequest& request,
-                   Reply<kv::v1::GetResponse> reply) = 0;
-  virtual void Put(const CallContext& context, const kv::v1::PutRequest& request,
-                   Reply<kv::v1::PutResponse> reply) = 0;
+  virtual ~RpcService() = default;
+  virtual void Dispatch(const CallContext& call, const AnyRpc& rpc) = 0;
+
+  template <class Request>
+  void Call(const CallContext& call, const Request& request, Reply<ResponseOf<Request>> reply) {
+    Dispatch(call, Rpc<Request>{request, reply});
+  }
+};
+
+// Serves the data API.
+class KeyValueService : public RpcService<KeyValueRpc> {
+ public:
   // The error with which any call of the node would refuse this caller, for a front that has not
   // read the request yet. `method` is for the audit log.
   [[nodiscard]] virtual absl::Status Authenticate(
@@ -60,18 +75,6 @@ class KeyValueService {
                                                     const kv::v1::PutRequest& /*request*/) {
     return absl::OkStatus();
   }
-  virtual void Delete(const CallContext& context, const kv::v1::DeleteRequest& request,
-                      Reply<kv::v1::DeleteResponse> reply) = 0;
-  virtual void Increment(const CallContext& context, const kv::v1::IncrementRequest& request,
-                         Reply<kv::v1::IncrementResponse> reply) = 0;
-  virtual void Touch(const CallContext& context, const kv::v1::TouchRequest& request,
-                     Reply<kv::v1::TouchResponse> reply) = 0;
-  virtual void Batch(const CallContext& context, const kv::v1::BatchRequest& request,
-                     Reply<kv::v1::BatchResponse> reply) = 0;
-  // One page. The streaming adapter calls it again with next_page_token (and the limit reduced)
-  // after the page was taken by the network, so a slow reader slows the scan.
-  virtual void ScanPage(const CallContext& context, const kv::v1::ScanRequest& request,
-                        Reply<kv::v1::ScanResponse> reply) = 0;
 };
 
 // One watch, for who carries it to its client. Destroying it ends the watch; a reply that is open

@@ -49,9 +49,8 @@ class OneNode {
     };
   }
 
-  template <class Request, class Response>
-  void Try(std::string_view bytes, bool right_keyspace,
-           void (KeyValueService::*call)(const CallContext&, const Request&, Reply<Response>)) {
+  template <class Request, class Response = ResponseOf<Request>>
+  void Try(std::string_view bytes, bool right_keyspace) {
     Request request;
     if (!request.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
       return;
@@ -60,7 +59,7 @@ class OneNode {
       request.mutable_header()->set_keyspace("k");
     }
     int answers = 0;
-    (service_.*call)(CallContext(), request, [&](const absl::StatusOr<Response>& answer) {
+    service_.Call(CallContext(), request, [&](const absl::StatusOr<Response>& answer) {
       ++answers;
       QUORATE_CHECK(answer.ok() || DetailOf(answer.status()).has_value());
     });
@@ -93,16 +92,16 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     const std::string_view bytes = input.TakePiece();
     switch (method & 3) {
       case 0:
-        node.Try(bytes, right_keyspace, &KeyValueService::Get);
+        node.Try<kv::v1::GetRequest>(bytes, right_keyspace);
         break;
       case 1:
-        node.Try(bytes, right_keyspace, &KeyValueService::Put);
+        node.Try<kv::v1::PutRequest>(bytes, right_keyspace);
         break;
       case 2:
-        node.Try(bytes, right_keyspace, &KeyValueService::Delete);
+        node.Try<kv::v1::DeleteRequest>(bytes, right_keyspace);
         break;
       default:
-        node.Try(bytes, right_keyspace, &KeyValueService::ScanPage);
+        node.Try<kv::v1::ScanRequest>(bytes, right_keyspace);
     }
   }
   return 0;

@@ -116,7 +116,7 @@ class NodeTest : public ::testing::Test {
         [&](const CallContext& context, Reply<kv::v1::InitResponse> reply) {
           kv::v1::InitRequest request;
           request.set_force(force);
-          machines_[i].node->admin_service()->Init(context, request, std::move(reply));
+          machines_[i].node->admin_service()->Call(context, request, std::move(reply));
         },
         timeout);
   }
@@ -128,7 +128,7 @@ class NodeTest : public ::testing::Test {
           request.set_name(name);
           request.mutable_policy()->set_replicas(replicas);
           request.mutable_policy()->set_partitions(4);
-          machines_[i].node->admin_service()->CreateKeyspace(context, request, std::move(reply));
+          machines_[i].node->admin_service()->Call(context, request, std::move(reply));
         });
   }
   absl::StatusOr<kv::v1::PutResponse> PutAt(size_t i, const std::string& key,
@@ -139,7 +139,7 @@ class NodeTest : public ::testing::Test {
           request.mutable_header()->set_keyspace("orders");
           request.set_key(key);
           request.set_value(value);
-          machines_[i].node->key_value_service()->Put(context, request, std::move(reply));
+          machines_[i].node->key_value_service()->Call(context, request, std::move(reply));
         });
   }
   absl::StatusOr<kv::v1::GetResponse> GetAt(size_t i, const std::string& key) {
@@ -148,7 +148,7 @@ class NodeTest : public ::testing::Test {
           kv::v1::GetRequest request;
           request.mutable_header()->set_keyspace("orders");
           request.set_key(key);
-          machines_[i].node->key_value_service()->Get(context, request, std::move(reply));
+          machines_[i].node->key_value_service()->Call(context, request, std::move(reply));
         });
   }
   // As a simple client: asks a node, follows what it says, asks again.
@@ -249,7 +249,7 @@ TEST_F(NodeTest, ThreeNodesFoundJoinCreateWriteAndReadAnywhere) {
         [&](const CallContext& context, Reply<kv::v1::ScanResponse> reply) {
           kv::v1::ScanRequest request;
           request.mutable_header()->set_keyspace("orders");
-          machines_[at].node->key_value_service()->ScanPage(context, request, std::move(reply));
+          machines_[at].node->key_value_service()->Call(context, request, std::move(reply));
         });
     ASSERT_TRUE(page.ok()) << page.status();
     ASSERT_EQ(page->entries_size(), 20);
@@ -354,7 +354,7 @@ TEST_F(NodeTest, AStopEndsWhatIsOpenAndSaysWhatBecameOfIt) {
         request.mutable_policy()->set_replication(kv::v1::REPLICATION_QUORUM);
         request.mutable_policy()->set_replicas(3);
         request.mutable_policy()->set_partitions(4);
-        machines_[0].node->admin_service()->CreateKeyspace(context, request, std::move(reply));
+        machines_[0].node->admin_service()->Call(context, request, std::move(reply));
       });
   ASSERT_TRUE(created.ok()) << created.status();
   ASSERT_TRUE(Follow(0, [&](size_t i) { return PutAt(i, "key", "value"); }).ok());
@@ -370,13 +370,13 @@ TEST_F(NodeTest, AStopEndsWhatIsOpenAndSaysWhatBecameOfIt) {
   put.mutable_header()->set_keyspace("orders");
   put.set_key("key");
   const auto write = [&] {
-    service.Put(context, put, [&](const auto& answer) { writes.push_back(answer.status()); });
+    service.Call(context, put, [&](const auto& answer) { writes.push_back(answer.status()); });
   };
   write();
   kv::v1::GetRequest get;
   get.mutable_header()->set_keyspace("orders");
   get.set_key("key");
-  service.Get(context, get, [&](const auto& answer) { reads.push_back(answer.status()); });
+  service.Call(context, get, [&](const auto& answer) { reads.push_back(answer.status()); });
   scheduler_.RunFor(seconds(2));
   ASSERT_TRUE(writes.empty());
   ASSERT_TRUE(reads.empty());
@@ -401,7 +401,7 @@ TEST_F(NodeTest, FoundingGoesOnAfterACrashInTheMiddle) {
     bool answered = false;
     CallContext context;
     context.deadline = machine.runtime->clock().Now() + seconds(5);
-    machine.node->admin_service()->Init(
+    machine.node->admin_service()->Call(
         context, kv::v1::InitRequest(),
         [&](const absl::StatusOr<kv::v1::InitResponse>& got) { answered = got.ok(); });
     scheduler_.RunUntilTrue([&] { return answered || machine.runtime->crash_pending(); },
@@ -468,7 +468,7 @@ TEST_F(NodeTest, OfTwoInitsAtOnceTheLowerAddressWins) {
     const auto init = [&](size_t i) {
       CallContext context;
       context.deadline = machines[i].runtime->clock().Now() + seconds(5);
-      machines[i].node->admin_service()->Init(context, kv::v1::InitRequest(),
+      machines[i].node->admin_service()->Call(context, kv::v1::InitRequest(),
                                               [&](const absl::StatusOr<kv::v1::InitResponse>& got) {
                                                 ++answers;
                                                 created += got.ok() && got->created() ? 1 : 0;
@@ -503,7 +503,7 @@ TEST_F(NodeTest, AnInitThatStillWaitsGivesWayToALowerAddress) {
   for (const size_t i : {2, 0}) {
     CallContext context;
     context.deadline = machines_[i].runtime->clock().Now() + seconds(5);
-    machines_[i].node->admin_service()->Init(context, {},
+    machines_[i].node->admin_service()->Call(context, {},
                                              [&](const absl::StatusOr<kv::v1::InitResponse>& got) {
                                                ++answers;
                                                created += got.ok() && got->created() ? 1 : 0;
@@ -522,7 +522,7 @@ TEST_F(NodeTest, GetNodeStatusAlwaysAnswers) {
   const auto status = [&](size_t i) {
     return *Call<kv::v1::GetNodeStatusResponse>(
         [&](const CallContext& context, Reply<kv::v1::GetNodeStatusResponse> reply) {
-          machines_[i].node->admin_service()->GetNodeStatus(context, {}, std::move(reply));
+          machines_[i].node->admin_service()->Call(context, {}, std::move(reply));
         });
   };
   EXPECT_EQ(status(0).node_id(), 0u);

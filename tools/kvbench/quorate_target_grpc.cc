@@ -14,7 +14,7 @@
 #include "kv/v1/key_value.grpc.pb.h"
 #include "proto/error_detail.h"
 #include "proto/grpc_status.h"
-#include "proto/pipeline_fields.h"
+#include "proto/key_value_methods.h"
 #include "proto/result_status.h"
 #include "tools/kvbench/target_grpc.h"
 
@@ -163,7 +163,7 @@ class QuorateOperation : public UnaryOperation<QuorateStub, Request, Response> {
  private:
   void SendBy(client::GrpcPipeline& pipeline, GrpcEvent* answered) {
     kv::v1::PipelineOperation operation;
-    *RequestIn<Request>(&operation) = request_;
+    *FieldFor<Request>(&operation) = request_;
     (void)pipeline.IsOpen();  // opens it anew, should it have ended
     pipeline.Send(std::move(operation), target_->Deadline(),
                   [this, answered](absl::StatusOr<kv::v1::PipelineAnswer> answer) {
@@ -171,7 +171,7 @@ class QuorateOperation : public UnaryOperation<QuorateStub, Request, Response> {
                       Base::Receive(ToGrpc(answer.status()), {});
                     } else {
                       Base::Receive(ToGrpc(StatusIn(*answer)),
-                                    std::move(*ResponseIn<Response>(&*answer)));
+                                    std::move(*FieldFor<Request>(&*answer)));
                     }
                     answered->Happened(true);
                   });

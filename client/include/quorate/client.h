@@ -150,6 +150,7 @@ class Client {
                           const AdminOptions& options, Handler<ListConflictsResult> handler);
 
  private:
+  friend class ClientCore;
   struct Parts;
   explicit Client(std::shared_ptr<Parts> parts);
 

@@ -39,12 +39,11 @@ class StateCall final : public std::enable_shared_from_this<StateCall> {
     OperationSpec spec;
     spec.deadline = deadline_;
     spec.turn = turn_++;
-    StartCall<kv::v1::GetClusterStateRequest, kv::v1::GetClusterStateResponse>(
-        parts_, std::move(spec), std::move(request), &Transport::GetClusterState,
-        [self = shared_from_this(), began = parts_->clock->Now()](
-            const Ended& ended, kv::v1::GetClusterStateResponse response) {
-          self->OnAnswer(ended, std::move(response), self->parts_->clock->Now() - began);
-        });
+    StartCall(parts_, std::move(spec), std::move(request),
+              [self = shared_from_this(), began = parts_->clock->Now()](
+                  const Ended& ended, kv::v1::GetClusterStateResponse response) {
+                self->OnAnswer(ended, std::move(response), self->parts_->clock->Now() - began);
+              });
   }
 
  private:
@@ -119,15 +118,14 @@ void SendAlteration(std::shared_ptr<CoreParts> parts, const Alteration& alterati
   spec.deadline = alteration.deadline;
   spec.write = !alteration.dry_run;
   spec.planned = alteration.policy_epoch != 0;
-  StartCall<kv::v1::AlterKeyspaceRequest, kv::v1::AlterKeyspaceResponse>(
-      std::move(parts), std::move(spec), std::move(request), &Transport::AlterKeyspace,
-      [handler = std::move(handler)](const Ended& ended,
-                                     const kv::v1::AlterKeyspaceResponse& response) mutable {
-        auto result = ResultOf<AlterKeyspaceResult>(ended);
-        result.keyspace = KeyspaceOf(response.keyspace());
-        result.changed = response.changed();
-        handler(std::move(result));
-      });
+  StartCall(std::move(parts), std::move(spec), std::move(request),
+            [handler = std::move(handler)](const Ended& ended,
+                                           const kv::v1::AlterKeyspaceResponse& response) mutable {
+              auto result = ResultOf<AlterKeyspaceResult>(ended);
+              result.keyspace = KeyspaceOf(response.keyspace());
+              result.changed = response.changed();
+              handler(std::move(result));
+            });
 }
 
 void AlterCall::Read() {

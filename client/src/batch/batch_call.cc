@@ -180,12 +180,11 @@ void StartAtomicBatch(std::shared_ptr<CoreParts> parts, const std::string& keysp
     spec.request_id = options.request_id;
     spec.repeats = options.request_id.has_value();
   }
-  StartCall<kv::v1::BatchRequest, kv::v1::BatchResponse>(
-      std::move(parts), std::move(spec), std::move(request), &Transport::Batch,
-      [kinds = KindsOf(operations), handler = std::move(handler)](
-          const Ended& ended, kv::v1::BatchResponse response) mutable {
-        handler(AtomicResultOf(ended, kinds, std::move(response)));
-      });
+  StartCall(std::move(parts), std::move(spec), std::move(request),
+            [kinds = KindsOf(operations), handler = std::move(handler)](
+                const Ended& ended, kv::v1::BatchResponse response) mutable {
+              handler(AtomicResultOf(ended, kinds, std::move(response)));
+            });
 }
 
 BatchCall::BatchCall(std::shared_ptr<CoreParts> parts, std::string keyspace,
@@ -300,14 +299,14 @@ void BatchCall::Send(std::vector<Part> parts) {
   }
   const RequiredFeature novelty = MarkNovelty(&request);
   const std::string address = parts.front().target.address;
-  parts_->transport->Batch(address, request, deadline,
-                           [self = shared_from_this(), parts = std::move(parts),
-                            novelty](absl::StatusOr<kv::v1::BatchResponse> answer) {
-                             if (!answer.ok()) {
-                               answer = WithUpgradeAdvice(novelty, answer.status());
-                             }
-                             self->OnAnswer(parts, std::move(answer));
-                           });
+  parts_->transport->Call(address, request, deadline,
+                          [self = shared_from_this(), parts = std::move(parts),
+                           novelty](absl::StatusOr<kv::v1::BatchResponse> answer) {
+                            if (!answer.ok()) {
+                              answer = WithUpgradeAdvice(novelty, answer.status());
+                            }
+                            self->OnAnswer(parts, std::move(answer));
+                          });
 }
 
 void BatchCall::OnAnswer(const std::vector<Part>& parts,

@@ -131,20 +131,19 @@ void AttemptTimeouts::Look() {
 
 void AttemptTimeouts::AskWhetherItLives(const std::string& address) {
   const MonotonicTime asked = clock_->Now();
-  transport_->GetNodeStatus(
-      address, {}, asked + kLifeSignTimeout,
-      [self = shared_from_this(), address,
-       asked](const absl::StatusOr<kv::v1::GetNodeStatusResponse>& answer) {
-        MutexLock lock(&self->mutex_);
-        const auto node = self->nodes_.find(address);
-        if (node == self->nodes_.end()) {
-          return;
-        }
-        node->second.asked = false;
-        if (answer.ok() || ReasonOf(answer.status()) != kv::v1::REASON_UNSPECIFIED) {
-          node->second.heard = std::max(node->second.heard, asked);
-        }
-      });
+  transport_->Call(address, {}, asked + kLifeSignTimeout,
+                   [self = shared_from_this(), address,
+                    asked](const absl::StatusOr<kv::v1::GetNodeStatusResponse>& answer) {
+                     MutexLock lock(&self->mutex_);
+                     const auto node = self->nodes_.find(address);
+                     if (node == self->nodes_.end()) {
+                       return;
+                     }
+                     node->second.asked = false;
+                     if (answer.ok() || ReasonOf(answer.status()) != kv::v1::REASON_UNSPECIFIED) {
+                       node->second.heard = std::max(node->second.heard, asked);
+                     }
+                   });
 }
 
 }  // namespace quorate::client

@@ -19,16 +19,12 @@ namespace quorate::client {
 template <class Request, class Response>
 class Call final : public Operation {
  public:
-  using Method = void (Transport::*)(const std::string&, const Request&, MonotonicTime,
-                                     Done<Response>);
   using FinishHandler = absl::AnyInvocable<void(Ended, Response)>;
 
-  Call(std::shared_ptr<CoreParts> parts, OperationSpec spec, Request request, Method method,
-       FinishHandler finish)
+  Call(std::shared_ptr<CoreParts> parts, OperationSpec spec, Request request, FinishHandler finish)
       : Operation(std::move(parts), std::move(spec)),
         request_(std::move(request)),
         novelty_(MarkNovelty(&request_)),
-        method_(method),
         finish_(std::move(finish)) {}
 
  private:
@@ -46,31 +42,31 @@ class Call final : public Operation {
         *header->mutable_session_token() = session()->PartOf(stamp.hash);
       }
     }
-    (parts().transport->*method_)(
-        target.address, request_, deadline,
-        [self = std::static_pointer_cast<Call>(shared_from_this()), target,
-         mark = stamp.mark](absl::StatusOr<Response> answer) {
-          if (!answer.ok()) {
-            answer = WithUpgradeAdvice(self->novelty_, answer.status());
-          }
-          if (!self->ClaimAnswer(mark, answer.status(), /*late_counts=*/true)) {
-            return;
-          }
-          if (!answer.ok()) {
-            self->OnAttemptEnd(target, answer.status());
-            return;
-          }
-          self->response_ = std::move(*answer);
-          if constexpr (requires { self->response_.header(); }) {
-            self->NoteReceipt(target, self->response_.header().receipt());
-            self->parts().ids->NoteClusterTime(self->response_.header().cluster_time_us(),
-                                               self->parts().clock->Now());
-            if (self->session() != nullptr) {
-              self->session()->Add(self->response_.header().session_token());
-            }
-          }
-          self->OnAttemptEnd(target, absl::OkStatus());
-        });
+    parts().transport->Call(target.address, request_, deadline,
+                            [self = std::static_pointer_cast<Call>(shared_from_this()), target,
+                             mark = stamp.mark](absl::StatusOr<Response> answer) {
+                              if (!answer.ok()) {
+                                answer = WithUpgradeAdvice(self->novelty_, answer.status());
+                              }
+                              if (!self->ClaimAnswer(mark, answer.status(), /*late_counts=*/true)) {
+                                return;
+                              }
+                              if (!answer.ok()) {
+                                self->OnAttemptEnd(target, answer.status());
+                                return;
+                              }
+                              self->response_ = std::move(*answer);
+                              if constexpr (requires { self->response_.header(); }) {
+                                self->NoteReceipt(target, self->response_.header().receipt());
+                                self->parts().ids->NoteClusterTime(
+                                    self->response_.header().cluster_time_us(),
+                                    self->parts().clock->Now());
+                                if (self->session() != nullptr) {
+                                  self->session()->Add(self->response_.header().session_token());
+                                }
+                              }
+                              self->OnAttemptEnd(target, absl::OkStatus());
+                            });
   }
 
   void Finish(Ended ended) override {
@@ -83,18 +79,15 @@ class Call final : public Operation {
 
   Request request_;
   const RequiredFeature novelty_;
-  const Method method_;
   FinishHandler finish_;
   Response response_;
 };
 
-template <class Request, class Response>
+template <class Request>
 void StartCall(std::shared_ptr<CoreParts> parts, OperationSpec spec, Request request,
-               void (Transport::*method)(const std::string&, const Request&, MonotonicTime,
-                                         Done<Response>),
-               absl::AnyInvocable<void(Ended, Response)> finish) {
-  std::make_shared<Call<Request, Response>>(std::move(parts), std::move(spec), std::move(request),
-                                            method, std::move(finish))
+               absl::AnyInvocable<void(Ended, ResponseOf<Request>)> finish) {
+  std::make_shared<Call<Request, ResponseOf<Request>>>(std::move(parts), std::move(spec),
+                                                       std::move(request), std::move(finish))
       ->Start();
 }
 

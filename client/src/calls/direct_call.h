@@ -21,31 +21,27 @@ constexpr Duration kReconnectPause = std::chrono::milliseconds(200);
 
 // Sent once at most. Only what certainly never left, for want of a connection in time, is tried
 // again, for half of the time-out. Threads: as ClientCore.
-template <class Request, class Response, class R>
-class DirectCall final : public std::enable_shared_from_this<DirectCall<Request, Response, R>> {
+template <class Request>
+class DirectCall final : public std::enable_shared_from_this<DirectCall<Request>> {
  public:
-  using Method = void (Transport::*)(const std::string&, const Request&, MonotonicTime,
-                                     Done<Response>);
-  // Takes what is asked for out of the response.
-  using Fill = absl::AnyInvocable<void(Response, R&)>;
+  using Response = ResponseOf<Request>;
+  using Finished = absl::AnyInvocable<void(const Result&, Response)>;
   struct Spec {
     std::string address;
     Request request;
-    Method method;
     bool write = false;
     MonotonicTime deadline;
   };
 
-  DirectCall(std::shared_ptr<CoreParts> parts, Spec spec, Handler<R> handler, Fill fill)
+  DirectCall(std::shared_ptr<CoreParts> parts, Spec spec, Finished handler)
       : parts_(std::move(parts)),
         spec_(std::move(spec)),
         began_(parts_->clock->Now()),
-        handler_(std::move(handler)),
-        fill_(std::move(fill)) {}
+        handler_(std::move(handler)) {}
 
   void Send() {
     ++result_.attempts;
-    (parts_->transport->*spec_.method)(
+    parts_->transport->Call(
         spec_.address, spec_.request, spec_.deadline,
         [self = this->shared_from_this()](absl::StatusOr<Response> answer) {
           if (!self->MayConnectYet(answer.status()) || !self->SendLater(answer.status())) {
@@ -71,33 +67,21 @@ class DirectCall final : public std::enable_shared_from_this<DirectCall<Request,
   }
 
   void Finish(absl::StatusOr<Response> answer) {
-    if (answer.ok()) {
-      fill_(std::move(*answer), result_);
-    } else {
+    if (!answer.ok()) {
       result_.status = answer.status();
       result_.reason = PublicReason(result_.status);
       const bool unknown = spec_.write && MayBeApplied(result_.status);
       result_.outcome = unknown ? Outcome::kUnknown : Outcome::kNotDone;
     }
-    handler_(std::move(result_));
+    handler_(result_, std::move(answer).value_or(Response()));
   }
 
   const std::shared_ptr<CoreParts> parts_;
   const Spec spec_;
   const MonotonicTime began_;
-  Handler<R> handler_;
-  Fill fill_;
-  R result_;
+  Finished handler_;
+  Result result_;
 };
-
-template <class Request, class Response, class R>
-void StartDirect(std::shared_ptr<CoreParts> parts,
-                 typename DirectCall<Request, Response, R>::Spec spec, Handler<R> handler,
-                 typename DirectCall<Request, Response, R>::Fill fill) {
-  std::make_shared<DirectCall<Request, Response, R>>(std::move(parts), std::move(spec),
-                                                     std::move(handler), std::move(fill))
-      ->Send();
-}
 
 }  // namespace quorate::client
 

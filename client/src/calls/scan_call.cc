@@ -50,11 +50,10 @@ class ScanCall : public std::enable_shared_from_this<ScanCall> {
         handler_(std::move(handler)) {}
 
   void Next() {
-    StartCall<kv::v1::ScanRequest, kv::v1::ScanResponse>(
-        parts_, spec_, request_, &Transport::ScanPage,
-        [self = shared_from_this()](const Ended& ended, kv::v1::ScanResponse response) {
-          self->OnPage(PageOf(ended, std::move(response)));
-        });
+    StartCall(parts_, spec_, request_,
+              [self = shared_from_this()](const Ended& ended, kv::v1::ScanResponse response) {
+                self->OnPage(PageOf(ended, std::move(response)));
+              });
   }
 
  private:

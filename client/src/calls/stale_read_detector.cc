@@ -108,7 +108,7 @@ void StaleReadDetector::AskWhichClusterItIs() {
     ask_again_at_ = now + kClusterIdTimeout;
     address = suspect_;
   }
-  transport_->GetNodeStatus(
+  transport_->Call(
       address, {}, now + kClusterIdTimeout,
       [self = shared_from_this()](const absl::StatusOr<kv::v1::GetNodeStatusResponse>& status) {
         self->OnClusterKnown(status.ok() ? status->cluster_id() : "");

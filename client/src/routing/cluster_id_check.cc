@@ -52,7 +52,7 @@ void AskForOneCluster(Transport* transport, const ClusterIdCheck& question,
   request.set_known_epoch(std::numeric_limits<uint64_t>::max());  // the id is enough
   request.set_named_only(true);
   for (const std::string& endpoint : question.endpoints) {
-    transport->GetClusterState(
+    transport->Call(
         endpoint, request, question.until,
         [roll, endpoint, cluster_id = question.cluster_id](
             const absl::StatusOr<kv::v1::GetClusterStateResponse>& answer) {

@@ -95,11 +95,11 @@ void Refresher::AskNext(std::shared_ptr<Progress> progress) {
   request.set_known_epoch(router_->KnownEpoch(progress->keyspaces));
   request.set_named_only(true);
   request.mutable_keyspaces()->Assign(progress->keyspaces.begin(), progress->keyspaces.end());
-  transport_->GetClusterState(target->address, request, clock_->Now() + kAskTimeout,
-                              [self = shared_from_this(), progress, target = *target](
-                                  absl::StatusOr<kv::v1::GetClusterStateResponse> answer) {
-                                self->OnAnswer(progress, target, std::move(answer));
-                              });
+  transport_->Call(target->address, request, clock_->Now() + kAskTimeout,
+                   [self = shared_from_this(), progress,
+                    target = *target](absl::StatusOr<kv::v1::GetClusterStateResponse> answer) {
+                     self->OnAnswer(progress, target, std::move(answer));
+                   });
 }
 
 void Refresher::OnAnswer(std::shared_ptr<Progress> progress, const Target& target,

@@ -2,6 +2,7 @@
 #ifndef CLIENT_SRC_TRANSPORT_GRPC_CALL_H_
 #define CLIENT_SRC_TRANSPORT_GRPC_CALL_H_
 
+#include <grpcpp/generic/generic_stub.h>
 #include <grpcpp/grpcpp.h>
 
 #include <atomic>
@@ -19,7 +20,6 @@
 #include "client/src/transport/transport.h"
 #include "common/mutex.h"
 #include "common/tls/connection_probes.h"
-#include "kv/v1/admin.grpc.pb.h"
 #include "kv/v1/key_value.grpc.pb.h"
 #include "proto/error_detail.h"
 #include "proto/grpc_status.h"
@@ -33,7 +33,6 @@ struct GrpcNode {
   TokenFile* token = nullptr;          // likewise
   std::shared_ptr<grpc::Channel> channel;
   std::unique_ptr<kv::v1::KeyValue::Stub> key_value;
-  std::unique_ptr<kv::v1::Admin::Stub> admin;
   std::shared_ptr<GrpcPipeline> pipeline;
   std::atomic<size_t> watches{0};  // that are open on this channel
 };
@@ -122,12 +121,12 @@ class GrpcCall : public GrpcEvent {
 };
 
 // A request with one answer.
-template <class Response, class StartFunction>
+template <class Request, class Response>
 class GrpcUnaryCall final : public GrpcCall {
  public:
-  GrpcUnaryCall(std::shared_ptr<GrpcNode> node, MonotonicTime deadline, StartFunction start,
+  GrpcUnaryCall(std::shared_ptr<GrpcNode> node, MonotonicTime deadline, Request request,
                 Done<Response> done)
-      : GrpcCall(std::move(node), deadline), start_(std::move(start)), done_(std::move(done)) {}
+      : GrpcCall(std::move(node), deadline), request_(std::move(request)), done_(std::move(done)) {}
 
   void Deliver(const absl::Status& failure) override {
     if (!failure.ok()) {
@@ -140,8 +139,12 @@ class GrpcUnaryCall final : public GrpcCall {
   }
 
  private:
+  using Message = google::protobuf::MessageLite;
+
   void Start(grpc::CompletionQueue* queue) override {
-    reader_ = start_(node(), context(), queue);
+    reader_ = grpc::TemplatedGenericStub<Message, Message>(node().channel)
+                  .PrepareUnaryCall(context(), path_, request_, queue);
+    reader_->StartCall();
     reader_->Finish(&response_, &status_, tag());
   }
   bool Proceed(bool /*ok*/) override { return false; }
@@ -150,9 +153,12 @@ class GrpcUnaryCall final : public GrpcCall {
     return std::is_same_v<Response, kv::v1::InitResponse>;
   }
 
-  StartFunction start_;
+  const std::string path_ =
+      std::string(kMethodOf<Request>.is_admin() ? "/kv.v1.Admin/" : "/kv.v1.KeyValue/")
+          .append(kMethodOf<Request>.name);
+  const Request request_;
   Done<Response> done_;
-  std::unique_ptr<grpc::ClientAsyncResponseReader<Response>> reader_;
+  std::unique_ptr<grpc::ClientAsyncResponseReader<Message>> reader_;
   Response response_;
   grpc::Status status_;
 };

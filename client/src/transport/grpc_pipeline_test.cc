@@ -96,7 +96,7 @@ class GrpcPipelineTest : public testing::Test {
   void Begin(const std::string& key, Duration timeout, Done<kv::v1::GetResponse> done) {
     kv::v1::GetRequest request;
     request.set_key(key);
-    transport_->Get(address_, request, clock_.Now() + timeout, std::move(done));
+    transport_->Call(address_, request, clock_.Now() + timeout, std::move(done));
   }
 
   absl::StatusOr<std::string> Get(const std::string& key, Duration timeout = seconds(60)) {
@@ -138,7 +138,7 @@ TEST_F(GrpcPipelineTest, CarriesTouchesUnlessTheirConditionIsLarge) {
     request.mutable_condition()->set_if_value(std::string(bytes, 'v'));
     std::promise<absl::Status> ended;
     auto status = ended.get_future();
-    transport_->Touch(
+    transport_->Call(
         address_, request, clock_.Now() + seconds(60),
         [ended = std::move(ended)](const absl::StatusOr<kv::v1::TouchResponse>& answer) mutable {
           ended.set_value(answer.status());

@@ -5,6 +5,7 @@
 #include <chrono>
 #include <map>
 #include <string>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -14,7 +15,7 @@
 #include "common/address.h"
 #include "common/mutex.h"
 #include "common/tls/grpc_dial.h"
-#include "proto/pipeline_fields.h"
+#include "proto/key_value_methods.h"
 
 namespace quorate::client {
 namespace {
@@ -60,6 +61,18 @@ ConnectionProbes::Source SourceOf(const TlsPaths& tls, const Clock* clock) {
   return [tls, clock] { return ReadClientMaterial(tls, WallSecondsOf(*clock)); };
 }
 
+template <class Request>
+size_t ValueBytesIn(const Request& request) {
+  size_t bytes = 0;
+  if constexpr (requires { request.value(); }) {
+    bytes += request.value().size();
+  }
+  if constexpr (requires { request.condition(); }) {
+    bytes += request.condition().if_value().size();
+  }
+  return bytes;
+}
+
 class Impl final : public GrpcTransport {
  public:
   Impl(const Clock* clock, Executor* poller, const TlsPaths& tls, const std::string& token_file)
@@ -71,45 +84,6 @@ class Impl final : public GrpcTransport {
   }
   ~Impl() override { Shutdown(); }
 
-  void Get(const std::string& address, const kv::v1::GetRequest& request, MonotonicTime deadline,
-           Done<kv::v1::GetResponse> done) override {
-    Single(address, request, deadline, std::move(done), &kv::v1::KeyValue::Stub::AsyncGet);
-  }
-  void Put(const std::string& address, const kv::v1::PutRequest& request, MonotonicTime deadline,
-           Done<kv::v1::PutResponse> done) override {
-    Single(address, request, deadline, std::move(done), &kv::v1::KeyValue::Stub::AsyncPut,
-           request.value().size() + request.condition().if_value().size());
-  }
-  void Delete(const std::string& address, const kv::v1::DeleteRequest& request,
-              MonotonicTime deadline, Done<kv::v1::DeleteResponse> done) override {
-    Single(address, request, deadline, std::move(done), &kv::v1::KeyValue::Stub::AsyncDelete,
-           request.condition().if_value().size());
-  }
-  void Increment(const std::string& address, const kv::v1::IncrementRequest& request,
-                 MonotonicTime deadline, Done<kv::v1::IncrementResponse> done) override {
-    Single(address, request, deadline, std::move(done), &kv::v1::KeyValue::Stub::AsyncIncrement);
-  }
-  void Touch(const std::string& address, const kv::v1::TouchRequest& request,
-             MonotonicTime deadline, Done<kv::v1::TouchResponse> done) override {
-    Single(address, request, deadline, std::move(done), &kv::v1::KeyValue::Stub::AsyncTouch,
-           request.condition().if_value().size());
-  }
-  void Batch(const std::string& address, const kv::v1::BatchRequest& request,
-             MonotonicTime deadline, Done<kv::v1::BatchResponse> done) override {
-    Unary<kv::v1::BatchResponse>(address, deadline, std::move(done),
-                                 // A plain capture would be const, and be copied at each move.
-                                 [request = request](GrpcNode& node, grpc::ClientContext* context,
-                                                     grpc::CompletionQueue* queue) {
-                                   return node.key_value->AsyncBatch(context, request, queue);
-                                 });
-  }
-  void ScanPage(const std::string& address, const kv::v1::ScanRequest& request,
-                MonotonicTime deadline, Done<kv::v1::ScanResponse> done) override {
-    kv::v1::ScanRequest single = request;
-    single.set_single_page(true);
-    calls_.Run(std::make_unique<GrpcScanCall>(NodeAt(address), deadline, std::move(single),
-                                              std::move(done)));
-  }
   std::unique_ptr<WatchChannel> Watch(const std::string& address,
                                       const kv::v1::WatchRequest& request) override {
     // Over connections of their own, as many as it takes: they keep their streams for good.
@@ -121,146 +95,45 @@ class Impl final : public GrpcTransport {
       node->watches.fetch_sub(1);
     }
   }
-  void Init(const std::string& address, const kv::v1::InitRequest& request, MonotonicTime deadline,
-            Done<kv::v1::InitResponse> done) override {
-    Administer(NodeAt(address), request, deadline, std::move(done), &AdminStub::AsyncInit);
-  }
-  void GetClusterState(const std::string& address, const kv::v1::GetClusterStateRequest& request,
-                       MonotonicTime deadline,
-                       Done<kv::v1::GetClusterStateResponse> done) override {
-    Administer(NodeAt(address), request, deadline, std::move(done),
-               &AdminStub::AsyncGetClusterState);
-  }
-  void GetNodeStatus(const std::string& address, const kv::v1::GetNodeStatusRequest& request,
-                     MonotonicTime deadline, Done<kv::v1::GetNodeStatusResponse> done) override {
-    // Over a connection of its own: whether a node lives is asked while large values are on their
-    // way to it.
-    Administer(NodeAt(address, "status of " + address), request, deadline, std::move(done),
-               &AdminStub::AsyncGetNodeStatus);
-  }
-  void CreateKeyspace(const std::string& address, const kv::v1::CreateKeyspaceRequest& request,
-                      MonotonicTime deadline, Done<kv::v1::CreateKeyspaceResponse> done) override {
-    Administer(NodeAt(address), request, deadline, std::move(done),
-               &AdminStub::AsyncCreateKeyspace);
-  }
-  void AlterKeyspace(const std::string& address, const kv::v1::AlterKeyspaceRequest& request,
-                     MonotonicTime deadline, Done<kv::v1::AlterKeyspaceResponse> done) override {
-    Administer(NodeAt(address), request, deadline, std::move(done), &AdminStub::AsyncAlterKeyspace);
-  }
-  void DropKeyspace(const std::string& address, const kv::v1::DropKeyspaceRequest& request,
-                    MonotonicTime deadline, Done<kv::v1::DropKeyspaceResponse> done) override {
-    Administer(NodeAt(address), request, deadline, std::move(done), &AdminStub::AsyncDropKeyspace);
-  }
-  void ListReplicas(const std::string& address, const kv::v1::ListReplicasRequest& request,
-                    MonotonicTime deadline, Done<kv::v1::ListReplicasResponse> done) override {
-    Administer(NodeAt(address), request, deadline, std::move(done), &AdminStub::AsyncListReplicas);
-  }
-  void MovePartition(const std::string& address, const kv::v1::MovePartitionRequest& request,
-                     MonotonicTime deadline, Done<kv::v1::MovePartitionResponse> done) override {
-    Administer(NodeAt(address), request, deadline, std::move(done), &AdminStub::AsyncMovePartition);
-  }
-  void RecoverPartition(const std::string& address, const kv::v1::RecoverPartitionRequest& request,
-                        MonotonicTime deadline,
-                        Done<kv::v1::RecoverPartitionResponse> done) override {
-    Administer(NodeAt(address), request, deadline, std::move(done),
-               &AdminStub::AsyncRecoverPartition);
-  }
-  void TransferLeader(const std::string& address, const kv::v1::TransferLeaderRequest& request,
-                      MonotonicTime deadline, Done<kv::v1::TransferLeaderResponse> done) override {
-    Administer(NodeAt(address), request, deadline, std::move(done),
-               &AdminStub::AsyncTransferLeader);
-  }
-  void DrainNode(const std::string& address, const kv::v1::DrainNodeRequest& request,
-                 MonotonicTime deadline, Done<kv::v1::DrainNodeResponse> done) override {
-    Administer(NodeAt(address), request, deadline, std::move(done), &AdminStub::AsyncDrainNode);
-  }
-  void RunRepair(const std::string& address, const kv::v1::RunRepairRequest& request,
-                 MonotonicTime deadline, Done<kv::v1::RunRepairResponse> done) override {
-    Administer(NodeAt(address), request, deadline, std::move(done), &AdminStub::AsyncRunRepair);
-  }
-  void GetRepairStatus(const std::string& address, const kv::v1::GetRepairStatusRequest& request,
-                       MonotonicTime deadline,
-                       Done<kv::v1::GetRepairStatusResponse> done) override {
-    Administer(NodeAt(address), request, deadline, std::move(done),
-               &AdminStub::AsyncGetRepairStatus);
-  }
-  void ListConflicts(const std::string& address, const kv::v1::ListConflictsRequest& request,
-                     MonotonicTime deadline, Done<kv::v1::ListConflictsResponse> done) override {
-    Administer(NodeAt(address), request, deadline, std::move(done), &AdminStub::AsyncListConflicts);
-  }
-  void ListTasks(const std::string& address, const kv::v1::ListTasksRequest& request,
-                 MonotonicTime deadline, Done<kv::v1::ListTasksResponse> done) override {
-    Administer(NodeAt(address), request, deadline, std::move(done), &AdminStub::AsyncListTasks);
-  }
-  void ExplainPartition(const std::string& address, const kv::v1::ExplainPartitionRequest& request,
-                        MonotonicTime deadline,
-                        Done<kv::v1::ExplainPartitionResponse> done) override {
-    Administer(NodeAt(address), request, deadline, std::move(done),
-               &AdminStub::AsyncExplainPartition);
-  }
-  void RecoverCluster(const std::string& address, const kv::v1::RecoverClusterRequest& request,
-                      MonotonicTime deadline, Done<kv::v1::RecoverClusterResponse> done) override {
-    Administer(NodeAt(address), request, deadline, std::move(done),
-               &AdminStub::AsyncRecoverCluster);
-  }
-  void GetAccess(const std::string& address, const kv::v1::GetAccessRequest& request,
-                 MonotonicTime deadline, Done<kv::v1::GetAccessResponse> done) override {
-    Administer(NodeAt(address), request, deadline, std::move(done), &AdminStub::AsyncGetAccess);
-  }
-  void ChangeAccess(const std::string& address, const kv::v1::ChangeAccessRequest& request,
-                    MonotonicTime deadline, Done<kv::v1::ChangeAccessResponse> done) override {
-    Administer(NodeAt(address), request, deadline, std::move(done), &AdminStub::AsyncChangeAccess);
-  }
-
   void Reconnect(const std::string& address) override;
   void Shutdown() override;
 
  private:
-  using AdminStub = kv::v1::Admin::Stub;
-
-  template <class Request, class Response>
-  void Administer(std::shared_ptr<GrpcNode> at, const Request& request, MonotonicTime deadline,
-                  Done<Response> done,
-                  std::unique_ptr<grpc::ClientAsyncResponseReader<Response>> (AdminStub::*method)(
-                      grpc::ClientContext*, const Request&, grpc::CompletionQueue*)) {
-    UnaryAt<Response>(std::move(at), deadline, std::move(done),
-                      [request = request, method](GrpcNode& node, grpc::ClientContext* context,
-                                                  grpc::CompletionQueue* queue) {
-                        return (node.admin.get()->*method)(context, request, queue);
-                      });
-  }
-  template <class Response, class StartFunction>
-  void Unary(const std::string& address, MonotonicTime deadline, Done<Response> done,
-             StartFunction start) {
-    UnaryAt<Response>(NodeAt(address), deadline, std::move(done), std::move(start));
-  }
-  template <class Response, class StartFunction>
-  void UnaryAt(std::shared_ptr<GrpcNode> node, MonotonicTime deadline, Done<Response> done,
-               StartFunction start) {
-    calls_.Run(std::make_unique<GrpcUnaryCall<Response, StartFunction>>(
-        std::move(node), deadline, std::move(start), std::move(done)));
+  void Dispatch(const std::string& address, MonotonicTime deadline, const ClientRpc& rpc) override {
+    VisitRpc(rpc, [&](const auto& request, auto done) {
+      Send(address, request, deadline, std::move(done));
+    });
   }
 
-  // Over the node's pipeline if there is one, else by a call of its own.
   template <class Request, class Response>
-  void Single(const std::string& address, const Request& request, MonotonicTime deadline,
-              Done<Response> done,
-              std::unique_ptr<grpc::ClientAsyncResponseReader<Response>> (
-                  kv::v1::KeyValue::Stub::*method)(grpc::ClientContext*, const Request&,
-                                                   grpc::CompletionQueue*),
-              size_t bytes = 0) {
-    const std::shared_ptr<GrpcNode> at = NodeAt(address);
-    GrpcPipeline& pipeline = *at->pipeline;
-    if (!pipeline.IsOpen() || bytes > kPipelinedBytesMax) {
-      Unary<Response>(address, deadline, std::move(done),
-                      [request = request, method](GrpcNode& node, grpc::ClientContext* context,
-                                                  grpc::CompletionQueue* queue) {
-                        return (node.key_value.get()->*method)(context, request, queue);
-                      });
-      return;
+  void Send(const std::string& address, const Request& request, MonotonicTime deadline,
+            Done<Response> done) {
+    // Liveness probes have their own connection, so that they do not wait behind large values.
+    auto node = std::is_same_v<Request, kv::v1::GetNodeStatusRequest>
+                    ? NodeAt(address, "status of " + address)
+                    : NodeAt(address);
+    if constexpr (!kMethodOf<Request>.is_admin() && requires { request.key(); }) {
+      if (node->pipeline->IsOpen() && ValueBytesIn(request) <= kPipelinedBytesMax) {
+        SendOn(*node->pipeline, request, deadline, std::move(done));
+        return;
+      }
     }
+    calls_.Run(std::make_unique<GrpcUnaryCall<Request, Response>>(std::move(node), deadline,
+                                                                  request, std::move(done)));
+  }
+
+  void Send(const std::string& address, kv::v1::ScanRequest request, MonotonicTime deadline,
+            Done<kv::v1::ScanResponse> done) {
+    request.set_single_page(true);
+    calls_.Run(std::make_unique<GrpcScanCall>(NodeAt(address), deadline, std::move(request),
+                                              std::move(done)));
+  }
+
+  template <class Request, class Response>
+  static void SendOn(GrpcPipeline& pipeline, const Request& request, MonotonicTime deadline,
+                     Done<Response> done) {
     kv::v1::PipelineOperation operation;
-    *RequestIn<Request>(&operation) = request;
+    *FieldFor<Request>(&operation) = request;
     pipeline.Send(std::move(operation), deadline,
                   [done = std::move(done)](absl::StatusOr<kv::v1::PipelineAnswer> answer) mutable {
                     if (!answer.ok()) {
@@ -268,7 +141,7 @@ class Impl final : public GrpcTransport {
                     } else if (absl::Status status = StatusOfAnswer(*answer); !status.ok()) {
                       done(std::move(status));
                     } else {
-                      done(std::move(*ResponseIn<Response>(&*answer)));
+                      done(std::move(*FieldFor<Request>(&*answer)));
                     }
                   });
   }
@@ -310,7 +183,6 @@ std::shared_ptr<GrpcNode> Impl::NodeAt(const std::string& address, const std::st
   node->token = &token_;
   node->channel = dial_.ChannelTo(address, ChannelArgs(dial_, address));
   node->key_value = kv::v1::KeyValue::NewStub(node->channel);
-  node->admin = kv::v1::Admin::NewStub(node->channel);
   node->pipeline = std::make_shared<GrpcPipeline>(clock_, &queue_, node->channel, &token_);
   MutexLock lock(&mutex_);
   return nodes_.try_emplace(name, std::move(node)).first->second;

@@ -76,7 +76,7 @@ class GrpcTransportTest : public testing::Test {
     kv::v1::GetRequest request;
     request.set_key(key);
     return Wait<kv::v1::GetResponse>([&](auto done) {
-      transport_->Get(address_, request, clock_.Now() + timeout, std::move(done));
+      transport_->Call(address_, request, clock_.Now() + timeout, std::move(done));
     });
   }
 
@@ -124,7 +124,7 @@ TEST_F(GrpcTransportTest, ReadsOnePageOfAScan) {
     return Wait<kv::v1::ScanResponse>([&](auto done) {
       kv::v1::ScanRequest request;
       request.set_prefix(prefix);
-      transport_->ScanPage(address_, request, clock_.Now() + seconds(60), std::move(done));
+      transport_->Call(address_, request, clock_.Now() + seconds(60), std::move(done));
     });
   };
   EXPECT_EQ(scan("a")->next_page_token(), "more");
@@ -172,11 +172,11 @@ TEST_F(GrpcTransportTest, ShutdownAnswersWhatIsUnderWayAndRefusesTheRest) {
   request.set_key("hang");
   std::atomic<int> answers{0};
   for (int i = 0; i < 10; ++i) {
-    transport_->Get(address_, request, clock_.Now() + seconds(60),
-                    [&](const absl::StatusOr<kv::v1::GetResponse>& answer) {
-                      EXPECT_FALSE(answer.ok());
-                      ++answers;
-                    });
+    transport_->Call(address_, request, clock_.Now() + seconds(60),
+                     [&](const absl::StatusOr<kv::v1::GetResponse>& answer) {
+                       EXPECT_FALSE(answer.ok());
+                       ++answers;
+                     });
   }
   transport_->Shutdown();
   EXPECT_EQ(answers, 10);

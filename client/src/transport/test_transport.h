@@ -84,39 +84,6 @@ class TestTransport final : public Transport {
   std::vector<std::string> states;
   std::vector<std::shared_ptr<TestLine>> lines;
 
-  void Get(const std::string& address, const kv::v1::GetRequest& request, MonotonicTime deadline,
-           Done<kv::v1::GetResponse> done) override {
-    Answer(get, address, request, deadline, std::move(done));
-  }
-  void Put(const std::string& address, const kv::v1::PutRequest& request, MonotonicTime deadline,
-           Done<kv::v1::PutResponse> done) override {
-    puts.push_back({.address = address,
-                    .id = request.header().request_id(),
-                    .timeout_ms = request.header().timeout_ms()});
-    Answer(put, address, request, deadline, std::move(done));
-  }
-  void Delete(const std::string& address, const kv::v1::DeleteRequest& request,
-              MonotonicTime deadline, Done<kv::v1::DeleteResponse> done) override {
-    Answer(remove, address, request, deadline, std::move(done));
-  }
-  void Touch(const std::string& address, const kv::v1::TouchRequest& request,
-             MonotonicTime deadline, Done<kv::v1::TouchResponse> done) override {
-    Answer(touch, address, request, deadline, std::move(done));
-  }
-  void Increment(const std::string& address, const kv::v1::IncrementRequest& request,
-                 MonotonicTime deadline, Done<kv::v1::IncrementResponse> done) override {
-    increments.push_back(request);
-    Answer(increment, address, request, deadline, std::move(done));
-  }
-  void Batch(const std::string& address, const kv::v1::BatchRequest& request,
-             MonotonicTime deadline, Done<kv::v1::BatchResponse> done) override {
-    batches.push_back({.address = address, .request = request});
-    Answer(batch, address, request, deadline, std::move(done));
-  }
-  void ScanPage(const std::string& address, const kv::v1::ScanRequest& request,
-                MonotonicTime deadline, Done<kv::v1::ScanResponse> done) override {
-    Answer(scan, address, request, deadline, std::move(done));
-  }
   std::unique_ptr<WatchChannel> Watch(const std::string& address,
                                       const kv::v1::WatchRequest& request) override {
     const auto line = std::make_shared<TestLine>();
@@ -127,87 +94,6 @@ class TestTransport final : public Transport {
       watch(*line);
     }
     return std::make_unique<ClientEnd>(line);
-  }
-  void Init(const std::string& address, const kv::v1::InitRequest& request, MonotonicTime deadline,
-            Done<kv::v1::InitResponse> done) override {
-    Answer(init, address, request, deadline, std::move(done));
-  }
-  void GetClusterState(const std::string& address, const kv::v1::GetClusterStateRequest& request,
-                       MonotonicTime deadline,
-                       Done<kv::v1::GetClusterStateResponse> done) override {
-    states.push_back(address);
-    Answer(state, address, request, deadline, std::move(done));
-  }
-  void GetNodeStatus(const std::string& address, const kv::v1::GetNodeStatusRequest& request,
-                     MonotonicTime deadline, Done<kv::v1::GetNodeStatusResponse> done) override {
-    Answer(status, address, request, deadline, std::move(done));
-  }
-  void CreateKeyspace(const std::string& address, const kv::v1::CreateKeyspaceRequest& request,
-                      MonotonicTime deadline, Done<kv::v1::CreateKeyspaceResponse> done) override {
-    Answer(create, address, request, deadline, std::move(done));
-  }
-  void AlterKeyspace(const std::string& address, const kv::v1::AlterKeyspaceRequest& request,
-                     MonotonicTime deadline, Done<kv::v1::AlterKeyspaceResponse> done) override {
-    Answer(alter, address, request, deadline, std::move(done));
-  }
-  void DropKeyspace(const std::string& address, const kv::v1::DropKeyspaceRequest& request,
-                    MonotonicTime deadline, Done<kv::v1::DropKeyspaceResponse> done) override {
-    Answer(drop, address, request, deadline, std::move(done));
-  }
-  void ListReplicas(const std::string& address, const kv::v1::ListReplicasRequest& request,
-                    MonotonicTime deadline, Done<kv::v1::ListReplicasResponse> done) override {
-    Answer({}, address, request, deadline, std::move(done));
-  }
-  void MovePartition(const std::string& address, const kv::v1::MovePartitionRequest& request,
-                     MonotonicTime deadline, Done<kv::v1::MovePartitionResponse> done) override {
-    Answer({}, address, request, deadline, std::move(done));
-  }
-  void RecoverPartition(const std::string& address, const kv::v1::RecoverPartitionRequest& request,
-                        MonotonicTime deadline,
-                        Done<kv::v1::RecoverPartitionResponse> done) override {
-    Answer({}, address, request, deadline, std::move(done));
-  }
-  void TransferLeader(const std::string& address, const kv::v1::TransferLeaderRequest& request,
-                      MonotonicTime deadline, Done<kv::v1::TransferLeaderResponse> done) override {
-    Answer({}, address, request, deadline, std::move(done));
-  }
-  void DrainNode(const std::string& address, const kv::v1::DrainNodeRequest& request,
-                 MonotonicTime deadline, Done<kv::v1::DrainNodeResponse> done) override {
-    Answer({}, address, request, deadline, std::move(done));
-  }
-  void RunRepair(const std::string& address, const kv::v1::RunRepairRequest& request,
-                 MonotonicTime deadline, Done<kv::v1::RunRepairResponse> done) override {
-    Answer({}, address, request, deadline, std::move(done));
-  }
-  void GetRepairStatus(const std::string& address, const kv::v1::GetRepairStatusRequest& request,
-                       MonotonicTime deadline,
-                       Done<kv::v1::GetRepairStatusResponse> done) override {
-    Answer({}, address, request, deadline, std::move(done));
-  }
-  void ListConflicts(const std::string& address, const kv::v1::ListConflictsRequest& request,
-                     MonotonicTime deadline, Done<kv::v1::ListConflictsResponse> done) override {
-    Answer({}, address, request, deadline, std::move(done));
-  }
-  void ListTasks(const std::string& address, const kv::v1::ListTasksRequest& request,
-                 MonotonicTime deadline, Done<kv::v1::ListTasksResponse> done) override {
-    Answer({}, address, request, deadline, std::move(done));
-  }
-  void ExplainPartition(const std::string& address, const kv::v1::ExplainPartitionRequest& request,
-                        MonotonicTime deadline,
-                        Done<kv::v1::ExplainPartitionResponse> done) override {
-    Answer({}, address, request, deadline, std::move(done));
-  }
-  void RecoverCluster(const std::string& address, const kv::v1::RecoverClusterRequest& request,
-                      MonotonicTime deadline, Done<kv::v1::RecoverClusterResponse> done) override {
-    Answer({}, address, request, deadline, std::move(done));
-  }
-  void GetAccess(const std::string& address, const kv::v1::GetAccessRequest& request,
-                 MonotonicTime deadline, Done<kv::v1::GetAccessResponse> done) override {
-    Answer({}, address, request, deadline, std::move(done));
-  }
-  void ChangeAccess(const std::string& address, const kv::v1::ChangeAccessRequest& request,
-                    MonotonicTime deadline, Done<kv::v1::ChangeAccessResponse> done) override {
-    Answer({}, address, request, deadline, std::move(done));
   }
 
  private:
@@ -230,9 +116,46 @@ class TestTransport final : public Transport {
     const std::shared_ptr<TestLine> line_;
   };
 
+  void Dispatch(const std::string& address, MonotonicTime deadline, const ClientRpc& rpc) override {
+    VisitRpc(rpc, [&](const auto& request, auto done) {
+      Send(address, request, deadline, std::move(done));
+    });
+  }
+
+  void Record(const std::string& address, const kv::v1::PutRequest& request) {
+    puts.push_back({.address = address,
+                    .id = request.header().request_id(),
+                    .timeout_ms = request.header().timeout_ms()});
+  }
+  void Record(const std::string&, const kv::v1::IncrementRequest& request) {
+    increments.push_back(request);
+  }
+  void Record(const std::string& address, const kv::v1::BatchRequest& request) {
+    batches.push_back({.address = address, .request = request});
+  }
+  void Record(const std::string& address, const kv::v1::GetClusterStateRequest&) {
+    states.push_back(address);
+  }
+  void Record(const std::string&, const google::protobuf::Message&) {}
+
+  // Returns the first of these rules that has the wanted type.
+  template <class Wanted, class First, class... Rest>
+  static const Wanted& Pick(const First& first, const Rest&... rest) {
+    if constexpr (std::is_same_v<Wanted, First>) {
+      return first;
+    } else {
+      return Pick<Wanted>(rest...);
+    }
+  }
+
   template <class Request, class Response>
-  void Answer(const std::type_identity_t<Rule<Request, Response>>& rule, const std::string& address,
-              const Request& request, MonotonicTime deadline, Done<Response> done) {
+  void Send(const std::string& address, const Request& request, MonotonicTime deadline,
+            Done<Response> done) {
+    Record(address, request);
+    const Rule<Request, Response> none;
+    const auto& rule =
+        Pick<Rule<Request, Response>>(get, put, remove, touch, increment, batch, scan, state,
+                                      create, alter, drop, init, status, none);
     Behaviour<Response> behaviour;
     behaviour.answer = absl::UnimplementedError("not expected by this test");
     if (rule) {

@@ -48,9 +48,8 @@ kv::v1::NodesBehind NodeAdminService::NodesBehind(uint64_t access_epoch) const {
   return behind;
 }
 
-void NodeAdminService::GetAccess(const CallContext& call,
-                                 const kv::v1::GetAccessRequest& /*request*/,
-                                 Reply<kv::v1::GetAccessResponse> reply) {
+void NodeAdminService::Handle(const CallContext& call, const kv::v1::GetAccessRequest& /*request*/,
+                              Reply<kv::v1::GetAccessResponse> reply) {
   const auto view = changes_.ViewOfLeader();
   if (!view.ok()) {
     reply(view.status());
@@ -91,9 +90,8 @@ void NodeAdminService::GetAccess(const CallContext& call,
   reply(std::move(response));
 }
 
-void NodeAdminService::ChangeAccess(const CallContext& call,
-                                    const kv::v1::ChangeAccessRequest& request,
-                                    Reply<kv::v1::ChangeAccessResponse> reply) {
+void NodeAdminService::Handle(const CallContext& call, const kv::v1::ChangeAccessRequest& request,
+                              Reply<kv::v1::ChangeAccessResponse> reply) {
   if (absl::Status known = CheckAllKnown(request); !known.ok()) {
     reply(std::move(known));
     return;

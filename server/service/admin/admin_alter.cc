@@ -62,9 +62,8 @@ absl::StatusOr<std::optional<ClusterCommand>> PlanAlteration(
 
 }  // namespace
 
-void NodeAdminService::AlterKeyspace(const CallContext& call,
-                                     const kv::v1::AlterKeyspaceRequest& request,
-                                     Reply<kv::v1::AlterKeyspaceResponse> reply) {
+void NodeAdminService::Handle(const CallContext& call, const kv::v1::AlterKeyspaceRequest& request,
+                              Reply<kv::v1::AlterKeyspaceResponse> reply) {
   auto change = std::make_shared<AdminChange>();
   change->dry_run = request.dry_run();
   change->deadline = DeadlineOf(call, 0, context_->clock->Now()) - kChangeAnswerMargin;

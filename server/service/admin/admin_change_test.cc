@@ -76,15 +76,13 @@ class AdminChangeTest : public ::testing::Test {
   }
   // Calls with a second's time, and goes on until long after it. `meanwhile`: once the host has
   // answered.
-  template <class Response, class Request, class Meanwhile>
-  absl::StatusOr<Response> Call(void (NodeAdminService::*method)(const CallContext&, const Request&,
-                                                                 Reply<Response>),
-                                const Request& request, Meanwhile meanwhile) {
+  template <class Request, class Meanwhile, class Response = ResponseOf<Request>>
+  absl::StatusOr<Response> Call(const Request& request, Meanwhile meanwhile) {
     CallContext call;
     call.deadline = node_.time.Now() + seconds(1);
     std::optional<absl::StatusOr<Response>> answer;
-    (service_.*method)(call, request,
-                       [&answer](absl::StatusOr<Response> got) { answer = std::move(got); });
+    service_.Call(call, request,
+                  [&answer](absl::StatusOr<Response> got) { answer = std::move(got); });
     meanwhile();
     node_.time.RunFor(seconds(2));
     return std::move(answer).value_or(absl::UnknownError("no answer"));
@@ -93,7 +91,7 @@ class AdminChangeTest : public ::testing::Test {
   auto Drain(Meanwhile meanwhile) {
     kv::v1::DrainNodeRequest request;
     request.set_node_id(2);
-    return Call(&NodeAdminService::DrainNode, request, meanwhile);
+    return Call(request, meanwhile);
   }
   template <class Meanwhile>
   auto Move(Meanwhile meanwhile) {
@@ -101,7 +99,7 @@ class AdminChangeTest : public ::testing::Test {
     request.set_keyspace(kOrders);
     request.set_from_node(2);
     request.set_to_node(3);
-    return Call(&NodeAdminService::MovePartition, request, meanwhile);
+    return Call(request, meanwhile);
   }
   void AddNodeFour() {
     ClusterState state = State();
@@ -120,7 +118,7 @@ class AdminChangeTest : public ::testing::Test {
     request.mutable_policy()->set_replicas(replicas_each);
     request.mutable_policy()->set_partitions(16);
     request.set_dry_run(true);
-    const auto planned = Call(&NodeAdminService::CreateKeyspace, request, [] {});
+    const auto planned = Call(request, [] {});
     EXPECT_TRUE(planned.ok()) << planned.status();
     int replicas = 0;
     for (const kv::v1::PartitionPlacement& placement : planned->keyspace().partitions()) {
@@ -211,7 +209,7 @@ TEST_F(AdminChangeTest, AnAlterationThatComesBehindAnotherOneIsRefused) {
   *request.mutable_policy() = State().keyspaces(0).policy();
   request.mutable_policy()->set_lease(kv::v1::LEASE_USE_OFF);
   request.set_policy_epoch(1);
-  const auto altered = Call(&NodeAdminService::AlterKeyspace, request, [this] {
+  const auto altered = Call(request, [this] {
     ClusterState state = State();
     state.mutable_keyspaces(0)->mutable_policy()->set_value_bytes_max(1000);
     state.mutable_keyspaces(0)->set_policy_epoch(2);
@@ -227,7 +225,7 @@ TEST_F(AdminChangeTest, AKeyspaceIsCreatedOnceThisNodeShowsIt) {
   request.set_name(kOrders);
   request.mutable_policy()->set_replicas(1);
   node_.host.errors = {absl::AbortedError("planned on another epoch")};
-  const auto created = Call(&NodeAdminService::CreateKeyspace, request, [this] {
+  const auto created = Call(request, [this] {
     node_.control.PostAt(node_.time.Now() + std::chrono::milliseconds(100),
                          [this] { PublishOrders(/*keyspace_id=*/7); });
   });
@@ -241,7 +239,7 @@ TEST_F(AdminChangeTest, ACreationPlannedOnThePastEachTimeIsNotDone) {
   kv::v1::CreateKeyspaceRequest request;
   request.set_name(kOrders);
   node_.host.errors.assign(1000, absl::AbortedError("planned on another epoch"));
-  const auto created = Call(&NodeAdminService::CreateKeyspace, request, [] {});
+  const auto created = Call(request, [] {});
   EXPECT_EQ(OutcomeOf(created.status()), kv::v1::OUTCOME_NOT_DONE) << created.status();
 }
 
@@ -249,7 +247,7 @@ TEST_F(AdminChangeTest, ADryRunOfACreationSaysWhereItsReplicasWouldBe) {
   kv::v1::CreateKeyspaceRequest request;
   request.set_name(kOrders);
   request.set_dry_run(true);
-  const auto planned = Call(&NodeAdminService::CreateKeyspace, request, [] {});
+  const auto planned = Call(request, [] {});
   ASSERT_TRUE(planned.ok()) << planned.status();
   EXPECT_TRUE(node_.host.proposed.empty());
   EXPECT_TRUE(planned->created());
@@ -318,8 +316,7 @@ TEST_F(AdminChangeTest, ADroppedKeyspaceIsGoneAlsoWhenAnotherOneHasItsName) {
   PublishOrders(/*keyspace_id=*/5);
   kv::v1::DropKeyspaceRequest request;
   request.set_name(kOrders);
-  const auto dropped =
-      Call(&NodeAdminService::DropKeyspace, request, [this] { PublishOrders(/*keyspace_id=*/6); });
+  const auto dropped = Call(request, [this] { PublishOrders(/*keyspace_id=*/6); });
   ASSERT_TRUE(dropped.ok()) << dropped.status();
   EXPECT_EQ(dropped->keyspace().keyspace_id(), 5u);
   EXPECT_EQ(node_.host.proposed.size(), 1u);
@@ -341,7 +338,7 @@ TEST_F(AdminChangeTest, ADryRunPromisesNothingThatTheMetaGroupCannotDo) {
   request.set_from_node(2);
   request.set_incarnation(100);
   request.set_dry_run(true);
-  const auto answer = Call(&NodeAdminService::RecoverPartition, request, [] {});
+  const auto answer = Call(request, [] {});
   EXPECT_EQ(ReasonOf(answer.status()), kv::v1::REASON_NO_LEADER) << answer.status();
 }
 

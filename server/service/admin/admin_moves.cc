@@ -230,18 +230,17 @@ NodeSights NodeAdminService::SightsOf(const ClusterView& view) const {
   return sights;
 }
 
-void NodeAdminService::MovePartition(const CallContext& call,
-                                     const kv::v1::MovePartitionRequest& request,
-                                     Reply<kv::v1::MovePartitionResponse> reply) {
+void NodeAdminService::Handle(const CallContext& call, const kv::v1::MovePartitionRequest& request,
+                              Reply<kv::v1::MovePartitionResponse> reply) {
   RunPartitionChange(call, request, std::move(reply),
                      [request](const ClusterView& view, const PartitionPlacement& placement) {
                        return PlanMove(view.state(), placement, request);
                      });
 }
 
-void NodeAdminService::RecoverPartition(const CallContext& call,
-                                        const kv::v1::RecoverPartitionRequest& request,
-                                        Reply<kv::v1::RecoverPartitionResponse> reply) {
+void NodeAdminService::Handle(const CallContext& call,
+                              const kv::v1::RecoverPartitionRequest& request,
+                              Reply<kv::v1::RecoverPartitionResponse> reply) {
   RunPartitionChange(call, request, std::move(reply),
                      [this, request](const ClusterView& view, const PartitionPlacement& placement) {
                        const NodeId leader =
@@ -250,8 +249,8 @@ void NodeAdminService::RecoverPartition(const CallContext& call,
                      });
 }
 
-void NodeAdminService::DrainNode(const CallContext& call, const kv::v1::DrainNodeRequest& request,
-                                 Reply<kv::v1::DrainNodeResponse> reply) {
+void NodeAdminService::Handle(const CallContext& call, const kv::v1::DrainNodeRequest& request,
+                              Reply<kv::v1::DrainNodeResponse> reply) {
   auto change = std::make_shared<AdminChange>();
   change->dry_run = request.dry_run();
   change->deadline = DeadlineOf(call, 0, context_->clock->Now()) - kChangeAnswerMargin;
@@ -278,9 +277,8 @@ void NodeAdminService::DrainNode(const CallContext& call, const kv::v1::DrainNod
   changes_.Run(change);
 }
 
-void NodeAdminService::TransferLeader(const CallContext& call,
-                                      const kv::v1::TransferLeaderRequest& request,
-                                      Reply<kv::v1::TransferLeaderResponse> reply) {
+void NodeAdminService::Handle(const CallContext& call, const kv::v1::TransferLeaderRequest& request,
+                              Reply<kv::v1::TransferLeaderResponse> reply) {
   const auto view = context_->view->Served();
   const auto placement = view.ok()
                              ? RequirePartition(**view, request.keyspace(), request.partition())

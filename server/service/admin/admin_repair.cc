@@ -35,9 +35,8 @@ absl::Status CheckHasOwners(const ClusterView& view, const std::string& name) {
 
 }  // namespace
 
-void NodeAdminService::RunRepair(const CallContext& /*call*/,
-                                 const kv::v1::RunRepairRequest& request,
-                                 Reply<kv::v1::RunRepairResponse> reply) {
+void NodeAdminService::Handle(const CallContext& /*call*/, const kv::v1::RunRepairRequest& request,
+                              Reply<kv::v1::RunRepairResponse> reply) {
   const auto view = context_->view->Served();
   const absl::Status status =
       view.ok() ? CheckHasOwners(**view, request.keyspace()) : view.status();
@@ -52,9 +51,9 @@ void NodeAdminService::RunRepair(const CallContext& /*call*/,
   });
 }
 
-void NodeAdminService::GetRepairStatus(const CallContext& /*call*/,
-                                       const kv::v1::GetRepairStatusRequest& request,
-                                       Reply<kv::v1::GetRepairStatusResponse> reply) {
+void NodeAdminService::Handle(const CallContext& /*call*/,
+                              const kv::v1::GetRepairStatusRequest& request,
+                              Reply<kv::v1::GetRepairStatusResponse> reply) {
   const auto view = context_->view->Served();
   const absl::Status status =
       view.ok() ? CheckHasOwners(**view, request.keyspace()) : view.status();
@@ -72,9 +71,9 @@ void NodeAdminService::GetRepairStatus(const CallContext& /*call*/,
                               });
 }
 
-void NodeAdminService::ListConflicts(const CallContext& /*call*/,
-                                     const kv::v1::ListConflictsRequest& request,
-                                     Reply<kv::v1::ListConflictsResponse> reply) {
+void NodeAdminService::Handle(const CallContext& /*call*/,
+                              const kv::v1::ListConflictsRequest& request,
+                              Reply<kv::v1::ListConflictsResponse> reply) {
   const auto view = context_->view->Served();
   const auto keyspace = view.ok() ? RequireKeyspace(**view, request.keyspace())
                                   : absl::StatusOr<const kv::v1::Keyspace*>(view.status());

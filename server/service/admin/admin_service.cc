@@ -103,8 +103,12 @@ absl::StatusOr<std::optional<ClusterCommand>> PlanCreation(const ClusterView& vi
 
 }  // namespace
 
-void NodeAdminService::Init(const CallContext& call, const kv::v1::InitRequest& request,
-                            Reply<kv::v1::InitResponse> reply) {
+void NodeAdminService::Dispatch(const CallContext& call, const AdminRpc& rpc) {
+  VisitRpc(rpc, [&](const auto& request, auto reply) { Handle(call, request, std::move(reply)); });
+}
+
+void NodeAdminService::Handle(const CallContext& call, const kv::v1::InitRequest& request,
+                              Reply<kv::v1::InitResponse> reply) {
   parts_.membership->Init(request.force(), DeadlineOf(call, 0, context_->clock->Now()),
                           [reply = std::move(reply)](absl::StatusOr<InitAnswer> answer) mutable {
                             if (!answer.ok()) {
@@ -119,9 +123,9 @@ void NodeAdminService::Init(const CallContext& call, const kv::v1::InitRequest& 
                           });
 }
 
-void NodeAdminService::GetClusterState(const CallContext& /*call*/,
-                                       const kv::v1::GetClusterStateRequest& request,
-                                       Reply<kv::v1::GetClusterStateResponse> reply) {
+void NodeAdminService::Handle(const CallContext& /*call*/,
+                              const kv::v1::GetClusterStateRequest& request,
+                              Reply<kv::v1::GetClusterStateResponse> reply) {
   const auto view = context_->view->Served();
   if (!view.ok()) {
     reply(view.status());
@@ -132,9 +136,9 @@ void NodeAdminService::GetClusterState(const CallContext& /*call*/,
   reply(std::move(response));
 }
 
-void NodeAdminService::GetNodeStatus(const CallContext& /*call*/,
-                                     const kv::v1::GetNodeStatusRequest& request,
-                                     Reply<kv::v1::GetNodeStatusResponse> reply) {
+void NodeAdminService::Handle(const CallContext& /*call*/,
+                              const kv::v1::GetNodeStatusRequest& request,
+                              Reply<kv::v1::GetNodeStatusResponse> reply) {
   const MonotonicTime now = context_->clock->Now();
   const PeerSelf self = parts_.messenger->self();
   const NodeReadiness readiness = parts_.readiness->Get();
@@ -188,9 +192,8 @@ void NodeAdminService::GetNodeStatus(const CallContext& /*call*/,
   reply(std::move(response));
 }
 
-void NodeAdminService::CreateKeyspace(const CallContext& call,
-                                      const kv::v1::CreateKeyspaceRequest& request,
-                                      Reply<kv::v1::CreateKeyspaceResponse> reply) {
+void NodeAdminService::Handle(const CallContext& call, const kv::v1::CreateKeyspaceRequest& request,
+                              Reply<kv::v1::CreateKeyspaceResponse> reply) {
   absl::Status status = CheckKeyspaceName("name", request.name());
   auto policy = status.ok() ? PolicyAskedFor(request.policy())
                             : absl::StatusOr<kv::v1::KeyspacePolicy>(std::move(status));
@@ -229,9 +232,8 @@ void NodeAdminService::CreateKeyspace(const CallContext& call,
   changes_.Run(change);
 }
 
-void NodeAdminService::DropKeyspace(const CallContext& call,
-                                    const kv::v1::DropKeyspaceRequest& request,
-                                    Reply<kv::v1::DropKeyspaceResponse> reply) {
+void NodeAdminService::Handle(const CallContext& call, const kv::v1::DropKeyspaceRequest& request,
+                              Reply<kv::v1::DropKeyspaceResponse> reply) {
   absl::Status status = CheckKeyspaceName("name", request.name());
   if (!status.ok()) {
     reply(std::move(status));
@@ -272,9 +274,8 @@ void NodeAdminService::DropKeyspace(const CallContext& call,
   changes_.Run(change);
 }
 
-void NodeAdminService::ListReplicas(const CallContext& call,
-                                    const kv::v1::ListReplicasRequest& request,
-                                    Reply<kv::v1::ListReplicasResponse> reply) {
+void NodeAdminService::Handle(const CallContext& call, const kv::v1::ListReplicasRequest& request,
+                              Reply<kv::v1::ListReplicasResponse> reply) {
   const auto view = context_->view->Served();
   if (!view.ok()) {
     reply(view.status());

@@ -59,47 +59,30 @@ class NodeAdminService final : public AdminService {
 
   explicit NodeAdminService(Parts parts) : parts_(std::move(parts)), context_(parts_.context) {}
 
-  void Init(const CallContext& call, const kv::v1::InitRequest& request,
-            Reply<kv::v1::InitResponse> reply) override;
-  void GetClusterState(const CallContext& call, const kv::v1::GetClusterStateRequest& request,
-                       Reply<kv::v1::GetClusterStateResponse> reply) override;
-  void GetNodeStatus(const CallContext& call, const kv::v1::GetNodeStatusRequest& request,
-                     Reply<kv::v1::GetNodeStatusResponse> reply) override;
-  void CreateKeyspace(const CallContext& call, const kv::v1::CreateKeyspaceRequest& request,
-                      Reply<kv::v1::CreateKeyspaceResponse> reply) override;
-  void AlterKeyspace(const CallContext& call, const kv::v1::AlterKeyspaceRequest& request,
-                     Reply<kv::v1::AlterKeyspaceResponse> reply) override;
-  void DropKeyspace(const CallContext& call, const kv::v1::DropKeyspaceRequest& request,
-                    Reply<kv::v1::DropKeyspaceResponse> reply) override;
-  void ListReplicas(const CallContext& call, const kv::v1::ListReplicasRequest& request,
-                    Reply<kv::v1::ListReplicasResponse> reply) override;
-  void MovePartition(const CallContext& call, const kv::v1::MovePartitionRequest& request,
-                     Reply<kv::v1::MovePartitionResponse> reply) override;
-  void RecoverPartition(const CallContext& call, const kv::v1::RecoverPartitionRequest& request,
-                        Reply<kv::v1::RecoverPartitionResponse> reply) override;
-  void TransferLeader(const CallContext& call, const kv::v1::TransferLeaderRequest& request,
-                      Reply<kv::v1::TransferLeaderResponse> reply) override;
-  void DrainNode(const CallContext& call, const kv::v1::DrainNodeRequest& request,
-                 Reply<kv::v1::DrainNodeResponse> reply) override;
-  void RunRepair(const CallContext& call, const kv::v1::RunRepairRequest& request,
-                 Reply<kv::v1::RunRepairResponse> reply) override;
-  void GetRepairStatus(const CallContext& call, const kv::v1::GetRepairStatusRequest& request,
-                       Reply<kv::v1::GetRepairStatusResponse> reply) override;
-  void ListConflicts(const CallContext& call, const kv::v1::ListConflictsRequest& request,
-                     Reply<kv::v1::ListConflictsResponse> reply) override;
-  void ListTasks(const CallContext& call, const kv::v1::ListTasksRequest& request,
-                 Reply<kv::v1::ListTasksResponse> reply) override;
-  void ExplainPartition(const CallContext& call, const kv::v1::ExplainPartitionRequest& request,
-                        Reply<kv::v1::ExplainPartitionResponse> reply) override;
-  void RecoverCluster(const CallContext& call, const kv::v1::RecoverClusterRequest& request,
-                      Reply<kv::v1::RecoverClusterResponse> reply) override;
-  void GetAccess(const CallContext& call, const kv::v1::GetAccessRequest& request,
-                 Reply<kv::v1::GetAccessResponse> reply) override;
-  void ChangeAccess(const CallContext& call, const kv::v1::ChangeAccessRequest& request,
-                    Reply<kv::v1::ChangeAccessResponse> reply) override;
+  void Dispatch(const CallContext& call, const AdminRpc& rpc) override;
 
  private:
   using View = std::shared_ptr<const ClusterView>;
+
+  MethodHandler<kv::v1::InitRequest> Handle;
+  MethodHandler<kv::v1::GetClusterStateRequest> Handle;
+  MethodHandler<kv::v1::GetNodeStatusRequest> Handle;
+  MethodHandler<kv::v1::CreateKeyspaceRequest> Handle;
+  MethodHandler<kv::v1::AlterKeyspaceRequest> Handle;
+  MethodHandler<kv::v1::DropKeyspaceRequest> Handle;
+  MethodHandler<kv::v1::ListReplicasRequest> Handle;
+  MethodHandler<kv::v1::MovePartitionRequest> Handle;
+  MethodHandler<kv::v1::RecoverPartitionRequest> Handle;
+  MethodHandler<kv::v1::TransferLeaderRequest> Handle;
+  MethodHandler<kv::v1::DrainNodeRequest> Handle;
+  MethodHandler<kv::v1::RunRepairRequest> Handle;
+  MethodHandler<kv::v1::GetRepairStatusRequest> Handle;
+  MethodHandler<kv::v1::ListConflictsRequest> Handle;
+  MethodHandler<kv::v1::ListTasksRequest> Handle;
+  MethodHandler<kv::v1::ExplainPartitionRequest> Handle;
+  MethodHandler<kv::v1::RecoverClusterRequest> Handle;
+  MethodHandler<kv::v1::GetAccessRequest> Handle;
+  MethodHandler<kv::v1::ChangeAccessRequest> Handle;
 
   // Of one partition: `plan` gets the view and the partition's placement.
   template <class Request, class Response, class Plan>

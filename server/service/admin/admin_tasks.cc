@@ -16,9 +16,9 @@ absl::Status NoLookYet() {
 
 }  // namespace
 
-void NodeAdminService::ListTasks(const CallContext& /*call*/,
-                                 const kv::v1::ListTasksRequest& /*request*/,
-                                 Reply<kv::v1::ListTasksResponse> reply) {
+void NodeAdminService::Handle(const CallContext& /*call*/,
+                              const kv::v1::ListTasksRequest& /*request*/,
+                              Reply<kv::v1::ListTasksResponse> reply) {
   absl::Status status = changes_.ViewOfLeader().status();
   if (!status.ok()) {
     reply(std::move(status));
@@ -34,9 +34,9 @@ void NodeAdminService::ListTasks(const CallContext& /*call*/,
   });
 }
 
-void NodeAdminService::ExplainPartition(const CallContext& call,
-                                        const kv::v1::ExplainPartitionRequest& request,
-                                        Reply<kv::v1::ExplainPartitionResponse> reply) {
+void NodeAdminService::Handle(const CallContext& call,
+                              const kv::v1::ExplainPartitionRequest& request,
+                              Reply<kv::v1::ExplainPartitionResponse> reply) {
   const auto view = changes_.ViewOfLeader();
   const auto placement = view.ok()
                              ? RequirePartition(**view, request.keyspace(), request.partition())
@@ -60,9 +60,8 @@ void NodeAdminService::ExplainPartition(const CallContext& call,
       });
 }
 
-void NodeAdminService::RecoverCluster(const CallContext& call,
-                                      const kv::v1::RecoverClusterRequest& request,
-                                      Reply<kv::v1::RecoverClusterResponse> reply) {
+void NodeAdminService::Handle(const CallContext& call, const kv::v1::RecoverClusterRequest& request,
+                              Reply<kv::v1::RecoverClusterResponse> reply) {
   parts_.membership->Recover(
       request, DeadlineOf(call, 0, context_->clock->Now()) - kChangeAnswerMargin, std::move(reply));
 }

@@ -20,34 +20,13 @@ class ForwardingService final : public KeyValueService {
   ForwardingService(KeyValueService* here, const ForwardingContext::Parts& parts)
       : here_(here), context_(parts) {}
 
-  void Get(const CallContext& call, const kv::v1::GetRequest& request,
-           Reply<kv::v1::GetResponse> reply) override;
-  void Put(const CallContext& call, const kv::v1::PutRequest& request,
-           Reply<kv::v1::PutResponse> reply) override;
-  void Delete(const CallContext& call, const kv::v1::DeleteRequest& request,
-              Reply<kv::v1::DeleteResponse> reply) override;
-  void Increment(const CallContext& call, const kv::v1::IncrementRequest& request,
-                 Reply<kv::v1::IncrementResponse> reply) override;
-  void Touch(const CallContext& call, const kv::v1::TouchRequest& request,
-             Reply<kv::v1::TouchResponse> reply) override;
-  void Batch(const CallContext& call, const kv::v1::BatchRequest& request,
-             Reply<kv::v1::BatchResponse> reply) override;
-  // Scans fetch their pages from other nodes by themselves.
-  void ScanPage(const CallContext& call, const kv::v1::ScanRequest& request,
-                Reply<kv::v1::ScanResponse> reply) override;
+  void Dispatch(const CallContext& call, const KeyValueRpc& rpc) override;
 
  private:
-  // Where a call's request and response stand in the messages between nodes.
+  // Returns the reply for the local service, which forwards the request if that refuses it.
   template <class Request, class Response>
-  struct Places {
-    Request* (internal::v1::PassedRequest::*request)();
-    Response* (internal::v1::PassedAnswer::*response)();
-  };
-
-  // What this node's own service is to answer to: `reply`, or what first passes the request on.
-  template <class Request, class Response>
-  [[nodiscard]] Reply<Response> Passing(const CallContext& call, const Request& request,
-                                        Places<Request, Response> places, Reply<Response> reply);
+  [[nodiscard]] Reply<Response> OrForwarded(const CallContext& call, const Request& request,
+                                            Reply<Response> reply);
 
   KeyValueService* const here_;
   ForwardingContext context_;

@@ -82,7 +82,7 @@ class AnyNodeServiceTest : public testing::Test, public ForwardingClient {
 
   void Put(const CallContext& call = {}) {
     put_status_.reset();
-    service_.Put(call, put_, [this](const absl::StatusOr<kv::v1::PutResponse>& answer) {
+    service_.Call(call, put_, [this](const absl::StatusOr<kv::v1::PutResponse>& answer) {
       EXPECT_FALSE(put_status_.has_value());
       put_status_ = answer.status();
     });
@@ -97,7 +97,7 @@ class AnyNodeServiceTest : public testing::Test, public ForwardingClient {
     batch_.add_operations()->mutable_put()->set_key(Key(partition));
   }
   void Batch() {
-    service_.Batch({}, batch_, [this](const absl::StatusOr<kv::v1::BatchResponse>& answer) {
+    service_.Call({}, batch_, [this](const absl::StatusOr<kv::v1::BatchResponse>& answer) {
       ASSERT_TRUE(answer.ok()) << answer.status();
       for (const kv::v1::BatchResult& result : answer->results()) {
         results_.push_back(result.code() == 0 ? "done"

@@ -30,40 +30,44 @@ class FakeKeyValue : public KeyValueService {
                             std::string_view /*method*/) override {
     return authentication;
   }
-  void Get(const CallContext& context, const kv::v1::GetRequest& request,
-           Reply<kv::v1::GetResponse> reply) override {
+  void Dispatch(const CallContext& call, const KeyValueRpc& rpc) override {
+    VisitRpc(rpc,
+             [&](const auto& request, auto reply) { Handle(call, request, std::move(reply)); });
+  }
+  void Handle(const CallContext& context, const kv::v1::GetRequest& request,
+              Reply<kv::v1::GetResponse> reply) {
     get(context, request, std::move(reply));
   }
-  void Put(const CallContext& context, const kv::v1::PutRequest& request,
-           Reply<kv::v1::PutResponse> reply) override {
+  void Handle(const CallContext& context, const kv::v1::PutRequest& request,
+              Reply<kv::v1::PutResponse> reply) {
     put(context, request, std::move(reply));
   }
-  void Delete(const CallContext&, const kv::v1::DeleteRequest&,
-              Reply<kv::v1::DeleteResponse> reply) override {
+  void Handle(const CallContext&, const kv::v1::DeleteRequest&,
+              Reply<kv::v1::DeleteResponse> reply) {
     reply(MakeError(kv::v1::REASON_NOT_LEADER, kv::v1::OUTCOME_NOT_DONE, "ask node 2"));
   }
-  void Increment(const CallContext&, const kv::v1::IncrementRequest& request,
-                 Reply<kv::v1::IncrementResponse> reply) override {
+  void Handle(const CallContext&, const kv::v1::IncrementRequest& request,
+              Reply<kv::v1::IncrementResponse> reply) {
     kv::v1::IncrementResponse response;
     response.set_value(request.delta());
     reply(std::move(response));
   }
-  void Touch(const CallContext&, const kv::v1::TouchRequest& request,
-             Reply<kv::v1::TouchResponse> reply) override {
+  void Handle(const CallContext&, const kv::v1::TouchRequest& request,
+              Reply<kv::v1::TouchResponse> reply) {
     kv::v1::TouchResponse response;
     response.mutable_header()->set_version(request.key());
     reply(std::move(response));
   }
-  void Batch(const CallContext&, const kv::v1::BatchRequest& request,
-             Reply<kv::v1::BatchResponse> reply) override {
+  void Handle(const CallContext&, const kv::v1::BatchRequest& request,
+              Reply<kv::v1::BatchResponse> reply) {
     kv::v1::BatchResponse response;
     for (const auto& operation : request.operations()) {
       response.add_results()->set_value("value of " + operation.get().key());
     }
     reply(std::move(response));
   }
-  void ScanPage(const CallContext& context, const kv::v1::ScanRequest& request,
-                Reply<kv::v1::ScanResponse> reply) override {
+  void Handle(const CallContext& context, const kv::v1::ScanRequest& request,
+              Reply<kv::v1::ScanResponse> reply) {
     scan(context, request, std::move(reply));
   }
 };

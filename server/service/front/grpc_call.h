@@ -62,16 +62,8 @@ template <class Request, class Response>
 struct GrpcUnaryMethod : GrpcMethod {
   std::function<void(const CallContext&, const Request&, Reply<Response>)> serve;
   bool writes = false;  // a lost reply leaves the outcome unknown
-  bool administers = false;
+  RequestKind kind = RequestKind::kAdmin;
   Duration default_timeout = std::chrono::seconds(5);  // for callers that give no deadline
-
-  // Whose bounds hold.
-  [[nodiscard]] RequestKind kind() const {
-    if (administers) {
-      return RequestKind::kAdmin;
-    }
-    return writes ? RequestKind::kWrite : RequestKind::kRead;
-  }
 };
 
 // Owns itself: lives from Accept until both the service has returned and the reply has left (or the
@@ -109,7 +101,7 @@ class GrpcUnaryCall final : public GrpcIncomingCall, public PendingWrites::Write
         method_(method),
         environment_(environment),
         stream_(&server_context_),
-        ticket_(environment.admission, method->kind()) {
+        ticket_(environment.admission, method->kind) {
     environment_.work->Begin();
   }
 
@@ -146,7 +138,7 @@ class GrpcUnaryCall final : public GrpcIncomingCall, public PendingWrites::Write
     context.trace = observation_.trace();
     context.ticket = &ticket_;
     context.caller = caller_;
-    if (method_->kind() == RequestKind::kRead) {  // most are answered at once
+    if (method_->kind == RequestKind::kRead) {  // most are answered at once
       environment_.corks->BeforeAnswer(context.caller->address());
     }
     method_->serve(context, request_, GrpcReplyOnce<GrpcUnaryCall, Response>(this));

@@ -5,7 +5,7 @@
 #include "common/burst.h"
 #include "common/lent_thread.h"
 #include "fmt/format.h"
-#include "proto/pipeline_fields.h"
+#include "proto/key_value_methods.h"
 #include "proto/result_status.h"
 #include "server/service/known_fields.h"
 
@@ -71,7 +71,7 @@ class GrpcPipelineCall::Operation {
         method_(method),
         id_(id),
         request_(std::move(request)),
-        ticket_(call_->environment_.admission, method->kind()) {}
+        ticket_(call_->environment_.admission, method->kind) {}
 
   static void Serve(const std::shared_ptr<Operation>& operation) {
     Operation& self = *operation;
@@ -100,7 +100,7 @@ class GrpcPipelineCall::Operation {
     message.set_id(id_);
     if (answer.ok()) {
       ticket_.Answered(answer->ByteSizeLong());
-      *ResponseIn<Response>(&message) = *std::move(answer);
+      *FieldFor<Request>(&message) = *std::move(answer);
     } else {
       PutStatus(answer.status(), &message);
     }

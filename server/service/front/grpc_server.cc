@@ -7,6 +7,8 @@
 #include <algorithm>
 #include <chrono>
 #include <optional>
+#include <tuple>
+#include <type_traits>
 
 #include "grpc/health/v1/health.pb.h"
 #include "kv/v1/admin.pb.h"
@@ -28,8 +30,6 @@ namespace health = grpc::health::v1;
 
 constexpr Duration kKeyValueTimeout = std::chrono::seconds(5);
 constexpr Duration kAdminTimeout = std::chrono::seconds(30);
-// All data of a node may have to be read.
-constexpr Duration kListReplicasTimeout = std::chrono::hours(1);
 constexpr size_t kAcceptsPerRareMethod = 2;
 constexpr int kKeepaliveTimeMs = 10'000;
 constexpr int kKeepaliveTimeoutMs = 5'000;
@@ -52,10 +52,10 @@ const google::protobuf::ServiceDescriptor* ServiceBeside() {
   return Message::descriptor()->file()->service(0);
 }
 
-// "GetRequest" → "Get", the method's name in our services.
-std::string MethodName(const std::string& request_type) {
-  return request_type.substr(0, request_type.rfind("Request"));
-}
+// Only for decltype: the gRPC methods for the rows of a table.
+template <class... Rows>
+std::tuple<GrpcUnaryMethod<typename Rows::RequestType, typename Rows::ResponseType>...>
+GrpcMethodsOf(const std::tuple<Rows...>& table);
 
 class GrpcServerImpl final : public GrpcServer {
  public:
@@ -123,16 +123,28 @@ class GrpcServerImpl final : public GrpcServer {
                .metrics = metrics_.MethodOf(name)};
   }
 
-  // Binds one method of gRPC's service to one of ours.
+  // Connects a gRPC method to the service as its row says, and starts to accept calls.
   template <class Request, class Response, class Service>
   void Bind(GrpcUnaryMethod<Request, Response>* method, GrpcStreamedService* grpc_service,
-            Service* service,
-            void (Service::*serve)(const CallContext&, const Request&, Reply<Response>)) {
-    Name(method, grpc_service, MethodName(Request::descriptor()->name()));
-    method->serve = [service, serve](const CallContext& context, const Request& request,
-                                     Reply<Response> reply) {
-      (service->*serve)(context, request, std::move(reply));
+            Service* service) {
+    const auto& row = kMethodOf<Request>;
+    Name(method, grpc_service, std::string(row.name));
+    method->serve = [service](const CallContext& call, const Request& request,
+                              Reply<Response> reply) {
+      service->Call(call, request, std::move(reply));
     };
+    method->writes = row.writes();
+    method->kind = RequestKindOf<Request>();
+    const Duration usual = row.is_admin() ? kAdminTimeout : kKeyValueTimeout;
+    method->default_timeout = row.timeout == Duration::zero() ? usual : row.timeout;
+    if constexpr (!std::is_same_v<Request, kv::v1::ScanRequest>) {  // that is a stream
+      Accept(*method, row.is_admin() ? kAcceptsPerRareMethod : options_.accepts_per_method);
+    }
+  }
+
+  template <class Request>
+  [[nodiscard]] const auto* DataMethod() const {
+    return &std::get<RowOf<Request>(kKeyValueMethods)>(data_methods_);
   }
 
   template <class Request, class Response>
@@ -145,10 +157,9 @@ class GrpcServerImpl final : public GrpcServer {
   // Returns when to come again.
   Duration Tick();
   void AddCollectors();
-  void BindKeyValue();
+  void BindMethods();
   void AcceptPipelines();
   void AcceptWatches();
-  void BindAdmin();
   void BindHealth();
   absl::StatusOr<health::HealthCheckResponse> CheckHealth(
       const health::HealthCheckRequest& request) const;
@@ -176,38 +187,11 @@ class GrpcServerImpl final : public GrpcServer {
   GrpcReflection reflection_{{key_value_.descriptor().full_name(), admin_.descriptor().full_name(),
                               health_.descriptor().full_name(), GrpcReflection::name()}};
 
-  GrpcUnaryMethod<kv::v1::GetRequest, kv::v1::GetResponse> get_;
-  GrpcUnaryMethod<kv::v1::PutRequest, kv::v1::PutResponse> put_;
-  GrpcUnaryMethod<kv::v1::DeleteRequest, kv::v1::DeleteResponse> delete_;
-  GrpcUnaryMethod<kv::v1::IncrementRequest, kv::v1::IncrementResponse> increment_;
-  GrpcUnaryMethod<kv::v1::TouchRequest, kv::v1::TouchResponse> touch_;
-  GrpcUnaryMethod<kv::v1::BatchRequest, kv::v1::BatchResponse> batch_;
+  decltype(GrpcMethodsOf(kKeyValueMethods)) data_methods_;
+  decltype(GrpcMethodsOf(kAdminMethods)) admin_methods_;
   GrpcScanMethod scan_;
   GrpcWatchMethod watch_;
   GrpcPipelines pipelines_;
-  GrpcUnaryMethod<kv::v1::InitRequest, kv::v1::InitResponse> init_;
-  GrpcUnaryMethod<kv::v1::GetClusterStateRequest, kv::v1::GetClusterStateResponse>
-      get_cluster_state_;
-  GrpcUnaryMethod<kv::v1::GetNodeStatusRequest, kv::v1::GetNodeStatusResponse> get_node_status_;
-  GrpcUnaryMethod<kv::v1::CreateKeyspaceRequest, kv::v1::CreateKeyspaceResponse> create_keyspace_;
-  GrpcUnaryMethod<kv::v1::AlterKeyspaceRequest, kv::v1::AlterKeyspaceResponse> alter_keyspace_;
-  GrpcUnaryMethod<kv::v1::DropKeyspaceRequest, kv::v1::DropKeyspaceResponse> drop_keyspace_;
-  GrpcUnaryMethod<kv::v1::ListReplicasRequest, kv::v1::ListReplicasResponse> list_replicas_;
-  GrpcUnaryMethod<kv::v1::MovePartitionRequest, kv::v1::MovePartitionResponse> move_partition_;
-  GrpcUnaryMethod<kv::v1::RecoverPartitionRequest, kv::v1::RecoverPartitionResponse>
-      recover_partition_;
-  GrpcUnaryMethod<kv::v1::TransferLeaderRequest, kv::v1::TransferLeaderResponse> transfer_leader_;
-  GrpcUnaryMethod<kv::v1::DrainNodeRequest, kv::v1::DrainNodeResponse> drain_node_;
-  GrpcUnaryMethod<kv::v1::RunRepairRequest, kv::v1::RunRepairResponse> run_repair_;
-  GrpcUnaryMethod<kv::v1::GetRepairStatusRequest, kv::v1::GetRepairStatusResponse>
-      get_repair_status_;
-  GrpcUnaryMethod<kv::v1::ListConflictsRequest, kv::v1::ListConflictsResponse> list_conflicts_;
-  GrpcUnaryMethod<kv::v1::ListTasksRequest, kv::v1::ListTasksResponse> list_tasks_;
-  GrpcUnaryMethod<kv::v1::ExplainPartitionRequest, kv::v1::ExplainPartitionResponse>
-      explain_partition_;
-  GrpcUnaryMethod<kv::v1::RecoverClusterRequest, kv::v1::RecoverClusterResponse> recover_cluster_;
-  GrpcUnaryMethod<kv::v1::GetAccessRequest, kv::v1::GetAccessResponse> get_access_;
-  GrpcUnaryMethod<kv::v1::ChangeAccessRequest, kv::v1::ChangeAccessResponse> change_access_;
   GrpcUnaryMethod<health::HealthCheckRequest, health::HealthCheckResponse> check_;
 
   GrpcCallEnvironment environment_{};
@@ -266,10 +250,9 @@ absl::Status GrpcServerImpl::Listen() {
   }
   environment_ = {clock_, &*work_, &admission_, &writes_, &port_->acceptor().corks()};
   AddCollectors();
-  BindKeyValue();
+  BindMethods();
   AcceptPipelines();
   AcceptWatches();
-  BindAdmin();
   BindHealth();
   reflection_.Accept(&*work_);
   ticker_ = std::make_unique<GrpcTicker>(&*work_, kTickInterval, [this] { return Tick(); });
@@ -330,28 +313,13 @@ void GrpcServerImpl::AddCollectors() {
       [this] { return unread_answers_.load(std::memory_order_relaxed); });
 }
 
-void GrpcServerImpl::BindKeyValue() {
-  Bind(&get_, &key_value_, services_.key_value, &KeyValueService::Get);
-  Bind(&put_, &key_value_, services_.key_value, &KeyValueService::Put);
-  Bind(&delete_, &key_value_, services_.key_value, &KeyValueService::Delete);
-  Bind(&increment_, &key_value_, services_.key_value, &KeyValueService::Increment);
-  Bind(&touch_, &key_value_, services_.key_value, &KeyValueService::Touch);
-  Bind(&batch_, &key_value_, services_.key_value, &KeyValueService::Batch);
-  get_.default_timeout = put_.default_timeout = delete_.default_timeout =
-      increment_.default_timeout = touch_.default_timeout = batch_.default_timeout =
-          kKeyValueTimeout;
-  put_.writes = delete_.writes = increment_.writes = touch_.writes = batch_.writes = true;
+void GrpcServerImpl::BindMethods() {
+  std::apply([this](auto&... each) { (Bind(&each, &key_value_, services_.key_value), ...); },
+             data_methods_);
+  std::apply([this](auto&... each) { (Bind(&each, &admin_, services_.admin), ...); },
+             admin_methods_);
   Name(&scan_, &key_value_, "Scan");
-  scan_.serve_page = [this](const CallContext& context, const kv::v1::ScanRequest& request,
-                            Reply<kv::v1::ScanResponse> reply) {
-    services_.key_value->ScanPage(context, request, std::move(reply));
-  };
-  Accept(get_, options_.accepts_per_method);
-  Accept(put_, options_.accepts_per_method);
-  Accept(delete_, options_.accepts_per_method);
-  Accept(increment_, options_.accepts_per_method);
-  Accept(touch_, options_.accepts_per_method);
-  Accept(batch_, options_.accepts_per_method);
+  scan_.serve_page = DataMethod<kv::v1::ScanRequest>()->serve;
   for (size_t i = 0; i < options_.accepts_per_method; ++i) {
     GrpcScanCall::Accept(&scan_, environment_);
   }
@@ -364,11 +332,11 @@ void GrpcServerImpl::AcceptPipelines() {
       {.accept = [this, pipeline](auto* context, auto* stream,
                                   GrpcTag* tag) { pipeline.Accept(context, stream, &*work_, tag); },
        .pipeline = pipeline,
-       .get = &get_,
-       .put = &put_,
-       .remove = &delete_,
-       .increment = &increment_,
-       .touch = &touch_},
+       .get = DataMethod<kv::v1::GetRequest>(),
+       .put = DataMethod<kv::v1::PutRequest>(),
+       .remove = DataMethod<kv::v1::DeleteRequest>(),
+       .increment = DataMethod<kv::v1::IncrementRequest>(),
+       .touch = DataMethod<kv::v1::TouchRequest>()},
       environment_);
 }
 
@@ -382,45 +350,11 @@ void GrpcServerImpl::AcceptWatches() {
   }
 }
 
-void GrpcServerImpl::BindAdmin() {
-  // All that a method needs at once: one that is not accepted would let its callers wait.
-  const auto bind = [this](auto* method, auto serve, Duration timeout = kAdminTimeout) {
-    Bind(method, &admin_, services_.admin, serve);
-    method->default_timeout = timeout;
-    method->administers = true;
-    method->writes = true;  // but for the readers below
-    Accept(*method, kAcceptsPerRareMethod);
-  };
-  bind(&init_, &AdminService::Init);
-  bind(&get_cluster_state_, &AdminService::GetClusterState);
-  bind(&get_node_status_, &AdminService::GetNodeStatus);
-  bind(&create_keyspace_, &AdminService::CreateKeyspace);
-  bind(&alter_keyspace_, &AdminService::AlterKeyspace);
-  bind(&drop_keyspace_, &AdminService::DropKeyspace);
-  bind(&list_replicas_, &AdminService::ListReplicas, kListReplicasTimeout);
-  bind(&move_partition_, &AdminService::MovePartition);
-  bind(&recover_partition_, &AdminService::RecoverPartition);
-  bind(&transfer_leader_, &AdminService::TransferLeader);
-  bind(&drain_node_, &AdminService::DrainNode);
-  bind(&run_repair_, &AdminService::RunRepair);
-  bind(&get_repair_status_, &AdminService::GetRepairStatus);
-  bind(&list_conflicts_, &AdminService::ListConflicts);
-  bind(&list_tasks_, &AdminService::ListTasks);
-  bind(&explain_partition_, &AdminService::ExplainPartition);
-  bind(&recover_cluster_, &AdminService::RecoverCluster);
-  bind(&get_access_, &AdminService::GetAccess);
-  bind(&change_access_, &AdminService::ChangeAccess);
-  get_cluster_state_.writes = get_node_status_.writes = list_replicas_.writes =
-      get_repair_status_.writes = list_conflicts_.writes = list_tasks_.writes =
-          explain_partition_.writes = get_access_.writes = false;
-}
-
 void GrpcServerImpl::BindHealth() {
   check_.service = &health_;
   check_.descriptor = health_.descriptor().FindMethodByName("Check");
   check_.serve = [this](const CallContext&, const health::HealthCheckRequest& request,
                         Reply<health::HealthCheckResponse> reply) { reply(CheckHealth(request)); };
-  check_.administers = true;
   Accept(check_, kAcceptsPerRareMethod);
 }
 

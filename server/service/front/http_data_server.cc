@@ -81,7 +81,7 @@ template <class Request, class Response>
 class Flight {
  public:
   static constexpr bool kScans = std::is_same_v<Request, kv::v1::ScanRequest>;
-  static constexpr bool kWrites = !kScans && !std::is_same_v<Request, kv::v1::GetRequest>;
+  static constexpr bool kWrites = kMethodOf<Request>.writes();
 
   Flight(DataPort* port, RequestMethodMetrics* metrics, Request request, std::string peer)
       : port_(port), metrics_(metrics), request_(std::move(request)), peer_(std::move(peer)) {
@@ -101,9 +101,7 @@ class Flight {
 
   // Instead of what it held before.
   absl::Status Admit(size_t bytes) {
-    constexpr RequestKind kKind =
-        kScans ? RequestKind::kScan : (kWrites ? RequestKind::kWrite : RequestKind::kRead);
-    return ticket_.emplace(port_->admission, kKind).Enter(bytes);
+    return ticket_.emplace(port_->admission, RequestKindOf<Request>()).Enter(bytes);
   }
   void Answered(size_t bytes) { ticket_->Answered(bytes); }
 
@@ -258,9 +256,7 @@ class DataCall {
   // With an error in `allowed` the service is not asked, and the request is counted as refused.
   template <class Request, class Response>
   absl::StatusOr<Response> Ask(const std::shared_ptr<Flight<Request, Response>>& flight,
-                               absl::Status allowed,
-                               void (KeyValueService::*method)(const CallContext&, const Request&,
-                                                               Reply<Response>)) {
+                               absl::Status allowed) {
     const MonotonicTime now = port_->clock->Now();
     if (port_->connections->draining()) {
       allowed.Update(NodeStops(/*maybe_done=*/false));
@@ -276,7 +272,7 @@ class DataCall {
                                 "the timeout passed before the request's turn came"));
     }
     if (allowed.ok()) {
-      (port_->service->*method)(context, flight->request(), FlightReply<Request, Response>(flight));
+      port_->service->Call(context, flight->request(), FlightReply<Request, Response>(flight));
     } else {
       flight->End(std::move(allowed));
     }
@@ -285,7 +281,7 @@ class DataCall {
 
   HttpAnswer Get(const kv::v1::GetRequest& get) {
     const auto flight = NewFlight<kv::v1::GetResponse>(port_->gets, get);
-    auto response = Ask(flight, flight->Admit(get.ByteSizeLong()), &KeyValueService::Get);
+    auto response = Ask(flight, flight->Admit(get.ByteSizeLong()));
     if (!response.ok()) {
       return HttpErrorAnswer(response.status(), /*writes=*/false);
     }
@@ -337,22 +333,21 @@ class DataCall {
     if (allowed.ok()) {
       allowed = ReadValue(body, flight.get());
     }
-    const auto response = Ask(flight, std::move(allowed), &KeyValueService::Put);
+    const auto response = Ask(flight, std::move(allowed));
     return response.ok() ? HttpPutAnswer(request_.conditions, *response)
                          : HttpErrorAnswer(response.status(), /*writes=*/true);
   }
 
   HttpAnswer Delete(const kv::v1::DeleteRequest& remove) {
     const auto flight = NewFlight<kv::v1::DeleteResponse>(port_->deletes, remove);
-    const auto response =
-        Ask(flight, flight->Admit(remove.ByteSizeLong()), &KeyValueService::Delete);
+    const auto response = Ask(flight, flight->Admit(remove.ByteSizeLong()));
     return response.ok() ? HttpDeleteAnswer(*response)
                          : HttpErrorAnswer(response.status(), /*writes=*/true);
   }
 
   HttpAnswer Touch(const kv::v1::TouchRequest& touch) {
     const auto flight = NewFlight<kv::v1::TouchResponse>(port_->touches, touch);
-    const auto response = Ask(flight, flight->Admit(touch.ByteSizeLong()), &KeyValueService::Touch);
+    const auto response = Ask(flight, flight->Admit(touch.ByteSizeLong()));
     const auto detail = DetailOf(response.status());
     if (!touch.has_ttl_ms() && detail && detail->field() == "ttl_ms") {  // in this port's words
       return HttpErrorAnswer(
@@ -388,7 +383,7 @@ class DataCall {
     if (allowed.ok()) {
       allowed = flight->Admit(scan.ByteSizeLong());
     }
-    const auto page = Ask(flight, std::move(allowed), &KeyValueService::ScanPage);
+    const auto page = Ask(flight, std::move(allowed));
     if (!page.ok()) {
       return page.status();
     }

@@ -207,7 +207,7 @@ void AuditTrail::Write(AuditKind kind, const Entry& entry) {
   }
   std::string json = BeginLine(NodeOfEntry(entry));
   AddCaller(entry, &json);
-  AddText("call", entry.call.call, &json);
+  AddText("call", entry.call.method, &json);
   if (!entry.call.need.keyspace.empty()) {
     AddText("keyspace", entry.call.need.keyspace, &json);
   }

@@ -1,68 +1,55 @@
-// The table of all calls: what each is, and what it needs of its caller. A call without a line here
-// does not compile; docs/operating/security.md has the same for people. Pure.
+// What the Guard knows of a call. It follows from the request and its row in the method table.
 #ifndef SERVER_SERVICE_GUARD_CALL_DESCRIPTION_H_
 #define SERVER_SERVICE_GUARD_CALL_DESCRIPTION_H_
 
+#include <algorithm>
 #include <cstdint>
-#include <string>
 #include <string_view>
 
-#include "kv/v1/admin.pb.h"
-#include "kv/v1/key_value.pb.h"
+#include "proto/admin_methods.h"
+#include "proto/key_value_methods.h"
 #include "server/cluster/state/authorize.h"
+#include "server/service/batch_plan.h"
 
 namespace quorate {
 
 struct CallDescription {
-  enum class Kind : uint8_t {
-    kLookAtNode,  // also before the node is of a cluster
-    kLook,        // at the cluster, and at no key or value
-    kRead,
-    kWrite,
-    kFound,   // a cluster; also before the node is of one
-    kChange,  // of the cluster
-    // Judged once more by the state that it is planned on, so nobody has to wait for its end.
-    kChangeAccess,
-  };
+  // An empty `keyspace` stands for "*". Permissions that are not about one keyspace ignore it.
+  CallDescription(std::string_view method_name, Permission needed, std::string_view keyspace = "");
 
-  std::string_view call;
-  Kind kind = Kind::kLook;
-  Need need{};
+  [[nodiscard]] bool is_for_keys() const {
+    return permission >= Permission::kRead && permission <= Permission::kStore;
+  }
+  [[nodiscard]] bool changes() const { return permission >= Permission::kWrite; }
+  [[nodiscard]] bool changes_access() const { return permission >= Permission::kChangeRules; }
+  [[nodiscard]] bool needs_cluster() const {
+    return permission >= Permission::kAnyUser && permission != Permission::kBootstrap;
+  }
+
+  std::string_view method;
+  Permission permission;
+  Need need;
   uint32_t operations = 1;
-  bool stores = false;  // the keyspace may hold more afterwards
-
-  [[nodiscard]] bool is_for_keys() const { return kind == Kind::kRead || kind == Kind::kWrite; }
-  [[nodiscard]] bool changes() const { return kind >= Kind::kWrite; }
 };
 
-[[nodiscard]] CallDescription Describe(const kv::v1::GetRequest& request);
-[[nodiscard]] CallDescription Describe(const kv::v1::PutRequest& request);
-[[nodiscard]] CallDescription Describe(const kv::v1::DeleteRequest& request);
-[[nodiscard]] CallDescription Describe(const kv::v1::IncrementRequest& request);
-[[nodiscard]] CallDescription Describe(const kv::v1::TouchRequest& request);
-[[nodiscard]] CallDescription Describe(const kv::v1::BatchRequest& request);
-[[nodiscard]] CallDescription Describe(const kv::v1::ScanRequest& request);
-[[nodiscard]] CallDescription Describe(const kv::v1::WatchRequest& request);
-[[nodiscard]] CallDescription Describe(const kv::v1::InitRequest& request);
-[[nodiscard]] CallDescription Describe(const kv::v1::GetClusterStateRequest& request);
-[[nodiscard]] CallDescription Describe(const kv::v1::GetNodeStatusRequest& request);
-[[nodiscard]] CallDescription Describe(const kv::v1::CreateKeyspaceRequest& request);
-[[nodiscard]] CallDescription Describe(const kv::v1::AlterKeyspaceRequest& request);
-[[nodiscard]] CallDescription Describe(const kv::v1::DropKeyspaceRequest& request);
-[[nodiscard]] CallDescription Describe(const kv::v1::ListReplicasRequest& request);
-[[nodiscard]] CallDescription Describe(const kv::v1::MovePartitionRequest& request);
-[[nodiscard]] CallDescription Describe(const kv::v1::RecoverPartitionRequest& request);
-[[nodiscard]] CallDescription Describe(const kv::v1::TransferLeaderRequest& request);
-[[nodiscard]] CallDescription Describe(const kv::v1::DrainNodeRequest& request);
-[[nodiscard]] CallDescription Describe(const kv::v1::RunRepairRequest& request);
-[[nodiscard]] CallDescription Describe(const kv::v1::GetRepairStatusRequest& request);
-[[nodiscard]] CallDescription Describe(const kv::v1::ListConflictsRequest& request);
-[[nodiscard]] CallDescription Describe(const kv::v1::ListTasksRequest& request);
-[[nodiscard]] CallDescription Describe(const kv::v1::ExplainPartitionRequest& request);
-[[nodiscard]] CallDescription Describe(const kv::v1::RecoverClusterRequest& request);
-[[nodiscard]] CallDescription Describe(const kv::v1::GetAccessRequest& request);
-[[nodiscard]] CallDescription Describe(const kv::v1::ChangeAccessRequest& request);
-[[nodiscard]] CallDescription AskedForMetrics();
+template <class Request>
+[[nodiscard]] CallDescription Describe(const Request& request) {
+  std::string_view keyspace;
+  if constexpr (requires { request.header(); }) {
+    keyspace = request.header().keyspace();
+  } else if constexpr (requires { request.keyspace(); }) {
+    keyspace = request.keyspace();
+  } else if constexpr (requires { request.name(); }) {
+    keyspace = request.name();
+  }
+  CallDescription call(kMethodOf<Request>.name, kMethodOf<Request>.PermissionFor(request),
+                       keyspace);
+  if constexpr (requires { request.operations(); }) {
+    call.operations =
+        static_cast<uint32_t>(std::clamp(request.operations_size(), 1, kBatchOperationsMax));
+  }
+  return call;
+}
 
 }  // namespace quorate
 

@@ -79,8 +79,7 @@ absl::Status Guard::Enter(Passage* passage, const google::protobuf::Message* req
   const CallDescription& call = passage->call_;
   passage->view_ = parts_.view->Get();
   // Else it would be judged by no state, and served by one that comes a moment later.
-  if (passage->view_ == nullptr && call.kind != CallDescription::Kind::kLookAtNode &&
-      call.kind != CallDescription::Kind::kFound) {
+  if (passage->view_ == nullptr && call.needs_cluster()) {
     auto served = parts_.view->Served();
     if (!served.ok()) {
       return served.status();
@@ -89,7 +88,7 @@ absl::Status Guard::Enter(Passage* passage, const google::protobuf::Message* req
   }
   absl::Status status = JudgeCaller(passage, request);
   passage->entered_ = true;
-  if (status.ok() && call.changes() && call.kind != CallDescription::Kind::kChangeAccess &&
+  if (status.ok() && call.changes() && !call.changes_access() &&
       (parts_.requires_tls || IsEnforced(*passage))) {
     passage->place_.emplace(parts_.authorized_writes, &passage->caller(), &call.need,
                             parts_.closed && passage->from_ == ComesFrom::kClient);
@@ -121,7 +120,7 @@ absl::Status Guard::TakeQuotas(Passage* passage, const kv::v1::KeyspaceRule& rul
   const CallDescription& call = passage->call_;
   const std::string& name = call.need.keyspace;
   const auto& full = passage->view_->state().full_keyspaces();
-  if (call.stores && rule.has_stored_bytes() &&
+  if (call.permission == Permission::kStore && rule.has_stored_bytes() &&
       std::binary_search(full.begin(), full.end(), passage->view_->keyspace(name)->keyspace_id())) {
     return QuotaExceeded(
         "stored_bytes", Duration::zero(),

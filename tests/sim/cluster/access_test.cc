@@ -77,7 +77,7 @@ class NamesTest : public testing::Test, protected WholeNodes {
     request.set_key("a");
     request.set_value("1");
     auto put = std::make_shared<std::optional<absl::StatusOr<kv::v1::PutResponse>>>();
-    cluster_.node(machine)->key_value_service()->Put(
+    cluster_.node(machine)->key_value_service()->Call(
         OfAnna(), request, [put](auto answer) { *put = std::move(answer); });
     return put;
   }

@@ -70,7 +70,7 @@ class AlterTest : public testing::Test, protected WholeNodes {
     kv::v1::GetRequest request;
     Head(5000, &request);
     return Call<kv::v1::GetResponse>([&](auto done) {
-      cluster_.node(machine)->key_value_service()->Get(CallContext(), request, std::move(done));
+      cluster_.node(machine)->key_value_service()->Call(CallContext(), request, std::move(done));
     });
   }
   absl::StatusOr<kv::v1::PutResponse> PutAt(uint32_t machine, const std::string& value) {
@@ -78,7 +78,7 @@ class AlterTest : public testing::Test, protected WholeNodes {
     Head(5000, &request);
     request.set_value(value);
     return Call<kv::v1::PutResponse>([&](auto done) {
-      cluster_.node(machine)->key_value_service()->Put(CallContext(), request, std::move(done));
+      cluster_.node(machine)->key_value_service()->Call(CallContext(), request, std::move(done));
     });
   }
   template <class Response, class Ask>

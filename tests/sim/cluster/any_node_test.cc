@@ -49,7 +49,7 @@ class AnyNodeTest : public testing::Test, protected WholeNodes {
     request.set_key("n");
     request.set_delta(1);
     auto sum = std::make_shared<std::optional<Sum>>();
-    cluster_.node(machine)->key_value_service()->Increment(
+    cluster_.node(machine)->key_value_service()->Call(
         {}, request, [sum](Sum answer) { *sum = std::move(answer); });
     return sum;
   }
@@ -61,15 +61,14 @@ class AnyNodeTest : public testing::Test, protected WholeNodes {
     return Within(std::chrono::seconds(3), BeginIncrement(machine));
   }
   // Forty at once, over a link that takes a megabyte in 20 ms.
-  template <class Request, class Response>
-  void Flood(void (KeyValueService::*call)(const CallContext&, const Request&, Reply<Response>),
-             Request request) {
+  template <class Request, class Response = ResponseOf<Request>>
+  void Flood(Request request) {
     network_.SetDefaultRule({.bytes_per_second = 50'000'000});
     request.mutable_header()->set_keyspace("k");
     request.set_key("large");
     const auto reasons = std::make_shared<std::multiset<kv::v1::Reason>>();
     for (int i = 0; i < 40; ++i) {
-      (cluster_.node(other_)->key_value_service()->*call)(
+      cluster_.node(other_)->key_value_service()->Call(
           {}, request, [reasons](const absl::StatusOr<Response>& answer) {
             reasons->insert(ReasonOf(answer.status()));
           });
@@ -182,12 +181,12 @@ TEST_F(AnyNodeTest, ANodeThatStopsEndsWhatItHasPassedOn) {
 TEST_F(AnyNodeTest, LargeWritesDoNotFillTheQueueThatRaftNeeds) {
   kv::v1::PutRequest request;
   request.mutable_value()->resize(1'000'000);
-  Flood(&KeyValueService::Put, request);
+  Flood(request);
 }
 
 TEST_F(AnyNodeTest, NorDoLargeAnswersToSmallRequests) {
   ASSERT_TRUE(Write("k", "large", std::string(1'000'000, 'v')).ok());
-  Flood(&KeyValueService::Get, kv::v1::GetRequest());
+  Flood(kv::v1::GetRequest());
 }
 
 }  // namespace

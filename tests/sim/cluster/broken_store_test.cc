@@ -34,33 +34,28 @@ class Front : public KeyValueService {
     };
   }
 
-  void Get(const CallContext& context, const kv::v1::GetRequest& request,
-           Reply<kv::v1::GetResponse> reply) override {
-    behind_->Get(context, request, std::move(reply));
+  void Dispatch(const CallContext& context, const KeyValueRpc& rpc) override {
+    if (const auto* get = std::get_if<Rpc<kv::v1::GetRequest>>(&rpc)) {
+      Get(context, get->request, std::move(get->done));
+    } else if (const auto* put = std::get_if<Rpc<kv::v1::PutRequest>>(&rpc)) {
+      Put(context, put->request, std::move(put->done));
+    } else if (const auto* batch = std::get_if<Rpc<kv::v1::BatchRequest>>(&rpc)) {
+      Batch(context, batch->request, std::move(batch->done));
+    } else {
+      behind_->Dispatch(context, rpc);
+    }
   }
-  void Put(const CallContext& context, const kv::v1::PutRequest& request,
-           Reply<kv::v1::PutResponse> reply) override {
-    behind_->Put(context, request, std::move(reply));
+  virtual void Get(const CallContext& context, const kv::v1::GetRequest& request,
+                   Reply<kv::v1::GetResponse> reply) {
+    behind_->Call(context, request, std::move(reply));
   }
-  void Delete(const CallContext& context, const kv::v1::DeleteRequest& request,
-              Reply<kv::v1::DeleteResponse> reply) override {
-    behind_->Delete(context, request, std::move(reply));
+  virtual void Put(const CallContext& context, const kv::v1::PutRequest& request,
+                   Reply<kv::v1::PutResponse> reply) {
+    behind_->Call(context, request, std::move(reply));
   }
-  void Increment(const CallContext& context, const kv::v1::IncrementRequest& request,
-                 Reply<kv::v1::IncrementResponse> reply) override {
-    behind_->Increment(context, request, std::move(reply));
-  }
-  void Touch(const CallContext& context, const kv::v1::TouchRequest& request,
-             Reply<kv::v1::TouchResponse> reply) override {
-    behind_->Touch(context, request, std::move(reply));
-  }
-  void Batch(const CallContext& context, const kv::v1::BatchRequest& request,
-             Reply<kv::v1::BatchResponse> reply) override {
-    behind_->Batch(context, request, std::move(reply));
-  }
-  void ScanPage(const CallContext& context, const kv::v1::ScanRequest& request,
-                Reply<kv::v1::ScanResponse> reply) override {
-    behind_->ScanPage(context, request, std::move(reply));
+  virtual void Batch(const CallContext& context, const kv::v1::BatchRequest& request,
+                     Reply<kv::v1::BatchResponse> reply) {
+    behind_->Call(context, request, std::move(reply));
   }
 
  protected:
@@ -84,7 +79,7 @@ class HalfApplied final : public Front {
       const std::string key = last.has_increment() ? last.increment().key() : last.put().key();
       last.mutable_get()->set_key(key);
     }
-    behind_->Batch(context, changed, std::move(reply));
+    behind_->Call(context, changed, std::move(reply));
   }
   uint64_t seen_ = 0;
 };
@@ -97,7 +92,7 @@ class LostWrites final : public Front {
     if (++seen_ % 10 == 0) {
       changed.set_key("elsewhere");
     }
-    behind_->Put(context, changed, std::move(reply));
+    behind_->Call(context, changed, std::move(reply));
   }
   uint64_t seen_ = 0;
 };
@@ -115,14 +110,14 @@ class OldAnswers final : public Front {
     if (known != answers_.end() && ++seen_ % one_in_ == 0) {
       return reply(known->second);
     }
-    behind_->Get(context, request,
-                 [this, key,
-                  reply = std::move(reply)](absl::StatusOr<kv::v1::GetResponse> response) mutable {
-                   if (response.ok()) {
-                     answers_.emplace(key, *response);
-                   }
-                   reply(std::move(response));
-                 });
+    behind_->Call(context, request,
+                  [this, key,
+                   reply = std::move(reply)](absl::StatusOr<kv::v1::GetResponse> response) mutable {
+                    if (response.ok()) {
+                      answers_.emplace(key, *response);
+                    }
+                    reply(std::move(response));
+                  });
   }
 
   const uint64_t one_in_;

@@ -258,16 +258,14 @@ class MixedExpiryTest : public ExpiryTest, public testing::WithParamInterface<bo
     return got.ok() ? got->results(0).error().reason() : ReasonOf(got.status());
   }
   // At each node, with the mark and without. `raft_only`: a quorum keyspace may say that first.
-  template <class Request, class Response>
-  void ExpectRefused(void (KeyValueService::*call)(const CallContext&, const Request&,
-                                                   Reply<Response>),
-                     Request request, bool raft_only) {
+  template <class Request, class Response = ResponseOf<Request>>
+  void ExpectRefused(Request request, bool raft_only) {
     request.mutable_header()->set_keyspace(kExpiring);
     for (uint32_t machine = 1; machine <= cluster_.size(); ++machine) {
       for (const uint64_t mark : {uint64_t{0}, (uint64_t{1} << 63) + 12}) {
         request.mutable_header()->set_fence(mark);
         const auto reason = Await<kv::v1::Reason>([&](auto done) {
-          (cluster_.node(machine)->key_value_service()->*call)(
+          cluster_.node(machine)->key_value_service()->Call(
               {}, request, [done](const absl::StatusOr<Response>& got) { done(RefusalIn(got)); });
         });
         if (!raft_only || !GetParam() || reason != kv::v1::REASON_NEEDS_RAFT) {
@@ -283,34 +281,34 @@ TEST_P(MixedExpiryTest, RequestsAreRefusedAndNothingIsStored) {
   kv::v1::PutRequest put;
   put.set_key("new");
   put.set_ttl_ms(1000);
-  ExpectRefused(&KeyValueService::Put, put, /*raft_only=*/false);
+  ExpectRefused(put, /*raft_only=*/false);
   put.clear_ttl_ms();
   put.set_key("there");
   put.mutable_condition()->set_if_present(true);
-  ExpectRefused(&KeyValueService::Put, put, /*raft_only=*/true);
+  ExpectRefused(put, /*raft_only=*/true);
   kv::v1::DeleteRequest removal;
   removal.set_key("there");
   removal.mutable_condition()->set_if_value("v");
-  ExpectRefused(&KeyValueService::Delete, removal, /*raft_only=*/true);
+  ExpectRefused(removal, /*raft_only=*/true);
   kv::v1::IncrementRequest increment;
   increment.set_key("new");
   increment.set_ttl_ms(1000);
-  ExpectRefused(&KeyValueService::Increment, increment, /*raft_only=*/true);
+  ExpectRefused(increment, /*raft_only=*/true);
   kv::v1::TouchRequest touch;
   touch.set_key("there");
   touch.set_ttl_ms(1000);
-  ExpectRefused(&KeyValueService::Touch, touch, /*raft_only=*/true);
+  ExpectRefused(touch, /*raft_only=*/true);
   kv::v1::BatchRequest batch;
   kv::v1::BatchPut* const step = batch.add_operations()->mutable_put();
   step->set_key("{there}new");
   step->set_ttl_ms(1000);
-  ExpectRefused(&KeyValueService::Batch, batch, /*raft_only=*/false);
+  ExpectRefused(batch, /*raft_only=*/false);
   step->clear_ttl_ms();
   batch.set_atomic(true);
   kv::v1::BatchCheck* const check = batch.add_operations()->mutable_check();
   check->set_key("{there}absent");
   check->mutable_condition()->set_if_absent(true);
-  ExpectRefused(&KeyValueService::Batch, batch, /*raft_only=*/true);
+  ExpectRefused(batch, /*raft_only=*/true);
   scheduler_.RunFor(seconds(3));
   EXPECT_EQ(Stored(), 3u);
   EXPECT_EQ(Read(kExpiring, "there").value, "v");

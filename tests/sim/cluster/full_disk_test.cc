@@ -58,9 +58,9 @@ class FullDiskTest : public testing::TestWithParam<const char*>, protected Whole
     request.set_key(KeyOf(0));
     request.set_value("at the victim");
     std::optional<absl::Status> ended;
-    server.key_value->Put(context, request, [&](const absl::StatusOr<kv::v1::PutResponse>& answer) {
-      ended = answer.status();
-    });
+    server.key_value->Call(
+        context, request,
+        [&](const absl::StatusOr<kv::v1::PutResponse>& answer) { ended = answer.status(); });
     EXPECT_TRUE(scheduler_.RunUntilTrue([&] { return ended.has_value(); }, seconds(2)));
     return ended.value_or(absl::OkStatus());
   }

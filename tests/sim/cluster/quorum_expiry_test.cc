@@ -37,7 +37,7 @@ class QuorumExpiryTest : public testing::Test, protected ExpiringNodes {
     request.mutable_header()->set_keyspace(kExpiring);
     request.set_key(key);
     return Await<Got>(
-        [&](auto done) { cluster_.node(machine)->key_value_service()->Get({}, request, done); });
+        [&](auto done) { cluster_.node(machine)->key_value_service()->Call({}, request, done); });
   }
   absl::Status PutAt(uint32_t machine, const std::string& key, uint64_t ttl_ms) {
     kv::v1::PutRequest request;
@@ -45,7 +45,7 @@ class QuorumExpiryTest : public testing::Test, protected ExpiringNodes {
     request.set_key(key);
     request.set_ttl_ms(ttl_ms);
     return Await<absl::Status>([&](auto done) {
-      cluster_.node(machine)->key_value_service()->Put(
+      cluster_.node(machine)->key_value_service()->Call(
           {}, request,
           [done](const absl::StatusOr<kv::v1::PutResponse>& got) { done(got.status()); });
     });

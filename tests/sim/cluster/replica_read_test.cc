@@ -53,7 +53,7 @@ class ReplicaReadTest : public testing::Test, protected WholeNodes {
     *request.mutable_header()->mutable_session_token() = token;
     request.set_key(kReadKey);
     auto answer = std::make_shared<std::optional<absl::StatusOr<kv::v1::GetResponse>>>();
-    cluster_.node(machine)->key_value_service()->Get(
+    cluster_.node(machine)->key_value_service()->Call(
         CallContext(), request,
         [answer](absl::StatusOr<kv::v1::GetResponse> got) { *answer = std::move(got); });
     EXPECT_TRUE(scheduler_.RunUntilTrue([&] { return answer->has_value(); }, seconds(3)));
@@ -68,7 +68,7 @@ class ReplicaReadTest : public testing::Test, protected WholeNodes {
     request.mutable_header()->set_staleness_bound_ms(bound_ms);
     request.mutable_header()->set_timeout_ms(2000);
     auto answer = std::make_shared<std::optional<absl::StatusOr<kv::v1::ScanResponse>>>();
-    cluster_.node(machine)->key_value_service()->ScanPage(
+    cluster_.node(machine)->key_value_service()->Call(
         CallContext(), request,
         [answer](absl::StatusOr<kv::v1::ScanResponse> got) { *answer = std::move(got); });
     EXPECT_TRUE(scheduler_.RunUntilTrue([&] { return answer->has_value(); }, seconds(3)));

@@ -2,8 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <type_traits>
-
 #include "proto/error_detail.h"
 #include "server/service/front/grpc_server.h"
 #include "tests/sim/cluster/sim_watch_line.h"
@@ -23,15 +21,13 @@ absl::Status TooLarge(size_t bytes) {
       fmt::format("message larger than max ({} vs. {})", bytes, MessageBytesMax()));
 }
 
-template <class Service, class Request>
-constexpr RequestKind KindOf() {
-  if (std::is_same_v<Service, AdminService>) {
-    return RequestKind::kAdmin;
+template <class Request>
+auto* ServiceFor(const SimServer& server) {
+  if constexpr (kMethodOf<Request>.is_admin()) {
+    return server.admin;
+  } else {
+    return server.key_value;
   }
-  if (std::is_same_v<Request, kv::v1::GetRequest>) {
-    return RequestKind::kRead;
-  }
-  return std::is_same_v<Request, kv::v1::ScanRequest> ? RequestKind::kScan : RequestKind::kWrite;
 }
 
 }  // namespace
@@ -57,11 +53,9 @@ struct SimTransport::PendingCall {
   }
 };
 
-template <class Service, class Request, class Response>
-void SimTransport::Call(const std::string& address, const Request& request, MonotonicTime deadline,
-                        client::Done<Response> done, Service* SimServer::* service,
-                        void (Service::*method)(const CallContext&, const Request&,
-                                                Reply<Response>)) {
+template <class Request, class Response>
+void SimTransport::Carry(const std::string& address, const Request& request, MonotonicTime deadline,
+                         client::Done<Response> done) {
   auto call = std::make_shared<PendingCall<Response>>();
   call->done = std::move(done);
   const Duration left = deadline - clock_->Now();
@@ -81,12 +75,12 @@ void SimTransport::Call(const std::string& address, const Request& request, Mono
                       [call, bytes] { call->Finish(TooLarge(bytes)); });
     return;
   }
-  auto arrive = [this, address, request, bytes, left, call, service, method] {
+  auto arrive = [this, address, request, bytes, left, call] {
     const SimServer server = resolve_(address);
-    if (server.*service == nullptr) {
+    if (ServiceFor<Request>(server) == nullptr) {
       return;
     }
-    auto ticket = std::make_shared<Ticket>(server.admission, KindOf<Service, Request>());
+    auto ticket = std::make_shared<Ticket>(server.admission, RequestKindOf<Request>());
     server.admission->Tick(server.clock->Now(), /*memory_bytes=*/0);
     if (absl::Status refused = ticket->place.Enter(bytes); !refused.ok()) {
       return Answer<Response>(address, call, nullptr, std::move(refused));
@@ -95,7 +89,7 @@ void SimTransport::Call(const std::string& address, const Request& request, Mono
     context.deadline = server.clock->Now() + left;
     context.ticket = &ticket->place;
     context.caller = server.caller;
-    (server.*service->*method)(
+    ServiceFor<Request>(server)->Call(
         context, request,
         [this, address, call, held = std::move(ticket)](absl::StatusOr<Response> result) mutable {
           Answer(address, call, std::move(held), std::move(result));
@@ -126,54 +120,25 @@ void SimTransport::Answer(const std::string& address,
 }
 
 template <class Request, class Response>
-void SimTransport::CallForKeys(const std::string& address, const Request& request,
-                               MonotonicTime deadline, client::Done<Response> done,
-                               void (KeyValueService::*method)(const CallContext&, const Request&,
-                                                               Reply<Response>)) {
-  const std::string other = detour_(address);
-  if (other.empty()) {
-    Call(address, request, deadline, std::move(done), &SimServer::key_value, method);
-    return;
+void SimTransport::Send(const std::string& address, const Request& request, MonotonicTime deadline,
+                        client::Done<Response> done) {
+  if constexpr (kMethodOf<Request>.served_at == ServedAt::kPartition) {
+    const std::string other = detour_(address);
+    if (!other.empty()) {
+      Request unrouted = request;
+      unrouted.mutable_header()->clear_placement_epoch();
+      Carry(other, unrouted, deadline, std::move(done));
+      return;
+    }
   }
-  Request unrouted = request;
-  unrouted.mutable_header()->clear_placement_epoch();
-  Call(other, unrouted, deadline, std::move(done), &SimServer::key_value, method);
+  Carry(address, request, deadline, std::move(done));
 }
 
-void SimTransport::Get(const std::string& address, const kv::v1::GetRequest& request,
-                       MonotonicTime deadline, client::Done<kv::v1::GetResponse> done) {
-  CallForKeys(address, request, deadline, std::move(done), &KeyValueService::Get);
-}
-
-void SimTransport::Put(const std::string& address, const kv::v1::PutRequest& request,
-                       MonotonicTime deadline, client::Done<kv::v1::PutResponse> done) {
-  CallForKeys(address, request, deadline, std::move(done), &KeyValueService::Put);
-}
-
-void SimTransport::Delete(const std::string& address, const kv::v1::DeleteRequest& request,
-                          MonotonicTime deadline, client::Done<kv::v1::DeleteResponse> done) {
-  CallForKeys(address, request, deadline, std::move(done), &KeyValueService::Delete);
-}
-
-void SimTransport::Increment(const std::string& address, const kv::v1::IncrementRequest& request,
-                             MonotonicTime deadline, client::Done<kv::v1::IncrementResponse> done) {
-  CallForKeys(address, request, deadline, std::move(done), &KeyValueService::Increment);
-}
-
-void SimTransport::Touch(const std::string& address, const kv::v1::TouchRequest& request,
-                         MonotonicTime deadline, client::Done<kv::v1::TouchResponse> done) {
-  CallForKeys(address, request, deadline, std::move(done), &KeyValueService::Touch);
-}
-
-void SimTransport::Batch(const std::string& address, const kv::v1::BatchRequest& request,
-                         MonotonicTime deadline, client::Done<kv::v1::BatchResponse> done) {
-  CallForKeys(address, request, deadline, std::move(done), &KeyValueService::Batch);
-}
-
-void SimTransport::ScanPage(const std::string& address, const kv::v1::ScanRequest& request,
-                            MonotonicTime deadline, client::Done<kv::v1::ScanResponse> done) {
-  Call(address, request, deadline, std::move(done), &SimServer::key_value,
-       &KeyValueService::ScanPage);
+void SimTransport::Dispatch(const std::string& address, MonotonicTime deadline,
+                            const client::ClientRpc& rpc) {
+  VisitRpc(rpc, [&](const auto& request, auto done) {
+    Send(address, request, deadline, std::move(done));
+  });
 }
 
 std::unique_ptr<client::WatchChannel> SimTransport::Watch(const std::string& address,
@@ -185,137 +150,6 @@ std::unique_ptr<client::WatchChannel> SimTransport::Watch(const std::string& add
                         .resolve = resolve_,
                         .message_bytes_max = MessageBytesMax()},
                        request);
-}
-
-void SimTransport::Init(const std::string& address, const kv::v1::InitRequest& request,
-                        MonotonicTime deadline, client::Done<kv::v1::InitResponse> done) {
-  Call(address, request, deadline, std::move(done), &SimServer::admin, &AdminService::Init);
-}
-
-void SimTransport::GetClusterState(const std::string& address,
-                                   const kv::v1::GetClusterStateRequest& request,
-                                   MonotonicTime deadline,
-                                   client::Done<kv::v1::GetClusterStateResponse> done) {
-  Call(address, request, deadline, std::move(done), &SimServer::admin,
-       &AdminService::GetClusterState);
-}
-
-void SimTransport::GetNodeStatus(const std::string& address,
-                                 const kv::v1::GetNodeStatusRequest& request,
-                                 MonotonicTime deadline,
-                                 client::Done<kv::v1::GetNodeStatusResponse> done) {
-  Call(address, request, deadline, std::move(done), &SimServer::admin,
-       &AdminService::GetNodeStatus);
-}
-
-void SimTransport::CreateKeyspace(const std::string& address,
-                                  const kv::v1::CreateKeyspaceRequest& request,
-                                  MonotonicTime deadline,
-                                  client::Done<kv::v1::CreateKeyspaceResponse> done) {
-  Call(address, request, deadline, std::move(done), &SimServer::admin,
-       &AdminService::CreateKeyspace);
-}
-
-void SimTransport::AlterKeyspace(const std::string& address,
-                                 const kv::v1::AlterKeyspaceRequest& request,
-                                 MonotonicTime deadline,
-                                 client::Done<kv::v1::AlterKeyspaceResponse> done) {
-  Call(address, request, deadline, std::move(done), &SimServer::admin,
-       &AdminService::AlterKeyspace);
-}
-
-void SimTransport::DropKeyspace(const std::string& address,
-                                const kv::v1::DropKeyspaceRequest& request, MonotonicTime deadline,
-                                client::Done<kv::v1::DropKeyspaceResponse> done) {
-  Call(address, request, deadline, std::move(done), &SimServer::admin, &AdminService::DropKeyspace);
-}
-
-void SimTransport::ListReplicas(const std::string& address,
-                                const kv::v1::ListReplicasRequest& request, MonotonicTime deadline,
-                                client::Done<kv::v1::ListReplicasResponse> done) {
-  Call(address, request, deadline, std::move(done), &SimServer::admin, &AdminService::ListReplicas);
-}
-
-void SimTransport::MovePartition(const std::string& address,
-                                 const kv::v1::MovePartitionRequest& request,
-                                 MonotonicTime deadline,
-                                 client::Done<kv::v1::MovePartitionResponse> done) {
-  Call(address, request, deadline, std::move(done), &SimServer::admin,
-       &AdminService::MovePartition);
-}
-
-void SimTransport::RecoverPartition(const std::string& address,
-                                    const kv::v1::RecoverPartitionRequest& request,
-                                    MonotonicTime deadline,
-                                    client::Done<kv::v1::RecoverPartitionResponse> done) {
-  Call(address, request, deadline, std::move(done), &SimServer::admin,
-       &AdminService::RecoverPartition);
-}
-
-void SimTransport::TransferLeader(const std::string& address,
-                                  const kv::v1::TransferLeaderRequest& request,
-                                  MonotonicTime deadline,
-                                  client::Done<kv::v1::TransferLeaderResponse> done) {
-  Call(address, request, deadline, std::move(done), &SimServer::admin,
-       &AdminService::TransferLeader);
-}
-
-void SimTransport::DrainNode(const std::string& address, const kv::v1::DrainNodeRequest& request,
-                             MonotonicTime deadline, client::Done<kv::v1::DrainNodeResponse> done) {
-  Call(address, request, deadline, std::move(done), &SimServer::admin, &AdminService::DrainNode);
-}
-
-void SimTransport::RunRepair(const std::string& address, const kv::v1::RunRepairRequest& request,
-                             MonotonicTime deadline, client::Done<kv::v1::RunRepairResponse> done) {
-  Call(address, request, deadline, std::move(done), &SimServer::admin, &AdminService::RunRepair);
-}
-
-void SimTransport::GetRepairStatus(const std::string& address,
-                                   const kv::v1::GetRepairStatusRequest& request,
-                                   MonotonicTime deadline,
-                                   client::Done<kv::v1::GetRepairStatusResponse> done) {
-  Call(address, request, deadline, std::move(done), &SimServer::admin,
-       &AdminService::GetRepairStatus);
-}
-
-void SimTransport::ListConflicts(const std::string& address,
-                                 const kv::v1::ListConflictsRequest& request,
-                                 MonotonicTime deadline,
-                                 client::Done<kv::v1::ListConflictsResponse> done) {
-  Call(address, request, deadline, std::move(done), &SimServer::admin,
-       &AdminService::ListConflicts);
-}
-
-void SimTransport::ListTasks(const std::string& address, const kv::v1::ListTasksRequest& request,
-                             MonotonicTime deadline, client::Done<kv::v1::ListTasksResponse> done) {
-  Call(address, request, deadline, std::move(done), &SimServer::admin, &AdminService::ListTasks);
-}
-
-void SimTransport::ExplainPartition(const std::string& address,
-                                    const kv::v1::ExplainPartitionRequest& request,
-                                    MonotonicTime deadline,
-                                    client::Done<kv::v1::ExplainPartitionResponse> done) {
-  Call(address, request, deadline, std::move(done), &SimServer::admin,
-       &AdminService::ExplainPartition);
-}
-
-void SimTransport::RecoverCluster(const std::string& address,
-                                  const kv::v1::RecoverClusterRequest& request,
-                                  MonotonicTime deadline,
-                                  client::Done<kv::v1::RecoverClusterResponse> done) {
-  Call(address, request, deadline, std::move(done), &SimServer::admin,
-       &AdminService::RecoverCluster);
-}
-
-void SimTransport::GetAccess(const std::string& address, const kv::v1::GetAccessRequest& request,
-                             MonotonicTime deadline, client::Done<kv::v1::GetAccessResponse> done) {
-  Call(address, request, deadline, std::move(done), &SimServer::admin, &AdminService::GetAccess);
-}
-
-void SimTransport::ChangeAccess(const std::string& address,
-                                const kv::v1::ChangeAccessRequest& request, MonotonicTime deadline,
-                                client::Done<kv::v1::ChangeAccessResponse> done) {
-  Call(address, request, deadline, std::move(done), &SimServer::admin, &AdminService::ChangeAccess);
 }
 
 }  // namespace quorate::sim

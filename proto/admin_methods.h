@@ -1,0 +1,85 @@
+// The method table for kv.v1.Admin. It has its own file so that the data path compiles without the
+// admin API. method.h explains a row.
+#ifndef PROTO_ADMIN_METHODS_H_
+#define PROTO_ADMIN_METHODS_H_
+
+#include <chrono>
+#include <tuple>
+
+#include "kv/v1/admin.pb.h"
+#include "proto/method.h"
+
+namespace quorate {
+
+[[nodiscard]] inline Permission PermissionForStatus(const kv::v1::GetNodeStatusRequest& request) {
+  return request.settings() ? Permission::kNodeSettings : Permission::kNodeStatus;
+}
+
+[[nodiscard]] inline Permission PermissionForReplicas(const kv::v1::ListReplicasRequest& request) {
+  return request.checksum() || request.sizes() ? Permission::kRead : Permission::kAnyUser;
+}
+
+[[nodiscard]] inline Permission PermissionForAccess(const kv::v1::ChangeAccessRequest& request) {
+  return request.change().has_set_rule() ? Permission::kChangeRules : Permission::kChangeUsers;
+}
+
+inline constexpr std::tuple kAdminMethods{
+    Method<kv::v1::InitRequest, kv::v1::InitResponse>("Init", Permission::kBootstrap,
+                                                      ServedAt::kNamedNode),
+    Method<kv::v1::GetClusterStateRequest, kv::v1::GetClusterStateResponse>(
+        "GetClusterState", Permission::kAnyUser, ServedAt::kAnyNode),
+    Method<kv::v1::GetNodeStatusRequest, kv::v1::GetNodeStatusResponse>(
+        "GetNodeStatus", Permission::kNodeSettings, ServedAt::kNamedNode,
+        {.permission_for = PermissionForStatus}),
+    Method<kv::v1::CreateKeyspaceRequest, kv::v1::CreateKeyspaceResponse>(
+        "CreateKeyspace", Permission::kKeyspaceAdmin, ServedAt::kMetaLeader),
+    Method<kv::v1::AlterKeyspaceRequest, kv::v1::AlterKeyspaceResponse>(
+        "AlterKeyspace", Permission::kKeyspaceAdmin, ServedAt::kMetaLeader),
+    // A retry could drop a new keyspace of the same name.
+    Method<kv::v1::DropKeyspaceRequest, kv::v1::DropKeyspaceResponse>(
+        "DropKeyspace", Permission::kKeyspaceAdmin, ServedAt::kMetaLeader, {.repeatable = false}),
+    // Checksums read all data of the node.
+    Method<kv::v1::ListReplicasRequest, kv::v1::ListReplicasResponse>(
+        "ListReplicas", Permission::kRead, ServedAt::kNamedNode,
+        {.permission_for = PermissionForReplicas, .timeout = std::chrono::hours(1)}),
+    Method<kv::v1::MovePartitionRequest, kv::v1::MovePartitionResponse>(
+        "MovePartition", Permission::kClusterAdmin, ServedAt::kMetaLeader),
+    Method<kv::v1::RecoverPartitionRequest, kv::v1::RecoverPartitionResponse>(
+        "RecoverPartition", Permission::kClusterAdmin, ServedAt::kMetaLeader),
+    Method<kv::v1::TransferLeaderRequest, kv::v1::TransferLeaderResponse>(
+        "TransferLeader", Permission::kClusterAdmin, ServedAt::kNamedNode),
+    Method<kv::v1::DrainNodeRequest, kv::v1::DrainNodeResponse>(
+        "DrainNode", Permission::kClusterAdmin, ServedAt::kMetaLeader),
+    Method<kv::v1::RunRepairRequest, kv::v1::RunRepairResponse>(
+        "RunRepair", Permission::kKeyspaceAdmin, ServedAt::kNamedNode, {.only_schedules = true}),
+    Method<kv::v1::GetRepairStatusRequest, kv::v1::GetRepairStatusResponse>(
+        "GetRepairStatus", Permission::kAnyUser, ServedAt::kNamedNode),
+    Method<kv::v1::ListConflictsRequest, kv::v1::ListConflictsResponse>(
+        "ListConflicts", Permission::kRead, ServedAt::kNamedNode),
+    Method<kv::v1::ListTasksRequest, kv::v1::ListTasksResponse>(
+        "ListTasks", Permission::kAnyUser, ServedAt::kMetaLeader, {.purpose = "list tasks"}),
+    Method<kv::v1::ExplainPartitionRequest, kv::v1::ExplainPartitionResponse>(
+        "ExplainPartition", Permission::kAnyUser, ServedAt::kMetaLeader,
+        {.purpose = "explain a partition"}),
+    Method<kv::v1::RecoverClusterRequest, kv::v1::RecoverClusterResponse>(
+        "RecoverCluster", Permission::kClusterAdmin, ServedAt::kNamedNode,
+        {.purpose = "recover a cluster"}),
+    Method<kv::v1::GetAccessRequest, kv::v1::GetAccessResponse>(
+        "GetAccess", Permission::kAnyUser, ServedAt::kMetaLeader, {.purpose = "have users"}),
+    // A late retry could restore a grant that was revoked since. The answer is slow, too.
+    Method<kv::v1::ChangeAccessRequest, kv::v1::ChangeAccessResponse>(
+        "ChangeAccess", Permission::kChangeUsers, ServedAt::kMetaLeader,
+        {.permission_for = PermissionForAccess, .repeatable = false, .purpose = "have users"}),
+};
+
+template <class Request>
+  requires(HasRow<Request>(kAdminMethods))
+struct MethodLookup<Request> {
+  static constexpr auto kRow = std::get<RowOf<Request>(kAdminMethods)>(kAdminMethods);
+};
+
+using AdminRpc = decltype(AnyRpcOf(kAdminMethods));
+
+}  // namespace quorate
+
+#endif  // PROTO_ADMIN_METHODS_H_

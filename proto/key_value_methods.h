@@ -1,0 +1,81 @@
+// The method table for kv.v1.KeyValue. method.h explains a row.
+#ifndef PROTO_KEY_VALUE_METHODS_H_
+#define PROTO_KEY_VALUE_METHODS_H_
+
+#include <tuple>
+#include <type_traits>
+
+#include "kv/v1/key_value.pb.h"
+#include "proto/method.h"
+
+namespace quorate {
+
+// A check counts as a write, because it goes through the log.
+[[nodiscard]] inline Permission PermissionForBatch(const kv::v1::BatchRequest& request) {
+  Permission needed = Permission::kRead;
+  for (const kv::v1::BatchOperation& each : request.operations()) {
+    if (each.has_put() || each.has_increment()) {
+      return Permission::kStore;
+    }
+    if (!each.has_get() && each.kind_case() != kv::v1::BatchOperation::KIND_NOT_SET) {
+      needed = Permission::kWrite;
+    }
+  }
+  return needed;
+}
+
+inline constexpr std::tuple kKeyValueMethods{
+    Method<kv::v1::GetRequest, kv::v1::GetResponse>("Get", Permission::kRead, ServedAt::kPartition),
+    Method<kv::v1::PutRequest, kv::v1::PutResponse>("Put", Permission::kStore,
+                                                    ServedAt::kPartition),
+    Method<kv::v1::DeleteRequest, kv::v1::DeleteResponse>("Delete", Permission::kWrite,
+                                                          ServedAt::kPartition),
+    Method<kv::v1::IncrementRequest, kv::v1::IncrementResponse>("Increment", Permission::kStore,
+                                                                ServedAt::kPartition),
+    Method<kv::v1::TouchRequest, kv::v1::TouchResponse>("Touch", Permission::kWrite,
+                                                        ServedAt::kPartition),
+    Method<kv::v1::BatchRequest, kv::v1::BatchResponse>(
+        "Batch", Permission::kStore, ServedAt::kPartition, {.permission_for = PermissionForBatch}),
+    // One call returns one page. A stream asks for the next one when the network has taken it.
+    Method<kv::v1::ScanRequest, kv::v1::ScanResponse>("Scan", Permission::kRead,
+                                                      ServedAt::kAllPartitions),
+};
+
+template <class Request>
+  requires(HasRow<Request>(kKeyValueMethods))
+struct MethodLookup<Request> {
+  static constexpr auto kRow = std::get<RowOf<Request>(kKeyValueMethods)>(kKeyValueMethods);
+};
+
+using KeyValueRpc = decltype(AnyRpcOf(kKeyValueMethods));
+
+// A watch has no single response, so it is no KeyValueRpc.
+template <>
+struct MethodLookup<kv::v1::WatchRequest> {
+  static constexpr Method<kv::v1::WatchRequest, kv::v1::WatchResponse> kRow{
+      "Watch", Permission::kRead, ServedAt::kAllPartitions};
+};
+
+// Returns the field for this method in a message that has one for each: an operation or answer of a
+// pipeline, a forwarded request or its answer, or a log command.
+template <class Request, class Holder>
+[[nodiscard]] auto* FieldFor(Holder* holder) {
+  if constexpr (std::is_same_v<Request, kv::v1::GetRequest>) {
+    return holder->mutable_get();
+  } else if constexpr (std::is_same_v<Request, kv::v1::PutRequest>) {
+    return holder->mutable_put();
+  } else if constexpr (std::is_same_v<Request, kv::v1::DeleteRequest>) {
+    return holder->mutable_delete_();
+  } else if constexpr (std::is_same_v<Request, kv::v1::IncrementRequest>) {
+    return holder->mutable_increment();
+  } else if constexpr (std::is_same_v<Request, kv::v1::TouchRequest>) {
+    return holder->mutable_touch();
+  } else {
+    static_assert(std::is_same_v<Request, kv::v1::BatchRequest>);
+    return holder->mutable_batch();
+  }
+}
+
+}  // namespace quorate
+
+#endif  // PROTO_KEY_VALUE_METHODS_H_
