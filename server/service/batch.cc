@@ -7,7 +7,7 @@
 
 #include "common/step_pump.h"
 #include "server/service/batch_result.h"
-#include "server/service/validate.h"
+#include "server/service/key_operation.h"
 
 namespace quorate {
 namespace {
@@ -22,29 +22,13 @@ internal::v1::BatchStep StepOf(BatchOperation&& operation, int position,
   internal::v1::BatchStep step;
   step.set_position(static_cast<uint32_t>(position));
   if (operation.has_put()) {
-    auto* const put = operation.mutable_put();
-    step.mutable_put()->set_key(std::move(*put->mutable_key()));
-    step.mutable_put()->set_value(std::move(*put->mutable_value()));
-    step.mutable_put()->set_ttl_ms(TtlMsOf(*put, policy));
-    if (put->has_condition()) {
-      *step.mutable_put()->mutable_condition() = std::move(*put->mutable_condition());
-    }
+    BuildCommand(operation.mutable_put(), policy, step.mutable_put());
   } else if (operation.has_delete_()) {
-    auto* const remove = operation.mutable_delete_();
-    step.mutable_delete_()->set_key(std::move(*remove->mutable_key()));
-    if (remove->has_condition()) {
-      *step.mutable_delete_()->mutable_condition() = std::move(*remove->mutable_condition());
-    }
+    BuildCommand(operation.mutable_delete_(), policy, step.mutable_delete_());
   } else if (operation.has_increment()) {
-    auto* const increment = operation.mutable_increment();
-    step.mutable_increment()->set_key(std::move(*increment->mutable_key()));
-    step.mutable_increment()->set_delta(increment->delta());
-    step.mutable_increment()->set_ttl_ms(TtlMsOf(*increment, policy));
+    BuildCommand(operation.mutable_increment(), policy, step.mutable_increment());
   } else if (operation.has_touch()) {
-    auto* const touch = operation.mutable_touch();
-    step.mutable_touch()->set_key(std::move(*touch->mutable_key()));
-    step.mutable_touch()->set_ttl_ms(TtlMsOf(*touch, policy));
-    *step.mutable_touch()->mutable_condition() = std::move(*touch->mutable_condition());
+    BuildCommand(operation.mutable_touch(), policy, step.mutable_touch());
   } else if (operation.has_check()) {
     *step.mutable_check() = std::move(*operation.mutable_check());
   } else {

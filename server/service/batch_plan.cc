@@ -7,6 +7,7 @@
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "server/cluster/state/keyspace_policy.h"
+#include "server/service/key_operation.h"
 #include "server/service/validate.h"
 
 namespace quorate {
@@ -16,25 +17,9 @@ using kv::v1::BatchOperation;
 using kv::v1::BatchRequest;
 
 std::string PathOf(const BatchRequest& request, int position) {
-  const BatchOperation& operation = request.operations(position);
-  const std::string path = fmt::format("operations[{}]", position);
-  switch (operation.kind_case()) {
-    case BatchOperation::kGet:
-      return path + ".get";
-    case BatchOperation::kPut:
-      return path + ".put";
-    case BatchOperation::kDelete:
-      return path + ".delete";
-    case BatchOperation::kIncrement:
-      return path + ".increment";
-    case BatchOperation::kTouch:
-      return path + ".touch";
-    case BatchOperation::kCheck:
-      return path + ".check";
-    case BatchOperation::KIND_NOT_SET:
-      break;
-  }
-  return path;
+  const auto* kind =
+      BatchOperation::descriptor()->FindFieldByNumber(request.operations(position).kind_case());
+  return fmt::format("operations[{}]{}", position, kind == nullptr ? "" : "." + kind->name());
 }
 
 // The error of a single operation with its field's path in the batch.
@@ -52,7 +37,9 @@ absl::Status CheckOne(const BatchOperation& operation, bool atomic) {
   if (operation.kind_case() == BatchOperation::KIND_NOT_SET) {
     return InvalidField("kind", "needs one of get, put, delete, increment, touch and check");
   }
-  if (absl::Status status = CheckKey(KeyOf(operation)); !status.ok()) {
+  if (auto status =
+          VisitOperation(operation, [](const auto& each) { return CheckOperation(each); });
+      !status.ok()) {
     return status;
   }
   const kv::v1::Condition& condition = ConditionOf(operation);
@@ -62,8 +49,7 @@ absl::Status CheckOne(const BatchOperation& operation, bool atomic) {
   if (operation.has_check() && condition.test_case() == kv::v1::Condition::TEST_NOT_SET) {
     return InvalidField("condition", "is needed in a check");
   }
-  return operation.has_put() || operation.has_check() ? CheckCondition(condition)
-                                                      : CheckDeleteCondition(condition);
+  return absl::OkStatus();
 }
 
 absl::Status CheckSequences(const BatchRequest& request) {
@@ -97,12 +83,7 @@ absl::Status CheckSequences(const BatchRequest& request) {
 }  // namespace
 
 const std::string& KeyOf(const BatchOperation& operation) {
-  return operation.has_put()         ? operation.put().key()
-         : operation.has_delete_()   ? operation.delete_().key()
-         : operation.has_increment() ? operation.increment().key()
-         : operation.has_touch()     ? operation.touch().key()
-         : operation.has_check()     ? operation.check().key()
-                                     : operation.get().key();
+  return *VisitOperation(operation, [](const auto& each) { return &each.key(); });
 }
 
 const kv::v1::Condition& ConditionOf(const BatchOperation& operation) {
@@ -153,12 +134,14 @@ absl::Status CheckBatch(const BatchRequest& request) {
   return CheckSequences(request);
 }
 
-absl::Status CheckBatchIn(const BatchRequest& request, RoutingRule rule, uint32_t value_bytes_max) {
+absl::Status CheckBatchIn(const BatchRequest& request, RoutingRule rule,
+                          const kv::v1::KeyspacePolicy& policy) {
+  const auto check = [&policy](const auto& each) { return CheckOperationIn(each, policy); };
   absl::flat_hash_set<std::string> written;
   const std::string_view first = RoutingKey(KeyOf(request.operations(0)), rule);
   for (int i = 0; i < request.operations_size(); ++i) {
     const BatchOperation& operation = request.operations(i);
-    if (absl::Status status = CheckValue(operation.put().value(), value_bytes_max); !status.ok()) {
+    if (absl::Status status = VisitOperation(operation, check); !status.ok()) {
       return Within(request, i, status);
     }
     if (!request.atomic()) {
@@ -171,24 +154,6 @@ absl::Status CheckBatchIn(const BatchRequest& request, RoutingRule rule, uint32_
     }
     if (IsWrite(operation) && !operation.has_check() && !written.insert(KeyOf(operation)).second) {
       return InvalidField(PathOf(request, i) + ".key", "is written twice in an atomic batch");
-    }
-  }
-  return absl::OkStatus();
-}
-
-absl::Status CheckTtlsIn(const BatchRequest& request, const kv::v1::KeyspacePolicy& policy) {
-  for (int i = 0; i < request.operations_size(); ++i) {
-    const BatchOperation& operation = request.operations(i);
-    absl::Status status =
-        CheckTtl("ttl_ms",
-                 std::max({operation.put().ttl_ms(), operation.increment().ttl_ms(),
-                           operation.touch().ttl_ms()}),
-                 policy);
-    if (status.ok() && operation.has_touch()) {
-      status = CheckTouchTtl(operation.touch().has_ttl_ms(), policy);
-    }
-    if (!status.ok()) {
-      return Within(request, i, status);
     }
   }
   return absl::OkStatus();

@@ -27,9 +27,7 @@ inline constexpr size_t kBatchBytesMax = size_t{4} << 20;
 [[nodiscard]] absl::Status CheckBatch(const kv::v1::BatchRequest& request);
 // The rest.
 [[nodiscard]] absl::Status CheckBatchIn(const kv::v1::BatchRequest& request, RoutingRule rule,
-                                        uint32_t value_bytes_max);
-[[nodiscard]] absl::Status CheckTtlsIn(const kv::v1::BatchRequest& request,
-                                       const kv::v1::KeyspacePolicy& policy);
+                                        const kv::v1::KeyspacePolicy& policy);
 
 // The sequence of the request id of the write at this position of a batch that is not atomic.
 [[nodiscard]] uint64_t SequenceOf(const kv::v1::BatchRequest& request, int position);

@@ -9,6 +9,12 @@
 namespace quorate {
 namespace {
 
+kv::v1::KeyspacePolicy TenByteValues() {
+  kv::v1::KeyspacePolicy policy;
+  policy.set_value_bytes_max(10);
+  return policy;
+}
+
 using ::testing::ElementsAre;
 using ::testing::IsEmpty;
 
@@ -43,7 +49,7 @@ std::string FieldNamedBy(const absl::Status& status) {
   return detail ? detail->field() : "";
 }
 std::string FieldIn(const kv::v1::BatchRequest& request) {
-  return FieldNamedBy(CheckBatchIn(request, RoutingRule::kTag, 10));
+  return FieldNamedBy(CheckBatchIn(request, RoutingRule::kTag, TenByteValues()));
 }
 
 TEST(BatchPlanTest, NamesTheOperationAndItsField) {
@@ -117,7 +123,7 @@ TEST(BatchPlanTest, AtomicNeedsOneRoutingKeyAndOneWriteAKey) {
   EXPECT_EQ(FieldIn(request), "operations[3].put.key") << "written twice";
   request.mutable_operations(3)->mutable_put()->set_key("c{t}");
   EXPECT_EQ(FieldIn(request), "");
-  EXPECT_EQ(FieldNamedBy(CheckBatchIn(request, RoutingRule::kWhole, 10)),
+  EXPECT_EQ(FieldNamedBy(CheckBatchIn(request, RoutingRule::kWhole, TenByteValues())),
             "operations[2].delete.key");
   request.mutable_operations(3)->mutable_increment()->set_key("b{t}");
   EXPECT_EQ(FieldIn(request), "operations[3].increment.key") << "written twice";
@@ -178,18 +184,21 @@ TEST(BatchPlanTest, ACheckNeedsAConditionAndAnAtomicBatchAndMayNameAWrittenKey) 
 
 TEST(BatchPlanTest, TtlsMustSuitTheKeyspace) {
   kv::v1::BatchRequest request = Request();
-  kv::v1::KeyspacePolicy policy;
+  kv::v1::KeyspacePolicy policy = TenByteValues();
   request.add_operations()->mutable_touch()->set_key("a");
-  EXPECT_EQ(FieldNamedBy(CheckTtlsIn(request, policy)), "operations[0].touch.ttl_ms");
+  EXPECT_EQ(FieldNamedBy(CheckBatchIn(request, RoutingRule::kTag, policy)),
+            "operations[0].touch.ttl_ms");
   policy.set_ttl_ms(1);
   kv::v1::BatchPut& put = *Put(&request, "b");
   put.set_ttl_ms(1);
-  EXPECT_TRUE(CheckTtlsIn(request, policy).ok());
+  EXPECT_TRUE(CheckBatchIn(request, RoutingRule::kTag, policy).ok());
   put.set_ttl_ms(UINT64_MAX);
-  EXPECT_EQ(FieldNamedBy(CheckTtlsIn(request, policy)), "operations[1].put.ttl_ms");
+  EXPECT_EQ(FieldNamedBy(CheckBatchIn(request, RoutingRule::kTag, policy)),
+            "operations[1].put.ttl_ms");
   put.set_ttl_ms(1);
   policy.set_atomic(true);
-  EXPECT_EQ(FieldNamedBy(CheckTtlsIn(request, policy)), "operations[1].put.ttl_ms");
+  EXPECT_EQ(FieldNamedBy(CheckBatchIn(request, RoutingRule::kTag, policy)),
+            "operations[1].put.ttl_ms");
 }
 
 }  // namespace

@@ -12,6 +12,7 @@
 #include "server/replication/feature_level.h"
 #include "server/service/admission.h"
 #include "server/service/batch_result.h"
+#include "server/service/key_operation.h"
 #include "server/service/known_fields.h"
 #include "server/service/receipt.h"
 #include "server/service/scan_token.h"
@@ -49,14 +50,6 @@ absl::Status CheckNoContext(const std::string& context) {
                          : InvalidField("context",
                                         "is for keyspaces with replication = quorum; here a "
                                         "condition, if_version, ties a write to what was read");
-}
-
-internal::v1::Command CommandOf(const kv::v1::RequestHeader& header) {
-  internal::v1::Command command;
-  if (header.has_request_id()) {
-    *command.mutable_request_id() = header.request_id();
-  }
-  return command;
 }
 
 // What a request reads by.
@@ -161,7 +154,7 @@ absl::StatusOr<NodeKeyValueService::Admitted> NodeKeyValueService::Admit(
 absl::StatusOr<NodeKeyValueService::Admitted> NodeKeyValueService::AdmitKey(
     const absl::Status& valid, const CallContext& call, Use use,
     const kv::v1::RequestHeader& header, std::string_view key) const {
-  auto admitted = Admit(FirstError({valid, CheckKey(key)}), call, header);
+  auto admitted = Admit(valid, call, header);
   if (!admitted.ok()) {
     return admitted;
   }
@@ -217,8 +210,9 @@ absl::StatusOr<kv::v1::GetResponse> NodeKeyValueService::GetResponseOf(const Clu
 void NodeKeyValueService::Handle(const CallContext& call, const kv::v1::GetRequest& request,
                                  Reply<kv::v1::GetResponse> reply) {
   const auto admitted =
-      AdmitKey(FirstError({CheckAllKnown(request), CheckReadHeader(request.header())}), call,
-               Use::kRead, request.header(), request.key());
+      AdmitKey(FirstError({CheckAllKnown(request), CheckReadHeader(request.header()),
+                           CheckOperation(request)}),
+               call, Use::kRead, request.header(), request.key());
   if (!admitted.ok()) {
     reply(admitted.status());
     return;
@@ -280,117 +274,38 @@ void NodeKeyValueService::Write(const Admitted& admitted, internal::v1::Command 
       });
 }
 
-void NodeKeyValueService::Handle(const CallContext& call, const kv::v1::PutRequest& request,
-                                 Reply<kv::v1::PutResponse> reply) {
+template <class Request, class Response>
+void NodeKeyValueService::Handle(const CallContext& call, const Request& request,
+                                 Reply<Response> reply) {
   const auto admitted =
       AdmitKey(FirstError({CheckAllKnown(request), CheckWriteHeader(request.header()),
-                           CheckCondition(request.condition())}),
+                           CheckOperation(request)}),
                call, Use::kWrite, request.header(), request.key());
   if (!admitted.ok()) {
     reply(admitted.status());
     return;
   }
-  const kv::v1::KeyspacePolicy& policy = admitted->keyspace->policy();
-  absl::Status fits = FirstError({CheckValue(request.value(), policy.value_bytes_max()),
-                                  CheckTtl("ttl_ms", request.ttl_ms(), policy)});
-  if (!fits.ok()) {
-    reply(std::move(fits));
-    return;
+  const kv::v1::Keyspace& keyspace = *admitted->keyspace;
+  absl::Status status = CheckOperationIn(request, keyspace.policy());
+  if constexpr (OperationAmong<Request, kv::v1::PutRequest, kv::v1::DeleteRequest>) {
+    if (status.ok() && IsQuorum(keyspace)) {
+      WriteByQuorum(*admitted, request, std::move(reply));
+      return;
+    }
+    status.Update(CheckNoContext(request.context()));
+  } else if (IsQuorum(keyspace)) {
+    status = NeedsRaft(keyspace,
+                       OperationAmong<Request, kv::v1::TouchRequest> ? "touches" : "increments");
   }
-  if (IsQuorum(*admitted->keyspace)) {
-    WriteByQuorum(*admitted, request, std::move(reply));
-    return;
-  }
-  if (absl::Status status = CheckNoContext(request.context()); !status.ok()) {
+  if (!status.ok()) {
     reply(std::move(status));
     return;
   }
-  internal::v1::Command command = CommandOf(request.header());
-  command.mutable_put()->set_key(request.key());
-  command.mutable_put()->set_value(request.value());
-  command.mutable_put()->set_ttl_ms(TtlMsOf(request, policy));
-  if (request.has_condition()) {
-    *command.mutable_put()->mutable_condition() = request.condition();
+  internal::v1::Command command;
+  if (request.header().has_request_id()) {
+    *command.mutable_request_id() = request.header().request_id();
   }
-  Write(*admitted, std::move(command), std::move(reply));
-}
-
-void NodeKeyValueService::Handle(const CallContext& call, const kv::v1::DeleteRequest& request,
-                                 Reply<kv::v1::DeleteResponse> reply) {
-  const auto admitted =
-      AdmitKey(FirstError({CheckAllKnown(request), CheckWriteHeader(request.header()),
-                           CheckDeleteCondition(request.condition())}),
-               call, Use::kWrite, request.header(), request.key());
-  if (!admitted.ok()) {
-    reply(admitted.status());
-    return;
-  }
-  if (IsQuorum(*admitted->keyspace)) {
-    WriteByQuorum(*admitted, request, std::move(reply));
-    return;
-  }
-  if (absl::Status status = CheckNoContext(request.context()); !status.ok()) {
-    reply(std::move(status));
-    return;
-  }
-  internal::v1::Command command = CommandOf(request.header());
-  command.mutable_delete_()->set_key(request.key());
-  if (request.has_condition()) {
-    *command.mutable_delete_()->mutable_condition() = request.condition();
-  }
-  Write(*admitted, std::move(command), std::move(reply));
-}
-
-void NodeKeyValueService::Handle(const CallContext& call, const kv::v1::IncrementRequest& request,
-                                 Reply<kv::v1::IncrementResponse> reply) {
-  const auto admitted =
-      AdmitKey(FirstError({CheckAllKnown(request), CheckWriteHeader(request.header())}), call,
-               Use::kWrite, request.header(), request.key());
-  if (!admitted.ok()) {
-    reply(admitted.status());
-    return;
-  }
-  if (IsQuorum(*admitted->keyspace)) {
-    reply(NeedsRaft(*admitted->keyspace, "increments"));
-    return;
-  }
-  const kv::v1::KeyspacePolicy& policy = admitted->keyspace->policy();
-  if (absl::Status status = CheckTtl("ttl_ms", request.ttl_ms(), policy); !status.ok()) {
-    reply(std::move(status));
-    return;
-  }
-  internal::v1::Command command = CommandOf(request.header());
-  command.mutable_increment()->set_key(request.key());
-  command.mutable_increment()->set_delta(request.delta());
-  command.mutable_increment()->set_ttl_ms(TtlMsOf(request, policy));
-  Write(*admitted, std::move(command), std::move(reply));
-}
-
-void NodeKeyValueService::Handle(const CallContext& call, const kv::v1::TouchRequest& request,
-                                 Reply<kv::v1::TouchResponse> reply) {
-  const auto admitted =
-      AdmitKey(FirstError({CheckAllKnown(request), CheckWriteHeader(request.header()),
-                           CheckDeleteCondition(request.condition())}),
-               call, Use::kWrite, request.header(), request.key());
-  if (!admitted.ok()) {
-    reply(admitted.status());
-    return;
-  }
-  if (IsQuorum(*admitted->keyspace)) {
-    reply(NeedsRaft(*admitted->keyspace, "touches"));
-    return;
-  }
-  const kv::v1::KeyspacePolicy& policy = admitted->keyspace->policy();
-  absl::Status fits = FirstError(
-      {CheckTtl("ttl_ms", request.ttl_ms(), policy), CheckTouchTtl(request.has_ttl_ms(), policy)});
-  if (!fits.ok()) {
-    reply(std::move(fits));
-    return;
-  }
-  internal::v1::Command command = CommandOf(request.header());
-  command.mutable_touch()->set_key(request.key());
-  command.mutable_touch()->set_ttl_ms(TtlMsOf(request, policy));
-  *command.mutable_touch()->mutable_condition() = request.condition();
+  BuildCommand(&request, keyspace.policy(), FieldFor<Request>(&command));
   Write(*admitted, std::move(command), std::move(reply));
 }
 
@@ -426,10 +341,9 @@ void NodeKeyValueService::Handle(const CallContext& call, const kv::v1::BatchReq
     reply(admitted.status());
     return;
   }
-  absl::Status allowed = FirstError({CheckBatchIn(request, RoutingRuleOf(*admitted->keyspace),
-                                                  admitted->keyspace->policy().value_bytes_max()),
-                                     CheckTtlsIn(request, admitted->keyspace->policy()),
-                                     CheckPolicyEpoch(request.header(), *admitted->keyspace)});
+  absl::Status allowed = FirstError(
+      {CheckBatchIn(request, RoutingRuleOf(*admitted->keyspace), admitted->keyspace->policy()),
+       CheckPolicyEpoch(request.header(), *admitted->keyspace)});
   if (!allowed.ok()) {
     reply(std::move(allowed));
     return;

@@ -43,12 +43,11 @@ class NodeKeyValueService final : public KeyValueService {
   };
 
   MethodHandler<kv::v1::GetRequest> Handle;
-  MethodHandler<kv::v1::PutRequest> Handle;
-  MethodHandler<kv::v1::DeleteRequest> Handle;
-  MethodHandler<kv::v1::IncrementRequest> Handle;
-  MethodHandler<kv::v1::TouchRequest> Handle;
   MethodHandler<kv::v1::BatchRequest> Handle;
   MethodHandler<kv::v1::ScanRequest> Handle;
+  // Serves puts, deletes, increments and touches.
+  template <class Request, class Response>
+  void Handle(const CallContext& call, const Request& request, Reply<Response> reply);
 
   // `valid`: how the fields of the request were found; all else is looked at only if they are.
   [[nodiscard]] absl::StatusOr<Admitted> Admit(const absl::Status& valid, const CallContext& call,

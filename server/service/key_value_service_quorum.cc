@@ -162,22 +162,11 @@ void NodeKeyValueService::WriteByQuorum(const Admitted& admitted, const Request&
     reply(partition.status());
     return;
   }
-  QuorumValue plain{.key = request.key(), .deleted = true};
-  if constexpr (requires { request.value(); }) {
-    plain.value = request.value();
-    plain.deleted = false;
-    if (request.has_ttl_ms()) {
-      plain.ttl_ms = request.ttl_ms();
-    }
-  }
-  if (absl::Status status = CheckAllKnowTtl(*admitted.view, plain.ttl_ms.value_or(0));
-      !status.ok()) {
+  auto value = QuorumValueOf(admitted.keyspace->keyspace_id(), request);
+  absl::Status status =
+      value.ok() ? CheckAllKnowTtl(*admitted.view, value->ttl_ms.value_or(0)) : value.status();
+  if (!status.ok()) {
     reply(std::move(status));
-    return;
-  }
-  auto value = QuorumValueOf(admitted.keyspace->keyspace_id(), std::move(plain), request.context());
-  if (!value.ok()) {
-    reply(value.status());
     return;
   }
   context_->coordinator->Write(

@@ -184,14 +184,8 @@ void QuorumBatch::Get(Chain* chain, int position) {
 
 void QuorumBatch::Write(Chain* chain, int position) {
   const BatchOperation& operation = plan_.request.operations(position);
-  auto value = QuorumValueOf(
-      plan_.keyspace_id,
-      {.key = KeyOf(operation),
-       .value = operation.put().value(),
-       .deleted = operation.has_delete_(),
-       .ttl_ms =
-           operation.put().has_ttl_ms() ? std::optional(operation.put().ttl_ms()) : std::nullopt},
-      operation.has_put() ? operation.put().context() : operation.delete_().context());
+  auto value = operation.has_put() ? QuorumValueOf(plan_.keyspace_id, operation.put())
+                                   : QuorumValueOf(plan_.keyspace_id, operation.delete_());
   if (!value.ok()) {
     End(chain, position, RefusedResult(value.status()));
     return;

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "absl/status/statusor.h"
 #include "server/quorum/coordinator.h"
@@ -20,6 +21,20 @@ namespace quorate {
 // INVALID_FIELD when it is none.
 [[nodiscard]] absl::StatusOr<QuorumValue> QuorumValueOf(uint64_t keyspace_id, QuorumValue value,
                                                         std::string_view context);
+
+// The same for a put or a delete, alone or in a batch.
+template <class Write>
+[[nodiscard]] absl::StatusOr<QuorumValue> QuorumValueOf(uint64_t keyspace_id, const Write& write) {
+  QuorumValue value{.key = write.key(), .deleted = true};
+  if constexpr (requires { write.value(); }) {
+    value.value = write.value();
+    value.deleted = false;
+    if (write.has_ttl_ms()) {
+      value.ttl_ms = write.ttl_ms();
+    }
+  }
+  return QuorumValueOf(keyspace_id, std::move(value), write.context());
+}
 
 }  // namespace quorate
 

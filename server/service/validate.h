@@ -35,12 +35,6 @@ inline constexpr Duration kTimeoutDefault = std::chrono::seconds(5);
 [[nodiscard]] absl::Status CheckScan(const kv::v1::ScanRequest& request);
 [[nodiscard]] absl::Status CheckWatch(const kv::v1::WatchRequest& request);
 
-// Of a put, increment or touch, in a batch too.
-template <class Write>
-[[nodiscard]] uint64_t TtlMsOf(const Write& write, const kv::v1::KeyspacePolicy& policy) {
-  return write.has_ttl_ms() ? write.ttl_ms() : policy.ttl_ms();
-}
-
 // When the request ends: the earlier of the caller's deadline and header.timeout_ms from now. A
 // caller without a deadline (zero or the largest time) and without timeout_ms gets kTimeoutDefault.
 [[nodiscard]] MonotonicTime DeadlineOf(const CallContext& context, uint32_t timeout_ms,
