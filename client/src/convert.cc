@@ -1,4 +1,5 @@
 #include "client/src/convert.h"
+#include "client/src/admin/policy_knobs.h"
 
 #include <algorithm>
 #include <iterator>
@@ -90,25 +91,6 @@ Node NodeOf(const kv::v1::Node& node) {
           .drained = node.drained(),
           .removed = node.removed(),
           .feature_level = node.feature_level()};
-}
-
-Policy PolicyOf(const kv::v1::KeyspacePolicy& policy) {
-  return {.replication = EnumOf(policy.replication(), Replication::kQuorum),
-          .replicas = policy.replicas(),
-          .partitions = policy.partitions(),
-          .routing = EnumOf(policy.routing(), Routing::kWhole),
-          .read = EnumOf(policy.read(), ReadMode::kAny),
-          .durability = EnumOf(policy.durability(), Durability::kBuffered),
-          .value_bytes_max = policy.value_bytes_max(),
-          .lease = EnumOf(policy.lease(), LeaseUse::kOff),
-          .read_quorum = EnumOf(policy.read_quorum(), QuorumSize::kAll),
-          .write_quorum = EnumOf(policy.write_quorum(), QuorumSize::kAll),
-          .atomic = policy.atomic(),
-          .staleness_bound_ms = policy.staleness_bound_ms(),
-          .on_partition = EnumOf(policy.on_partition(), OnPartition::kSloppy),
-          .conflict = EnumOf(policy.conflict(), Conflict::kSiblings),
-          .ttl = TtlOf(policy.ttl_ms()),
-          .changes = TtlOf(policy.changes_ms())};
 }
 
 Partition PartitionOf(const kv::v1::PartitionPlacement& placement) {
@@ -334,27 +316,6 @@ void ToWire(const BatchOperation& operation, kv::v1::BatchOperation* wire) {
       wire->mutable_check()->set_key(operation.key);
       SetCondition(operation.condition, wire->mutable_check());
       break;
-  }
-}
-
-void ToWire(const Policy& policy, kv::v1::KeyspacePolicy* wire) {
-  wire->set_replication(static_cast<kv::v1::Replication>(policy.replication));
-  wire->set_replicas(policy.replicas);
-  wire->set_partitions(policy.partitions);
-  wire->set_routing(static_cast<kv::v1::Routing>(policy.routing));
-  wire->set_read(static_cast<kv::v1::ReadMode>(policy.read));
-  wire->set_durability(static_cast<kv::v1::Durability>(policy.durability));
-  wire->set_value_bytes_max(policy.value_bytes_max);
-  wire->set_lease(static_cast<kv::v1::LeaseUse>(policy.lease));
-  wire->set_read_quorum(static_cast<kv::v1::QuorumSize>(policy.read_quorum));
-  wire->set_write_quorum(static_cast<kv::v1::QuorumSize>(policy.write_quorum));
-  wire->set_atomic(policy.atomic);
-  wire->set_staleness_bound_ms(policy.staleness_bound_ms);
-  wire->set_on_partition(static_cast<kv::v1::OnPartition>(policy.on_partition));
-  wire->set_conflict(static_cast<kv::v1::Conflict>(policy.conflict));
-  SetTtl(policy.ttl, wire);
-  if (policy.changes) {
-    wire->set_changes_ms(static_cast<uint64_t>(policy.changes->count()));
   }
 }
 

@@ -28,7 +28,6 @@ std::optional<std::string> CurrentValueOf(const kv::v1::ErrorDetail& detail);
 Receipt ReceiptOf(const kv::v1::ConsistencyReceipt& receipt);
 ScanEntry EntryOf(kv::v1::ScanEntry&& entry);
 Node NodeOf(const kv::v1::Node& node);
-Policy PolicyOf(const kv::v1::KeyspacePolicy& policy);
 KeyspaceInfo KeyspaceOf(const kv::v1::Keyspace& keyspace);
 ClusterState StateOf(const kv::v1::GetClusterStateResponse& state);
 NodeStatus NodeStatusOf(const kv::v1::GetNodeStatusResponse& status);
@@ -41,7 +40,6 @@ ClusterTask TaskOf(const kv::v1::Task& task);
 void ToWire(const RequestId& id, kv::v1::RequestId* wire);
 void ToWire(const Condition& condition, kv::v1::Condition* wire);
 void ToWire(const BatchOperation& operation, kv::v1::BatchOperation* wire);
-void ToWire(const Policy& policy, kv::v1::KeyspacePolicy* wire);
 
 // Into any message that has such a field; what is unset stays so. `ttl` is checked.
 template <class Wire>

@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "client/src/admin/policy_knobs.h"
 #include "client/src/calls/call.h"
 #include "client/src/calls/write_validation.h"
 #include "client/src/convert.h"
@@ -82,13 +83,13 @@ class StateCall final : public std::enable_shared_from_this<StateCall> {
   int strangers_ = 0;
 };
 
-using KnobOfTime = std::optional<std::chrono::milliseconds>;
-
 // Nodes that do not know the knob refuse a policy that names it, so it is left out where it is off
 // and shall be off. Else it is named, since to a node an unset one is whichever there is.
-KnobOfTime WhereNeeded(KnobOfTime wanted, KnobOfTime Policy::* knob, const KeyspaceInfo& keyspace) {
-  constexpr std::chrono::milliseconds kOff{0};
-  const KnobOfTime coming = (keyspace.change ? keyspace.change->to : keyspace.policy).*knob;
+template <class T>
+std::optional<T> WhereNeeded(std::optional<T> wanted, std::optional<T> Policy::* knob,
+                             const KeyspaceInfo& keyspace) {
+  constexpr T kOff{};
+  const std::optional<T> coming = (keyspace.change ? keyspace.change->to : keyspace.policy).*knob;
   if (keyspace.policy.*knob || coming || (keyspace.change && keyspace.change->from.*knob)) {
     return wanted.value_or(coming.value_or(kOff));
   }
@@ -157,8 +158,11 @@ void AlterCall::OnState(const ClusterStateResult& read) {
   }
   from_ = found->change ? found->change->from : found->policy;
   PolicyKnobs knobs = spec_.knobs;
-  knobs.ttl = WhereNeeded(knobs.ttl, &Policy::ttl, *found);
-  knobs.changes = WhereNeeded(knobs.changes, &Policy::changes, *found);
+  ForEachPolicyMember([&](std::string_view, auto member, auto knob) {
+    if constexpr (requires { (Policy().*member).has_value(); }) {
+      knobs.*knob = WhereNeeded(knobs.*knob, member, *found);
+    }
+  });
   // Turned on what the keyspace is becoming: on what it was, a knob that changes nothing there
   // would take the change under way back.
   SendAlteration(parts_,

@@ -5,12 +5,14 @@
 #include "client/src/admin/access_convert.h"
 #include "client/src/admin/admin_call.h"
 #include "client/src/admin/alter_call.h"
+#include "client/src/admin/policy_knobs.h"
 #include "client/src/calls/operation.h"
 #include "client/src/calls/write_validation.h"
 #include "client/src/client_core.h"
 #include "client/src/convert.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
+#include "proto/keyspace_settings.h"
 
 namespace quorate::client {
 namespace {
@@ -66,12 +68,7 @@ void ClientCore::CreateKeyspace(const std::string& name, const Policy& policy,
   kv::v1::CreateKeyspaceRequest request;
   request.set_name(name);
   ToWire(policy, request.mutable_policy());
-  if (policy.ttl == kNeverExpires) {
-    request.mutable_policy()->clear_ttl_ms();  // the same, and nodes that know no ttl take it
-  }
-  if (request.policy().changes_ms() == 0) {
-    request.mutable_policy()->clear_changes_ms();
-  }
+  ClearZeroSettings(request.mutable_policy());
   CallAdmin(/*address=*/"", std::move(request), options, std::move(handler),
             [parts = parts_, dry_run = options.dry_run](
                 const kv::v1::CreateKeyspaceResponse& response, CreateKeyspaceResult& result) {

@@ -2,12 +2,10 @@
 
 #include "client/src/calls/write_validation.h"
 #include "fmt/format.h"
+#include "proto/keyspace_settings.h"
 
 namespace quorate::client {
 namespace {
-
-constexpr uint32_t kReplicasDefault = 3;
-constexpr uint32_t kStalenessBoundMsDefault = 5000;
 
 std::string SurvivesBuffered(uint32_t replicas) {
   const uint32_t minority = (replicas - 1) / 2;

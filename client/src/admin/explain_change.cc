@@ -6,14 +6,11 @@
 
 #include "client/src/calls/write_validation.h"
 #include "fmt/format.h"
+#include "proto/keyspace_settings.h"
 #include "quorate/explain.h"
 
 namespace quorate::client {
 namespace {
-
-constexpr uint32_t kReplicas = 3;
-constexpr uint32_t kStalenessMs = 5000;
-constexpr uint32_t kValueBytes = 1u << 20;
 
 uint32_t CountOf(QuorumSize size, uint32_t replicas) {
   if (size == QuorumSize::kDefault || size == QuorumSize::kQuorum) {
@@ -34,7 +31,7 @@ std::pair<uint64_t, std::string> PromiseToKeep(const Policy& policy) {
 // How well each promise is kept, the more the better and 0 not at all, and what it says; in one
 // order for all policies.
 std::vector<std::pair<uint64_t, std::string>> PromisesOf(const Policy& policy) {
-  const uint32_t replicas = policy.replicas == 0 ? kReplicas : policy.replicas;
+  const uint32_t replicas = policy.replicas == 0 ? kReplicasDefault : policy.replicas;
   const uint32_t majority = replicas / 2 + 1;
   const bool quorum = policy.replication == Replication::kQuorum;
   const uint32_t read = quorum ? CountOf(policy.read_quorum, replicas) : majority;
@@ -48,13 +45,14 @@ std::vector<std::pair<uint64_t, std::string>> PromisesOf(const Policy& policy) {
   const bool newest = quorum ? read + write > replicas && kept && fsync && !sloppy
                              : mode == ReadMode::kLinearizable;
   const bool linearizable = quorum ? policy.atomic : mode == ReadMode::kLinearizable;
-  const uint32_t bound = policy.staleness_bound_ms == 0 ? kStalenessMs : policy.staleness_bound_ms;
+  const uint32_t bound =
+      policy.staleness_bound_ms == 0 ? kStalenessBoundMsDefault : policy.staleness_bound_ms;
   const bool any_owner = !quorum && !linearizable;
   const uint32_t reached = sloppy || any_owner ? 1 : read;
   const uint32_t taken = sloppy ? 1 : write;
   const auto changes = policy.changes.value_or(std::chrono::milliseconds::zero());
   const auto changes_ms = static_cast<uint64_t>(std::max<int64_t>(changes.count(), 0));
-  const uint32_t bytes = policy.value_bytes_max == 0 ? kValueBytes : policy.value_bytes_max;
+  const uint32_t bytes = policy.value_bytes_max == 0 ? kValueBytesDefault : policy.value_bytes_max;
   return {
       {linearizable ? 1 : 0, "keys are linearizable"},
       {newest ? 1 : 0, "a read sees every write that was acknowledged before it began"},

@@ -1,45 +1,63 @@
-// Policies that are changed knob by knob.
-#include <optional>
+#include "client/src/admin/policy_knobs.h"
 
-#include "quorate/cluster.h"
+#include <chrono>
+#include <optional>
 
 namespace quorate::client {
 namespace {
 
 template <class T>
-void Turn(const std::optional<T>& to, T* knob) {
-  if (to) {
-    *knob = *to;
+std::optional<uint64_t> SettingValueOf(const T& member) {
+  if constexpr (requires { member.has_value(); }) {
+    return member ? SettingValueOf(*member) : std::nullopt;
+  } else if constexpr (requires { member.count(); }) {
+    return static_cast<uint64_t>(member.count());
+  } else {
+    return static_cast<uint64_t>(member);
   }
 }
 
 }  // namespace
 
+void SetKnob(std::string_view name, uint64_t value, PolicyKnobs* knobs) {
+  ForEachPolicyMember(
+      [&]<class T>(std::string_view each, auto, std::optional<T> PolicyKnobs::* knob) {
+        if (each == name) {
+          knobs->*knob = static_cast<T>(value);
+        }
+      });
+}
+
+Policy PolicyOf(const kv::v1::KeyspacePolicy& wire) {
+  PolicyKnobs knobs;
+  for (const KeyspaceSetting& setting : KeyspaceSettings()) {
+    const uint64_t value = setting.Get(wire);
+    if (const size_t choices = setting.Choices().size();
+        value != 0 && (choices == 0 || value <= choices)) {
+      SetKnob(setting.name, value, &knobs);
+    }
+  }
+  return Altered({}, knobs);
+}
+
+void ToWire(const Policy& policy, kv::v1::KeyspacePolicy* wire) {
+  ForEachPolicyMember([&](std::string_view name, auto member, auto) {
+    if (const auto value = SettingValueOf(policy.*member)) {
+      KeyspaceSettingNamed(name).Set(*value, wire);
+    }
+  });
+}
+
 Policy Altered(const Policy& policy, const PolicyKnobs& knobs) {
   Policy altered = policy;
-  Turn(knobs.replication, &altered.replication);
-  Turn(knobs.replicas, &altered.replicas);
-  Turn(knobs.partitions, &altered.partitions);
-  Turn(knobs.routing, &altered.routing);
-  Turn(knobs.read, &altered.read);
-  Turn(knobs.durability, &altered.durability);
-  Turn(knobs.value_bytes_max, &altered.value_bytes_max);
-  Turn(knobs.lease, &altered.lease);
-  Turn(knobs.read_quorum, &altered.read_quorum);
-  Turn(knobs.write_quorum, &altered.write_quorum);
-  Turn(knobs.atomic, &altered.atomic);
-  // The bound goes with the mode that it was for; one that is asked for now is set behind this.
-  if (altered.read != ReadMode::kBounded) {
+  ForEachPolicyMember([&](std::string_view, auto member, auto knob) {
+    if (const auto& value = knobs.*knob) {
+      altered.*member = *value;
+    }
+  });
+  // The old bound ends with the read mode that it was for.
+  if (altered.read != ReadMode::kBounded && !knobs.staleness_bound_ms) {
     altered.staleness_bound_ms = 0;
-  }
-  Turn(knobs.staleness_bound_ms, &altered.staleness_bound_ms);
-  Turn(knobs.on_partition, &altered.on_partition);
-  Turn(knobs.conflict, &altered.conflict);
-  if (knobs.ttl) {
-    altered.ttl = knobs.ttl;
-  }
-  if (knobs.changes) {
-    altered.changes = knobs.changes;
   }
   return altered;
 }

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "fmt/format.h"
+#include "fmt/ranges.h"
 #include "google/protobuf/unknown_field_set.h"
 #include "proto/error_detail.h"
 #include "server/replication/expiry_time.h"
@@ -12,6 +13,7 @@ namespace quorate {
 namespace {
 
 using kv::v1::KeyspacePolicy;
+using Alter = KeyspaceSetting::Alter;
 
 absl::Status CheckQuorum(const KeyspacePolicy& policy, std::string_view field,
                          kv::v1::QuorumSize size) {
@@ -45,16 +47,10 @@ absl::Status CheckQuorumKeyspace(const KeyspacePolicy& policy) {
                     "write_quorum {} of {} replicas do not; use quorum for both",
                     read, write, replicas));
   }
-  if (policy.on_partition() != kv::v1::ON_PARTITION_STRICT && !IsSloppy(policy)) {
-    return InvalidField("policy.on_partition", "unknown value; use strict or sloppy");
-  }
   if (policy.atomic() && IsSloppy(policy)) {
     return InvalidField("policy.atomic",
                         "needs on_partition = strict: what stands in for owners on two sides of a "
                         "partition does not meet");
-  }
-  if (policy.conflict() != kv::v1::CONFLICT_LWW && !KeepsSiblings(policy)) {
-    return InvalidField("policy.conflict", "unknown value; use lww or siblings");
   }
   if (KeepsSiblings(policy) && policy.value_bytes_max() > kSiblingValueBytesMax) {
     return InvalidField("policy.value_bytes_max",
@@ -74,150 +70,61 @@ absl::Status CheckQuorumKeyspace(const KeyspacePolicy& policy) {
                             : "conflict = siblings needs fsync: an owner that lost power "
                               "might name two writes alike");
   }
-  if (policy.read() != kv::v1::READ_MODE_LINEARIZABLE || policy.staleness_bound_ms() != 0) {
-    return InvalidField(
-        policy.staleness_bound_ms() != 0 ? "policy.staleness_bound_ms" : "policy.read",
-        "is for replication = raft; here read_quorum and atomic say what a read "
-        "may return");
-  }
   return absl::OkStatus();
 }
 
-absl::Status CheckReplication(const KeyspacePolicy& policy) {
-  if (policy.replication() == kv::v1::REPLICATION_QUORUM) {
-    return CheckQuorumKeyspace(policy);
-  }
-  if (policy.replication() != kv::v1::REPLICATION_RAFT) {
-    return InvalidField("policy.replication", "unknown value; use raft or quorum");
-  }
-  if (policy.on_partition() != kv::v1::ON_PARTITION_UNSPECIFIED) {
-    return InvalidField("policy.on_partition",
-                        "is for replication = quorum; with raft the side with a majority goes on");
-  }
-  if (policy.conflict() != kv::v1::CONFLICT_UNSPECIFIED) {
-    return InvalidField("policy.conflict", "is for replication = quorum; with raft none can arise");
-  }
-  if (policy.atomic() || policy.read_quorum() != kv::v1::QUORUM_SIZE_UNSPECIFIED ||
-      policy.write_quorum() != kv::v1::QUORUM_SIZE_UNSPECIFIED) {
-    const char* const field = policy.atomic() ? "policy.atomic"
-                              : policy.read_quorum() != kv::v1::QUORUM_SIZE_UNSPECIFIED
-                                  ? "policy.read_quorum"
-                                  : "policy.write_quorum";
-    return InvalidField(field, "is for replication = quorum; raft is always atomic, by a majority");
-  }
-  const uint32_t replicas = policy.replicas();
-  if (replicas != 1 && replicas != 3 && replicas != 5 && replicas != 7) {
-    return InvalidField("policy.replicas", fmt::format("must be 1, 3, 5 or 7, not {}", replicas));
-  }
-  return absl::OkStatus();
-}
-
-absl::Status CheckShape(const KeyspacePolicy& policy) {
+// Checks the rules that a row of the table cannot express.
+absl::Status CheckCombination(const KeyspacePolicy& policy) {
   const uint32_t partitions = policy.partitions();
   if (partitions > kPartitionsMax || (partitions & (partitions - 1)) != 0) {
     return InvalidField("policy.partitions", fmt::format("must be a power of two, 1..{}, not {}",
                                                          kPartitionsMax, partitions));
   }
-  if (policy.routing() != kv::v1::ROUTING_TAG && policy.routing() != kv::v1::ROUTING_WHOLE) {
-    return InvalidField("policy.routing", "unknown value; use tag or whole");
+  if (policy.replication() == kv::v1::REPLICATION_QUORUM) {
+    return CheckQuorumKeyspace(policy);
   }
-  if (policy.value_bytes_max() > kValueBytesMax) {
-    return InvalidField("policy.value_bytes_max",
-                        fmt::format("must be at most {} (16 MiB), not {}", kValueBytesMax,
-                                    policy.value_bytes_max()));
-  }
-  return absl::OkStatus();
-}
-
-absl::Status CheckPromises(const KeyspacePolicy& policy) {
-  if (!kv::v1::ReadMode_IsValid(policy.read())) {
-    return InvalidField("policy.read", "unknown value; use linearizable, bounded, session or any");
+  const uint32_t replicas = policy.replicas();
+  if (replicas != 1 && replicas != 3 && replicas != 5 && replicas != 7) {
+    return InvalidField("policy.replicas", fmt::format("must be 1, 3, 5 or 7, not {}", replicas));
   }
   if (policy.staleness_bound_ms() != 0 && policy.read() != kv::v1::READ_MODE_BOUNDED) {
     return InvalidField("policy.staleness_bound_ms", "is for read = bounded");
   }
-  if (policy.staleness_bound_ms() > kStalenessBoundMsMax) {
-    return InvalidField("policy.staleness_bound_ms",
-                        fmt::format("must be at most {} (an hour), not {}", kStalenessBoundMsMax,
-                                    policy.staleness_bound_ms()));
-  }
-  if (policy.durability() != kv::v1::DURABILITY_FSYNC &&
-      policy.durability() != kv::v1::DURABILITY_BUFFERED) {
-    return InvalidField("policy.durability", "unknown value; use fsync or buffered");
-  }
-  if (policy.lease() != kv::v1::LEASE_USE_ON && policy.lease() != kv::v1::LEASE_USE_OFF) {
-    return InvalidField("policy.lease", "unknown value; use on or off");
-  }
   return absl::OkStatus();
 }
 
-absl::Status CheckOwnTtl(const KeyspacePolicy& policy) {
-  return CheckTtl("policy.ttl_ms", policy.ttl_ms(), policy);
+std::string PathOf(const KeyspaceSetting& setting) {
+  return fmt::format("policy.{}", setting.name);
 }
 
-absl::Status CheckChanges(const KeyspacePolicy& policy) {
-  const uint64_t changes_ms = policy.changes_ms();
-  if (changes_ms != 0 && policy.replication() == kv::v1::REPLICATION_QUORUM) {
-    return InvalidField("policy.changes_ms",
-                        "is for replication = raft; owners have no common order of changes");
+// Sets the default where the setting has no value, and checks the value otherwise.
+absl::Status CompleteSetting(const KeyspaceSetting& setting, KeyspacePolicy* policy) {
+  const bool applies = setting.AppliesTo(*policy);
+  const bool for_raft = setting.only == kv::v1::REPLICATION_RAFT;
+  // Quorum keyspaces store the defaults of raft's settings too.
+  const uint64_t usual = applies || for_raft ? setting.default_value : 0;
+  const uint64_t value = setting.Get(*policy);
+  if (value == 0 || value == usual) {
+    setting.Set(usual, policy);
+    return absl::OkStatus();
   }
-  if (changes_ms != 0 && (changes_ms < 1000 || changes_ms > kTtlMsMax)) {
-    return InvalidField(
-        "policy.changes_ms",
-        fmt::format("must be 0 (off), or 1000 to {} (100 years), not {}", kTtlMsMax, changes_ms));
+  if (!applies && !setting.otherwise.empty()) {
+    return InvalidField(PathOf(setting),
+                        fmt::format("is for replication = {}; {}", for_raft ? "raft" : "quorum",
+                                    setting.otherwise));
+  }
+  if (const auto words = setting.Choices(); !words.empty() && value > words.size()) {
+    return InvalidField(PathOf(setting),
+                        fmt::format("unknown value; use {} or {}",
+                                    fmt::join(words.begin(), words.end() - 1, ", "), words.back()));
+  }
+  if (value < setting.min || value > setting.max) {
+    const std::string from =
+        setting.min == 0 ? "at most" : fmt::format("0 (off), or {} to", setting.min);
+    return InvalidField(PathOf(setting), fmt::format("must be {} {} ({}), not {}", from,
+                                                     setting.max, setting.max_text, value));
   }
   return absl::OkStatus();
-}
-
-KeyspacePolicy WithDefaults(KeyspacePolicy policy) {
-  if (policy.changes_ms() == 0) {
-    policy.clear_changes_ms();
-  }
-  if (policy.ttl_ms() == 0) {
-    policy.clear_ttl_ms();  // as in the state of a version that knows none
-  }
-  if (policy.replication() == kv::v1::REPLICATION_UNSPECIFIED) {
-    policy.set_replication(kv::v1::REPLICATION_RAFT);
-  }
-  if (policy.replicas() == 0) {
-    policy.set_replicas(kReplicasDefault);
-  }
-  if (policy.partitions() == 0) {
-    policy.set_partitions(kPartitionsDefault);
-  }
-  if (policy.routing() == kv::v1::ROUTING_UNSPECIFIED) {
-    policy.set_routing(kv::v1::ROUTING_TAG);
-  }
-  if (policy.read() == kv::v1::READ_MODE_UNSPECIFIED) {
-    policy.set_read(kv::v1::READ_MODE_LINEARIZABLE);
-  }
-  if (policy.read() == kv::v1::READ_MODE_BOUNDED && policy.staleness_bound_ms() == 0) {
-    policy.set_staleness_bound_ms(kStalenessBoundMsDefault);
-  }
-  if (policy.durability() == kv::v1::DURABILITY_UNSPECIFIED) {
-    policy.set_durability(kv::v1::DURABILITY_FSYNC);
-  }
-  if (policy.value_bytes_max() == 0) {
-    policy.set_value_bytes_max(kValueBytesDefault);
-  }
-  if (policy.lease() == kv::v1::LEASE_USE_UNSPECIFIED) {
-    policy.set_lease(kv::v1::LEASE_USE_ON);
-  }
-  if (policy.replication() == kv::v1::REPLICATION_QUORUM) {
-    if (policy.read_quorum() == kv::v1::QUORUM_SIZE_UNSPECIFIED) {
-      policy.set_read_quorum(kv::v1::QUORUM_SIZE_QUORUM);
-    }
-    if (policy.write_quorum() == kv::v1::QUORUM_SIZE_UNSPECIFIED) {
-      policy.set_write_quorum(kv::v1::QUORUM_SIZE_QUORUM);
-    }
-    if (policy.on_partition() == kv::v1::ON_PARTITION_UNSPECIFIED) {
-      policy.set_on_partition(kv::v1::ON_PARTITION_STRICT);
-    }
-    if (policy.conflict() == kv::v1::CONFLICT_UNSPECIFIED) {
-      policy.set_conflict(kv::v1::CONFLICT_LWW);
-    }
-  }
-  return policy;
 }
 
 }  // namespace
@@ -249,14 +156,18 @@ absl::StatusOr<KeyspacePolicy> PolicyAskedFor(const KeyspacePolicy& asked) {
 absl::StatusOr<KeyspacePolicy> CompletePolicy(const KeyspacePolicy& asked) {
   // This also runs on every node when a change is applied: defaults or checks that differ between
   // two versions of the program would leave two cluster states.
-  KeyspacePolicy policy = WithDefaults(asked);
-  for (const auto check :
-       {CheckReplication, CheckShape, CheckPromises, CheckOwnTtl, CheckChanges}) {
-    if (absl::Status status = check(policy); !status.ok()) {
-      return status;
-    }
+  KeyspacePolicy policy = asked;
+  absl::Status status;
+  for (const KeyspaceSetting& setting : KeyspaceSettings()) {
+    status.Update(CompleteSetting(setting, &policy));
   }
-  return policy;
+  ClearZeroSettings(&policy);
+  if (policy.read() == kv::v1::READ_MODE_BOUNDED && policy.staleness_bound_ms() == 0) {
+    policy.set_staleness_bound_ms(kStalenessBoundMsDefault);
+  }
+  status.Update(CheckCombination(policy));
+  status.Update(CheckTtl("policy.ttl_ms", policy.ttl_ms(), policy));
+  return status.ok() ? absl::StatusOr<KeyspacePolicy>(policy) : status;
 }
 
 absl::Status CheckTtl(std::string_view field, uint64_t ttl_ms, const KeyspacePolicy& policy) {
@@ -304,48 +215,30 @@ absl::Status CheckEnoughNodes(const KeyspacePolicy& policy, size_t nodes) {
 }
 
 bool SamePolicy(const KeyspacePolicy& a, const KeyspacePolicy& b) {
-  // A knob that is missing here cannot be altered: it would seem to be as asked for already.
-  return a.replication() == b.replication() && a.replicas() == b.replicas() &&
-         a.partitions() == b.partitions() && a.routing() == b.routing() && a.read() == b.read() &&
-         a.durability() == b.durability() && a.value_bytes_max() == b.value_bytes_max() &&
-         a.lease() == b.lease() && a.staleness_bound_ms() == b.staleness_bound_ms() &&
-         a.read_quorum() == b.read_quorum() && a.write_quorum() == b.write_quorum() &&
-         a.atomic() == b.atomic() && IsSloppy(a) == IsSloppy(b) &&
-         KeepsSiblings(a) == KeepsSiblings(b) && a.ttl_ms() == b.ttl_ms() &&
-         a.changes_ms() == b.changes_ms();
+  return std::ranges::all_of(KeyspaceSettings(), [&](const KeyspaceSetting& setting) {
+    return setting.GetOrDefault(a) == setting.GetOrDefault(b);
+  });
 }
 
 KeyspacePolicy StricterOf(const KeyspacePolicy& a, const KeyspacePolicy& b) {
-  // What is not compared below is as in `b` at once: only what cannot be altered (CheckAlteration),
-  // or promises nothing, may be left out.
   KeyspacePolicy policy = b;
-  policy.set_value_bytes_max(std::min(a.value_bytes_max(), b.value_bytes_max()));
-  if (!IsBuffered(a)) {
-    policy.set_durability(a.durability());
-  }
-  if (b.replication() == kv::v1::REPLICATION_QUORUM) {
-    const auto larger = [&b](kv::v1::QuorumSize one, kv::v1::QuorumSize other) {
-      return OwnersIn(one, b.replicas()) > OwnersIn(other, b.replicas()) ? one : other;
+  for (const KeyspaceSetting& setting : KeyspaceSettings()) {
+    const auto rank = [&](const KeyspacePolicy& of) -> uint64_t {
+      const uint64_t value = setting.GetOrDefault(of);
+      return setting.syntax == KeyspaceSetting::Syntax::kQuorum
+                 ? OwnersIn(static_cast<kv::v1::QuorumSize>(value), b.replicas())
+                 : value;
     };
-    policy.set_read_quorum(larger(a.read_quorum(), b.read_quorum()));
-    policy.set_write_quorum(larger(a.write_quorum(), b.write_quorum()));
-    policy.set_atomic(a.atomic() || b.atomic());
-    if (policy.atomic()) {
-      policy.clear_ttl_ms();
+    if (setting.AppliesTo(b) && ((setting.alter == Alter::kLowerValue && rank(a) < rank(b)) ||
+                                 (setting.alter == Alter::kHigherValue && rank(a) > rank(b)))) {
+      setting.Set(setting.GetOrDefault(a), &policy);
     }
-    policy.set_on_partition(IsSloppy(a) && IsSloppy(b) ? kv::v1::ON_PARTITION_SLOPPY
-                                                       : kv::v1::ON_PARTITION_STRICT);
-    return policy;
   }
-  // Nothing is dropped while the change can still be taken back.
-  if (a.changes_ms() > b.changes_ms()) {
-    policy.set_changes_ms(a.changes_ms());
+  if (policy.atomic()) {
+    policy.clear_ttl_ms();
   }
-  if (a.lease() == kv::v1::LEASE_USE_OFF) {
-    policy.set_lease(kv::v1::LEASE_USE_OFF);
-  }
+  // Read modes have no total order.
   if (a.read() == b.read()) {
-    policy.set_staleness_bound_ms(std::min(a.staleness_bound_ms(), b.staleness_bound_ms()));
     return policy;
   }
   const bool one_is_any = a.read() == kv::v1::READ_MODE_ANY || b.read() == kv::v1::READ_MODE_ANY;
@@ -356,23 +249,20 @@ KeyspacePolicy StricterOf(const KeyspacePolicy& a, const KeyspacePolicy& b) {
 }
 
 absl::Status CheckAlteration(const KeyspacePolicy& from, const KeyspacePolicy& to) {
-  const std::pair<const char*, bool> fixed[] = {
-      {"policy.replication", from.replication() != to.replication()},
-      {"policy.partitions", from.partitions() != to.partitions()},
-      {"policy.routing", from.routing() != to.routing()},
-      {"policy.conflict", KeepsSiblings(from) != KeepsSiblings(to)}};
-  for (const auto& [field, changed] : fixed) {
-    if (changed) {
-      return InvalidField(field,
+  absl::Status not_yet;
+  for (const KeyspaceSetting& setting : KeyspaceSettings()) {
+    if (setting.can_be_altered() || setting.GetOrDefault(from) == setting.GetOrDefault(to)) {
+      continue;
+    }
+    if (setting.alter == Alter::kNever) {
+      return InvalidField(PathOf(setting),
                           "is fixed when the keyspace is created: make another one and copy the "
                           "data (kvctl scan, kvctl import)");
     }
+    not_yet = NotAvailableYet(PathOf(setting),
+                              fmt::format("changing the {} of an existing keyspace", setting.name));
   }
-  if (from.replicas() != to.replicas()) {
-    return NotAvailableYet("policy.replicas",
-                           "another number of replicas for a keyspace that is there");
-  }
-  return absl::OkStatus();
+  return not_yet;
 }
 
 }  // namespace quorate

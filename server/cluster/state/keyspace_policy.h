@@ -10,20 +10,14 @@
 #include "absl/status/statusor.h"
 #include "common/routing_key.h"
 #include "kv/v1/placement.pb.h"
+#include "proto/keyspace_settings.h"
 
 namespace quorate {
 
 inline constexpr uint32_t kPartitionsMax = 4096;
-inline constexpr uint32_t kPartitionsDefault = 16;
-inline constexpr uint32_t kReplicasDefault = 3;
 inline constexpr uint32_t kQuorumReplicasMax = 7;
-inline constexpr uint32_t kValueBytesDefault = 1u << 20;
-// No keyspace takes larger values.
-inline constexpr uint32_t kValueBytesMax = 16u << 20;
 inline constexpr uint32_t kSiblingValueBytesMax = 2u << 20;
 inline constexpr size_t kKeyspaceNameBytesMax = 64;
-inline constexpr uint32_t kStalenessBoundMsDefault = 5'000;
-inline constexpr uint32_t kStalenessBoundMsMax = 3'600'000;
 
 // 1..64 of a-z, A-Z, 0-9, "-", "_", "."; not "." or "..". `field` is named by the error.
 [[nodiscard]] absl::Status CheckKeyspaceName(std::string_view field, std::string_view name);

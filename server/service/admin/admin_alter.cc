@@ -27,13 +27,7 @@ absl::StatusOr<std::optional<ClusterCommand>> PlanAlteration(
   const kv::v1::KeyspacePolicy& present =
       keyspace.has_change() ? keyspace.change().to() : keyspace.policy();
   kv::v1::KeyspacePolicy whole = asked.policy();
-  // Released clients send all that they know.
-  if (!whole.has_ttl_ms()) {
-    whole.set_ttl_ms(present.ttl_ms());
-  }
-  if (!whole.has_changes_ms()) {
-    whole.set_changes_ms(present.changes_ms());
-  }
+  KeepMissingSettings(present, &whole);
   const auto policy = PolicyAskedFor(whole);
   if (!policy.ok()) {
     return policy.status();

@@ -1,0 +1,78 @@
+// The table of keyspace settings. Defaults, checks, policy changes and kvctl's flags and JSON all
+// come from it. Nodes use it when they apply the cluster state's log, so what a released row
+// accepts, and its default, must never change. Any thread may call these functions.
+#ifndef PROTO_KEYSPACE_SETTINGS_H_
+#define PROTO_KEYSPACE_SETTINGS_H_
+
+#include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "kv/v1/placement.pb.h"
+
+namespace quorate {
+
+inline constexpr uint32_t kPartitionsDefault = 16;
+inline constexpr uint32_t kReplicasDefault = 3;
+inline constexpr uint32_t kValueBytesDefault = 1u << 20;
+inline constexpr uint32_t kValueBytesMax = 16u << 20;
+inline constexpr uint32_t kStalenessBoundMsDefault = 5'000;
+inline constexpr uint32_t kStalenessBoundMsMax = 3'600'000;
+
+// One field of kv.v1.KeyspacePolicy. Its value is a number here, and 0 means that it is not set.
+struct KeyspaceSetting {
+  // How a user types the value. Times are stored in milliseconds.
+  enum class Syntax : uint8_t {
+    kChoice,
+    kQuorum,
+    kSwitch,
+    kCount,
+    kSize,
+    kStaleness,
+    kTtl,
+    kRetention
+  };
+  // Whether the setting can be altered, and which value holds while a change is under way.
+  enum class Alter : uint8_t { kNever, kNotYet, kNewValue, kLowerValue, kHigherValue };
+
+  [[nodiscard]] uint64_t Get(const kv::v1::KeyspacePolicy& policy) const;
+  [[nodiscard]] uint64_t GetOrDefault(const kv::v1::KeyspacePolicy& policy) const;
+  void Set(uint64_t value, kv::v1::KeyspacePolicy* policy) const;
+  [[nodiscard]] bool AppliesTo(const kv::v1::KeyspacePolicy& policy) const;
+  // For an enum, returns the words for the values from 1 on. For other fields it returns none.
+  [[nodiscard]] std::vector<std::string> Choices() const;
+  [[nodiscard]] bool can_be_altered() const { return alter >= Alter::kNewValue; }
+
+  std::string_view name;  // in the proto and in JSON
+  std::string_view flag;
+  std::string_view help;
+  Syntax syntax = Syntax::kChoice;
+  uint64_t default_value = 0;
+  uint64_t min = 0;  // for a value other than 0
+  uint64_t max = UINT64_MAX;
+  std::string_view max_text{};
+  Alter alter = Alter::kNever;
+  // The only replication to which the setting applies. The other one refuses it with the reason
+  // `otherwise`, or ignores it if that is empty.
+  kv::v1::Replication only = kv::v1::REPLICATION_UNSPECIFIED;
+  std::string_view otherwise{};
+  // The feature level that a value other than 0 needs. Each new setting has one, an `optional`
+  // field and no default, because released clients and nodes leave it out.
+  uint32_t feature_level = 0;
+};
+
+// Returns the rows, in the order of kvctl's JSON.
+[[nodiscard]] std::span<const KeyspaceSetting> KeyspaceSettings();
+// The name must be in the table.
+[[nodiscard]] const KeyspaceSetting& KeyspaceSettingNamed(std::string_view name);
+
+// Removes optional settings that are 0, so that nodes which lack them accept the policy.
+void ClearZeroSettings(kv::v1::KeyspacePolicy* policy);
+// Copies the optional settings that `policy` lacks from `current`.
+void KeepMissingSettings(const kv::v1::KeyspacePolicy& current, kv::v1::KeyspacePolicy* policy);
+
+}  // namespace quorate
+
+#endif  // PROTO_KEYSPACE_SETTINGS_H_
