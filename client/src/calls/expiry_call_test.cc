@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/src/calls/write_validation.h"
 #include "client/src/client_core.h"
 #include "client/src/transport/test_transport.h"
 #include "gmock/gmock.h"
@@ -253,10 +254,11 @@ TEST_F(ExpiryCallTest, WhatMakesNoSenseIsNotSent) {
   ExpectInvalid(atomic({.kind = Kind::kCheck, .key = "k"}), "operations[1].condition");
   ExpectInvalid(atomic({.kind = Kind::kIncrement, .key = "k", .condition = Condition::IfPresent()}),
                 "operations[1].condition");
-  for (const Kind kind : {Kind::kIncrement, Kind::kGet}) {
-    ExpectInvalid(atomic({.kind = kind, .key = "k", .condition = {.if_absent = true}}),
-                  "operations[1].condition");
-  }
+  ExpectInvalid(atomic({.kind = Kind::kIncrement, .key = "k", .condition = {.if_absent = true}}),
+                "operations[1].condition");
+  ExpectInvalid(atomic({.kind = Kind::kGet, .key = "k", .condition = Condition::IfPresent()}),
+                "operations[1].condition");
+  EXPECT_EQ(CheckTerms({.kind = Kind::kGet}, Condition::IfAbsent()), absl::OkStatus());
   ExpectInvalid(atomic({.kind = Kind::kDelete, .key = "k", .ttl = seconds(1)}),
                 "operations[1].ttl");
   ExpectInvalid(atomic({.kind = Kind::kCheck,

@@ -33,6 +33,11 @@ std::string WrongWithCondition(BatchOperation::Kind kind, const Condition& condi
     case BatchOperation::Kind::kTouch:
       return condition.if_absent ? "if_absent has no meaning for a touch" : "";
     case BatchOperation::Kind::kGet:
+      // Released programs may pass if_absent or if_version, which a get ignores without harm.
+      if (!condition.if_present && !condition.if_value) {
+        break;
+      }
+      [[fallthrough]];
     case BatchOperation::Kind::kIncrement:
       return !named.empty() ? "gets and increments take none; in an atomic batch add a check" : "";
     case BatchOperation::Kind::kPut:
