@@ -87,7 +87,7 @@ groups:
             than the others
           action: >-
             kvctl status lists them. The cause is a processor, memory or a bug, not the disk. Move
-            them away and drain their node: see docs/operating/operations.md, DATA DIFFERS.
+            them away and drain their node: see docs/operating/troubleshooting.md, DATA DIFFERS.
       - alert: QuorateHintsKept
         expr: quorate_hints > 0
         for: 1h
@@ -108,7 +108,7 @@ groups:
           action: >-
             Start the nodes that are down. A leader cures these replicas in a moment if a majority
             is intact. If a majority lost power at once, the partition stays down: see
-            docs/operating/operations.md, a machine lost power under a buffered keyspace.
+            docs/operating/troubleshooting.md, a machine lost power under a buffered keyspace.
       - alert: QuoratePowerLost
         expr: increase(quorate_power_losses_total[1h]) > 0
         labels: {severity: warning}
