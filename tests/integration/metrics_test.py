@@ -8,7 +8,6 @@ import json
 import os
 import re
 import subprocess
-import textwrap
 import unittest
 
 import cluster
@@ -44,10 +43,8 @@ def parse(text):
 
 
 def table():
-    """The rows of docs/operating/metrics.md: name → (type, labels, meaning). A row without a name continues
-    the meaning above it."""
+    """The rows of docs/operating/metrics.md: name → (type, labels, meaning)."""
     rows = {}
-    name = None
     with open(TABLE, encoding="utf-8") as page:
         for line in page:
             cells = [cell.strip() for cell in line.strip().strip("|").split("|")]
@@ -55,26 +52,17 @@ def table():
                 labels = [label for label in cells[2].replace("`", "").split(", ") if label]
                 name = cells[0].strip("`")
                 rows[name] = (cells[1], labels, cells[3])
-            elif len(cells) == 4 and not any(cells[:3]):
-                rows[name] = (*rows[name][:2], f"{rows[name][2]} {cells[3]}".strip())
     return rows
 
 
-def rows_of(name: str, kind: str, labels: list[str], meaning: str) -> str:
-    """A metric as the page has it: rows of at most 120 columns, broken between sentences if possible."""
+def row_of(name: str, kind: str, labels: list[str], meaning: str) -> str:
     shown = ", ".join(f"`{label}`" for label in labels)
-    rows = [f"| `{name}` | {kind} | {shown} |"]
-    for sentence in re.split(r"(?<=\.) ", meaning):
-        if len(f"{rows[-1]} {sentence} |") <= 120:
-            rows[-1] += f" {sentence}"
-        else:
-            rows += [f"| | | | {part}" for part in textwrap.wrap(sentence, 110, break_on_hyphens=False)]
-    return "".join(f"{row} |\n" for row in rows)
+    return f"| `{name}` | {kind} | {shown} | {meaning} |\n"
 
 
-def rewrite(name: str, rows: str) -> None:
+def rewrite(name: str, row: str) -> None:
     with open(TABLE, encoding="utf-8") as page:
-        text = re.sub(rf"^\| `{name}` \|.*\n(\| \| \| \|.*\n)*", lambda _: rows, page.read(), flags=re.MULTILINE)
+        text = re.sub(rf"^\| `{name}` \|.*\n", lambda _: row, page.read(), flags=re.MULTILINE)
     with open(TABLE, "w", encoding="utf-8") as page:
         page.write(text)
 
@@ -138,7 +126,7 @@ class MetricsTest(cluster.ClusterTest):
             row = wanted.get(name)
             if row is None or row[0] != family["type"] or row[2] != family["help"] or (
                     labels is not None and row[1] != labels):
-                right = rows_of(name, family["type"], labels or (row[1] if row else []), family["help"])
+                right = row_of(name, family["type"], labels or (row[1] if row else []), family["help"])
                 if row and os.environ.get("QUORATE_WRITE_METRICS_PAGE") == "1":
                     rewrite(name, right)
                 else:

@@ -13,27 +13,12 @@ import pathlib
 import re
 import subprocess
 import sys
-import textwrap
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 PAGE = ROOT / "docs" / "operating" / "kvd.md"
-ROW_COLUMNS_MAX = 120
 _TABLE = re.compile(r"(?<=<!-- options -->\n).*?(?=<!-- /options -->)", re.DOTALL)
 # The padding after a long option is one blank, so a value is recognised by its capitals.
 _OPTION = re.compile(r"  (--[a-z0-9-]+(?: [A-Z][A-Z:=,…]*(?= ))?) +(.+?)(?: Default: (.+)\.)?")
-
-
-def rows_of(option: str, default: str, meaning: str) -> list[str]:
-    """A meaning that is too long for one row goes on in further rows, by sentences where they fit."""
-    first, further = f"| `{option}` | {default} | ", "| | | "
-    width = ROW_COLUMNS_MAX - len(first) - len(" |")
-    cells: list[str] = []
-    for sentence in re.split(r"(?<=\.) ", meaning.replace("|", r"\|")):
-        if cells and len(cells[-1]) + 1 + len(sentence) <= width:
-            cells[-1] += " " + sentence
-        else:
-            cells += textwrap.wrap(sentence, width, break_on_hyphens=False, break_long_words=False)
-    return [f"{further if index else first}{cell} |" for index, cell in enumerate(cells)]
 
 
 def table_of(help_text: str) -> str:
@@ -44,7 +29,8 @@ def table_of(help_text: str) -> str:
         found = _OPTION.fullmatch(line)
         if found is None:
             raise ValueError(f"not an option: {line}")
-        rows += rows_of(found[1], found[3] or "", found[2])
+        meaning = found[2].replace("|", r"\|")
+        rows.append(f"| `{found[1]}` | {found[3] or ''} | {meaning} |")
     if not rows:
         raise ValueError("the help lists no options")
     return "\n".join(["| option | default | meaning |", "|---|---|---|", *rows]) + "\n"

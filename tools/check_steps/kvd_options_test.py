@@ -18,9 +18,9 @@ class TableTest(unittest.TestCase):
     def test_a_long_option_has_no_padding(self) -> None:
         self.assertEqual(rows("  --bytes-per-second SIZE A rate.\n"), ["| `--bytes-per-second SIZE` |  | A rate. |"])
 
-    def test_a_long_meaning_goes_on_in_further_rows(self) -> None:
+    def test_a_long_meaning_stays_in_one_row(self) -> None:
         table = rows("  --tls MODE   " + "word " * 60 + "end.\n")
-        self.assertLessEqual(max(map(len, table)), kvd_options.ROW_COLUMNS_MAX)
+        self.assertEqual(len(table), 1)
         self.assertEqual("".join(table).count("word"), 60)
 
     def test_help_in_another_form_is_refused(self) -> None:

@@ -11,6 +11,9 @@ PAGES = {name: (ROOT / name).read_text(encoding="utf-8")
          for name in [*MANUAL, "README.md", "CONTRIBUTING.md", "CHANGELOG.md", "SECURITY.md", "deploy/README.md"]}
 OLD_WORDS = (r"anew|(turn(s|ed|ing)?) back|marks? of (a )?deletions?|request memory|knobs?|mend(s|ed|ing)?|told|"
              r"folders?")
+# Their tables quote a program's help, and Markdown cannot wrap a row.
+GENERATED = ("docs/operating/kvd.md", "docs/operating/metrics.md")
+GENERATED_ROW = ("| `--", "| `quorate_", "| `process_")
 DIARY = r"20\d\d-\d\d-\d\d|(first|second|earlier|last) series|run records?|issue #?\d+|(an )?earlier (draft|attempt)s"
 
 
@@ -52,8 +55,15 @@ class ManualTest(unittest.TestCase):
     def test_lines_and_tables_fit_a_screen(self):
         wide = [f"{name}:{number}" for name, text in PAGES.items()
                 for number, line in enumerate(as_shown(text).splitlines(), 1)
-                if len(line) > (120 if line.lstrip().startswith("|") else 100)]
+                if len(line) > (120 if line.lstrip().startswith("|") else 100)
+                and not (name in GENERATED and line.startswith(GENERATED_ROW))]
         self.assertEqual(wide, [])
+
+    def test_no_generated_row_continues_another(self):
+        self.assertEqual([name for name in GENERATED if "\n| |" in PAGES[name]], [])
+
+    def test_no_page_outgrows_one_topic(self):
+        self.assertEqual([name for name in MANUAL if PAGES[name].count("\n") > 500], [])
 
     def test_it_uses_the_words_of_the_glossary(self):
         self.assertEqual(where(OLD_WORDS), [])
