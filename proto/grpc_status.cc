@@ -10,7 +10,7 @@
 namespace quorate {
 namespace {
 
-// gRPC's clients take 8 KiB of metadata, of which names and the other headers need some.
+// gRPC clients accept 8 KiB of metadata, including header names and the other headers.
 constexpr size_t kErrorBytesMax = 7'900;
 
 }  // namespace
@@ -31,7 +31,8 @@ grpc::Status ToGrpc(const absl::Status& status) {
   wire.add_details()->PackFrom(*detail);
   if (const auto& entries = detail->session_token().entries();
       !entries.empty() && wire.ByteSizeLong() + message.size() > kErrorBytesMax) {
-    // AddSeen puts what is new last. Not in the place of the token, for which callers drop theirs.
+    // AddSeen appends, so the last entry is the newest. It goes into a separate detail, because
+    // callers replace their own token with the one in the ErrorDetail.
     kv::v1::SessionToken addition;
     *addition.add_entries() = *entries.rbegin();
     wire.add_details()->PackFrom(addition);

@@ -1,5 +1,4 @@
-// absl::Status with an ErrorDetail <-> grpc::Status with the same detail in its trailer. For the
-// gRPC adapters of server and client only.
+// Converts between absl::Status and grpc::Status, keeping the ErrorDetail. For gRPC adapters only.
 #ifndef PROTO_GRPC_STATUS_H_
 #define PROTO_GRPC_STATUS_H_
 

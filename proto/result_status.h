@@ -1,5 +1,4 @@
-// Answers of several operations in one message: how each of them tells a status, by the fields
-// `code`, `message` and `error` (kv.v1.BatchResult, kv.v1.PipelineAnswer).
+// Writes and reads the `code`, `message` and `error` fields of a BatchResult or PipelineAnswer.
 #ifndef PROTO_RESULT_STATUS_H_
 #define PROTO_RESULT_STATUS_H_
 

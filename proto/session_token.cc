@@ -8,7 +8,6 @@ namespace {
 using kv::v1::SessionToken;
 using kv::v1::SessionTokenEntry;
 
-// Whatever `covered` promises, `by` does.
 bool IsCovered(const SessionTokenEntry& covered, const SessionTokenEntry& by) {
   return covered.keyspace_id() == by.keyspace_id() && covered.hash_begin() >= by.hash_begin() &&
          covered.hash_end() <= by.hash_end() && covered.version() <= by.version();

@@ -1,5 +1,4 @@
-// What a session has seen, as servers and clients keep it: for each part of a keyspace's hash space
-// the newest version that there was when it was answered. Pure functions.
+// Pure functions on session tokens, which hold the newest version seen in each hash range.
 #ifndef PROTO_SESSION_TOKEN_H_
 #define PROTO_SESSION_TOKEN_H_
 
@@ -10,13 +9,12 @@
 
 namespace quorate {
 
-// The newest version that the token names of any hash from `begin` to `end` of the keyspace, 16
-// bytes; empty: it names none.
+// Returns the newest version among the entries that overlap hashes [begin, end]; empty if none do.
 [[nodiscard]] std::string SeenIn(const kv::v1::SessionToken& token, uint64_t keyspace_id,
                                  uint64_t begin, uint64_t end);
 
-// The token names this too. It never goes back, and says the same thing once: an entry gives way to
-// a later one of the same hashes, or of more. A new entry comes last.
+// Appends `entry`, unless an existing entry covers it, and removes the entries that it covers. One
+// entry covers another if its range includes the other's and its version is at least as new.
 void AddSeen(const kv::v1::SessionTokenEntry& entry, kv::v1::SessionToken* token);
 
 }  // namespace quorate
