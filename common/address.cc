@@ -26,7 +26,7 @@ bool IsOfHost(char c) {
          std::string_view("-._*%:").find(c) != std::string_view::npos;
 }
 
-// Empty: nothing.
+// Returns an empty string if the address is valid.
 std::string FaultOfAddress(std::string_view text) {
   const size_t colon = text.rfind(':');
   if (IsPort(text.substr(text.starts_with(':') ? 1 : 0))) {

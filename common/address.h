@@ -1,4 +1,4 @@
-// Addresses as people type them, and "host:port" in its parts.
+// Parses and classifies "host:port" addresses.
 #ifndef COMMON_ADDRESS_H_
 #define COMMON_ADDRESS_H_
 
@@ -10,7 +10,7 @@
 
 namespace quorate {
 
-// As the resolver takes them.
+// An address in the form that getaddrinfo takes.
 struct HostAndPort {
   std::string host;
   std::string port;  // empty: the address has none
@@ -21,21 +21,21 @@ struct HostAndPort {
 // Whether `host`, without port or brackets, is an IPv4 or IPv6 address rather than a name.
 [[nodiscard]] bool IsNumericHost(const std::string& host);
 
-// Of this machine, by its text alone.
+// Whether the address is "localhost" or a loopback address. Does not resolve names.
 [[nodiscard]] bool IsLoopback(const std::string& address);
 
 struct TypedAddress {
   std::string address;     // host:port
-  bool wants_tls = false;  // it was typed as https://…
+  bool wants_tls = false;  // the scheme was https or grpcs
 };
 
-// HOST:PORT, perhaps within spaces, behind http:// or the like, and before a slash.
-// INVALID_ARGUMENT names the text, what is wrong with it, and what to write.
+// Parses HOST:PORT, allowing surrounding spaces, a scheme such as http://, and a trailing slash.
+// INVALID_ARGUMENT quotes the text, and says what is wrong and what to write.
 absl::StatusOr<TypedAddress> ParseAddress(std::string_view text);
-// The parts of a list: between commas, semicolons or white space.
+// Splits at commas, semicolons and white space.
 [[nodiscard]] std::vector<std::string> SplitList(std::string_view text);
 
-// The variable of the environment that may send gRPC through a proxy; empty: none is set.
+// Returns the environment variable that may send gRPC through a proxy; empty if none is set.
 [[nodiscard]] std::string ProxyVariable();
 
 }  // namespace quorate

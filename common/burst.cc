@@ -20,7 +20,7 @@ Burst::~Burst() {
   if (t_burst != this) {
     return;
   }
-  t_burst = nullptr;  // what the tasks leave in turn runs at once
+  t_burst = nullptr;  // tasks that these tasks add run at once
   for (auto& task : tasks_) {
     task();
   }

@@ -1,4 +1,3 @@
-// What several steps in a row would each do, done once behind the last of them.
 #ifndef COMMON_BURST_H_
 #define COMMON_BURST_H_
 
@@ -8,10 +7,10 @@
 
 namespace quorate {
 
-// Lives on the stack of a thread that is about to call many who know nothing of each other: the
-// answers to all writes of a batch, say. Those that would rather act once for all of them leave a
-// task here, which runs when the outermost burst of the thread ends. Without a burst it runs at
-// once, so nobody has to know who calls.
+// A scope that lets independent callbacks share one final action, such as a flush. A thread puts a
+// Burst on its stack before it runs many callbacks, for example those of a batch of writes. A task
+// given to AtEnd runs when the thread's outermost Burst ends, or at once if there is none, so a
+// callback need not know its caller.
 class Burst {
  public:
   Burst();

@@ -1,4 +1,3 @@
-// How what is asked elsewhere answers.
 #ifndef COMMON_CALLBACK_H_
 #define COMMON_CALLBACK_H_
 
@@ -7,7 +6,7 @@
 
 namespace quorate {
 
-// Called once, maybe before the call that it was given to returns.
+// Receives an asynchronous result. It is called once, possibly before the initiating call returns.
 template <class T>
 using Callback = absl::AnyInvocable<void(absl::StatusOr<T>)>;
 

@@ -1,4 +1,3 @@
-// The production clock: the kernel's.
 #ifndef COMMON_CLOCK_H_
 #define COMMON_CLOCK_H_
 
@@ -6,8 +5,8 @@
 
 namespace quorate {
 
-// Now() is CLOCK_BOOTTIME, which counts suspended time too: a lease must not outlive a laptop's
-// lid. WallNow() is CLOCK_REALTIME. Stateless; any thread.
+// The production clock. Now() is CLOCK_BOOTTIME, which counts suspended time, so that a lease
+// expires while its machine sleeps. WallNow() is CLOCK_REALTIME. Stateless and thread-safe.
 class KernelClock final : public Clock {
  public:
   [[nodiscard]] MonotonicTime Now() const override;

@@ -14,7 +14,7 @@ namespace {
 thread_local const EventLoop* t_current_loop = nullptr;
 
 constexpr size_t kThreadNameMax = 15;  // pthread_setname_np refuses longer ones
-// Then a sleep with a timer ahead looks at the clock again, which goes on in a suspended machine.
+// A sleep for a timer rereads the clock this often, because boot time advances during a suspend.
 constexpr Duration kSleepMax = std::chrono::seconds(1);
 
 }  // namespace
@@ -40,7 +40,7 @@ bool EventLoop::Post(Task task) {
     }
     queue_length_.fetch_add(1, std::memory_order_relaxed);
     queue_.push_back(std::move(task));
-    // Whoever runs the loop looks at the queue once more, under the lock, before it stops.
+    // The thread that runs the loop rechecks the queue under the lock before it stops.
     if (!sleeping_ || visitor_ == Visitor::kAtWork) {
       return true;
     }
@@ -48,10 +48,10 @@ bool EventLoop::Post(Task task) {
       return true;
     }
     if (lent == nullptr) {
-      // By who wakes it, not by the woken thread: until that runs, others need not wake it again.
+      // The waker clears this, so that other posters do not wake the thread again before it runs.
       sleeping_ = false;
     } else {
-      // Whoever comes first: another one that has promised it may be held up.
+      // Promise a visit even if another thread has, since that one may be blocked. The first wins.
       visitor_ = Visitor::kPromised;
       promised_by_ = lent;
       ++visits_ahead_;
@@ -74,7 +74,7 @@ TimerId EventLoop::PostAt(MonotonicTime when, Task task) {
     }
     timer = timers_.Add(when, std::move(task));
     next_due_.store(timers_.Earliest(), std::memory_order_relaxed);
-    // A visitor looks for them when it leaves.
+    // A visitor checks the timers when it leaves.
     if (!sleeping_ || visitor_ != Visitor::kNone || when >= wakes_at_) {
       return timer;
     }
@@ -85,7 +85,7 @@ TimerId EventLoop::PostAt(MonotonicTime when, Task task) {
 }
 
 bool EventLoop::Cancel(TimerId timer) {
-  // Dies behind the lock: what it holds may post, or cancel, in turn.
+  // Destroyed after unlocking, because the destructors of its captures may post or cancel.
   Task cancelled;
   {
     MutexLock lock(&mutex_);
@@ -114,8 +114,8 @@ void EventLoop::Run() {
     RunDueTimers();
     RunTasks();
   }
-  // What the dropped timers captured is destroyed here, on the loop that it belongs to.
-  // Declared before the lock, hence destroyed behind it.
+  // Destroys the dropped timers' captures on their own loop. Declared before the lock, so that this
+  // happens after unlocking.
   TimerTable dropped;
   MutexLock lock(&mutex_);
   std::swap(dropped, timers_);
@@ -130,7 +130,7 @@ bool EventLoop::TakeWork() {
       awaits_visitor_ = false;
       continue;
     }
-    visitor_ = Visitor::kNone;  // who has promised to come and has not by now is too late
+    visitor_ = Visitor::kNone;  // a promised visitor that has not arrived is too late
     if (!queue_.empty()) {
       running_.swap(queue_);
       return true;
@@ -158,7 +158,7 @@ bool EventLoop::BeginVisit() {
   --visits_ahead_;
   if (visitor_ != Visitor::kPromised) {
     if (awaits_visitor_) {
-      wake_.NotifyOne();  // under the lock: behind it the loop may be gone
+      wake_.NotifyOne();  // under the lock: after unlocking, the loop may be destroyed
     }
     return false;
   }
@@ -194,7 +194,7 @@ void EventLoop::RunTasks() {
   size_t since_timers = 0;
   for (Task& task : running_) {
     queue_length_.fetch_sub(1, std::memory_order_relaxed);
-    // For each task, not for all: whom it has posted to need not wait for those behind it.
+    // One scope per task, so that the loops it posts to need not wait for the later tasks.
     if (kind_ == Kind::kLending) {
       const LentThread lent;
       RunTask(task);
@@ -209,19 +209,19 @@ void EventLoop::RunTasks() {
   running_.clear();
 }
 
-// Moved out, so that what the task holds dies when it has run and not at the end of the batch.
+// Moves the task out, so that its captures are destroyed now and not at the end of the batch.
 void EventLoop::RunTask(Task& task) {
   Task running = std::move(task);
   running();
 }
 
 void EventLoop::RunDueTimers() {
-  // One that another thread sets just now may be missed: TakeWork looks again, under the lock,
-  // before the loop sleeps.
+  // This may miss a timer that another thread is setting. TakeWork rechecks under the lock before
+  // the loop sleeps.
   if (next_due_.load(std::memory_order_relaxed) == MonotonicTime::max()) {
     return;
   }
-  // One reading for the whole round: timers that set each other anew for "now" cannot starve tasks.
+  // Reads the clock once, so that timers which keep setting timers for "now" cannot starve tasks.
   const MonotonicTime now = clock_->Now();
   while (next_due_.load(std::memory_order_relaxed) <= now) {
     Task task;

@@ -1,4 +1,3 @@
-// An Executor on a thread of its own.
 #ifndef COMMON_EVENT_LOOP_H_
 #define COMMON_EVENT_LOOP_H_
 
@@ -15,36 +14,32 @@ namespace quorate {
 
 class LentThread;
 
-// Posted tasks wait in a vector that the loop swaps out whole, so a burst of them costs the loop
-// one lock; a poster wakes the thread only when it sleeps, and who sets a timer only when it would
-// sleep past it. Timers are under the same lock, which the loop takes for them only when one is
-// due.
+// An Executor with its own thread. The loop swaps out the whole task queue at once, so many tasks
+// cost it one lock. Post wakes the thread only if it sleeps, and PostAt only if it would sleep past
+// the timer. Timers share the lock, which the loop takes for them only when one is due.
 //
-// Order: tasks run in the order of Post. A timer that is due runs before tasks posted after it fell
-// due, as seen in batches of at most kTasksBetweenTimers tasks.
+// Tasks run in the order of Post. Due timers run at least every kTasksBetweenTimers tasks.
 //
-// A loop that takes visits is run by whoever posts to it while its own thread sleeps, if that
-// thread is a LentThread: then its tasks run there as soon as the present one has ended, still one
-// at a time and in order. Its own thread takes over when a visitor has run kVisitRounds rounds and
-// there is more, and when it wakes for a timer before a promised visitor has come: that one may be
-// waiting for a disk. For loops whose tasks are short; for those that block there is nothing to
-// gain.
+// If a LentThread posts to a sleeping kTakingVisits loop, it "visits" instead of waking the loop:
+// after its current task it runs the loop's tasks itself, still one at a time and in order. The
+// loop's own thread takes over if work remains after kVisitRounds rounds, or if it wakes for a
+// timer before the visitor arrives, which may be blocked on a disk. Visits pay off only for loops
+// with short, non-blocking tasks.
 //
-// Sleeping counts on CLOCK_MONOTONIC while `when` is in boot time: after a suspend a timer may be
-// late by a second, never early.
+// Sleeps use CLOCK_MONOTONIC while `when` is boot time, so after a suspend a timer may be up to a
+// second late, but never early.
 //
-// Owned by main() or a test, which destroys it after all that live on it. Stop() and the destructor
-// must not be called from the loop itself.
+// Owned by main() or a test, which destroys it after everything that runs on it. Stop() and the
+// destructor must not be called from the loop itself.
 class EventLoop final : public Executor {
  public:
   enum class Kind : uint8_t {
     kPlain,
     kLending,       // its thread visits other loops between its tasks
-    kTakingVisits,  // see above
+    kTakingVisits,  // lent threads may run its tasks
   };
 
-  // `name` is the thread's (15 characters are shown). `clock` outlives the loop. The thread starts
-  // at once.
+  // Starts a thread called `name`, of which 15 characters are shown. `clock` outlives the loop.
   EventLoop(std::string name, const Clock* clock, Kind kind = Kind::kPlain);
   ~EventLoop() override;
   EventLoop(const EventLoop&) = delete;
@@ -62,8 +57,8 @@ class EventLoop final : public Executor {
   // the loop's; a second call does nothing.
   void Stop();
 
-  // For LentThread, once for each time that it was told of the loop: runs what is there on the
-  // calling thread, unless others have done so meanwhile.
+  // Runs the queued tasks on the calling thread, unless another thread has done so meanwhile.
+  // LentThread calls this once per LentThread::Add.
   void Visit() ABSL_LOCKS_EXCLUDED(mutex_);
 
  private:
@@ -74,7 +69,7 @@ class EventLoop final : public Executor {
   static constexpr int kVisitRounds = 4;
 
   void Run();
-  // False: nobody is wanted any more.
+  // Returns false if the visit is no longer needed.
   bool BeginVisit() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Waits for work and takes it. False when the loop has stopped and nothing is left.
   bool TakeWork() ABSL_LOCKS_EXCLUDED(mutex_);
@@ -85,7 +80,7 @@ class EventLoop final : public Executor {
   const Clock* const clock_;
   const Kind kind_;
   std::atomic<size_t> queue_length_{0};
-  // No timer is due before: what the loop looks at without the lock.
+  // No timer is due before this. The loop reads it without the lock.
   std::atomic<MonotonicTime> next_due_{MonotonicTime::max()};
 
   mutable Mutex mutex_;
@@ -93,15 +88,15 @@ class EventLoop final : public Executor {
   bool sleeping_ ABSL_GUARDED_BY(mutex_) = false;
   MonotonicTime wakes_at_ ABSL_GUARDED_BY(mutex_);  // while it sleeps
   Visitor visitor_ ABSL_GUARDED_BY(mutex_) = Visitor::kNone;
-  const LentThread* promised_by_ ABSL_GUARDED_BY(mutex_) = nullptr;  // the last one to promise
-  // Visits to come, wanted or not: the loop lives until then.
+  const LentThread* promised_by_ ABSL_GUARDED_BY(mutex_) = nullptr;  // the latest visitor
+  // Promised visits, needed or not. The loop must stay alive until all have happened.
   size_t visits_ahead_ ABSL_GUARDED_BY(mutex_) = 0;
   bool awaits_visitor_ ABSL_GUARDED_BY(mutex_) = false;
   bool stopping_ ABSL_GUARDED_BY(mutex_) = false;
   std::vector<Task> queue_ ABSL_GUARDED_BY(mutex_);
   TimerTable timers_ ABSL_GUARDED_BY(mutex_);
 
-  // The loop's own: of its thread, or of the visitor.
+  // Used only by the thread that is running the loop: its own, or a visitor.
   std::vector<Task> running_;
 
   std::thread thread_;

@@ -14,27 +14,27 @@ namespace quorate {
 
 using raft::Duration;
 using raft::MonotonicTime;
-// Microseconds since the Unix epoch, as told by the wall clock: may jump in either direction, and
-// is used for stamps that people read and for proposing versions, never for safety or time-outs.
+// Wall-clock microseconds since the Unix epoch. This time may jump in either direction, so it is
+// used for display and for proposing versions, never for safety or timeouts.
 using WallMicros = int64_t;
 
 using Task = absl::AnyInvocable<void()>;
 
-// Any thread may call any clock.
+// A source of time. Thread-safe.
 class Clock {
  public:
   virtual ~Clock() = default;
-  // Since boot, suspend included; never goes back on one node.
+  // Returns the time since boot, including suspends. It never decreases on one node.
   [[nodiscard]] virtual MonotonicTime Now() const = 0;
   [[nodiscard]] virtual WallMicros WallNow() const = 0;
 };
 
-// Names a pending timer of one Executor; 0 is never given out.
+// Identifies a pending timer of one Executor; 0 is never a valid id.
 using TimerId = uint64_t;
 
-// One event loop: runs its tasks one at a time, in the order they were posted. What lives on a loop
-// is touched by that loop only and needs no lock. Tasks must not block, except on loops made for
-// blocking work (the log writer's, apply, background).
+// An event loop: it runs tasks one at a time, in the order they were posted. State that only one
+// loop touches needs no lock. Tasks must not block, except on the loops made for blocking work (log
+// writer, apply, background).
 class Executor {
  public:
   virtual ~Executor() = default;
@@ -42,7 +42,7 @@ class Executor {
   virtual bool Post(Task task) = 0;
   // Any thread. Runs the task on the loop, not before `when`.
   virtual TimerId PostAt(MonotonicTime when, Task task) = 0;
-  // Any thread. True if the task will not run: nothing of it is left.
+  // Any thread. Returns true if the task was destroyed without running.
   virtual bool Cancel(TimerId timer) = 0;
   // Tasks posted and not yet begun, timers excluded: for admission and metrics.
   [[nodiscard]] virtual size_t QueueLength() const = 0;
@@ -50,7 +50,7 @@ class Executor {
   [[nodiscard]] virtual bool IsCurrent() const = 0;
 };
 
-// Uniform random numbers. Not for several threads at once: each user takes its own by Fork.
+// Uniform random numbers. Not thread-safe: each user gets its own generator from Fork.
 class Random {
  public:
   virtual ~Random() = default;

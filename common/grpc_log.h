@@ -1,10 +1,10 @@
-// gRPC's own lines on standard error name its source files, not causes.
 #ifndef COMMON_GRPC_LOG_H_
 #define COMMON_GRPC_LOG_H_
 
 namespace quorate {
 
-// For main(): drops them, unless GRPC_VERBOSITY asks for them.
+// Discards gRPC's own log lines, which name its source files rather than causes, unless
+// GRPC_VERBOSITY is set. Called by main().
 void SilenceGrpcLog();
 
 }  // namespace quorate

@@ -19,14 +19,14 @@ LentThread::~LentThread() {
   if (!outermost_) {
     return;
   }
-  // What is posted by these turns comes behind them.
+  // A visit may append further visits.
   size_t visited = 0;
   size_t done = 0;
   while (visited < visits_.size() || done < afterwards_.size()) {
     if (visited < visits_.size()) {
       visits_[visited++]->Visit();
     } else {
-      // Moved out, since it may leave another one.
+      // Moved out, since the task may append another.
       Task task = std::move(afterwards_[done++]);
       task();
     }

@@ -1,4 +1,3 @@
-// Threads that carry the turns of other loops along.
 #ifndef COMMON_LENT_THREAD_H_
 #define COMMON_LENT_THREAD_H_
 
@@ -11,10 +10,10 @@ namespace quorate {
 
 class EventLoop;
 
-// Lives on the stack of a thread while it deals with one thing (a task, the events that were
-// there). At its end the thread runs what that posted to sleeping loops that take visits
-// (EventLoop), which saves waking their own threads: a wake-up costs more than most turns. Not
-// before, since whoever posts may hold locks that the loop's tasks take. Nested ones do nothing.
+// A scope that lends the calling thread to sleeping event loops (see EventLoop). It spans one task
+// or one batch of events. When it ends, the thread itself runs what it posted to loops that take
+// visits, because waking their threads costs more than most tasks. It waits until then because the
+// poster may hold locks that those tasks take. Nested scopes do nothing.
 class LentThread {
  public:
   LentThread();
@@ -22,12 +21,12 @@ class LentThread {
   LentThread(const LentThread&) = delete;
   LentThread& operator=(const LentThread&) = delete;
 
-  // The calling thread's, or null.
+  // Returns the calling thread's scope, or null.
   [[nodiscard]] static LentThread* Current();
-  // The loop is visited at the end.
+  // Schedules a visit to `loop` for the end of the scope.
   void Add(EventLoop* loop) { visits_.push_back(loop); }
-  // Runs the task behind the visits, or now where the calling thread is not lent: for what nobody
-  // waits for, such as asking a connection for its next message, which sends a packet.
+  // Runs `task` after the visits, or at once if the thread is not lent. Use it for work that nobody
+  // waits for, such as requesting a connection's next message, which sends a packet.
   static void Afterwards(Task task);
 
  private:

@@ -43,7 +43,7 @@ class ABSL_SCOPED_LOCKABLE MutexLock {
   Mutex* const mutex_;
 };
 
-// Waits may end without a reason: callers loop over their condition.
+// Waits may wake spuriously, so callers loop over their condition.
 class CondVar {
  public:
   CondVar() = default;
@@ -56,8 +56,7 @@ class CondVar {
     lock.release();
   }
 
-  // Counts on CLOCK_MONOTONIC, so a jump of the wall clock neither shortens nor stretches it. False
-  // when the time passed.
+  // Returns false on timeout. Uses CLOCK_MONOTONIC, so jumps of the wall clock have no effect.
   bool WaitFor(Mutex* mutex, std::chrono::nanoseconds timeout)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex) {
     std::unique_lock<std::mutex> lock(mutex->mutex_, std::adopt_lock);

@@ -40,7 +40,7 @@ uint64_t SeededRandom::Next() {
 
 uint64_t UniformBelow(Random& random, uint64_t bound) {
   QUORATE_CHECK(bound > 0);
-  // Numbers from the incomplete last stretch would favour small results; they are drawn again.
+  // Rejection sampling avoids modulo bias.
   const uint64_t reject_below = (0 - bound) % bound;
   uint64_t drawn = random.Next();
   while (drawn < reject_below) {

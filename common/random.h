@@ -17,7 +17,7 @@ class SeededRandom final : public Random {
 
   uint64_t Next() override;
 
-  // A generator of its own for another user. Draws one number from this one.
+  // Returns an independent generator, seeded with one number from this one.
   SeededRandom Fork() { return SeededRandom(Next()); }
 
  private:
@@ -33,8 +33,7 @@ bool Chance(Random& random, double probability);
 // Uniform in [low, high]; low <= high.
 Duration UniformDuration(Random& random, Duration low, Duration high);
 
-// Two seeds mixed into one, so that a run's seed and, say, a node's number give a stream of its
-// own.
+// Mixes two seeds, for example to derive a node's own stream from a run's seed and the node's id.
 uint64_t MixSeed(uint64_t a, uint64_t b);
 
 // 64 bits from getrandom(2).

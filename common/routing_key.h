@@ -18,7 +18,7 @@ enum class RoutingRule : uint8_t {
   kWhole,  // always the whole key
 };
 
-// The bytes of `key` that decide its partition; a part of `key`.
+// Returns the substring of `key` that decides its partition.
 [[nodiscard]] std::string_view RoutingKey(std::string_view key, RoutingRule rule);
 
 // The routing key that every key with this prefix has, if they all have the same: the prefix must
@@ -26,7 +26,7 @@ enum class RoutingRule : uint8_t {
 [[nodiscard]] std::optional<std::string_view> RoutingKeyOfPrefix(std::string_view prefix,
                                                                  RoutingRule rule);
 
-// First key behind all keys with this prefix; empty: there is none.
+// Returns the smallest key greater than all keys with this prefix; empty if there is none.
 [[nodiscard]] std::string PrefixEnd(std::string prefix);
 
 // XXH3, 64 bits, seed 0.
@@ -35,7 +35,7 @@ enum class RoutingRule : uint8_t {
 // The top log2(partitions) bits of the hash. `partitions` is a power of two, 1..2^31.
 [[nodiscard]] uint32_t PartitionOfHash(uint64_t hash, uint32_t partitions);
 
-// All of the above.
+// Combines RoutingKey, RoutingHash and PartitionOfHash.
 [[nodiscard]] uint32_t PartitionOfKey(std::string_view key, RoutingRule rule, uint32_t partitions);
 
 // The slice of the hash space that a partition owns, both ends included.

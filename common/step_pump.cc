@@ -8,7 +8,7 @@ namespace {
 
 using Steps = std::vector<absl::AnyInvocable<void()>>;
 
-// Left by the step that this thread is in; null: it is in none.
+// The steps queued by this thread's current step; null outside a step.
 thread_local Steps* t_left = nullptr;
 
 }  // namespace
@@ -21,9 +21,9 @@ void StepPump::Run(absl::AnyInvocable<void()> step) {
   Steps left;
   t_left = &left;
   step();
-  step = nullptr;  // what it kept alive may leave steps too
+  step = nullptr;  // the destructors of its captures may queue steps too
   while (!left.empty()) {
-    // Taken out, since each of them may leave more.
+    // Moved out, since each step may queue more.
     for (auto& next : std::exchange(left, {})) {
       next();
       next = nullptr;

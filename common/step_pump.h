@@ -1,4 +1,3 @@
-// Loops whose steps end in a callback.
 #ifndef COMMON_STEP_PUMP_H_
 #define COMMON_STEP_PUMP_H_
 
@@ -6,18 +5,18 @@
 
 namespace quorate {
 
-// A callback may run at once, inside the call that asked. A loop that asks its next question in the
-// answer to the last one then nests a little deeper with every step, and after some hundreds the
-// stack is full. Such a loop hands its next step to Run instead, and returns:
+// A trampoline for asynchronous loops. A callback may run inside the call that started its request.
+// A loop that starts the next request from that callback recurses, and overflows the stack after
+// some hundred steps. Such a loop passes its next step to Run instead, and returns:
 //
 //   void Next() { ask_(key, [self](Answer answer) { StepPump::Run([self] { self->Next(); }); }); }
 //
-// Any thread; threads know nothing of each other's steps. Whoever calls Run may be gone when it
-// returns: a step keeps alive what it needs.
+// Each thread has its own queue. The calling object may be destroyed by the time Run returns, so a
+// step must keep alive what it needs.
 class StepPump {
  public:
-  // Runs `step` now, unless this thread is in a step already: then as soon as that one, and those
-  // left before, have ended. So nobody may wait, inside a step, for what another one is to do.
+  // Runs `step` now, or queues it if this thread is already in a step. Queued steps run in order
+  // after the current one, so a step must never wait for another.
   static void Run(absl::AnyInvocable<void()> step);
 };
 

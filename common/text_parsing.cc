@@ -14,7 +14,7 @@ namespace {
 struct TimeUnit {
   int64_t nanoseconds = 0;
   std::string_view letters;
-  std::string_view abbreviation;  // this and the word also with an s
+  std::string_view abbreviation;  // this and the word may take a plural s
   std::string_view word;
 };
 
@@ -41,7 +41,7 @@ int64_t NanosecondsOfUnit(std::string_view name) {
   return 0;
 }
 
-// Takes the longest beginning of *text that consists of `characters`, and the spaces behind it.
+// Consumes the longest prefix of *text that consists of `characters`, and the spaces after it.
 std::string_view TakeRunOf(std::string_view characters, std::string_view* text) {
   const std::string_view run = text->substr(0, text->find_first_not_of(characters));
   text->remove_prefix(std::min(text->find_first_not_of(' ', run.size()), text->size()));
@@ -101,7 +101,7 @@ absl::StatusOr<uint64_t> ParseSize(std::string_view text) {
   const std::optional<double> number = ParsePlainNumber(digits);
   const uint64_t unit = BytesOfUnit(LowerCaseOf(rest));
   const bool is_whole = digits.find('.') == std::string_view::npos;
-  // "1.000" is a thousand to some.
+  // In some locales, "1.000" means a thousand.
   if (!number || unit == 0 || (unit == 1 && !is_whole) ||
       *number * static_cast<double>(unit) >= kMost) {
     return absl::InvalidArgumentError(

@@ -1,4 +1,4 @@
-// Sizes, times and names as people type them: one reading for kvd and kvctl. Pure.
+// Pure parsers for the sizes, durations and names that users type, shared by kvd and kvctl.
 #ifndef COMMON_TEXT_PARSING_H_
 #define COMMON_TEXT_PARSING_H_
 
@@ -12,22 +12,22 @@
 
 namespace quorate {
 
-// Bytes, or a number with a unit in any case: KiB, MiB, GiB, TiB and K, M, G, T count by 1024, KB,
-// MB, GB, TB by 1000. "1.5 GiB" is one. INVALID_ARGUMENT names the text and what to write.
+// Parses bytes with an optional case-insensitive unit, such as "1.5 GiB". KiB to TiB and K to T are
+// powers of 1024, KB to TB of 1000. INVALID_ARGUMENT quotes the text and says what to write.
 absl::StatusOr<uint64_t> ParseSize(std::string_view text);
-// As ParseSize reads it, exactly: "256MiB".
+// Formats a size so that ParseSize reads it back exactly: "256MiB".
 [[nodiscard]] std::string SizeText(uint64_t bytes);
 
-// Digits with one point at most, and nothing else.
+// Accepts only digits and at most one decimal point.
 [[nodiscard]] std::optional<double> ParsePlainNumber(std::string_view text);
-// Numbers with units from ns to w, or their words, each smaller than the one before it: "1h30m",
-// "1.5 seconds". Not a number alone.
+// Parses a duration such as "1h30m" or "1.5 seconds". Units are required, range from ns to w, and
+// must appear in descending order.
 [[nodiscard]] std::optional<double> ParseMilliseconds(std::string_view text);
 
 // Removes spaces and tabs from both ends.
 [[nodiscard]] std::string_view WithoutBlanks(std::string_view text);
 
-// The one of `known` that was most likely meant; empty: none is near.
+// Returns the word in `known` that was most likely meant; empty if none is close.
 [[nodiscard]] std::string NearestWord(std::string_view typed,
                                       const std::vector<std::string>& known);
 

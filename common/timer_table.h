@@ -1,4 +1,3 @@
-// The timers of one executor.
 #ifndef COMMON_TIMER_TABLE_H_
 #define COMMON_TIMER_TABLE_H_
 
@@ -10,9 +9,9 @@
 
 namespace quorate {
 
-// Most timers are deadlines, and most deadlines are taken back long before they come: nothing is
-// left of those. One lock of the owner's guards it; what it gives away is run, or dies, outside of
-// that, since a task's captures may set and cancel timers when they die.
+// The timers of one executor. Most are deadlines that are cancelled long before they fire, so Take
+// frees an entry at once. The owner's lock guards the table. Run or destroy a returned task outside
+// that lock, because the destructors of its captures may set and cancel timers.
 class TimerTable {
  public:
   TimerId Add(MonotonicTime when, Task task) {
@@ -21,13 +20,13 @@ class TimerTable {
     return last_;
   }
 
-  // Empty: it has been taken.
+  // Removes the timer and returns its task; empty if it was already removed.
   [[nodiscard]] Task Take(TimerId timer) {
     const auto found = times_.find(timer);
     return found == times_.end() ? Task() : Take(tasks_.find(Key(found->second, timer)));
   }
 
-  // The first that is due; empty when none is.
+  // Removes and returns the earliest due task; empty if none is due.
   [[nodiscard]] Task TakeDue(MonotonicTime now) {
     return Earliest() > now || tasks_.empty() ? Task() : Take(tasks_.begin());
   }

@@ -21,7 +21,7 @@ constexpr size_t kAuthoritiesNamedMax = 4;
 constexpr size_t kCommonNamesMax = 4;
 constexpr size_t kHolderNamesKept = 1024;
 
-// Handshakes refuse keys and signatures below it; the system's configuration decides.
+// Handshakes refuse keys and signatures below this level, which the system's configuration sets.
 int SecurityLevel() {
   static const int kLevel = [] {
     const std::unique_ptr<SSL_CTX, void (*)(SSL_CTX*)> context(SSL_CTX_new(TLS_method()),
@@ -51,7 +51,7 @@ WallSeconds SecondsOf(const ASN1_TIME* time) {
   return WallSeconds(std::chrono::seconds(ASN1_TIME_to_tm(time, &parts) == 1 ? timegm(&parts) : 0));
 }
 
-// OpenSSL's own would ask at the terminal.
+// OpenSSL's default callback would prompt at the terminal.
 int NoPassphrase(char* /*into*/, int /*size*/, int /*writes*/, void* /*data*/) { return -1; }
 
 Certificate Shared(X509* x509) {
@@ -153,7 +153,7 @@ std::string HolderName(const X509* certificate) {
 }
 
 std::string HolderNameInPem(std::string_view pem) {
-  // Every call asks, and parsing takes longer than most calls.
+  // Cached, because every call needs the name and parsing takes longer than most calls.
   thread_local std::map<std::string, std::string, std::less<>> known;
   auto found = known.find(pem);
   if (found == known.end()) {

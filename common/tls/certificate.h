@@ -1,4 +1,4 @@
-// X.509 certificates and their keys: what they say, and whether they are to be trusted.
+// Parses, inspects and verifies X.509 certificates and their keys.
 #ifndef COMMON_TLS_CERTIFICATE_H_
 #define COMMON_TLS_CERTIFICATE_H_
 
@@ -26,20 +26,20 @@ inline WallSeconds WallSecondsOf(const Clock& clock) {
 
 using PrivateKey = std::shared_ptr<EVP_PKEY>;
 
-// Errors, here and of ParseCertificates, go behind the name of the file, and show nothing of it.
+// Errors here and from ParseCertificates are worded to follow a file name, and quote no content.
 [[nodiscard]] absl::StatusOr<PrivateKey> ParsePrivateKey(std::string_view pem);
 
-// One certificate; copies share it, on any threads. Its texts are a stranger's: they come cut short
-// and in printable ASCII, other bytes, quotes and backslashes as \xNN.
+// A certificate. Copies share it and may be used on any thread. Its strings are untrusted, so they
+// are truncated, and quotes, backslashes and bytes outside printable ASCII are escaped as \xNN.
 class Certificate {
  public:
   // Takes over one reference.
   explicit Certificate(X509* x509);
 
-  // The common name of its subject. Several are joined by commas, which no user's name has.
+  // The subject's common name. Several are joined by commas, which no user name can contain.
   [[nodiscard]] std::string name() const;
   [[nodiscard]] std::string issuer() const;
-  // Host names and addresses, of its subject's alternative names.
+  // The host names and addresses among the subject alternative names.
   [[nodiscard]] std::vector<std::string> hosts() const;
   [[nodiscard]] WallSeconds valid_from() const;
   [[nodiscard]] WallSeconds valid_until() const;
@@ -53,33 +53,33 @@ class Certificate {
   std::shared_ptr<X509> x509_;
 };
 
-// A chain begins with its holder's own.
+// In a chain, the leaf certificate comes first.
 using Certificates = std::vector<Certificate>;
 
-// All that the text holds, one at least.
+// Returns all certificates in `pem`. Fails if there is none.
 [[nodiscard]] absl::StatusOr<Certificates> ParseCertificates(std::string_view pem);
 
-// The common name in there, as Certificate gives it.
+// Returns the common name, formatted like Certificate::name.
 [[nodiscard]] std::string CommonNameText(const X509_NAME* name);
 
-// Whom a trusted certificate names, on every port: as Certificate::name, or kNoCommonName.
+// Returns the identity of a trusted certificate on any port: Certificate::name, or kNoCommonName.
 [[nodiscard]] std::string HolderName(const X509* certificate);
 [[nodiscard]] std::string HolderNameInPem(std::string_view pem);
 
 enum class TlsSide : uint8_t { kServer, kClient };
 
-// Until when `authorities` vouch for the chain's holder as that side of a connection: the first
-// expiry on the way to one of them. UNAUTHENTICATED says why they do not.
+// Verifies `chain` against `authorities` for use on that side of a connection. Returns the earliest
+// expiry on the verified path, or UNAUTHENTICATED with the cause.
 [[nodiscard]] absl::StatusOr<WallSeconds> VerifyChain(const Certificates& chain,
                                                       const Certificates& authorities, TlsSide side,
                                                       WallSeconds now);
 
-// What VerifyChain says of a chain that leads to none of the authorities of these names.
+// Returns VerifyChain's error for a chain that leads to none of the CAs named in `trusted`.
 [[nodiscard]] absl::Status ForeignChain(const Certificates& chain,
                                         const std::vector<std::string>& trusted);
 
-// UNAUTHENTICATED unless it has kNodeName as its name, which those look at whom it dials, and among
-// its hosts, which those look at who dial it.
+// Returns UNAUTHENTICATED unless kNodeName is both the common name, which the accepting side
+// checks, and one of the hosts, which the connecting side checks.
 [[nodiscard]] absl::Status CheckNamedNode(const Certificate& certificate);
 
 }  // namespace quorate

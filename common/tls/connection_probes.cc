@@ -22,10 +22,10 @@ namespace quorate {
 namespace {
 
 constexpr Duration kProbePause = std::chrono::seconds(1);
-// An older finding is of an earlier failure.
+// A finding older than this belongs to an earlier failure.
 constexpr Duration kFindingAgeMax = std::chrono::seconds(10);
 constexpr Duration kAttemptTime = std::chrono::seconds(1);
-// How often a probe that waits looks whether it is to stop.
+// How often a waiting probe checks whether it must stop.
 constexpr std::chrono::milliseconds kStopLookInterval(20);
 
 // The preface of HTTP/2 and empty settings (RFC 9113, section 3.4). A server begins with its own.
@@ -44,7 +44,7 @@ Addresses LookUp(const HostAndPort& where, int flags) {
              : nullptr;
 }
 
-// The resolver cannot be broken off, so it gets a thread that can be left behind.
+// A lookup cannot be cancelled, so it runs on a thread that can be abandoned.
 Addresses Resolve(const std::string& address, const std::atomic<bool>& stopping) {
   const HostAndPort where = HostAndPortOf(address);
   if (Addresses numeric = LookUp(where, AI_NUMERICHOST)) {
@@ -103,7 +103,7 @@ class ProbeAttempt {
            head.starts_with("HTTP/1.");
   }
 
-  // Until the server's first bytes, or its refusal.
+  // Runs until the server sends its first bytes or refuses.
   const TlsSocket& ShakeHands(const TlsContext& context) {
     TlsSocket& tls = tls_.emplace(context, descriptor_);
     std::string bytes(TlsSocket::kRecordBytesMax, '\0');
@@ -150,13 +150,13 @@ std::string CauseInHandshake(const TlsSocket& tls, const TlsMaterial& own, WallS
   if (!trusted.empty() && std::none_of(own.chain.begin(), own.chain.end(), leads_there)) {
     status.Update(ForeignChain(own.chain, trusted));
   }
-  // With its own end trusted, this finds what is wrong whoever judges it: its purpose, say.
+  // Verifying the chain against its own end finds faults that any server would, such as key usage.
   status.Update(VerifyChain(own.chain, {own.chain.back()}, TlsSide::kClient, now).status());
   return status.ok() ? "" : "it refuses ours, for " + std::string(status.message());
 }
 
-// Says only what it has seen: a node that closes connections may just have too many. `own` has no
-// authorities where connections are plaintext. Unset: nobody listens at `to`.
+// Reports only what it observes: a node that closes connections may just have too many. `own` has
+// no CAs if connections are plaintext. Returns nullopt if nothing listens at `to`.
 std::optional<std::string> ProbeOne(const addrinfo& to, const TlsMaterial& own, const Clock* clock,
                                     const std::atomic<bool>* stopping) {
   ProbeAttempt first(to, clock, stopping);

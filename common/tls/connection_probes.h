@@ -1,4 +1,3 @@
-// Finds out why no connection to a node comes about. gRPC says only that none did.
 #ifndef COMMON_TLS_CONNECTION_PROBES_H_
 #define COMMON_TLS_CONNECTION_PROBES_H_
 
@@ -17,19 +16,19 @@ namespace quorate {
 
 class EventLoop;
 
-// A probe connects by itself and looks at what the node shows: whether it speaks TLS, its
-// certificate, whom it trusts. It sends no request, and nothing is decided by it: what it finds is
-// a sentence for people.
+// Diagnoses failed connections to nodes, since gRPC gives no cause. A probe opens its own
+// connection and checks whether the node speaks TLS, its certificate, and the CAs that it trusts.
+// It sends no request, and its result is used only in messages.
 //
-// Owned by a transport. Any thread; probes run one at a time on a thread of its own, which begins
-// with the first. The destructor breaks them off.
+// Owned by a transport, and thread-safe. Probes run one at a time on a thread that starts with the
+// first probe. The destructor aborts them.
 class ConnectionProbes {
  public:
-  // What connections are made with just now; asked on that thread. Null: they are plaintext.
+  // Returns the TLS material in use. Called on the probe thread. Null means plaintext.
   using Source = std::function<absl::StatusOr<TlsMaterial>()>;
 
   struct Finding {
-    // Empty: nothing that has to do with TLS; nobody listens there, say.
+    // Empty if the failure is unrelated to TLS, for example if nothing listens at the address.
     std::string cause{};
     // No probe has ended yet.
     bool is_pending = false;
@@ -39,14 +38,14 @@ class ConnectionProbes {
   ConnectionProbes(const Clock* clock, Source source);
   ~ConnectionProbes();
 
-  // For whoever has just failed to connect: what was found lately. Sees to it that there is a
-  // probe every few seconds, and never waits.
+  // Call after a failed connection attempt. Returns the latest finding without blocking, and starts
+  // a new probe every few seconds.
   [[nodiscard]] Finding Ask(const std::string& address) ABSL_LOCKS_EXCLUDED(mutex_);
 
  private:
   struct Known {
     std::string cause{};
-    MonotonicTime probed{};  // when the last one ended; none: none has
+    MonotonicTime probed{};  // when the last probe ended; zero if none has
     bool is_under_way = false;
   };
 
@@ -57,7 +56,7 @@ class ConnectionProbes {
   std::atomic<bool> stopping_{false};
   Mutex mutex_;
   std::map<std::string, Known> known_ ABSL_GUARDED_BY(mutex_);
-  // Made under the lock. Last, so that its thread ends before the rest.
+  // Created under the lock. Declared last, so that its thread stops before other members go.
   std::unique_ptr<EventLoop> loop_;
 };
 

@@ -29,7 +29,7 @@ GrpcDial GrpcDial::Following(const TlsPaths& paths) {
   if (paths.ca.empty()) {
     return dial;
   }
-  grpc_init();  // the options, unlike the credentials, do not see to that
+  grpc_init();  // the options, unlike the credentials, do not initialise gRPC
   {
     grpc::experimental::TlsChannelCredentialsOptions options;
     options.set_certificate_provider(

@@ -1,4 +1,3 @@
-// Channels to nodes, with TLS or without.
 #ifndef COMMON_TLS_GRPC_DIAL_H_
 #define COMMON_TLS_GRPC_DIAL_H_
 
@@ -15,21 +14,20 @@ namespace quorate {
 
 struct TlsTexts;
 
-// How connections are made. With TLS the other side has to show a certificate of the authorities
-// for the host kNodeName, whatever its address: addresses are learned from the cluster and change.
+// Creates gRPC channels to nodes. With TLS, the server must present a trusted certificate for the
+// host name kNodeName whatever its address, since addresses come from the cluster and can change.
 //
-// A value; any thread.
+// Copyable and thread-safe.
 class GrpcDial {
  public:
-  // In plaintext.
+  // Uses plaintext.
   GrpcDial() = default;
-  // With these for good.
+  // Uses TLS with fixed certificates.
   static GrpcDial With(const TlsTexts& texts);
-  // With what the files hold when a connection is made, a second ago at most. Has a thread of
-  // gRPC's. In plaintext where no authorities are named.
+  // Uses TLS with files that a gRPC thread reloads every second, or plaintext if no CA file is set.
   static GrpcDial Following(const TlsPaths& paths);
 
-  // By how much the time that a connection may take grows: TLS adds round trips, and its turn.
+  // The multiplier for connect timeouts: TLS adds round trips, and nodes queue handshakes.
   [[nodiscard]] int connect_time_factor() const { return tls_ == nullptr ? 1 : 3; }
 
   [[nodiscard]] std::shared_ptr<grpc::Channel> ChannelTo(const std::string& address,

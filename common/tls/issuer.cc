@@ -28,7 +28,7 @@ bool IsHostName(std::string_view text) {
          std::all_of(text.begin(), text.end(), allowed);
 }
 
-// In the words of OpenSSL's configuration, where a comma would begin another one.
+// Formats a host in OpenSSL's configuration syntax, where a comma would start another entry.
 absl::StatusOr<std::string> AlternativeName(const std::string& host) {
   if (IsNumericHost(host)) {
     return "IP:" + host;
@@ -79,7 +79,7 @@ std::string Written(const Write& write) {
 
 }  // namespace
 
-// What a certificate says beside its key and times.
+// A certificate's fields other than its key and validity.
 struct Issuer::Subject {
   std::string name;
   std::vector<std::pair<int, std::string>> extensions;
@@ -132,7 +132,7 @@ absl::StatusOr<Issued> Issuer::ForUser(const std::string& name, Validity validit
   if (!IsUserName(name)) {
     return absl::InvalidArgumentError(kUserNameRule);
   }
-  // As host names are compared, for a common name may be taken for one.
+  // Ignores case as host names do, because a common name may be used as a host name.
   if (strcasecmp(name.substr(0, name.find_last_not_of('.') + 1).c_str(), kNodeName) == 0) {
     return absl::InvalidArgumentError(
         fmt::format("\"{}\" is the name of all nodes, and no user's", kNodeName));

@@ -1,4 +1,3 @@
-// Makes authorities, and certificates for nodes and users.
 #ifndef COMMON_TLS_ISSUER_H_
 #define COMMON_TLS_ISSUER_H_
 
@@ -10,7 +9,7 @@
 
 namespace quorate {
 
-// In PEM. Keys are ECDSA on P-256, the curve that every gRPC takes.
+// A certificate and its key in PEM. Keys are ECDSA on P-256, which every gRPC library supports.
 struct Issued {
   std::string cert;
   std::string key;
@@ -21,21 +20,20 @@ struct Validity {
   WallSeconds until;
 };
 
-// An authority with its key, which signs. Any thread.
+// A certificate authority (CA) that issues certificates for nodes and users. Thread-safe.
 class Issuer {
  public:
-  // Its name ends in digits of its own, so that two can be told apart in a message.
+  // Creates a CA. Its name has a random suffix, so that messages can tell two CAs apart.
   [[nodiscard]] static absl::StatusOr<Issued> NewAuthority(Validity validity);
-  // The one among the authorities in `texts.ca` whose key that is; `paths` for errors.
+  // Loads the CA in `texts.ca` that matches `texts.key`. `paths` is used only in errors.
   [[nodiscard]] static absl::StatusOr<Issuer> Of(const TlsTexts& texts, const TlsPaths& paths);
 
-  // What is issued ends with its authority at the latest. INVALID_ARGUMENT names a host or a name
-  // that cannot be.
-  //
-  // Serves and dials. `hosts`: names and addresses, for clients that check these.
+  // Issues a server and client certificate. `hosts` lists names and addresses, for clients that
+  // verify them. Here and in ForUser, the certificate expires no later than the CA, and an invalid
+  // host or name is INVALID_ARGUMENT.
   [[nodiscard]] absl::StatusOr<Issued> ForNode(const std::vector<std::string>& hosts,
                                                Validity validity) const;
-  // Only dials. 1 to 64 of a-z A-Z 0-9 - _ . @, the first a letter or a digit; not kNodeName.
+  // Issues a client-only certificate. `name` must satisfy IsUserName and not be kNodeName.
   [[nodiscard]] absl::StatusOr<Issued> ForUser(const std::string& name, Validity validity) const;
 
   [[nodiscard]] const Certificate& certificate() const { return certificate_; }
@@ -43,7 +41,7 @@ class Issuer {
  private:
   struct Subject;
   Issuer(Certificate certificate, PrivateKey key);
-  // `by` null: by itself.
+  // If `by` is null, the certificate is self-signed.
   static absl::StatusOr<Issued> Sign(const Subject& subject, Validity validity, const Issuer* by);
 
   Certificate certificate_;

@@ -1,4 +1,4 @@
-// Owners of OpenSSL's objects.
+// Smart pointers and helpers for OpenSSL's objects.
 #ifndef COMMON_TLS_OPENSSL_H_
 #define COMMON_TLS_OPENSSL_H_
 
@@ -13,10 +13,10 @@
 
 namespace quorate {
 
-// As gRPC verifies: any authority that is trusted ends a chain, an intermediate one too.
+// Verifies as gRPC does: any trusted CA ends a chain, even an intermediate one.
 inline constexpr auto kVerifyFlags = X509_V_FLAG_PARTIAL_CHAIN;
 
-// Frees whichever of them it is given.
+// The deleter of OpenSslOwned.
 struct OpenSslFree {
   void operator()(BIGNUM* number) const { BN_free(number); }
   void operator()(BIO* bio) const { BIO_free(bio); }
@@ -25,21 +25,21 @@ struct OpenSslFree {
   void operator()(X509_EXTENSION* extension) const { X509_EXTENSION_free(extension); }
   void operator()(X509_STORE* store) const { X509_STORE_free(store); }
   void operator()(X509_STORE_CTX* context) const { X509_STORE_CTX_free(context); }
-  // The list alone, not what it lists.
+  // Frees the list but not its elements.
   void operator()(STACK_OF(X509) * list) const { sk_X509_free(list); }
 };
 
 template <class T>
 using OpenSslOwned = std::unique_ptr<T, OpenSslFree>;
 
-// Reads `text`, which outlives it.
+// Returns a BIO that reads `text`, which must outlive it.
 inline OpenSslOwned<BIO> BioOf(std::string_view text) {
   return OpenSslOwned<BIO>(
       BIO_new_mem_buf(text.empty() ? "" : text.data(), static_cast<int>(text.size())));
 }
 
-// Why the last call on this thread failed. Empties the thread's list of errors: what is left there
-// would be taken for a failure of the next call, gRPC's too.
+// Returns why this thread's last OpenSSL call failed, and clears the thread's error queue. A
+// leftover error would be mistaken for a failure of the next call, including one by gRPC.
 inline std::string TakeOpenSslError() {
   const char* reason = ERR_reason_error_string(ERR_peek_last_error());
   ERR_clear_error();

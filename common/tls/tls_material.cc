@@ -12,7 +12,7 @@
 namespace quorate {
 namespace {
 
-// Five times what all authorities of the web come to.
+// Five times the size of a bundle of all public CAs.
 constexpr size_t kPemBytesMax = size_t{1} << 20;
 
 absl::StatusOr<std::string> ReadWhole(int file) {
@@ -51,7 +51,7 @@ absl::StatusOr<std::string> ReadPemFile(const std::string& path) {
 }
 
 absl::StatusOr<std::string> ReadSmallFile(const std::string& path) {
-  // Opening a pipe would else wait for its writer.
+  // Without O_NONBLOCK, opening a pipe would wait for its writer.
   const int file = open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
   if (file < 0) {
     return InFile(path, absl::InvalidArgumentError(std::generic_category().message(errno)));

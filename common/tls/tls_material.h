@@ -1,4 +1,4 @@
-// What the files of TlsPaths hold.
+// Reads and parses the files of TlsPaths.
 #ifndef COMMON_TLS_TLS_MATERIAL_H_
 #define COMMON_TLS_TLS_MATERIAL_H_
 
@@ -10,7 +10,7 @@
 
 namespace quorate {
 
-// As they stand there; of a file that is not named, nothing.
+// The raw contents of the files; empty where no path is set.
 struct TlsTexts {
   std::string ca{};
   std::string cert{};
@@ -19,21 +19,21 @@ struct TlsTexts {
   bool operator==(const TlsTexts&) const = default;
 };
 
-// Well formed: there is an authority, and a chain comes with its key.
+// The parsed files. There is at least one CA, and a chain always has its key.
 struct TlsMaterial {
   Certificates authorities{};
-  Certificates chain{};  // empty: none of its own
+  Certificates chain{};  // empty without an own certificate
   PrivateKey key{};
 };
 
-// All errors are INVALID_ARGUMENT, name the file, and show nothing of what it holds.
+// All errors are INVALID_ARGUMENT, name the file, and never quote its content.
 [[nodiscard]] absl::StatusOr<std::string> ReadSmallFile(const std::string& path);
 [[nodiscard]] absl::StatusOr<std::string> ReadPemFile(const std::string& path);
 [[nodiscard]] absl::StatusOr<TlsTexts> ReadTlsTexts(const TlsPaths& paths);
 [[nodiscard]] absl::StatusOr<TlsMaterial> ParseTlsTexts(const TlsTexts& texts,
                                                         const TlsPaths& paths);
 
-// Both, for a client; and UNAUTHENTICATED where its own chain is not valid now.
+// Reads and parses a client's files. Returns UNAUTHENTICATED if its chain is not valid at `now`.
 [[nodiscard]] absl::StatusOr<TlsMaterial> ReadClientMaterial(const TlsPaths& paths,
                                                              WallSeconds now);
 

@@ -1,4 +1,3 @@
-// What a program is told about TLS.
 #ifndef COMMON_TLS_TLS_SETTINGS_H_
 #define COMMON_TLS_TLS_SETTINGS_H_
 
@@ -9,22 +8,21 @@
 
 namespace quorate {
 
-// Nodes whose modes are neighbours work together, so a cluster moves from the first to the last,
-// or back, one node at a time.
+// Nodes in adjacent modes interoperate, so TLS can be turned on or off by rolling restarts.
 enum class TlsMode : uint8_t {
-  kOff,      // takes plaintext, dials plaintext
-  kAllow,    // takes both,      dials plaintext
-  kPrefer,   // takes both,      dials TLS
-  kRequire,  // takes TLS,       dials TLS
+  kOff,      // accepts plaintext, dials plaintext
+  kAllow,    // accepts both,      dials plaintext
+  kPrefer,   // accepts both,      dials TLS
+  kRequire,  // accepts TLS,       dials TLS
 };
 inline constexpr std::array<std::string_view, 4> kTlsModeNames = {"off", "allow", "prefer",
                                                                   "require"};
 
-// Files in PEM.
+// The paths of PEM files.
 struct TlsPaths {
-  std::string ca{};    // the authorities that are trusted, one or more
-  std::string cert{};  // its own certificate, then those that lead to an authority; empty: none
-  std::string key{};   // of that certificate
+  std::string ca{};    // one or more trusted CAs
+  std::string cert{};  // the own certificate, then any intermediates; empty: none
+  std::string key{};   // that certificate's private key
 
   [[nodiscard]] bool empty() const { return ca.empty() && cert.empty() && key.empty(); }
 };

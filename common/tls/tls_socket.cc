@@ -37,7 +37,7 @@ int SendForOpenSsl(BIO* bio, const char* bytes, int size) {
   return static_cast<int>(count);
 }
 
-// OpenSSL's own writes without MSG_NOSIGNAL, which would end a program that uses the client.
+// OpenSSL's socket BIO writes without MSG_NOSIGNAL, so SIGPIPE could kill a client's program.
 const BIO_METHOD* QuietSocketMethod() {
   static const BIO_METHOD* const kMethod = [] {
     BIO_METHOD* method = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "quiet socket");
@@ -68,9 +68,9 @@ absl::StatusOr<TlsContext> ContextOf(const SSL_METHOD* method, const TlsMaterial
   }
   SSL_CTX_set_mode(raw, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER |
                             SSL_MODE_RELEASE_BUFFERS);
-  // A call ends after each record, or a stream of those that carry no data would keep its thread.
+  // Return after each record, or a stream of records without data could occupy the thread.
   SSL_CTX_clear_mode(raw, SSL_MODE_AUTO_RETRY);
-  // No session is resumed, so each connection's certificate is judged anew.
+  // Sessions are never resumed, so each connection's certificate is verified.
   SSL_CTX_set_options(raw, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_TICKET);
   SSL_CTX_set_session_cache_mode(raw, SSL_SESS_CACHE_OFF);
   SSL_CTX_set_num_tickets(raw, 0);
@@ -140,7 +140,7 @@ ssize_t TlsSocket::Send(std::string_view bytes) {
   ERR_clear_error();
   const int size = static_cast<int>(std::min(bytes.size(), kRecordBytesMax));
   const ssize_t count = Outcome(failed_ ? -1 : SSL_write(ssl_, bytes.data(), size));
-  if (count == 0) {  // the other side has ended, and this did not go
+  if (count == 0) {  // the peer has closed, and nothing was sent
     errno = EPIPE;
     return -1;
   }

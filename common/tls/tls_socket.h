@@ -1,4 +1,4 @@
-// TLS over a descriptor, where gRPC does not speak it for us.
+// TLS on a plain socket, for connections that do not go through gRPC.
 #ifndef COMMON_TLS_TLS_SOCKET_H_
 #define COMMON_TLS_TLS_SOCKET_H_
 
@@ -18,40 +18,41 @@ namespace quorate {
 
 enum class Opening : uint8_t { kNothingYet, kTls, kPlaintext, kEnded };
 
-// What the first byte of a connection tells; it is left to be read. Does not wait.
+// Classifies a connection by peeking at its first byte. Does not block.
 [[nodiscard]] Opening OpeningOf(int descriptor);
 
 using TlsContext = std::shared_ptr<SSL_CTX>;
 
-// For HTTP. Asks its clients for a certificate, and takes none or one of the authorities.
+// Returns a context for the HTTP port. A client certificate is optional, but must be trusted.
 [[nodiscard]] absl::StatusOr<TlsContext> ServingContext(const TlsMaterial& material);
-// Asks for gRPC and **believes anybody**: to see what a server shows, never to tell it something.
+// Returns a context that offers HTTP/2 and **trusts any server**. Use it only to inspect a server,
+// never to send data.
 [[nodiscard]] absl::StatusOr<TlsContext> ProbingContext();
 
-// One connection, on the side that its context is made for. Used by one thread at a time. Nothing
-// waits, and nothing raises SIGPIPE.
+// One TLS connection, as client or server according to its context. Not thread-safe. No method
+// blocks or raises SIGPIPE.
 class TlsSocket {
  public:
-  // What Receive has to have room for, so that nothing is left inside where no poll sees it.
+  // Receive needs a buffer of this size, or data could stay inside OpenSSL, unseen by poll.
   static constexpr size_t kRecordBytesMax = size_t{16} << 10;
 
-  // `descriptor` does not block, and stays the caller's.
+  // `descriptor` must be non-blocking. The caller keeps ownership.
   TlsSocket(const TlsContext& context, int descriptor);
   ~TlsSocket();
   TlsSocket(const TlsSocket&) = delete;
   TlsSocket& operator=(const TlsSocket&) = delete;
 
-  // As recv and send, errno too; either goes on with the handshake first. After EAGAIN, Send is
-  // called with the same bytes.
+  // These work like recv and send, including errno, and first advance the handshake. After EAGAIN,
+  // call Send again with the same bytes.
   ssize_t Receive(char* into, size_t bytes_max);
   ssize_t Send(std::string_view bytes);
-  // Tells the other side, if there is room, that nothing was cut off.
+  // Tells the peer that the stream was not truncated, if the socket buffer has space.
   void SayEnd();
 
-  // In the certificate that a client has shown, as HolderName; empty: it has shown none.
+  // Returns the HolderName of the client's certificate; empty if it presented none.
   [[nodiscard]] std::string ClientName() const;
 
-  // What a server has shown, however the handshake ended; and the names of those it trusts.
+  // These return the server's chain and the names of its trusted CAs, even if the handshake failed.
   [[nodiscard]] Certificates ServerChain() const;
   [[nodiscard]] std::vector<std::string> ServerAuthorities() const;
 

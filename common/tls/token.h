@@ -1,4 +1,4 @@
-// Tokens: "quorate.USER.SECRET". The secret is 256 random bits, so a plain hash keeps it.
+// Bearer tokens, "quorate.USER.SECRET". The secret is 256 random bits, so a plain hash protects it.
 #ifndef COMMON_TLS_TOKEN_H_
 #define COMMON_TLS_TOKEN_H_
 
@@ -10,13 +10,13 @@
 namespace quorate {
 
 [[nodiscard]] std::string DrawToken(std::string_view user);
-// Empty: it has not the form of a token.
+// Returns an empty view if the token is malformed.
 [[nodiscard]] std::string_view UserOfToken(std::string_view token);
 // SHA-256.
 [[nodiscard]] std::string HashOfToken(std::string_view token);
 
-// The one that the file holds, with blanks, line ends or a byte order mark around it. Errors are
-// INVALID_ARGUMENT, name the file, and show nothing of what it holds.
+// Reads a token, ignoring surrounding white space and a byte order mark. Errors are
+// INVALID_ARGUMENT, name the file, and never quote its content.
 [[nodiscard]] absl::StatusOr<std::string> ReadTokenFile(const std::string& path);
 
 }  // namespace quorate

@@ -1,4 +1,4 @@
-// What users are called, and the form of their tokens (proto/kv/v1/admin.proto).
+// The rules for user names and tokens (proto/kv/v1/admin.proto).
 #ifndef COMMON_TLS_USER_NAMES_H_
 #define COMMON_TLS_USER_NAMES_H_
 
@@ -10,14 +10,14 @@
 
 namespace quorate {
 
-// Stands for the name of a certificate that has none. No user can have it.
+// The placeholder for a certificate without a common name. It is not a valid user name.
 inline constexpr char kNoCommonName[] = "(no common name)";
 
 // A certificate of this name has all grants, so that there always is a first user.
 inline constexpr char kAdminName[] = "admin";
 
 inline constexpr size_t kTokenHashBytes = 32;
-// The beginning of its hash names a token to people.
+// A token's id, which users see, is this prefix of its hash.
 inline constexpr size_t kTokenIdBytes = 4;
 
 inline constexpr char kUserNameRule[] =

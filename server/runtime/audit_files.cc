@@ -17,7 +17,7 @@ namespace {
 
 constexpr std::array<const char*, 3> kAuditFileNames = {"admin", "refused", "data"};
 
-// As a full disk or a power loss leaves it.
+// A full disk or a power loss can leave a partial last line.
 bool EndsWithinALine(const std::string& path) {
   std::ifstream file(path, std::ios::binary);
   char last = '\n';
@@ -61,7 +61,7 @@ void AuditFiles::Append(AuditKind kind, std::string line) {
   const auto index = static_cast<size_t>(kind);
   const size_t bytes = line.size();
   std::atomic<size_t>& waiting = waiting_bytes_.at(index);
-  // One line is taken whatever its size: that of a batch may have megabytes.
+  // One line is always accepted, whatever its size: a batch's line may have megabytes.
   const bool taken = waiting.fetch_add(bytes) < options_.waiting_bytes_max &&
                      writer_->Post([this, index, &waiting, line = std::move(line)] {
                        waiting.fetch_sub(line.size());

@@ -1,4 +1,3 @@
-// The audit log on a disk.
 #ifndef SERVER_RUNTIME_AUDIT_FILES_H_
 #define SERVER_RUNTIME_AUDIT_FILES_H_
 
@@ -20,21 +19,22 @@ struct AuditFileOptions {
   // At this size admin.jsonl becomes admin.1.jsonl, and so on.
   size_t file_bytes_max = size_t{32} << 20;
   size_t old_files_max = 4;
-  // Of each kind, on their way to the disk.
+  // The limit of queued, unwritten bytes per AuditKind.
   size_t waiting_bytes_max = size_t{8} << 20;
 };
 
-// admin.jsonl, refused.jsonl and data.jsonl, each made with its first line. No request waits for
-// the disk: a line that finds no room or cannot be written is lost, and counted.
+// Writes the audit log to admin.jsonl, refused.jsonl and data.jsonl, each created on first use.
+// Requests never wait for the disk: on a full queue or a write error, a line is dropped and
+// counted.
 //
-// Owned by main(), which stops `writer` before it destroys this. Any thread.
+// Owned by main(), which stops `writer` before it destroys this. Thread-safe.
 class AuditFiles final : public AuditLog {
  public:
-  // `writer` may block. It and `metrics` are there for as long as lines come.
+  // `writer` is a loop that may block. It and `metrics` must live as long as lines are appended.
   AuditFiles(AuditFileOptions options, Executor* writer, MetricsRegistry* metrics);
   ~AuditFiles() override;
 
-  // Makes the folder, for its owner alone, and says why nothing could be written there.
+  // Creates the directory with owner-only permissions. Fails if it is not writable.
   [[nodiscard]] absl::Status Prepare() const;
   void Append(AuditKind kind, std::string line) override;
 
@@ -47,7 +47,7 @@ class AuditFiles final : public AuditLog {
   Executor* const writer_;
   Counter& lost_;
   std::array<std::atomic<size_t>, 3> waiting_bytes_{};
-  // The writer's. Null: not open.
+  // Used only on `writer_`. Null until opened.
   std::array<std::unique_ptr<File>, 3> files_;
   bool failing_ = false;
 };

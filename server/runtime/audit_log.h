@@ -1,4 +1,3 @@
-// Where lines of the audit log go.
 #ifndef SERVER_RUNTIME_AUDIT_LOG_H_
 #define SERVER_RUNTIME_AUDIT_LOG_H_
 
@@ -7,14 +6,14 @@
 
 namespace quorate {
 
-// Each has files and bounds of its own: no flood of one kind pushes out lines of another.
+// Each kind has its own files and limits, so a flood of one kind cannot displace another.
 enum class AuditKind : uint8_t { kAdmin, kRefused, kData };
 
-// Files in production (audit_files.h), memory in tests. Outlives the node. Any thread.
+// The audit log's sink: files in production, memory in tests. Outlives the node. Thread-safe.
 class AuditLog {
  public:
   virtual ~AuditLog() = default;
-  // One line, without its end. Does not wait.
+  // Appends one line, given without its newline. Does not block.
   virtual void Append(AuditKind kind, std::string line) = 0;
 };
 

@@ -1,4 +1,3 @@
-// So many bytes a second: when the next ones may leave.
 #ifndef SERVER_RUNTIME_BYTE_RATE_H_
 #define SERVER_RUNTIME_BYTE_RATE_H_
 
@@ -10,19 +9,19 @@
 
 namespace quorate {
 
-// Pure; not for several threads at once.
+// Paces a sender to a number of bytes per second. Reads no clock. Not thread-safe.
 class ByteRate {
  public:
-  // Not 0.
+  // The rate must not be 0.
   explicit ByteRate(uint64_t bytes_per_second) : bytes_per_second_(bytes_per_second) {}
 
-  // These leave now, whether it was time or not.
+  // Accounts for bytes sent at `now`, even if that is before free_at().
   void Spend(uint64_t bytes, MonotonicTime now) {
     const auto nanos = static_cast<int64_t>(bytes * 1'000'000'000 / bytes_per_second_);
-    // Time that was not used is gone: else a burst would follow each pause.
+    // Idle time earns no credit, or a burst would follow each pause.
     free_at_ = std::max(free_at_, now) + std::chrono::nanoseconds(nanos);
   }
-  // The next ones not before; in the past: at once.
+  // The earliest time for the next send. It may be in the past.
   [[nodiscard]] MonotonicTime free_at() const { return free_at_; }
 
  private:

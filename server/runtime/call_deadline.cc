@@ -14,12 +14,12 @@ TimerId CallDeadline::PostAt(MonotonicTime when, Task task) {
       return timer;
     }
   }
-  loop_->Post(std::move(task));  // its time was reckoned before the end
+  loop_->Post(std::move(task));  // its deadline was computed before End
   return 0;
 }
 
 bool CallDeadline::Cancel(TimerId timer) {
-  // Dies behind the lock: what it holds may cancel other timers.
+  // Destroyed after unlocking, because the destructors of its captures may cancel other timers.
   Task cancelled;
   {
     const MutexLock lock(&mutex_);
@@ -46,7 +46,7 @@ void CallDeadline::OnTimer(MonotonicTime when) {
       on_loop_.reset();  // else an earlier one was set just now
     }
   }
-  // By the clock: behind the end nothing comes that is still to come.
+  // Uses the real clock, so that timers set after End do not fire.
   const MonotonicTime now = clock_->Now();
   while (Task task = TakeDue(now)) {
     task();

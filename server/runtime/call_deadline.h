@@ -1,4 +1,3 @@
-// The time that calls go by: it runs out when the node stops.
 #ifndef SERVER_RUNTIME_CALL_DEADLINE_H_
 #define SERVER_RUNTIME_CALL_DEADLINE_H_
 
@@ -12,19 +11,20 @@
 
 namespace quorate {
 
-// Whatever a service, a coordinator or a question to another node does ends by the call's deadline,
-// and says then what became of it. So a node that stops need not know what is open: it turns on the
-// clock by more than any call may take, and all of it ends in its own words.
+// The clock and executor of one node's calls, which can expire all deadlines at shutdown. Every
+// service call, coordinator and peer RPC ends by its deadline and reports its outcome. So a
+// stopping node need not track them: it advances this clock past every deadline, and each call
+// fails through its own timeout path.
 //
-// Clock and event loop of one node's calls. The loop, which has other things to do, hears of the
-// earliest deadline only. Any thread. Runs nothing once the loop has stopped.
+// Only the earliest timer is set on the underlying loop. Thread-safe. Runs nothing once that loop
+// has stopped.
 class CallDeadline final : public Clock, public Executor {
  public:
-  // Both outlive it; the loop's tasks do not run after it.
+  // Both must outlive this object, and the loop must run no task after it is destroyed.
   CallDeadline(const Clock* clock, Executor* loop) : clock_(clock), loop_(loop) {}
 
-  // Every deadline has passed: all timers come at once, in their order. What is set from then on
-  // for a time that is still to come never does. Once.
+  // Advances the clock and fires all timers in order. Timers set afterwards for a future time never
+  // fire. Call it once.
   void End();
 
   [[nodiscard]] MonotonicTime Now() const override {
@@ -37,14 +37,14 @@ class CallDeadline final : public Clock, public Executor {
   bool Cancel(TimerId timer) override;
   [[nodiscard]] size_t QueueLength() const override { return loop_->QueueLength(); }
   [[nodiscard]] bool IsCurrent() const override { return loop_->IsCurrent(); }
-  // Timers that are set.
+  // The number of pending timers.
   [[nodiscard]] size_t timers() const ABSL_LOCKS_EXCLUDED(mutex_) {
     const MutexLock lock(&mutex_);
     return timers_.size();
   }
 
  private:
-  // A deadline of more than a year is none (grpc_call_context.cc).
+  // A deadline more than a year away counts as no deadline (grpc_call_context.cc).
   static constexpr Duration kAhead = std::chrono::hours(24 * 366);
 
   void SetTimer() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
@@ -57,7 +57,7 @@ class CallDeadline final : public Clock, public Executor {
 
   mutable Mutex mutex_;
   TimerTable timers_ ABSL_GUARDED_BY(mutex_);
-  // The loop's, and when it comes: not after the earliest of ours.
+  // The one timer set on `loop_`. It fires no later than the earliest of `timers_`.
   std::optional<std::pair<MonotonicTime, TimerId>> on_loop_ ABSL_GUARDED_BY(mutex_);
 };
 

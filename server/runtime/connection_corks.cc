@@ -18,7 +18,7 @@ struct AnsweredConnection {
   size_t answers;
 };
 
-// In the thread's present burst. Those with more than one answer are corked.
+// The connections answered in this thread's burst. Those with more than one response are corked.
 thread_local std::vector<AnsweredConnection> t_answered;
 
 // Fails where the connection has been closed meanwhile, which does no harm.

@@ -1,4 +1,3 @@
-// Lets the answers that one thread gives in a row share packets.
 #ifndef SERVER_RUNTIME_CONNECTION_CORKS_H_
 #define SERVER_RUNTIME_CONNECTION_CORKS_H_
 
@@ -11,31 +10,30 @@
 
 namespace quorate {
 
-// gRPC writes each answer to its socket at once, and each packet costs both sides about as much as
-// serving a read. So from a connection's second answer in a Burst on, the kernel is told to gather
-// them (TCP_CORK), until the burst ends or kAnswersTogether have gathered. A lone answer is never
-// held.
+// Packs a thread's consecutive responses into shared packets. gRPC writes each response at once,
+// and a packet costs both sides about as much as serving a read. So from a connection's second
+// response in a Burst, its socket is corked (TCP_CORK) until the burst ends or kAnswersTogether
+// responses are waiting. A single response is never delayed.
 //
-// gRPC owns the descriptors, and tells neither which one a call came by nor when it closes one.
-// They are looked up by the client's port, so the answer may be another socket, or none. That costs
-// the gain and nothing else: each descriptor that is corked is uncorked within the same burst.
+// gRPC owns the descriptors, and reveals neither a call's descriptor nor when it closes one. The
+// lookup by client port may thus find the wrong socket, or none. That only loses the gain, because
+// every corked descriptor is uncorked within the same burst.
 //
-// Owned by the port's acceptor. Any thread.
+// Owned by the port's acceptor. Thread-safe.
 class ConnectionCorks {
  public:
   // Enough to share the cost; few enough that a client works on some while others are served.
   static constexpr size_t kAnswersTogether = 16;
 
-  // A connection that was just accepted.
+  // Registers a newly accepted connection.
   void Add(int descriptor) ABSL_LOCKS_EXCLUDED(mutex_);
-  // The calling thread is about to answer the client whose address ends in ":PORT". Only within a
-  // burst that never waits, since all that is written to the connection is held meanwhile. Does
-  // nothing outside a burst.
+  // Call before responding to the client whose address ends in ":PORT". The current burst must not
+  // block, since it holds back all writes to the connection. Does nothing outside a burst.
   void BeforeAnswer(std::string_view address) ABSL_LOCKS_EXCLUDED(mutex_);
 
  private:
   Mutex mutex_;
-  // Of the last connection from each port; never cleared, since there are only so many ports.
+  // The latest connection from each client port. Never cleared, since ports are limited.
   absl::flat_hash_map<uint16_t, int> descriptors_ ABSL_GUARDED_BY(mutex_);
 };
 

@@ -1,4 +1,3 @@
-// What many share: how much of it one of them may take.
 #ifndef SERVER_RUNTIME_FAIR_SHARE_H_
 #define SERVER_RUNTIME_FAIR_SHARE_H_
 
@@ -12,23 +11,22 @@
 
 namespace quorate {
 
-// Whether somebody who holds `own` may take more of what there is, `most`, of which all together
-// hold `all`: while at least as much as that is still free (Choudhury and Hahne, "Dynamic queue
-// length thresholds for shared-memory packet switches", IEEE/ACM Transactions on Networking, 1998).
-// So who floods, or is stuck, has half of it at last and leaves the other half, which is shared in
-// the same way: there is something for everybody else, and nothing is kept from who is alone.
+// Whether a consumer that holds `own` of a shared resource may take more, when `all` of the
+// capacity `most` is in use. It may while at least `own` is still free (Choudhury and Hahne,
+// "Dynamic queue length thresholds for shared-memory packet switches", IEEE/ACM Transactions on
+// Networking, 1998). So a flooding or stuck consumer ends up with half, and the others share the
+// rest by the same rule. No fixed share is reserved for idle consumers.
 [[nodiscard]] constexpr bool MayTakeMore(size_t own, size_t all, size_t most) {
   return own == 0 || (all < most && own <= most - all);
 }
 
-// So many requests at a time, whichever partition they are for, and no partition takes them all.
-// Any thread; no locks.
+// Limits concurrent requests so that no partition takes all slots. Thread-safe and lock-free.
 class SharedPlaces {
  public:
   explicit SharedPlaces(size_t most) : most_(most) {}
 
-  // Taken until it is let go of, which may be after this is gone. Null: there is none for the
-  // partition of this group.
+  // Returns a slot, or null if the group may have no more. Dropping the pointer frees the slot, and
+  // is safe after this object is destroyed.
   [[nodiscard]] std::shared_ptr<void> Take(GroupId group) {
     std::atomic<uint32_t>* const own = &taken_->by_group[group.value() % kGroups];
     const size_t own_before = own->fetch_add(1, std::memory_order_relaxed);
@@ -41,7 +39,7 @@ class SharedPlaces {
   }
 
  private:
-  // Groups whose numbers are so far apart count as one: rare, and each still has its place.
+  // Groups whose ids are equal modulo this share a counter, which is rare.
   static constexpr size_t kGroups = 4096;
   struct Taken {
     std::atomic<size_t> all{0};

@@ -1,4 +1,3 @@
-// Ports for nodes that need any port, not a certain one.
 #ifndef SERVER_RUNTIME_FREE_PORT_H_
 #define SERVER_RUNTIME_FREE_PORT_H_
 
@@ -6,8 +5,8 @@
 
 namespace quorate {
 
-// A TCP port of 127.0.0.1 that nobody listened on a moment ago. Another process may take it before
-// the caller does, who then tries again with another one. RESOURCE_EXHAUSTED when none is free.
+// Returns a TCP port of 127.0.0.1 that was free a moment ago, or RESOURCE_EXHAUSTED. Another
+// process may take it first, so the caller must be ready to retry.
 [[nodiscard]] absl::StatusOr<int> FreeLoopbackPort();
 
 }  // namespace quorate

@@ -21,15 +21,15 @@
 namespace quorate {
 namespace {
 
-// As gRPC's own listener sets it for the keepalive time-out of our servers: what a peer does not
-// take from its socket for so long ends the connection.
+// A connection ends if its peer accepts no data for this long. gRPC's own listener would set the
+// same from our servers' keepalive timeout.
 constexpr int kUserTimeoutMs = 5'000;
-// Without a descriptor, accepting is tried again after this.
+// The delay before accepting again when descriptors have run out.
 constexpr int kNoDescriptorPauseMs = 50;
-// A full table is looked through for closed connections this often at most: a flood of attempts
-// must not make each of them cost a walk.
+// A full table is scanned for closed connections at most this often, so that a flood of attempts
+// does not cost a scan each.
 constexpr Duration kLookInterval = std::chrono::milliseconds(100);
-// Then those that have spoken have their turn, however many more come.
+// After this many accepts, connections with data are served, however many more are waiting.
 constexpr int kAcceptsTogether = 64;
 constexpr Duration kHeardTurn = std::chrono::milliseconds(50);
 constexpr size_t kHeardInATurn = 10;
@@ -61,7 +61,7 @@ absl::StatusOr<std::unique_ptr<GrpcAcceptor>> GrpcAcceptor::Listen(const std::st
   std::unique_ptr<GrpcAcceptor> acceptor(new GrpcAcceptor(connections_max));
   const auto [host, port] = HostAndPortOf(address);
   if (acceptor->Bind(host, port) != 0) {
-    acceptor.reset();  // or an address that it did get would seem taken
+    acceptor.reset();  // or an address that it did bind would seem to be in use
     return ExplainListenFailure(address, flag);
   }
   acceptor->wake_ = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
@@ -199,8 +199,7 @@ int GrpcAcceptor::HandOverHeard() {
 bool GrpcAcceptor::AcceptOne(int listener) {
   const int descriptor = accept4(listener, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
   if (descriptor >= 0) {
-    // Notes which file it is before gRPC has it, which may close it at once; its number may be
-    // another's then.
+    // Record the inode first: gRPC may close the descriptor at once, and its number be reused.
     if (!Admit(descriptor)) {
       refused_.fetch_add(1, std::memory_order_relaxed);
       CloseAtOnce(descriptor);
@@ -215,8 +214,8 @@ bool GrpcAcceptor::AcceptOne(int listener) {
     return true;
   }
   if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM) {
-    // The connection stays in the kernel's queue, so poll would return at once: wait, but for the
-    // end, too.
+    // The connection stays in the kernel's queue, so poll would return at once. Pause, but wake up
+    // for Stop.
     pollfd end{.fd = wake_, .events = POLLIN, .revents = 0};
     poll(&end, 1, kNoDescriptorPauseMs);
     return false;

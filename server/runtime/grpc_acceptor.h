@@ -1,4 +1,3 @@
-// Listens for a gRPC server and takes connections up to a bound.
 #ifndef SERVER_RUNTIME_GRPC_ACCEPTOR_H_
 #define SERVER_RUNTIME_GRPC_ACCEPTOR_H_
 
@@ -23,28 +22,28 @@ struct addrinfo;  // NOLINT(readability-identifier-naming): the C library's own
 
 namespace quorate {
 
-// gRPC's own listener takes every connection, and closes its port for good once the process has no
-// file descriptor left; the data store, which needs some too, fails for good by then. So the socket
-// is ours, and connections above the bound are closed at once: their clients go to another node and
-// come back with growing pauses.
+// Accepts connections for a gRPC server, up to a limit. gRPC's own listener has no limit. When the
+// process runs out of file descriptors it closes its port permanently, and the data store fails
+// too. So we own the socket and close excess connections at once. Their clients try another node
+// and come back with backoff.
 //
-// gRPC does not say when a connection ends. It is recognised by its descriptor, which then is
-// closed or names another file.
+// gRPC does not report when a connection ends. We detect that from its descriptor, which is then
+// closed or refers to another file.
 //
-// Threads: one of its own from Start to Stop; stats from any.
+// Runs its own thread from Start to Stop. The statistics may be read from any thread.
 class GrpcAcceptor {
  public:
   // Takes ownership of a connected descriptor.
   using Take = std::function<void(int listener, int descriptor)>;
   enum class When : uint8_t {
     kAccepted,
-    // Once it has said a byte, and 200 a second at most: handshakes of TLS take the thread that
-    // carries Raft's heartbeats too. Until then it gives way to a new one at the bound.
+    // After its first byte, and at most 200 per second, because TLS handshakes run on the thread
+    // that carries Raft's heartbeats. At the limit, a new connection evicts one that is silent.
     kHeard,
   };
 
-  // Listens on host:port (all addresses that the host has; port 0 takes a free one). Fails as
-  // ExplainListenFailure says, naming `flag`.
+  // Listens on all addresses of host:port; port 0 picks a free one. Errors come from
+  // ExplainListenFailure, and name `flag`.
   static absl::StatusOr<std::unique_ptr<GrpcAcceptor>> Listen(const std::string& address,
                                                               const std::string& flag,
                                                               size_t connections_max);
@@ -53,12 +52,12 @@ class GrpcAcceptor {
   GrpcAcceptor& operator=(const GrpcAcceptor&) = delete;
 
   [[nodiscard]] int port() const { return port_; }
-  // Once.
+  // Starts passing connections to `take`. Call it once.
   void Start(Take take, When when = When::kAccepted);
   // Closes the port; no Take runs after it. A second call does nothing.
   void Stop();
 
-  // Open now. Looks at every connection.
+  // Counts the open connections, in linear time.
   [[nodiscard]] size_t connections() ABSL_LOCKS_EXCLUDED(mutex_);
   [[nodiscard]] uint64_t refused() const { return refused_.load(std::memory_order_relaxed); }
   [[nodiscard]] ConnectionCorks& corks() { return corks_; }
@@ -73,13 +72,13 @@ class GrpcAcceptor {
   static constexpr Duration kSilenceMax = std::chrono::seconds(10);
 
   explicit GrpcAcceptor(size_t connections_max) : connections_max_(connections_max) {}
-  // 0, or the errno of what failed.
+  // Returns 0 or an errno.
   int Bind(const std::string& host, const std::string& port);
   int BindOne(const addrinfo& address, bool only_one);
   void Run();
-  // Returns how long to wait at most before the next call, for poll.
+  // Returns the poll timeout until the next call.
   int HandOverHeard();
-  // False: there was none to take, or none can be taken now.
+  // Returns false if no connection was waiting, or none can be accepted now.
   bool AcceptOne(int listener);
   bool Admit(int descriptor) ABSL_LOCKS_EXCLUDED(mutex_);
   bool MakeRoom() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
@@ -88,14 +87,14 @@ class GrpcAcceptor {
   const size_t connections_max_;
   int port_ = 0;
   std::vector<int> listeners_;
-  int wake_ = -1;  // an eventfd; readable: stop
+  int wake_ = -1;  // an eventfd that signals Stop
   const KernelClock clock_;
   Take take_;
   When when_ = When::kAccepted;
   SilentConnections silent_{kSilenceMax};
   ConnectionCorks corks_;
   MonotonicTime turn_ends_{};
-  size_t left_in_turn_ = 0;  // of those that are heard
+  size_t left_in_turn_ = 0;  // hand-overs allowed until turn_ends_
   std::thread thread_;
   std::atomic<uint64_t> refused_{0};
 

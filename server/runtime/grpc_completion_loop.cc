@@ -21,7 +21,7 @@ constexpr size_t kEventsTogether = 64;
 // The queue that the server being built on this thread joins.
 thread_local grpc_completion_queue* joined_queue = nullptr;
 
-// gRPC's only way to a server between its making and its start, when it can still be given a queue.
+// gRPC's only hook between creating a server and starting it, when a queue can still be added.
 class QueueJoiner final : public grpc::Server::GlobalCallbacks {
  public:
   void PreSynchronousRequest(grpc::ServerContext*) override {}
@@ -44,7 +44,7 @@ std::unique_ptr<grpc::ServerCompletionQueue> MakeQueue() {
 }  // namespace
 
 struct GrpcCompletionLoop::Joined {
-  // Of a shared loop: gRPC gives no server without a queue of its own; nothing ever comes there.
+  // With a shared loop: gRPC requires each server to have its own queue, which stays unused.
   std::unique_ptr<grpc::ServerCompletionQueue> unused;
   GrpcUnknownMethods unknown_methods;
 };
@@ -111,9 +111,9 @@ void GrpcCompletionLoop::Run(const std::string& name) {
   void* tag = nullptr;
   bool ok = false;
   while (queue_->Next(&tag, &ok)) {
-    // Whatever else is there already comes before the visits: what gathers makes one turn.
+    // Handle all ready events before the visits, so that their tasks run in one turn.
     const LentThread lent;
-    // And one frame for each peer. Ends before the visits, which may wait: it holds answers back.
+    // Gives one frame per peer. It holds responses back, so it ends before visits, which may block.
     const Burst burst;
     size_t events = 0;
     do {
@@ -138,7 +138,7 @@ void GrpcWork::End() {
   MutexLock lock(&mutex_);
   QUORATE_CHECK(under_way_ > 0);
   if (--under_way_ == 0) {
-    // Under the lock: once that is free, who waits may destroy this.
+    // Notify under the lock: once it is released, the waiter may destroy this object.
     idle_.NotifyAll();
   }
 }
@@ -172,7 +172,7 @@ void GrpcTicker::Proceed(bool ok) {
       return;
     }
   }
-  // Behind the lock: the ticker may be gone as soon as its work has ended.
+  // After unlocking, because the ticker may be destroyed as soon as its work has ended.
   work_->End();
 }
 

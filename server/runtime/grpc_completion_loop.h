@@ -18,8 +18,8 @@
 
 namespace quorate {
 
-// One operation given to gRPC; its address is the operation's tag. Called once when it has ended,
-// on a thread of the loop; must not block. May delete itself there.
+// A pending gRPC operation, whose address is its completion tag. Proceed is called once on a loop
+// thread when the operation ends. It must not block, and may delete the object.
 class GrpcTag {
  public:
   virtual void Proceed(bool ok) = 0;
@@ -30,39 +30,38 @@ class GrpcTag {
 
 class GrpcWork;
 
-// Owns a completion queue and its threads, one by default: on few cores a second one costs more in
-// hand-offs than it brings. For the same reason a process wants one loop for all that it does by
-// gRPC: all threads that poll share one set of sockets, and each event that one of them finds wakes
-// another to poll on (gRPC's epoll1 engine), whoever the event is for.
+// Owns a completion queue and its threads. One thread is the default, since on few cores a second
+// costs more in hand-offs than it gains. For the same reason a process should use one loop for all
+// its gRPC work: polling threads share one set of sockets, and each event that one finds wakes
+// another to continue polling (gRPC's epoll1 engine).
 //
-// gRPC aborts the process when an operation is given to a queue that is shut down, so whoever gives
-// any counts them in a GrpcWork and awaits its end before the loop stops.
+// gRPC aborts the process if an operation starts on a queue that is shut down. So every user counts
+// its operations in a GrpcWork, and awaits their end before the loop stops.
 class GrpcCompletionLoop {
  public:
-  // For any number of servers and channels. For programs that make no other gRPC server before it
-  // and set none of gRPC's global callbacks: gRPC ends the process otherwise.
+  // Creates a loop that any number of servers and channels can share. gRPC aborts if the process
+  // has already created a gRPC server, or sets gRPC's global callbacks elsewhere.
   GrpcCompletionLoop(size_t threads, const std::string& name);
-  // For the one server that will be built there.
+  // Creates a loop for the one server that `builder` will build.
   GrpcCompletionLoop(grpc::ServerBuilder& builder, size_t threads, const std::string& name);
-  // Stops.
+  // Calls Stop.
   ~GrpcCompletionLoop();
   GrpcCompletionLoop(const GrpcCompletionLoop&) = delete;
   GrpcCompletionLoop& operator=(const GrpcCompletionLoop&) = delete;
 
   [[nodiscard]] grpc::ServerCompletionQueue* queue() const { return queue_.get(); }
 
-  // Builds and starts a server whose calls may be accepted on this loop's queue. Calls of methods
-  // that it does not have are answered UNIMPLEMENTED, as the owner's `work`. Null where
-  // gRPC refuses. The server is shut down, the work awaited and the server destroyed before the
-  // loop stops. For one caller at a time.
+  // Builds and starts a server that accepts calls on this loop's queue; null if gRPC refuses.
+  // Unknown methods get UNIMPLEMENTED, counted in `work`. Before the loop stops, shut the server
+  // down, await `work` and destroy the server. Not thread-safe.
   [[nodiscard]] std::unique_ptr<grpc::Server> Start(grpc::ServerBuilder& builder, GrpcWork* work);
 
-  // Ends the threads. All work has ended, and servers were shut down. Not from a thread of the
-  // loop. A second call does nothing.
+  // Joins the threads. All work must have ended and all servers be shut down. Must not be called
+  // from a loop thread. Idempotent.
   void Stop();
 
  private:
-  // What a server that was started here needs besides.
+  // Extra state for each server started here.
   struct Joined;
 
   GrpcCompletionLoop(std::unique_ptr<grpc::ServerCompletionQueue> queue, bool shared,
@@ -75,8 +74,8 @@ class GrpcCompletionLoop {
   std::vector<std::thread> threads_;
 };
 
-// What one owner has under way on a loop. Begun before an operation is given, ended on the loop's
-// threads when nothing more will be. Owned by that owner, who awaits the end of all before it goes.
+// Counts one owner's pending work on a loop. Call Begin before starting an operation, and End on a
+// loop thread when no more will follow. The owner calls AwaitEnd before it is destroyed.
 class GrpcWork {
  public:
   explicit GrpcWork(GrpcCompletionLoop* loop) : loop_(loop) {}
@@ -89,7 +88,7 @@ class GrpcWork {
 
   void Begin();
   void End();
-  // Not from a thread of the loop.
+  // Must not be called from a loop thread.
   void AwaitEnd();
 
  private:
@@ -99,18 +98,18 @@ class GrpcWork {
   size_t under_way_ ABSL_GUARDED_BY(mutex_) = 0;
 };
 
-// Calls a function again and again on a loop's threads, never twice at a time.
+// Calls a function periodically on a loop's threads. Calls never overlap.
 class GrpcTicker final : public GrpcTag {
  public:
-  // `tick` says how long after its end the next one comes; the first comes `pause` from now. `work`
-  // outlives the ticker.
+  // The first call comes after `pause`, and each returns the delay before the next. `work` outlives
+  // the ticker.
   GrpcTicker(GrpcWork* work, Duration pause, std::function<Duration()> tick);
-  // Only after Stop and the end of its work.
+  // Call Stop and GrpcWork::AwaitEnd first.
   ~GrpcTicker() = default;
   GrpcTicker(const GrpcTicker&) = delete;
   GrpcTicker& operator=(const GrpcTicker&) = delete;
 
-  // Its work ends. A call may still be under way. A second call does nothing.
+  // Stops ticking and lets the ticker's work end. A tick may still be running. Idempotent.
   void Stop();
 
   void Proceed(bool ok) override;

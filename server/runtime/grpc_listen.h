@@ -1,4 +1,3 @@
-// Why a server could not listen, in words that help.
 #ifndef SERVER_RUNTIME_GRPC_LISTEN_H_
 #define SERVER_RUNTIME_GRPC_LISTEN_H_
 

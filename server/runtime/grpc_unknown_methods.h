@@ -1,4 +1,3 @@
-// The answer to calls of methods that a server does not have.
 #ifndef SERVER_RUNTIME_GRPC_UNKNOWN_METHODS_H_
 #define SERVER_RUNTIME_GRPC_UNKNOWN_METHODS_H_
 
@@ -9,14 +8,14 @@
 
 namespace quorate {
 
-// Answers UNIMPLEMENTED. gRPC would do it by itself, but on a queue of the server's own, which
-// nobody polls where a server joined a loop (GrpcCompletionLoop::Start).
+// Answers calls of unknown methods with UNIMPLEMENTED. gRPC would do that on the server's own
+// queue, which nobody polls if the server uses a shared loop (GrpcCompletionLoop::Start).
 //
 // Owned by that loop; outlives the server and its work.
 class GrpcUnknownMethods {
  public:
   void Register(grpc::ServerBuilder& builder) { builder.RegisterAsyncGenericService(&service_); }
-  // Takes calls from here on, until the server is shut down. Once, when the server has started.
+  // Accepts calls until the server shuts down. Call it once, after the server has started.
   void Accept(GrpcWork* work);
 
  private:

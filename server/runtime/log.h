@@ -4,7 +4,7 @@
 //   → time=2024-05-01T12:00:00.123456Z level=info msg=replica/elected group=7 term=3
 //
 // A line is logfmt: one line whatever the values hold (quotes, line ends and bytes that are not
-// printable ASCII are escaped). The message names folder and event and never changes with the
+// printable ASCII are escaped). The message names module and event and never changes with the
 // values, so that it can be searched for. Any thread.
 #ifndef SERVER_RUNTIME_LOG_H_
 #define SERVER_RUNTIME_LOG_H_
@@ -28,8 +28,7 @@ std::string_view LogLevelName(LogLevel level);
 // False when the name is none of those; *level is then unchanged.
 bool ParseLogLevel(std::string_view name, LogLevel* level);
 
-// One named value. Text is not copied: it lives until the end of the log statement, in which the
-// field is built.
+// One named value. Text is not copied, so build the field inside the log statement.
 struct LogField {
   using Value = std::variant<std::string_view, int64_t, uint64_t, double, bool>;
 
@@ -64,13 +63,12 @@ struct LogOptions {
 // file, when it cannot be opened; the log then goes on as before.
 absl::Status StartLog(const LogOptions& options);
 
-// Opens StartLog's file anew, as after somebody has moved it away. Any thread. Where that fails the
-// old one is written on.
+// Reopens the log file, for external rotation. On failure the old file stays in use. Thread-safe.
 absl::Status ReopenLog();
 
-// Takes every line at or above the level instead of StartLog's target: "level=… msg=… key=value …",
-// without the time, which the sink knows better (virtual time in the simulator). Null brings the
-// target back. Not while other threads log.
+// A sink replaces StartLog's target; null restores that. It gets each enabled line as "level=…
+// msg=… key=value …" and adds its own time, which is virtual in the simulator. Do not set it while
+// other threads log.
 using LogSink = std::function<void(LogLevel level, const std::string& line)>;
 void SetLogSink(LogSink sink);
 void SetLogLevel(LogLevel level);
@@ -91,7 +89,7 @@ inline void LogError(std::string_view message, LogFields fields = {}) {
   Log(LogLevel::kError, message, fields);
 }
 
-// "level=info msg=replica/elected group=7"; for sinks' tests.
+// Returns a line such as "level=info msg=replica/elected group=7". Exposed for tests.
 std::string FormatLogLine(LogLevel level, std::string_view message, LogFields fields);
 
 }  // namespace quorate

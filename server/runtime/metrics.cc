@@ -173,7 +173,7 @@ struct MetricsRegistry::Collector {
   const MetricName name;
   const std::string kind;
   Mutex mutex;
-  // Empty once the handle has died.
+  // Empty once the handle is destroyed.
   std::function<std::vector<Sample>()> collect ABSL_GUARDED_BY(mutex);
 
   Collector(MetricName the_name, std::string the_kind, std::function<std::vector<Sample>()> fn)
@@ -219,8 +219,8 @@ std::shared_ptr<void> MetricsRegistry::AddCollector(MetricName name, std::string
   MutexLock lock(&mutex_);
   collectors_.remove_if([](const auto& known) { return known.expired(); });
   collectors_.push_back(collector);
-  // The handle's end waits for a run under way and lets go of what `collect` refers to, even while
-  // an Expose on another thread still holds the collector.
+  // Destroying the handle waits for a running `collect` and releases its captures, even while an
+  // Expose on another thread still holds the collector.
   return {collector.get(), [collector](void*) {
             MutexLock end(&collector->mutex);
             collector->collect = nullptr;

@@ -1,8 +1,8 @@
-// A node's figures: counters, gauges and histograms, told in Prometheus' text format.
+// A node's counters, gauges and histograms, exported in Prometheus' text format.
 //
-// Names end in their unit (`_seconds`, `_bytes`) and counters in `_total`. Label values come from
-// small known sets; a family has a bound all the same, and what comes past it is counted together
-// under the label value "other", so no request can grow the node's memory by inventing names.
+// Names end in their unit (`_seconds`, `_bytes`), and counters in `_total`. Label values come from
+// small known sets. Each family still limits its cardinality and counts the excess under the label
+// value "other", so requests cannot grow the node's memory by inventing names.
 #ifndef SERVER_RUNTIME_METRICS_H_
 #define SERVER_RUNTIME_METRICS_H_
 
@@ -21,7 +21,7 @@
 
 namespace quorate {
 
-// Any thread; one relaxed atomic operation.
+// A count that only grows. Thread-safe; an update is one relaxed atomic operation.
 class Counter {
  public:
   void Add(uint64_t n = 1) { value_.fetch_add(n, std::memory_order_relaxed); }
@@ -31,7 +31,7 @@ class Counter {
   std::atomic<uint64_t> value_{0};
 };
 
-// As Counter.
+// A value that can rise and fall. Thread-safe, and as cheap as a Counter.
 class Gauge {
  public:
   void Set(int64_t value) { value_.store(value, std::memory_order_relaxed); }
@@ -42,27 +42,27 @@ class Gauge {
   std::atomic<int64_t> value_{0};
 };
 
-// Upper bounds of a histogram's buckets, ascending, in the units recorded; `divisor` brings them to
-// the unit told (1e6: recorded in microseconds, told in seconds). Lives for ever.
+// The ascending upper bounds of a histogram's buckets, in the recorded unit. `divisor` converts to
+// the exported unit (1e6 for microseconds to seconds). A scale is never destroyed.
 struct HistogramScale {
   std::vector<uint64_t> bounds;
   double divisor = 1;
 };
-// 50 µs to 10 s in steps of 2 to 2.5; recorded in microseconds, told in seconds.
+// 50 µs to 10 s in steps of 2 to 2.5; recorded in microseconds, exported in seconds.
 const HistogramScale& LatencyScale();
-// 1 to 4096 by powers of two; for numbers of things.
+// 1 to 4096 by powers of two.
 const HistogramScale& CountScale();
 // 64 B to 16 MiB by powers of four.
 const HistogramScale& BytesScale();
 
-// Any thread; two relaxed atomic operations and a short search.
+// A distribution. Thread-safe; Record costs two relaxed atomic operations and a short search.
 class Histogram {
  public:
   explicit Histogram(const HistogramScale& scale);
 
   void Record(uint64_t value);
   [[nodiscard]] const HistogramScale& scale() const { return *scale_; }
-  // Values at most bounds[i] and above the bound before it; the last is for those above all.
+  // Element i counts the values in (bounds[i-1], bounds[i]]; the last counts all larger ones.
   [[nodiscard]] std::vector<uint64_t> buckets() const;
   [[nodiscard]] uint64_t sum() const { return sum_.load(std::memory_order_relaxed); }
 
@@ -72,22 +72,21 @@ class Histogram {
   std::atomic<uint64_t> sum_{0};
 };
 
-// What a family is called and how its children are told apart.
 struct MetricName {
   std::string name;  // "quorate_requests_total"
   std::string help;  // one sentence
   std::vector<std::string> labels = {};
 };
 
-// All metrics of one name, one child for each combination of label values. Owned by the registry;
-// With() takes a lock, so keep the child's address (good as long as the registry).
+// All metrics of one name, with one child per combination of label values. Owned by the registry.
+// With() takes a lock, so keep the reference, which is valid as long as the registry.
 template <class Metric>
 class MetricFamily {
  public:
-  // Most children, the one called "other" not counted.
+  // The maximum number of children, not counting "other".
   static constexpr size_t kChildrenMax = 512;
 
-  // As many values as the name has labels.
+  // Takes one value per label.
   Metric& With(const std::vector<std::string>& values);
 
  private:
@@ -104,13 +103,13 @@ class MetricFamily {
   std::map<std::vector<std::string>, std::unique_ptr<Metric>> children_ ABSL_GUARDED_BY(mutex_);
 };
 
-// One figure told by a collector.
+// One value that a collector reports.
 struct Sample {
   std::vector<std::string> label_values;
   double value = 0;
 };
 
-// Owned by the Runtime (one of each node). Any thread.
+// All metrics of one node. Owned by its Runtime. Thread-safe.
 class MetricsRegistry {
  public:
   MetricsRegistry() = default;
@@ -128,16 +127,16 @@ class MetricsRegistry {
     return HistogramFamily(std::move(name), scale).With({});
   }
 
-  // Figures that are asked for instead of counted: `collect` runs at each Expose, on its thread.
-  // `kind` is "gauge" or "counter". They are told until the returned handle dies, after which
-  // `collect` is not running and never will again.
+  // Registers a metric that is computed on demand: each Expose calls `collect` synchronously.
+  // `kind` is "gauge" or "counter". Once the returned handle is destroyed, `collect` is not running
+  // and never runs again.
   [[nodiscard]] std::shared_ptr<void> AddCollector(MetricName name, std::string kind,
                                                    std::function<std::vector<Sample>()> collect);
 
   // The sum over all children, or samples, of one counter or gauge; 0: there is none of that name.
   [[nodiscard]] double Sum(const std::string& name) const;
 
-  // Everything in Prometheus' text format 0.0.4, by name.
+  // Returns all metrics in Prometheus' text format 0.0.4, sorted by name.
   [[nodiscard]] std::string Expose() const;
 
  private:

@@ -34,7 +34,7 @@ constexpr int kConnectTimeoutMs = 1000;
 constexpr int kResolveTimeoutMs = 2000;
 // A call that ended sooner than this after it began counts as a failed attempt.
 constexpr Duration kShortLife = std::chrono::seconds(1);
-// Room for a frame's own bytes around one envelope.
+// The overhead of a frame around one envelope.
 constexpr size_t kFrameOverhead = 64;
 
 std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address, PeerConnection connection,
@@ -60,7 +60,7 @@ std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address, PeerConne
   return dial.ChannelTo(address, arguments);
 }
 
-// Of a call that is open, as a target for another channel; empty: gRPC does not tell.
+// Returns an open call's remote address as a target for another channel; empty if unknown.
 std::string TargetReachedBy(const grpc::ClientContext& context) {
   const std::string peer = context.peer();
   return peer.starts_with("ipv4:") || peer.starts_with("ipv6:") ? peer : "";
@@ -97,7 +97,7 @@ void PeerSendStream::Send(std::string bytes) {
       return;
     }
   }
-  // The stream gets its owner only then: a thread that is held up in its burst holds up no other.
+  // Take ownership only at the burst's end, so that a thread blocked in its burst blocks no other.
   Burst::AtEnd([self = shared_from_this()] { self->SendQueued(); });
 }
 
@@ -283,7 +283,7 @@ void PeerSendStream::CallEnded() {
     call_.reset();
     // gRPC would keep the connection, and so the address that the name once had.
     needs_new_channel_ = needs_new_channel_ || ended->status.error_code() == kWrongNodeCode;
-    // What waited for a link that did not come is stale; after a broken link it may still go.
+    // After a failed connect the queue is stale. After a broken link it may still be sent.
     if (!was_open_ || now - ended->opened < kShortLife) {
       retry_after_ = now + options_.retry_delay;
       DropQueue();
@@ -322,7 +322,7 @@ void PeerReceiveStream::End() {
   }
   GrpcWork* const work = environment_->work;
   delete this;
-  // Last: whoever awaits this end may then take down what the stream has used.
+  // This comes last, because the waiter may then destroy what the stream uses.
   work->End();
 }
 

@@ -26,7 +26,7 @@ namespace quorate {
 
 struct NodeKeys;
 
-// Counts of both directions; any thread.
+// Counters for both directions. Thread-safe.
 struct PeerTransportCounters {
   std::atomic<uint64_t> envelopes_sent{0};
   std::atomic<uint64_t> envelopes_received{0};
@@ -34,28 +34,28 @@ struct PeerTransportCounters {
   std::atomic<uint64_t> frames_sent{0};
 };
 
-// What PeerNetwork::NoteAddressee has said of an envelope.
+// Whom an envelope was for, as reported by PeerNetwork::NoteAddressee.
 enum class Addressee : uint8_t { kNotTold, kThisNode, kAnother };
 
-// The sending end of one connection to one address, connected when there is something to send.
+// The sending end of one connection to one address. It connects when there is something to send.
 //
-// At most one gRPC operation is in flight. `busy_` says that somebody owns the stream: first the
-// sender that set it, then a thread of the loop with each operation's end; only the owner gives
-// operations, and never under the lock. Kept alive by its operation, else by the transport.
+// At most one gRPC operation is in flight. `busy_` means that a thread owns the stream: first the
+// sender that set it, then the loop thread that completes each operation. Only the owner starts
+// operations, and never under the lock. Its pending operation or the transport keeps it alive.
 class PeerSendStream final : public GrpcTag, public std::enable_shared_from_this<PeerSendStream> {
  public:
   PeerSendStream(std::string address, PeerConnection connection,
                  const GrpcPeerTransportOptions& options, const Clock* clock, GrpcWork* work,
                  PeerTransportCounters* counters, ConnectionProbes* probes);
 
-  // Any thread. What is sent within a Burst leaves at its end at the latest, in one frame.
+  // Thread-safe. Envelopes sent within a Burst go out in one frame, at the latest when it ends.
   void Send(std::string bytes) ABSL_LOCKS_EXCLUDED(mutex_);
-  // What waits to be sent.
+  // The state of the send queue.
   struct Queue {
     size_t envelopes = 0;
     size_t bytes = 0;
-    bool broken = false;                           // as PeerNetwork::Way's
-    std::optional<MonotonicTime> writing_since{};  // of the frame under way
+    bool broken = false;                           // see PeerNetwork::LinkState
+    std::optional<MonotonicTime> writing_since{};  // when the current frame's write began
   };
   [[nodiscard]] Queue queue() const ABSL_LOCKS_EXCLUDED(mutex_) {
     MutexLock lock(&mutex_);
@@ -64,19 +64,19 @@ class PeerSendStream final : public GrpcTag, public std::enable_shared_from_this
             .broken = broken_,
             .writing_since = writing_since_};
   }
-  // True when it carried nothing since `since` and is now closed for good.
+  // Closes the stream permanently and returns true if it has been idle since `since`.
   bool CloseIfUnusedSince(MonotonicTime since) ABSL_LOCKS_EXCLUDED(mutex_);
-  // What the control connection knows for the other connections.
+  // What the control connection shares with the peer's other connections.
   struct ControlState {
-    // Where it is connected. The others dial that, so they need no name server. Empty: nowhere.
+    // Its resolved address, which the others dial to avoid DNS. Empty if it is not connected.
     std::string target{};
-    // When a connection that has broken last worked. Older ones of the others are given up.
+    // After a break: when it last worked. The others drop connections that are older.
     std::optional<MonotonicTime> broken_since{};
   };
-  // Tells each break once.
+  // Reports each break only once.
   [[nodiscard]] ControlState TakeControlState() ABSL_LOCKS_EXCLUDED(mutex_);
   void Follow(const ControlState& control_state) ABSL_LOCKS_EXCLUDED(mutex_);
-  // Drops what waits and cancels what is under way. Later sends are dropped.
+  // Drops the queue and cancels the pending operation. Later sends are dropped.
   void Close() ABSL_LOCKS_EXCLUDED(mutex_);
 
   void Proceed(bool ok) override;
@@ -93,7 +93,7 @@ class PeerSendStream final : public GrpcTag, public std::enable_shared_from_this
   };
 
   void SendQueued() ABSL_LOCKS_EXCLUDED(mutex_);
-  // For the owner: gives the next operation, or gives up ownership when nothing waits.
+  // Called by the owner. Starts the next operation, or releases ownership if the queue is empty.
   void Step() ABSL_LOCKS_EXCLUDED(mutex_);
   void StartCall() ABSL_LOCKS_EXCLUDED(mutex_);
   void TellWhyNotConnected();
@@ -109,12 +109,12 @@ class PeerSendStream final : public GrpcTag, public std::enable_shared_from_this
   PeerTransportCounters* const counters_;
   ConnectionProbes* const probes_;
 
-  // The owner's.
-  std::unique_ptr<internal::v1::Peer::Stub> stub_;  // from the first call on
-  std::shared_ptr<const NodeKeys> keys_;            // of its channel; null: plaintext
-  std::string target_;                              // of its channel
-  MonotonicTime worked_at_;                         // when an operation last ended well
-  std::string cause_told_;                          // why it cannot connect
+  // Only the owning thread uses these.
+  std::unique_ptr<internal::v1::Peer::Stub> stub_;  // created for the first call
+  std::shared_ptr<const NodeKeys> keys_;            // the channel's keys; null: plaintext
+  std::string target_;                              // the channel's target
+  MonotonicTime worked_at_;                         // when an operation last succeeded
+  std::string cause_told_;                          // the last connect failure logged
   Phase phase_ = Phase::kStarting;
   bool was_open_ = false;
 
@@ -145,7 +145,7 @@ class PeerReceiveStream final : public GrpcTag {
     PeerTransportCounters* counters;
     const Clock* clock;
     std::function<Addressee(std::string envelope)> receive;
-    // Streams that may be open at a time: far above any sensible number of nodes.
+    // The limit of open streams, far above any realistic number of nodes.
     size_t streams_max = 4096;
     std::atomic<size_t> streams = 0;
   };
@@ -170,7 +170,8 @@ class PeerReceiveStream final : public GrpcTag {
   grpc::ServerAsyncReader<internal::v1::DeliverEnd, internal::v1::Frame> reader_;
   internal::v1::Frame frame_;
   Phase phase_ = Phase::kAccepting;
-  std::optional<MonotonicTime> for_others_since_;  // and nothing for this node since
+  // Since when only envelopes for other nodes have arrived.
+  std::optional<MonotonicTime> for_others_since_;
 };
 
 }  // namespace quorate

@@ -101,7 +101,7 @@ class GrpcPeerTransportImpl final : public GrpcPeerTransport {
     }
     return std::exchange(addressee_, Addressee::kNotTold);
   }
-  // Of all connections; only the bulk connection's time of writing.
+  // Combines the queues of all connections. `writing_since` is the bulk connection's.
   static PeerSendStream::Queue QueueOf(const Connections& connections);
   void AddCollectors();
   std::shared_ptr<PeerSendStream> StreamTo(PeerConnection connection, const std::string& address);
@@ -128,7 +128,7 @@ class GrpcPeerTransportImpl final : public GrpcPeerTransport {
   std::optional<GrpcWork> work_;
   std::unique_ptr<grpc::Server> server_;
   std::unique_ptr<GrpcPort> port_;
-  // Last: they read what is above.
+  // Declared last, because they read the other members.
   std::vector<std::shared_ptr<void>> collectors_;
 };
 

@@ -20,13 +20,13 @@ struct PeerTransportStats {
   size_t streams = 0;  // outgoing
 };
 
-// Batches by back-pressure: what is sent while a frame is on its way into the network goes out as
-// the next frame. A dead link is noticed within about three seconds (HTTP/2 pings and
-// TCP_USER_TIMEOUT), and a healed one is found again within about two. If only the main or the bulk
-// connection dies, noticing takes 70 s, because their pings wait behind data.
+// Batches by back-pressure: envelopes sent while a frame is being written form the next frame. A
+// dead link is noticed within about three seconds (HTTP/2 pings and TCP_USER_TIMEOUT), and a healed
+// one within about two. If only the main or the bulk connection dies, noticing takes 70 s, because
+// their pings wait behind data.
 //
-// Owned by main(), which destroys it after the node that sends by it. A loop's thread carries
-// both directions. Send may be called from any thread and from within the receiver.
+// Owned by main(), which destroys it after the node that uses it. One completion loop serves both
+// directions. Send may be called from any thread and from within the receiver.
 class GrpcPeerTransport : public PeerNetwork {
  public:
   // Listens at once; what arrives before SetReceiver is dropped. Fails when the address cannot be
@@ -34,7 +34,6 @@ class GrpcPeerTransport : public PeerNetwork {
   static absl::StatusOr<std::unique_ptr<GrpcPeerTransport>> Start(
       const GrpcPeerTransportOptions& options, const Clock* clock);
 
-  // The port listened on.
   [[nodiscard]] virtual int port() const = 0;
   [[nodiscard]] virtual PeerTransportStats stats() const = 0;
 };

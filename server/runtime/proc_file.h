@@ -1,4 +1,3 @@
-// What the kernel tells in /proc and /sys/fs/cgroup.
 #ifndef SERVER_RUNTIME_PROC_FILE_H_
 #define SERVER_RUNTIME_PROC_FILE_H_
 
@@ -9,7 +8,7 @@
 
 namespace quorate {
 
-// The whole file; empty when there is none. Any thread.
+// Reads a whole file of /proc or /sys/fs/cgroup; empty if it does not exist. Thread-safe.
 inline std::string ReadProcFile(const std::filesystem::path& path) {
   std::ifstream file(path);
   return {std::istreambuf_iterator<char>(file), std::istreambuf_iterator<char>()};

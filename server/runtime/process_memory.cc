@@ -11,7 +11,7 @@
 
 #include "server/runtime/proc_file.h"
 
-// jemalloc's, in programs that are linked with it.
+// Defined only in programs that link jemalloc.
 extern "C" int mallctl(const char* name, void* old_value, size_t* old_size, void* new_value,
                        size_t new_size) __attribute__((weak));
 
@@ -34,8 +34,8 @@ size_t Lower(size_t a, size_t b) {
   return std::min(a, b);
 }
 
-// Over a group and those it is in. Within a container the path may name a group that only the
-// outside can see; then the root, which is the container's own group, still has its file.
+// Returns the lowest limit of a cgroup and its ancestors. In a container the path may be visible
+// only to the host, but the root, which is the container's own cgroup, still has its file.
 size_t LowestUpwards(const std::string& root, std::string group, const std::string& file) {
   size_t lowest = 0;
   while (true) {
@@ -104,7 +104,7 @@ void PagesAhead::Expect(const void* bytes, size_t size) {
     return;
   }
   window_.store(address - before, std::memory_order_relaxed);
-  // Fails at the edge of a mapping, which only leaves the faults to come.
+  // This fails at the edge of a mapping, and the pages then fault in as usual.
   madvise(const_cast<char*>(static_cast<const char*>(bytes)) - before,
           std::max(kWindowBytes, before + size), MADV_POPULATE_WRITE);
 }

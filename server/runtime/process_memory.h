@@ -1,4 +1,4 @@
-// How much memory the process uses, and how much it may.
+// The process's memory usage and limit.
 #ifndef SERVER_RUNTIME_PROCESS_MEMORY_H_
 #define SERVER_RUNTIME_PROCESS_MEMORY_H_
 
@@ -11,11 +11,10 @@ namespace quorate {
 
 // Any thread may call these functions; each reads small files of /proc or /sys.
 
-// What the process holds in memory now; 0: cannot be told.
+// Returns the resident set size; 0 if unknown.
 [[nodiscard]] size_t ResidentBytes();
 
-// The machine's memory or the limit of a control group around the process, whichever is lower;
-// 0: cannot be told.
+// Returns the lower of the machine's memory and the process's cgroup limit; 0 if unknown.
 [[nodiscard]] size_t AvailableMemoryBytes();
 
 // Gives memory that was freed back to the kernel. The allocator keeps it otherwise, and a process
@@ -23,20 +22,19 @@ namespace quorate {
 // second and makes allocations wait meanwhile.
 void ReturnFreeMemory();
 
-// Has the kernel provide the pages of memory that is about to be filled, 128 KiB in one call: half
-// the cost of a fault for each page. Changes no byte, and does nothing before Linux 5.14. Any
-// thread.
+// Prefaults memory that is about to be written, 128 KiB per system call, at half the cost of a
+// fault per page. Changes no byte, and does nothing before Linux 5.14. Thread-safe.
 class PagesAhead {
  public:
-  // These bytes will be written. The next ones probably lie beside them, on either side.
+  // Announces a write to these bytes. Later writes are assumed to be adjacent, on either side.
   void Expect(const void* bytes, size_t size);
 
  private:
-  std::atomic<uintptr_t> window_{0};  // the last one that was asked for
+  std::atomic<uintptr_t> window_{0};  // the window prefaulted last
 };
 
-// The lowest limit of the control groups that `self_cgroup`, the text of /proc/self/cgroup, names,
-// with the hierarchies of versions 1 and 2 mounted at `root` (/sys/fs/cgroup). 0: none.
+// Returns the lowest memory limit of the cgroups in `self_cgroup`, the text of /proc/self/cgroup; 0
+// if there is none. The v1 and v2 hierarchies are mounted at `root` (/sys/fs/cgroup).
 [[nodiscard]] size_t ControlGroupLimit(const std::string& root, const std::string& self_cgroup);
 
 }  // namespace quorate

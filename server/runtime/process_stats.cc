@@ -93,7 +93,7 @@ std::map<std::string, double> ReadThreadCpuSeconds() {
   std::map<std::string, double> seconds;
   std::error_code error;
   std::filesystem::directory_iterator threads("/proc/self/task", error);
-  // A thread may end while it is looked at.
+  // A thread may exit while its file is read.
   for (; !error && threads != std::filesystem::directory_iterator(); threads.increment(error)) {
     if (const auto stat = ParseProcStat(ReadProcFile(threads->path() / "stat"))) {
       seconds[stat->name] += TicksToSeconds(stat->cpu_ticks);

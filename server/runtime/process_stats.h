@@ -1,5 +1,4 @@
-// The process as the kernel sees it: for metrics of a real process only. Reads /proc, never on a
-// hot path.
+// Process statistics from /proc, for metrics. Not for the simulator or for hot paths.
 #ifndef SERVER_RUNTIME_PROCESS_STATS_H_
 #define SERVER_RUNTIME_PROCESS_STATS_H_
 
@@ -25,12 +24,12 @@ struct ProcessStats {
   uint64_t max_fds = 0;
 };
 
-// What could not be read is 0.
+// Fields that cannot be read are 0.
 ProcessStats ReadProcessFigures();
-// Processor time of all threads, by their name: which loop is busy.
+// Returns CPU time by thread name, which shows which loop is busy.
 std::map<std::string, double> ReadThreadCpuSeconds();
 
-// One line of /proc/PID/stat or /proc/PID/task/TID/stat. Nothing when it is malformed.
+// One line of /proc/PID/stat or /proc/PID/task/TID/stat. ParseProcStat rejects a malformed one.
 struct ProcStat {
   std::string name;
   uint64_t cpu_ticks = 0;
@@ -41,8 +40,7 @@ struct ProcStat {
 };
 std::optional<ProcStat> ParseProcStat(std::string_view line);
 
-// Tells them under the names that Prometheus' own libraries use (process_…), for as long as the
-// handles live.
+// Exports the statistics under Prometheus' standard names (process_…) while the handles live.
 std::vector<std::shared_ptr<void>> AddProcessMetrics(MetricsRegistry& registry);
 
 }  // namespace quorate

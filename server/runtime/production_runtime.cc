@@ -15,7 +15,7 @@ ProductionRuntime::ProductionRuntime(const ProductionRuntimeOptions& options)
       apply_("apply", &clock_, EventLoop::Kind::kLending),
       background_("background", &clock_),
       watches_("watches", &clock_) {
-  // Several are there to work at the same time, which a visitor of all of them would prevent.
+  // Several workers should run in parallel, and one thread that visited them all would prevent it.
   const EventLoop::Kind kind =
       options.workers <= 1 ? EventLoop::Kind::kTakingVisits : EventLoop::Kind::kPlain;
   for (size_t i = 0; i < std::max<size_t>(options.workers, 1); ++i) {

@@ -26,7 +26,7 @@ class ProductionRuntime {
   ProductionRuntime(const ProductionRuntime&) = delete;
   ProductionRuntime& operator=(const ProductionRuntime&) = delete;
 
-  // Before runtime() is handed to the node. `network` outlives the node.
+  // Call before giving runtime() to the node. `network` outlives the node.
   void SetNetwork(PeerNetwork* network) { runtime_.network = network; }
 
   [[nodiscard]] const Runtime& runtime() const { return runtime_; }

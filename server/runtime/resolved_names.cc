@@ -17,7 +17,7 @@ namespace quorate {
 namespace {
 
 constexpr Duration kResolveEvery = std::chrono::seconds(1);
-// Further names stand for themselves. Only those of --join and of nodes are asked for.
+// Names beyond this limit are returned unresolved. Only --join and node addresses are looked up.
 constexpr size_t kResolvedNamesMax = 1024;
 
 std::vector<std::string> HostsBySystem(const std::string& host, int family) {
@@ -92,7 +92,7 @@ std::optional<std::vector<std::string>> ResolvedNames::AddressesOf(const std::st
       std::vector<std::string> addresses = NodesOfName(kept->lookup, address);
       Shared& own = *kept;
       const MutexLock locked(&own.mutex);
-      if (!addresses.empty()) {  // a name server that fails takes no node away
+      if (!addresses.empty()) {  // a DNS failure keeps the previous addresses
         own.names[address].addresses = std::move(addresses);
       }
       own.names[address].is_under_way = false;

@@ -1,4 +1,3 @@
-// Host names that stand for several nodes.
 #ifndef SERVER_RUNTIME_RESOLVED_NAMES_H_
 #define SERVER_RUNTIME_RESOLVED_NAMES_H_
 
@@ -12,11 +11,11 @@
 
 namespace quorate {
 
-// Resolves names in the background, and again when they are asked for after a second. A lookup
-// cannot be cancelled, so it runs on a thread that may outlive this object; a name has one at a
-// time.
+// A DNS cache for host names that may stand for several nodes. It resolves in the background, and
+// refreshes an entry that is read after a second or more. A lookup cannot be cancelled, so its
+// thread may outlive this object. Each name has at most one lookup running.
 //
-// Owned by the transport between nodes. Any thread.
+// Owned by the peer transport. Thread-safe.
 class ResolvedNames {
  public:
   // Returns the numeric hosts of a name in one address family, AF_INET or AF_INET6. May block.
@@ -25,7 +24,7 @@ class ResolvedNames {
   // `clock` outlives it. Without `lookup` it asks the system's resolver.
   explicit ResolvedNames(const Clock* clock, Lookup lookup = nullptr);
 
-  // As PeerNetwork::AddressesOf. One address of each family is one node.
+  // See PeerNetwork::AddressesOf. A name with one IPv4 and one IPv6 address counts as one node.
   [[nodiscard]] std::optional<std::vector<std::string>> AddressesOf(const std::string& address);
 
  private:

@@ -1,4 +1,3 @@
-// Waits from outside of a loop for what runs there.
 #ifndef SERVER_RUNTIME_RUN_AND_WAIT_H_
 #define SERVER_RUNTIME_RUN_AND_WAIT_H_
 
@@ -10,7 +9,7 @@
 
 namespace quorate {
 
-// One event that one thread waits for.
+// A one-shot event that one thread waits for.
 class Latch {
  public:
   void Open() {
@@ -31,7 +30,7 @@ class Latch {
   bool open_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
-// Runs the task on the loop and waits for it. A loop that has stopped runs nothing.
+// Runs `task` on `loop` and waits for it; call it from another thread. A stopped loop runs nothing.
 inline void RunAndWait(Executor* loop, Task task) {
   auto latch = std::make_shared<Latch>();
   if (loop->Post([latch, task = std::move(task)]() mutable {

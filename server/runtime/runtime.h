@@ -1,7 +1,6 @@
-// The seams through which everything between gRPC and the disk reaches the world: time, event
-// loops, randomness, the peer network and files. Production implements them on threads and the
-// kernel; the simulator on virtual time from one seed. Nothing above this folder may use anything
-// else.
+// The interfaces through which all code between gRPC and the disk reaches time, event loops,
+// randomness, the peer network and files. Production implements them with threads and the kernel,
+// and the simulator with virtual time and one seed. Higher layers must not bypass them.
 #ifndef SERVER_RUNTIME_RUNTIME_H_
 #define SERVER_RUNTIME_RUNTIME_H_
 
@@ -26,7 +25,7 @@ namespace quorate {
 // A node has three connections to each peer, so that no kind of message waits behind a larger one.
 enum class PeerConnection : uint8_t {
   kMain,     // Raft's appends, the cluster state and reports
-  kBulk,     // other keys and values of clients
+  kBulk,     // clients' keys and values outside Raft's appends
   kControl,  // heartbeats, elections and joining
 };
 
@@ -35,7 +34,7 @@ enum class PeerConnection : uint8_t {
 // connection. Requests and answers are matched by the layers above.
 class PeerNetwork {
  public:
-  // `from` is the sender's own account of its address, `bytes` one encoded envelope.
+  // `bytes` is one encoded envelope.
   using Receiver = absl::AnyInvocable<void(std::string bytes)>;
 
   virtual ~PeerNetwork() = default;
@@ -49,8 +48,8 @@ class PeerNetwork {
   // To be called with each heartbeat. Sends `marker`, which names only sender and receiver, over
   // the main and bulk connections, so that they are open and reach the right node when needed.
   virtual void KeepConnected(const std::string& /*address*/, const std::string& /*marker*/) {}
-  // Only from within the Receiver, for a heartbeat or marker. A connection that for a while brings
-  // only those for other nodes is closed, and its sender resolves the name again.
+  // Call only from within the Receiver, for a heartbeat or marker. A connection that for a while
+  // carries only those for other nodes is closed, so that its sender resolves the name again.
   virtual void NoteAddressee(bool /*is_this_node*/) {}
   // The addresses of a name that stands for several nodes; else the address itself. Any thread.
   // Never blocks: unset until the name has been resolved once.
@@ -62,18 +61,17 @@ class PeerNetwork {
   // After SetReceiver(nullptr) returns, no call is under way and none will come.
   virtual void SetReceiver(Receiver receiver) = 0;
 
-  // The way to one address, for senders that can hold back or choose another. Any thread.
+  // The state of the link to one address, for senders that can throttle or reroute. Any thread.
   struct Way {
     size_t queued_bytes = 0;
-    bool slow = false;  // clients' data has been waiting for the link for a quarter of a second
-    bool broken =
-        false;  // the last connection has ended, or could not be made, and no new one is there
+    bool slow = false;    // client data has been waiting for the link for 250 ms
+    bool broken = false;  // the last connection ended or failed, and there is no new one yet
   };
   [[nodiscard]] virtual Way WayTo(const std::string& /*address*/) const { return {}; }
 };
 
-// All seams of one node. Pointers are not owned here and outlive the node. Loops may be shared by
-// several roles: a small machine runs one worker.
+// One node's environment. The pointers are not owned here and outlive the node. Several roles may
+// share a loop: a small machine runs one worker.
 struct Runtime {
   Clock* clock = nullptr;
   // At least one. A Raft group lives on workers[group id mod size].
@@ -82,17 +80,17 @@ struct Runtime {
   Executor* log_writer = nullptr;
   Executor* apply = nullptr;
   Executor* background = nullptr;
-  // Serves watches, whose thousands must not hold up a worker. Null: the first worker does.
+  // Serves watches, so that thousands of them do not delay a worker. Null: the first worker does.
   Executor* watches = nullptr;
   PeerNetwork* network = nullptr;
   // RocksDB's view of files, threads and time.
   rocksdb::Env* env = nullptr;
-  // Names the time since the machine's last start: while it is the same, all that a process has
-  // written is there, synced or not. Empty: cannot be told.
+  // Identifies the machine's current boot; empty if unknown. While it is unchanged, no write has
+  // been lost, even if it was never synced.
   std::string boot_id;
   // Seeds all generators of the node: the kernel's randomness in production.
   uint64_t seed = 0;
-  // Where every layer tells its figures. Never null; what holds a child of it holds this.
+  // Never null. Code that keeps a reference to a metric must keep this pointer too.
   std::shared_ptr<MetricsRegistry> metrics = std::make_shared<MetricsRegistry>();
 };
 

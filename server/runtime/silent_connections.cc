@@ -35,8 +35,8 @@ std::vector<AcceptedConnection> SilentConnections::TakeHeard(size_t most) {
   std::vector<epoll_event> events(waiting_.size());
   const int count = epoll_wait(epoll_, events.data(), static_cast<int>(events.size()), 0);
   events.resize(static_cast<size_t>(std::max(count, 0)));
-  // The newest first. Where many wait, the oldest are about to give up and to come again, and each
-  // turn would be spent on one of those.
+  // Serve the newest first. In a long queue the oldest are about to time out and reconnect, so
+  // serving them would waste every turn.
   std::sort(events.begin(), events.end(), [](const epoll_event& one, const epoll_event& other) {
     return one.data.u64 > other.data.u64;
   });

@@ -1,4 +1,3 @@
-// Connections that were accepted and not handed on yet, since they have not said a byte.
 #ifndef SERVER_RUNTIME_SILENT_CONNECTIONS_H_
 #define SERVER_RUNTIME_SILENT_CONNECTIONS_H_
 
@@ -16,9 +15,10 @@ struct AcceptedConnection {
   int descriptor = -1;
 };
 
-// Keeps them until they speak, for a while at most. One costs its descriptor and a hundred bytes.
+// Holds accepted connections until they send their first byte or time out. Each costs a descriptor
+// and about a hundred bytes.
 //
-// Owned by the GrpcAcceptor, and used on its thread. Closes those that are left at its end.
+// Owned by the GrpcAcceptor, and used on its thread. The destructor closes those that remain.
 class SilentConnections {
  public:
   explicit SilentConnections(Duration patience);
@@ -26,16 +26,15 @@ class SilentConnections {
   SilentConnections(const SilentConnections&) = delete;
   SilentConnections& operator=(const SilentConnections&) = delete;
 
-  // Readable while one of them has spoken or hung up. Negative: the process had none left.
+  // Is readable while a connection has data or has hung up. Negative if descriptors had run out.
   [[nodiscard]] int descriptor() const { return epoll_; }
 
   void Add(AcceptedConnection connection, MonotonicTime now);
-  // Up to `most` of those that have spoken, which are the caller's from then on. Closes those that
-  // it finds to have hung up: work ends with its asker.
+  // Hands over up to `most` connections that have data. Closes those found to have hung up.
   [[nodiscard]] std::vector<AcceptedConnection> TakeHeard(size_t most);
-  // Closes the one that has been silent for longest, and tells which descriptor that was.
+  // Closes the connection that has been silent longest, and returns its descriptor.
   std::optional<int> CloseOldest();
-  // Returns when the next one will be overdue; unset: there is none.
+  // Closes the connections that have timed out. Returns the next timeout, if there is one.
   std::optional<MonotonicTime> CloseOverdue(MonotonicTime now);
 
  private:
@@ -43,7 +42,7 @@ class SilentConnections {
     AcceptedConnection connection;
     MonotonicTime until;
   };
-  // By a number that rises, so the oldest comes first.
+  // Keyed by arrival number, so the oldest comes first.
   using Table = std::map<uint64_t, Waiting>;
 
   AcceptedConnection Remove(Table::iterator waiting);

@@ -1,4 +1,4 @@
-// How large the volume of a folder is, and how much of it is free.
+// The size and free space of the volume that holds a directory.
 #ifndef SERVER_RUNTIME_VOLUME_H_
 #define SERVER_RUNTIME_VOLUME_H_
 
@@ -11,21 +11,20 @@ class Env;
 
 namespace quorate {
 
-// As df counts: what is reserved for the superuser is part of neither.
+// Neither field includes the space reserved for the superuser, as in df.
 struct VolumeSpace {
   uint64_t total_bytes = 0;  // 0: unknown
   uint64_t free_bytes = 0;
 };
 
-// A second base of an Env whose files are not the process's: RocksDB has no word for a volume's
-// size.
+// An extra base class for a simulated Env, because rocksdb::Env cannot report a volume's size.
 class SizedVolumes {
  public:
   virtual ~SizedVolumes() = default;
   [[nodiscard]] virtual VolumeSpace SpaceAt(const std::string& folder) const = 0;
 };
 
-// `env` is Runtime::env. Unknown where that cannot tell. May wait for the disk.
+// `env` is Runtime::env. Returns zeros if the size is unknown. May block on the disk.
 [[nodiscard]] VolumeSpace SpaceOfVolume(const rocksdb::Env* env, const std::string& folder);
 
 // The total size of the files under `folder`, or 0 if `env` is simulated. May wait for the disk.

@@ -12,8 +12,8 @@ namespace {
 // A connection must have finished its handshakes by then.
 constexpr int kPortHandshakeTimeoutMs = 10'000;
 
-// Asks for the node's keys at each handshake. gRPC's own watcher of files takes up whatever they
-// hold, and then fails all handshakes until they fit together again.
+// Fetches the node's keys at each handshake. gRPC's own file watcher loads whatever the files hold,
+// and then fails all handshakes until they match again.
 class FreshCredentials final : public grpc::ServerCredentials {
  public:
   FreshCredentials(const NodeTls* tls, bool needs_certificate)
@@ -34,7 +34,7 @@ class FreshCredentials final : public grpc::ServerCredentials {
     return port;
   }
 
-  // When the server is built, and then within each handing over of a connection.
+  // Called when the server is built, and whenever a connection is handed to gRPC.
   static grpc_ssl_certificate_config_reload_status Fetch(
       void* data, grpc_ssl_server_certificate_config** config) {
     auto* const self = static_cast<FreshCredentials*>(data);
@@ -108,7 +108,7 @@ GrpcPort::Entrance* GrpcPort::EntranceOf(int descriptor) {
   return opening == Opening::kTls ? tls_.get() : plaintext_.get();
 }
 
-// Not gRPC's own property, which has the first of several common names.
+// Avoids gRPC's own property, which has only the first of several common names.
 std::string CertificateNameOf(const grpc::ServerContext& context) {
   const auto auth = context.auth_context();
   const std::vector<grpc::string_ref> shown =
@@ -121,8 +121,8 @@ bool IsTlsOfAnotherThanANode(const grpc::ServerContext& context) {
     const std::vector<grpc::string_ref> values = auth->FindPropertyValues(property);
     return values.size() == 1 && values.front() == wanted;
   };
-  // A session that is resumed shows no certificate, which may have expired since. Nodes resume
-  // none.
+  // A resumed session presents no certificate, and the original may have expired. Nodes never
+  // resume sessions.
   const bool is_node =
       CertificateNameOf(context) == kNodeName && !is(GRPC_SSL_SESSION_REUSED_PROPERTY, "true");
   return !is_node && !is(GRPC_TRANSPORT_SECURITY_TYPE_PROPERTY_NAME, "insecure");

@@ -1,4 +1,3 @@
-// A port of a gRPC server that takes plaintext, TLS or both.
 #ifndef SERVER_RUNTIME_TLS_GRPC_PORT_H_
 #define SERVER_RUNTIME_TLS_GRPC_PORT_H_
 
@@ -17,19 +16,19 @@ class NodeTls;
 
 struct GrpcPortOptions {
   std::string address;
-  // Of kvd, without dashes: names the port in errors and metrics.
+  // The kvd flag, without dashes, that identifies the port in errors and metrics.
   std::string option;
   size_t connections_max = 0;
   // Outlives the port. Null: plaintext.
   NodeTls* tls = nullptr;
-  // A handshake fails without a certificate. One that is shown has to be trusted in any case.
+  // Requires a client certificate. One that is presented must be trusted either way.
   bool needs_certificate = false;
 };
 
-// Hands each connection to gRPC as what its first byte says it is, and closes those that the mode
-// does not take.
+// A gRPC server port that accepts plaintext, TLS or both. It detects the protocol from a
+// connection's first byte, and closes the connection if the TLS mode forbids that protocol.
 //
-// Owned by its server. Order: Listen, AddTo, the server is built, Start; Stop before it shuts down.
+// Owned by its server. Call Listen and AddTo, build the server, then Start; Stop before shutdown.
 class GrpcPort {
  public:
   // Fails as GrpcAcceptor::Listen.
@@ -45,19 +44,19 @@ class GrpcPort {
   using Entrance = grpc::experimental::ExternalConnectionAcceptor;
 
   explicit GrpcPort(GrpcPortOptions options) : options_(std::move(options)) {}
-  // Null: it is not taken.
+  // Returns null if the connection is refused.
   Entrance* EntranceOf(int descriptor);
 
   const GrpcPortOptions options_;
   std::shared_ptr<grpc::ServerCredentials> credentials_;
-  std::unique_ptr<Entrance> plaintext_;  // null where that is not taken
+  std::unique_ptr<Entrance> plaintext_;  // null if the mode forbids it
   std::unique_ptr<Entrance> tls_;        // likewise
   std::unique_ptr<GrpcAcceptor> acceptor_;
 };
 
-// The HolderName of the certificate that the caller has shown; empty: it has shown none.
+// Returns the HolderName of the caller's certificate; empty if it presented none.
 [[nodiscard]] std::string CertificateNameOf(const grpc::ServerContext& context);
-// Whether the call came over TLS, and not with a node's certificate.
+// Whether the call came over TLS but without a node's certificate.
 [[nodiscard]] bool IsTlsOfAnotherThanANode(const grpc::ServerContext& context);
 
 }  // namespace quorate

@@ -1,4 +1,3 @@
-// A node's TLS: its mode, and the last good state of its files.
 #ifndef SERVER_RUNTIME_TLS_NODE_TLS_H_
 #define SERVER_RUNTIME_TLS_NODE_TLS_H_
 
@@ -15,8 +14,8 @@
 
 namespace quorate {
 
-// One state of the files that was good when it was read: a node's certificate, with its key, that
-// the node's own authorities trust on both sides of a connection.
+// A snapshot of the TLS files that was valid when read: a node certificate and its key, which the
+// node's own CAs trust as both server and client.
 struct NodeKeys {
   TlsTexts texts;
   TlsMaterial material;
@@ -24,9 +23,10 @@ struct NodeKeys {
   WallSeconds valid_until;
 };
 
-// What all ports share. New connections are made with keys(); those that are open stay.
+// A node's TLS mode and last valid TLS files, shared by all its ports. New connections use keys();
+// a reload does not affect open ones.
 //
-// Owned by main(), and outlives the ports. Refresh from one thread, all else from any.
+// Owned by main(), and outlives the ports. Call Refresh from one thread; the rest is thread-safe.
 class NodeTls {
  public:
   // An error names the file and what is wrong with it. With kOff no file is read. `clock` and
@@ -39,11 +39,11 @@ class NodeTls {
   // Null with kOff only.
   [[nodiscard]] std::shared_ptr<const NodeKeys> keys() const ABSL_LOCKS_EXCLUDED(mutex_);
 
-  // Takes up changed files if they are good. Else it goes on with what it has, and tells: three
-  // files are not replaced at one instant, and a mistake in one must not cut the node off.
+  // Reloads changed files. If they are invalid, it reports that and keeps the old keys: three files
+  // cannot be replaced atomically, and a mistake in one must not cut the node off.
   void Refresh() ABSL_LOCKS_EXCLUDED(mutex_);
 
-  // A connection to `port` has begun with TLS, or in plaintext.
+  // Counts a new TLS or plaintext connection to `port` in the metrics.
   void Count(std::string_view port, Opening opening);
 
  private:
@@ -55,15 +55,15 @@ class NodeTls {
   const Clock* const clock_;
   MetricFamily<Counter>& connections_;
   Gauge& files_refused_;
-  absl::Status refusal_;  // of the files as they are
+  absl::Status refusal_;  // why the current files are invalid
 
   mutable Mutex mutex_;
   std::shared_ptr<const NodeKeys> keys_ ABSL_GUARDED_BY(mutex_);
-  // Last: it reads what is above.
+  // Declared last, because it reads the other members.
   std::shared_ptr<void> collector_;
 };
 
-// Ports take a pointer that may be null.
+// Treats null as kOff.
 inline TlsMode ModeOf(const NodeTls* tls) { return tls == nullptr ? TlsMode::kOff : tls->mode(); }
 
 }  // namespace quorate
