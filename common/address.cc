@@ -30,10 +30,10 @@ bool IsOfHost(char c) {
 std::string FaultOfAddress(std::string_view text) {
   const size_t colon = text.rfind(':');
   if (IsPort(text.substr(text.starts_with(':') ? 1 : 0))) {
-    return fmt::format("it names no host; write 127.0.0.1:{}", text.substr(colon + 1));
+    return fmt::format("it has no host; write 127.0.0.1:{}", text.substr(colon + 1));
   }
   if (colon == std::string_view::npos || text.ends_with(']')) {
-    return "it names no port; clients use 7400 and other nodes 7402, unless kvd's options say "
+    return "it has no port; clients use 7400 and other nodes 7402, unless kvd's options say "
            "otherwise";
   }
   std::string_view host = text.substr(0, colon);
@@ -44,10 +44,10 @@ std::string FaultOfAddress(std::string_view text) {
     return "put an IPv6 address in brackets, as in [::1]:7400";
   }
   if (!IsPort(port)) {
-    return "its port is no number from 1 to 65535";
+    return "its port is not a number from 1 to 65535";
   }
   if (host.empty() || !std::all_of(host.begin(), host.end(), IsOfHost)) {
-    return "its host has characters that no name or address has";
+    return "its host contains invalid characters";
   }
   return "";
 }

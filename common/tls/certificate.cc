@@ -113,7 +113,7 @@ absl::StatusOr<PrivateKey> ParsePrivateKey(std::string_view pem) {
   }
   return absl::InvalidArgumentError(
       pem.find("ENCRYPTED") != std::string_view::npos
-          ? "is protected by a passphrase; `openssl pkey -in FILE` gives the key without"
+          ? "is protected by a passphrase; remove it with `openssl pkey -in FILE`"
           : "holds no private key in PEM");
 }
 
@@ -249,11 +249,11 @@ absl::StatusOr<WallSeconds> VerifyChain(const Certificates& chain, const Certifi
 
 absl::Status ForeignChain(const Certificates& chain, const std::vector<std::string>& trusted) {
   const auto named = static_cast<ptrdiff_t>(std::min(trusted.size(), kAuthoritiesNamedMax));
-  return absl::UnauthenticatedError(
-      fmt::format("certificate \"{}\" is foreign: it comes from \"{}\", and trusted {} \"{}\"{}",
-                  chain.front().name(), chain.back().issuer(), trusted.size() == 1 ? "is" : "are",
-                  fmt::join(trusted.begin(), trusted.begin() + named, "\", \""),
-                  trusted.size() > kAuthoritiesNamedMax ? " and more" : ""));
+  return absl::UnauthenticatedError(fmt::format(
+      "certificate \"{}\" is untrusted: its issuer is \"{}\", but the trusted {} \"{}\"{}",
+      chain.front().name(), chain.back().issuer(), trusted.size() == 1 ? "CA is" : "CAs are",
+      fmt::join(trusted.begin(), trusted.begin() + named, "\", \""),
+      trusted.size() > kAuthoritiesNamedMax ? " and more" : ""));
 }
 
 absl::Status CheckNamedNode(const Certificate& certificate) {

@@ -51,8 +51,8 @@ TEST_F(CertificateTest, ExpiredEarlyAndForeignOnesAreNamedAsSuch) {
   EXPECT_THAT(why(trusted_, Day(0)), testing::HasSubstr("is not valid before 2024-10-05"));
   const TestAuthority other({Day(0), Day(100)});
   EXPECT_EQ(why(*ParseCertificates(other.pem()), Day(5)),
-            "certificate \"node\" is foreign: it comes from \"" + authority_.name() +
-                "\", and trusted is \"" + other.name() + "\"");
+            "certificate \"node\" is untrusted: its issuer is \"" + authority_.name() +
+                "\", but the trusted CA is \"" + other.name() + "\"");
   EXPECT_EQ(why(*ParseCertificates(other.pem() + authority_.pem()), Day(5)), "");
 }
 

@@ -152,7 +152,7 @@ std::string CauseInHandshake(const TlsSocket& tls, const TlsMaterial& own, WallS
   }
   // Verifying the chain against its own end finds faults that any server would, such as key usage.
   status.Update(VerifyChain(own.chain, {own.chain.back()}, TlsSide::kClient, now).status());
-  return status.ok() ? "" : "it refuses ours, for " + std::string(status.message());
+  return status.ok() ? "" : "it rejects our certificate: " + std::string(status.message());
 }
 
 // Reports only what it observes: a node that closes connections may just have too many. `own` has
@@ -184,7 +184,7 @@ std::optional<std::string> ProbeOne(const addrinfo& to, const TlsMaterial& own, 
     return CauseInHandshake(tls, own, WallSecondsOf(*clock));
   }
   return ProbeAttempt(to, clock, stopping).GreetInPlaintext()
-             ? "it takes no TLS, and was dialled with TLS"
+             ? "it does not accept TLS, and was dialled with TLS"
              : "";
 }
 

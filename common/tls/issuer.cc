@@ -107,7 +107,7 @@ absl::StatusOr<Issuer> Issuer::Of(const TlsTexts& texts, const TlsPaths& paths) 
     }
   }
   return absl::InvalidArgumentError(
-      fmt::format("{} is the key of no authority in {}", paths.key, paths.ca));
+      fmt::format("{} is not the key of any CA in {}", paths.key, paths.ca));
 }
 
 absl::StatusOr<Issued> Issuer::ForNode(const std::vector<std::string>& hosts,
@@ -135,7 +135,7 @@ absl::StatusOr<Issued> Issuer::ForUser(const std::string& name, Validity validit
   // Ignores case as host names do, because a common name may be used as a host name.
   if (strcasecmp(name.substr(0, name.find_last_not_of('.') + 1).c_str(), kNodeName) == 0) {
     return absl::InvalidArgumentError(
-        fmt::format("\"{}\" is the name of all nodes, and no user's", kNodeName));
+        fmt::format("\"{}\" is reserved for nodes and cannot be a user name", kNodeName));
   }
   return Sign({.name = name,
                .extensions = {{NID_basic_constraints, "critical,CA:FALSE"},
@@ -173,7 +173,7 @@ absl::StatusOr<Issued> Issuer::Sign(const Subject& subject, Validity validity, c
     });
   }
   if (issued.cert.empty() || issued.key.empty()) {
-    return absl::InternalError("the certificate cannot be made: " + TakeOpenSslError());
+    return absl::InternalError("cannot create the certificate: " + TakeOpenSslError());
   }
   return issued;
 }

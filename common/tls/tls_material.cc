@@ -40,7 +40,7 @@ absl::Status InFile(const std::string& path, const absl::Status& status) {
 absl::StatusOr<std::string> ReadPemFile(const std::string& path) {
   if (path.find("-----BEGIN") != std::string::npos) {
     return absl::InvalidArgumentError(
-        "a key or certificate stands where the name of its file is wanted");
+        "expected a file name, but got the key or certificate itself");
   }
   auto text = ReadSmallFile(path);
   if (text.ok() && text->find('\0') != std::string::npos) {
@@ -63,7 +63,7 @@ absl::StatusOr<std::string> ReadSmallFile(const std::string& path) {
 
 absl::StatusOr<TlsTexts> ReadTlsTexts(const TlsPaths& paths) {
   if (paths.ca.empty()) {
-    return absl::InvalidArgumentError("the file of the authorities to trust is not named");
+    return absl::InvalidArgumentError("TLS needs a file of trusted CAs, but none was given");
   }
   if (paths.cert.empty() != paths.key.empty()) {
     return absl::InvalidArgumentError(

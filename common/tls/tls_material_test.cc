@@ -69,14 +69,14 @@ TEST_F(TlsMaterialTest, AKeyWithAPassphraseIsRefusedAndNobodyIsAskedForIt) {
 
 TEST_F(TlsMaterialTest, AKeyInPlaceOfItsFileIsNotShown) {
   paths_.key = texts_.key;
-  EXPECT_EQ(Problem(), "a key or certificate stands where the name of its file is wanted");
+  EXPECT_EQ(Problem(), "expected a file name, but got the key or certificate itself");
 }
 
 TEST_F(TlsMaterialTest, HalfOfWhatIsNeededIsNotTakenForPlaintext) {
   paths_.key.clear();
   EXPECT_THAT(Problem(), testing::HasSubstr("go together"));
   paths_.ca.clear();
-  EXPECT_THAT(Problem(), testing::HasSubstr("authorities to trust is not named"));
+  EXPECT_THAT(Problem(), testing::HasSubstr("trusted CAs, but none was given"));
 }
 
 TEST_F(TlsMaterialTest, AClientsOwnExpiryIsToldBeforeItConnects) {

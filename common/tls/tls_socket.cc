@@ -64,7 +64,7 @@ absl::StatusOr<TlsContext> ContextOf(const SSL_METHOD* method, const TlsMaterial
     good = SSL_CTX_add1_chain_cert(raw, material.chain[i].x509()) == 1;
   }
   if (!good) {
-    return absl::InvalidArgumentError("TLS does not take this certificate: " + TakeOpenSslError());
+    return absl::InvalidArgumentError("cannot use this certificate for TLS: " + TakeOpenSslError());
   }
   SSL_CTX_set_mode(raw, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER |
                             SSL_MODE_RELEASE_BUFFERS);

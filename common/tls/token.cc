@@ -50,7 +50,7 @@ std::string HashOfToken(std::string_view token) {
 
 absl::StatusOr<std::string> ReadTokenFile(const std::string& path) {
   if (!UserOfToken(path).empty()) {
-    return absl::InvalidArgumentError("a token stands where the name of its file is wanted");
+    return absl::InvalidArgumentError("expected a file name, but got the token itself");
   }
   const auto text = ReadSmallFile(path);
   if (!text.ok()) {
@@ -60,7 +60,7 @@ absl::StatusOr<std::string> ReadTokenFile(const std::string& path) {
   std::string token = text->substr(std::min(text->find_first_not_of(kAround), text->size()));
   token.erase(token.find_last_not_of(kAround) + 1);
   if (UserOfToken(token).empty()) {
-    return InFile(path, absl::InvalidArgumentError("does not hold a token alone, in UTF-8, as "
+    return InFile(path, absl::InvalidArgumentError("must contain only a token, in UTF-8, as "
                                                    "`kvctl user create --save` writes it"));
   }
   return token;

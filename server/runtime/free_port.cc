@@ -26,7 +26,7 @@ absl::StatusOr<int> FreeLoopbackPort() {
   }
   if (!found) {
     return absl::ResourceExhaustedError(
-        fmt::format("no port of 127.0.0.1 can be had: {}", std::strerror(error)));
+        fmt::format("cannot find a free port on 127.0.0.1: {}", std::strerror(error)));
   }
   return ntohs(address.sin_port);
 }

@@ -52,7 +52,7 @@ absl::Status ExplainListenFailure(const std::string& address, const std::string&
   if (error == EADDRNOTAVAIL) {
     return absl::InvalidArgumentError(
         fmt::format("{} {}: no network interface of this machine has this address. `ip address` "
-                    "lists those there are.",
+                    "lists the valid ones.",
                     flag, address));
   }
   if (error == EACCES) {

@@ -146,12 +146,13 @@ TEST_F(GrpcPortTest, BothEndsTakeUpChangedFiles) {
 TEST_F(GrpcPortTest, AProbeTellsWhy) {
   const Peer secure(TlsMode::kRequire, node_);
   EXPECT_EQ(CauseOf(secure, {}), "it takes TLS only, and was dialled in plaintext");
-  EXPECT_EQ(CauseOf(Peer(TlsMode::kOff, {}), node_), "it takes no TLS, and was dialled with TLS");
+  EXPECT_EQ(CauseOf(Peer(TlsMode::kOff, {}), node_),
+            "it does not accept TLS, and was dialled with TLS");
   TlsPaths eve = other_.User("eve");
-  EXPECT_THAT(CauseOf(secure, eve), HasSubstr("its certificate \"node\" is foreign"));
+  EXPECT_THAT(CauseOf(secure, eve), HasSubstr("its certificate \"node\" is untrusted"));
   eve.ca = node_.ca;
   EXPECT_THAT(CauseOf(secure, eve),
-              HasSubstr("it refuses ours, for certificate \"eve\" is foreign"));
+              HasSubstr("it rejects our certificate: certificate \"eve\" is untrusted"));
 }
 
 // Handlers run in reverse order, so this one comes behind any that OpenSSL registers later.

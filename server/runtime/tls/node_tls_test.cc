@@ -32,7 +32,7 @@ TEST_F(NodeTlsTest, DoesNotStartWithWhatNoPeerWouldTake) {
               testing::HasSubstr("old.crt: certificate \"node\" expired"));
   const TlsPaths paths = authority_.Node("foreign");
   WriteTestFile(paths.ca, TestAuthority().pem());
-  EXPECT_THAT(MessageOf(Open(paths).status()), testing::HasSubstr("is foreign"));
+  EXPECT_THAT(MessageOf(Open(paths).status()), testing::HasSubstr("is untrusted"));
   EXPECT_EQ((*NodeTls::Open(TlsMode::kOff, paths, &clock_, &metrics_))->keys(), nullptr);
 }
 
