@@ -75,11 +75,11 @@ bool IsLoopback(const std::string& address) {
          (host.starts_with("127.") && host.find_first_not_of("0123456789.") == std::string::npos);
 }
 
-absl::StatusOr<TypedAddress> ParseAddress(std::string_view text) {
+absl::StatusOr<ParsedAddress> ParseAddress(std::string_view text) {
   std::string_view rest = text;
   rest.remove_prefix(std::min(rest.find_first_not_of(kAddressSpaces), rest.size()));
   rest = rest.substr(0, rest.find_last_not_of(kAddressSpaces) + 1);
-  TypedAddress typed;
+  ParsedAddress typed;
   std::string fault;
   if (const size_t mark = rest.find("://"); mark != std::string_view::npos) {
     const std::string_view scheme = rest.substr(0, mark);

@@ -24,14 +24,14 @@ struct HostAndPort {
 // Whether the address is "localhost" or a loopback address. Does not resolve names.
 [[nodiscard]] bool IsLoopback(const std::string& address);
 
-struct TypedAddress {
+struct ParsedAddress {
   std::string address;     // host:port
   bool wants_tls = false;  // the scheme was https or grpcs
 };
 
 // Parses HOST:PORT, allowing surrounding spaces, a scheme such as http://, and a trailing slash.
 // INVALID_ARGUMENT quotes the text, and says what is wrong and what to write.
-absl::StatusOr<TypedAddress> ParseAddress(std::string_view text);
+absl::StatusOr<ParsedAddress> ParseAddress(std::string_view text);
 // Splits at commas, semicolons and white space.
 [[nodiscard]] std::vector<std::string> SplitList(std::string_view text);
 

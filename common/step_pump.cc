@@ -9,17 +9,17 @@ namespace {
 using Steps = std::vector<absl::AnyInvocable<void()>>;
 
 // The steps queued by this thread's current step; null outside a step.
-thread_local Steps* t_left = nullptr;
+thread_local Steps* t_queued_steps = nullptr;
 
 }  // namespace
 
 void StepPump::Run(absl::AnyInvocable<void()> step) {
-  if (t_left != nullptr) {
-    t_left->push_back(std::move(step));
+  if (t_queued_steps != nullptr) {
+    t_queued_steps->push_back(std::move(step));
     return;
   }
   Steps left;
-  t_left = &left;
+  t_queued_steps = &left;
   step();
   step = nullptr;  // the destructors of its captures may queue steps too
   while (!left.empty()) {
@@ -29,7 +29,7 @@ void StepPump::Run(absl::AnyInvocable<void()> step) {
       next = nullptr;
     }
   }
-  t_left = nullptr;
+  t_queued_steps = nullptr;
 }
 
 }  // namespace quorate

@@ -80,7 +80,7 @@ absl::Status Distrust(X509_STORE_CTX* context, const Certificates& chain,
       std::vector<std::string> names(authorities.size());
       std::transform(authorities.begin(), authorities.end(), names.begin(),
                      [](const Certificate& authority) { return authority.name(); });
-      return ForeignChain(chain, names);
+      return UntrustedChainError(chain, names);
     }
     case X509_V_ERR_INVALID_PURPOSE:
       return absl::UnauthenticatedError(
@@ -247,7 +247,8 @@ absl::StatusOr<WallSeconds> VerifyChain(const Certificates& chain, const Certifi
   return until;
 }
 
-absl::Status ForeignChain(const Certificates& chain, const std::vector<std::string>& trusted) {
+absl::Status UntrustedChainError(const Certificates& chain,
+                                 const std::vector<std::string>& trusted) {
   const auto named = static_cast<ptrdiff_t>(std::min(trusted.size(), kAuthoritiesNamedMax));
   return absl::UnauthenticatedError(fmt::format(
       "certificate \"{}\" is untrusted: its issuer is \"{}\", but the trusted {} \"{}\"{}",

@@ -75,8 +75,8 @@ enum class TlsSide : uint8_t { kServer, kClient };
                                                       WallSeconds now);
 
 // Returns VerifyChain's error for a chain that leads to none of the CAs named in `trusted`.
-[[nodiscard]] absl::Status ForeignChain(const Certificates& chain,
-                                        const std::vector<std::string>& trusted);
+[[nodiscard]] absl::Status UntrustedChainError(const Certificates& chain,
+                                               const std::vector<std::string>& trusted);
 
 // Returns UNAUTHENTICATED unless kNodeName is both the common name, which the accepting side
 // checks, and one of the hosts, which the connecting side checks.

@@ -26,7 +26,7 @@ constexpr Duration kProbePause = std::chrono::seconds(1);
 constexpr Duration kFindingAgeMax = std::chrono::seconds(10);
 constexpr Duration kAttemptTime = std::chrono::seconds(1);
 // How often a waiting probe checks whether it must stop.
-constexpr std::chrono::milliseconds kStopLookInterval(20);
+constexpr std::chrono::milliseconds kStopPollInterval(20);
 
 // The preface of HTTP/2 and empty settings (RFC 9113, section 3.4). A server begins with its own.
 constexpr std::string_view kGreeting("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0", 33);
@@ -54,7 +54,7 @@ Addresses Resolve(const std::string& address, const std::atomic<bool>& stopping)
   std::future<Addresses> answer = task.get_future();
   std::thread(std::move(task)).detach();
   while (!stopping) {
-    if (answer.wait_for(kStopLookInterval) == std::future_status::ready) {
+    if (answer.wait_for(kStopPollInterval) == std::future_status::ready) {
       return answer.get();
     }
   }
@@ -96,9 +96,10 @@ class ProbeAttempt {
 
   // Whether a server of HTTP/1 answers.
   bool AskForPage() {
-    constexpr std::string_view kQuestion = "GET / HTTP/1.0\r\n\r\n";
+    constexpr std::string_view kHttpRequest = "GET / HTTP/1.0\r\n\r\n";
     std::string head(kFrameHeadBytes, '\0');
-    return connected_ && send(descriptor_, kQuestion.data(), kQuestion.size(), MSG_NOSIGNAL) > 0 &&
+    return connected_ &&
+           send(descriptor_, kHttpRequest.data(), kHttpRequest.size(), MSG_NOSIGNAL) > 0 &&
            Await(POLLIN) && recv(descriptor_, head.data(), head.size(), 0) > 0 &&
            head.starts_with("HTTP/1.");
   }
@@ -117,7 +118,7 @@ class ProbeAttempt {
   [[nodiscard]] bool Await(int16_t events) const {
     pollfd wait{.fd = descriptor_, .events = events, .revents = 0};
     while (!*stopping_ && clock_->Now() < until_) {
-      if (poll(&wait, 1, static_cast<int>(kStopLookInterval.count())) > 0) {
+      if (poll(&wait, 1, static_cast<int>(kStopPollInterval.count())) > 0) {
         return true;
       }
     }
@@ -148,7 +149,7 @@ std::string CauseInHandshake(const TlsSocket& tls, const TlsMaterial& own, WallS
   };
   status = own.chain.front().CheckTime(now);
   if (!trusted.empty() && std::none_of(own.chain.begin(), own.chain.end(), leads_there)) {
-    status.Update(ForeignChain(own.chain, trusted));
+    status.Update(UntrustedChainError(own.chain, trusted));
   }
   // Verifying the chain against its own end finds faults that any server would, such as key usage.
   status.Update(VerifyChain(own.chain, {own.chain.back()}, TlsSide::kClient, now).status());

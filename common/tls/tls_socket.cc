@@ -185,10 +185,10 @@ Certificates TlsSocket::ServerChain() const {
 }
 
 std::vector<std::string> TlsSocket::ServerAuthorities() const {
-  const STACK_OF(X509_NAME)* const told = SSL_get0_peer_CA_list(ssl_);
-  std::vector<std::string> names(static_cast<size_t>(std::max(sk_X509_NAME_num(told), 0)));
+  const STACK_OF(X509_NAME)* const ca_list = SSL_get0_peer_CA_list(ssl_);
+  std::vector<std::string> names(static_cast<size_t>(std::max(sk_X509_NAME_num(ca_list), 0)));
   for (size_t i = 0; i < names.size(); ++i) {
-    names[i] = CommonNameText(sk_X509_NAME_value(told, static_cast<int>(i)));
+    names[i] = CommonNameText(sk_X509_NAME_value(ca_list, static_cast<int>(i)));
   }
   return names;
 }

@@ -46,7 +46,7 @@ void CountAnswer(int descriptor) {
     return;
   }
   const size_t held = known->answers++ - 1;
-  if (held % ConnectionCorks::kAnswersTogether != 0) {
+  if (held % ConnectionCorks::kCorkedAnswersMax != 0) {
     return;
   }
   if (held > 0) {

@@ -12,7 +12,7 @@ namespace quorate {
 
 // Packs a thread's consecutive responses into shared packets. gRPC writes each response at once,
 // and a packet costs both sides about as much as serving a read. So from a connection's second
-// response in a Burst, its socket is corked (TCP_CORK) until the burst ends or kAnswersTogether
+// response in a Burst, its socket is corked (TCP_CORK) until the burst ends or kCorkedAnswersMax
 // responses are waiting. A single response is never delayed.
 //
 // gRPC owns the descriptors, and reveals neither a call's descriptor nor when it closes one. The
@@ -23,7 +23,7 @@ namespace quorate {
 class ConnectionCorks {
  public:
   // Enough to share the cost; few enough that a client works on some while others are served.
-  static constexpr size_t kAnswersTogether = 16;
+  static constexpr size_t kCorkedAnswersMax = 16;
 
   // Registers a newly accepted connection.
   void Add(int descriptor) ABSL_LOCKS_EXCLUDED(mutex_);

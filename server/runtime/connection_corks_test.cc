@@ -63,14 +63,14 @@ TEST(ConnectionCorksTest, HoldsFromTheSecondAnswerUntilTheBurstEnds) {
   ConnectionCorks corks;
   const CorkedConnection busy(&corks);
   const CorkedConnection lone(&corks);
-  for (const size_t answers : {size_t{2}, ConnectionCorks::kAnswersTogether + 2, size_t{40}}) {
+  for (const size_t answers : {size_t{2}, ConnectionCorks::kCorkedAnswersMax + 2, size_t{40}}) {
     {
       const Burst burst;
       lone.Answer();
       for (size_t i = 0; i < answers; ++i) {
         busy.Answer();
         EXPECT_EQ(busy.IsCorked(), i > 0);
-        EXPECT_LE(busy.SendByte(), ConnectionCorks::kAnswersTogether);
+        EXPECT_LE(busy.SendByte(), ConnectionCorks::kCorkedAnswersMax);
       }
       EXPECT_FALSE(lone.IsCorked());
     }

@@ -28,11 +28,11 @@ constexpr int kUserTimeoutMs = 5'000;
 constexpr int kNoDescriptorPauseMs = 50;
 // A full table is scanned for closed connections at most this often, so that a flood of attempts
 // does not cost a scan each.
-constexpr Duration kLookInterval = std::chrono::milliseconds(100);
+constexpr Duration kClosedScanInterval = std::chrono::milliseconds(100);
 // After this many accepts, connections with data are served, however many more are waiting.
-constexpr int kAcceptsTogether = 64;
-constexpr Duration kHeardTurn = std::chrono::milliseconds(50);
-constexpr size_t kHeardInATurn = 10;
+constexpr int kAcceptBatchMax = 64;
+constexpr Duration kHandOverInterval = std::chrono::milliseconds(50);
+constexpr size_t kHandOversPerInterval = 10;
 
 void Set(int descriptor, int level, int option, int value) {
   setsockopt(descriptor, level, option, &value, sizeof(value));
@@ -162,8 +162,8 @@ void GrpcAcceptor::Run() {
   waits.push_back({.fd = silent_.descriptor(), .events = POLLIN, .revents = 0});
   waits.push_back({.fd = wake_, .events = POLLIN, .revents = 0});
   while (true) {
-    const int wait_ms = HandOverHeard();
-    waits[listeners_.size()].events = left_in_turn_ == 0 ? 0 : POLLIN;
+    const int wait_ms = HandOverReadable();
+    waits[listeners_.size()].events = hand_overs_left_ == 0 ? 0 : POLLIN;
     if (poll(waits.data(), waits.size(), wait_ms) < 0 && errno != EINTR) {
       return;
     }
@@ -171,26 +171,25 @@ void GrpcAcceptor::Run() {
       return;
     }
     for (size_t i = 0; i < listeners_.size(); ++i) {
-      for (int n = 0; waits[i].revents != 0 && n < kAcceptsTogether && AcceptOne(waits[i].fd);
-           ++n) {
+      for (int n = 0; waits[i].revents != 0 && n < kAcceptBatchMax && AcceptOne(waits[i].fd); ++n) {
       }
     }
   }
 }
 
-int GrpcAcceptor::HandOverHeard() {
+int GrpcAcceptor::HandOverReadable() {
   const MonotonicTime now = clock_.Now();
-  if (now >= turn_ends_) {
-    turn_ends_ = now + kHeardTurn;
-    left_in_turn_ = kHeardInATurn;
+  if (now >= interval_ends_) {
+    interval_ends_ = now + kHandOverInterval;
+    hand_overs_left_ = kHandOversPerInterval;
   }
-  for (const AcceptedConnection& heard : silent_.TakeHeard(left_in_turn_)) {
-    --left_in_turn_;
-    take_(heard.listener, heard.descriptor);
+  for (const AcceptedConnection& readable : silent_.TakeReadable(hand_overs_left_)) {
+    --hand_overs_left_;
+    take_(readable.listener, readable.descriptor);
   }
   std::optional<MonotonicTime> next = silent_.CloseOverdue(now);
-  if (left_in_turn_ == 0) {
-    next = turn_ends_;
+  if (hand_overs_left_ == 0) {
+    next = interval_ends_;
   }
   return next ? static_cast<int>(std::chrono::ceil<std::chrono::milliseconds>(*next - now).count())
               : -1;
@@ -206,7 +205,7 @@ bool GrpcAcceptor::AcceptOne(int listener) {
       return true;
     }
     corks_.Add(descriptor);
-    if (when_ == When::kHeard) {
+    if (when_ == When::kReadable) {
       silent_.Add({.listener = listener, .descriptor = descriptor}, clock_.Now());
     } else {
       take_(listener, descriptor);
@@ -229,7 +228,7 @@ bool GrpcAcceptor::Admit(int descriptor) {
     return false;
   }
   MutexLock lock(&mutex_);
-  if (connections_.size() >= connections_max_ && !MakeRoom()) {
+  if (connections_.size() >= connections_max_ && !FreeSlot()) {
     return false;
   }
   connections_.push_back(
@@ -237,9 +236,9 @@ bool GrpcAcceptor::Admit(int descriptor) {
   return true;
 }
 
-bool GrpcAcceptor::MakeRoom() {
-  if (const MonotonicTime now = clock_.Now(); now - looked_at_ >= kLookInterval) {
-    looked_at_ = now;
+bool GrpcAcceptor::FreeSlot() {
+  if (const MonotonicTime now = clock_.Now(); now - scanned_at_ >= kClosedScanInterval) {
+    scanned_at_ = now;
     ForgetClosed();
     if (connections_.size() < connections_max_) {
       return true;

@@ -39,7 +39,7 @@ class GrpcAcceptor {
     kAccepted,
     // After its first byte, and at most 200 per second, because TLS handshakes run on the thread
     // that carries Raft's heartbeats. At the limit, a new connection evicts one that is silent.
-    kHeard,
+    kReadable,
   };
 
   // Listens on all addresses of host:port; port 0 picks a free one. Errors come from
@@ -77,11 +77,11 @@ class GrpcAcceptor {
   int BindOne(const addrinfo& address, bool only_one);
   void Run();
   // Returns the poll timeout until the next call.
-  int HandOverHeard();
+  int HandOverReadable();
   // Returns false if no connection was waiting, or none can be accepted now.
   bool AcceptOne(int listener);
   bool Admit(int descriptor) ABSL_LOCKS_EXCLUDED(mutex_);
-  bool MakeRoom() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  bool FreeSlot() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void ForgetClosed() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const size_t connections_max_;
@@ -93,14 +93,14 @@ class GrpcAcceptor {
   When when_ = When::kAccepted;
   SilentConnections silent_{kSilenceMax};
   ConnectionCorks corks_;
-  MonotonicTime turn_ends_{};
-  size_t left_in_turn_ = 0;  // hand-overs allowed until turn_ends_
+  MonotonicTime interval_ends_{};
+  size_t hand_overs_left_ = 0;  // hand-overs allowed until interval_ends_
   std::thread thread_;
   std::atomic<uint64_t> refused_{0};
 
   Mutex mutex_;
   std::vector<Connection> connections_ ABSL_GUARDED_BY(mutex_);
-  MonotonicTime looked_at_ ABSL_GUARDED_BY(mutex_){};
+  MonotonicTime scanned_at_ ABSL_GUARDED_BY(mutex_){};
 };
 
 }  // namespace quorate

@@ -256,7 +256,7 @@ void PeerSendStream::Proceed(bool ok) {
   }
   if (phase_ == Phase::kStarting) {
     was_open_ = true;
-    cause_told_.clear();
+    logged_cause_.clear();
     if (connection_ == PeerConnection::kControl) {
       LogInfo("peer/connected", {{"address", address_}});
     }
@@ -292,16 +292,16 @@ void PeerSendStream::CallEnded() {
   if (was_open_ && ended->status.error_code() != grpc::StatusCode::CANCELLED) {
     LogInfo("peer/disconnected", {{"address", address_}, {"cause", ended->status.error_message()}});
   } else if (!was_open_ && connection_ == PeerConnection::kControl) {
-    TellWhyNotConnected();
+    LogConnectFailure();
   }
   Step();
 }
 
-void PeerSendStream::TellWhyNotConnected() {
+void PeerSendStream::LogConnectFailure() {
   std::string cause = probes_->Ask(address_).cause;
-  if (!cause.empty() && cause != cause_told_) {
+  if (!cause.empty() && cause != logged_cause_) {
     LogWarning("peer/cannot_connect", {{"address", address_}, {"cause", cause}});
-    cause_told_ = std::move(cause);
+    logged_cause_ = std::move(cause);
   }
 }
 
@@ -355,7 +355,7 @@ void PeerReceiveStream::Begin() {
   grpc::Status refusal;
   if (++environment_->streams > environment_->streams_max) {
     refusal = {grpc::StatusCode::RESOURCE_EXHAUSTED, "too many peer streams"};
-  } else if (IsTlsOfAnotherThanANode(context_)) {
+  } else if (IsTlsFromNonNode(context_)) {
     refusal = {grpc::StatusCode::PERMISSION_DENIED, "this port is for certificates named node"};
   }
   if (!refusal.ok()) {

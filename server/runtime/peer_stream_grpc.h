@@ -35,7 +35,7 @@ struct PeerTransportCounters {
 };
 
 // Whom an envelope was for, as reported by PeerNetwork::NoteAddressee.
-enum class Addressee : uint8_t { kNotTold, kThisNode, kAnother };
+enum class Addressee : uint8_t { kUnknown, kThisNode, kAnother };
 
 // The sending end of one connection to one address. It connects when there is something to send.
 //
@@ -96,7 +96,7 @@ class PeerSendStream final : public GrpcTag, public std::enable_shared_from_this
   // Called by the owner. Starts the next operation, or releases ownership if the queue is empty.
   void Step() ABSL_LOCKS_EXCLUDED(mutex_);
   void StartCall() ABSL_LOCKS_EXCLUDED(mutex_);
-  void TellWhyNotConnected();
+  void LogConnectFailure();
   void CallEnded() ABSL_LOCKS_EXCLUDED(mutex_);
   internal::v1::Frame TakeFrame() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void DropQueue() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
@@ -114,7 +114,7 @@ class PeerSendStream final : public GrpcTag, public std::enable_shared_from_this
   std::shared_ptr<const NodeKeys> keys_;            // the channel's keys; null: plaintext
   std::string target_;                              // the channel's target
   MonotonicTime worked_at_;                         // when an operation last succeeded
-  std::string cause_told_;                          // the last connect failure logged
+  std::string logged_cause_;                        // the last connect failure logged
   Phase phase_ = Phase::kStarting;
   bool was_open_ = false;
 

@@ -99,7 +99,7 @@ class GrpcPeerTransportImpl final : public GrpcPeerTransport {
     if (receiver_) {
       receiver_(std::move(envelope));
     }
-    return std::exchange(addressee_, Addressee::kNotTold);
+    return std::exchange(addressee_, Addressee::kUnknown);
   }
   // Combines the queues of all connections. `writing_since` is the bulk connection's.
   static PeerSendStream::Queue QueueOf(const Connections& connections);
@@ -115,7 +115,7 @@ class GrpcPeerTransportImpl final : public GrpcPeerTransport {
 
   Mutex receiver_mutex_;
   Receiver receiver_ ABSL_GUARDED_BY(receiver_mutex_);
-  Addressee addressee_ = Addressee::kNotTold;  // of the thread that is in Receive
+  Addressee addressee_ = Addressee::kUnknown;  // of the thread that is in Receive
 
   mutable Mutex streams_mutex_;
   Streams streams_ ABSL_GUARDED_BY(streams_mutex_);

@@ -35,9 +35,9 @@ double BootTimeSeconds() {
   return 0;
 }
 
-uint64_t CountEntries(const std::filesystem::path& folder) {
+uint64_t CountEntries(const std::filesystem::path& directory) {
   std::error_code error;
-  std::filesystem::directory_iterator entries(folder, error);
+  std::filesystem::directory_iterator entries(directory, error);
   return error ? 0 : static_cast<uint64_t>(std::distance(begin(entries), end(entries)));
 }
 
@@ -71,22 +71,22 @@ std::optional<ProcStat> ParseProcStat(std::string_view line) {
   return complete ? std::optional(std::move(stat)) : std::nullopt;
 }
 
-ProcessStats ReadProcessFigures() {
-  ProcessStats figures;
+ProcessStats ReadProcessStats() {
+  ProcessStats stats;
   if (const auto stat = ParseProcStat(ReadProcFile("/proc/self/stat"))) {
     static const double boot_time = BootTimeSeconds();
-    figures.cpu_seconds = TicksToSeconds(stat->cpu_ticks);
-    figures.start_time_seconds = boot_time + TicksToSeconds(stat->start_ticks);
-    figures.resident_bytes = stat->resident_pages * static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
-    figures.virtual_bytes = stat->virtual_bytes;
-    figures.threads = stat->threads;
+    stats.cpu_seconds = TicksToSeconds(stat->cpu_ticks);
+    stats.start_time_seconds = boot_time + TicksToSeconds(stat->start_ticks);
+    stats.resident_bytes = stat->resident_pages * static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
+    stats.virtual_bytes = stat->virtual_bytes;
+    stats.threads = stat->threads;
   }
-  figures.open_fds = CountEntries("/proc/self/fd");
+  stats.open_fds = CountEntries("/proc/self/fd");
   rlimit limit{};
   if (getrlimit(RLIMIT_NOFILE, &limit) == 0) {
-    figures.max_fds = limit.rlim_cur;
+    stats.max_fds = limit.rlim_cur;
   }
-  return figures;
+  return stats;
 }
 
 std::map<std::string, double> ReadThreadCpuSeconds() {
@@ -107,23 +107,23 @@ std::vector<std::shared_ptr<void>> AddProcessMetrics(MetricsRegistry& registry) 
   const auto add = [&](const char* name, const char* help, const char* kind,
                        const std::function<double(const ProcessStats&)>& of) {
     handles.push_back(registry.AddCollector({.name = name, .help = help}, kind, [of] {
-      return std::vector<Sample>{{{}, of(ReadProcessFigures())}};
+      return std::vector<Sample>{{{}, of(ReadProcessStats())}};
     }));
   };
   add("process_cpu_seconds_total", "Processor time used, in user and system mode.", "counter",
-      [](const auto& figures) { return figures.cpu_seconds; });
+      [](const auto& stats) { return stats.cpu_seconds; });
   add("process_start_time_seconds", "When the process started, since the Unix epoch.", "gauge",
-      [](const auto& figures) { return figures.start_time_seconds; });
+      [](const auto& stats) { return stats.start_time_seconds; });
   add("process_resident_memory_bytes", "Memory of the process that is in RAM.", "gauge",
-      [](const auto& figures) { return static_cast<double>(figures.resident_bytes); });
+      [](const auto& stats) { return static_cast<double>(stats.resident_bytes); });
   add("process_virtual_memory_bytes", "Address space of the process.", "gauge",
-      [](const auto& figures) { return static_cast<double>(figures.virtual_bytes); });
+      [](const auto& stats) { return static_cast<double>(stats.virtual_bytes); });
   add("process_threads", "Threads of the process.", "gauge",
-      [](const auto& figures) { return static_cast<double>(figures.threads); });
+      [](const auto& stats) { return static_cast<double>(stats.threads); });
   add("process_open_fds", "Files and connections that are open.", "gauge",
-      [](const auto& figures) { return static_cast<double>(figures.open_fds); });
+      [](const auto& stats) { return static_cast<double>(stats.open_fds); });
   add("process_max_fds", "Most files and connections that may be open.", "gauge",
-      [](const auto& figures) { return static_cast<double>(figures.max_fds); });
+      [](const auto& stats) { return static_cast<double>(stats.max_fds); });
   handles.push_back(registry.AddCollector(
       {.name = "quorate_thread_cpu_seconds_total",
        .help = "Processor time used by all threads of a name: which loop is busy.",

@@ -25,7 +25,7 @@ struct ProcessStats {
 };
 
 // Fields that cannot be read are 0.
-ProcessStats ReadProcessFigures();
+ProcessStats ReadProcessStats();
 // Returns CPU time by thread name, which shows which loop is busy.
 std::map<std::string, double> ReadThreadCpuSeconds();
 

@@ -7,13 +7,13 @@ namespace quorate {
 namespace {
 
 TEST(ProcessFiguresTest, ReadsItself) {
-  const ProcessStats figures = ReadProcessFigures();
-  EXPECT_GT(figures.resident_bytes, 1u << 20);
-  EXPECT_GT(figures.virtual_bytes, figures.resident_bytes);
-  EXPECT_GE(figures.threads, 1);
-  EXPECT_GE(figures.open_fds, 3);
-  EXPECT_GE(figures.max_fds, figures.open_fds);
-  EXPECT_GT(figures.start_time_seconds, 1.6e9);
+  const ProcessStats stats = ReadProcessStats();
+  EXPECT_GT(stats.resident_bytes, 1u << 20);
+  EXPECT_GT(stats.virtual_bytes, stats.resident_bytes);
+  EXPECT_GE(stats.threads, 1);
+  EXPECT_GE(stats.open_fds, 3);
+  EXPECT_GE(stats.max_fds, stats.open_fds);
+  EXPECT_GT(stats.start_time_seconds, 1.6e9);
   EXPECT_FALSE(ReadThreadCpuSeconds().empty());
 }
 

@@ -7,8 +7,8 @@
 
 namespace quorate {
 
-SilentConnections::SilentConnections(Duration patience)
-    : patience_(patience), epoll_(epoll_create1(EPOLL_CLOEXEC)) {}
+SilentConnections::SilentConnections(Duration timeout)
+    : timeout_(timeout), epoll_(epoll_create1(EPOLL_CLOEXEC)) {}
 
 SilentConnections::~SilentConnections() {
   CloseOverdue(MonotonicTime::max());
@@ -25,10 +25,10 @@ void SilentConnections::Add(AcceptedConnection connection, MonotonicTime now) {
     close(connection.descriptor);
     return;
   }
-  waiting_.emplace(last_number_, Waiting{.connection = connection, .until = now + patience_});
+  waiting_.emplace(last_number_, Waiting{.connection = connection, .until = now + timeout_});
 }
 
-std::vector<AcceptedConnection> SilentConnections::TakeHeard(size_t most) {
+std::vector<AcceptedConnection> SilentConnections::TakeReadable(size_t most) {
   if (most == 0 || waiting_.empty()) {
     return {};
   }
@@ -40,16 +40,16 @@ std::vector<AcceptedConnection> SilentConnections::TakeHeard(size_t most) {
   std::sort(events.begin(), events.end(), [](const epoll_event& one, const epoll_event& other) {
     return one.data.u64 > other.data.u64;
   });
-  std::vector<AcceptedConnection> heard;
+  std::vector<AcceptedConnection> readable;
   for (const epoll_event& event : events) {
     const auto waiting = waiting_.find(uint64_t{event.data.u64});
     if (event.events != EPOLLIN) {
       close(Remove(waiting).descriptor);
-    } else if (heard.size() < most) {
-      heard.push_back(Remove(waiting));
+    } else if (readable.size() < most) {
+      readable.push_back(Remove(waiting));
     }
   }
-  return heard;
+  return readable;
 }
 
 std::optional<int> SilentConnections::CloseOldest() {

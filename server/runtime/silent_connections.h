@@ -21,7 +21,7 @@ struct AcceptedConnection {
 // Owned by the GrpcAcceptor, and used on its thread. The destructor closes those that remain.
 class SilentConnections {
  public:
-  explicit SilentConnections(Duration patience);
+  explicit SilentConnections(Duration timeout);
   ~SilentConnections();
   SilentConnections(const SilentConnections&) = delete;
   SilentConnections& operator=(const SilentConnections&) = delete;
@@ -31,7 +31,7 @@ class SilentConnections {
 
   void Add(AcceptedConnection connection, MonotonicTime now);
   // Hands over up to `most` connections that have data. Closes those found to have hung up.
-  [[nodiscard]] std::vector<AcceptedConnection> TakeHeard(size_t most);
+  [[nodiscard]] std::vector<AcceptedConnection> TakeReadable(size_t most);
   // Closes the connection that has been silent longest, and returns its descriptor.
   std::optional<int> CloseOldest();
   // Closes the connections that have timed out. Returns the next timeout, if there is one.
@@ -47,7 +47,7 @@ class SilentConnections {
 
   AcceptedConnection Remove(Table::iterator waiting);
 
-  const Duration patience_;
+  const Duration timeout_;
   const int epoll_;
   Table waiting_;
   uint64_t last_number_ = 0;

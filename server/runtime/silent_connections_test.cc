@@ -39,12 +39,12 @@ class SilentConnectionsTest : public testing::Test {
 TEST_F(SilentConnectionsTest, HandsOutWhoHasSpokenOnceAndLeavesItOpen) {
   Connect(start_);
   const int second = Connect(start_);
-  EXPECT_TRUE(silent_.TakeHeard(8).empty());
+  EXPECT_TRUE(silent_.TakeReadable(8).empty());
   ASSERT_EQ(write(clients_[1], "x", 1), 1);
-  const auto heard = silent_.TakeHeard(8);
+  const auto heard = silent_.TakeReadable(8);
   ASSERT_EQ(heard.size(), 1U);
   EXPECT_EQ(heard[0].descriptor, second);
-  EXPECT_TRUE(silent_.TakeHeard(8).empty());
+  EXPECT_TRUE(silent_.TakeReadable(8).empty());
   EXPECT_FALSE(silent_.CloseOverdue(MonotonicTime::max()));
   EXPECT_TRUE(IsClosed(0));
   EXPECT_FALSE(IsClosed(1));
@@ -60,7 +60,7 @@ TEST_F(SilentConnectionsTest, HandsOutTheNewestFirstAndNobodyWhoHasHungUp) {
   shutdown(clients_[3], SHUT_WR);
   const auto take = [this](size_t most) {
     std::vector<int> taken;
-    for (const AcceptedConnection& each : silent_.TakeHeard(most)) {
+    for (const AcceptedConnection& each : silent_.TakeReadable(most)) {
       taken.push_back(each.descriptor);
       close(each.descriptor);
     }

@@ -9,27 +9,27 @@
 
 namespace quorate {
 
-VolumeSpace SpaceOfVolume(const rocksdb::Env* env, const std::string& folder) {
+VolumeSpace SpaceOfVolume(const rocksdb::Env* env, const std::string& directory) {
   if (env != nullptr && env != rocksdb::Env::Default()) {
     const auto* const volumes = dynamic_cast<const SizedVolumes*>(env);
-    return volumes == nullptr ? VolumeSpace() : volumes->SpaceAt(folder);
+    return volumes == nullptr ? VolumeSpace() : volumes->SpaceAt(directory);
   }
-  struct statvfs told{};
-  if (statvfs(folder.c_str(), &told) != 0 || told.f_bfree > told.f_blocks) {
+  struct statvfs stats{};
+  if (statvfs(directory.c_str(), &stats) != 0 || stats.f_bfree > stats.f_blocks) {
     return {};
   }
-  return {.total_bytes = (told.f_blocks - told.f_bfree + told.f_bavail) * told.f_frsize,
-          .free_bytes = told.f_bavail * told.f_frsize};
+  return {.total_bytes = (stats.f_blocks - stats.f_bfree + stats.f_bavail) * stats.f_frsize,
+          .free_bytes = stats.f_bavail * stats.f_frsize};
 }
 
-uint64_t SizeOfDirectory(const rocksdb::Env* env, const std::string& folder) {
+uint64_t SizeOfDirectory(const rocksdb::Env* env, const std::string& directory) {
   if (env != nullptr && env != rocksdb::Env::Default()) {
     return 0;
   }
   uint64_t total = 0;
   std::error_code error;
   std::filesystem::recursive_directory_iterator file(
-      folder, std::filesystem::directory_options::skip_permission_denied, error);
+      directory, std::filesystem::directory_options::skip_permission_denied, error);
   for (; !error && file != end(file); file.increment(error)) {
     // Blocks, not lengths: RocksDB allocates tens of megabytes ahead of what it has written.
     constexpr uint64_t kBlockBytes = 512;

@@ -21,14 +21,14 @@ struct VolumeSpace {
 class SizedVolumes {
  public:
   virtual ~SizedVolumes() = default;
-  [[nodiscard]] virtual VolumeSpace SpaceAt(const std::string& folder) const = 0;
+  [[nodiscard]] virtual VolumeSpace SpaceAt(const std::string& directory) const = 0;
 };
 
 // `env` is Runtime::env. Returns zeros if the size is unknown. May block on the disk.
-[[nodiscard]] VolumeSpace SpaceOfVolume(const rocksdb::Env* env, const std::string& folder);
+[[nodiscard]] VolumeSpace SpaceOfVolume(const rocksdb::Env* env, const std::string& directory);
 
-// The total size of the files under `folder`, or 0 if `env` is simulated. May wait for the disk.
-[[nodiscard]] uint64_t SizeOfDirectory(const rocksdb::Env* env, const std::string& folder);
+// The total size of the files under `directory`, or 0 if `env` is simulated. May wait for the disk.
+[[nodiscard]] uint64_t SizeOfDirectory(const rocksdb::Env* env, const std::string& directory);
 
 }  // namespace quorate
 

@@ -83,20 +83,20 @@ void GrpcPort::AddTo(grpc::ServerBuilder& builder) {
 
 void GrpcPort::Start() {
   const auto take = [this](int listener, int descriptor) {
-    Entrance* const entrance = EntranceOf(descriptor);
+    ExternalAcceptor* const entrance = AcceptorFor(descriptor);
     if (entrance == nullptr) {
       close(descriptor);
       return;
     }
-    Entrance::NewConnectionParameters connection;
+    ExternalAcceptor::NewConnectionParameters connection;
     connection.listener_fd = listener;
     connection.fd = descriptor;
     entrance->HandleNewConnection(&connection);
   };
-  acceptor_->Start(take, tls_ ? GrpcAcceptor::When::kHeard : GrpcAcceptor::When::kAccepted);
+  acceptor_->Start(take, tls_ ? GrpcAcceptor::When::kReadable : GrpcAcceptor::When::kAccepted);
 }
 
-GrpcPort::Entrance* GrpcPort::EntranceOf(int descriptor) {
+GrpcPort::ExternalAcceptor* GrpcPort::AcceptorFor(int descriptor) {
   if (tls_ == nullptr) {
     return plaintext_.get();
   }
@@ -116,7 +116,7 @@ std::string CertificateNameOf(const grpc::ServerContext& context) {
   return shown.size() == 1 ? HolderNameInPem({shown[0].data(), shown[0].size()}) : "";
 }
 
-bool IsTlsOfAnotherThanANode(const grpc::ServerContext& context) {
+bool IsTlsFromNonNode(const grpc::ServerContext& context) {
   const auto is = [auth = context.auth_context()](const char* property, const char* wanted) {
     const std::vector<grpc::string_ref> values = auth->FindPropertyValues(property);
     return values.size() == 1 && values.front() == wanted;

@@ -41,23 +41,23 @@ class GrpcPort {
   [[nodiscard]] GrpcAcceptor& acceptor() const { return *acceptor_; }
 
  private:
-  using Entrance = grpc::experimental::ExternalConnectionAcceptor;
+  using ExternalAcceptor = grpc::experimental::ExternalConnectionAcceptor;
 
   explicit GrpcPort(GrpcPortOptions options) : options_(std::move(options)) {}
   // Returns null if the connection is refused.
-  Entrance* EntranceOf(int descriptor);
+  ExternalAcceptor* AcceptorFor(int descriptor);
 
   const GrpcPortOptions options_;
   std::shared_ptr<grpc::ServerCredentials> credentials_;
-  std::unique_ptr<Entrance> plaintext_;  // null if the mode forbids it
-  std::unique_ptr<Entrance> tls_;        // likewise
+  std::unique_ptr<ExternalAcceptor> plaintext_;  // null if the mode forbids it
+  std::unique_ptr<ExternalAcceptor> tls_;        // likewise
   std::unique_ptr<GrpcAcceptor> acceptor_;
 };
 
 // Returns the HolderName of the caller's certificate; empty if it presented none.
 [[nodiscard]] std::string CertificateNameOf(const grpc::ServerContext& context);
 // Whether the call came over TLS but without a node's certificate.
-[[nodiscard]] bool IsTlsOfAnotherThanANode(const grpc::ServerContext& context);
+[[nodiscard]] bool IsTlsFromNonNode(const grpc::ServerContext& context);
 
 }  // namespace quorate
 

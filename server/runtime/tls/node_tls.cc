@@ -37,7 +37,7 @@ absl::StatusOr<std::unique_ptr<NodeTls>> NodeTls::Open(TlsMode mode, TlsPaths pa
     return absl::InvalidArgumentError("a node with TLS needs a certificate");
   }
   std::unique_ptr<NodeTls> tls(new NodeTls(mode, std::move(paths), clock, metrics));
-  if (absl::Status status = tls->TakeUp(); !status.ok()) {
+  if (absl::Status status = tls->Reload(); !status.ok()) {
     return status;
   }
   return tls;
@@ -72,7 +72,7 @@ std::shared_ptr<const NodeKeys> NodeTls::keys() const {
   return keys_;
 }
 
-absl::Status NodeTls::TakeUp() {
+absl::Status NodeTls::Reload() {
   if (mode_ == TlsMode::kOff) {
     return absl::OkStatus();
   }
@@ -97,7 +97,7 @@ absl::Status NodeTls::TakeUp() {
 }
 
 void NodeTls::Refresh() {
-  absl::Status status = TakeUp();
+  absl::Status status = Reload();
   if (!status.ok() && status != refusal_) {
     LogWarning("tls/files_refused", {{"cause", std::string(status.message())}});
   }

@@ -48,7 +48,7 @@ class NodeTls {
 
  private:
   NodeTls(TlsMode mode, TlsPaths paths, const Clock* clock, MetricsRegistry* metrics);
-  absl::Status TakeUp() ABSL_LOCKS_EXCLUDED(mutex_);
+  absl::Status Reload() ABSL_LOCKS_EXCLUDED(mutex_);
 
   const TlsMode mode_;
   const TlsPaths paths_;
