@@ -1,6 +1,7 @@
 #include "server/exchange/page_exchange.h"
 
 #include <algorithm>
+#include <functional>
 #include <iterator>
 #include <memory>
 #include <optional>
@@ -20,7 +21,6 @@ using internal::v1::ReadPageResponse;
 
 // What one page may hold at most, whatever the asker says; see kv.v1.ScanRequest.page_bytes.
 constexpr size_t kPageBytesMax = size_t{4} << 20;
-constexpr uint32_t kTimeoutMsMax = 60'000;
 
 ReadPageResponse AnswerOf(absl::StatusOr<PageAnswer> page) {
   ReadPageResponse response;
@@ -79,42 +79,17 @@ PageAnswer PageAnswerOf(ReadPageResponse response) {
 
 void PageExchange::Ask(NodeId node_id, ReadPageRequest request, MonotonicTime until,
                        Callback<ReadPageResponse> done) {
-  const auto left =
-      std::chrono::duration_cast<std::chrono::milliseconds>(until - clock_->Now()).count();
-  if (left <= 0) {
-    done(absl::DeadlineExceededError("no time left to read a page"));
-    return;
+  if (!rpc_.IsLocal(node_id)) {
+    rpc_.Call(node_id, std::move(request), until, std::move(done));
+  } else if (absl::Status status = rpc_.SetTimeout(request, until); !status.ok()) {
+    done(std::move(status));
+  } else {
+    Serve(request, std::move(done));
   }
-  request.set_timeout_ms(static_cast<uint32_t>(std::min<int64_t>(left, kTimeoutMsMax)));
-  if (node_id == messenger_->node_id()) {
-    Serve(request,
-          [done = std::move(done)](ReadPageResponse page) mutable { done(std::move(page)); });
-    return;
-  }
-  const auto question = questions_.Open(until, std::move(done));
-  if (!question) {
-    return;
-  }
-  request.set_question(*question);
-  Envelope envelope;
-  *envelope.mutable_read_page_request() = std::move(request);
-  messenger_->Send(node_id, std::move(envelope));
 }
 
 void PageExchange::OnEnvelope(Envelope envelope) {
-  if (envelope.has_read_page_response()) {
-    const uint64_t question = envelope.read_page_response().question();
-    questions_.End(question, std::move(*envelope.mutable_read_page_response()));
-    return;
-  }
-  const ReadPageRequest request = std::move(*envelope.mutable_read_page_request());
-  Serve(request, [messenger = messenger_, asked = std::move(envelope),
-                  question = request.question()](ReadPageResponse page) {
-    page.set_question(question);
-    Envelope reply;
-    *reply.mutable_read_page_response() = std::move(page);
-    messenger->Reply(asked, std::move(reply));
-  });
+  rpc_.Receive(std::move(envelope), std::bind_front(&PageExchange::Serve, this));
 }
 
 bool PageExchange::IsPlacedHere(const ReadPageRequest& request) const {
@@ -145,8 +120,7 @@ void PageExchange::Serve(const ReadPageRequest& request, Reply reply) {
                   .keys_only = request.keys_only(),
                   .reading_max = std::chrono::milliseconds(request.reading_ms_max()),
                   .order = {.reverse = request.reverse()}};
-  const auto deadline =
-      clock_->Now() + std::chrono::milliseconds(std::min(kTimeoutMsMax, request.timeout_ms()));
+  const MonotonicTime deadline = rpc_.DeadlineOf(request);
   if (request.from_replica()) {
     const auto bound = request.staleness_bound_ms() == 0
                            ? std::optional<Duration>()

@@ -9,9 +9,8 @@
 #include "absl/status/statusor.h"
 #include "internal/v1/peer.pb.h"
 #include "raft/types.h"
-#include "server/cluster/peers/peer_messenger.h"
 #include "server/cluster/state/cluster_view.h"
-#include "server/exchange/pending_rpcs.h"
+#include "server/exchange/peer_rpc.h"
 #include "server/replication/replica_host.h"
 #include "server/runtime/runtime.h"
 
@@ -38,20 +37,16 @@ class PageClient {
 class PageExchange : public PageClient, public EnvelopeReceiver {
  public:
   // The pointers outlive it. `replicas` reads the pages that any replica may serve.
-  // `first_question`: PendingRpcs's.
+  // `nonce`: PendingRpcs's.
   PageExchange(const Runtime& runtime, PeerMessenger* messenger, ReplicaHost* host,
-               ReplicaReader* replicas, const PublishedView* view, uint64_t first_question)
-      : clock_(runtime.clock),
-        messenger_(messenger),
-        host_(host),
+               ReplicaReader* replicas, const PublishedView* view, uint64_t nonce)
+      : host_(host),
         replicas_(replicas),
         view_(view),
-        questions_(runtime.workers[0], first_question) {}
+        rpc_(runtime.clock, runtime.workers[0], messenger, nonce) {}
 
   void Ask(NodeId node_id, internal::v1::ReadPageRequest request, MonotonicTime until,
            Callback<internal::v1::ReadPageResponse> done) override;
-
-  // A ReadPageRequest or ReadPageResponse from the messenger.
   void OnEnvelope(internal::v1::Envelope envelope) override;
 
  private:
@@ -65,15 +60,15 @@ class PageExchange : public PageClient, public EnvelopeReceiver {
   // older.
   [[nodiscard]] bool IsPlacedHere(const internal::v1::ReadPageRequest& request) const;
 
-  Clock* const clock_;
-  PeerMessenger* const messenger_;
   ReplicaHost* const host_;
   ReplicaReader* const replicas_;
   const PublishedView* const view_;
 
   // Pages being read for others; shared with what reads them, which may outlive this.
   const std::shared_ptr<std::atomic<size_t>> serving_ = std::make_shared<std::atomic<size_t>>(0);
-  PendingRpcs<internal::v1::ReadPageResponse> questions_;
+  PeerRpc<&internal::v1::Envelope::mutable_read_page_request,
+          &internal::v1::Envelope::mutable_read_page_response>
+      rpc_;
 };
 
 }  // namespace quorate

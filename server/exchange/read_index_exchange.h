@@ -7,8 +7,7 @@
 
 #include "internal/v1/peer.pb.h"
 #include "raft/types.h"
-#include "server/cluster/peers/peer_messenger.h"
-#include "server/exchange/pending_rpcs.h"
+#include "server/exchange/peer_rpc.h"
 #include "server/replication/replica_host.h"
 #include "server/runtime/fair_share.h"
 #include "server/runtime/runtime.h"
@@ -28,17 +27,12 @@ class ReadIndexClient {
 // Owned by the node. Any thread; callbacks as in pending_rpcs.h, or on the loops of replication.
 class ReadIndexExchange : public ReadIndexClient, public EnvelopeReceiver {
  public:
-  // The pointers outlive it. `first_question`: PendingRpcs's.
+  // The pointers outlive it. `nonce`: PendingRpcs's.
   ReadIndexExchange(const Runtime& runtime, PeerMessenger* messenger, ReplicaHost* host,
-                    uint64_t first_question)
-      : clock_(runtime.clock),
-        messenger_(messenger),
-        host_(host),
-        questions_(runtime.workers[0], first_question) {}
+                    uint64_t nonce)
+      : host_(host), rpc_(runtime.clock, runtime.workers[0], messenger, nonce) {}
 
   void Ask(NodeId node_id, GroupId group, MonotonicTime until, Callback<uint64_t> done) override;
-
-  // A ReadIndexQuestion or ReadIndexAnswer from the messenger.
   void OnEnvelope(internal::v1::Envelope envelope) override;
 
  private:
@@ -46,13 +40,11 @@ class ReadIndexExchange : public ReadIndexClient, public EnvelopeReceiver {
   // before that.
   static constexpr size_t kServingMax = 8192;
 
-  void Serve(const internal::v1::Envelope& asked);
-
-  Clock* const clock_;
-  PeerMessenger* const messenger_;
   ReplicaHost* const host_;
   SharedPlaces serving_{kServingMax};
-  PendingRpcs<internal::v1::ReadIndexAnswer> questions_;
+  PeerRpc<&internal::v1::Envelope::mutable_read_index_question,
+          &internal::v1::Envelope::mutable_read_index_answer>
+      rpc_;
 };
 
 }  // namespace quorate

@@ -1,6 +1,5 @@
 #include "server/quorum/owner_exchange.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "server/cluster/state/replica_specs.h"
@@ -15,8 +14,6 @@ using internal::v1::OwnerAnswer;
 using internal::v1::OwnerRequest;
 using internal::v1::ReadPageRequest;
 using internal::v1::ReadPageResponse;
-
-constexpr uint32_t kOwnerTimeoutMsMax = 60'000;
 
 OwnerAnswer NotOwned() {
   return RefusedFor(absl::StatusCode::kFailedPrecondition,
@@ -40,34 +37,19 @@ bool WaitsForAWrite(const OwnerRequest& request) {
 
 void OwnerExchange::Ask(NodeId node_id, OwnerRequest request, MonotonicTime until,
                         Callback<OwnerAnswer> done) {
-  if (node_id == messenger_->node_id()) {
-    Serve(std::move(request), until,
-          [done = std::move(done)](OwnerAnswer answer) mutable { done(std::move(answer)); });
+  if (rpc_.IsLocal(node_id)) {
+    Serve(std::move(request), until, std::move(done));
     return;
   }
-  const auto left =
-      std::chrono::duration_cast<std::chrono::milliseconds>(until - clock_->Now()).count();
-  if (left <= 0) {
-    done(absl::DeadlineExceededError("no time left to ask an owner"));
+  std::shared_ptr<void> slot = asking_.Take(GroupId(request.group_id()));
+  if (slot == nullptr) {
+    done(absl::ResourceExhaustedError("too many requests to the partition's owners are pending"));
     return;
   }
-  std::shared_ptr<void> place = asking_.Take(GroupId(request.group_id()));
-  if (place == nullptr) {
-    done(absl::ResourceExhaustedError("too many questions to owners of the partition are open"));
-    return;
-  }
-  // The callback holds the place: it is free when the question ends, answered or not.
-  const auto question = questions_.Open(
-      until, [place = std::move(place), done = std::move(done)](
-                 absl::StatusOr<OwnerAnswer> answer) mutable { done(std::move(answer)); });
-  if (!question) {
-    return;
-  }
-  request.set_question(*question);
-  request.set_timeout_ms(static_cast<uint32_t>(std::min<int64_t>(left, kOwnerTimeoutMsMax)));
-  Envelope envelope;
-  *envelope.mutable_owner_request() = std::move(request);
-  messenger_->Send(node_id, std::move(envelope));
+  // The callback holds the slot until the call ends, answered or not.
+  rpc_.Call(node_id, std::move(request), until,
+            [slot = std::move(slot), done = std::move(done)](
+                absl::StatusOr<OwnerAnswer> answer) mutable { done(std::move(answer)); });
 }
 
 void OwnerExchange::AskPage(const QuorumPartition& partition, const QuorumPartition::Owner& owner,
@@ -93,25 +75,13 @@ void OwnerExchange::AskPage(const QuorumPartition& partition, const QuorumPartit
 }
 
 void OwnerExchange::OnEnvelope(Envelope envelope) {
-  if (envelope.has_owner_answer()) {
-    const uint64_t question = envelope.owner_answer().question();
-    questions_.End(question, std::move(*envelope.mutable_owner_answer()));
-    return;
-  }
-  OwnerRequest request = std::move(*envelope.mutable_owner_request());
-  const uint64_t question = request.question();
-  if (request.has_sibling_write() && IsRepeat(NodeId(envelope.from_node()), question)) {
-    return;
-  }
-  const MonotonicTime deadline =
-      clock_->Now() + std::chrono::milliseconds(std::min(kOwnerTimeoutMsMax, request.timeout_ms()));
-  Serve(std::move(request), deadline,
-        [messenger = messenger_, asked = std::move(envelope), question](OwnerAnswer answer) {
-          answer.set_question(question);
-          Envelope reply;
-          *reply.mutable_owner_answer() = std::move(answer);
-          messenger->Reply(asked, std::move(reply));
-        });
+  rpc_.Receive(std::move(envelope), [this](OwnerRequest&& request, auto&& reply) {
+    if (request.has_sibling_write() && IsRepeat(NodeId(reply.received.from_node()), reply.number)) {
+      return;
+    }
+    const MonotonicTime deadline = rpc_.DeadlineOf(request);
+    Serve(std::move(request), deadline, std::forward<decltype(reply)>(reply));
+  });
 }
 
 bool OwnerExchange::IsRepeat(NodeId from_node, uint64_t question) {

@@ -10,10 +10,9 @@
 
 #include "common/mutex.h"
 #include "internal/v1/peer.pb.h"
-#include "server/cluster/peers/peer_messenger.h"
 #include "server/cluster/state/cluster_view.h"
 #include "server/exchange/page_exchange.h"
-#include "server/exchange/pending_rpcs.h"
+#include "server/exchange/peer_rpc.h"
 #include "server/quorum/conflict_log.h"
 #include "server/quorum/hint_store.h"
 #include "server/quorum/quorum_partition.h"
@@ -27,19 +26,18 @@ namespace quorate {
 // Owned by the node. Any thread; callbacks as in pending_rpcs.h, or on the loops of replication.
 class OwnerExchange : public EnvelopeReceiver {
  public:
-  // The pointers outlive it. `hints` answers in the place of owners. `first_question`:
+  // The pointers outlive it. `hints` answers in the place of owners. `nonce`:
   // PendingRpcs's.
   OwnerExchange(const Runtime& runtime, PeerMessenger* messenger, PageExchange* pages,
                 ReplicaHost* host, const PublishedView* view, ConflictLog* conflicts,
-                HintStore* hints, uint64_t first_question)
+                HintStore* hints, uint64_t nonce)
       : clock_(runtime.clock),
         pages_(pages),
-        messenger_(messenger),
         host_(host),
         view_(view),
         conflicts_(conflicts),
         hints_(hints),
-        questions_(runtime.workers[0], first_question),
+        rpc_(runtime.clock, runtime.workers[0], messenger, nonce),
         waiting_(runtime.workers[0], /*first=*/0) {}
 
   // Asks an owner, once. `done` is called once, by `until`: with the answer, which may be a
@@ -51,8 +49,6 @@ class OwnerExchange : public EnvelopeReceiver {
   // any of them; an error when it was not served.
   void AskPage(const QuorumPartition& partition, const QuorumPartition::Owner& owner,
                const PageQuery& query, MonotonicTime until, Callback<PageAnswer> done);
-
-  // An OwnerRequest or OwnerAnswer from the messenger.
   void OnEnvelope(internal::v1::Envelope envelope) override;
 
  private:
@@ -78,7 +74,6 @@ class OwnerExchange : public EnvelopeReceiver {
 
   Clock* const clock_;
   PageExchange* const pages_;
-  PeerMessenger* const messenger_;
   ReplicaHost* const host_;
   const PublishedView* const view_;
   ConflictLog* const conflicts_;
@@ -86,7 +81,9 @@ class OwnerExchange : public EnvelopeReceiver {
   RecentMerges merges_;
   SharedPlaces serving_{kServingMax};
   SharedPlaces asking_{PendingRpcs<internal::v1::OwnerAnswer>::kOpenMax};
-  PendingRpcs<internal::v1::OwnerAnswer> questions_;
+  PeerRpc<&internal::v1::Envelope::mutable_owner_request,
+          &internal::v1::Envelope::mutable_owner_answer>
+      rpc_;
   // What is asked of this node and waits for a write to be stored. The write outlasts its asker.
   PendingRpcs<internal::v1::OwnerAnswer> waiting_;
 

@@ -109,7 +109,7 @@ class OwnerExchangeTest : public ::testing::Test {
                           &view_,
                           /*conflicts=*/nullptr,
                           /*hints=*/nullptr,
-                          /*first_question=*/7};
+                          /*nonce=*/7};
 };
 
 // Method: this node asks itself to store something, and then whether it has it, while its disk

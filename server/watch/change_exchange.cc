@@ -7,55 +7,41 @@
 namespace quorate {
 namespace {
 
+using internal::v1::ChangesRequest;
+using internal::v1::ChangesResponse;
+
 // The way to another node is Raft's too, and drops what does not fit.
 constexpr size_t kQueuedBytesMax = size_t{4} << 20;
 
 }  // namespace
 
-uint64_t ChangeExchange::Ask(NodeId node_id, internal::v1::ChangesRequest request, Done done) {
-  const uint64_t question = ++last_;
-  open_.emplace(question, std::move(done));
-  if (node_id == messenger_->node_id()) {
-    server_->Serve(std::move(request), [this, question](internal::v1::ChangesResponse response) {
-      End(question, std::move(response));
+uint64_t ChangeExchange::Ask(NodeId node_id, ChangesRequest request, Done done) {
+  const uint64_t number = rpc_.OpenUnbounded(std::move(done));
+  if (rpc_.IsLocal(node_id)) {
+    server_->Serve(std::move(request), [this, number](ChangesResponse response) {
+      rpc_.End(number, std::move(response));
     });
-    return question;
+  } else {
+    rpc_.Send(node_id, number, std::move(request));
   }
-  request.set_question(question);
-  internal::v1::Envelope envelope;
-  *envelope.mutable_changes_request() = std::move(request);
-  messenger_->Send(node_id, std::move(envelope));
-  return question;
-}
-
-void ChangeExchange::End(uint64_t question, internal::v1::ChangesResponse response) {
-  if (auto open = open_.extract(question)) {
-    open.mapped()(std::move(response));
-  }
+  return number;
 }
 
 void ChangeExchange::OnEnvelope(internal::v1::Envelope envelope) {
   loop_.Post([this, envelope = std::move(envelope)]() mutable {
-    if (envelope.has_changes_response()) {
-      const uint64_t question = envelope.changes_response().question();
-      End(question, std::move(*envelope.mutable_changes_response()));
-      return;
-    }
-    internal::v1::ChangesRequest& request = *envelope.mutable_changes_request();
-    auto reply = [this, asker = NodeId(envelope.from_node()), question = request.question(),
-                  cursor = request.cursor()](internal::v1::ChangesResponse response) {
-      // The answer waits behind what is queued, which paces the asker.
-      if (!response.events().empty() && messenger_->WayTo(asker).queued_bytes > kQueuedBytesMax) {
-        response.clear_events();
-        *response.mutable_cursor() = cursor;
-        response.set_more(true);
-      }
-      response.set_question(question);
-      internal::v1::Envelope answer;
-      *answer.mutable_changes_response() = std::move(response);
-      messenger_->Send(asker, std::move(answer));
-    };
-    server_->Serve(std::move(request), std::move(reply));
+    rpc_.Receive(std::move(envelope), [this](ChangesRequest&& request, const auto& call) {
+      auto reply = [this, peer = NodeId(call.received.from_node()), number = call.number,
+                    cursor = request.cursor()](ChangesResponse response) {
+        // The empty reply waits in the same queue, which paces the watcher.
+        if (!response.events().empty() && messenger_->WayTo(peer).queued_bytes > kQueuedBytesMax) {
+          response.clear_events();
+          *response.mutable_cursor() = cursor;
+          response.set_more(true);
+        }
+        rpc_.Reply(peer, number, std::move(response));
+      };
+      server_->Serve(std::move(request), std::move(reply));
+    });
   });
 }
 

@@ -4,11 +4,10 @@
 
 #include <cstdint>
 
-#include "absl/container/flat_hash_map.h"
 #include "absl/functional/any_invocable.h"
 #include "internal/v1/peer.pb.h"
 #include "raft/types.h"
-#include "server/cluster/peers/peer_messenger.h"
+#include "server/exchange/peer_rpc.h"
 #include "server/watch/watch_loop.h"
 
 namespace quorate {
@@ -31,25 +30,24 @@ class ChangeClient {
 // Owned by the node's Watches. OnEnvelope from any thread.
 class ChangeExchange final : public ChangeClient, public EnvelopeReceiver {
  public:
-  // The pointers outlive the loop's closing. `first_question` differs from start to start.
-  ChangeExchange(GatedLoop loop, PeerMessenger* messenger, ChangeServer* server,
-                 uint64_t first_question)
-      : loop_(std::move(loop)), messenger_(messenger), server_(server), last_(first_question) {}
+  // The pointers outlive the loop's closing. `nonce` differs from start to start.
+  ChangeExchange(GatedLoop loop, PeerMessenger* messenger, ChangeServer* server, uint64_t nonce)
+      : loop_(std::move(loop)),
+        messenger_(messenger),
+        server_(server),
+        rpc_(/*clock=*/nullptr, /*control=*/nullptr, messenger, nonce) {}
 
   uint64_t Ask(NodeId node_id, internal::v1::ChangesRequest request, Done done) override;
-  void Forget(uint64_t question) override { open_.erase(question); }
-
-  // A ChangesRequest or ChangesResponse from the messenger.
+  void Forget(uint64_t question) override { rpc_.Cancel(question); }
   void OnEnvelope(internal::v1::Envelope envelope) override;
 
  private:
-  void End(uint64_t question, internal::v1::ChangesResponse response);
-
   const GatedLoop loop_;
   PeerMessenger* const messenger_;
   ChangeServer* const server_;
-  uint64_t last_;
-  absl::flat_hash_map<uint64_t, Done> open_;
+  PeerRpc<&internal::v1::Envelope::mutable_changes_request,
+          &internal::v1::Envelope::mutable_changes_response, Done>
+      rpc_;
 };
 
 }  // namespace quorate

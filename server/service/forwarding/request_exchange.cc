@@ -14,6 +14,10 @@
 namespace quorate {
 namespace {
 
+using internal::v1::Envelope;
+using internal::v1::PassedAnswer;
+using internal::v1::PassedRequest;
+
 // Between two looks at whether an answer can still come.
 constexpr Duration kLookInterval = std::chrono::milliseconds(200);
 constexpr Duration kRemindInterval = std::chrono::seconds(1);
@@ -37,10 +41,10 @@ RequestExchange::RequestExchange(const Parts& parts)
       unanswered_(parts.metrics->GetCounter(
           {.name = "quorate_requests_passed_unanswered_total",
            .help = "Those of them that ended without an answer of the other node."})),
-      last_number_(parts.nonce) {}
+      rpc_(parts.clock, parts.control, parts.messenger, parts.nonce) {}
 
 bool RequestExchange::Reaches(NodeId node_id) const {
-  if (node_id == parts_.messenger->node_id()) {
+  if (rpc_.IsLocal(node_id)) {
     return true;
   }
   const auto peer = parts_.liveness->Of(node_id);
@@ -48,15 +52,15 @@ bool RequestExchange::Reaches(NodeId node_id) const {
          parts_.addresses->LifeOf(node_id) != 0 && !parts_.messenger->WayTo(node_id).broken;
 }
 
-void RequestExchange::Ask(NodeId node_id, internal::v1::PassedRequest request,
-                          MonotonicTime deadline, Callback<internal::v1::PassedAnswer> done) {
+void RequestExchange::Ask(NodeId node_id, PassedRequest request, MonotonicTime deadline,
+                          Callback<PassedAnswer> done) {
   const Duration left = deadline - parts_.clock->Now();
   if (left <= Duration::zero()) {
     done(MakeError(kv::v1::REASON_DEADLINE, kv::v1::OUTCOME_NOT_DONE,
                    "the deadline passed before a node that serves this was found"));
     return;
   }
-  if (node_id == parts_.messenger->node_id()) {
+  if (rpc_.IsLocal(node_id)) {
     CallContext call;
     call.deadline = deadline;
     ServePassed(parts_.here, std::move(call), request, std::move(done));
@@ -67,20 +71,18 @@ void RequestExchange::Ask(NodeId node_id, internal::v1::PassedRequest request,
     return;
   }
   const uint64_t life = parts_.addresses->LifeOf(node_id);
-  const uint64_t number = Enter({.question = {.node_id = node_id,
-                                              .life = life,
-                                              .deadline = deadline,
-                                              .remind_at = parts_.clock->Now() + kRemindInterval,
-                                              .writes = Writes(request)},
-                                 .done = std::move(done)});
+  const uint64_t number =
+      rpc_.OpenUnbounded({.question = {.node_id = node_id,
+                                       .life = life,
+                                       .deadline = deadline,
+                                       .remind_at = parts_.clock->Now() + kRemindInterval,
+                                       .writes = Writes(request)},
+                          .done = std::move(done)});
   LookLater(number, deadline);
-  request.set_question(number);
   request.set_life(life);
   request.set_timeout_ms(TimeoutMsOf(left));
-  internal::v1::Envelope envelope;
-  *envelope.mutable_passed_request() = std::move(request);
   passed_.Add();
-  parts_.messenger->Send(node_id, std::move(envelope));
+  rpc_.Send(node_id, number, std::move(request));
 }
 
 absl::Status RequestExchange::CheckRoomTo(NodeId node_id) const {
@@ -98,55 +100,34 @@ absl::Status RequestExchange::CheckRoomTo(NodeId node_id) const {
                                queued, parts_.messenger->node_id().value(), node_id.value()));
 }
 
-uint64_t RequestExchange::Enter(Open open) {
-  const MutexLock lock(&mutex_);
-  open_.emplace(++last_number_, std::move(open));
-  return last_number_;
-}
-
 void RequestExchange::LookLater(uint64_t number, MonotonicTime deadline) {
-  const TimerId timer = parts_.control->PostAt(
-      std::min(deadline, parts_.clock->Now() + kLookInterval), [this, number] { Look(number); });
-  {
-    const MutexLock lock(&mutex_);
-    if (const auto found = open_.find(number); found != open_.end()) {
-      found->second.timer = timer;
-      return;
-    }
-  }
-  parts_.control->Cancel(timer);  // it has ended meanwhile
+  rpc_.SetTimer(number, std::min(deadline, parts_.clock->Now() + kLookInterval),
+                [this, number] { Look(number); });
 }
 
 void RequestExchange::Look(uint64_t number) {
   const MonotonicTime now = parts_.clock->Now();
   Question question;
-  {
-    const MutexLock lock(&mutex_);
-    const auto found = open_.find(number);
-    if (found == open_.end()) {
-      return;
-    }
-    question = found->second.question;
+  const bool open = rpc_.Visit(number, [&](auto& entry) {
+    question = entry.done.question;
     if (now >= question.remind_at) {
-      found->second.question.remind_at = now + kRemindInterval;
+      entry.done.question.remind_at = now + kRemindInterval;
     }
+  });
+  if (!open) {
+    return;
   }
   if (absl::Status why = WhyUnanswered(question); !why.ok()) {
     unanswered_.Add();
-    End(number, std::move(why));
+    rpc_.End(number, std::move(why));
     return;
   }
   LookLater(number, question.deadline);
   if (now >= question.remind_at && CheckRoomTo(question.node_id).ok()) {
-    Remind(number, question);
+    PassedRequest reminder;
+    reminder.set_life(question.life);
+    rpc_.Send(question.node_id, number, std::move(reminder));
   }
-}
-
-void RequestExchange::Remind(uint64_t number, const Question& question) {
-  internal::v1::Envelope envelope;
-  envelope.mutable_passed_request()->set_question(number);
-  envelope.mutable_passed_request()->set_life(question.life);
-  parts_.messenger->Send(question.node_id, std::move(envelope));
 }
 
 absl::Status RequestExchange::WhyUnanswered(const Question& question) const {
@@ -169,53 +150,35 @@ absl::Status RequestExchange::WhyUnanswered(const Question& question) const {
              : error(kv::v1::REASON_LEADER_LOST, "that node got out of reach");
 }
 
-void RequestExchange::End(uint64_t number, absl::StatusOr<internal::v1::PassedAnswer> answer) {
-  Open ended;
-  {
-    const MutexLock lock(&mutex_);
-    const auto found = open_.find(number);
-    if (found == open_.end()) {
-      return;
-    }
-    ended = std::move(found->second);
-    open_.erase(found);
+void RequestExchange::Open::operator()(absl::StatusOr<PassedAnswer> answer) {
+  if (absl::Status refused = answer.ok() ? StatusIn(*answer) : absl::OkStatus(); !refused.ok()) {
+    answer = std::move(refused);
   }
-  parts_.control->Cancel(ended.timer);
   // Who answers a reminder does not know any more whether it was a read.
-  if (!ended.question.writes && !answer.ok() &&
-      OutcomeOf(answer.status()) == kv::v1::OUTCOME_UNKNOWN) {
+  if (!question.writes && !answer.ok() && OutcomeOf(answer.status()) == kv::v1::OUTCOME_UNKNOWN) {
     answer = MakeError(ReasonOf(answer.status()), kv::v1::OUTCOME_NOT_DONE,
                        std::string(answer.status().message()));
   }
-  ended.done(std::move(answer));
+  done(std::move(answer));
 }
 
-void RequestExchange::OnEnvelope(internal::v1::Envelope envelope) {
-  if (envelope.has_passed_request()) {
-    OnRequest(envelope);
-    return;
-  }
-  internal::v1::PassedAnswer& answer = *envelope.mutable_passed_answer();
-  const uint64_t number = answer.question();
-  if (absl::Status refused = StatusIn(answer); !refused.ok()) {
-    End(number, std::move(refused));
-  } else {
-    End(number, std::move(answer));
-  }
+void RequestExchange::OnEnvelope(Envelope envelope) {
+  rpc_.Receive(std::move(envelope), [this](const PassedRequest& request, const auto& call) {
+    OnRequest(call.received, request);
+  });
 }
 
 // A request that is not new gets no answer, since none could say that it was not done.
-void RequestExchange::OnRequest(const internal::v1::Envelope& envelope) {
+void RequestExchange::OnRequest(const Envelope& envelope, const PassedRequest& request) {
   const NodeId asker(envelope.from_node());
-  const internal::v1::PassedRequest& request = envelope.passed_request();
-  const Arrival arrival = Arrive(envelope);
+  const Arrival arrival = Arrive(envelope, request);
   const auto lost = [&](kv::v1::Outcome outcome, std::string_view what) {
     Answer(asker, request.question(),
            MakeError(kv::v1::REASON_LEADER_LOST, outcome,
                      fmt::format("the request was passed on to node {}, and {} lost on the way",
                                  parts_.messenger->node_id().value(), what)));
   };
-  if (request.request_case() != internal::v1::PassedRequest::REQUEST_NOT_SET) {
+  if (request.request_case() != PassedRequest::REQUEST_NOT_SET) {
     if (arrival == Arrival::kNew) {
       Serve(asker, request);
     }
@@ -226,11 +189,12 @@ void RequestExchange::OnRequest(const internal::v1::Envelope& envelope) {
   }
 }
 
-RequestExchange::Arrival RequestExchange::Arrive(const internal::v1::Envelope& envelope) {
-  if (envelope.passed_request().life() != parts_.nonce) {
+RequestExchange::Arrival RequestExchange::Arrive(const Envelope& envelope,
+                                                 const PassedRequest& request) {
+  if (request.life() != parts_.nonce) {
     return Arrival::kOfAnotherLife;
   }
-  const uint64_t number = envelope.passed_request().question();
+  const uint64_t number = request.question();
   const MutexLock lock(&mutex_);
   Asker& asker = askers_[NodeId(envelope.from_node())];
   if (envelope.boot() > asker.boot) {
@@ -246,7 +210,7 @@ RequestExchange::Arrival RequestExchange::Arrive(const internal::v1::Envelope& e
   return Arrival::kNew;
 }
 
-void RequestExchange::Serve(NodeId asker, const internal::v1::PassedRequest& request) {
+void RequestExchange::Serve(NodeId asker, const PassedRequest& request) {
   const bool writes = Writes(request);
   auto ticket = std::make_unique<AdmissionTicket>(
       parts_.admission, writes ? RequestKind::kWrite : RequestKind::kRead);
@@ -256,7 +220,7 @@ void RequestExchange::Serve(NodeId asker, const internal::v1::PassedRequest& req
   call.deadline = parts_.clock->Now() + std::chrono::milliseconds(request.timeout_ms());
   call.ticket = ticket.get();
   auto reply = [this, asker, writes, number = request.question(),
-                ticket = std::move(ticket)](absl::StatusOr<internal::v1::PassedAnswer> answer) {
+                ticket = std::move(ticket)](absl::StatusOr<PassedAnswer> answer) {
     if (answer.ok()) {
       ticket->Answered(answer->ByteSizeLong());
       // Many small requests may have come in together whose values no queue holds.
@@ -273,16 +237,12 @@ void RequestExchange::Serve(NodeId asker, const internal::v1::PassedRequest& req
   }
 }
 
-void RequestExchange::Answer(NodeId asker, uint64_t number,
-                             absl::StatusOr<internal::v1::PassedAnswer> answer) {
-  internal::v1::Envelope envelope;
-  if (answer.ok()) {
-    *envelope.mutable_passed_answer() = *std::move(answer);
-  } else {
-    PutStatus(answer.status(), envelope.mutable_passed_answer());
+void RequestExchange::Answer(NodeId asker, uint64_t number, absl::StatusOr<PassedAnswer> answer) {
+  PassedAnswer refusal;
+  if (!answer.ok()) {
+    PutStatus(answer.status(), &refusal);
   }
-  envelope.mutable_passed_answer()->set_question(number);
-  parts_.messenger->Send(asker, std::move(envelope));
+  rpc_.Reply(asker, number, std::move(answer.ok() ? *answer : refusal));
   // Only now, so that no answer to a reminder overtakes this one.
   const MutexLock lock(&mutex_);
   askers_[asker].serving.erase(number);

@@ -14,8 +14,8 @@
 #include "raft/types.h"
 #include "server/cluster/peers/address_book.h"
 #include "server/cluster/peers/liveness.h"
-#include "server/cluster/peers/peer_messenger.h"
 #include "server/cluster/state/cluster_view.h"
+#include "server/exchange/peer_rpc.h"
 #include "server/runtime/metrics.h"
 #include "server/service/admission.h"
 #include "server/service/forwarding/forwarding_client.h"
@@ -64,8 +64,6 @@ class RequestExchange final : public ForwardingClient, public EnvelopeReceiver {
   [[nodiscard]] bool Reaches(NodeId node_id) const override;
   void Ask(NodeId node_id, internal::v1::PassedRequest request, MonotonicTime deadline,
            Callback<internal::v1::PassedAnswer> done) override;
-
-  // A PassedRequest or PassedAnswer from the messenger.
   void OnEnvelope(internal::v1::Envelope envelope) override;
 
  private:
@@ -79,7 +77,7 @@ class RequestExchange final : public ForwardingClient, public EnvelopeReceiver {
   struct Open {
     Question question;
     Callback<internal::v1::PassedAnswer> done;
-    TimerId timer = 0;  // of the next look at it
+    void operator()(absl::StatusOr<internal::v1::PassedAnswer> answer);
   };
   // The newest life of a node that has asked.
   struct Asker {
@@ -92,29 +90,27 @@ class RequestExchange final : public ForwardingClient, public EnvelopeReceiver {
 
   // QUEUE_FULL, not done.
   [[nodiscard]] absl::Status CheckRoomTo(NodeId node_id) const;
-  // Its number.
-  [[nodiscard]] uint64_t Enter(Open open);
   void LookLater(uint64_t number, MonotonicTime deadline);
   void Look(uint64_t number);
-  void Remind(uint64_t number, const Question& question);
   // OK: an answer may still come.
   [[nodiscard]] absl::Status WhyUnanswered(const Question& question) const;
-  // Nothing happens when it has ended already.
-  void End(uint64_t number, absl::StatusOr<internal::v1::PassedAnswer> answer);
-  void OnRequest(const internal::v1::Envelope& envelope);
+  void OnRequest(const internal::v1::Envelope& envelope,
+                 const internal::v1::PassedRequest& request);
   // A new one is being served from now on, until Answer.
-  [[nodiscard]] Arrival Arrive(const internal::v1::Envelope& envelope);
+  [[nodiscard]] Arrival Arrive(const internal::v1::Envelope& envelope,
+                               const internal::v1::PassedRequest& request);
   void Serve(NodeId asker, const internal::v1::PassedRequest& request);
   void Answer(NodeId asker, uint64_t number, absl::StatusOr<internal::v1::PassedAnswer> answer);
 
   const Parts parts_;
   Counter& passed_;
   Counter& unanswered_;
+  // Admission control limits how many calls are open.
+  PeerRpc<&internal::v1::Envelope::mutable_passed_request,
+          &internal::v1::Envelope::mutable_passed_answer, Open>
+      rpc_;
 
   Mutex mutex_;
-  uint64_t last_number_ ABSL_GUARDED_BY(mutex_);
-  // No more than the front door has let in.
-  std::map<uint64_t, Open> open_ ABSL_GUARDED_BY(mutex_);
   std::map<NodeId, Asker> askers_ ABSL_GUARDED_BY(mutex_);
 };
 
