@@ -19,7 +19,7 @@ using internal::v1::Envelope;
 using internal::v1::ReadPageRequest;
 using internal::v1::ReadPageResponse;
 
-// What one page may hold at most, whatever the asker says; see kv.v1.ScanRequest.page_bytes.
+// Caps a page, whatever the request says; see kv.v1.ScanRequest.page_bytes.
 constexpr size_t kPageBytesMax = size_t{4} << 20;
 
 ReadPageResponse AnswerOf(absl::StatusOr<PageAnswer> page) {
@@ -94,7 +94,7 @@ void PageExchange::OnEnvelope(Envelope envelope) {
 
 bool PageExchange::IsPlacedHere(const ReadPageRequest& request) const {
   if (request.partition_group_id() == 0) {
-    return true;  // whether this node leads the group, replication knows
+    return true;  // the replication layer checks that this node leads the group
   }
   const auto view = view_->Get();
   const ReplicaId owner = OwnerOfGroup(GroupId(request.group_id()));
@@ -106,7 +106,7 @@ bool PageExchange::IsPlacedHere(const ReadPageRequest& request) const {
 }
 
 void PageExchange::Serve(const ReadPageRequest& request, Reply reply) {
-  // Gives back what is taken below, also where that was too much.
+  // Undoes the increment below, even if the request is refused.
   const std::shared_ptr<void> served(serving_.get(),
                                      [serving = serving_](void*) { serving->fetch_sub(1); });
   if (serving_->fetch_add(1) >= kServingMax || !IsPlacedHere(request)) {
@@ -136,7 +136,7 @@ void PageExchange::Serve(const ReadPageRequest& request, Reply reply) {
   asked.set_group_id(request.group_id());
   asked.set_partition_group_id(request.partition_group_id());
   asked.set_placement_epoch(request.placement_epoch());
-  // Looked at once more: see OwnerExchange::Serve.
+  // The placement is checked again after the read; OwnerExchange::Serve says why.
   host_->ReadPage(GroupId(request.group_id()), std::move(query), {.deadline = deadline},
                   [this, served, asked = std::move(asked),
                    reply = std::move(reply)](absl::StatusOr<PageAnswer> page) mutable {

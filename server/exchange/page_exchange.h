@@ -1,4 +1,3 @@
-// Pages of partitions read on other nodes, for scans: both ends.
 #ifndef SERVER_EXCHANGE_PAGE_EXCHANGE_H_
 #define SERVER_EXCHANGE_PAGE_EXCHANGE_H_
 
@@ -21,23 +20,20 @@ class ReplicaReader;
 [[nodiscard]] internal::v1::ReadPageRequest PageRequestOf(GroupId group, const PageQuery& query);
 [[nodiscard]] PageAnswer PageAnswerOf(internal::v1::ReadPageResponse response);
 
-// Any thread.
+// Fetches the pages of a scan from the nodes that hold them. Thread-safe.
 class PageClient {
  public:
   virtual ~PageClient() = default;
-  // Asks `node_id`, which may be this node, once, for a page. `done` is called once, by `until`:
-  // with the answer, which may say that it was not served, or DEADLINE_EXCEEDED, or
-  // RESOURCE_EXHAUSTED when too many questions are open.
+  // Requests a page from `node_id`, which may be this node, without retrying. `done` runs once, by
+  // `until`, with the response (which may say "not served") or an error of PendingRpcs::Open.
   virtual void Ask(NodeId node_id, internal::v1::ReadPageRequest request, MonotonicTime until,
                    Callback<internal::v1::ReadPageResponse> done) = 0;
 };
 
-// Owned by the node. Any thread; callbacks come on the thread that received the answer or on the
-// control loop, and must not block.
+// Sends and serves page requests. The node owns it. Thread-safe; callbacks run as in PendingRpcs.
 class PageExchange : public PageClient, public EnvelopeReceiver {
  public:
-  // The pointers outlive it. `replicas` reads the pages that any replica may serve.
-  // `nonce`: PendingRpcs's.
+  // The pointers must outlive it. `replicas` serves the requests that do not need the leader.
   PageExchange(const Runtime& runtime, PeerMessenger* messenger, ReplicaHost* host,
                ReplicaReader* replicas, const PublishedView* view, uint64_t nonce)
       : host_(host),
@@ -50,21 +46,21 @@ class PageExchange : public PageClient, public EnvelopeReceiver {
   void OnEnvelope(internal::v1::Envelope envelope) override;
 
  private:
-  // Pages being read for others; each may come to some MiB. More are told so at once, and asked for
-  // again after a pause.
+  // Limits concurrent page reads, each of which may hold several MiB. Further requests are refused
+  // at once, and their senders retry after a pause.
   static constexpr size_t kServingMax = 256;
 
   using Reply = absl::AnyInvocable<void(internal::v1::ReadPageResponse)>;
   void Serve(const internal::v1::ReadPageRequest& request, Reply reply);
-  // Whether the owner that is asked for is one here, or stood in for, by a placement that is not
-  // older.
+  // Returns whether this node hosts the requested owner, or stands in for it, and the request's
+  // placement is not older than this node's.
   [[nodiscard]] bool IsPlacedHere(const internal::v1::ReadPageRequest& request) const;
 
   ReplicaHost* const host_;
   ReplicaReader* const replicas_;
   const PublishedView* const view_;
 
-  // Pages being read for others; shared with what reads them, which may outlive this.
+  // Counts running page reads. They share it because they may outlive this object.
   const std::shared_ptr<std::atomic<size_t>> serving_ = std::make_shared<std::atomic<size_t>>(0);
   PeerRpc<&internal::v1::Envelope::mutable_read_page_request,
           &internal::v1::Envelope::mutable_read_page_response>

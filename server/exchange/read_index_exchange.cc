@@ -11,8 +11,8 @@ using internal::v1::ReadIndexQuestion;
 void ReadIndexExchange::Ask(NodeId node_id, GroupId group, MonotonicTime until,
                             Callback<uint64_t> done) {
   if (rpc_.IsLocal(node_id)) {
-    // Reads nothing, but is confirmed like any read: the log up to its index has all that was
-    // acknowledged before.
+    // The empty key finds nothing, but the leader confirms the read like any other, so its applied
+    // index covers every write acknowledged earlier.
     host_->Get(group, "", {.deadline = until},
                [done = std::move(done)](absl::StatusOr<ReadAnswer> read) mutable {
                  read.ok() ? done(read->applied_index) : done(read.status());

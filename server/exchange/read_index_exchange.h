@@ -1,4 +1,3 @@
-// How far a partition's log had got, asked of the node that leads it: both ends.
 #ifndef SERVER_EXCHANGE_READ_INDEX_EXCHANGE_H_
 #define SERVER_EXCHANGE_READ_INDEX_EXCHANGE_H_
 
@@ -14,20 +13,21 @@
 
 namespace quorate {
 
-// Any thread.
+// Gets a group's read index from its leader. Thread-safe.
 class ReadIndexClient {
  public:
   virtual ~ReadIndexClient() = default;
-  // Asks `node_id`, which may be this node, once. `done` is called once, by `until`: whoever has
-  // applied the group's log up to the index has all that was acknowledged before this call. An
-  // error when there was no answer, or the node does not lead.
+  // Asks `node_id`, which may be this node, without retrying. `done` runs once, by `until`. A
+  // replica that has applied the log up to the index has every write acknowledged before this call.
+  // Fails if the node does not answer or is not the leader.
   virtual void Ask(NodeId node_id, GroupId group, MonotonicTime until, Callback<uint64_t> done) = 0;
 };
 
-// Owned by the node. Any thread; callbacks as in pending_rpcs.h, or on the loops of replication.
+// Sends and serves ReadIndex requests. The node owns it. Thread-safe; callbacks run as in
+// PendingRpcs, or on a replication loop.
 class ReadIndexExchange : public ReadIndexClient, public EnvelopeReceiver {
  public:
-  // The pointers outlive it. `nonce`: PendingRpcs's.
+  // The pointers must outlive it.
   ReadIndexExchange(const Runtime& runtime, PeerMessenger* messenger, ReplicaHost* host,
                     uint64_t nonce)
       : host_(host), rpc_(runtime.clock, runtime.workers[0], messenger, nonce) {}
@@ -36,8 +36,8 @@ class ReadIndexExchange : public ReadIndexClient, public EnvelopeReceiver {
   void OnEnvelope(internal::v1::Envelope envelope) override;
 
  private:
-  // Being answered for others; more are refused at once, and those of a partition that is stuck
-  // before that.
+  // Limits the requests served at a time. Further ones are refused at once, and a stuck partition
+  // is refused sooner, when it has used its share.
   static constexpr size_t kServingMax = 8192;
 
   ReplicaHost* const host_;

@@ -16,9 +16,9 @@ using std::chrono::seconds;
 
 // An answer of the leader takes a round trip, and perhaps one from there to a majority.
 constexpr Duration kQuestionTime = milliseconds(500);
-// For what the leader named to arrive and be applied here.
+// The time allowed for entries up to the read index to arrive and be applied here.
 constexpr Duration kCatchUpTime = milliseconds(1000);
-// Between two looks of a session that waits while no leader answers: at first, and in the end.
+// The first and the longest retry delay of a session read while no leader answers.
 constexpr Duration kLookAgain = milliseconds(50);
 constexpr Duration kLookAgainMax = seconds(1);
 
@@ -43,8 +43,7 @@ Duration ReplicaReader::AgeAt(MonotonicTime arrived, MonotonicTime asked) const 
 std::optional<Duration> ReplicaReader::AgeOf(GroupId group, MonotonicTime arrived,
                                              uint64_t applied_index) {
   const auto proof = ProofOf(group);
-  // The proof may be younger than the answer: it tells only of states that have all up to its
-  // index.
+  // The proof may be newer than the answer. It covers only states that have reached its index.
   return proof && proof->index <= applied_index ? std::optional(AgeAt(arrived, proof->asked))
                                                 : std::nullopt;
 }
@@ -132,7 +131,7 @@ void ReplicaReader::GetBounded(GroupId group, std::string key, Duration bound, C
                  done(proof.status());
                  return;
                }
-               // It has applied that; but the replica may be another one by now.
+               // The index was applied, but the replica may have been replaced since.
                parts_.host->GetApplied(
                    group, std::move(key), proof->index, terms,
                    [age = AgeAt(arrived, proof->asked),
@@ -231,7 +230,7 @@ void ReplicaReader::AwaitProof(GroupId group, MonotonicTime youngest, MonotonicT
     ask = !std::exchange(partition.asking, true);
     ForgetRemoved();
   }
-  // Without the lock: where no leader is known the question fails at once.
+  // The lock is released because the request fails at once if no leader is known.
   if (ask) {
     Ask(group);
   }
@@ -298,11 +297,11 @@ void ReplicaReader::OnProven(GroupId group, const Proof& proof) {
   {
     const MutexLock lock(&mutex_);
     Partition& partition = partitions_[group];
-    // One question is open at a time, so there is no younger proof yet.
+    // Only one request is open at a time, so no newer proof exists.
     partition.proof = proof;
     served = TakeWaiters(&partition,
                          [&](const Waiter& waiter) { return waiter.youngest <= proof.asked; });
-    // Those who came too late for this question.
+    // The remaining waiters arrived too late for this request.
     ask = partition.asking = !partition.waiters.empty();
   }
   for (const Waiter& waiter : served) {
@@ -319,10 +318,10 @@ void ReplicaReader::OnFailed(GroupId group, MonotonicTime asked, const absl::Sta
   {
     const MutexLock lock(&mutex_);
     Partition& partition = partitions_[group];
-    // All who waited when it was asked, whatever age would do for them: so a question that fails at
-    // once is not asked again and again.
+    // Fail all that were waiting when it was sent, whatever age they accept. Otherwise a request
+    // that fails at once would be retried in a tight loop.
     failed = TakeWaiters(&partition, [&](const Waiter& waiter) { return waiter.since <= asked; });
-    // The others get a question of their own.
+    // The others get a new request.
     ask = partition.asking = !partition.waiters.empty();
   }
   for (const Waiter& waiter : failed) {

@@ -1,4 +1,4 @@
-// What clients hand back to say which values a write of theirs follows from.
+// The context token, which a client passes back with a write to say which values it had read.
 #ifndef SERVER_QUORUM_CAUSAL_CONTEXT_H_
 #define SERVER_QUORUM_CAUSAL_CONTEXT_H_
 
@@ -11,11 +11,11 @@
 
 namespace quorate {
 
-// An encoded CausalContext and a checksum of it, seeded with keyspace and key: one that was cut, or
-// is of another key, is not taken for what it is not. No protection from who makes one up.
+// Encodes the context with a checksum seeded by keyspace and key. That detects a truncated token or
+// one of another key, but not a forged one.
 [[nodiscard]] std::string EncodeContext(const internal::v1::CausalContext& context,
                                         uint64_t keyspace_id, std::string_view key);
-// Nothing: it is not of this key, or damaged.
+// Returns nullopt if the token is damaged or belongs to another key.
 [[nodiscard]] std::optional<internal::v1::CausalContext> DecodeContext(std::string_view token,
                                                                        uint64_t keyspace_id,
                                                                        std::string_view key);

@@ -1,4 +1,3 @@
-// Writes that lost against others which did not know of them.
 #ifndef SERVER_QUORUM_CONFLICT_LOG_H_
 #define SERVER_QUORUM_CONFLICT_LOG_H_
 
@@ -15,7 +14,8 @@
 
 namespace quorate {
 
-// What the owners on one node met since it was started, the newest so many. Any thread.
+// Lists the latest writes that lost to a concurrent write at this node's owners. The list is empty
+// after a restart. Thread-safe.
 class ConflictLog {
  public:
   struct Entry {
@@ -23,20 +23,20 @@ class ConflictLog {
     internal::v1::LostWrite lost{};
     MonotonicTime when{};
   };
-  // `clock` outlives it.
+  // `clock` must outlive it.
   ConflictLog(const Clock* clock, MetricsRegistry* metrics, size_t entries_max = 10'000,
               size_t bytes_max = size_t{8} << 20);
 
-  // Met again soon, by a repeat or another owner here, it is listed once.
+  // Adds a write, unless a retry or another local owner has recently added it.
   void Add(uint64_t group, const internal::v1::LostWrite& lost);
-  // The write has come again, under a later version.
+  // Removes a write that was sent again with a later version.
   void Remove(uint64_t group, const std::string& key, const std::string& version);
-  // Two writes of about the same time, of one of which nobody says what its writer knew.
+  // Counts two nearly simultaneous writes, one of which has no context to show what it had read.
   void CountPossible() { possible_.Add(); }
 
-  // The oldest first.
+  // Returns the entries, oldest first.
   [[nodiscard]] std::vector<Entry> List() const;
-  // So many more were listed once, and gave way.
+  // Returns how many entries were evicted.
   [[nodiscard]] uint64_t dropped() const;
 
  private:
@@ -45,7 +45,7 @@ class ConflictLog {
   }
 
   using Entries = std::deque<Entry>;
-  // Among the last ones: this runs where entries are applied.
+  // Searches only the latest entries, because it runs on the apply path.
   [[nodiscard]] Entries::iterator Find(uint64_t group, const std::string& key,
                                        const std::string& version)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);

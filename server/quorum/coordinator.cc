@@ -18,7 +18,6 @@ namespace {
 
 using internal::v1::OwnerRequest;
 
-// How long an owner that is mended behind a read's back is given.
 constexpr Duration kMendTimeout = std::chrono::seconds(1);
 
 OwnerRequest ReadOf(const std::string& key, bool version_only) {
@@ -33,7 +32,7 @@ bool IsThere(const OwnerReply& voice, uint64_t now_us) {
          !HasExpired(voice.answer->expiry_us(), now_us);
 }
 
-// One read on its way. Kept by its rounds.
+// One running read. Its rounds keep it alive.
 class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
  public:
   ReadOperation(const QuorumContext* context, QuorumPartition partition, std::string key,
@@ -101,12 +100,12 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
       WriteBack();
       return;
     }
-    // Before the answer, which takes the value along.
+    // This comes first because Answer moves the value away.
     PlannedReplacement(voices);
     Answer();
   }
 
-  // What all who answered have, as one record.
+  // Merges the siblings of all answers into one record.
   absl::Status Unite(const OwnerVoices& voices) {
     united_ = SiblingSet();
     for (const OwnerReply& voice : voices) {
@@ -147,13 +146,13 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
         });
   }
 
-  // Once: whoever is missed is met by a later read.
+  // There is no retry: a later read repairs any owner that is missed.
   void PlannedReplacement(const OwnerVoices& voices) const {
     OwnerRequest request = MergeOf(found_, answer_.version);
     request.set_group_id(partition_.group);
     request.set_placement_epoch(partition_.placement_epoch);
     for (const OwnerReply& voice : voices) {
-      // Whoever stands in has only what was written meanwhile, and lacks nothing.
+      // A stand-in holds only hints, so it needs no repair.
       if (voice.answer && !voice.stands_in_for && voice.version < answer_.version) {
         request.set_owner(voice.owner.replica.value());
         context_->owners->Ask(voice.owner.node, request, context_->clock->Now() + kMendTimeout,
@@ -173,7 +172,7 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
       }
     }
     answer_.value = std::move(found_.value);
-    // It may be from before the keyspace became atomic, and goes by clocks all the same.
+    // A value with a ttl may predate atomic mode, and its expiry still depends on clocks.
     answer_.linearizable = partition_.linearizable && found_.expiry_us == 0;
     answer_.up_to_date = partition_.up_to_date;
     done_(std::move(answer_));
@@ -188,7 +187,7 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
   QuorumRead answer_;
 };
 
-// One write on its way. Kept by its rounds.
+// One running write. Its rounds keep it alive.
 class WriteOperation : public std::enable_shared_from_this<WriteOperation> {
  public:
   WriteOperation(const QuorumContext* context, std::shared_ptr<HybridClock> stamps,
@@ -287,9 +286,9 @@ class WriteOperation : public std::enable_shared_from_this<WriteOperation> {
                     });
   }
 
-  // The newest record that a deletion replaced says whether the key existed; but not the deletion
-  // itself, under an earlier stamp. An owner that does not tell, such as one of an earlier version,
-  // may have had it. An atomic one has looked before.
+  // The newest record that a deletion replaced shows whether the key existed, unless it is the same
+  // deletion under an earlier stamp. An owner that does not report it, such as one running an older
+  // release, may have had the key. An atomic deletion has read the key beforehand.
   void NoteReplaced(const OwnerVoices& voices) {
     if (partition_.atomic) {
       return;
@@ -323,8 +322,8 @@ class WriteOperation : public std::enable_shared_from_this<WriteOperation> {
     if (!enough) {
       const uint32_t era = partition_.era;
       may_be_stored_ = may_be_stored_ || MayBeStored(voices);
-      // What may be stored gets no other version by a new placement: it could come back after
-      // somebody has replaced it.
+      // A write that may be stored keeps its version under a new placement. With a higher one it
+      // could reappear after being overwritten.
       const bool renewed = Renew(*context_, &partition_) && partition_.era == era;
       if (renewed && (!partition_.atomic || above_earlier_) &&
           answer_.version.stamp() > partition_.floor && (may_be_stored_ || ttl_ms_ == TtlMs())) {
@@ -366,13 +365,13 @@ class WriteOperation : public std::enable_shared_from_this<WriteOperation> {
   bool fresh_ = false;  // the version's stamp (GivenStamp)
   // Its version is above those of all writes that were acknowledged before.
   bool above_earlier_ = false;
-  // Of the present version: its ttl, and when it was given by both clocks.
+  // The current version's ttl, and when it was issued by each clock.
   uint64_t ttl_ms_ = 0;
   uint64_t sent_wall_us_ = 0;
   MonotonicTime sent_at_;
   Version replaced_;  // the newest that an owner has named
   bool has_replaced_value_ = false;
-  // By an earlier round.
+  // An earlier round may have stored the write.
   bool may_be_stored_ = false;
 };
 

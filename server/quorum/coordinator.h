@@ -1,4 +1,3 @@
-// Serves the clients of quorum keyspaces, on whichever node they ask.
 #ifndef SERVER_QUORUM_COORDINATOR_H_
 #define SERVER_QUORUM_COORDINATOR_H_
 
@@ -20,49 +19,45 @@ namespace quorate {
 
 struct QuorumRead {
   bool found = false;
-  Version version{};  // of a deletion too; none: there never was a value
+  Version version{};  // may be a tombstone's; none if the key never had a value
   std::string value{};
-  AnsweringNodes served_by{};  // nodes whose answers it rests on
-  // As the partition had them when it was read.
+  AnsweringNodes served_by{};  // nodes whose answers were used
+  // The partition's guarantees at the time of the read.
   bool linearizable = false;
   bool up_to_date = false;
-  // Partitions that keep siblings: other values, and of each owner the last write that the values
-  // show (sibling_set.h).
+  // With siblings: the other values, and each owner's last write that they reflect (sibling_set.h).
   std::vector<std::string> siblings{};
   SeenWrites seen{};
-  uint64_t ttl_ms = 0;  // kv.v1.GetResponse's
+  uint64_t ttl_ms = 0;  // as in kv.v1.GetResponse
 };
 
-// Each operation is a round or two of questions to the partition's owners (owner_round.h):
+// Serves the clients of quorum keyspaces on any node, in one or two rounds of requests to the
+// partition's owners (owner_round.h).
 //
-//   read    the newest of what `read_quorum` owners have. Atomic: if fewer than `write_quorum`
-//   owners
-//           are known to have it, it is written to as many first, deletions too, so that no later
-//           read finds an older one (Attiya, Bar-Noy, Dolev, JACM 1995). Others are mended behind
-//           its back.
-//   write   to all owners, until `write_quorum` have it durably. Atomic: first the highest version
-//   is
-//           asked for, and the new one is above it. Others rely on their clocks, and where too many
-//           owners have something newer, the write gets a second version above that. Siblings:
-//           sibling_write.h.
+// A read returns the newest record among `read_quorum` owners. In atomic mode it first writes that
+// record back, even a tombstone, unless `write_quorum` owners are known to have it. So no later
+// read finds an older one (Attiya, Bar-Noy, Dolev, JACM 1995). Otherwise read repair updates stale
+// owners in the background.
 //
-// A value expires by the wall clock of whoever wrote it, and is hidden by that of whoever reads it.
-// Until it is purged it goes from owner to owner as it is, so a reader's wrong clock destroys
-// nothing.
+// A write goes to all owners, and ends when `write_quorum` have it durably. In atomic mode it first
+// reads the highest version and picks a higher one. Other modes rely on the clock; if too many
+// owners have a newer version, the write is sent again above that. See also sibling_write.h.
 //
-// Errors, besides the deadline: TOO_FEW_OWNERS, not done and at once when it is known beforehand;
-// after something was sent, unknown for writes. Any thread. Calls under way may outlive it, and
-// keep what they need but the context.
+// The writer's wall clock sets a value's expiry, and the reader's decides whether to hide it.
+// Owners copy it unchanged until it is purged, so a reader's wrong clock destroys nothing.
+//
+// Besides a deadline, the error is TOO_FEW_OWNERS: immediate and "not done" if known beforehand,
+// "unknown" for a write that was sent. Thread-safe. Running calls may outlive the coordinator.
 class Coordinator {
  public:
-  // `context` outlives it and all calls. `boot`: how often the node has been started.
+  // `context` must outlive it and all its calls. `boot` counts the node's starts.
   Coordinator(const QuorumContext* context, uint64_t boot)
       : context_(context), stamps_(std::make_shared<HybridClock>(context->clock, boot)) {}
 
   void Read(const QuorumPartition& partition, std::string key, MonotonicTime deadline,
             Callback<QuorumRead> done);
-  // In key order; each value is the newest of what `read_quorum` owners had at some moment of the
-  // call (page_read.h).
+  // Reads a page in key order. Each value is the newest that `read_quorum` owners had at some
+  // moment during the call (page_read.h).
   void ReadPage(const QuorumPartition& partition, PageQuery query, MonotonicTime deadline,
                 Callback<PageAnswer> done);
   void Write(const QuorumPartition& partition, QuorumValue value, MonotonicTime deadline,

@@ -42,8 +42,7 @@ void DigestTracker::Look(MonotonicTime now, const std::vector<uint64_t>& here,
     if (difference == 0) {
       continue;
     }
-    // Parts that are equal leave open_ and the earlier looks: all are packed in place, by one
-    // index.
+    // Equal parts are removed from `open_` and the earlier samples, which are compacted in place.
     const size_t kept = latest.of_open.size();
     bool lasts = now - *begun_ >= kHiddenMax;
     for (Differences& look : looks_) {

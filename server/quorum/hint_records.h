@@ -1,5 +1,4 @@
-// How a node's hints, which are of many partitions, lie side by side: the partition's number, then
-// the key. Pure functions.
+// A node stores the hints of all partitions together, keyed by partition number and then key.
 #ifndef SERVER_QUORUM_HINT_RECORDS_H_
 #define SERVER_QUORUM_HINT_RECORDS_H_
 
@@ -14,10 +13,9 @@ namespace quorate {
 
 inline constexpr size_t kHintPrefixBytes = 8;
 
-// `group`: the partition's number in the cluster state.
+// `group` is the partition's number in the cluster state.
 [[nodiscard]] std::string HintRecordOf(uint64_t group, std::string_view key);
-// What asks a partition for its keys, as a question to the hints for that partition; and the answer
-// as one of the partition's.
+// These turn a query of a partition into a query of its hints, and the resulting page back.
 [[nodiscard]] PageQuery HintsFor(uint64_t group, PageQuery query);
 [[nodiscard]] PageAnswer PartitionPageOf(PageAnswer hints);
 

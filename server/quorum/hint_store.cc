@@ -45,9 +45,9 @@ void HintStore::Serve(OwnerRequest request, MonotonicTime deadline,
     return;
   }
   request.set_owner(HintOwnerOf(view->self()).value());
-  request.set_placement_epoch(0);  // of no meaning among hints, which are of many partitions
-  // A process that stood still since the look above may have stored it after the keyspace left
-  // `sloppy`, when nobody counts on hints any more. Who asks whether it came waits for the same.
+  request.set_placement_epoch(0);  // meaningless here, since hints span many partitions
+  // If the process paused after the check above, the keyspace may have left `sloppy`, and the hint
+  // would be ignored. The same applies to a probe that waits for the write.
   ServeOwner(parts_.host, parts_.clock, std::move(request), deadline,
              [this, group, epoch, done = std::move(done)](OwnerAnswer answer) mutable {
                if (!TakesHints(parts_.view->Get().get(), group, epoch)) {

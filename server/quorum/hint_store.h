@@ -1,4 +1,3 @@
-// What a node does in the place of owners of sloppy keyspaces that could not be reached.
 #ifndef SERVER_QUORUM_HINT_STORE_H_
 #define SERVER_QUORUM_HINT_STORE_H_
 
@@ -15,12 +14,12 @@
 
 namespace quorate {
 
-// Keeps writes as records of an owner's group of its own (replica_specs.h, HintOwnerOf): durable in
-// the node's one fsync, and of each key only the newest is kept. HintedHandoff brings them to their
-// owners, and forgets them then.
+// Stores writes for unreachable owners of sloppy keyspaces. Hints are records of a dedicated owner
+// group (HintOwnerOf in replica_specs.h), so they share the node's fsync, and only the newest of a
+// key is kept. HintedHandoff delivers them to their owners and then deletes them.
 //
-// Never holds more than it may: what is taken counts from before it is stored until HintedHandoff
-// has looked through all there is and says what that came to. Owned by the node. Any thread.
+// The size limit is never exceeded: a hint counts from before it is stored until HintedHandoff has
+// scanned all hints and reported their real size. The node owns it. Thread-safe.
 class HintStore {
  public:
   struct Parts {
@@ -30,22 +29,21 @@ class HintStore {
     MetricsRegistry* metrics = nullptr;
   };
 
-  // Takes no more hints than come to `bytes_max`: none that was acknowledged is ever dropped.
+  // Hints beyond `bytes_max` are refused. An acknowledged hint is never dropped.
   HintStore(const Parts& parts, uint64_t bytes_max);
 
-  // Does what this node is asked in the place of an owner; `done` comes by the deadline, on any
-  // thread.
+  // Serves a request as a stand-in for an owner. `done` runs by the deadline, on any thread.
   void Serve(internal::v1::OwnerRequest request, MonotonicTime deadline,
              absl::AnyInvocable<void(internal::v1::OwnerAnswer)> done);
 
-  // Kept as of the last look, and taken since that began.
+  // Returns the bytes found by the last scan, plus those accepted since it began.
   [[nodiscard]] uint64_t bytes() const { return bytes_.load(); }
-  // A look at all hints, which began when bytes() was `before`, has found so many. It may have
-  // missed what was taken meanwhile: that counts until the next one.
+  // Reports that a scan, which began when bytes() was `before`, found `found` bytes. It may have
+  // missed hints accepted meanwhile, so those stay counted until the next scan.
   void Settle(uint64_t before, uint64_t found) { bytes_.fetch_add(found - before); }
 
  private:
-  // False: it would be more than may be kept.
+  // Returns false if the limit would be exceeded.
   [[nodiscard]] bool Reserve(uint64_t bytes);
 
   const Parts parts_;

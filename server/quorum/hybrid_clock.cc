@@ -38,7 +38,7 @@ GivenStamp HybridClock::Next(NodeId node, uint64_t seen) {
     last_ = seen + 1;
     return {.stamp = last_, .tie = tie, .fresh = false};
   }
-  // With a tie of its own: the clock gives this stamp once more when it gets there.
+  // It needs its own tie-breaker, because the clock issues this stamp again when it gets there.
   last_far_ = std::max(last_far_, seen) + 1;
   return {.stamp = last_far_, .tie = tie | kFarBit, .fresh = false};
 }
@@ -56,7 +56,7 @@ void HybridClock::Prove() {
 bool HybridClock::IsProven() const {
   const Duration offset = Offset();
   const MutexLock lock(&mutex_);
-  // Only forward counts: what a clock that is behind has given, anybody can replace.
+  // Only a forward jump matters, since any node can overwrite the versions of a slow clock.
   return proven_offset_ && offset - *proven_offset_ < kClockSkewMax / 2;
 }
 

@@ -1,5 +1,3 @@
-// Where the versions of quorum keyspaces come from: a hybrid logical clock (Kulkarni et al., OPODIS
-// 2014) for each node that coordinates.
 #ifndef SERVER_QUORUM_HYBRID_CLOCK_H_
 #define SERVER_QUORUM_HYBRID_CLOCK_H_
 
@@ -11,39 +9,40 @@
 
 namespace quorate {
 
-// Whether a stamp that was just given by another node's clock is too far ahead of this wall clock.
+// Returns whether a fresh stamp from another node is too far ahead of this node's wall clock.
 [[nodiscard]] bool IsTooFarAhead(uint64_t stamp, WallMicros wall);
 
-// Stamp and tie of one version. No two are equal: not of two nodes, nor of two starts of one, nor
-// when its wall clock was set back in between.
+// The stamp and tie-breaker of one version. The pair is unique across nodes, across restarts, and
+// when the wall clock is set back.
 struct GivenStamp {
   uint64_t stamp = 0;
   uint64_t tie = 0;
-  // It is this node's clock's own, and owners compare it with theirs. False: it had to be above one
-  // that is stored, whoever gave that.
+  // True if the stamp comes from this node's clock; owners then check it against theirs. False if
+  // it was raised to exceed a stored stamp.
   bool fresh = true;
 
   friend bool operator==(const GivenStamp&, const GivenStamp&) = default;
 };
 
-// Any thread.
+// Issues a coordinator's versions: a hybrid logical clock (Kulkarni et al., OPODIS 2014).
+// Thread-safe.
 class HybridClock {
  public:
   // `boot` counts the node's starts.
   HybridClock(const Clock* clock, uint64_t boot) : clock_(clock), boot_(boot) {}
 
-  // Above `seen`, and above all that it gave before unless the wall clock was set back. `node` is
-  // this one's id. Of it and of the starts 65,536 are told apart.
+  // Returns a stamp above `seen` and, unless the wall clock was set back, above all earlier ones.
+  // `node` is this node's id. The tie-breaker holds 16 bits each of `node` and `boot`.
   [[nodiscard]] GivenStamp Next(NodeId node, uint64_t seen);
 
-  // Another node has taken a fresh stamp of this clock.
+  // Records that another node has accepted a fresh stamp from this clock.
   void Prove();
-  // One did, and the wall clock has gone with the steady one since. Otherwise this node must not
-  // store a fresh stamp itself before another has: its clock may be anywhere.
+  // Returns whether one has, and the wall clock has not jumped ahead since. If not, the clock may
+  // be wrong, and this node must not store a fresh stamp until another node has accepted it.
   [[nodiscard]] bool IsProven() const;
 
  private:
-  // How far the wall clock is ahead of the steady one.
+  // Returns how far the wall clock is ahead of the steady one.
   [[nodiscard]] Duration Offset() const;
 
   const Clock* const clock_;
@@ -51,9 +50,9 @@ class HybridClock {
 
   mutable Mutex mutex_;
   uint64_t last_ ABSL_GUARDED_BY(mutex_) = 0;
-  // Of those far ahead of the wall clock, which must not pull the others along.
+  // The last stamp far ahead of the wall clock. It is kept apart so as not to raise normal stamps.
   uint64_t last_far_ ABSL_GUARDED_BY(mutex_) = 0;
-  // How often the wall clock was set back: stamps then come a second time, with another tie.
+  // Counts how often the wall clock was set back. Stamps then repeat, with another tie-breaker.
   uint64_t turns_ ABSL_GUARDED_BY(mutex_) = 0;
   std::optional<Duration> proven_offset_ ABSL_GUARDED_BY(mutex_);
 };

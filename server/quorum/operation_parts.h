@@ -19,33 +19,33 @@ struct QuorumValue {
   std::string key;
   std::string value{};   // empty when deleted
   bool deleted = false;  // removes the key
-  // Partitions that keep siblings: what the writer knew of. Nothing: a deletion is meant for all
-  // there is, and a value for none of it.
+  // With siblings: the writes that the writer had seen. If it is unset, a deletion replaces all
+  // values and a put replaces none.
   std::optional<SeenWrites> known{};
-  // Others: the version that the writer had read. Nothing: it does not say.
+  // Without siblings: the version that the writer had read, if it passed one.
   std::optional<Version> follows{};
   // `value` is a record of siblings (sibling_set.h).
   bool siblings = false;
-  // As the writer gave it; nothing: the partition's.
+  // The ttl in the request. If it is unset, the partition's default applies.
   std::optional<uint64_t> ttl_ms{};
-  // What the coordinator makes of it (MergeCommand.expiry_us).
+  // The expiry that the coordinator computes from the ttl (MergeCommand.expiry_us).
   uint64_t expiry_us = 0;
 };
 
 struct QuorumWrite {
   Version version{};
-  // Deletions: there was a value. Also true where an owner has not told.
+  // For deletions: whether the key had a value. Also true if an owner did not say.
   bool existed = true;
   bool restamped = false;      // kv.v1.ConsistencyReceipt.restamped
   AnsweringNodes stored_by{};  // nodes that have it durably
-  bool linearizable = false;   // as the partition had it when it was stored
+  bool linearizable = false;   // the partition's guarantee at the time of the write
 };
 
-// Of owners, and of nodes that could stand in for the others.
+// Counts the live owners, and the nodes that could stand in for the others.
 [[nodiscard]] size_t CountAlive(const QuorumContext& context, const QuorumPartition& partition);
-// This node's wall clock, by which values expire.
+// Returns this node's wall clock, which decides expiry.
 [[nodiscard]] uint64_t WallMicrosOf(const QuorumContext& context);
-// Goes on by a newer placement, if there is one, after owners refused the one it went by.
+// Updates `partition` to a newer placement after owners refused it. Returns false if none is known.
 [[nodiscard]] bool Renew(const QuorumContext& context, QuorumPartition* partition);
 [[nodiscard]] internal::v1::OwnerRequest MergeOf(const QuorumValue& value, const Version& version);
 

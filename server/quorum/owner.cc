@@ -38,7 +38,7 @@ OwnerAnswer RefusalOf(const absl::Status& status) {
   answer.set_code(static_cast<int>(status.code()));
   answer.set_message(std::string(status.message()));
   const auto detail = DetailOf(status);
-  // An error that tells no outcome may have come after the write was logged.
+  // An error without an outcome may have come after the write was logged.
   answer.set_unknown(!detail || detail->outcome() != kv::v1::OUTCOME_NOT_DONE);
   return answer;
 }
@@ -46,7 +46,7 @@ OwnerAnswer RefusalOf(const absl::Status& status) {
 OwnerAnswer AskedByOldPlacement() {
   OwnerAnswer answer = RefusalOf(MakeError(kv::v1::REASON_STALE_EPOCH, kv::v1::OUTCOME_NOT_DONE,
                                            "the partition is moving: asked by an old placement"));
-  // Others are "unavailable" where they cannot serve: this one does.
+  // UNAVAILABLE would mean that the owner cannot serve at all.
   answer.set_code(static_cast<int>(absl::StatusCode::kFailedPrecondition));
   return answer;
 }
@@ -84,7 +84,7 @@ void Note(const internal::v1::AppliedResult& result, uint64_t group, bool at_fir
   if (conflicts != nullptr && result.has_lost()) {
     conflicts->Add(group, result.lost());
   } else if (conflicts != nullptr && result.maybe_lost() && at_first_hand) {
-    // Only then: reads that mend and hints bring the same two writes again.
+    // Count only fresh writes, because read repairs and hints bring the same pair again.
     conflicts->CountPossible();
   }
 }
@@ -128,7 +128,7 @@ void WriteOnce(ReplicaHost* host, uint64_t owner, internal::v1::Command command,
                   note(*written);
                 }
                 OwnerAnswer answer = AnswerOf(std::move(written));
-                // Refusals too: whoever brings the same write would wait for this answer for ever.
+                // Refusals too, or duplicates of this write would wait forever.
                 if (merges != nullptr) {
                   merges->End(name, answer);
                 }
@@ -138,7 +138,7 @@ void WriteOnce(ReplicaHost* host, uint64_t owner, internal::v1::Command command,
 
 void Merge(ReplicaHost* host, OwnerRequest& request, CallOptions terms, const OwnerMemory& memory,
            absl::AnyInvocable<void(OwnerAnswer)> done) {
-  // It comes again, above what it had lost to.
+  // The write was restamped above the one that it had lost to.
   if (memory.conflicts != nullptr && !request.merge().earlier().empty()) {
     memory.conflicts->Remove(request.group_id(), request.merge().key(), request.merge().earlier());
   }
@@ -189,7 +189,7 @@ void Fence(ReplicaHost* host, const OwnerRequest& request, CallOptions terms,
       GroupOfOwner(ReplicaId(request.owner())), std::move(command), terms,
       [done = std::move(done)](const absl::StatusOr<WriteAnswer>& written) mutable {
         OwnerAnswer answer = written.ok() ? OwnerAnswer() : RefusalOf(written.status());
-        // Quarantined: it serves nobody, whatever placement they go by.
+        // A quarantined owner serves no request under any placement.
         answer.set_out(!written.ok() && ReasonOf(written.status()) == kv::v1::REASON_CORRUPT);
         done(std::move(answer));
       });
@@ -225,7 +225,7 @@ void Compare(ReplicaHost* host, OwnerRequest request, MonotonicTime deadline,
               });
 }
 
-// Null: the clocks agree as far as the request rests on them.
+// Returns why clock skew forbids the request, or null if it does not.
 const char* WhyNotByClock(const OwnerRequest& request, WallMicros wall) {
   constexpr int64_t kSkewMaxUs = kClockSkewMax / std::chrono::microseconds(1);
   const Version version = Version::FromBytes(request.merge().version()).value_or(Version());
@@ -256,13 +256,13 @@ void ServeOwner(ReplicaHost* host, const Clock* clock, OwnerRequest request, Mon
   const CallOptions lasting{.deadline = std::max(deadline, clock->Now() + kWriteTimeoutMin)};
   if (const char* const why = WhyNotByClock(request, clock->WallNow())) {
     OwnerAnswer answer = RefusedFor(absl::StatusCode::kFailedPrecondition, why);
-    answer.set_out(request.has_merge());  // a question may have waited behind a long write
+    answer.set_out(request.has_merge());  // a probe may have waited behind a large write
     done(std::move(answer));
     return;
   }
   if (request.has_read()) {
-    // Asks whether this write came. While that is on its way into the log the question waits for
-    // it: told "no", the coordinator would send all of it again.
+    // A probe asks whether a write arrived. It waits while that write is being logged, because "no"
+    // would make the coordinator send it all again.
     const std::string& asked_for = request.request_id().client_id();
     if (!asked_for.empty() && memory.merges != nullptr &&
         memory.merges->Await(NameOf(request, request.read().key(), asked_for), &done)) {
@@ -287,8 +287,7 @@ void ServeOwner(ReplicaHost* host, const Clock* clock, OwnerRequest request, Mon
     WriteSibling(host, request, lasting, memory, std::move(done));
     return;
   }
-  // Looked at before it is logged: an owner that meets an entry which it cannot apply is
-  // quarantined.
+  // Validate before logging: an owner that cannot apply an entry is quarantined.
   const std::optional<Version> version = Version::FromBytes(request.merge().version());
   if (!version) {
     done(RefusalOf(InvalidField("merge.version", "must have 16 bytes")));

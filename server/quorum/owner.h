@@ -1,4 +1,4 @@
-// The part that a partition's owner has in the operations of a quorum keyspace.
+// The replica's side of the operations of a quorum keyspace.
 #ifndef SERVER_QUORUM_OWNER_H_
 #define SERVER_QUORUM_OWNER_H_
 
@@ -12,21 +12,21 @@
 
 namespace quorate {
 
-// Kept by whoever serves owners; all outlive the answers, and may be null.
+// State that ServeOwner's caller keeps. Each pointer is null or outlives the answers.
 struct OwnerMemory {
-  ConflictLog* conflicts = nullptr;  // is told of writes that lost against others
-  RecentMerges* merges = nullptr;    // what comes again is not logged again
+  ConflictLog* conflicts = nullptr;  // records writes that lost a conflict
+  RecentMerges* merges = nullptr;    // keeps duplicate writes out of the log
 };
 
-// For now: it may be asked again.
+// Returns a refusal that the coordinator may retry.
 [[nodiscard]] internal::v1::OwnerAnswer RefusedFor(absl::StatusCode code, const char* why);
 
-// Does what is asked of an owner on this node and answers by the deadline, on any thread. Refuses
-// fresh stamps that are far ahead of its clock. The placement's epoch is the caller's to check.
-// `host` and `clock` outlive the answer.
+// Serves a request to a local owner, and answers by the deadline on any thread. Refuses fresh
+// stamps that are far ahead of this node's clock. The caller must check the placement epoch. `host`
+// and `clock` must outlive the answer.
 //
-// A merge is stored though nobody waits for it any more, and is answered when it is: whoever sent
-// it may ask for that by its name (OwnerRequest.request_id), and is answered then, too.
+// A merge continues past the deadline, and is answered once it is stored. So is a probe, with which
+// the sender asks whether that merge arrived (OwnerRequest.request_id).
 void ServeOwner(ReplicaHost* host, const Clock* clock, internal::v1::OwnerRequest request,
                 MonotonicTime deadline, absl::AnyInvocable<void(internal::v1::OwnerAnswer)> done,
                 const OwnerMemory& memory = {});

@@ -1,4 +1,3 @@
-// What coordinating in quorum keyspaces knows of the owners of partitions, and asks of them.
 #ifndef SERVER_QUORUM_OWNER_CLIENT_H_
 #define SERVER_QUORUM_OWNER_CLIENT_H_
 
@@ -13,28 +12,27 @@
 
 namespace quorate {
 
-// Any thread.
+// A coordinator's access to owners: their placement, their liveness and their data. Thread-safe.
 class OwnerClient {
  public:
   virtual ~OwnerClient() = default;
 
-  // Asks an owner, which may be this node, once. Answers by `until`, on any thread, perhaps before
-  // this returns; an error: nothing was heard.
+  // Sends one request to an owner, which may be this node. `done` runs once, by `until`, on any
+  // thread, perhaps before this returns. A refusal is an answer; an error means that none came.
   virtual void Ask(NodeId node, internal::v1::OwnerRequest request, MonotonicTime until,
                    Callback<internal::v1::OwnerAnswer> done) = 0;
-  // The same for a page of what an owner has, or of what a node keeps that stands in for it; an
-  // error when it was not served.
+  // Like Ask, but reads a page of an owner's records or a stand-in's hints. A refusal is an error.
   virtual void AskPage(const QuorumPartition& partition, const QuorumPartition::Owner& owner,
                        const PageQuery& query, MonotonicTime until, Callback<PageAnswer> done) = 0;
 
-  // Always true of this node itself.
+  // This node always counts as alive.
   [[nodiscard]] virtual bool SeemsAlive(NodeId node) const = 0;
-  // The partition by a newer placement, if this node knows one: owners refuse who goes by an older
-  // one, so an operation goes on by it. Nothing: it does not, or the partition is gone.
+  // Returns the partition with a newer placement, which an operation must adopt because owners
+  // refuse older ones. Returns nullopt if this node knows none, or the partition is gone.
   [[nodiscard]] virtual std::optional<QuorumPartition> Renewed(
       const QuorumPartition& partition) const = 0;
-  // Nodes that do not own the partition and seem alive, in an order that all nodes share: who
-  // stands in for its owners. Only asked in sloppy keyspaces.
+  // Returns the live nodes that may stand in for the partition's owners, in an order that all nodes
+  // agree on. Only sloppy keyspaces use it.
   [[nodiscard]] virtual std::vector<NodeId> StandIns(const QuorumPartition& partition) const = 0;
 };
 

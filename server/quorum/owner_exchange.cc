@@ -27,7 +27,7 @@ OwnerAnswer NotInTime() {
   return answer;
 }
 
-// Answered when a write is stored, however long the disk takes (ServeOwner).
+// Such a request is answered when a write is stored, however long the disk takes (ServeOwner).
 bool WaitsForAWrite(const OwnerRequest& request) {
   return request.has_merge() || request.has_sibling_write() ||
          !request.request_id().client_id().empty();
@@ -122,10 +122,10 @@ void OwnerExchange::Serve(OwnerRequest request, MonotonicTime deadline,
   done = [served = std::move(served), done = std::move(done)](OwnerAnswer answer) mutable {
     done(std::move(answer));
   };
-  // The write may take as long as its disk stands still. Who asked, and the place that it takes
-  // here, are free by the deadline.
+  // A stalled disk can block the write indefinitely. Release the caller and its slot by the
+  // deadline anyway.
   if (WaitsForAWrite(request)) {
-    // Other nodes look at the time themselves.
+    // Remote callers time out by themselves.
     const bool own = request.question() == 0;
     const auto question = waiting_.Open(
         deadline, [own, done = std::move(done)](absl::StatusOr<OwnerAnswer> answer) mutable {
@@ -144,8 +144,8 @@ void OwnerExchange::Serve(OwnerRequest request, MonotonicTime deadline,
     hints_->Serve(std::move(request), deadline, std::move(done));
     return;
   }
-  // A process that stood still between the look at the placement and the read may have read what
-  // the owners have replaced since. Merges are refused where they are applied.
+  // If the process paused between the placement check and the read, it may have read a value that
+  // the new owners have since replaced. Merges are fenced when they are applied.
   ServeOwner(host_, clock_, std::move(request), deadline,
              [this, asked, read, done = std::move(done)](OwnerAnswer answer) mutable {
                done(read && !IsPlacedHere(asked) ? NotOwned() : std::move(answer));

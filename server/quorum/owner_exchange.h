@@ -1,4 +1,3 @@
-// What coordinators and owners of quorum keyspaces say to each other: both ends.
 #ifndef SERVER_QUORUM_OWNER_EXCHANGE_H_
 #define SERVER_QUORUM_OWNER_EXCHANGE_H_
 
@@ -23,11 +22,11 @@
 
 namespace quorate {
 
-// Owned by the node. Any thread; callbacks as in pending_rpcs.h, or on the loops of replication.
+// Sends and serves the requests from coordinators to owners in quorum keyspaces. The node owns it.
+// Thread-safe; callbacks run as in PendingRpcs, or on a replication loop.
 class OwnerExchange : public EnvelopeReceiver {
  public:
-  // The pointers outlive it. `hints` answers in the place of owners. `nonce`:
-  // PendingRpcs's.
+  // The pointers must outlive it. `hints` serves the requests for which this node is a stand-in.
   OwnerExchange(const Runtime& runtime, PeerMessenger* messenger, PageExchange* pages,
                 ReplicaHost* host, const PublishedView* view, ConflictLog* conflicts,
                 HintStore* hints, uint64_t nonce)
@@ -40,36 +39,34 @@ class OwnerExchange : public EnvelopeReceiver {
         rpc_(runtime.clock, runtime.workers[0], messenger, nonce),
         waiting_(runtime.workers[0], /*first=*/0) {}
 
-  // Asks an owner, once. `done` is called once, by `until`: with the answer, which may be a
-  // refusal, or with an error when there was none. This node asks itself without a message.
+  // Implements OwnerClient::Ask. A request to this node sends no message.
   void Ask(NodeId node_id, internal::v1::OwnerRequest request, MonotonicTime until,
            Callback<internal::v1::OwnerAnswer> done);
 
-  // The same for a page of what it has, or, where it stands in for an owner, of what it keeps for
-  // any of them; an error when it was not served.
+  // Implements OwnerClient::AskPage. A stand-in returns its hints for all the partition's owners.
   void AskPage(const QuorumPartition& partition, const QuorumPartition::Owner& owner,
                const PageQuery& query, MonotonicTime until, Callback<PageAnswer> done);
   void OnEnvelope(internal::v1::Envelope envelope) override;
 
  private:
-  // Requests being served, each holding a value perhaps; more are refused at once, and those for a
-  // partition that is stuck before that.
+  // Limits the requests served at a time, each of which may hold a value. Further ones are refused
+  // at once, and a stuck partition is refused sooner, when it has used its share.
   static constexpr size_t kServingMax = 8192;
 
   void Serve(internal::v1::OwnerRequest request, MonotonicTime deadline,
              absl::AnyInvocable<void(internal::v1::OwnerAnswer)> done);
-  // A message that came twice. Other requests can bear it; a sibling write that was refused once is
-  // then with another owner, and must not be taken here later.
+  // Detects a duplicated message. Only sibling writes need this: one that was refused here has gone
+  // to another owner, so its duplicate must not be accepted.
   [[nodiscard]] bool IsRepeat(NodeId from_node, uint64_t question);
-  // What an owner is asked by.
+  // The fields of a request that the placement check needs.
   struct Asked {
     uint64_t group = 0;
     uint64_t owner = 0;
     uint64_t placement_epoch = 0;
     bool fence = false;
   };
-  // Whether the owner is one by this node's view, and the asker's is not older; for a fence, not
-  // newer neither, since this node's own view is what refuses older reads.
+  // Returns whether this node's view has the owner, and the request's placement is not older. A
+  // fence must not be newer either, because it is this node's view that refuses older reads.
   [[nodiscard]] bool IsPlacedHere(const Asked& asked) const;
 
   Clock* const clock_;
@@ -84,10 +81,10 @@ class OwnerExchange : public EnvelopeReceiver {
   PeerRpc<&internal::v1::Envelope::mutable_owner_request,
           &internal::v1::Envelope::mutable_owner_answer>
       rpc_;
-  // What is asked of this node and waits for a write to be stored. The write outlasts its asker.
+  // Incoming requests that wait for a write to be stored. The write continues after they time out.
   PendingRpcs<internal::v1::OwnerAnswer> waiting_;
 
-  // Of sibling writes, the last so many questions.
+  // Duplicate detection remembers this many sibling writes.
   static constexpr size_t kTakenMax = 10'000;
   using Asking = std::pair<NodeId, uint64_t /*question*/>;
   Mutex mutex_;

@@ -11,7 +11,7 @@ using internal::v1::OwnerAnswer;
 
 namespace {
 
-// Whether it has come (OwnerRequest.request_id).
+// Returns a probe, which asks whether the merge has arrived (OwnerRequest.request_id).
 internal::v1::OwnerRequest AskingFor(const internal::v1::MergeCommand& merge) {
   internal::v1::OwnerRequest request;
   request.mutable_read()->set_key(merge.key());
@@ -43,8 +43,8 @@ OwnerRound::OwnerRound(const QuorumContext* context, const QuorumPartition& part
       begun_(context->clock->Now()),
       asks_(partition.owners.size(), Asked{.whole = !question_.likely_there}),
       done_(std::move(done)) {
-  // Owners in their order, but this node and those that seem alive before others. Each is looked at
-  // once: who falls silent meanwhile must not be in the row twice.
+  // This node and live nodes go first; otherwise the order is kept. Liveness is read once for each
+  // owner, so that one which falls silent meanwhile is not listed twice.
   const auto rank = [this](NodeId node) {
     if (node == partition_.self) {
       return question_.self_last ? 3 : 0;
@@ -63,13 +63,13 @@ OwnerRound::OwnerRound(const QuorumContext* context, const QuorumPartition& part
 }
 
 void OwnerRound::Begin() {
-  // Known beforehand: nobody is waited for.
+  // If too few owners are alive, use stand-ins without waiting.
   const bool too_few =
       partition_.sloppy &&
       QuorumPartition::CountLeast(partition_.owners, [this](const QuorumPartition::Owner& owner) {
         return IsReached(owner);
       }) < question_.needed;
-  // Where no other owner can look at this node's clock, those who stand in do.
+  // If no other owner can check this node's clock, stand-ins do.
   const bool unwatched =
       partition_.sloppy && question_.self_last &&
       std::none_of(partition_.owners.begin(), partition_.owners.end(), [this](const auto& owner) {
@@ -80,7 +80,7 @@ void OwnerRound::Begin() {
     AddStandIns();
   }
   AskMore(question_.ask_all || too_few ? SIZE_MAX : question_.needed);
-  // Writes ask everybody from the beginning: nobody is left who could race the slowest.
+  // Writes go to all owners from the start, so there is nothing to hedge.
   const bool races = question_.request.has_read() && context_->read_times != nullptr;
   LookIn(races ? context_->read_times->AttemptTimeouts(kPatience) : kPatience);
 }
@@ -92,8 +92,8 @@ void OwnerRound::LookIn(Duration next) {
       return;
     }
   }
-  // Weak: until somebody has nothing left to say, a question or a pause keeps the round. What has
-  // ended must not keep its value.
+  // Open requests and retries keep the round alive. The timer must not, or a finished round would
+  // hold on to its value.
   const TimerId timer = context_->control->PostAt(
       std::min(question_.deadline, context_->clock->Now() + next), [weak = weak_from_this()] {
         if (const auto self = weak.lock()) {
@@ -102,7 +102,7 @@ void OwnerRound::LookIn(Duration next) {
       });
   {
     const MutexLock lock(&mutex_);
-    // It may have ended since the look above, and did not know of this timer.
+    // The round may have ended since the check above, without cancelling this timer.
     if (!finished_) {
       look_ = timer;
       return;
@@ -117,9 +117,8 @@ void OwnerRound::Look() {
   if (now >= question_.deadline) {
     GiveUp();
   } else if (passed < kPatience) {
-    // A read's slowest answer is raced, no more: so short a silence tells nothing of an owner, and
-    // nobody stands in for it.
-    AskAll();  // other owners, that is
+    // Only hedge the read. Such a short silence does not justify a stand-in.
+    AskAll();
     LookIn(kPatience - passed);
   } else {
     LosePatience();
@@ -145,7 +144,7 @@ bool OwnerRound::IsReached(const QuorumPartition::Owner& owner) const {
 void OwnerRound::AddStandIns() {
   const bool unfit_too = context_->clock->Now() - begun_ >= kStartTime;
   std::vector<NodeId> free;
-  // Those that do not seem alive are the last in the row, and come first here.
+  // Owners that seem dead are last in the list, and get stand-ins first.
   for (size_t index = partition_.owners.size(); index-- > 0;) {
     const bool has_one = std::any_of(
         voices_.begin(), voices_.end(),
@@ -163,7 +162,7 @@ void OwnerRound::AddStandIns() {
     QuorumPartition::Owner stand_in = voice.owner;
     stand_in.node = free.front();
     free.erase(free.begin());
-    // Behind all others: questions under way know the voices by their positions.
+    // Append, because open requests refer to replies by index.
     voices_.push_back({.owner = stand_in, .stands_in_for = index});
     asks_.emplace_back();
   }
@@ -215,8 +214,8 @@ bool OwnerRound::MustWait(size_t index) const {
                   [](const OwnerReply& voice) { return voice.answer.has_value(); })) {
     return false;
   }
-  // Where one answer is enough, and nobody is left who could look at this node's clock, it goes on
-  // alone. Who has refused the stamp has looked.
+  // If one answer is enough and no other node can check this node's clock, it proceeds alone. An
+  // owner that refused the stamp has checked it.
   return std::any_of(voices_.begin(), voices_.end(), [this](const OwnerReply& voice) {
     return voice.owner.node != partition_.self &&
            (question_.needed > 1 || voice.out || (IsReached(voice.owner) && !voice.unfit));
@@ -235,8 +234,8 @@ void OwnerRound::Ask(size_t index) {
     }
     Asked& asked = asks_[index];
     request = asked.whole ? question_.request : AskingFor(question_.request.merge());
-    // A long write is late however right the clocks are. So the short question whether it came
-    // shows the clock too, and who has answered that need not look again.
+    // A large write arrives late even if the clocks agree. So the small probe carries the time too,
+    // and an owner that has accepted it need not check again.
     const int64_t wall_us = question_.request.wall_us();
     request.set_wall_us(wall_us == 0 || asked.clock_agrees
                             ? 0
@@ -274,15 +273,15 @@ std::optional<Duration> OwnerRound::Note(size_t index, absl::StatusOr<OwnerAnswe
   if (!answer.ok()) {
     voice.refusal = std::string(answer.status().message());
     asked.whole = !merge;
-    // An error before its time is no silence: the question never left (too many are open).
+    // An early error is not a timeout: the request was never sent, because too many are open.
     const bool waited = context_->clock->Now() >= asked.until;
     asked.unheard += waited ? 1 : 0;
     return waited ? Duration::zero() : pause;
   }
   asked.unheard = 0;
   if (answer->code() != 0) {
-    // Only who refuses the write itself, and knows what became of it, surely lacks it. After any
-    // other refusal the owner is first asked whether it has it.
+    // Only a definite refusal of the write itself shows that the owner lacks it. After any other
+    // refusal, probe first.
     asked.refused += asked_whole && !answer->unknown() ? 1 : 0;
     asked.whole = !merge || (asked_whole && !answer->unknown());
     voice.unfit = answer->code() == static_cast<int>(absl::StatusCode::kUnavailable) ||
@@ -332,8 +331,8 @@ void OwnerRound::OnAnswer(size_t index, absl::StatusOr<OwnerAnswer> answer) {
   if (served && question_.self_last && enough) {
     AskAll();  // this node has waited for another, and must not be left without the value
   }
-  // An owner may have refused since the partition was placed anew: whoever asks goes on by that
-  // placement, if this node knows it.
+  // The owner may have refused because the placement changed. If this node knows the new one, the
+  // caller retries with it.
   if (enough || hopeless || (!served && context_->owners->Renewed(partition_))) {
     Finish(enough);
     return;
@@ -379,8 +378,8 @@ bool OwnerRound::IsHopeless() const {
 
 void OwnerRound::AskAgain(size_t index, Duration pause) {
   const MonotonicTime when = context_->clock->Now() + pause;
-  // Also where no time is left for a question: nothing else may hold the round by then, and it has
-  // to be answered.
+  // Post even if no time is left for a retry: nothing else may keep the round alive by then, and it
+  // must be answered.
   context_->control->PostAt(std::min(when, question_.deadline),
                             [self = shared_from_this(), index, last = when >= question_.deadline] {
                               last ? self->GiveUp() : self->Ask(index);

@@ -1,4 +1,3 @@
-// One question to the owners of a partition, asked until enough of them have answered.
 #ifndef SERVER_QUORUM_OWNER_ROUND_H_
 #define SERVER_QUORUM_OWNER_ROUND_H_
 
@@ -21,81 +20,78 @@ namespace quorate {
 // What one owner has said so far.
 struct OwnerReply {
   QuorumPartition::Owner owner;
-  // Its answer, once it gave one.
   std::optional<internal::v1::OwnerAnswer> answer{};
-  // The newest version it has, as far as it said; none: it has none, or has not answered.
+  // The newest version that it reported; none if it has no record or has not answered.
   Version version{};
-  // A merge that it has not answered yet, did not answer, or did not surely refuse.
+  // It was sent a merge and has not definitely refused it.
   bool maybe_stored = false;
-  // Will not answer otherwise, however often it is asked.
+  // It has refused permanently, so retrying is useless.
   bool out = false;
-  // It is there, but cannot serve: it is damaged, or still being started.
+  // It is reachable but cannot serve, because it is damaged or still starting.
   bool unfit = false;
-  // Of a write that needs one answer: it has given none, and its node is not heard from.
+  // It has not answered and its node seems dead. Set only for writes that need one answer.
   bool missed = false;
-  // Not an owner, but a node that stands in for the one at this position (sloppy keyspaces).
+  // Set for a stand-in (sloppy keyspaces): the index of the owner that it replaces.
   std::optional<size_t> stands_in_for{};
-  // It and the owner that it stands in for have both answered: they count as one.
+  // This stand-in and its owner have both answered, and count as one.
   bool doubled = false;
-  // Why there is no answer, for people.
+  // Why there is no answer, for error messages.
   std::string refusal{};
 };
 
 using OwnerVoices = std::vector<OwnerReply>;
 
-// Whether the voice counts as an owner's.
+// Returns whether the reply counts towards the quorum.
 [[nodiscard]] inline bool HasAnswered(const OwnerReply& voice) {
   return voice.answer.has_value() && !voice.doubled;
 }
 
-// Asks as many as are needed first, those that seem alive and this node before others; the rest
-// when one of these is slow or refuses. Who refuses for the time being is asked again.
+// Sends one request to a partition's owners until enough have answered. It first asks only as many
+// as it needs, preferring this node and live nodes, and asks the rest when one is slow or refuses.
+// Temporary refusals are retried.
 //
-// Slow is not dead: an owner that is silent is waited for as long as there is time. Since a message
-// may have been lost, it is asked in ever longer intervals whether it has what it was sent, and is
-// sent that again only if not; while it has it in its log, that question waits there (ServeOwner).
-// So an owner logs a write once, however slow it is.
+// A silent owner is waited for until the deadline. In case a write was lost, the round probes the
+// owner at growing intervals, and resends only if the owner lacks it. While the write is in the
+// owner's log, the probe waits there (ServeOwner). So even a slow owner logs a write only once.
 //
-// In sloppy keyspaces other nodes are asked in the place of owners that are out of reach, each for
-// one of them: their nodes were not heard from for some time (OwnerClient::SeemsAlive), or say
-// that they cannot serve.
+// In sloppy keyspaces, it asks one stand-in for each owner that seems dead
+// (OwnerClient::SeemsAlive) or says that it cannot serve.
 //
-// Keeps itself alive until it is done. Any thread.
+// A round keeps itself alive until it is done. Thread-safe.
 class OwnerRound : public std::enable_shared_from_this<OwnerRound> {
  public:
   struct Question {
     internal::v1::OwnerRequest request;
-    // Answers without which there cannot be enough.
+    // The fewest answers that can be enough.
     size_t needed = 1;
     // Ask all owners at once, not only as many as are needed.
     bool ask_all = false;
-    // A merge that owners probably have: they are asked for it before it is sent.
+    // The owners probably have this merge, so probe them before sending it.
     bool likely_there = false;
     // Ask this node only when another has answered, or when none can and its own answer is enough.
     bool self_last = false;
     MonotonicTime deadline;
-    // Whether these suffice. Looked at after each answer, one at a time.
+    // Decides whether the replies suffice. It runs after each answer, never concurrently.
     std::function<bool(const OwnerVoices&)> enough;
   };
-  // `enough`: the question's. False: the deadline has passed, too few are left that could answer,
-  // or the partition is placed otherwise by now (OwnerClient::Renewed).
+  // `enough` is false if the deadline has passed, too few owners can still answer, or the placement
+  // has changed (OwnerClient::Renewed).
   using Done = absl::AnyInvocable<void(OwnerVoices voices, bool enough)>;
 
-  // `context` outlives it. `done` is called once, by the deadline, on any thread.
+  // `context` must outlive the round. `done` runs once, by the deadline, on any thread.
   static void Run(const QuorumContext* context, const QuorumPartition& partition, Question question,
                   Done done);
 
  private:
-  // An owner that is silent for so long is not waited for before other owners are asked. Reads do
-  // not wait much longer than most answers take (LatencyTracker).
+  // The other owners are asked after this much silence. Reads may hedge sooner (LatencyTracker).
   static constexpr Duration kPatience = std::chrono::milliseconds(50);
-  // When a question may have been lost: doubled each time. Of the small ones, which cost nothing,
-  // there is one every kAskEveryMax.
+  // A request counts as lost after this timeout, which doubles each time. Probes are cheap, so
+  // theirs grows only to kAskEveryMax.
   static constexpr Duration kAnswerTimeout = std::chrono::milliseconds(250);
   static constexpr Duration kAskEveryMax = std::chrono::seconds(2);
   static constexpr Duration kPauseMax = std::chrono::seconds(1);
   static constexpr Duration kLookEveryMax = std::chrono::milliseconds(500);
-  // What an owner that cannot serve yet is given before others stand in for it.
+  // An owner that cannot serve yet gets this long before a stand-in replaces it.
   static constexpr Duration kStartTime = std::chrono::seconds(1);
 
   OwnerRound(const QuorumContext* context, const QuorumPartition& partition, Question question,
@@ -104,9 +100,9 @@ class OwnerRound : public std::enable_shared_from_this<OwnerRound> {
   void Begin();
   void AskMore(size_t count);
   void AskAll() { AskMore(SIZE_MAX); }
-  // Everybody, and stand-ins for whoever is out of reach by now.
+  // Asks all remaining owners, and stand-ins for those that are now unreachable.
   void LosePatience();
-  // Looks after the round `next` from now, and so on until its end.
+  // Schedules the next progress check, which repeats until the round ends.
   void LookIn(Duration next);
   void Look();
   [[nodiscard]] std::vector<NodeId> FreeStandIns() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
@@ -115,19 +111,19 @@ class OwnerRound : public std::enable_shared_from_this<OwnerRound> {
   void GiveUp() { Finish(false); }
   void Ask(size_t index);
   void OnAnswer(size_t index, absl::StatusOr<internal::v1::OwnerAnswer> answer);
-  // Takes the answer down. Something: this owner is to be asked again after that time.
+  // Records the answer. If the owner must be asked again, returns the delay.
   [[nodiscard]] std::optional<Duration> Note(size_t index,
                                              absl::StatusOr<internal::v1::OwnerAnswer> answer)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void AskAgain(size_t index, Duration pause);
-  // Until another one has answered.
+  // Returns whether this is the local owner, and `self_last` still holds it back.
   [[nodiscard]] bool MustWait(size_t index) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  // The next in the row, marked as asked; nothing: there is none.
+  // Returns the next owner to ask, if there is one, and marks it as asked.
   [[nodiscard]] std::optional<size_t> TakeNext();
-  // Nobody who was asked has an answer to give any more, and nobody is just being asked.
+  // Returns whether no request is open, awaiting a retry or about to be sent.
   [[nodiscard]] bool IsIdle() const;
   void GoOnWhenIdle();
-  // Nobody is left whose answer could still make it enough.
+  // Returns whether the outstanding answers can no longer be enough.
   [[nodiscard]] bool IsHopeless() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Ends the round if it has not ended.
   void Finish(bool enough);
@@ -138,25 +134,25 @@ class OwnerRound : public std::enable_shared_from_this<OwnerRound> {
   const MonotonicTime begun_;
 
   mutable Mutex mutex_;
-  // In the order in which they are asked.
+  // Owners are asked in this order.
   OwnerVoices voices_ ABSL_GUARDED_BY(mutex_);
   struct Asked {
     bool begun = false;
     bool open = false;  // asked, or to be asked again
     int questions = 0;
-    int unheard = 0;  // of these, the last ones in a row that met with silence
-    int sent = 0;     // of these, those that were more than whether it has what was sent before
-    int refused = 0;  // of those, surely
-    // The next or present question is the whole one.
+    int unheard = 0;  // consecutive timeouts
+    int sent = 0;     // full requests, not counting probes
+    int refused = 0;  // full requests that were definitely refused
+    // The current or next request is the full one, not a probe.
     bool whole = true;
-    bool clock_agrees = false;  // it has taken a question with OwnerRequest.wall_us
-    MonotonicTime since{};      // the last time
+    bool clock_agrees = false;  // it has accepted a request with OwnerRequest.wall_us
+    MonotonicTime since{};      // when the last request was sent
     MonotonicTime until{};
   };
   std::vector<Asked> asks_ ABSL_GUARDED_BY(mutex_);
-  size_t asking_ ABSL_GUARDED_BY(mutex_) = 0;  // taken, and perhaps not asked yet
+  size_t asking_ ABSL_GUARDED_BY(mutex_) = 0;  // returned by TakeNext, perhaps not yet asked
   bool finished_ ABSL_GUARDED_BY(mutex_) = false;
-  TimerId look_ ABSL_GUARDED_BY(mutex_) = 0;  // the next one
+  TimerId look_ ABSL_GUARDED_BY(mutex_) = 0;
   Done done_ ABSL_GUARDED_BY(mutex_);
 };
 

@@ -36,7 +36,7 @@ absl::Status UniteSiblings(const kv::v1::ScanEntry& other, kv::v1::ScanEntry* en
   return absl::OkStatus();
 }
 
-// False: there are none left.
+// Returns false if the record holds no values.
 absl::StatusOr<bool> ShowSiblings(kv::v1::ScanEntry* entry) {
   const auto set = SiblingSet::FromRecord(entry->value());
   if (!set.ok()) {
@@ -51,7 +51,7 @@ absl::StatusOr<bool> ShowSiblings(kv::v1::ScanEntry* entry) {
   return true;
 }
 
-// Behind the merge: what has expired hides older values of other owners.
+// This runs after the merge, because an expired record hides older values of other owners.
 void HideExpired(uint64_t now_us, std::vector<kv::v1::ScanEntry>* entries) {
   std::erase_if(*entries, [now_us](const kv::v1::ScanEntry& entry) {
     return HasExpired(entry.expiry_us(), now_us);
@@ -119,7 +119,7 @@ void PageRead::Run(const QuorumContext* context, QuorumPartition partition, Page
       new PageRead(context, std::move(partition), std::move(query), deadline, std::move(done)));
   {
     const MutexLock lock(&read->mutex_);
-    // The timer holds the read: it is answered though everybody else has let go of it.
+    // The timer keeps the read alive, so it is answered even if nothing else holds it.
     read->timer_ = context->control->PostAt(deadline, [read] { read->GiveUp(); });
   }
   read->Ask();
@@ -176,7 +176,7 @@ void PageRead::Ask() {
       return;
     }
     if (round_ > 0) {
-      (void)Renew(*context_, &partition_);  // owners refuse who goes by an older placement
+      (void)Renew(*context_, &partition_);  // owners refuse an older placement
     }
     partition = partition_;
     round = ++round_;
@@ -210,8 +210,7 @@ bool PageRead::AreEnough(const std::vector<Answered>& answers, size_t needed) {
       return each.page.has_value() && !(owners_only && each.owner.stands_in);
     });
   };
-  // Who stands in has only what was written meanwhile: it does not spare the answer of an owner
-  // that is there.
+  // A stand-in has only recent writes, so its answer cannot replace that of a reachable owner.
   const bool owner_is_open = std::any_of(answers.begin(), answers.end(), [](const Answered& each) {
     return !each.silent && !each.page && !each.owner.stands_in;
   });

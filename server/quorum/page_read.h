@@ -1,4 +1,3 @@
-// A page of a quorum partition in key order, as enough of its owners have it.
 #ifndef SERVER_QUORUM_PAGE_READ_H_
 #define SERVER_QUORUM_PAGE_READ_H_
 
@@ -15,25 +14,24 @@
 
 namespace quorate {
 
-// The newest of each key, without those that were removed, as far as all pages go: an owner that
-// has more than it gave has said nothing of keys behind those that it looked at. So the page may
-// have no entry and go on all the same: PageAnswer::through.
+// Merges owners' pages into the newest record of each key, leaving out deleted keys. The result
+// covers only the range that all pages cover, so it may be empty and still have more
+// (PageAnswer::through). An input page that has more must have examined at least one key.
 //
-// Pure. Every page that has more has looked at some key. `siblings`: as QuorumPartition's; the
-// values are records of siblings then, and come out as what these hold. Errors: kDataLoss, one of
-// them cannot be read; a page without its key would say that there is none.
+// With `siblings`, the values are sibling records and are decoded. Fails with kDataLoss if one is
+// unreadable, because leaving its key out would claim that the key does not exist.
 [[nodiscard]] absl::StatusOr<PageAnswer> MergePages(std::vector<PageAnswer> pages,
                                                     bool siblings = false, KeyOrder order = {});
 
-// Asks all owners that seem alive; in sloppy partitions, where these are too few, also those that
-// stand in for the others. Takes the first `read_quorum` answers of each set of owners; what it
-// shows is written back to nobody. Where all that they gave was removed, so does the page end.
-// Where too few are alive it asks nobody, and says so as other reads do (TooFewAlive).
+// Reads one page of a quorum partition in key order. It asks all live owners, plus stand-ins if the
+// partition is sloppy and they are too few. It merges the first `read_quorum` answers of each owner
+// set, without read repair. If they hold only tombstones, the page is empty. If too few nodes are
+// alive, it fails without asking any (TooFewAlive).
 //
-// Keeps itself alive until it is done. Any thread.
+// A read keeps itself alive until it is done. Thread-safe.
 class PageRead : public std::enable_shared_from_this<PageRead> {
  public:
-  // `context` outlives it. `done` is called once, by the deadline, on any thread.
+  // `context` must outlive the read. `done` runs once, by the deadline, on any thread.
   static void Run(const QuorumContext* context, QuorumPartition partition, PageQuery query,
                   MonotonicTime deadline, Callback<PageAnswer> done);
 
@@ -42,18 +40,18 @@ class PageRead : public std::enable_shared_from_this<PageRead> {
            MonotonicTime deadline, Callback<PageAnswer> done);
 
   struct Answered {
-    QuorumPartition::Owner owner;  // or who stands in for it
+    QuorumPartition::Owner owner;  // or its stand-in
     bool silent = false;
     std::optional<PageAnswer> page{};
   };
 
   void Ask();
-  // Whom to ask, for each owner.
+  // Chooses the node to ask for each owner.
   [[nodiscard]] std::vector<Answered> RowOf(const QuorumPartition& partition) const;
   [[nodiscard]] static bool AreEnough(const std::vector<Answered>& answers, size_t needed);
   void GiveUp();
   void OnPage(uint64_t round, size_t owner, absl::StatusOr<PageAnswer> page);
-  // Of a round that has enough answers. `up_to_date`: the partition's.
+  // Merges the pages of a round that has enough. `up_to_date` comes from the partition.
   void Take(std::vector<Answered> answers, bool up_to_date);
   void Finish(absl::StatusOr<PageAnswer> page);
 
@@ -65,9 +63,9 @@ class PageRead : public std::enable_shared_from_this<PageRead> {
 
   Mutex mutex_;
   QuorumPartition partition_ ABSL_GUARDED_BY(mutex_);
-  uint64_t round_ ABSL_GUARDED_BY(mutex_) = 0;  // of questions; answers to earlier ones are dropped
+  uint64_t round_ ABSL_GUARDED_BY(mutex_) = 0;  // answers to earlier rounds are dropped
   std::vector<Answered> answers_ ABSL_GUARDED_BY(mutex_);
-  TimerId timer_ ABSL_GUARDED_BY(mutex_) = 0;  // of the deadline; goes with the answer
+  TimerId timer_ ABSL_GUARDED_BY(mutex_) = 0;  // for the deadline; cancelled by Finish
   std::optional<Callback<PageAnswer>> done_ ABSL_GUARDED_BY(mutex_);
 };
 

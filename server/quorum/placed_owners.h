@@ -1,4 +1,3 @@
-// Owners as the cluster state places them.
 #ifndef SERVER_QUORUM_PLACED_OWNERS_H_
 #define SERVER_QUORUM_PLACED_OWNERS_H_
 
@@ -12,8 +11,8 @@
 
 namespace quorate {
 
-// The node's own OwnerClient: asks by messages, and goes by the newest view and by who was heard
-// from lately. Owned by the node; what it is given outlives it.
+// The production OwnerClient: it uses the exchange, the latest cluster view and node liveness. The
+// node owns it, and the pointers must outlive it.
 class PlacedOwners final : public OwnerClient {
  public:
   PlacedOwners(OwnerExchange* exchange, const PublishedView* view, const Liveness* liveness)

@@ -1,4 +1,3 @@
-// What coordinating in quorum keyspaces rests on.
 #ifndef SERVER_QUORUM_QUORUM_PARTITION_H_
 #define SERVER_QUORUM_QUORUM_PARTITION_H_
 
@@ -17,15 +16,14 @@ namespace quorate {
 
 class OwnerClient;
 
-// A partition as one version of the cluster state has it, with what its policy asks of an
-// operation.
+// A partition's placement and policy, as of one version of the cluster state.
 struct QuorumPartition {
   struct Owner {
     ReplicaId replica;
     NodeId node{};
-    // Of which sets of owners it is one: those that are (kCurrent), and while the partition moves
-    // those that shall be (kComing). Every quorum is then one of each set, so that whoever goes by
-    // the old placement and whoever goes by the new one meet.
+    // The owner sets that it belongs to: the current one, and during a move the future one
+    // (kComing). An operation needs a quorum of each set, so that it overlaps with operations that
+    // use the old placement and with those that use the new one.
     uint32_t sets = kCurrent;
     // `node` keeps hints in the owner's place (OwnerClient::AskPage).
     bool stands_in = false;
@@ -35,39 +33,38 @@ struct QuorumPartition {
   static constexpr uint32_t kComing = 2;
 
   NodeId self{};         // the node that coordinates
-  std::string keyspace;  // name, for people
+  std::string keyspace;  // its name, for error messages
   uint32_t partition = 0;
   uint64_t group = 0;  // its number in the cluster state
   uint64_t placement_epoch = 0;
   uint32_t era = 0;
-  std::vector<Owner> owners;  // each once
+  std::vector<Owner> owners;  // without duplicates
   bool moving = false;
-  // Owners of each set that a read, and a write, needs.
+  // How many owners of each set a read and a write need.
   size_t read_quorum = 1;
   size_t write_quorum = 1;
   // Each key is a linearizable register (Attiya, Bar-Noy, Dolev, JACM 1995).
   bool atomic = false;
-  // And was so before a change of the policy that is under way, and will be: only then it is
-  // promised.
+  // Linearizability is promised only if the partition is atomic on both sides of a policy change.
   bool linearizable = false;
-  // Reads show every write that was acknowledged before they began, or what replaced it since. A
-  // write of unknown outcome may still come up later, and be gone again.
+  // A read sees every write acknowledged before it began, or a later one. A write of unknown
+  // outcome may still appear later, and disappear again.
   bool up_to_date = false;
   // Other nodes stand in for owners that cannot be reached.
   bool sloppy = false;
-  // Values that were written without knowledge of each other are all kept (sibling_set.h).
+  // All concurrently written values are kept (sibling_set.h).
   bool siblings = false;
-  // Of writes that name none.
+  // The default for writes without a ttl.
   uint64_t ttl_ms = 0;
-  // No new version has a stamp up to `floor`. Up to `purged` all owners are equal, and tombstones
-  // are gone or going (tombstone_purger.h).
+  // New versions have stamps above `floor`. Up to `purged` all owners are equal, and tombstones
+  // have been or are being removed (tombstone_purger.h).
   uint64_t floor = 0;
   uint64_t purged = 0;
   // What the request asked for beyond the policy.
   kv::v1::QuorumSize asked = kv::v1::QUORUM_SIZE_UNSPECIFIED;
 
-  // How many of these, a container of what has an `owner` or is one, fulfil the condition in that
-  // set where the fewest do.
+  // Counts the elements that fulfil the condition in each owner set, and returns the lower count.
+  // An element is an Owner or has a member `owner`.
   template <class Each, class Condition>
   static size_t CountLeast(const std::vector<Each>& all, Condition fulfils) {
     size_t least = SIZE_MAX;
@@ -96,12 +93,12 @@ struct QuorumPartition {
   }
 };
 
-// Of the node that coordinates; all of it for any thread.
+// What a coordinator needs from its node. Every member is thread-safe.
 struct QuorumContext {
   const Clock* clock = nullptr;
   Executor* control = nullptr;  // for timers
   OwnerClient* owners = nullptr;
-  // Null: reads are as patient as writes.
+  // If this is null, reads hedge after the same fixed delay as writes.
   LatencyTracker* read_times = nullptr;
 };
 

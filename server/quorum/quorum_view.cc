@@ -30,9 +30,8 @@ void AddOwners(const ClusterView& view,
   }
 }
 
-// Whether a read of so many owners meets each write that was acknowledged by this policy, and no
-// such write was below an earlier one for its clock. Owners that do not fsync may have forgotten
-// it.
+// Returns whether such a read overlaps every write acknowledged under this policy, and no slow
+// clock can order such a write below an earlier one. Owners that do not fsync may lose writes.
 bool MeetsAll(size_t read_quorum, const kv::v1::KeyspacePolicy& policy) {
   const size_t write_quorum = OwnersIn(policy.write_quorum(), policy.replicas());
   return read_quorum + write_quorum > policy.replicas() &&
@@ -66,7 +65,7 @@ QuorumPartition QuorumPartitionIn(const ClusterView& view, const kv::v1::Keyspac
       .sloppy = IsSloppy(policy),
       .siblings = KeepsSiblings(policy),
       .ttl_ms = policy.ttl_ms(),
-      // A purge that has begun forbids earlier stamps already; tombstones go once it is through.
+      // A running purge already forbids earlier stamps; tombstones go once it is complete.
       .floor = std::max(keyspace.purge_floor(), keyspace.change().purge_floor()),
       .purged = keyspace.purge_floor(),
       .asked = asked};
@@ -81,7 +80,7 @@ QuorumPartition QuorumPartitionIn(const ClusterView& view, const kv::v1::Keyspac
 std::optional<QuorumPartition> RenewedIn(const ClusterView& view,
                                          const QuorumPartition& partition) {
   const ClusterView::Group group = view.group(partition.group);
-  // Only a later one: an operation begins anew each time that it gets one.
+  // Only a newer placement counts, because an operation restarts whenever it gets one.
   if (group.placement == nullptr || group.placement->epoch() <= partition.placement_epoch) {
     return std::nullopt;
   }

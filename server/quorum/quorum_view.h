@@ -1,5 +1,4 @@
-// Partitions of quorum keyspaces as the cluster state has them, in the form that coordinating
-// needs. Pure functions.
+// Pure functions that derive a coordinator's view of a partition from the cluster state.
 #ifndef SERVER_QUORUM_QUORUM_VIEW_H_
 #define SERVER_QUORUM_QUORUM_VIEW_H_
 
@@ -11,18 +10,18 @@
 
 namespace quorate {
 
-// `asked`: more owners than the policy wants; never fewer. At most `replicas`, which is the
-// caller's to check. Owners on nodes that were removed are left out.
+// `asked` can raise the policy's quorums but not lower them. The caller must check that it is at
+// most `replicas`. Owners on removed nodes are left out.
 [[nodiscard]] QuorumPartition QuorumPartitionIn(const ClusterView& view,
                                                 const kv::v1::Keyspace& keyspace,
                                                 const kv::v1::PartitionPlacement& placement,
                                                 kv::v1::QuorumSize asked);
-// OwnerClient::Renewed.
+// Implements OwnerClient::Renewed.
 [[nodiscard]] std::optional<QuorumPartition> RenewedIn(const ClusterView& view,
                                                        const QuorumPartition& partition);
-// All nodes that may stand in for the partition's owners, alive or not, in an order that all nodes
-// share: whoever writes there and whoever reads there then choose the same ones. Rendezvous hashing
-// (Thaler, Ravishankar, IEEE/ACM Transactions on Networking, 1998).
+// Returns all possible stand-ins for the partition's owners, alive or not. All nodes compute the
+// same order, so writers and readers choose the same stand-ins. It uses rendezvous hashing (Thaler,
+// Ravishankar, IEEE/ACM Transactions on Networking, 1998).
 [[nodiscard]] std::vector<NodeId> StandInsOf(const ClusterView& view,
                                              const QuorumPartition& partition);
 

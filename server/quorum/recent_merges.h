@@ -1,4 +1,3 @@
-// What an owner was given lately, so that nothing goes into its log twice.
 #ifndef SERVER_QUORUM_RECENT_MERGES_H_
 #define SERVER_QUORUM_RECENT_MERGES_H_
 
@@ -17,13 +16,12 @@
 
 namespace quorate {
 
-// The same write comes to an owner more than once: from a coordinator that cannot know whether its
-// message arrived, by a read that met the owner before the write did, as a hint. One of them goes
-// into the log, and the others get its answer, however long that takes: an owner that is slow gets
-// no more to do than others.
+// Keeps duplicate writes out of an owner's log. The same write can arrive as a coordinator's retry,
+// a read repair and a hint. The first copy is logged, and the others wait for its answer however
+// long it takes, so a slow owner gets no extra work.
 //
-// Remembers all writes that are under way, and the last kKeptMax of the others; what was forgotten
-// is logged once more, which does no harm. Owned by whoever serves owners of this node. Any thread.
+// It remembers all running writes and the last kKeptMax finished ones. A forgotten write is logged
+// again, which is harmless. The caller of ServeOwner owns it. Thread-safe.
 class RecentMerges {
  public:
   using Done = absl::AnyInvocable<void(internal::v1::OwnerAnswer)>;
@@ -34,13 +32,13 @@ class RecentMerges {
     friend auto operator<=>(const Name&, const Name&) = default;
   };
 
-  // A write comes. True: it is new; the caller logs it, and then calls End. False: it is here
-  // already, and `done` was taken and is called with its answer, perhaps at once.
+  // Returns true for a new write, which the caller must log and then End. For a duplicate, takes
+  // `done` and calls it with the first copy's answer, perhaps at once.
   [[nodiscard]] bool Begin(const Name& name, Done* done) { return !Join(name, done, /*add=*/true); }
-  // Somebody asks whether it came. True: it did, and `done` was taken as above.
+  // Returns whether the write has arrived. If so, takes `done` as Begin does.
   [[nodiscard]] bool Await(const Name& name, Done* done) { return Join(name, done, /*add=*/false); }
 
-  // Answers all who wait for it. One that was refused is forgotten.
+  // Answers all waiters. A refused write is forgotten.
   void End(const Name& name, const internal::v1::OwnerAnswer& answer) {
     for (Done& done : TakeWaiting(name, answer)) {
       done(internal::v1::OwnerAnswer(answer));
@@ -52,7 +50,7 @@ class RecentMerges {
 
   struct Write {
     bool stored = false;
-    Version version{};  // what was there once it was stored
+    Version version{};  // the key's version after the write
     std::vector<Done> waiting{};
   };
 

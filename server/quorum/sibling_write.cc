@@ -29,7 +29,7 @@ SiblingWrite::SiblingWrite(const QuorumContext* context, QuorumPartition partiti
   AppendBigEndian<8>(name_.mutable_client_id(), partition_.self.value());
   AppendBigEndian<8>(name_.mutable_client_id(), name.tie);
   name_.set_sequence(name.stamp);
-  // By this an owner tells whether it may have forgotten the write (deduplication_table.h).
+  // This lets an owner tell whether it may have forgotten the write (deduplication_table.h).
   name_.set_cluster_time_us(StampToMicros(name.stamp));
 }
 
@@ -39,11 +39,11 @@ void SiblingWrite::Start() {
     return;
   }
   places_ = partition_.owners;
-  // Only one may place it: a silent one would hold it up until the deadline.
+  // Only one owner may place the write, so a silent one would block it until the deadline.
   std::erase_if(places_, [this](const QuorumPartition::Owner& owner) {
     return !context_->owners->SeemsAlive(owner.node);
   });
-  // Itself first: then nothing between the two can be lost.
+  // This node goes first, because a local request cannot be lost.
   const auto self = std::find_if(
       places_.begin(), places_.end(),
       [this](const QuorumPartition::Owner& owner) { return owner.node == partition_.self; });
@@ -105,7 +105,7 @@ void SiblingWrite::OnPlaced(absl::StatusOr<internal::v1::OwnerAnswer> answer) {
     return;
   }
   if (answer.ok() && answer->out()) {
-    if (maybe_placed_) {  // the first question may still be on its way
+    if (maybe_placed_) {  // the first request may still be in flight
       Fail({}, /*may_be_stored=*/true);
       return;
     }

@@ -1,4 +1,3 @@
-// A write in a quorum keyspace that keeps all concurrent values.
 #ifndef SERVER_QUORUM_SIBLING_WRITE_H_
 #define SERVER_QUORUM_SIBLING_WRITE_H_
 
@@ -15,19 +14,18 @@
 
 namespace quorate {
 
-// One owner gives the write its place in the key's history (sibling_set.h), this node itself if it
-// is one; then all owners are given the record that this made, until `write_quorum` have it.
+// A write in a keyspace that keeps siblings. First one owner, this node if possible, places the
+// write in the key's history by giving it a dot (sibling_set.h). Then the resulting record goes to
+// all owners, until `write_quorum` have it.
 //
-// It is placed once: an owner that does not say whether it did is asked again, and nobody else; if
-// it stays silent the write ends as unknown. With two places a writer that knew of one would not
-// replace the other. Owners that surely refused are followed by others, again and again until the
-// deadline.
+// A write must get only one dot: with two, a writer that saw one would not replace the other. So if
+// an owner may have placed it, only that owner is retried, and silence makes the outcome unknown.
+// After a definite refusal the owners are tried in turn until the deadline.
 //
-// Keeps itself alive until it is done. Any thread.
+// A write keeps itself alive until it is done. Thread-safe.
 class SiblingWrite : public std::enable_shared_from_this<SiblingWrite> {
  public:
-  // `context` outlives it.
-  // `name`: of this write alone.
+  // `context` must outlive the write. `name` must be unique to it.
   static void Run(const QuorumContext* context, QuorumPartition partition, QuorumValue value,
                   const GivenStamp& name, MonotonicTime deadline, Callback<QuorumWrite> done);
 
@@ -39,7 +37,7 @@ class SiblingWrite : public std::enable_shared_from_this<SiblingWrite> {
                const GivenStamp& name, MonotonicTime deadline, Callback<QuorumWrite> done);
 
   void Start();
-  // At the next owner that may take it.
+  // Asks the next candidate to place the write.
   void Place();
   void Ask();
   void Later(void (SiblingWrite::*call)());
@@ -58,7 +56,7 @@ class SiblingWrite : public std::enable_shared_from_this<SiblingWrite> {
   size_t next_place_ = 0;
   QuorumPartition::Owner place_;  // the one that is asked
   bool maybe_placed_ = false;     // it was silent, or could not tell
-  std::string refusal_;           // the last one, for people
+  std::string refusal_;           // the last one, for error messages
   QuorumValue record_;
   QuorumWrite answer_;
 };

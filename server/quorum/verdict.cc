@@ -66,7 +66,7 @@ WriteVerdict JudgeWrite(const OwnerVoices& voices, const Version& version, size_
   if (took >= write_quorum) {
     return WriteVerdict::kDone;
   }
-  // An owner and whoever stands in for it are one.
+  // An owner and its stand-in count as one.
   const auto stand_in_has_newer = [&](const OwnerReply& owner) {
     return std::any_of(voices.begin(), voices.end(), [&](const OwnerReply& voice) {
       return voice.stands_in_for && &voices[*voice.stands_in_for] == &owner && has_newer(voice);

@@ -1,4 +1,4 @@
-// What the owners' answers come to. Pure functions.
+// Pure functions that evaluate the owners' replies.
 #ifndef SERVER_QUORUM_VERDICT_H_
 #define SERVER_QUORUM_VERDICT_H_
 
@@ -12,13 +12,13 @@
 
 namespace quorate {
 
-// Numbers of owners are those in the set of owners where they are the fewest.
+// During a move, every count is that of the owner set in which it is lowest.
 [[nodiscard]] size_t CountAnswers(const OwnerVoices& voices);
-// Null when nobody has answered.
+// Returns null if no owner has answered.
 [[nodiscard]] const OwnerReply* Newest(const OwnerVoices& voices);
-// Owners known to have this version, or a newer one.
+// Counts the owners known to have this version or a newer one.
 [[nodiscard]] size_t CountWith(const OwnerVoices& voices, const Version& version);
-// Nodes that have answered, and have at least this version; sorted, each once.
+// The nodes that answered with at least a given version, sorted and without duplicates.
 struct AnsweringNodes {
   std::vector<NodeId> owners{};
   std::vector<NodeId> stand_ins{};
@@ -27,29 +27,27 @@ struct AnsweringNodes {
 
 enum class WriteVerdict : uint8_t {
   kWait,
-  kDone,     // as many as were asked for have it
-  kRestamp,  // so many have something newer that it can never be so, and who knows the newest of
-             // all has answered
+  kDone,     // a write quorum has it
+  kRestamp,  // too many have a newer version, and the answers include the newest acknowledged
 };
 
-// `newer_counts`: an owner with something newer has taken the write, and replaced it. Otherwise it
-// has refused it: a write that came after another one was acknowledged must not lose to it because
-// its coordinator's clock is slow.
+// With `newer_counts`, an owner that has a newer version counts as an acknowledgement. Otherwise it
+// counts as a refusal, so that a slow clock cannot make a write lose to one acknowledged earlier.
 [[nodiscard]] WriteVerdict JudgeWrite(const OwnerVoices& voices, const Version& version,
                                       size_t write_quorum, bool newer_counts);
 
-// Whether an owner may have what was sent, though not enough are known to.
+// Returns whether any owner may have stored the write.
 [[nodiscard]] bool MayBeStored(const OwnerVoices& voices);
 
 struct FailedOperation {
   bool write = false;
   bool may_be_stored = false;
 };
-// The error of a round that did not come to enough answers.
+// Returns the error for a round that got too few answers.
 [[nodiscard]] absl::Status TooFewAnswered(const QuorumPartition& partition,
                                           const OwnerVoices& voices, size_t needed,
                                           FailedOperation what);
-// The error of an operation that need not be tried: fewer seem alive than are needed.
+// Returns the error for an operation that is not attempted because too few owners seem alive.
 [[nodiscard]] absl::Status TooFewAlive(const QuorumPartition& partition, size_t alive,
                                        size_t needed, bool write);
 

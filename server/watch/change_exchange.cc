@@ -10,7 +10,7 @@ namespace {
 using internal::v1::ChangesRequest;
 using internal::v1::ChangesResponse;
 
-// The way to another node is Raft's too, and drops what does not fit.
+// Raft shares the send queue to a node, and a full queue drops messages.
 constexpr size_t kQueuedBytesMax = size_t{4} << 20;
 
 }  // namespace

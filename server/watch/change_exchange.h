@@ -1,4 +1,3 @@
-// Polls of watches between nodes: both ends.
 #ifndef SERVER_WATCH_CHANGE_EXCHANGE_H_
 #define SERVER_WATCH_CHANGE_EXCHANGE_H_
 
@@ -14,23 +13,23 @@ namespace quorate {
 
 class ChangeServer;
 
-// How a watcher reaches replicas. On the watch loop.
+// Sends a watcher's polls to replicas. Use it on the watch loop only.
 class ChangeClient {
  public:
   using Done = absl::AnyInvocable<void(internal::v1::ChangesResponse)>;
 
   virtual ~ChangeClient() = default;
-  // Asks `node_id`, which may be this node. `done` comes once at most, perhaps before this returns,
-  // and must not ask again; where a message is lost, never. Returns the question's number.
+  // Polls `node_id`, which may be this node, and returns the call's number. `done` runs at most
+  // once, perhaps before this returns, and never if a message is lost. It must not call Ask.
   virtual uint64_t Ask(NodeId node_id, internal::v1::ChangesRequest request, Done done) = 0;
-  // Its `done` will not come.
+  // Cancels a call, so that its `done` never runs.
   virtual void Forget(uint64_t question) = 0;
 };
 
-// Owned by the node's Watches. OnEnvelope from any thread.
+// Sends and serves polls. The node's Watches owns it. Only OnEnvelope is thread-safe.
 class ChangeExchange final : public ChangeClient, public EnvelopeReceiver {
  public:
-  // The pointers outlive the loop's closing. `nonce` differs from start to start.
+  // The pointers must stay valid until the loop is closed.
   ChangeExchange(GatedLoop loop, PeerMessenger* messenger, ChangeServer* server, uint64_t nonce)
       : loop_(std::move(loop)),
         messenger_(messenger),

@@ -18,7 +18,7 @@ using internal::v1::WatchCursor;
 
 constexpr size_t kEventOverhead = 160;
 constexpr size_t kPollBytes = 512;
-// Of rows that one poll reads from the store, whether or not they concern it.
+// Limits the rows that one poll reads from the store, including those of other keys.
 constexpr size_t kHistoryBytesMax = size_t{1} << 20;
 
 bool IsWatchedKey(const ChangesRequest& request, std::string_view key) {

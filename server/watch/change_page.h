@@ -1,4 +1,4 @@
-// From rows of changes and pages of keys to what one poll is answered. Pure.
+// Builds the response to one poll from change rows and pages of keys.
 #ifndef SERVER_WATCH_CHANGE_PAGE_H_
 #define SERVER_WATCH_CHANGE_PAGE_H_
 
@@ -16,25 +16,25 @@ namespace quorate {
 
 class DataStore;
 
-// What an event takes in memory.
+// Returns the memory that an event uses.
 [[nodiscard]] size_t BytesOf(const kv::v1::WatchEvent& event);
-// For how many of WatchLimits::polls_max it counts: one, and more with long keys.
+// Returns how much a poll counts against WatchLimits::polls_max: one, or more with long keys.
 [[nodiscard]] size_t WeightOf(const internal::v1::ChangesRequest& request);
-// It is in the midst of the present state, and has no key yet: no change concerns it.
+// Returns whether the watch is listing the current state and has no key yet, so needs no changes.
 [[nodiscard]] bool HasNoKeyYet(const internal::v1::ChangesRequest& request);
 [[nodiscard]] internal::v1::ChangesResponse EndedAs(internal::v1::ChangesResponse::Result result,
                                                     std::string_view why = {});
 
-// Gathers whole log entries that follow the request's cursor. While the present state is told, only
-// changes of the keys that were told count: the others come as they are by then.
+// Collects whole log entries after the request's cursor. While a watch lists the current state, it
+// gets changes only for keys already listed; the other keys are read later, with their changes.
 class ChangePage {
  public:
-  // `request` outlives it.
+  // `request` must outlive it.
   explicit ChangePage(const internal::v1::ChangesRequest* request);
 
-  // The rows in their order. False: it does not fit, and the page ends before it.
+  // Adds the next row. Returns false if the row does not fit, which ends the page before it.
   bool Add(const internal::v1::ChangeRow& row);
-  // It was shown all rows up to there, unless one did not fit.
+  // Finishes the page. Add must have been given all rows up to `stamp`, unless one did not fit.
   [[nodiscard]] internal::v1::ChangesResponse Through(uint64_t stamp) &&;
 
  private:
@@ -43,13 +43,13 @@ class ChangePage {
   size_t bytes_ = 0;
 };
 
-// The same from the replica's store, for a bounded time of reading. Blocks on the disk.
+// Builds such a page from the history on disk, reading a limited amount. Blocks on the disk.
 [[nodiscard]] internal::v1::ChangesResponse ReadHistory(const DataStore& data, ReplicaId replica,
                                                         const internal::v1::ChangesRequest& request,
                                                         uint64_t through_stamp);
 
-// Puts the next keys of the present state behind the changes, if these have got as far as the
-// moment that the keys show. Else the keys are read again later.
+// Appends the next keys of the current state, if `changes` has reached the stamp at which they were
+// read. Otherwise a later poll reads the keys again.
 void AddPresent(const internal::v1::ChangesRequest& request, PageAnswer keys,
                 internal::v1::ChangesResponse* changes);
 

@@ -15,14 +15,14 @@ using internal::v1::ChangesRequest;
 using internal::v1::ChangesResponse;
 using internal::v1::WatchCursor;
 
-// While it is polled, the replica shows so often that it is up to date; and has as long for it.
+// How often a polled replica proves that it is up to date, and the timeout of each proof.
 constexpr Duration kProofInterval = std::chrono::seconds(2);
 constexpr Duration kKeysReadingMax = std::chrono::milliseconds(100);
 constexpr uint64_t kKeysInPageMax = 1024;
 
 GroupId GroupOfPoll(const ChangePoll& poll) { return GroupId(poll.request.group_id()); }
 
-// The answer that tells nothing, and moves nothing.
+// Returns a response with no events and an unchanged cursor.
 ChangesResponse StayingAt(const ChangesRequest& request, bool more) {
   ChangesResponse response = EndedAs(ChangesResponse::RESULT_SERVED);
   *response.mutable_cursor() = request.cursor();
@@ -66,7 +66,7 @@ void ChangeServer::Step(OwnedPoll poll) {
   const bool begins = from_now || cursor.phase() == WatchCursor::PHASE_FIRST_PAGE;
   const bool outdated = !found || head.era < std::max(poll->request.era(), cursor.era());
   const bool behind = head.era == cursor.era() && head.stamp < cursor.stamp();
-  // Who fetches knows that it is behind. Others would take old changes for the newest.
+  // A fetching watcher knows that it is behind. Others would mistake old changes for the latest.
   const bool doubted = poll->request.manner() != ChangesRequest::MANNER_FETCH &&
                        partitions_.at(GroupOfPoll(*poll)).doubted;
   if (!poll->proven && (begins || outdated || behind || doubted)) {

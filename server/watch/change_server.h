@@ -1,4 +1,3 @@
-// The replica's end of watches: answers polls, of this node's watchers and of other nodes'.
 #ifndef SERVER_WATCH_CHANGE_SERVER_H_
 #define SERVER_WATCH_CHANGE_SERVER_H_
 
@@ -22,15 +21,15 @@ class DataStore;
 class ReplicaHost;
 class ReplicaReader;
 
-// Remembers nothing of a watcher: the cursor in each poll says all. What a replica has applied is
-// committed, so any replica can tell it. But that *nothing* has happened only one may say that
-// keeps showing to be up to date (ReplicaReader); else a node that is cut off would keep its
-// watchers content for ever.
+// Answers the polls of local and remote watchers from this node's replicas. It keeps no state for a
+// watcher, since each poll carries its cursor. Applied changes are committed, so any replica may
+// report them. But only a replica that keeps proving that it is up to date (ReplicaReader) may
+// report that *nothing* changed; otherwise an isolated node would hold its watchers forever.
 //
-// Owned by the node's Watches; on the watch loop.
+// The node's Watches owns it. Use it on the watch loop only.
 class ChangeServer {
  public:
-  // All outlive the closing of both loops.
+  // The pointers must stay valid until both loops are closed.
   struct Parts {
     Clock* clock;
     GatedLoop loop;
@@ -42,21 +41,21 @@ class ChangeServer {
   };
   ChangeServer(Parts parts, const WatchLimits& limits);
 
-  // `reply` comes once, on the loop, perhaps before this returns; it must not call Serve.
+  // `reply` runs once, on the loop, perhaps before this returns. It must not call Serve.
   void Serve(internal::v1::ChangesRequest request,
              absl::AnyInvocable<void(internal::v1::ChangesResponse)> reply);
 
  private:
   struct Partition {
     WaitingPolls waiting;
-    // For the proof that is under way, and those that came too late for it.
+    // The polls that wait for the running proof, and those that arrived too late for it.
     std::vector<OwnedPoll> proving;
     std::vector<OwnedPoll> to_prove;
     bool asking = false;
     MonotonicTime next_proof{};
     std::optional<MonotonicTime> failing_since;
     bool doubted = false;  // its proofs have failed for kWatchPatience
-    size_t polls = 0;      // wherever they are
+    size_t polls = 0;      // unanswered, at any stage
     MonotonicTime last_answer{};
   };
   struct HistoryRead {
@@ -81,9 +80,9 @@ class ChangeServer {
 
   const Parts parts_;
   const WatchLimits limits_;
-  std::map<GroupId, Partition> partitions_;  // those that the feed gathers
+  std::map<GroupId, Partition> partitions_;  // those whose changes the feed collects
   size_t weight_ = 0;                        // of all polls
-  // One at a time: a flush on the background loop waits for no more than that.
+  // These run one at a time, so a flush on the background loop waits for at most one.
   std::deque<HistoryRead> history_reads_;
   bool reading_history_ = false;
   bool ticking_ = false;

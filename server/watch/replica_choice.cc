@@ -37,7 +37,7 @@ ReplicaChoice::Verdict ReplicaChoice::EndRound(raft::MonotonicTime now) {
       std::exchange(last_refused_, false) ? 2 * kWatchPatience : kWatchPatience;
   failed_.clear();
   failing_since_ = failing_since_.value_or(now);
-  // Never stalled: that ends a stream, and the next one would begin to wait anew.
+  // A gap never counts as a stall: that would end the stream, and the next would restart the wait.
   if (std::exchange(gaps_, 0) != 0) {
     gap_since_ = gap_since_.value_or(now);
     return all_have_gaps || now - *gap_since_ >= patience ? Verdict::kGap : Verdict::kAgain;

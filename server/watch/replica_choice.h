@@ -1,4 +1,3 @@
-// Which replica a watcher asks for one partition, and what it makes of their refusals. Pure.
 #ifndef SERVER_WATCH_REPLICA_CHOICE_H_
 #define SERVER_WATCH_REPLICA_CHOICE_H_
 
@@ -12,17 +11,18 @@
 
 namespace quorate {
 
-// Stays with the replica that served last, since that one has the changes in its memory. When it
-// fails, goes round all that are alive, this node's first: one's gap may be none at another.
+// Chooses the replica that a watcher polls for one partition. It stays with the one that served
+// last, which has the changes in memory. If that fails, it tries each live replica, the local one
+// first, because another may still have the changes that one has dropped. It does no I/O.
 class ReplicaChoice {
  public:
   enum class Verdict : uint8_t {
-    kAgain,    // after a pause
-    kStalled,  // the same, and it has been so for too long to keep quiet about
-    kGap,      // nobody who can be reached has the changes
+    kAgain,    // retry after a pause
+    kStalled,  // retry too, but tell the client that the partition is stalled
+    kGap,      // no reachable replica has the changes
   };
 
-  // Zero: nobody is left in this round.
+  // Returns the node to poll, or zero if this round has tried them all.
   [[nodiscard]] NodeId Next(const kv::v1::PartitionPlacement& placement, NodeId self,
                             absl::FunctionRef<bool(NodeId)> seems_alive) const;
   void Served(NodeId node) {
@@ -34,11 +34,11 @@ class ReplicaChoice {
 
  private:
   NodeId last_;
-  // In this round.
+  // These three describe the current round.
   std::vector<NodeId> failed_;
   size_t gaps_ = 0;
-  bool last_refused_ = false;  // and may well have the changes
-  // Of the first round of each kind.
+  bool last_refused_ = false;  // `last_` refused, though it may have the changes
+  // When the first failed round, and the first round with a gap, ended.
   std::optional<raft::MonotonicTime> failing_since_;
   std::optional<raft::MonotonicTime> gap_since_;
 };

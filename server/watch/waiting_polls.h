@@ -1,4 +1,3 @@
-// The polls of one partition that have seen all, and wait for a change of their keys.
 #ifndef SERVER_WATCH_WAITING_POLLS_H_
 #define SERVER_WATCH_WAITING_POLLS_H_
 
@@ -18,30 +17,30 @@
 
 namespace quorate {
 
-// A ChangesRequest on its way through a replica's node.
+// A ChangesRequest that is being served.
 struct ChangePoll {
   internal::v1::ChangesRequest request;
   absl::AnyInvocable<void(internal::v1::ChangesResponse)> reply;
-  MonotonicTime until{};  // it waits no longer
-  // Since it came, the replica has shown that it has all that was acknowledged.
+  MonotonicTime until{};  // when it stops waiting
+  // The replica has proved, since the poll arrived, that it has every acknowledged write.
   bool proven = false;
-  // Of the present state: they follow the changes up to their moment.
+  // A page of the current state. It is sent after the changes up to its stamp.
   std::optional<PageAnswer> keys{};
 };
 using OwnedPoll = std::unique_ptr<ChangePoll>;
 
-// A write wakes only those that it may concern, and finds watchers of keys and routing keys without
-// looking at the others. Nobody's cursor is touched for the writes that pass it by: whoever is
-// taken out gets the stamp up to which all were looked after, so a watcher of a quiet key in a busy
-// partition never falls behind.
+// Holds the polls of one partition that have caught up and wait for their keys to change. A write
+// wakes only the polls that it may affect, and finds those of a key or routing key by lookup.
+// Cursors advance lazily, to `looked_` when a poll is removed, so the watcher of a quiet key in a
+// busy partition never falls behind.
 //
-// Invariant: no change between a poll's cursor and `looked_` concerns it. On the watch loop.
+// Invariant: no change between a poll's cursor and `looked_` affects it. Use it on the watch loop.
 class WaitingPolls {
  public:
   [[nodiscard]] bool empty() const { return of_keys_.empty() && of_ranges_.empty(); }
-  // Its cursor is at the feed's head.
+  // The poll's cursor must be at the head of the feed.
   void Add(OwnedPoll poll);
-  // Those that the feed's news may concern; all, where it cannot tell.
+  // Removes the polls that the feed's new changes may affect, or all of them if it cannot tell.
   [[nodiscard]] std::vector<OwnedPoll> TakeConcerned(const ChangeFeed& feed, GroupId group);
   [[nodiscard]] std::vector<OwnedPoll> TakeIf(const std::function<bool(const ChangePoll&)>& goes);
 

@@ -1,4 +1,3 @@
-// What all watchers of a node share: memory for events, and turns at the replicas.
 #ifndef SERVER_WATCH_WATCH_BUDGET_H_
 #define SERVER_WATCH_WATCH_BUDGET_H_
 
@@ -12,18 +11,19 @@
 
 namespace quorate {
 
-// Owned by the node's Watches; on the watch loop.
+// Shares event memory and fetch slots among a node's watchers. The node's Watches owns it. Use it
+// on the watch loop only.
 class WatchBudget {
  public:
-  // Large polls under way to one node: they share the way, and its disk, with Raft.
+  // Limits concurrent large polls to one node, which share its link and its disk with Raft.
   static constexpr size_t kFetchesMax = 32;
-  // Half of the memory is kept for those that hold no more than this, so that watchers who do not
-  // take their large messages stop only their like.
+  // Half of the memory is reserved for watchers that hold at most this much, so clients that leave
+  // large messages unread block only other large consumers.
   static constexpr size_t kLittleBytes = size_t{16} << 10;
 
   explicit WatchBudget(size_t bytes_max) : bytes_max_(bytes_max) {}
 
-  // For one who holds `held` already. An entry of any size passes where little else is held.
+  // Reserves `bytes` for a watcher that already holds `held`. Any size fits if little is in use.
   [[nodiscard]] bool Take(size_t bytes, size_t held) {
     const size_t most = held + bytes <= kLittleBytes ? bytes_max_ : bytes_max_ / 2;
     const bool fits = bytes_ + bytes <= most || bytes_ <= bytes_max_ / 16;
@@ -39,7 +39,7 @@ class WatchBudget {
     fetches += free ? 1 : 0;
     return free;
   }
-  // `wake` is called once, when a fetch has ended, and says whether the turn is still wanted.
+  // `wake` runs once, when a fetch has ended, and returns whether it still wants the slot.
   void AwaitFetch(NodeId node, absl::AnyInvocable<bool()> wake) {
     nodes_[node].waiting.push_back(std::move(wake));
   }

@@ -1,4 +1,4 @@
-// What watches may take of a node, and how long they wait.
+// Limits on the resources that watches use on one node.
 #ifndef SERVER_WATCH_WATCH_LIMITS_H_
 #define SERVER_WATCH_WATCH_LIMITS_H_
 
@@ -10,18 +10,18 @@
 namespace quorate {
 
 struct WatchLimits {
-  // The last changes that are held in memory, of one watched partition and of all of them.
+  // Memory for the recent changes of one watched partition, and of all together.
   size_t feed_bytes_each = size_t{4} << 20;
   size_t feed_bytes_max = size_t{128} << 20;
-  // They are gathered for so long after the last watcher has gone: it may come back.
+  // Changes are collected for this long after the last watcher leaves, in case it returns.
   raft::Duration feed_lingers = std::chrono::minutes(1);
   // Watches that clients have open here.
   size_t watches_max = 32768;
-  // Their partitions together; and the polls of all nodes that wait at the replicas here.
+  // Limits the partitions of all those watches, and separately the polls waiting at local replicas.
   size_t polls_max = size_t{1} << 18;
-  // Events that wait for watchers or are on their way to them.
+  // Memory for events that are queued for clients or being sent.
   size_t event_bytes_max = size_t{256} << 20;
-  // Of the present state, or of changes that a watcher is behind with: what one poll brings.
+  // The most that one poll fetches of the current state or of a backlog of changes.
   size_t page_bytes = size_t{256} << 10;
 };
 

@@ -1,4 +1,3 @@
-// Where all of this folder lives.
 #ifndef SERVER_WATCH_WATCH_LOOP_H_
 #define SERVER_WATCH_WATCH_LOOP_H_
 
@@ -11,13 +10,13 @@
 
 namespace quorate {
 
-// An event loop for those that may be gone before it is: no task runs once it is closed. A value;
-// copies are the same loop. Any thread.
+// A handle to an event loop, for objects that may be destroyed before the loop. No task runs after
+// Close. Copies share their state. Thread-safe.
 class GatedLoop {
  public:
   explicit GatedLoop(Executor* executor) : executor_(executor) {}
 
-  // `dropped`, if given, runs in the place of a task that never will.
+  // If `task` will never run, `dropped` (optional) runs instead.
   void Post(Task task, Task dropped = nullptr) const {
     const auto instead = dropped ? std::make_shared<Task>(std::move(dropped)) : nullptr;
     const bool posted = executor_->Post([gate = gate_, task = std::move(task), instead]() mutable {
@@ -32,7 +31,7 @@ class GatedLoop {
   void PostAt(MonotonicTime when, Task task) const {
     executor_->PostAt(when, [gate = gate_, task = std::move(task)]() mutable { gate->Run(task); });
   }
-  // From outside of the loop. `last` runs with no task under way, the first time only.
+  // Call this from outside the loop. The first call runs `last` while no task is running.
   void Close(Task last = [] {}) const { gate_->Close(last); }
 
  private:
@@ -40,12 +39,11 @@ class GatedLoop {
   std::shared_ptr<Gate> gate_ = std::make_shared<Gate>();
 };
 
-// Time-outs and pauses of watches are looked at so often, by one timer for all, and only while
-// somebody watches.
+// One timer checks all timeouts and retries of watches at this interval, while any watch is open.
 inline constexpr Duration kWatchTick = std::chrono::milliseconds(250);
-// A poll that finds nothing is answered after this, and so is a watcher.
+// After this long without changes, a poll or a client gets an empty response.
 inline constexpr Duration kWatchWait = std::chrono::seconds(4);
-// What fails for a shorter time may be an election, and is no reason to go elsewhere.
+// A shorter failure may be an election, and is no reason to move to another node.
 inline constexpr Duration kWatchPatience = std::chrono::seconds(3);
 
 }  // namespace quorate

@@ -1,4 +1,4 @@
-// From a request to the partitions that it watches, and where it begins in each. Pure.
+// Works out which partitions a watch covers, and where it starts in each.
 #ifndef SERVER_WATCH_WATCH_PLAN_H_
 #define SERVER_WATCH_WATCH_PLAN_H_
 
@@ -14,18 +14,18 @@ namespace quorate {
 
 struct WatchPlan {
   std::string keyspace;
-  // What all its polls share: the keys, and keys_only.
+  // The fields that all its polls share: the key range and keys_only.
   internal::v1::ChangesRequest poll{};
-  // Of the token's first cursor.
+  // The partition of the token's first cursor.
   uint32_t first_partition = 0;
   WatchToken token{};
   bool fail_on_gap = false;
-  // It was resumed from an earlier keyspace of this name.
+  // The resume token came from an earlier keyspace of the same name.
   bool begins_with_gap = false;
 };
 
-// The request's fields are valid each by itself, and `keyspace` is its raft keyspace. Errors:
-// INVALID_FIELD for the token; TOO_STALE when that is of a keyspace which this node does not know.
+// The request's fields must be valid, and `keyspace` must be its raft keyspace. Fails with
+// INVALID_FIELD for a bad token, or TOO_STALE if this node does not know the token's keyspace yet.
 [[nodiscard]] absl::StatusOr<WatchPlan> PlanWatch(std::string_view cluster_id,
                                                   const kv::v1::Keyspace& keyspace,
                                                   const kv::v1::WatchRequest& request);

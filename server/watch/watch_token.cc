@@ -9,7 +9,7 @@ namespace {
 using internal::v1::WatchCursor;
 
 constexpr uint64_t kTokenFormat = 1;
-constexpr uint64_t kTokenSeed = 0x7761746368;  // no other record of ours passes for one
+constexpr uint64_t kTokenSeed = 0x7761746368;  // keeps other records from passing as tokens
 constexpr size_t kNextKeyBytesMax = 4097;
 
 absl::Status BadToken(const std::string& why) {

@@ -16,13 +16,13 @@ using internal::v1::ChangesRequest;
 using internal::v1::ChangesResponse;
 using internal::v1::WatchCursor;
 
-// Large polls of one watcher at a time; and partitions in the midst of their state, each of which
-// puts a key into the token.
+// Limits a watcher's concurrent large polls. It also limits the partitions that are listing their
+// current state, because each of them adds a key to the token.
 constexpr size_t kLanesAtOnce = 4;
 constexpr size_t kSmallAnswerBytes = size_t{4} << 10;
 // A poll or its answer was lost, or the other node has started again.
 constexpr Duration kPollTimeout = 2 * kWatchWait;
-// While the other node says that its link to this one is busy.
+// Applies while the other node reports that its link to this one is busy.
 constexpr Duration kSlowPollTimeout = std::chrono::minutes(5);
 // Answers share a message only up to this, which keeps it below gRPC's default limit of 4 MiB.
 constexpr size_t kMessageBytesMax = size_t{3} << 20;
@@ -114,7 +114,7 @@ void Watcher::PollLanes(const ClusterView& view, const kv::v1::Keyspace& keyspac
     lanes_[unbegun_.front()].paging = true;
     idle_.push_back(unbegun_.front());
   }
-  // Those that are answered at once come again behind these, for the next time.
+  // Lanes that are answered at once are queued behind these, for the next pass.
   for (size_t left = idle_.size(); left > 0; --left, idle_.pop_front()) {
     Poll(view, keyspace, idle_.front());
   }
@@ -205,7 +205,7 @@ void Watcher::LeaveMovedReplicas() {
 }
 
 void Watcher::QueueAfterFailure(size_t lane) {
-  // In the midst of a state only a fetch finds out.
+  // While the current state is being listed, only a fetch shows whether a replica can serve.
   const bool pages = plan_.token.cursors[lane].phase() == WatchCursor::PHASE_PAGES;
   Queue(lane, pages ? ChangesRequest::MANNER_FETCH : ChangesRequest::MANNER_PROBE);
 }
@@ -270,7 +270,7 @@ void Watcher::Tick(MonotonicTime now) {
     const bool timed_out = waited > kPollTimeout && (waited > kSlowPollTimeout ||
                                                      !context_.liveness->HasSlowLink(lane.asked));
     if (timed_out || !context_.liveness->SeemsAlive(lane.asked)) {
-      // At once: a round of such polls is too long to keep quiet.
+      // Report the stall now, because a whole round of timeouts would take too long.
       stalled_ += timed_out && !std::exchange(lane.stalled, true) ? 1 : 0;
       context_.line->Forget(lane.question);
       OnAnswer(i, EndedAs(ChangesResponse::RESULT_NOT_SERVED, "no answer"));

@@ -1,4 +1,3 @@
-// The client's end of one watch: polls its partitions, and makes one stream of their answers.
 #ifndef SERVER_WATCH_WATCHER_H_
 #define SERVER_WATCH_WATCHER_H_
 
@@ -23,7 +22,7 @@ namespace quorate {
 
 class Liveness;
 
-// What all watchers of a node work with. All outlives the loop's closing.
+// What all watchers of a node share. The pointers must stay valid until the loop is closed.
 struct WatcherContext {
   Clock* clock;
   GatedLoop loop;
@@ -36,28 +35,28 @@ struct WatcherContext {
   Counter* resets;
 };
 
-// Each partition is a lane with a cursor and at most one open poll. Polls are sent only while the
-// client asks for a message, and an answer for which there is no room is dropped and asked for
-// again once there is room: a watcher that is slow holds two messages, and falls behind in its
-// cursors, not in memory. Lanes that wait take small answers only; who is behind fetches large
-// ones, four at a time.
+// Serves one client's watch: polls its partitions and merges their responses into one stream.
 //
-// Invariant: the cursors stand for exactly what was handed to the client and what is in the outbox.
-// Owned by the node's Watches; on the watch loop. Answers only note what they bring, and Pump goes
-// on in a task of its own.
+// Each partition is a lane with a cursor and at most one open poll. Polls are sent only while the
+// client waits for a message. A response that exceeds the budget is dropped and requested again
+// when memory is free. So a slow client holds two messages, and only its cursors fall behind. Lanes
+// that have caught up take small responses; the others fetch large ones, four at a time.
+//
+// Invariant: the cursors cover exactly the events delivered or in the outbox. The node's Watches
+// owns it, on the watch loop. Response handlers only record results; Pump continues in a new task.
 class Watcher : public std::enable_shared_from_this<Watcher> {
  public:
   Watcher(const WatcherContext* context, WatchPlan plan);
 
-  // WatchStream::Next.
+  // Implements WatchStream::Next.
   void Next(Callback<kv::v1::WatchResponse> reply);
-  // Gives back all that it holds. An open reply, and any later one, gets `why`.
+  // Releases all resources. The pending Next, and every later one, fails with `why`.
   void End(const absl::Status& why);
-  // Each kWatchTick.
+  // Call this every kWatchTick.
   void Tick(MonotonicTime now);
-  // It knows of changes that its client has not got, or has a partition that nobody serves.
+  // Returns whether known changes are undelivered, or no replica serves one of the partitions.
   [[nodiscard]] bool IsLagging(MonotonicTime now) const;
-  // Against WatchLimits::polls_max.
+  // Returns how much it counts against WatchLimits::polls_max.
   [[nodiscard]] size_t weight() const;
 
  private:
@@ -69,18 +68,18 @@ class Watcher : public std::enable_shared_from_this<Watcher> {
     NodeId asked{};                                              // zero: no poll is open
     uint64_t question = 0;
     MonotonicTime asked_at{};
-    // Of an answer that found no room. The next poll reserves as much before it is sent.
+    // The size of a response that exceeded the budget. The next poll reserves it beforehand.
     size_t needed_bytes = 0;
-    bool paging = false;  // it is one of those that tell their state now
+    bool paging = false;  // it is listing its current state
     bool stalled = false;
   };
 
-  // Lays out the lanes by their cursors.
+  // Resets the lanes and queues each according to its cursor.
   void Begin();
   void Schedule();
   void Pump();
   void PollLanes(const ClusterView& view, const kv::v1::Keyspace& keyspace);
-  // False: it has to wait for its turn at that node, and is still the caller's to queue.
+  // Returns false if the node has no free fetch slot. The caller must then queue the lane again.
   bool Poll(const ClusterView& view, const kv::v1::Keyspace& keyspace, size_t lane);
   void AwaitTurn(NodeId node);
   void LeaveMovedReplicas();
@@ -89,7 +88,7 @@ class Watcher : public std::enable_shared_from_this<Watcher> {
   void Take(size_t lane, internal::v1::ChangesResponse answer);
   void Queue(size_t lane, Manner manner);
   void QueueAfterFailure(size_t lane);
-  // Returns whom it had asked.
+  // Returns the node that was polled.
   NodeId ClosePoll(Lane* lane);
   void ForgetPolls();
   void StopPaging(Lane* lane);
@@ -100,7 +99,7 @@ class Watcher : public std::enable_shared_from_this<Watcher> {
   WatchPlan plan_;  // its token has the cursors, lane by lane
   std::vector<Lane> lanes_;
   // Lanes without an open poll are in one of these.
-  std::deque<size_t> unbegun_;  // their state waits for that of others
+  std::deque<size_t> unbegun_;  // waiting for their turn to list the current state
   std::deque<size_t> idle_;
   std::deque<size_t> behind_;
   std::vector<size_t> paused_;  // until the next tick
@@ -118,7 +117,7 @@ class Watcher : public std::enable_shared_from_this<Watcher> {
   MonotonicTime next_mark_{};
   MonotonicTime handed_at_{};
   Callback<kv::v1::WatchResponse> reply_;
-  absl::Status ended_;  // told behind the outbox
+  absl::Status ended_;  // reported once the outbox is empty
   bool scheduled_ = false;
   bool awaits_turn_ = false;
 };

@@ -1,4 +1,3 @@
-// All watches of one node, composed: those of its clients, and the polls at its replicas.
 #ifndef SERVER_WATCH_WATCHES_H_
 #define SERVER_WATCH_WATCHES_H_
 
@@ -14,11 +13,12 @@
 
 namespace quorate {
 
-// The door to the watch loop (docs/decisions/0017-watches-are-polls.md). Owned by the node. Any
-// thread; replies come on the loop, but for refusals.
+// The entry point to a node's watches: those of its clients, and the polls at its replicas
+// (docs/decisions/0017-watches-are-polls.md). The node owns it. Thread-safe. Replies run on the
+// watch loop, except for refusals.
 class Watches {
  public:
-  // All outlive Stop.
+  // The pointers must stay valid until Stop returns.
   struct Parts {
     ChangeFeed* feed;
     const DataStore* data;
@@ -27,18 +27,18 @@ class Watches {
     PeerMessenger* messenger;
     const PublishedView* view;
     const Liveness* liveness;
-    uint64_t nonce;  // of this start
+    uint64_t nonce;  // identifies this run of the node
   };
   Watches(const Runtime& runtime, const Parts& parts, const WatchLimits& limits);
   ~Watches() { Stop(); }
 
-  // The watch's number. QUEUE_FULL beyond the limits.
+  // Returns the new watch's number, or QUEUE_FULL if it would exceed a limit.
   [[nodiscard]] absl::StatusOr<uint64_t> Open(WatchPlan plan);
-  // As WatchStream::Next.
+  // Implements WatchStream::Next.
   void Next(uint64_t watch, Callback<kv::v1::WatchResponse> reply);
-  // Once for each that was opened.
+  // Call this once for each opened watch.
   void Close(uint64_t watch);
-  // Ends all as SHUTTING_DOWN, and later ones too. Not from a loop.
+  // Ends all current and future watches with SHUTTING_DOWN. Do not call it from an event loop.
   void Stop();
 
   [[nodiscard]] EnvelopeReceiver* receiver() { return &exchange_; }
@@ -57,7 +57,7 @@ class Watches {
   std::atomic<size_t> open_{0};
   std::atomic<size_t> weight_{0};
 
-  // The loop's own.
+  // Only the watch loop uses these.
   ChangeServer server_;
   ChangeExchange exchange_;
   WatchBudget room_;

@@ -18,10 +18,10 @@ using internal::v1::Envelope;
 using internal::v1::PassedAnswer;
 using internal::v1::PassedRequest;
 
-// Between two looks at whether an answer can still come.
+// How often an open call checks whether its answer can still arrive.
 constexpr Duration kLookInterval = std::chrono::milliseconds(200);
 constexpr Duration kRemindInterval = std::chrono::seconds(1);
-// The other node gives up earlier by this much: it may know that nothing was done.
+// The receiver times out this much earlier, so that its "not done" can still arrive in time.
 constexpr Duration kWayBack = std::chrono::milliseconds(20);
 constexpr uint32_t kCrowdedDelayMs = 20;
 
@@ -154,7 +154,7 @@ void RequestExchange::Open::operator()(absl::StatusOr<PassedAnswer> answer) {
   if (absl::Status refused = answer.ok() ? StatusIn(*answer) : absl::OkStatus(); !refused.ok()) {
     answer = std::move(refused);
   }
-  // Who answers a reminder does not know any more whether it was a read.
+  // A node that answers a reminder no longer knows whether the request was a read.
   if (!question.writes && !answer.ok() && OutcomeOf(answer.status()) == kv::v1::OUTCOME_UNKNOWN) {
     answer = MakeError(ReasonOf(answer.status()), kv::v1::OUTCOME_NOT_DONE,
                        std::string(answer.status().message()));
@@ -168,7 +168,7 @@ void RequestExchange::OnEnvelope(Envelope envelope) {
   });
 }
 
-// A request that is not new gets no answer, since none could say that it was not done.
+// A duplicate request gets no answer, because a refusal could not promise "not done".
 void RequestExchange::OnRequest(const Envelope& envelope, const PassedRequest& request) {
   const NodeId asker(envelope.from_node());
   const Arrival arrival = Arrive(envelope, request);
@@ -223,7 +223,7 @@ void RequestExchange::Serve(NodeId asker, const PassedRequest& request) {
                 ticket = std::move(ticket)](absl::StatusOr<PassedAnswer> answer) {
     if (answer.ok()) {
       ticket->Answered(answer->ByteSizeLong());
-      // Many small requests may have come in together whose values no queue holds.
+      // Many small reads may arrive together and return more data than the queue holds.
       if (absl::Status full = writes ? absl::OkStatus() : CheckRoomTo(asker); !full.ok()) {
         answer = std::move(full);
       }
@@ -243,7 +243,7 @@ void RequestExchange::Answer(NodeId asker, uint64_t number, absl::StatusOr<Passe
     PutStatus(answer.status(), &refusal);
   }
   rpc_.Reply(asker, number, std::move(answer.ok() ? *answer : refusal));
-  // Only now, so that no answer to a reminder overtakes this one.
+  // Erase after sending, so that no answer to a reminder overtakes this one.
   const MutexLock lock(&mutex_);
   askers_[asker].serving.erase(number);
 }

@@ -1,4 +1,3 @@
-// Requests of clients on their way between nodes: both ends.
 #ifndef SERVER_SERVICE_FORWARDING_REQUEST_EXCHANGE_H_
 #define SERVER_SERVICE_FORWARDING_REQUEST_EXCHANGE_H_
 
@@ -23,24 +22,24 @@
 
 namespace quorate {
 
-// A request is served at most once, though the network may bring it twice: a write need not have a
-// request id, and one that was refused as not done must never be done. So it is meant for one life
-// of its receiver, which remembers the numbers that it has seen.
+// Forwards clients' requests to other nodes, and serves those forwarded here. A request is served
+// at most once even if the network duplicates it, because a write need not have a request id, and
+// one refused as "not done" must never be done. So each request names one run of its receiver, by
+// that run's nonce, and the receiver remembers the numbers that it has seen.
 //
-// A question is open until its deadline, however slow the other node is, unless that hangs up,
-// falls silent or starts anew. Either message may be lost between two nodes that live, so each
-// second the asker sends the number alone: a reminder. Who serves it says nothing. Who has never
-// seen it says that it is not done, and never will be; who has answered, that the answer is lost.
+// A call stays open until its deadline unless the receiver disconnects, falls silent or restarts.
+// Messages can be lost between live nodes, so each second the sender sends a reminder: the number
+// without the request. A receiver that is still serving the call ignores it. One that never saw the
+// call replies "not done" and will never serve it. One that has answered reports the answer lost.
 //
-// Owned by the node. Any thread; callbacks come on the thread that received the answer or on a
-// loop, and must not block.
+// The node owns it. Thread-safe. Callbacks run on the receiving thread or a loop; none may block.
 class RequestExchange final : public ForwardingClient, public EnvelopeReceiver {
  public:
-  // While more waits to be sent to a node, nothing is passed on to it or served for it. The queue
-  // is Raft's too: it must neither fill up nor hold up a heartbeat for long.
+  // While the send queue to a node is longer, nothing is forwarded to it or served for it. Raft
+  // shares the queue, so it must neither fill up nor delay a heartbeat for long.
   static constexpr size_t kQueuedBytesMax = size_t{16} << 20;
 
-  // All outlive it.
+  // The pointers must outlive the exchange.
   struct Parts {
     Clock* clock;
     Executor* control;
@@ -48,14 +47,14 @@ class RequestExchange final : public ForwardingClient, public EnvelopeReceiver {
     const AddressBook* addresses;
     const Liveness* liveness;
     const PublishedView* view;
-    // Serves what is asked of this node, passes nothing on, and never waits on the calling thread.
+    // Serves requests locally. It never forwards them and never blocks the calling thread.
     KeyValueService* here;
-    // What other nodes ask counts against these bounds.
+    // Requests from other nodes count against its limits.
     Admission* admission;
     MetricsRegistry* metrics;
-    // Of this life.
+    // Identifies this run of the node.
     uint64_t nonce;
-    // A node without a heartbeat for so long is not asked, nor waited for.
+    // A node that sends no heartbeat for this long is neither asked nor waited for.
     Duration silence_max;
   };
 
@@ -79,24 +78,23 @@ class RequestExchange final : public ForwardingClient, public EnvelopeReceiver {
     Callback<internal::v1::PassedAnswer> done;
     void operator()(absl::StatusOr<internal::v1::PassedAnswer> answer);
   };
-  // The newest life of a node that has asked.
+  // The requests received from the latest run of another node.
   struct Asker {
     uint64_t boot = 0;
     ReplayWindow seen;
-    std::set<uint64_t> serving;  // no more than the admission has let in
+    std::set<uint64_t> serving;  // limited by admission control
   };
-  // What is known of a number that arrives.
   enum class Arrival : uint8_t { kOfAnotherLife, kNew, kBeingServed, kAnswered };
 
-  // QUEUE_FULL, not done.
+  // Returns QUEUE_FULL (not done) if the send queue exceeds kQueuedBytesMax.
   [[nodiscard]] absl::Status CheckRoomTo(NodeId node_id) const;
   void LookLater(uint64_t number, MonotonicTime deadline);
   void Look(uint64_t number);
-  // OK: an answer may still come.
+  // Returns OK while an answer may still arrive.
   [[nodiscard]] absl::Status WhyUnanswered(const Question& question) const;
   void OnRequest(const internal::v1::Envelope& envelope,
                  const internal::v1::PassedRequest& request);
-  // A new one is being served from now on, until Answer.
+  // Classifies an incoming number. A new one counts as being served until Answer is called.
   [[nodiscard]] Arrival Arrive(const internal::v1::Envelope& envelope,
                                const internal::v1::PassedRequest& request);
   void Serve(NodeId asker, const internal::v1::PassedRequest& request);
