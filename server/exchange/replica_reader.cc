@@ -15,12 +15,12 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 // An answer of the leader takes a round trip, and perhaps one from there to a majority.
-constexpr Duration kQuestionTime = milliseconds(500);
+constexpr Duration kReadIndexTimeout = milliseconds(500);
 // The time allowed for entries up to the read index to arrive and be applied here.
 constexpr Duration kCatchUpTime = milliseconds(1000);
 // The first and the longest retry delay of a session read while no leader answers.
-constexpr Duration kLookAgain = milliseconds(50);
-constexpr Duration kLookAgainMax = seconds(1);
+constexpr Duration kSessionRetryDelay = milliseconds(50);
+constexpr Duration kSessionRetryDelayMax = seconds(1);
 
 int64_t Millis(Duration duration) { return std::chrono::ceil<milliseconds>(duration).count(); }
 
@@ -53,9 +53,9 @@ ReplicaRead ReplicaReader::WithAge(GroupId group, MonotonicTime arrived, ReadAns
   return {.answer = std::move(answer), .age = age};
 }
 
-void ReplicaReader::GetAny(GroupId group, std::string key, CallOptions terms,
+void ReplicaReader::GetAny(GroupId group, std::string key, CallOptions options,
                            Callback<ReplicaRead> done) {
-  parts_.host->GetApplied(group, std::move(key), 0, terms,
+  parts_.host->GetApplied(group, std::move(key), 0, options,
                           [this, group, arrived = parts_.clock->Now(),
                            done = std::move(done)](absl::StatusOr<ReadAnswer> answer) mutable {
                             answer.ok() ? done(WithAge(group, arrived, *std::move(answer)))
@@ -88,12 +88,12 @@ void ReplicaReader::AwaitBound(GroupId group, Duration bound, MonotonicTime arri
 }
 
 void ReplicaReader::ReadPage(GroupId group, PageQuery query, std::optional<Duration> bound,
-                             CallOptions terms, Callback<PageAnswer> done) {
+                             CallOptions options, Callback<PageAnswer> done) {
   const MonotonicTime arrived = parts_.clock->Now();
   if (!bound) {
     query.applied_from = 0;
     parts_.host->ReadPage(
-        group, std::move(query), terms,
+        group, std::move(query), options,
         [this, group, arrived, done = std::move(done)](absl::StatusOr<PageAnswer> page) mutable {
           if (page.ok()) {
             page->age = AgeOf(group, arrived, page->applied_index);
@@ -102,15 +102,15 @@ void ReplicaReader::ReadPage(GroupId group, PageQuery query, std::optional<Durat
         });
     return;
   }
-  AwaitBound(group, *bound, arrived, terms.deadline,
-             [this, group, query = std::move(query), terms, arrived,
+  AwaitBound(group, *bound, arrived, options.deadline,
+             [this, group, query = std::move(query), options, arrived,
               done = std::move(done)](const absl::StatusOr<Proof>& proof) mutable {
                if (!proof.ok()) {
                  done(proof.status());
                  return;
                }
                query.applied_from = proof->index;
-               parts_.host->ReadPage(group, std::move(query), terms,
+               parts_.host->ReadPage(group, std::move(query), options,
                                      [age = AgeAt(arrived, proof->asked), done = std::move(done)](
                                          absl::StatusOr<PageAnswer> page) mutable {
                                        if (page.ok()) {
@@ -121,11 +121,11 @@ void ReplicaReader::ReadPage(GroupId group, PageQuery query, std::optional<Durat
              });
 }
 
-void ReplicaReader::GetBounded(GroupId group, std::string key, Duration bound, CallOptions terms,
+void ReplicaReader::GetBounded(GroupId group, std::string key, Duration bound, CallOptions options,
                                Callback<ReplicaRead> done) {
   const MonotonicTime arrived = parts_.clock->Now();
-  AwaitBound(group, bound, arrived, terms.deadline,
-             [this, group, key = std::move(key), terms, arrived,
+  AwaitBound(group, bound, arrived, options.deadline,
+             [this, group, key = std::move(key), options, arrived,
               done = std::move(done)](const absl::StatusOr<Proof>& proof) mutable {
                if (!proof.ok()) {
                  done(proof.status());
@@ -133,7 +133,7 @@ void ReplicaReader::GetBounded(GroupId group, std::string key, Duration bound, C
                }
                // The index was applied, but the replica may have been replaced since.
                parts_.host->GetApplied(
-                   group, std::move(key), proof->index, terms,
+                   group, std::move(key), proof->index, options,
                    [age = AgeAt(arrived, proof->asked),
                     done = std::move(done)](absl::StatusOr<ReadAnswer> answer) mutable {
                      answer.ok() ? done(ReplicaRead{.answer = *std::move(answer), .age = age})
@@ -148,25 +148,25 @@ struct ReplicaReader::SinceRead {
   GroupId group;
   std::string key;
   Version seen;
-  CallOptions terms;
+  CallOptions options;
   MonotonicTime arrived;
   Callback<ReplicaRead> done;
-  Duration pause = kLookAgain;
+  Duration pause = kSessionRetryDelay;
 };
 
-void ReplicaReader::GetSince(GroupId group, std::string key, Version seen, CallOptions terms,
+void ReplicaReader::GetSince(GroupId group, std::string key, Version seen, CallOptions options,
                              Callback<ReplicaRead> done) {
   Step(std::make_shared<SinceRead>(SinceRead{.group = group,
                                              .key = std::move(key),
                                              .seen = seen,
-                                             .terms = terms,
+                                             .options = options,
                                              .arrived = parts_.clock->Now(),
                                              .done = std::move(done)}),
        0);
 }
 
 void ReplicaReader::Step(const std::shared_ptr<SinceRead>& read, uint64_t from_index) {
-  parts_.host->GetApplied(read->group, read->key, from_index, read->terms,
+  parts_.host->GetApplied(read->group, read->key, from_index, read->options,
                           [this, read, from_index](absl::StatusOr<ReadAnswer> answer) {
                             if (!answer.ok()) {
                               read->done(answer.status());
@@ -182,7 +182,7 @@ void ReplicaReader::Step(const std::shared_ptr<SinceRead>& read, uint64_t from_i
 }
 
 void ReplicaReader::CatchUp(const std::shared_ptr<SinceRead>& read) {
-  AwaitProof(read->group, parts_.clock->Now(), read->terms.deadline,
+  AwaitProof(read->group, parts_.clock->Now(), read->options.deadline,
              [this, read](absl::StatusOr<Proof> proof) {
                proof.ok() ? Step(read, proof->index) : StepLater(read, proof.status());
              });
@@ -190,8 +190,8 @@ void ReplicaReader::CatchUp(const std::shared_ptr<SinceRead>& read) {
 
 void ReplicaReader::StepLater(const std::shared_ptr<SinceRead>& read, const absl::Status& why) {
   const MonotonicTime next = parts_.clock->Now() + read->pause;
-  read->pause = std::min(2 * read->pause, kLookAgainMax);
-  if (next < read->terms.deadline) {
+  read->pause = std::min(2 * read->pause, kSessionRetryDelayMax);
+  if (next < read->options.deadline) {
     parts_.control->PostAt(next, [this, read] { Step(read, 0); });
     return;
   }
@@ -258,7 +258,7 @@ void ReplicaReader::Ask(GroupId group) {
     OnFailed(group, asked, absl::UnavailableError("it knows no leader"));
     return;
   }
-  parts_.indexes->Ask(leader, group, asked + kQuestionTime,
+  parts_.indexes->Ask(leader, group, asked + kReadIndexTimeout,
                       [this, group, asked, leader](absl::StatusOr<uint64_t> index) {
                         if (index.ok()) {
                           OnIndex(group, {.asked = asked, .index = *index});

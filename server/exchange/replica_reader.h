@@ -49,16 +49,16 @@ class ReplicaReader {
   explicit ReplicaReader(Parts parts) : parts_(std::move(parts)) {}
 
   // Reads the local value, however stale.
-  void GetAny(GroupId group, std::string key, CallOptions terms, Callback<ReplicaRead> done);
+  void GetAny(GroupId group, std::string key, CallOptions options, Callback<ReplicaRead> done);
   // Reads a value that is at most `bound` stale. Sends no message while the last proof is recent
   // enough. Fails with TOO_STALE if it is not, and no leader provides a new one.
-  void GetBounded(GroupId group, std::string key, Duration bound, CallOptions terms,
+  void GetBounded(GroupId group, std::string key, Duration bound, CallOptions options,
                   Callback<ReplicaRead> done);
   // Reads once the local replica has reached version `seen`; fails with TOO_STALE at the deadline.
-  void GetSince(GroupId group, std::string key, Version seen, CallOptions terms,
+  void GetSince(GroupId group, std::string key, Version seen, CallOptions options,
                 Callback<ReplicaRead> done);
   // Reads a page and its age, like GetBounded if `bound` is set and like GetAny otherwise.
-  void ReadPage(GroupId group, PageQuery query, std::optional<Duration> bound, CallOptions terms,
+  void ReadPage(GroupId group, PageQuery query, std::optional<Duration> bound, CallOptions options,
                 Callback<PageAnswer> done);
 
  private:

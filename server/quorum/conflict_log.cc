@@ -42,7 +42,7 @@ void ConflictLog::Remove(uint64_t group, const std::string& key, const std::stri
 
 ConflictLog::Entries::iterator ConflictLog::Find(uint64_t group, const std::string& key,
                                                  const std::string& version) {
-  const auto last = static_cast<std::ptrdiff_t>(std::min(entries_.size(), kLookedAtMax));
+  const auto last = static_cast<std::ptrdiff_t>(std::min(entries_.size(), kSearchedMax));
   return std::find_if(entries_.end() - last, entries_.end(), [&](const Entry& entry) {
     return entry.group == group && entry.lost.version() == version && entry.lost.key() == key;
   });

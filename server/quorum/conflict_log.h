@@ -50,7 +50,7 @@ class ConflictLog {
                                        const std::string& version)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
-  static constexpr size_t kLookedAtMax = 64;
+  static constexpr size_t kSearchedMax = 64;
 
   const Clock* const clock_;
   const size_t entries_max_;

@@ -18,7 +18,7 @@ namespace {
 
 using internal::v1::OwnerRequest;
 
-constexpr Duration kMendTimeout = std::chrono::seconds(1);
+constexpr Duration kReadRepairTimeout = std::chrono::seconds(1);
 
 OwnerRequest ReadOf(const std::string& key, bool version_only) {
   OwnerRequest request;
@@ -27,9 +27,9 @@ OwnerRequest ReadOf(const std::string& key, bool version_only) {
   return request;
 }
 
-bool IsThere(const OwnerReply& voice, uint64_t now_us) {
-  return voice.answer && !voice.version.IsNone() && !voice.answer->deleted() &&
-         !HasExpired(voice.answer->expiry_us(), now_us);
+bool IsThere(const OwnerReply& reply, uint64_t now_us) {
+  return reply.answer && !reply.version.IsNone() && !reply.answer->deleted() &&
+         !HasExpired(reply.answer->expiry_us(), now_us);
 }
 
 // One running read. Its rounds keep it alive.
@@ -55,30 +55,31 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
         {.request = ReadOf(found_.key, /*version_only=*/false),
          .needed = needed,
          .deadline = deadline_,
-         .enough = [needed](const OwnerVoices& voices) { return CountAnswers(voices) >= needed; }},
-        [self = shared_from_this()](const OwnerVoices& voices, bool enough) {
-          self->OnRead(voices, enough);
+         .enough =
+             [needed](const OwnerVoices& replies) { return CountAnswers(replies) >= needed; }},
+        [self = shared_from_this()](const OwnerVoices& replies, bool enough) {
+          self->OnRead(replies, enough);
         });
   }
 
  private:
-  void OnRead(const OwnerVoices& voices, bool enough) {
+  void OnRead(const OwnerVoices& replies, bool enough) {
     if (!enough) {
       if (Renew(*context_, &partition_)) {
         Start();
       } else {
-        done_(TooFewAnswered(partition_, voices, partition_.read_quorum, {}));
+        done_(TooFewAnswered(partition_, replies, partition_.read_quorum, {}));
       }
       return;
     }
-    answer_.served_by = NodesWith(voices, Version());
+    answer_.served_by = NodesWith(replies, Version());
     if (partition_.siblings) {
-      if (absl::Status status = Unite(voices); !status.ok()) {
+      if (absl::Status status = Unite(replies); !status.ok()) {
         done_(std::move(status));
         return;
       }
     } else {
-      const OwnerReply& newest = *Newest(voices);
+      const OwnerReply& newest = *Newest(replies);
       answer_.version = newest.version;
       const uint64_t now_us = WallMicrosOf(*context_);
       answer_.found = IsThere(newest, now_us);
@@ -95,22 +96,22 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
       Answer();  // the tombstone is about to go everywhere
       return;
     }
-    const size_t with = CountWith(voices, answer_.version);
+    const size_t with = CountWith(replies, answer_.version);
     if (partition_.atomic && !answer_.version.IsNone() && with < partition_.write_quorum) {
       WriteBack();
       return;
     }
     // This comes first because Answer moves the value away.
-    PlannedReplacement(voices);
+    ReadRepair(replies);
     Answer();
   }
 
   // Merges the siblings of all answers into one record.
-  absl::Status Unite(const OwnerVoices& voices) {
+  absl::Status Unite(const OwnerVoices& replies) {
     united_ = SiblingSet();
-    for (const OwnerReply& voice : voices) {
-      if (voice.answer) {
-        auto set = SiblingSet::FromRecord(voice.answer->value());
+    for (const OwnerReply& reply : replies) {
+      if (reply.answer) {
+        auto set = SiblingSet::FromRecord(reply.answer->value());
         if (!set.ok()) {
           return set.status();
         }
@@ -127,36 +128,37 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
 
   void WriteBack() {
     const size_t needed = partition_.write_quorum;
-    OwnerRound::Run(
-        context_, partition_,
-        {.request = MergeOf(found_, answer_.version),
-         .needed = needed,
-         .ask_all = true,
-         .deadline = deadline_,
-         .enough = [version = answer_.version, needed](
-                       const OwnerVoices& voices) { return CountWith(voices, version) >= needed; }},
-        [self = shared_from_this(), needed](const OwnerVoices& voices, bool enough) {
-          if (enough) {
-            self->Answer();
-          } else if (Renew(*self->context_, &self->partition_)) {
-            self->Start();
-          } else {
-            self->done_(TooFewAnswered(self->partition_, voices, needed, {}));
-          }
-        });
+    OwnerRound::Run(context_, partition_,
+                    {.request = MergeOf(found_, answer_.version),
+                     .needed = needed,
+                     .ask_all = true,
+                     .deadline = deadline_,
+                     .enough =
+                         [version = answer_.version, needed](const OwnerVoices& replies) {
+                           return CountWith(replies, version) >= needed;
+                         }},
+                    [self = shared_from_this(), needed](const OwnerVoices& replies, bool enough) {
+                      if (enough) {
+                        self->Answer();
+                      } else if (Renew(*self->context_, &self->partition_)) {
+                        self->Start();
+                      } else {
+                        self->done_(TooFewAnswered(self->partition_, replies, needed, {}));
+                      }
+                    });
   }
 
   // There is no retry: a later read repairs any owner that is missed.
-  void PlannedReplacement(const OwnerVoices& voices) const {
+  void ReadRepair(const OwnerVoices& replies) const {
     OwnerRequest request = MergeOf(found_, answer_.version);
     request.set_group_id(partition_.group);
     request.set_placement_epoch(partition_.placement_epoch);
-    for (const OwnerReply& voice : voices) {
+    for (const OwnerReply& reply : replies) {
       // A stand-in holds only hints, so it needs no repair.
-      if (voice.answer && !voice.stands_in_for && voice.version < answer_.version) {
-        request.set_owner(voice.owner.replica.value());
-        context_->owners->Ask(voice.owner.node, request, context_->clock->Now() + kMendTimeout,
-                              [](const auto&) {});
+      if (reply.answer && !reply.stands_in_for && reply.version < answer_.version) {
+        request.set_owner(reply.owner.replica.value());
+        context_->owners->Ask(reply.owner.node, request,
+                              context_->clock->Now() + kReadRepairTimeout, [](const auto&) {});
       }
     }
   }
@@ -223,17 +225,18 @@ class WriteOperation : public std::enable_shared_from_this<WriteOperation> {
         {.request = ReadOf(value_.key, /*version_only=*/true),
          .needed = needed,
          .deadline = deadline_,
-         .enough = [needed](const OwnerVoices& voices) { return CountAnswers(voices) >= needed; }},
-        [self = shared_from_this()](const OwnerVoices& voices, bool enough) {
+         .enough =
+             [needed](const OwnerVoices& replies) { return CountAnswers(replies) >= needed; }},
+        [self = shared_from_this()](const OwnerVoices& replies, bool enough) {
           if (!enough) {
             if (Renew(*self->context_, &self->partition_)) {
               self->Start();
             } else {
-              self->Fail(voices, self->partition_.read_quorum, Sent::kNothing);
+              self->Fail(replies, self->partition_.read_quorum, Sent::kNothing);
             }
             return;
           }
-          const OwnerReply& newest = *Newest(voices);
+          const OwnerReply& newest = *Newest(replies);
           self->answer_.existed = IsThere(newest, WallMicrosOf(*self->context_));
           self->Send(newest.version.stamp());
         });
@@ -248,7 +251,7 @@ class WriteOperation : public std::enable_shared_from_this<WriteOperation> {
     sent_wall_us_ = WallMicrosOf(*context_);
     sent_at_ = context_->clock->Now();
     value_.expiry_us = ExpiryAfter(ttl_ms_, sent_wall_us_);
-    const GivenStamp given = stamps_->Next(partition_.self, std::max(seen, partition_.floor));
+    const IssuedStamp given = stamps_->Next(partition_.self, std::max(seen, partition_.floor));
     earlier_ =
         std::exchange(answer_.version, Version::Make(partition_.era, given.stamp, given.tie));
     fresh_ = given.fresh;
@@ -277,29 +280,29 @@ class WriteOperation : public std::enable_shared_from_this<WriteOperation> {
                      .self_last = ttl_ms_ != 0 || (fresh_ && !stamps_->IsProven()),
                      .deadline = deadline_,
                      .enough =
-                         [version, needed, newer_counts](const OwnerVoices& voices) {
-                           return JudgeWrite(voices, version, needed, newer_counts) !=
+                         [version, needed, newer_counts](const OwnerVoices& replies) {
+                           return JudgeWrite(replies, version, needed, newer_counts) !=
                                   WriteVerdict::kWait;
                          }},
-                    [self = shared_from_this()](const OwnerVoices& voices, bool enough) {
-                      self->OnMerged(voices, enough);
+                    [self = shared_from_this()](const OwnerVoices& replies, bool enough) {
+                      self->OnMerged(replies, enough);
                     });
   }
 
   // The newest record that a deletion replaced shows whether the key existed, unless it is the same
   // deletion under an earlier stamp. An owner that does not report it, such as one running an older
   // release, may have had the key. An atomic deletion has read the key beforehand.
-  void NoteReplaced(const OwnerVoices& voices) {
+  void NoteReplaced(const OwnerVoices& replies) {
     if (partition_.atomic) {
       return;
     }
     bool have_all_told = true;
-    for (const OwnerReply& voice : voices) {
-      if (!voice.answer || !voice.answer->has_replaced()) {
-        have_all_told = have_all_told && !voice.answer;
+    for (const OwnerReply& reply : replies) {
+      if (!reply.answer || !reply.answer->has_replaced()) {
+        have_all_told = have_all_told && !reply.answer;
         continue;
       }
-      const internal::v1::ReplacedRecord& replaced = voice.answer->replaced();
+      const internal::v1::ReplacedRecord& replaced = reply.answer->replaced();
       const Version version = Version::FromBytes(replaced.version()).value_or(Version());
       if (!version.IsNone() && version >= replaced_ && version != earlier_) {
         replaced_ = version;
@@ -310,18 +313,18 @@ class WriteOperation : public std::enable_shared_from_this<WriteOperation> {
     answer_.existed = has_replaced_value_ || !have_all_told;
   }
 
-  void OnMerged(const OwnerVoices& voices, bool enough) {
-    NoteReplaced(voices);
+  void OnMerged(const OwnerVoices& replies, bool enough) {
+    NoteReplaced(replies);
     const bool taken_elsewhere =
-        std::any_of(voices.begin(), voices.end(), [this](const OwnerReply& voice) {
-          return voice.answer && voice.owner.node != partition_.self;
+        std::any_of(replies.begin(), replies.end(), [this](const OwnerReply& reply) {
+          return reply.answer && reply.owner.node != partition_.self;
         });
     if (fresh_ && taken_elsewhere) {
       stamps_->Prove();
     }
     if (!enough) {
       const uint32_t era = partition_.era;
-      may_be_stored_ = may_be_stored_ || MayBeStored(voices);
+      may_be_stored_ = may_be_stored_ || MayBeStored(replies);
       // A write that may be stored keeps its version under a new placement. With a higher one it
       // could reappear after being overwritten.
       const bool renewed = Renew(*context_, &partition_) && partition_.era == era;
@@ -331,26 +334,26 @@ class WriteOperation : public std::enable_shared_from_this<WriteOperation> {
       } else if (renewed && !may_be_stored_) {
         Start();  // a version from before may be below others, or what was purged
       } else {
-        Fail(voices, partition_.write_quorum, Sent::kValue);
+        Fail(replies, partition_.write_quorum, Sent::kValue);
       }
       return;
     }
-    if (JudgeWrite(voices, answer_.version, partition_.write_quorum, above_earlier_) ==
+    if (JudgeWrite(replies, answer_.version, partition_.write_quorum, above_earlier_) ==
         WriteVerdict::kRestamp) {
       answer_.restamped = true;
       may_be_stored_ = true;  // under the first version, whatever becomes of the second
-      Send(Newest(voices)->version.stamp());
+      Send(Newest(replies)->version.stamp());
       return;
     }
-    answer_.stored_by = NodesWith(voices, answer_.version);
+    answer_.stored_by = NodesWith(replies, answer_.version);
     answer_.linearizable = partition_.linearizable;
     done_(std::move(answer_));
   }
 
   enum class Sent : uint8_t { kNothing, kValue };
-  void Fail(const OwnerVoices& voices, size_t needed, Sent sent) {
-    const bool may_be_stored = may_be_stored_ || (sent == Sent::kValue && MayBeStored(voices));
-    done_(TooFewAnswered(partition_, voices, needed,
+  void Fail(const OwnerVoices& replies, size_t needed, Sent sent) {
+    const bool may_be_stored = may_be_stored_ || (sent == Sent::kValue && MayBeStored(replies));
+    done_(TooFewAnswered(partition_, replies, needed,
                          {.write = true, .may_be_stored = may_be_stored}));
   }
 
@@ -362,7 +365,7 @@ class WriteOperation : public std::enable_shared_from_this<WriteOperation> {
   Callback<QuorumWrite> done_;
   QuorumWrite answer_;
   Version earlier_;     // before the present one; none: it is the first
-  bool fresh_ = false;  // the version's stamp (GivenStamp)
+  bool fresh_ = false;  // the version's stamp (IssuedStamp)
   // Its version is above those of all writes that were acknowledged before.
   bool above_earlier_ = false;
   // The current version's ttl, and when it was issued by each clock.

@@ -45,7 +45,7 @@ void DigestTracker::Look(MonotonicTime now, const std::vector<uint64_t>& here,
     // Equal parts are removed from `open_` and the earlier samples, which are compacted in place.
     const size_t kept = latest.of_open.size();
     bool lasts = now - *begun_ >= kHiddenMax;
-    for (Differences& look : looks_) {
+    for (Differences& look : samples_) {
       look.of_open[kept] = look.of_open[i];
       lasts = lasts || (look.of_open[kept] == difference && now - look.seen >= kSettled);
     }
@@ -60,15 +60,15 @@ void DigestTracker::Look(MonotonicTime now, const std::vector<uint64_t>& here,
 
 void DigestTracker::Keep(Differences latest) {
   open_.resize(latest.of_open.size());
-  if (looks_.size() == kLooksMax) {
-    looks_.erase(looks_.begin());
+  if (samples_.size() == kSamplesMax) {
+    samples_.erase(samples_.begin());
   }
-  for (Differences& look : looks_) {
+  for (Differences& look : samples_) {
     look.of_open.resize(open_.size());
     look.of_open.shrink_to_fit();
   }
   latest.of_open.shrink_to_fit();
-  looks_.push_back(std::move(latest));
+  samples_.push_back(std::move(latest));
 }
 
 }  // namespace quorate

@@ -45,7 +45,7 @@ class DigestTracker {
   [[nodiscard]] const std::string& lasting() const { return lasting_; }
 
  private:
-  static constexpr size_t kLooksMax = 8;
+  static constexpr size_t kSamplesMax = 8;
   // One sample's differences for the parts in `open_`, in the same order.
   struct Differences {
     MonotonicTime seen;
@@ -57,7 +57,7 @@ class DigestTracker {
   // vectors keep a sample no larger than the digest.
   std::optional<MonotonicTime> begun_;  // time of the first sample
   std::vector<uint16_t> open_;          // parts that differed in every sample
-  std::vector<Differences> looks_;
+  std::vector<Differences> samples_;
   std::string lasting_;
 };
 

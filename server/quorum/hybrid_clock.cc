@@ -11,7 +11,7 @@ namespace {
 constexpr WallMicros kSkewMicros =
     std::chrono::duration_cast<std::chrono::microseconds>(kClockSkewMax).count();
 constexpr uint64_t kFarBit = 1;
-constexpr uint64_t kTurnsMask = 0x7f;
+constexpr uint64_t kRewindsMask = 0x7f;
 
 }  // namespace
 
@@ -19,16 +19,16 @@ bool IsTooFarAhead(uint64_t stamp, WallMicros wall) {
   return stamp > StampFromMicros(wall + kSkewMicros);
 }
 
-GivenStamp HybridClock::Next(NodeId node, uint64_t seen) {
+IssuedStamp HybridClock::Next(NodeId node, uint64_t seen) {
   const WallMicros wall = clock_->WallNow();
   const MutexLock lock(&mutex_);
   // The wall clock was set back: owners would refuse whatever follows the last stamp.
   if (IsTooFarAhead(last_, wall)) {
     last_ = 0;
-    ++turns_;
+    ++rewinds_;
   }
   const uint64_t tie =
-      (node.value() & 0xffff) << 24 | (boot_ & 0xffff) << 8 | (turns_ & kTurnsMask) << 1;
+      (node.value() & 0xffff) << 24 | (boot_ & 0xffff) << 8 | (rewinds_ & kRewindsMask) << 1;
   const uint64_t own = std::max(last_ + 1, StampFromMicros(wall));
   if (seen < own) {
     last_ = own;

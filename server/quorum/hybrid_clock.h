@@ -14,14 +14,14 @@ namespace quorate {
 
 // The stamp and tie-breaker of one version. The pair is unique across nodes, across restarts, and
 // when the wall clock is set back.
-struct GivenStamp {
+struct IssuedStamp {
   uint64_t stamp = 0;
   uint64_t tie = 0;
   // True if the stamp comes from this node's clock; owners then check it against theirs. False if
   // it was raised to exceed a stored stamp.
   bool fresh = true;
 
-  friend bool operator==(const GivenStamp&, const GivenStamp&) = default;
+  friend bool operator==(const IssuedStamp&, const IssuedStamp&) = default;
 };
 
 // Issues a coordinator's versions: a hybrid logical clock (Kulkarni et al., OPODIS 2014).
@@ -33,7 +33,7 @@ class HybridClock {
 
   // Returns a stamp above `seen` and, unless the wall clock was set back, above all earlier ones.
   // `node` is this node's id. The tie-breaker holds 16 bits each of `node` and `boot`.
-  [[nodiscard]] GivenStamp Next(NodeId node, uint64_t seen);
+  [[nodiscard]] IssuedStamp Next(NodeId node, uint64_t seen);
 
   // Records that another node has accepted a fresh stamp from this clock.
   void Prove();
@@ -53,7 +53,7 @@ class HybridClock {
   // The last stamp far ahead of the wall clock. It is kept apart so as not to raise normal stamps.
   uint64_t last_far_ ABSL_GUARDED_BY(mutex_) = 0;
   // Counts how often the wall clock was set back. Stamps then repeat, with another tie-breaker.
-  uint64_t turns_ ABSL_GUARDED_BY(mutex_) = 0;
+  uint64_t rewinds_ ABSL_GUARDED_BY(mutex_) = 0;
   std::optional<Duration> proven_offset_ ABSL_GUARDED_BY(mutex_);
 };
 

@@ -18,8 +18,8 @@ constexpr WallMicros kHourMicros = 3'600'000'000;
 class HybridClockTest : public ::testing::Test {
  protected:
   // Fails when the same version comes a second time.
-  GivenStamp Next(HybridClock* clock, uint64_t seen = 0) {
-    const GivenStamp given = clock->Next(NodeId(3), seen);
+  IssuedStamp Next(HybridClock* clock, uint64_t seen = 0) {
+    const IssuedStamp given = clock->Next(NodeId(3), seen);
     EXPECT_TRUE(given_.emplace(given.stamp, given.tie).second) << given.stamp << " " << given.tie;
     return given;
   }
@@ -30,12 +30,12 @@ class HybridClockTest : public ::testing::Test {
 };
 
 TEST_F(HybridClockTest, GoesWithTheWallClockAndAboveWhatWasSeen) {
-  const GivenStamp first = Next(&clock_);
+  const IssuedStamp first = Next(&clock_);
   EXPECT_EQ(first.stamp, StampFromMicros(time_.WallNow()));
   EXPECT_TRUE(first.fresh);
   EXPECT_GT(Next(&clock_).stamp, first.stamp) << "in the same moment";
   const uint64_t seen = first.stamp + (uint64_t{100} << 16);  // 100 ms ahead
-  const GivenStamp above = Next(&clock_, seen);
+  const IssuedStamp above = Next(&clock_, seen);
   EXPECT_EQ(above.stamp, seen + 1);
   EXPECT_FALSE(above.fresh);
   EXPECT_GT(Next(&clock_).stamp, above.stamp);
@@ -43,7 +43,7 @@ TEST_F(HybridClockTest, GoesWithTheWallClockAndAboveWhatWasSeen) {
 
 TEST_F(HybridClockTest, WhatIsFarAheadDoesNotPullTheClock) {
   const uint64_t far = StampFromMicros(time_.WallNow() + kHourMicros);
-  const GivenStamp above = Next(&clock_, far);
+  const IssuedStamp above = Next(&clock_, far);
   EXPECT_GT(above.stamp, far);
   EXPECT_FALSE(above.fresh);
   EXPECT_GT(Next(&clock_, far).stamp, above.stamp) << "two writes of one key";
@@ -77,7 +77,7 @@ TEST_F(HybridClockTest, version_never_given_twice) {
     for (const uint64_t node : {1, 2, 3}) {
       HybridClock clock(&time_, boot);
       for (const uint64_t seen : {uint64_t{0}, now + 1000, far, uint64_t{0}, far}) {
-        const GivenStamp given = clock.Next(NodeId(node), seen);
+        const IssuedStamp given = clock.Next(NodeId(node), seen);
         EXPECT_GT(given.stamp, seen);
         EXPECT_TRUE(given_.emplace(given.stamp, given.tie).second) << node << " " << boot;
       }

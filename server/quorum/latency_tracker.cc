@@ -18,7 +18,7 @@ void LatencyTracker::Record(Duration time) {
   usual_.store(std::max<int64_t>(*usual, 1), std::memory_order_relaxed);
 }
 
-Duration LatencyTracker::AttemptTimeouts(Duration most) const {
+Duration LatencyTracker::HedgeDelay(Duration most) const {
   const int64_t usual = usual_.load(std::memory_order_relaxed);
   return usual == 0 ? most : std::clamp(Duration(usual), kLeast, most);
 }

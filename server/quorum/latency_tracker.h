@@ -17,7 +17,7 @@ class LatencyTracker {
  public:
   void Record(Duration time);
   // Returns how long to wait before hedging: at most `most`, and exactly that with few samples.
-  [[nodiscard]] Duration AttemptTimeouts(Duration most) const;
+  [[nodiscard]] Duration HedgeDelay(Duration most) const;
 
  private:
   static constexpr size_t kKept = 128;

@@ -65,7 +65,7 @@ OwnerAnswer AnswerOf(absl::StatusOr<ReadAnswer> read, bool version_only) {
   return answer;
 }
 
-void Read(ReplicaHost* host, const OwnerRequest& request, CallOptions terms,
+void Read(ReplicaHost* host, const OwnerRequest& request, CallOptions options,
           absl::AnyInvocable<void(OwnerAnswer)> done) {
   const GroupId group = GroupOfOwner(ReplicaId(request.owner()));
   const bool version_only = request.read().version_only();
@@ -73,7 +73,7 @@ void Read(ReplicaHost* host, const OwnerRequest& request, CallOptions terms,
     done(AnswerOf(*std::move(leased), version_only));
     return;
   }
-  host->Get(group, request.read().key(), terms,
+  host->Get(group, request.read().key(), options,
             [version_only, done = std::move(done)](absl::StatusOr<ReadAnswer> read) mutable {
               done(AnswerOf(std::move(read), version_only));
             });
@@ -114,14 +114,14 @@ OwnerAnswer AnswerOf(absl::StatusOr<WriteAnswer> written) {
 }
 
 // Writes it unless it is here already.
-void WriteOnce(ReplicaHost* host, uint64_t owner, internal::v1::Command command, CallOptions terms,
-               const RecentMerges::Name& name, RecentMerges* merges,
+void WriteOnce(ReplicaHost* host, uint64_t owner, internal::v1::Command command,
+               CallOptions options, const RecentMerges::Name& name, RecentMerges* merges,
                absl::AnyInvocable<void(OwnerAnswer)> done,
                absl::AnyInvocable<void(const WriteAnswer&)> note) {
   if (merges != nullptr && !merges->Begin(name, &done)) {
     return;
   }
-  host->Write(GroupOfOwner(ReplicaId(owner)), std::move(command), terms,
+  host->Write(GroupOfOwner(ReplicaId(owner)), std::move(command), options,
               [name, merges, done = std::move(done),
                note = std::move(note)](absl::StatusOr<WriteAnswer> written) mutable {
                 if (written.ok() && note) {
@@ -136,7 +136,7 @@ void WriteOnce(ReplicaHost* host, uint64_t owner, internal::v1::Command command,
               });
 }
 
-void Merge(ReplicaHost* host, OwnerRequest& request, CallOptions terms, const OwnerMemory& memory,
+void Merge(ReplicaHost* host, OwnerRequest& request, CallOptions options, const OwnerMemory& memory,
            absl::AnyInvocable<void(OwnerAnswer)> done) {
   // The write was restamped above the one that it had lost to.
   if (memory.conflicts != nullptr && !request.merge().earlier().empty()) {
@@ -146,7 +146,8 @@ void Merge(ReplicaHost* host, OwnerRequest& request, CallOptions terms, const Ow
   internal::v1::Command command;
   *command.mutable_merge() = std::move(*request.mutable_merge());
   command.mutable_merge()->set_placement_epoch(request.placement_epoch());
-  WriteOnce(host, request.owner(), std::move(command), terms, name, memory.merges, std::move(done),
+  WriteOnce(host, request.owner(), std::move(command), options, name, memory.merges,
+            std::move(done),
             [group = request.group_id(), fresh = request.fresh_stamp(),
              conflicts = memory.conflicts](const WriteAnswer& written) {
               if (!written.result.fenced()) {
@@ -155,7 +156,7 @@ void Merge(ReplicaHost* host, OwnerRequest& request, CallOptions terms, const Ow
             });
 }
 
-void WriteSibling(ReplicaHost* host, OwnerRequest& request, CallOptions terms,
+void WriteSibling(ReplicaHost* host, OwnerRequest& request, CallOptions options,
                   const OwnerMemory& memory, absl::AnyInvocable<void(OwnerAnswer)> done) {
   OwnerRequest read;
   read.set_owner(request.owner());
@@ -169,11 +170,11 @@ void WriteSibling(ReplicaHost* host, OwnerRequest& request, CallOptions terms,
   command.mutable_sibling_write()->set_placement_epoch(request.placement_epoch());
   *command.mutable_request_id() = request.request_id();
   WriteOnce(
-      host, request.owner(), std::move(command), terms, name, memory.merges,
-      [host, terms, read = std::move(read), done = std::move(done)](OwnerAnswer answer) mutable {
+      host, request.owner(), std::move(command), options, name, memory.merges,
+      [host, options, read = std::move(read), done = std::move(done)](OwnerAnswer answer) mutable {
         // It was placed before: the key has it, or what replaced it since.
         if (answer.code() == 0 && !answer.version().empty() && answer.value().empty()) {
-          Read(host, read, terms, std::move(done));
+          Read(host, read, options, std::move(done));
         } else {
           done(std::move(answer));
         }
@@ -181,12 +182,12 @@ void WriteSibling(ReplicaHost* host, OwnerRequest& request, CallOptions terms,
       nullptr);
 }
 
-void Fence(ReplicaHost* host, const OwnerRequest& request, CallOptions terms,
+void Fence(ReplicaHost* host, const OwnerRequest& request, CallOptions options,
            absl::AnyInvocable<void(OwnerAnswer)> done) {
   internal::v1::Command command;
   command.mutable_fence()->set_placement_epoch(request.placement_epoch());
   host->Write(
-      GroupOfOwner(ReplicaId(request.owner())), std::move(command), terms,
+      GroupOfOwner(ReplicaId(request.owner())), std::move(command), options,
       [done = std::move(done)](const absl::StatusOr<WriteAnswer>& written) mutable {
         OwnerAnswer answer = written.ok() ? OwnerAnswer() : RefusalOf(written.status());
         // A quarantined owner serves no request under any placement.
@@ -195,9 +196,9 @@ void Fence(ReplicaHost* host, const OwnerRequest& request, CallOptions terms,
       });
 }
 
-void Digest(ReplicaHost* host, const OwnerRequest& request, CallOptions terms,
+void Digest(ReplicaHost* host, const OwnerRequest& request, CallOptions options,
             absl::AnyInvocable<void(OwnerAnswer)> done) {
-  host->Digest(GroupOfOwner(ReplicaId(request.owner())), terms,
+  host->Digest(GroupOfOwner(ReplicaId(request.owner())), options,
                [done = std::move(done)](const absl::StatusOr<DigestAnswer>& digest) mutable {
                  if (!digest.ok()) {
                    done(RefusalOf(digest.status()));
@@ -226,7 +227,7 @@ void Compare(ReplicaHost* host, OwnerRequest request, MonotonicTime deadline,
 }
 
 // Returns why clock skew forbids the request, or null if it does not.
-const char* WhyNotByClock(const OwnerRequest& request, WallMicros wall) {
+const char* ClockSkewError(const OwnerRequest& request, WallMicros wall) {
   constexpr int64_t kSkewMaxUs = kClockSkewMax / std::chrono::microseconds(1);
   const Version version = Version::FromBytes(request.merge().version()).value_or(Version());
   const bool expires = request.wall_us() != 0;
@@ -252,9 +253,9 @@ OwnerAnswer RefusedFor(absl::StatusCode code, const char* why) {
 
 void ServeOwner(ReplicaHost* host, const Clock* clock, OwnerRequest request, MonotonicTime deadline,
                 absl::AnyInvocable<void(OwnerAnswer)> done, const OwnerMemory& memory) {
-  const CallOptions terms{.deadline = deadline};
+  const CallOptions options{.deadline = deadline};
   const CallOptions lasting{.deadline = std::max(deadline, clock->Now() + kWriteTimeoutMin)};
-  if (const char* const why = WhyNotByClock(request, clock->WallNow())) {
+  if (const char* const why = ClockSkewError(request, clock->WallNow())) {
     OwnerAnswer answer = RefusedFor(absl::StatusCode::kFailedPrecondition, why);
     answer.set_out(request.has_merge());  // a probe may have waited behind a large write
     done(std::move(answer));
@@ -268,15 +269,15 @@ void ServeOwner(ReplicaHost* host, const Clock* clock, OwnerRequest request, Mon
         memory.merges->Await(NameOf(request, request.read().key(), asked_for), &done)) {
       return;
     }
-    Read(host, request, terms, std::move(done));
+    Read(host, request, options, std::move(done));
     return;
   }
   if (request.has_fence()) {
-    Fence(host, request, terms, std::move(done));
+    Fence(host, request, options, std::move(done));
     return;
   }
   if (request.has_digest()) {
-    Digest(host, request, terms, std::move(done));
+    Digest(host, request, options, std::move(done));
     return;
   }
   if (request.has_compare()) {

@@ -56,9 +56,9 @@ void OwnerExchange::AskPage(const QuorumPartition& partition, const QuorumPartit
                             const PageQuery& query, MonotonicTime until,
                             Callback<PageAnswer> done) {
   const bool stands_in = owner.stands_in;
-  const ReplicaId asked = stands_in ? HintOwnerOf(owner.node) : owner.replica;
+  const ReplicaId target = stands_in ? HintOwnerOf(owner.node) : owner.replica;
   ReadPageRequest request =
-      PageRequestOf(GroupOfOwner(asked), stands_in ? HintsFor(partition.group, query) : query);
+      PageRequestOf(GroupOfOwner(target), stands_in ? HintsFor(partition.group, query) : query);
   request.set_partition_group_id(partition.group);
   request.set_placement_epoch(partition.placement_epoch);
   pages_->Ask(owner.node, std::move(request), until,
@@ -76,7 +76,8 @@ void OwnerExchange::AskPage(const QuorumPartition& partition, const QuorumPartit
 
 void OwnerExchange::OnEnvelope(Envelope envelope) {
   rpc_.Receive(std::move(envelope), [this](OwnerRequest&& request, auto&& reply) {
-    if (request.has_sibling_write() && IsRepeat(NodeId(reply.received.from_node()), reply.number)) {
+    if (request.has_sibling_write() &&
+        IsDuplicate(NodeId(reply.received.from_node()), reply.number)) {
       return;
     }
     const MonotonicTime deadline = rpc_.DeadlineOf(request);
@@ -84,33 +85,33 @@ void OwnerExchange::OnEnvelope(Envelope envelope) {
   });
 }
 
-bool OwnerExchange::IsRepeat(NodeId from_node, uint64_t question) {
+bool OwnerExchange::IsDuplicate(NodeId from_node, uint64_t number) {
   const MutexLock lock(&mutex_);
-  if (!taken_.emplace(from_node, question).second) {
+  if (!seen_.emplace(from_node, number).second) {
     return true;
   }
-  taken_in_order_.emplace_back(from_node, question);
-  if (taken_in_order_.size() > kTakenMax) {
-    taken_.erase(taken_in_order_.front());
-    taken_in_order_.pop_front();
+  seen_in_order_.emplace_back(from_node, number);
+  if (seen_in_order_.size() > kSeenMax) {
+    seen_.erase(seen_in_order_.front());
+    seen_in_order_.pop_front();
   }
   return false;
 }
 
-bool OwnerExchange::IsPlacedHere(const Asked& asked) const {
+bool OwnerExchange::IsPlacedHere(const Target& target) const {
   const auto view = view_->Get();
-  return view != nullptr && view->HasOwner(asked.group, asked.owner, asked.placement_epoch) &&
-         (!asked.fence || view->group(asked.group).placement->epoch() == asked.placement_epoch);
+  return view != nullptr && view->HasOwner(target.group, target.owner, target.placement_epoch) &&
+         (!target.fence || view->group(target.group).placement->epoch() == target.placement_epoch);
 }
 
 void OwnerExchange::Serve(OwnerRequest request, MonotonicTime deadline,
                           absl::AnyInvocable<void(OwnerAnswer)> done) {
-  const Asked asked{.group = request.group_id(),
-                    .owner = request.owner(),
-                    .placement_epoch = request.placement_epoch(),
-                    .fence = request.has_fence()};
+  const Target target{.group = request.group_id(),
+                      .owner = request.owner(),
+                      .placement_epoch = request.placement_epoch(),
+                      .fence = request.has_fence()};
   const bool read = request.has_read();
-  if (!request.stand_in() && !IsPlacedHere(asked)) {
+  if (!request.stand_in() && !IsPlacedHere(target)) {
     done(NotOwned());
     return;
   }
@@ -127,17 +128,17 @@ void OwnerExchange::Serve(OwnerRequest request, MonotonicTime deadline,
   if (WaitsForAWrite(request)) {
     // Remote callers time out by themselves.
     const bool own = request.question() == 0;
-    const auto question = waiting_.Open(
+    const auto number = waiting_.Open(
         deadline, [own, done = std::move(done)](absl::StatusOr<OwnerAnswer> answer) mutable {
           if (answer.ok() || own) {
             done(answer.ok() ? *std::move(answer) : NotInTime());
           }
         });
-    if (!question) {
+    if (!number) {
       return;
     }
-    done = [this, question = *question](OwnerAnswer answer) {
-      waiting_.End(question, std::move(answer));
+    done = [this, number = *number](OwnerAnswer answer) {
+      waiting_.End(number, std::move(answer));
     };
   }
   if (request.stand_in()) {
@@ -147,8 +148,8 @@ void OwnerExchange::Serve(OwnerRequest request, MonotonicTime deadline,
   // If the process paused between the placement check and the read, it may have read a value that
   // the new owners have since replaced. Merges are fenced when they are applied.
   ServeOwner(host_, clock_, std::move(request), deadline,
-             [this, asked, read, done = std::move(done)](OwnerAnswer answer) mutable {
-               done(read && !IsPlacedHere(asked) ? NotOwned() : std::move(answer));
+             [this, target, read, done = std::move(done)](OwnerAnswer answer) mutable {
+               done(read && !IsPlacedHere(target) ? NotOwned() : std::move(answer));
              },
              {.conflicts = conflicts_, .merges = &merges_});
 }

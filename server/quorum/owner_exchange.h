@@ -57,9 +57,9 @@ class OwnerExchange : public EnvelopeReceiver {
              absl::AnyInvocable<void(internal::v1::OwnerAnswer)> done);
   // Detects a duplicated message. Only sibling writes need this: one that was refused here has gone
   // to another owner, so its duplicate must not be accepted.
-  [[nodiscard]] bool IsRepeat(NodeId from_node, uint64_t question);
+  [[nodiscard]] bool IsDuplicate(NodeId from_node, uint64_t number);
   // The fields of a request that the placement check needs.
-  struct Asked {
+  struct Target {
     uint64_t group = 0;
     uint64_t owner = 0;
     uint64_t placement_epoch = 0;
@@ -67,7 +67,7 @@ class OwnerExchange : public EnvelopeReceiver {
   };
   // Returns whether this node's view has the owner, and the request's placement is not older. A
   // fence must not be newer either, because it is this node's view that refuses older reads.
-  [[nodiscard]] bool IsPlacedHere(const Asked& asked) const;
+  [[nodiscard]] bool IsPlacedHere(const Target& target) const;
 
   Clock* const clock_;
   PageExchange* const pages_;
@@ -85,11 +85,11 @@ class OwnerExchange : public EnvelopeReceiver {
   PendingRpcs<internal::v1::OwnerAnswer> waiting_;
 
   // Duplicate detection remembers this many sibling writes.
-  static constexpr size_t kTakenMax = 10'000;
-  using Asking = std::pair<NodeId, uint64_t /*question*/>;
+  static constexpr size_t kSeenMax = 10'000;
+  using CallId = std::pair<NodeId, uint64_t /*number*/>;
   Mutex mutex_;
-  std::set<Asking> taken_ ABSL_GUARDED_BY(mutex_);
-  std::deque<Asking> taken_in_order_ ABSL_GUARDED_BY(mutex_);
+  std::set<CallId> seen_ ABSL_GUARDED_BY(mutex_);
+  std::deque<CallId> seen_in_order_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace quorate

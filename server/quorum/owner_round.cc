@@ -12,7 +12,7 @@ using internal::v1::OwnerAnswer;
 namespace {
 
 // Returns a probe, which asks whether the merge has arrived (OwnerRequest.request_id).
-internal::v1::OwnerRequest AskingFor(const internal::v1::MergeCommand& merge) {
+internal::v1::OwnerRequest ProbeFor(const internal::v1::MergeCommand& merge) {
   internal::v1::OwnerRequest request;
   request.mutable_read()->set_key(merge.key());
   request.mutable_read()->set_version_only(true);
@@ -29,25 +29,25 @@ bool HasIt(const OwnerAnswer& answer, const internal::v1::MergeCommand& merge) {
 }  // namespace
 
 void OwnerRound::Run(const QuorumContext* context, const QuorumPartition& partition,
-                     Question question, Done done) {
+                     Options options, Done done) {
   const std::shared_ptr<OwnerRound> round(
-      new OwnerRound(context, partition, std::move(question), std::move(done)));
+      new OwnerRound(context, partition, std::move(options), std::move(done)));
   round->Begin();
 }
 
 OwnerRound::OwnerRound(const QuorumContext* context, const QuorumPartition& partition,
-                       Question question, Done done)
+                       Options options, Done done)
     : context_(context),
       partition_(partition),
-      question_(std::move(question)),
+      options_(std::move(options)),
       begun_(context->clock->Now()),
-      asks_(partition.owners.size(), Asked{.whole = !question_.likely_there}),
+      progress_(partition.owners.size(), Progress{.whole = !options_.likely_there}),
       done_(std::move(done)) {
   // This node and live nodes go first; otherwise the order is kept. Liveness is read once for each
   // owner, so that one which falls silent meanwhile is not listed twice.
   const auto rank = [this](NodeId node) {
     if (node == partition_.self) {
-      return question_.self_last ? 3 : 0;
+      return options_.self_last ? 3 : 0;
     }
     return context_->owners->SeemsAlive(node) ? 1 : 2;
   };
@@ -58,7 +58,7 @@ OwnerRound::OwnerRound(const QuorumContext* context, const QuorumPartition& part
   std::sort(row.begin(), row.end());
   const MutexLock lock(&mutex_);
   for (const auto& [ranked, index] : row) {
-    voices_.push_back({.owner = partition_.owners[index]});
+    replies_.push_back({.owner = partition_.owners[index]});
   }
 }
 
@@ -68,10 +68,10 @@ void OwnerRound::Begin() {
       partition_.sloppy &&
       QuorumPartition::CountLeast(partition_.owners, [this](const QuorumPartition::Owner& owner) {
         return IsReached(owner);
-      }) < question_.needed;
+      }) < options_.needed;
   // If no other owner can check this node's clock, stand-ins do.
   const bool unwatched =
-      partition_.sloppy && question_.self_last &&
+      partition_.sloppy && options_.self_last &&
       std::none_of(partition_.owners.begin(), partition_.owners.end(), [this](const auto& owner) {
         return owner.node != partition_.self && IsReached(owner);
       });
@@ -79,13 +79,13 @@ void OwnerRound::Begin() {
     const MutexLock lock(&mutex_);
     AddStandIns();
   }
-  AskMore(question_.ask_all || too_few ? SIZE_MAX : question_.needed);
+  AskMore(options_.ask_all || too_few ? SIZE_MAX : options_.needed);
   // Writes go to all owners from the start, so there is nothing to hedge.
-  const bool races = question_.request.has_read() && context_->read_times != nullptr;
-  LookIn(races ? context_->read_times->AttemptTimeouts(kPatience) : kPatience);
+  const bool races = options_.request.has_read() && context_->read_times != nullptr;
+  ScheduleCheck(races ? context_->read_times->HedgeDelay(kHedgeDelay) : kHedgeDelay);
 }
 
-void OwnerRound::LookIn(Duration next) {
+void OwnerRound::ScheduleCheck(Duration next) {
   {
     const MutexLock lock(&mutex_);
     if (finished_) {
@@ -95,39 +95,39 @@ void OwnerRound::LookIn(Duration next) {
   // Open requests and retries keep the round alive. The timer must not, or a finished round would
   // hold on to its value.
   const TimerId timer = context_->control->PostAt(
-      std::min(question_.deadline, context_->clock->Now() + next), [weak = weak_from_this()] {
+      std::min(options_.deadline, context_->clock->Now() + next), [weak = weak_from_this()] {
         if (const auto self = weak.lock()) {
-          self->Look();
+          self->CheckProgress();
         }
       });
   {
     const MutexLock lock(&mutex_);
     // The round may have ended since the check above, without cancelling this timer.
     if (!finished_) {
-      look_ = timer;
+      check_timer_ = timer;
       return;
     }
   }
   context_->control->Cancel(timer);
 }
 
-void OwnerRound::Look() {
+void OwnerRound::CheckProgress() {
   const MonotonicTime now = context_->clock->Now();
   const Duration passed = now - begun_;
-  if (now >= question_.deadline) {
+  if (now >= options_.deadline) {
     GiveUp();
-  } else if (passed < kPatience) {
+  } else if (passed < kHedgeDelay) {
     // Only hedge the read. Such a short silence does not justify a stand-in.
     AskAll();
-    LookIn(kPatience - passed);
+    ScheduleCheck(kHedgeDelay - passed);
   } else {
-    LosePatience();
+    Escalate();
     // Where others may stand in, somebody may have fallen silent meanwhile.
-    LookIn(partition_.sloppy ? std::min<Duration>(passed, kLookEveryMax) : passed);
+    ScheduleCheck(partition_.sloppy ? std::min<Duration>(passed, kCheckIntervalMax) : passed);
   }
 }
 
-void OwnerRound::LosePatience() {
+void OwnerRound::Escalate() {
   if (partition_.sloppy) {
     const MutexLock lock(&mutex_);
     if (!finished_) {
@@ -147,10 +147,10 @@ void OwnerRound::AddStandIns() {
   // Owners that seem dead are last in the list, and get stand-ins first.
   for (size_t index = partition_.owners.size(); index-- > 0;) {
     const bool has_one = std::any_of(
-        voices_.begin(), voices_.end(),
-        [index](const OwnerReply& voice) { return voice.stands_in_for == std::optional(index); });
-    const OwnerReply& voice = voices_[index];
-    if (voice.answer || has_one || (IsReached(voice.owner) && !(voice.unfit && unfit_too))) {
+        replies_.begin(), replies_.end(),
+        [index](const OwnerReply& reply) { return reply.stands_in_for == std::optional(index); });
+    const OwnerReply& reply = replies_[index];
+    if (reply.answer || has_one || (IsReached(reply.owner) && !(reply.unfit && unfit_too))) {
       continue;
     }
     if (free.empty()) {
@@ -159,19 +159,19 @@ void OwnerRound::AddStandIns() {
     if (free.empty()) {
       return;
     }
-    QuorumPartition::Owner stand_in = voice.owner;
+    QuorumPartition::Owner stand_in = reply.owner;
     stand_in.node = free.front();
     free.erase(free.begin());
     // Append, because open requests refer to replies by index.
-    voices_.push_back({.owner = stand_in, .stands_in_for = index});
-    asks_.emplace_back();
+    replies_.push_back({.owner = stand_in, .stands_in_for = index});
+    progress_.emplace_back();
   }
 }
 
 std::vector<NodeId> OwnerRound::FreeStandIns() const {
   std::vector<NodeId> free = context_->owners->StandIns(partition_);
-  for (const OwnerReply& voice : voices_) {
-    std::erase(free, voice.owner.node);
+  for (const OwnerReply& reply : replies_) {
+    std::erase(free, reply.owner.node);
   }
   return free;
 }
@@ -189,36 +189,36 @@ void OwnerRound::AskMore(size_t count) {
       // would be asked instead of as many as are needed.
       asking_ -= asked;
     }
-    GoOnWhenIdle();
+    EscalateIfIdle();
   }
 }
 
 std::optional<size_t> OwnerRound::TakeNext() {
   const MutexLock lock(&mutex_);
   size_t next = 0;
-  while (next < voices_.size() && (asks_[next].begun || MustWait(next))) {
+  while (next < replies_.size() && (progress_[next].begun || MustWait(next))) {
     ++next;
   }
-  if (finished_ || next == voices_.size()) {
+  if (finished_ || next == replies_.size()) {
     return std::nullopt;
   }
-  asks_[next].begun = true;
-  asks_[next].open = true;
+  progress_[next].begun = true;
+  progress_[next].open = true;
   ++asking_;
   return next;
 }
 
 bool OwnerRound::MustWait(size_t index) const {
-  if (!question_.self_last || voices_[index].owner.node != partition_.self ||
-      std::any_of(voices_.begin(), voices_.end(),
-                  [](const OwnerReply& voice) { return voice.answer.has_value(); })) {
+  if (!options_.self_last || replies_[index].owner.node != partition_.self ||
+      std::any_of(replies_.begin(), replies_.end(),
+                  [](const OwnerReply& reply) { return reply.answer.has_value(); })) {
     return false;
   }
   // If one answer is enough and no other node can check this node's clock, it proceeds alone. An
   // owner that refused the stamp has checked it.
-  return std::any_of(voices_.begin(), voices_.end(), [this](const OwnerReply& voice) {
-    return voice.owner.node != partition_.self &&
-           (question_.needed > 1 || voice.out || (IsReached(voice.owner) && !voice.unfit));
+  return std::any_of(replies_.begin(), replies_.end(), [this](const OwnerReply& reply) {
+    return reply.owner.node != partition_.self &&
+           (options_.needed > 1 || reply.out || (IsReached(reply.owner) && !reply.unfit));
   });
 }
 
@@ -232,27 +232,28 @@ void OwnerRound::Ask(size_t index) {
     if (finished_) {
       return;
     }
-    Asked& asked = asks_[index];
-    request = asked.whole ? question_.request : AskingFor(question_.request.merge());
+    Progress& asked = progress_[index];
+    request = asked.whole ? options_.request : ProbeFor(options_.request.merge());
     // A large write arrives late even if the clocks agree. So the small probe carries the time too,
     // and an owner that has accepted it need not check again.
-    const int64_t wall_us = question_.request.wall_us();
+    const int64_t wall_us = options_.request.wall_us();
     request.set_wall_us(wall_us == 0 || asked.clock_agrees
                             ? 0
                             : wall_us + (now - begun_) / std::chrono::microseconds(1));
     asked.sent += asked.whole ? 1 : 0;
-    node = voices_[index].owner.node;
+    node = replies_[index].owner.node;
     // Nothing is lost between this node and itself.
-    const Duration time = kAnswerTimeout * (1 << std::min(asked.unheard, 16));
-    ++asked.questions;
-    until = node == partition_.self
-                ? question_.deadline
-                : std::min(question_.deadline,
-                           now + (asked.whole ? time : std::min<Duration>(time, kAskEveryMax)));
+    const Duration time = kAnswerTimeout * (1 << std::min(asked.timeouts, 16));
+    ++asked.attempts;
+    until =
+        node == partition_.self
+            ? options_.deadline
+            : std::min(options_.deadline,
+                       now + (asked.whole ? time : std::min<Duration>(time, kProbeIntervalMax)));
     asked.since = now;
     asked.until = until;
-    request.set_owner(voices_[index].owner.replica.value());
-    request.set_stand_in(voices_[index].stands_in_for.has_value());
+    request.set_owner(replies_[index].owner.replica.value());
+    request.set_stand_in(replies_[index].stands_in_for.has_value());
   }
   request.set_group_id(partition_.group);
   request.set_placement_epoch(partition_.placement_epoch);
@@ -263,45 +264,45 @@ void OwnerRound::Ask(size_t index) {
                         });
 }
 
-std::optional<Duration> OwnerRound::Note(size_t index, absl::StatusOr<OwnerAnswer> answer) {
-  OwnerReply& voice = voices_[index];
-  Asked& asked = asks_[index];
+std::optional<Duration> OwnerRound::RecordAnswer(size_t index, absl::StatusOr<OwnerAnswer> answer) {
+  OwnerReply& reply = replies_[index];
+  Progress& asked = progress_[index];
   const Duration pause =
-      std::min<Duration>(kPauseMax, kPatience * (1 << std::min(asked.questions, 5)));
-  const bool merge = question_.request.has_merge();
+      std::min<Duration>(kPauseMax, kHedgeDelay * (1 << std::min(asked.attempts, 5)));
+  const bool merge = options_.request.has_merge();
   const bool asked_whole = std::exchange(asked.whole, true);
   if (!answer.ok()) {
-    voice.refusal = std::string(answer.status().message());
+    reply.refusal = std::string(answer.status().message());
     asked.whole = !merge;
     // An early error is not a timeout: the request was never sent, because too many are open.
     const bool waited = context_->clock->Now() >= asked.until;
-    asked.unheard += waited ? 1 : 0;
+    asked.timeouts += waited ? 1 : 0;
     return waited ? Duration::zero() : pause;
   }
-  asked.unheard = 0;
+  asked.timeouts = 0;
   if (answer->code() != 0) {
     // Only a definite refusal of the write itself shows that the owner lacks it. After any other
     // refusal, probe first.
     asked.refused += asked_whole && !answer->unknown() ? 1 : 0;
     asked.whole = !merge || (asked_whole && !answer->unknown());
-    voice.unfit = answer->code() == static_cast<int>(absl::StatusCode::kUnavailable) ||
+    reply.unfit = answer->code() == static_cast<int>(absl::StatusCode::kUnavailable) ||
                   answer->code() == static_cast<int>(absl::StatusCode::kDataLoss);
-    voice.refusal = std::move(*answer->mutable_message());
-    voice.out = answer->out();
-    return voice.out ? std::nullopt : std::optional(pause);
+    reply.refusal = std::move(*answer->mutable_message());
+    reply.out = answer->out();
+    return reply.out ? std::nullopt : std::optional(pause);
   }
   asked.clock_agrees = true;
-  if (!asked_whole && !HasIt(*answer, question_.request.merge())) {
+  if (!asked_whole && !HasIt(*answer, options_.request.merge())) {
     return Duration::zero();  // it was lost
   }
-  voice.version = Version::FromBytes(answer->version()).value_or(Version());
-  voice.answer = *std::move(answer);
-  for (OwnerReply& other : voices_) {
-    if (other.stands_in_for && other.answer && voices_[*other.stands_in_for].answer) {
-      other.doubled = true;
+  reply.version = Version::FromBytes(answer->version()).value_or(Version());
+  reply.answer = *std::move(answer);
+  for (OwnerReply& other : replies_) {
+    if (other.stands_in_for && other.answer && replies_[*other.stands_in_for].answer) {
+      other.duplicate = true;
     }
   }
-  if (question_.request.has_read() && context_->read_times != nullptr) {
+  if (options_.request.has_read() && context_->read_times != nullptr) {
     context_->read_times->Record(context_->clock->Now() - asked.since);
   }
   return std::nullopt;
@@ -317,18 +318,18 @@ void OwnerRound::OnAnswer(size_t index, absl::StatusOr<OwnerAnswer> answer) {
     if (finished_) {
       return;
     }
-    again = Note(index, std::move(answer));
-    asks_[index].open = again.has_value();
-    served = voices_[index].answer.has_value();
-    if (question_.needed == 1 && question_.request.has_merge()) {
-      for (OwnerReply& voice : voices_) {
-        voice.missed = !voice.answer && !IsReached(voice.owner);
+    again = RecordAnswer(index, std::move(answer));
+    progress_[index].open = again.has_value();
+    served = replies_[index].answer.has_value();
+    if (options_.needed == 1 && options_.request.has_merge()) {
+      for (OwnerReply& reply : replies_) {
+        reply.missed = !reply.answer && !IsReached(reply.owner);
       }
     }
-    enough = served && question_.enough(voices_);
+    enough = served && options_.enough(replies_);
     hopeless = !enough && IsHopeless();
   }
-  if (served && question_.self_last && enough) {
+  if (served && options_.self_last && enough) {
     AskAll();  // this node has waited for another, and must not be left without the value
   }
   // The owner may have refused because the placement changed. If this node knows the new one, the
@@ -341,17 +342,17 @@ void OwnerRound::OnAnswer(size_t index, absl::StatusOr<OwnerAnswer> answer) {
     AskAgain(index, *again);
   }
   if (!served) {
-    LosePatience();
-  } else if (question_.self_last) {
+    Escalate();
+  } else if (options_.self_last) {
     // Another node has taken the stamp: now this one may store it, too.
     AskAll();
   }
-  GoOnWhenIdle();
+  EscalateIfIdle();
 }
 
-void OwnerRound::GoOnWhenIdle() {
+void OwnerRound::EscalateIfIdle() {
   if (IsIdle()) {
-    LosePatience();  // there is nothing to wait for before the others are asked
+    Escalate();  // there is nothing to wait for before the others are asked
     if (IsIdle()) {
       Finish(false);
     }
@@ -361,7 +362,8 @@ void OwnerRound::GoOnWhenIdle() {
 bool OwnerRound::IsIdle() const {
   const MutexLock lock(&mutex_);
   return !finished_ && asking_ == 0 &&
-         std::none_of(asks_.begin(), asks_.end(), [](const Asked& asked) { return asked.open; });
+         std::none_of(progress_.begin(), progress_.end(),
+                      [](const Progress& asked) { return asked.open; });
 }
 
 bool OwnerRound::IsHopeless() const {
@@ -369,42 +371,43 @@ bool OwnerRound::IsHopeless() const {
     return false;  // somebody may come to stand in
   }
   const size_t left =
-      QuorumPartition::CountLeast(voices_, [](const OwnerReply& voice) { return !voice.out; });
-  return left < question_.needed ||
+      QuorumPartition::CountLeast(replies_, [](const OwnerReply& reply) { return !reply.out; });
+  return left < options_.needed ||
          std::all_of(
-             voices_.begin(), voices_.end(),
-             [](const OwnerReply& voice) { return voice.out || voice.answer; });
+             replies_.begin(), replies_.end(),
+             [](const OwnerReply& reply) { return reply.out || reply.answer; });
 }
 
 void OwnerRound::AskAgain(size_t index, Duration pause) {
   const MonotonicTime when = context_->clock->Now() + pause;
   // Post even if no time is left for a retry: nothing else may keep the round alive by then, and it
   // must be answered.
-  context_->control->PostAt(std::min(when, question_.deadline),
-                            [self = shared_from_this(), index, last = when >= question_.deadline] {
+  context_->control->PostAt(std::min(when, options_.deadline),
+                            [self = shared_from_this(), index, last = when >= options_.deadline] {
                               last ? self->GiveUp() : self->Ask(index);
                             });
 }
 
 void OwnerRound::Finish(bool enough) {
-  OwnerVoices voices;
+  OwnerVoices replies;
   std::optional<Done> done;
-  TimerId look = 0;
+  TimerId check_timer = 0;
   {
     const MutexLock lock(&mutex_);
     if (std::exchange(finished_, true)) {
       return;
     }
-    voices = std::move(voices_);
-    for (size_t i = 0; i < voices.size(); ++i) {
-      voices[i].maybe_stored = question_.request.has_merge() && asks_[i].refused < asks_[i].sent;
+    replies = std::move(replies_);
+    for (size_t i = 0; i < replies.size(); ++i) {
+      replies[i].maybe_stored =
+          options_.request.has_merge() && progress_[i].refused < progress_[i].sent;
     }
-    voices_.clear();
+    replies_.clear();
     done = std::move(done_);
-    look = look_;
+    check_timer = check_timer_;
   }
-  context_->control->Cancel(look);  // most rounds end long before it
-  (*done)(std::move(voices), enough);
+  context_->control->Cancel(check_timer);  // most rounds end long before it
+  (*done)(std::move(replies), enough);
 }
 
 }  // namespace quorate

@@ -34,7 +34,7 @@ struct OwnerReply {
   // Set for a stand-in (sloppy keyspaces): the index of the owner that it replaces.
   std::optional<size_t> stands_in_for{};
   // This stand-in and its owner have both answered, and count as one.
-  bool doubled = false;
+  bool duplicate = false;
   // Why there is no answer, for error messages.
   std::string refusal{};
 };
@@ -42,8 +42,8 @@ struct OwnerReply {
 using OwnerVoices = std::vector<OwnerReply>;
 
 // Returns whether the reply counts towards the quorum.
-[[nodiscard]] inline bool HasAnswered(const OwnerReply& voice) {
-  return voice.answer.has_value() && !voice.doubled;
+[[nodiscard]] inline bool HasAnswered(const OwnerReply& reply) {
+  return reply.answer.has_value() && !reply.duplicate;
 }
 
 // Sends one request to a partition's owners until enough have answered. It first asks only as many
@@ -60,7 +60,7 @@ using OwnerVoices = std::vector<OwnerReply>;
 // A round keeps itself alive until it is done. Thread-safe.
 class OwnerRound : public std::enable_shared_from_this<OwnerRound> {
  public:
-  struct Question {
+  struct Options {
     internal::v1::OwnerRequest request;
     // The fewest answers that can be enough.
     size_t needed = 1;
@@ -76,35 +76,35 @@ class OwnerRound : public std::enable_shared_from_this<OwnerRound> {
   };
   // `enough` is false if the deadline has passed, too few owners can still answer, or the placement
   // has changed (OwnerClient::Renewed).
-  using Done = absl::AnyInvocable<void(OwnerVoices voices, bool enough)>;
+  using Done = absl::AnyInvocable<void(OwnerVoices replies, bool enough)>;
 
   // `context` must outlive the round. `done` runs once, by the deadline, on any thread.
-  static void Run(const QuorumContext* context, const QuorumPartition& partition, Question question,
+  static void Run(const QuorumContext* context, const QuorumPartition& partition, Options options,
                   Done done);
 
  private:
   // The other owners are asked after this much silence. Reads may hedge sooner (LatencyTracker).
-  static constexpr Duration kPatience = std::chrono::milliseconds(50);
+  static constexpr Duration kHedgeDelay = std::chrono::milliseconds(50);
   // A request counts as lost after this timeout, which doubles each time. Probes are cheap, so
-  // theirs grows only to kAskEveryMax.
+  // theirs grows only to kProbeIntervalMax.
   static constexpr Duration kAnswerTimeout = std::chrono::milliseconds(250);
-  static constexpr Duration kAskEveryMax = std::chrono::seconds(2);
+  static constexpr Duration kProbeIntervalMax = std::chrono::seconds(2);
   static constexpr Duration kPauseMax = std::chrono::seconds(1);
-  static constexpr Duration kLookEveryMax = std::chrono::milliseconds(500);
+  static constexpr Duration kCheckIntervalMax = std::chrono::milliseconds(500);
   // An owner that cannot serve yet gets this long before a stand-in replaces it.
   static constexpr Duration kStartTime = std::chrono::seconds(1);
 
-  OwnerRound(const QuorumContext* context, const QuorumPartition& partition, Question question,
+  OwnerRound(const QuorumContext* context, const QuorumPartition& partition, Options options,
              Done done);
 
   void Begin();
   void AskMore(size_t count);
   void AskAll() { AskMore(SIZE_MAX); }
   // Asks all remaining owners, and stand-ins for those that are now unreachable.
-  void LosePatience();
+  void Escalate();
   // Schedules the next progress check, which repeats until the round ends.
-  void LookIn(Duration next);
-  void Look();
+  void ScheduleCheck(Duration next);
+  void CheckProgress();
   [[nodiscard]] std::vector<NodeId> FreeStandIns() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void AddStandIns() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   [[nodiscard]] bool IsReached(const QuorumPartition::Owner& owner) const;
@@ -112,8 +112,8 @@ class OwnerRound : public std::enable_shared_from_this<OwnerRound> {
   void Ask(size_t index);
   void OnAnswer(size_t index, absl::StatusOr<internal::v1::OwnerAnswer> answer);
   // Records the answer. If the owner must be asked again, returns the delay.
-  [[nodiscard]] std::optional<Duration> Note(size_t index,
-                                             absl::StatusOr<internal::v1::OwnerAnswer> answer)
+  [[nodiscard]] std::optional<Duration> RecordAnswer(
+      size_t index, absl::StatusOr<internal::v1::OwnerAnswer> answer)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void AskAgain(size_t index, Duration pause);
   // Returns whether this is the local owner, and `self_last` still holds it back.
@@ -122,7 +122,7 @@ class OwnerRound : public std::enable_shared_from_this<OwnerRound> {
   [[nodiscard]] std::optional<size_t> TakeNext();
   // Returns whether no request is open, awaiting a retry or about to be sent.
   [[nodiscard]] bool IsIdle() const;
-  void GoOnWhenIdle();
+  void EscalateIfIdle();
   // Returns whether the outstanding answers can no longer be enough.
   [[nodiscard]] bool IsHopeless() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Ends the round if it has not ended.
@@ -130,29 +130,29 @@ class OwnerRound : public std::enable_shared_from_this<OwnerRound> {
 
   const QuorumContext* const context_;
   const QuorumPartition partition_;
-  const Question question_;
+  const Options options_;
   const MonotonicTime begun_;
 
   mutable Mutex mutex_;
   // Owners are asked in this order.
-  OwnerVoices voices_ ABSL_GUARDED_BY(mutex_);
-  struct Asked {
+  OwnerVoices replies_ ABSL_GUARDED_BY(mutex_);
+  struct Progress {
     bool begun = false;
     bool open = false;  // asked, or to be asked again
-    int questions = 0;
-    int unheard = 0;  // consecutive timeouts
-    int sent = 0;     // full requests, not counting probes
-    int refused = 0;  // full requests that were definitely refused
+    int attempts = 0;
+    int timeouts = 0;  // consecutive timeouts
+    int sent = 0;      // full requests, not counting probes
+    int refused = 0;   // full requests that were definitely refused
     // The current or next request is the full one, not a probe.
     bool whole = true;
     bool clock_agrees = false;  // it has accepted a request with OwnerRequest.wall_us
     MonotonicTime since{};      // when the last request was sent
     MonotonicTime until{};
   };
-  std::vector<Asked> asks_ ABSL_GUARDED_BY(mutex_);
+  std::vector<Progress> progress_ ABSL_GUARDED_BY(mutex_);
   size_t asking_ ABSL_GUARDED_BY(mutex_) = 0;  // returned by TakeNext, perhaps not yet asked
   bool finished_ ABSL_GUARDED_BY(mutex_) = false;
-  TimerId look_ ABSL_GUARDED_BY(mutex_) = 0;
+  TimerId check_timer_ ABSL_GUARDED_BY(mutex_) = 0;
   Done done_ ABSL_GUARDED_BY(mutex_);
 };
 

@@ -144,7 +144,7 @@ void PageRead::GiveUp() {
   Finish(std::move(status));
 }
 
-std::vector<PageRead::Answered> PageRead::RowOf(const QuorumPartition& partition) const {
+std::vector<PageRead::Answered> PageRead::TargetsOf(const QuorumPartition& partition) const {
   std::vector<Answered> row;
   for (const QuorumPartition::Owner& owner : partition.owners) {
     row.push_back({.owner = owner, .silent = !context_->owners->SeemsAlive(owner.node)});
@@ -180,7 +180,7 @@ void PageRead::Ask() {
     }
     partition = partition_;
     round = ++round_;
-    row = RowOf(partition);
+    row = TargetsOf(partition);
     answers_ = row;
   }
   if (query_.given_up && query_.given_up->load()) {

@@ -47,7 +47,7 @@ class PageRead : public std::enable_shared_from_this<PageRead> {
 
   void Ask();
   // Chooses the node to ask for each owner.
-  [[nodiscard]] std::vector<Answered> RowOf(const QuorumPartition& partition) const;
+  [[nodiscard]] std::vector<Answered> TargetsOf(const QuorumPartition& partition) const;
   [[nodiscard]] static bool AreEnough(const std::vector<Answered>& answers, size_t needed);
   void GiveUp();
   void OnPage(uint64_t round, size_t owner, absl::StatusOr<PageAnswer> page);

@@ -87,9 +87,9 @@ struct QuorumPartition {
 
  private:
   static uint32_t SetsOf(const Owner& owner) { return owner.sets; }
-  template <class Voice>
-  static uint32_t SetsOf(const Voice& voice) {
-    return voice.owner.sets;
+  template <class Reply>
+  static uint32_t SetsOf(const Reply& reply) {
+    return reply.owner.sets;
   }
 };
 

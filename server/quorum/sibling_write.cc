@@ -12,14 +12,15 @@
 namespace quorate {
 
 void SiblingWrite::Run(const QuorumContext* context, QuorumPartition partition, QuorumValue value,
-                       const GivenStamp& name, MonotonicTime deadline, Callback<QuorumWrite> done) {
+                       const IssuedStamp& name, MonotonicTime deadline,
+                       Callback<QuorumWrite> done) {
   const std::shared_ptr<SiblingWrite> write(new SiblingWrite(
       context, std::move(partition), std::move(value), name, deadline, std::move(done)));
   write->Start();
 }
 
 SiblingWrite::SiblingWrite(const QuorumContext* context, QuorumPartition partition,
-                           QuorumValue value, const GivenStamp& name, MonotonicTime deadline,
+                           QuorumValue value, const IssuedStamp& name, MonotonicTime deadline,
                            Callback<QuorumWrite> done)
     : context_(context),
       partition_(std::move(partition)),
@@ -141,28 +142,28 @@ void SiblingWrite::Spread() {
        .ask_all = true,
        .deadline = deadline_,
        .enough = [version = answer_.version, needed](
-                     const OwnerVoices& voices) { return CountWith(voices, version) >= needed; }},
-      [self = shared_from_this()](const OwnerVoices& voices, bool enough) {
-        self->OnSpread(voices, enough);
+                     const OwnerVoices& replies) { return CountWith(replies, version) >= needed; }},
+      [self = shared_from_this()](const OwnerVoices& replies, bool enough) {
+        self->OnSpread(replies, enough);
       });
 }
 
-void SiblingWrite::OnSpread(const OwnerVoices& voices, bool enough) {
+void SiblingWrite::OnSpread(const OwnerVoices& replies, bool enough) {
   if (enough) {
-    answer_.stored_by = NodesWith(voices, answer_.version);
+    answer_.stored_by = NodesWith(replies, answer_.version);
     done_(std::move(answer_));
   } else if (const uint64_t floor = partition_.floor;
              Renew(*context_, &partition_) && partition_.floor == floor) {
     Spread();
   } else {  // the record may hold what was purged since
-    Fail(voices, /*may_be_stored=*/true);
+    Fail(replies, /*may_be_stored=*/true);
   }
 }
 
-void SiblingWrite::Fail(const OwnerVoices& voices, bool may_be_stored) {
-  absl::Status status = TooFewAnswered(partition_, voices, partition_.write_quorum,
+void SiblingWrite::Fail(const OwnerVoices& replies, bool may_be_stored) {
+  absl::Status status = TooFewAnswered(partition_, replies, partition_.write_quorum,
                                        {.write = true, .may_be_stored = may_be_stored});
-  if (voices.empty() && !refusal_.empty()) {
+  if (replies.empty() && !refusal_.empty()) {
     status = MakeError(kv::v1::REASON_TOO_FEW_OWNERS,
                        may_be_stored ? kv::v1::OUTCOME_UNKNOWN : kv::v1::OUTCOME_NOT_DONE,
                        fmt::format("{}; {}", std::string(status.message()), refusal_));

@@ -27,14 +27,14 @@ class SiblingWrite : public std::enable_shared_from_this<SiblingWrite> {
  public:
   // `context` must outlive the write. `name` must be unique to it.
   static void Run(const QuorumContext* context, QuorumPartition partition, QuorumValue value,
-                  const GivenStamp& name, MonotonicTime deadline, Callback<QuorumWrite> done);
+                  const IssuedStamp& name, MonotonicTime deadline, Callback<QuorumWrite> done);
 
  private:
   static constexpr Duration kAnswerTimeout = std::chrono::milliseconds(500);
   static constexpr Duration kPause = std::chrono::milliseconds(50);
 
   SiblingWrite(const QuorumContext* context, QuorumPartition partition, QuorumValue value,
-               const GivenStamp& name, MonotonicTime deadline, Callback<QuorumWrite> done);
+               const IssuedStamp& name, MonotonicTime deadline, Callback<QuorumWrite> done);
 
   void Start();
   // Asks the next candidate to place the write.
@@ -43,8 +43,8 @@ class SiblingWrite : public std::enable_shared_from_this<SiblingWrite> {
   void Later(void (SiblingWrite::*call)());
   void OnPlaced(absl::StatusOr<internal::v1::OwnerAnswer> answer);
   void Spread();
-  void OnSpread(const OwnerVoices& voices, bool enough);
-  void Fail(const OwnerVoices& voices, bool may_be_stored);
+  void OnSpread(const OwnerVoices& replies, bool enough);
+  void Fail(const OwnerVoices& replies, bool may_be_stored);
 
   const QuorumContext* const context_;
   QuorumPartition partition_;

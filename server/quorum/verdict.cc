@@ -20,32 +20,32 @@ std::string OwnersNeededText(const QuorumPartition& partition, size_t needed) {
 
 }  // namespace
 
-size_t CountAnswers(const OwnerVoices& voices) {
-  return QuorumPartition::CountLeast(voices,
-                                     [](const OwnerReply& voice) { return HasAnswered(voice); });
+size_t CountAnswers(const OwnerVoices& replies) {
+  return QuorumPartition::CountLeast(replies,
+                                     [](const OwnerReply& reply) { return HasAnswered(reply); });
 }
 
-const OwnerReply* Newest(const OwnerVoices& voices) {
+const OwnerReply* Newest(const OwnerVoices& replies) {
   const OwnerReply* newest = nullptr;
-  for (const OwnerReply& voice : voices) {
-    if (voice.answer && (newest == nullptr || voice.version > newest->version)) {
-      newest = &voice;
+  for (const OwnerReply& reply : replies) {
+    if (reply.answer && (newest == nullptr || reply.version > newest->version)) {
+      newest = &reply;
     }
   }
   return newest;
 }
 
-size_t CountWith(const OwnerVoices& voices, const Version& version) {
-  return QuorumPartition::CountLeast(voices, [&version](const OwnerReply& voice) {
-    return HasAnswered(voice) && voice.version >= version;
+size_t CountWith(const OwnerVoices& replies, const Version& version) {
+  return QuorumPartition::CountLeast(replies, [&version](const OwnerReply& reply) {
+    return HasAnswered(reply) && reply.version >= version;
   });
 }
 
-AnsweringNodes NodesWith(const OwnerVoices& voices, const Version& version) {
+AnsweringNodes NodesWith(const OwnerVoices& replies, const Version& version) {
   AnsweringNodes nodes;
-  for (const OwnerReply& voice : voices) {
-    if (HasAnswered(voice) && voice.version >= version) {
-      (voice.stands_in_for ? nodes.stand_ins : nodes.owners).push_back(voice.owner.node);
+  for (const OwnerReply& reply : replies) {
+    if (HasAnswered(reply) && reply.version >= version) {
+      (reply.stands_in_for ? nodes.stand_ins : nodes.owners).push_back(reply.owner.node);
     }
   }
   std::sort(nodes.owners.begin(), nodes.owners.end());
@@ -55,26 +55,26 @@ AnsweringNodes NodesWith(const OwnerVoices& voices, const Version& version) {
   return nodes;
 }
 
-WriteVerdict JudgeWrite(const OwnerVoices& voices, const Version& version, size_t write_quorum,
+WriteVerdict JudgeWrite(const OwnerVoices& replies, const Version& version, size_t write_quorum,
                         bool newer_counts) {
-  const auto has_newer = [&version](const OwnerReply& voice) {
-    return HasAnswered(voice) && voice.version > version;
+  const auto has_newer = [&version](const OwnerReply& reply) {
+    return HasAnswered(reply) && reply.version > version;
   };
-  const size_t took = QuorumPartition::CountLeast(voices, [&](const OwnerReply& voice) {
-    return HasAnswered(voice) && voice.version >= version && (newer_counts || !has_newer(voice));
+  const size_t took = QuorumPartition::CountLeast(replies, [&](const OwnerReply& reply) {
+    return HasAnswered(reply) && reply.version >= version && (newer_counts || !has_newer(reply));
   });
   if (took >= write_quorum) {
     return WriteVerdict::kDone;
   }
   // An owner and its stand-in count as one.
   const auto stand_in_has_newer = [&](const OwnerReply& owner) {
-    return std::any_of(voices.begin(), voices.end(), [&](const OwnerReply& voice) {
-      return voice.stands_in_for && &voices[*voice.stands_in_for] == &owner && has_newer(voice);
+    return std::any_of(replies.begin(), replies.end(), [&](const OwnerReply& reply) {
+      return reply.stands_in_for && &replies[*reply.stands_in_for] == &owner && has_newer(reply);
     });
   };
-  const size_t may_take = QuorumPartition::CountLeast(voices, [&](const OwnerReply& voice) {
+  const size_t may_take = QuorumPartition::CountLeast(replies, [&](const OwnerReply& reply) {
     // A lone owner that has something newer would wait for the lost ones until the deadline.
-    return !voice.stands_in_for && !voice.missed && !has_newer(voice) && !stand_in_has_newer(voice);
+    return !reply.stands_in_for && !reply.missed && !has_newer(reply) && !stand_in_has_newer(reply);
   });
   if (newer_counts || may_take >= write_quorum) {
     return WriteVerdict::kWait;
@@ -82,7 +82,7 @@ WriteVerdict JudgeWrite(const OwnerVoices& voices, const Version& version, size_
   // The next version is to be above all that was acknowledged. Where W is a majority of the owners
   // that the policy wants, any W answers have somebody among them who knows of each such write. Of
   // the owners that are left once nodes were removed, a majority need not.
-  return CountAnswers(voices) >= write_quorum ? WriteVerdict::kRestamp : WriteVerdict::kWait;
+  return CountAnswers(replies) >= write_quorum ? WriteVerdict::kRestamp : WriteVerdict::kWait;
 }
 
 absl::Status TooFewAlive(const QuorumPartition& partition, size_t alive, size_t needed,
@@ -97,17 +97,17 @@ absl::Status TooFewAlive(const QuorumPartition& partition, size_t alive, size_t 
                                OwnersNeededText(partition, needed), alive));
 }
 
-bool MayBeStored(const OwnerVoices& voices) {
-  return std::any_of(voices.begin(), voices.end(),
-                     [](const OwnerReply& voice) { return voice.maybe_stored; });
+bool MayBeStored(const OwnerVoices& replies) {
+  return std::any_of(replies.begin(), replies.end(),
+                     [](const OwnerReply& reply) { return reply.maybe_stored; });
 }
 
-absl::Status TooFewAnswered(const QuorumPartition& partition, const OwnerVoices& voices,
+absl::Status TooFewAnswered(const QuorumPartition& partition, const OwnerVoices& replies,
                             size_t needed, FailedOperation what) {
   std::string why;
-  for (const OwnerReply& voice : voices) {
-    if (!voice.answer && !voice.refusal.empty()) {
-      why += fmt::format("; node {}: {}", voice.owner.node.value(), voice.refusal);
+  for (const OwnerReply& reply : replies) {
+    if (!reply.answer && !reply.refusal.empty()) {
+      why += fmt::format("; node {}: {}", reply.owner.node.value(), reply.refusal);
     }
   }
   return MakeError(
@@ -115,7 +115,7 @@ absl::Status TooFewAnswered(const QuorumPartition& partition, const OwnerVoices&
       what.may_be_stored ? kv::v1::OUTCOME_UNKNOWN : kv::v1::OUTCOME_NOT_DONE,
       fmt::format("keyspace {}, partition {}: a {} needs {}, {} answered in time{}",
                   partition.keyspace, partition.partition, what.write ? "write" : "read",
-                  OwnersNeededText(partition, needed), CountAnswers(voices), why));
+                  OwnersNeededText(partition, needed), CountAnswers(replies), why));
 }
 
 }  // namespace quorate

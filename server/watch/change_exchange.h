@@ -23,7 +23,7 @@ class ChangeClient {
   // once, perhaps before this returns, and never if a message is lost. It must not call Ask.
   virtual uint64_t Ask(NodeId node_id, internal::v1::ChangesRequest request, Done done) = 0;
   // Cancels a call, so that its `done` never runs.
-  virtual void Forget(uint64_t question) = 0;
+  virtual void Forget(uint64_t call) = 0;
 };
 
 // Sends and serves polls. The node's Watches owns it. Only OnEnvelope is thread-safe.
@@ -37,7 +37,7 @@ class ChangeExchange final : public ChangeClient, public EnvelopeReceiver {
         rpc_(/*clock=*/nullptr, /*control=*/nullptr, messenger, nonce) {}
 
   uint64_t Ask(NodeId node_id, internal::v1::ChangesRequest request, Done done) override;
-  void Forget(uint64_t question) override { rpc_.Cancel(question); }
+  void Forget(uint64_t call) override { rpc_.Cancel(call); }
   void OnEnvelope(internal::v1::Envelope envelope) override;
 
  private:

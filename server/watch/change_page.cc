@@ -131,7 +131,7 @@ ChangesResponse ReadHistory(const DataStore& data, ReplicaId replica, const Chan
   return response;
 }
 
-void AddPresent(const ChangesRequest& request, PageAnswer keys, ChangesResponse* changes) {
+void AddCurrentState(const ChangesRequest& request, PageAnswer keys, ChangesResponse* changes) {
   WatchCursor& cursor = *changes->mutable_cursor();
   changes->set_more(true);
   if (cursor.stamp() != keys.stamp) {

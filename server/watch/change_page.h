@@ -50,8 +50,8 @@ class ChangePage {
 
 // Appends the next keys of the current state, if `changes` has reached the stamp at which they were
 // read. Otherwise a later poll reads the keys again.
-void AddPresent(const internal::v1::ChangesRequest& request, PageAnswer keys,
-                internal::v1::ChangesResponse* changes);
+void AddCurrentState(const internal::v1::ChangesRequest& request, PageAnswer keys,
+                     internal::v1::ChangesResponse* changes);
 
 }  // namespace quorate
 

@@ -67,7 +67,7 @@ TEST(ChangePageTest, BetweenPagesComeTheChangesOfWhatWasTold) {
   request.mutable_cursor()->set_phase(WatchCursor::PHASE_PAGES);
   request.mutable_cursor()->set_next_key("m");
   auto page = PageOfRows(request, {RowOfPuts(6, {"a", "m", "z"})}, 8);
-  AddPresent(request, KeysAsOf(8, "m", /*more=*/true), &page);
+  AddCurrentState(request, KeysAsOf(8, "m", /*more=*/true), &page);
   EXPECT_EQ(EventsIn(page), "a m ");
   EXPECT_EQ(page.events(1).kind(), kv::v1::WATCH_EVENT_KIND_PRESENT);
   EXPECT_EQ(page.cursor().next_key(), std::string("m\0", 2));
@@ -78,7 +78,7 @@ TEST(ChangePageTest, KeysOfALaterMomentThanTheChangesAreLeftOut) {
   request.mutable_cursor()->set_phase(WatchCursor::PHASE_PAGES);
   request.mutable_cursor()->set_next_key("m");
   auto page = PageOfRows(request, {}, 7);
-  AddPresent(request, KeysAsOf(8, "m", /*more=*/false), &page);
+  AddCurrentState(request, KeysAsOf(8, "m", /*more=*/false), &page);
   EXPECT_EQ(EventsIn(page), "");
   EXPECT_EQ(page.cursor().phase(), WatchCursor::PHASE_PAGES);
   EXPECT_TRUE(page.more());

@@ -34,7 +34,7 @@ ChangesResponse StayingAt(const ChangesRequest& request, bool more) {
 
 ChangeServer::ChangeServer(Parts parts, const WatchLimits& limits)
     : parts_(std::move(parts)), limits_(limits) {
-  parts_.feed->Listen([this, loop = parts_.loop] { loop.Post([this] { OnNews(); }); });
+  parts_.feed->Listen([this, loop = parts_.loop] { loop.Post([this] { OnFeedAdvanced(); }); });
 }
 
 void ChangeServer::Serve(ChangesRequest request, absl::AnyInvocable<void(ChangesResponse)> reply) {
@@ -120,7 +120,7 @@ void ChangeServer::OnProof(GroupId group, const absl::Status& proof) {
   partition.next_proof = proof.ok() ? now + kProofInterval : now;
   const MonotonicTime since = partition.failing_since.value_or(now);
   partition.failing_since = proof.ok() ? std::nullopt : std::optional(since);
-  partition.doubted = !proof.ok() && now - since >= kWatchPatience;
+  partition.doubted = !proof.ok() && now - since >= kWatchGracePeriod;
   if (partition.doubted) {
     for (OwnedPoll& poll : partition.waiting.TakeIf([](const ChangePoll&) { return true; })) {
       polls.push_back(std::move(poll));
@@ -153,9 +153,9 @@ void ChangeServer::ReadKeys(OwnedPoll poll) {
                   .applied_from = 0,
                   .tells_stamp = true};
   const GroupId group = GroupOfPoll(*poll);
-  const CallOptions terms{.deadline = poll->until};
+  const CallOptions options{.deadline = poll->until};
   parts_.host->ReadPage(
-      group, std::move(query), terms,
+      group, std::move(query), options,
       [this, loop = parts_.loop, poll = std::move(poll)](absl::StatusOr<PageAnswer> keys) mutable {
         loop.Post([this, poll = std::move(poll), keys = std::move(keys)]() mutable {
           OnKeys(std::move(poll), std::move(keys));
@@ -229,7 +229,7 @@ void ChangeServer::ReadNextHistory() {
 void ChangeServer::OnChanges(OwnedPoll poll, ChangesResponse changes) {
   const bool served = changes.result() == ChangesResponse::RESULT_SERVED;
   if (std::optional<PageAnswer>& keys = poll->keys; served && keys) {
-    AddPresent(poll->request, *std::move(keys), &changes);
+    AddCurrentState(poll->request, *std::move(keys), &changes);
   } else if (served && !changes.more() && changes.events().empty()) {
     *poll->request.mutable_cursor() = changes.cursor();
     if (poll->request.manner() == ChangesRequest::MANNER_WAIT) {
@@ -260,11 +260,11 @@ void ChangeServer::Refuse(OwnedPoll poll, std::string_view why) {
   Answer(std::move(poll), EndedAs(ChangesResponse::RESULT_NOT_SERVED, why));
 }
 
-void ChangeServer::OnNews() {
+void ChangeServer::OnFeedAdvanced() {
   for (const GroupId group : parts_.feed->TakeNews()) {
     if (const auto found = partitions_.find(group); found != partitions_.end()) {
       const uint64_t stamp = parts_.feed->HeadOf(group).value_or(FeedHead()).stamp;
-      for (OwnedPoll& poll : found->second.waiting.TakeConcerned(*parts_.feed, group)) {
+      for (OwnedPoll& poll : found->second.waiting.TakeAffected(*parts_.feed, group)) {
         Step(std::move(poll));
       }
       parts_.feed->MarkSeen(group, stamp);

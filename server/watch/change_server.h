@@ -54,7 +54,7 @@ class ChangeServer {
     bool asking = false;
     MonotonicTime next_proof{};
     std::optional<MonotonicTime> failing_since;
-    bool doubted = false;  // its proofs have failed for kWatchPatience
+    bool doubted = false;  // its proofs have failed for kWatchGracePeriod
     size_t polls = 0;      // unanswered, at any stage
     MonotonicTime last_answer{};
   };
@@ -75,7 +75,7 @@ class ChangeServer {
   void OnChanges(OwnedPoll poll, internal::v1::ChangesResponse changes);
   void Answer(OwnedPoll poll, internal::v1::ChangesResponse response);
   void Refuse(OwnedPoll poll, std::string_view why);
-  void OnNews();
+  void OnFeedAdvanced();
   void Tick();
 
   const Parts parts_;

@@ -34,7 +34,7 @@ void ReplicaChoice::Failed(NodeId node, bool gap) {
 ReplicaChoice::Verdict ReplicaChoice::EndRound(raft::MonotonicTime now) {
   const bool all_have_gaps = gaps_ == failed_.size();
   const Duration patience =
-      std::exchange(last_refused_, false) ? 2 * kWatchPatience : kWatchPatience;
+      std::exchange(last_refused_, false) ? 2 * kWatchGracePeriod : kWatchGracePeriod;
   failed_.clear();
   failing_since_ = failing_since_.value_or(now);
   // A gap never counts as a stall: that would end the stream, and the next would restart the wait.
@@ -42,7 +42,7 @@ ReplicaChoice::Verdict ReplicaChoice::EndRound(raft::MonotonicTime now) {
     gap_since_ = gap_since_.value_or(now);
     return all_have_gaps || now - *gap_since_ >= patience ? Verdict::kGap : Verdict::kAgain;
   }
-  return now - *failing_since_ >= kWatchPatience ? Verdict::kStalled : Verdict::kAgain;
+  return now - *failing_since_ >= kWatchGracePeriod ? Verdict::kStalled : Verdict::kAgain;
 }
 
 }  // namespace quorate

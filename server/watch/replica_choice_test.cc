@@ -49,17 +49,17 @@ TEST_F(ReplicaChoiceTest, AGapIsBelievedWhenAllWhoLiveHaveIt) {
 
 TEST_F(ReplicaChoiceTest, WhoDoesNotServeForAMomentMayStillHaveTheChanges) {
   EXPECT_EQ(Round({}, NodeId(3)), Verdict::kAgain);
-  EXPECT_EQ(Round(kWatchPatience / 2, NodeId(3)), Verdict::kAgain);
-  EXPECT_EQ(Round(kWatchPatience, NodeId(3)), Verdict::kGap);
+  EXPECT_EQ(Round(kWatchGracePeriod / 2, NodeId(3)), Verdict::kAgain);
+  EXPECT_EQ(Round(kWatchGracePeriod, NodeId(3)), Verdict::kGap);
 }
 
 TEST_F(ReplicaChoiceTest, PatienceBeginsWithTheGapAndIsLongerForWhoServedLast) {
   choice_.Served(NodeId(3));
   choice_.Failed(NodeId(3), false);
   EXPECT_EQ(choice_.EndRound(MonotonicTime()), Verdict::kAgain);
-  EXPECT_EQ(Round(10 * kWatchPatience, NodeId(3)), Verdict::kAgain);
-  EXPECT_EQ(Round(11 * kWatchPatience, NodeId(3)), Verdict::kAgain);
-  EXPECT_EQ(Round(12 * kWatchPatience, NodeId(3)), Verdict::kGap);
+  EXPECT_EQ(Round(10 * kWatchGracePeriod, NodeId(3)), Verdict::kAgain);
+  EXPECT_EQ(Round(11 * kWatchGracePeriod, NodeId(3)), Verdict::kAgain);
+  EXPECT_EQ(Round(12 * kWatchGracePeriod, NodeId(3)), Verdict::kGap);
 }
 
 }  // namespace

@@ -11,10 +11,10 @@ void WaitingPolls::Add(OwnedPoll poll) {
   const internal::v1::ChangesRequest& request = poll->request;
   if (empty()) {
     era_ = request.cursor().era();
-    looked_ = request.cursor().stamp();
+    checked_ = request.cursor().stamp();
   }
   // The head goes back where another replica takes the place of the one that was here.
-  looked_ = std::min(looked_, request.cursor().stamp());
+  checked_ = std::min(checked_, request.cursor().stamp());
   const std::string_view begin = request.begin();
   const std::string_view end = request.end();
   if (end.size() == begin.size() + 1 && end.back() == '\0' && end.starts_with(begin)) {
@@ -29,7 +29,7 @@ void WaitingPolls::Add(OwnedPoll poll) {
 void WaitingPolls::Take(OwnedPoll poll, std::vector<OwnedPoll>* taken) const {
   internal::v1::WatchCursor& cursor = *poll->request.mutable_cursor();
   if (cursor.era() == era_) {
-    cursor.set_stamp(std::max(cursor.stamp(), looked_));
+    cursor.set_stamp(std::max(cursor.stamp(), checked_));
   }
   taken->push_back(std::move(poll));
 }
@@ -57,7 +57,7 @@ std::vector<OwnedPoll> WaitingPolls::TakeIf(const std::function<bool(const Chang
   return taken;
 }
 
-std::vector<OwnedPoll> WaitingPolls::TakeConcerned(const ChangeFeed& feed, GroupId group) {
+std::vector<OwnedPoll> WaitingPolls::TakeAffected(const ChangeFeed& feed, GroupId group) {
   if (empty()) {
     return {};
   }
@@ -71,8 +71,8 @@ std::vector<OwnedPoll> WaitingPolls::TakeConcerned(const ChangeFeed& feed, Group
     }
     return true;
   };
-  if (head.era != era_ || head.stamp < looked_ ||
-      !feed.Read(group, era_, looked_, head.stamp, note)) {
+  if (head.era != era_ || head.stamp < checked_ ||
+      !feed.Read(group, era_, checked_, head.stamp, note)) {
     return TakeIf([](const ChangePoll& /*poll*/) { return true; });
   }
   std::sort(keys.begin(), keys.end());
@@ -92,7 +92,7 @@ std::vector<OwnedPoll> WaitingPolls::TakeConcerned(const ChangeFeed& feed, Group
         return first != keys.end() && (end.empty() || *first < end);
       },
       &taken);
-  looked_ = head.stamp;
+  checked_ = head.stamp;
   return taken;
 }
 

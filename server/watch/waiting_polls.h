@@ -31,17 +31,17 @@ using OwnedPoll = std::unique_ptr<ChangePoll>;
 
 // Holds the polls of one partition that have caught up and wait for their keys to change. A write
 // wakes only the polls that it may affect, and finds those of a key or routing key by lookup.
-// Cursors advance lazily, to `looked_` when a poll is removed, so the watcher of a quiet key in a
+// Cursors advance lazily, to `checked_` when a poll is removed, so the watcher of a quiet key in a
 // busy partition never falls behind.
 //
-// Invariant: no change between a poll's cursor and `looked_` affects it. Use it on the watch loop.
+// Invariant: no change between a poll's cursor and `checked_` affects it. Use it on the watch loop.
 class WaitingPolls {
  public:
   [[nodiscard]] bool empty() const { return of_keys_.empty() && of_ranges_.empty(); }
   // The poll's cursor must be at the head of the feed.
   void Add(OwnedPoll poll);
   // Removes the polls that the feed's new changes may affect, or all of them if it cannot tell.
-  [[nodiscard]] std::vector<OwnedPoll> TakeConcerned(const ChangeFeed& feed, GroupId group);
+  [[nodiscard]] std::vector<OwnedPoll> TakeAffected(const ChangeFeed& feed, GroupId group);
   [[nodiscard]] std::vector<OwnedPoll> TakeIf(const std::function<bool(const ChangePoll&)>& goes);
 
  private:
@@ -50,7 +50,7 @@ class WaitingPolls {
                     std::vector<OwnedPoll>* taken);
 
   uint32_t era_ = 0;
-  uint64_t looked_ = 0;
+  uint64_t checked_ = 0;
   std::multimap<std::string_view, OwnedPoll> of_keys_;  // by the poll's key or routing key
   std::vector<OwnedPoll> of_ranges_;
 };

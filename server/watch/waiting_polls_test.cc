@@ -29,7 +29,7 @@ class WaitingPollsTest : public ::testing::Test {
                     .head = {.era = 1, .stamp = after + 1},
                     .rows = {row}}});
     std::string woken;
-    for (const OwnedPoll& poll : waiting_.TakeConcerned(feed_, kGroup)) {
+    for (const OwnedPoll& poll : waiting_.TakeAffected(feed_, kGroup)) {
       woken += poll->request.begin() + std::to_string(poll->request.cursor().stamp()) + " ";
     }
     return woken;

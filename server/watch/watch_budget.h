@@ -30,7 +30,7 @@ class WatchBudget {
     bytes_ += fits ? bytes : 0;
     return fits;
   }
-  void GiveBack(size_t bytes) { bytes_ -= bytes; }
+  void Release(size_t bytes) { bytes_ -= bytes; }
   [[nodiscard]] size_t bytes() const { return bytes_; }
 
   [[nodiscard]] bool BeginFetch(NodeId node) {

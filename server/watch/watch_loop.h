@@ -44,7 +44,7 @@ inline constexpr Duration kWatchTick = std::chrono::milliseconds(250);
 // After this long without changes, a poll or a client gets an empty response.
 inline constexpr Duration kWatchWait = std::chrono::seconds(4);
 // A shorter failure may be an election, and is no reason to move to another node.
-inline constexpr Duration kWatchPatience = std::chrono::seconds(3);
+inline constexpr Duration kWatchGracePeriod = std::chrono::seconds(3);
 
 }  // namespace quorate
 

@@ -45,7 +45,7 @@ Watcher::Watcher(const WatcherContext* context, WatchPlan plan)
 size_t Watcher::weight() const { return lanes_.size() * WeightOf(plan_.poll); }
 
 void Watcher::Begin() {
-  unbegun_.clear();
+  unstarted_.clear();
   idle_.clear();
   behind_.clear();
   paused_.clear();
@@ -53,20 +53,20 @@ void Watcher::Begin() {
   for (size_t i = 0; i < lanes_.size(); ++i) {
     lanes_[i] = {};
     const WatchCursor::Phase phase = plan_.token.cursors[i].phase();
-    (phase == WatchCursor::PHASE_FIRST_PAGE ? unbegun_ : idle_).push_back(i);
+    (phase == WatchCursor::PHASE_FIRST_PAGE ? unstarted_ : idle_).push_back(i);
     incomplete_ += phase == WatchCursor::PHASE_CHANGES ? 0 : 1;
   }
 }
 
 void Watcher::Next(Callback<kv::v1::WatchResponse> reply) {
-  context_.room->GiveBack(std::exchange(handed_bytes_, 0));
+  context_.budget->Release(std::exchange(handed_bytes_, 0));
   reply_ = std::move(reply);
   Pump();
 }
 
 void Watcher::End(const absl::Status& why) {
   ForgetPolls();
-  context_.room->GiveBack(std::exchange(handed_bytes_, 0) + std::exchange(outbox_bytes_, 0));
+  context_.budget->Release(std::exchange(handed_bytes_, 0) + std::exchange(outbox_bytes_, 0));
   outbox_.Clear();
   ended_ = why;
   Deliver();
@@ -109,10 +109,10 @@ void Watcher::Pump() {
 // ---- Asking.
 
 void Watcher::PollLanes(const ClusterView& view, const kv::v1::Keyspace& keyspace) {
-  for (; paging_ < kLanesAtOnce && !unbegun_.empty(); unbegun_.pop_front()) {
+  for (; paging_ < kLanesAtOnce && !unstarted_.empty(); unstarted_.pop_front()) {
     ++paging_;
-    lanes_[unbegun_.front()].paging = true;
-    idle_.push_back(unbegun_.front());
+    lanes_[unstarted_.front()].paging = true;
+    idle_.push_back(unstarted_.front());
   }
   // Lanes that are answered at once are queued behind these, for the next pass.
   for (size_t left = idle_.size(); left > 0; --left, idle_.pop_front()) {
@@ -139,12 +139,12 @@ bool Watcher::Poll(const ClusterView& view, const kv::v1::Keyspace& keyspace, si
   }
   const bool fetches = own.manner == ChangesRequest::MANNER_FETCH;
   if (own.needed_bytes != 0 &&
-      !context_.room->Take(own.needed_bytes, outbox_bytes_ + handed_bytes_)) {
+      !context_.budget->Take(own.needed_bytes, outbox_bytes_ + handed_bytes_)) {
     paused_.push_back(lane);
     return true;
   }
-  if (fetches && !context_.room->BeginFetch(node)) {
-    context_.room->GiveBack(own.needed_bytes);
+  if (fetches && !context_.budget->BeginFetch(node)) {
+    context_.budget->Release(own.needed_bytes);
     AwaitTurn(node);
     return false;
   }
@@ -159,7 +159,7 @@ bool Watcher::Poll(const ClusterView& view, const kv::v1::Keyspace& keyspace, si
               : std::min(kSmallAnswerBytes, context_.page_bytes / lanes_.size())));
   own.asked = node;
   own.asked_at = context_.clock->Now();
-  own.question = context_.line->Ask(node, std::move(request), [this, lane](ChangesResponse answer) {
+  own.call = context_.client->Ask(node, std::move(request), [this, lane](ChangesResponse answer) {
     OnAnswer(lane, std::move(answer));
   });
   return true;
@@ -169,7 +169,7 @@ void Watcher::AwaitTurn(NodeId node) {
   if (std::exchange(awaits_turn_, true)) {
     return;
   }
-  context_.room->AwaitFetch(node, [weak = weak_from_this()] {
+  context_.budget->AwaitFetch(node, [weak = weak_from_this()] {
     const std::shared_ptr<Watcher> self = weak.lock();
     if (self != nullptr) {
       self->awaits_turn_ = false;
@@ -197,7 +197,7 @@ void Watcher::LeaveMovedReplicas() {
     };
     if (!lanes_[i].asked.IsZero() && std::ranges::none_of(placement.replicas(), is_asked) &&
         std::ranges::none_of(placement.coming(), is_asked)) {
-      context_.line->Forget(lanes_[i].question);
+      context_.client->Forget(lanes_[i].call);
       ClosePoll(&lanes_[i]);
       QueueAfterFailure(i);
     }
@@ -234,10 +234,10 @@ void Watcher::Queue(size_t lane, Manner manner) {
 }
 
 NodeId Watcher::ClosePoll(Lane* lane) {
-  context_.room->GiveBack(std::exchange(lane->needed_bytes, 0));
+  context_.budget->Release(std::exchange(lane->needed_bytes, 0));
   if (lane->manner == ChangesRequest::MANNER_FETCH) {
     --fetching_;
-    context_.room->EndFetch(lane->asked);
+    context_.budget->EndFetch(lane->asked);
   }
   return std::exchange(lane->asked, NodeId());
 }
@@ -245,7 +245,7 @@ NodeId Watcher::ClosePoll(Lane* lane) {
 void Watcher::ForgetPolls() {
   for (Lane& lane : lanes_) {
     if (!lane.asked.IsZero()) {
-      context_.line->Forget(lane.question);
+      context_.client->Forget(lane.call);
       ClosePoll(&lane);
     }
   }
@@ -272,14 +272,14 @@ void Watcher::Tick(MonotonicTime now) {
     if (timed_out || !context_.liveness->SeemsAlive(lane.asked)) {
       // Report the stall now, because a whole round of timeouts would take too long.
       stalled_ += timed_out && !std::exchange(lane.stalled, true) ? 1 : 0;
-      context_.line->Forget(lane.question);
+      context_.client->Forget(lane.call);
       OnAnswer(i, EndedAs(ChangesResponse::RESULT_NOT_SERVED, "no answer"));
     }
   }
   for (const size_t lane : std::exchange(paused_, {})) {
     Queue(lane, lanes_[lane].manner);
   }
-  if (!idle_.empty() || !behind_.empty() || now >= next_mark_) {
+  if (!idle_.empty() || !behind_.empty() || now >= next_progress_) {
     Schedule();
   }
 }
@@ -322,7 +322,7 @@ void Watcher::Take(size_t lane, ChangesResponse answer) {
     Queue(lane, ChangesRequest::MANNER_FETCH);
     return;
   }
-  if (bytes != 0 && !context_.room->Take(bytes, outbox_bytes_ + handed_bytes_)) {
+  if (bytes != 0 && !context_.budget->Take(bytes, outbox_bytes_ + handed_bytes_)) {
     lanes_[lane].needed_bytes = bytes;
     paused_.push_back(lane);
     return;
@@ -369,7 +369,7 @@ void Watcher::Deliver() {
     std::exchange(reply_, nullptr)(ended_);
     return;
   }
-  if (outbox_.events().empty() && now < next_mark_) {
+  if (outbox_.events().empty() && now < next_progress_) {
     return;
   }
   kv::v1::WatchResponse message = std::exchange(outbox_, {});
@@ -382,7 +382,7 @@ void Watcher::Deliver() {
   context_.events->Add(static_cast<uint64_t>(message.events_size()));
   handed_bytes_ = std::exchange(outbox_bytes_, 0);
   handed_at_ = now;
-  next_mark_ = now + kWatchWait;
+  next_progress_ = now + kWatchWait;
   std::exchange(reply_, nullptr)(std::move(message));
 }
 

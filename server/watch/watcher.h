@@ -28,8 +28,8 @@ struct WatcherContext {
   GatedLoop loop;
   const PublishedView* view;
   const Liveness* liveness;
-  ChangeClient* line;
-  WatchBudget* room;
+  ChangeClient* client;
+  WatchBudget* budget;
   size_t page_bytes;
   Counter* events;
   Counter* resets;
@@ -66,7 +66,7 @@ class Watcher : public std::enable_shared_from_this<Watcher> {
     ReplicaChoice choice{};
     Manner manner = internal::v1::ChangesRequest::MANNER_PROBE;  // of the open poll, or the next
     NodeId asked{};                                              // zero: no poll is open
-    uint64_t question = 0;
+    uint64_t call = 0;
     MonotonicTime asked_at{};
     // The size of a response that exceeded the budget. The next poll reserves it beforehand.
     size_t needed_bytes = 0;
@@ -99,7 +99,7 @@ class Watcher : public std::enable_shared_from_this<Watcher> {
   WatchPlan plan_;  // its token has the cursors, lane by lane
   std::vector<Lane> lanes_;
   // Lanes without an open poll are in one of these.
-  std::deque<size_t> unbegun_;  // waiting for their turn to list the current state
+  std::deque<size_t> unstarted_;  // waiting for their turn to list the current state
   std::deque<size_t> idle_;
   std::deque<size_t> behind_;
   std::vector<size_t> paused_;  // until the next tick
@@ -114,7 +114,7 @@ class Watcher : public std::enable_shared_from_this<Watcher> {
   kv::v1::WatchResponse outbox_;
   size_t outbox_bytes_ = 0;
   size_t handed_bytes_ = 0;  // of the last message, until the next is asked for
-  MonotonicTime next_mark_{};
+  MonotonicTime next_progress_{};
   MonotonicTime handed_at_{};
   Callback<kv::v1::WatchResponse> reply_;
   absl::Status ended_;  // reported once the outbox is empty

@@ -89,15 +89,15 @@ class WatcherTest : public ::testing::Test, public ChangeClient {
   ManualLoop loop_{&time_};
   PublishedView view_;
   Liveness liveness_{&time_, std::chrono::seconds(3)};
-  WatchBudget room_{400'000};
+  WatchBudget budget_{400'000};
   Counter events_;
   Counter resets_;
   const WatcherContext context_{.clock = &time_,
                                 .loop = GatedLoop(&loop_),
                                 .view = &view_,
                                 .liveness = &liveness_,
-                                .line = this,
-                                .room = &room_,
+                                .client = this,
+                                .budget = &budget_,
                                 .page_bytes = kPageBytes,
                                 .events = &events_,
                                 .resets = &resets_};
@@ -124,11 +124,11 @@ TEST_F(WatcherTest, WhoDoesNotReadIsNotPolledForAndLosesNothingThatWasDropped) {
   const auto watcher = Open(/*from_now=*/true);
   AnswerAll(3 * kPageBytes);
   EXPECT_TRUE(polls_.empty());
-  EXPECT_LT(room_.bytes(), 7 * kPageBytes);
+  EXPECT_LT(budget_.bytes(), 7 * kPageBytes);
   EXPECT_EQ(Next(*watcher), "0@1 1@1 ");
   AnswerAll();
   EXPECT_EQ(Next(*watcher), std::nullopt);
-  EXPECT_EQ(room_.bytes(), 0u);
+  EXPECT_EQ(budget_.bytes(), 0u);
   Answer();
   Answer();
   Answer(1);
@@ -146,11 +146,11 @@ TEST_F(WatcherTest, AllWatchersTogetherAreBoundedInMemoryAndInFetches) {
   }
   EXPECT_EQ(polls_.size(), WatchBudget::kFetchesMax);
   AnswerAll(2 * kPageBytes);
-  EXPECT_LE(room_.bytes(), 200'000u);
+  EXPECT_LE(budget_.bytes(), 200'000u);
   for (const auto& watcher : watchers) {
     watcher->End(absl::CancelledError(""));
   }
-  EXPECT_EQ(room_.bytes(), 0u);
+  EXPECT_EQ(budget_.bytes(), 0u);
   EXPECT_TRUE(polls_.empty());
 }
 
@@ -199,7 +199,7 @@ TEST_F(WatcherTest, APollOverABusyLinkIsWaitedFor) {
 
 TEST_F(WatcherTest, WhatFoundNoRoomIsFetchedAgainOnlyWhenThereIsSome) {
   const auto watcher = Open(/*from_now=*/true);
-  ASSERT_TRUE(room_.Take(200'000, 0));
+  ASSERT_TRUE(budget_.Take(200'000, 0));
   AnswerAll(3 * kPageBytes);
   for (int tick = 0; tick < 3; ++tick) {
     Next(*watcher);
@@ -211,12 +211,12 @@ TEST_F(WatcherTest, WhatFoundNoRoomIsFetchedAgainOnlyWhenThereIsSome) {
       break;
     }
   }
-  room_.GiveBack(200'000);
+  budget_.Release(200'000);
   watcher->Tick(time_.Now());
   time_.RunDue();
   EXPECT_FALSE(polls_.empty());
   watcher->End(absl::CancelledError(""));
-  EXPECT_EQ(room_.bytes(), 0u);
+  EXPECT_EQ(budget_.bytes(), 0u);
 }
 
 TEST_F(WatcherTest, APollFollowsItsReplicaToAnotherNode) {

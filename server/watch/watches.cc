@@ -34,13 +34,13 @@ Watches::Watches(const Runtime& runtime, const Parts& parts, const WatchLimits& 
                .reader = parts.reader},
               limits),
       exchange_(loop_, parts.messenger, &server_, parts.nonce),
-      room_(limits.event_bytes_max),
+      budget_(limits.event_bytes_max),
       context_{.clock = clock_,
                .loop = loop_,
                .view = parts.view,
                .liveness = parts.liveness,
-               .line = &exchange_,
-               .room = &room_,
+               .client = &exchange_,
+               .budget = &budget_,
                .page_bytes = limits.page_bytes,
                .events = &runtime.metrics->GetCounter(
                    {.name = "quorate_watch_events_total", .help = "Events given to watchers."}),
@@ -114,7 +114,7 @@ void Watches::Tick() {
     lagging += watcher->IsLagging(now) ? 1 : 0;
   }
   lagging_gauge_.Set(lagging);
-  event_bytes_ = room_.bytes();
+  event_bytes_ = budget_.bytes();
   ticking_ = !watchers_.empty();
   if (ticking_) {
     loop_.PostAt(now + kWatchTick, [this] { Tick(); });

@@ -60,7 +60,7 @@ class Watches {
   // Only the watch loop uses these.
   ChangeServer server_;
   ChangeExchange exchange_;
-  WatchBudget room_;
+  WatchBudget budget_;
   const WatcherContext context_;
   std::map<uint64_t, std::shared_ptr<Watcher>> watchers_;
   bool ticking_ = false;

@@ -19,14 +19,14 @@ using internal::v1::PassedAnswer;
 using internal::v1::PassedRequest;
 
 // How often an open call checks whether its answer can still arrive.
-constexpr Duration kLookInterval = std::chrono::milliseconds(200);
+constexpr Duration kCheckInterval = std::chrono::milliseconds(200);
 constexpr Duration kRemindInterval = std::chrono::seconds(1);
 // The receiver times out this much earlier, so that its "not done" can still arrive in time.
-constexpr Duration kWayBack = std::chrono::milliseconds(20);
-constexpr uint32_t kCrowdedDelayMs = 20;
+constexpr Duration kReplyMargin = std::chrono::milliseconds(20);
+constexpr uint32_t kQueueFullDelayMs = 20;
 
 uint32_t TimeoutMsOf(Duration left) {
-  const Duration given = left - std::min(left / 10, kWayBack);
+  const Duration given = left - std::min(left / 10, kReplyMargin);
   return static_cast<uint32_t>(std::min<int64_t>(
       std::chrono::ceil<std::chrono::milliseconds>(given).count(), kTimeoutMsMax));
 }
@@ -35,7 +35,7 @@ uint32_t TimeoutMsOf(Duration left) {
 
 RequestExchange::RequestExchange(const Parts& parts)
     : parts_(parts),
-      passed_(parts.metrics->GetCounter(
+      forwarded_(parts.metrics->GetCounter(
           {.name = "quorate_requests_passed_total",
            .help = "Requests, or parts of batches, that this node sent to another to serve."})),
       unanswered_(parts.metrics->GetCounter(
@@ -66,26 +66,26 @@ void RequestExchange::Ask(NodeId node_id, PassedRequest request, MonotonicTime d
     ServePassed(parts_.here, std::move(call), request, std::move(done));
     return;
   }
-  if (absl::Status room = CheckRoomTo(node_id); !room.ok()) {
-    done(std::move(room));
+  if (absl::Status status = CheckQueueTo(node_id); !status.ok()) {
+    done(std::move(status));
     return;
   }
   const uint64_t life = parts_.addresses->LifeOf(node_id);
   const uint64_t number =
-      rpc_.OpenUnbounded({.question = {.node_id = node_id,
-                                       .life = life,
-                                       .deadline = deadline,
-                                       .remind_at = parts_.clock->Now() + kRemindInterval,
-                                       .writes = Writes(request)},
+      rpc_.OpenUnbounded({.call = {.node_id = node_id,
+                                   .life = life,
+                                   .deadline = deadline,
+                                   .remind_at = parts_.clock->Now() + kRemindInterval,
+                                   .writes = Writes(request)},
                           .done = std::move(done)});
-  LookLater(number, deadline);
+  ScheduleCheck(number, deadline);
   request.set_life(life);
   request.set_timeout_ms(TimeoutMsOf(left));
-  passed_.Add();
+  forwarded_.Add();
   rpc_.Send(node_id, number, std::move(request));
 }
 
-absl::Status RequestExchange::CheckRoomTo(NodeId node_id) const {
+absl::Status RequestExchange::CheckQueueTo(NodeId node_id) const {
   const size_t queued = parts_.messenger->WayTo(node_id).queued_bytes;
   if (queued <= kQueuedBytesMax) {
     return absl::OkStatus();
@@ -93,69 +93,68 @@ absl::Status RequestExchange::CheckRoomTo(NodeId node_id) const {
   kv::v1::ErrorDetail detail;
   detail.set_reason(kv::v1::REASON_QUEUE_FULL);
   detail.set_outcome(kv::v1::OUTCOME_NOT_DONE);
-  detail.set_retry_delay_ms(kCrowdedDelayMs);
+  detail.set_retry_delay_ms(kQueueFullDelayMs);
   return MakeError(detail,
                    fmt::format("the request has to be passed on, and {} bytes wait to be "
                                "sent from node {} to node {} already",
                                queued, parts_.messenger->node_id().value(), node_id.value()));
 }
 
-void RequestExchange::LookLater(uint64_t number, MonotonicTime deadline) {
-  rpc_.SetTimer(number, std::min(deadline, parts_.clock->Now() + kLookInterval),
-                [this, number] { Look(number); });
+void RequestExchange::ScheduleCheck(uint64_t number, MonotonicTime deadline) {
+  rpc_.SetTimer(number, std::min(deadline, parts_.clock->Now() + kCheckInterval),
+                [this, number] { CheckCall(number); });
 }
 
-void RequestExchange::Look(uint64_t number) {
+void RequestExchange::CheckCall(uint64_t number) {
   const MonotonicTime now = parts_.clock->Now();
-  Question question;
+  Forwarded call;
   const bool open = rpc_.Visit(number, [&](auto& entry) {
-    question = entry.done.question;
-    if (now >= question.remind_at) {
-      entry.done.question.remind_at = now + kRemindInterval;
+    call = entry.done.call;
+    if (now >= call.remind_at) {
+      entry.done.call.remind_at = now + kRemindInterval;
     }
   });
   if (!open) {
     return;
   }
-  if (absl::Status why = WhyUnanswered(question); !why.ok()) {
+  if (absl::Status why = WhyUnanswered(call); !why.ok()) {
     unanswered_.Add();
     rpc_.End(number, std::move(why));
     return;
   }
-  LookLater(number, question.deadline);
-  if (now >= question.remind_at && CheckRoomTo(question.node_id).ok()) {
+  ScheduleCheck(number, call.deadline);
+  if (now >= call.remind_at && CheckQueueTo(call.node_id).ok()) {
     PassedRequest reminder;
-    reminder.set_life(question.life);
-    rpc_.Send(question.node_id, number, std::move(reminder));
+    reminder.set_life(call.life);
+    rpc_.Send(call.node_id, number, std::move(reminder));
   }
 }
 
-absl::Status RequestExchange::WhyUnanswered(const Question& question) const {
-  const auto error = [&question](kv::v1::Reason reason, std::string_view what) {
-    return MakeError(reason, question.writes ? kv::v1::OUTCOME_UNKNOWN : kv::v1::OUTCOME_NOT_DONE,
+absl::Status RequestExchange::WhyUnanswered(const Forwarded& call) const {
+  const auto error = [&call](kv::v1::Reason reason, std::string_view what) {
+    return MakeError(reason, call.writes ? kv::v1::OUTCOME_UNKNOWN : kv::v1::OUTCOME_NOT_DONE,
                      fmt::format("the request was passed on to node {}, and {} before it answered",
-                                 question.node_id.value(), what));
+                                 call.node_id.value(), what));
   };
   if (!parts_.view->Served().ok()) {
     return error(kv::v1::REASON_SHUTTING_DOWN, "this node began to stop");
   }
-  if (parts_.clock->Now() >= question.deadline) {
+  if (parts_.clock->Now() >= call.deadline) {
     return error(kv::v1::REASON_DEADLINE, "the deadline passed");
   }
-  if (parts_.addresses->LifeOf(question.node_id) != question.life) {
+  if (parts_.addresses->LifeOf(call.node_id) != call.life) {
     return error(kv::v1::REASON_LEADER_LOST, "that node restarted");
   }
-  return Reaches(question.node_id)
-             ? absl::OkStatus()
-             : error(kv::v1::REASON_LEADER_LOST, "that node got out of reach");
+  return Reaches(call.node_id) ? absl::OkStatus()
+                               : error(kv::v1::REASON_LEADER_LOST, "that node got out of reach");
 }
 
-void RequestExchange::Open::operator()(absl::StatusOr<PassedAnswer> answer) {
+void RequestExchange::Completion::operator()(absl::StatusOr<PassedAnswer> answer) {
   if (absl::Status refused = answer.ok() ? StatusIn(*answer) : absl::OkStatus(); !refused.ok()) {
     answer = std::move(refused);
   }
   // A node that answers a reminder no longer knows whether the request was a read.
-  if (!question.writes && !answer.ok() && OutcomeOf(answer.status()) == kv::v1::OUTCOME_UNKNOWN) {
+  if (!call.writes && !answer.ok() && OutcomeOf(answer.status()) == kv::v1::OUTCOME_UNKNOWN) {
     answer = MakeError(ReasonOf(answer.status()), kv::v1::OUTCOME_NOT_DONE,
                        std::string(answer.status().message()));
   }
@@ -170,17 +169,17 @@ void RequestExchange::OnEnvelope(Envelope envelope) {
 
 // A duplicate request gets no answer, because a refusal could not promise "not done".
 void RequestExchange::OnRequest(const Envelope& envelope, const PassedRequest& request) {
-  const NodeId asker(envelope.from_node());
+  const NodeId sender(envelope.from_node());
   const Arrival arrival = Arrive(envelope, request);
   const auto lost = [&](kv::v1::Outcome outcome, std::string_view what) {
-    Answer(asker, request.question(),
+    Answer(sender, request.question(),
            MakeError(kv::v1::REASON_LEADER_LOST, outcome,
                      fmt::format("the request was passed on to node {}, and {} lost on the way",
                                  parts_.messenger->node_id().value(), what)));
   };
   if (request.request_case() != PassedRequest::REQUEST_NOT_SET) {
     if (arrival == Arrival::kNew) {
-      Serve(asker, request);
+      Serve(sender, request);
     }
   } else if (arrival == Arrival::kNew) {
     lost(kv::v1::OUTCOME_NOT_DONE, "was");
@@ -192,60 +191,60 @@ void RequestExchange::OnRequest(const Envelope& envelope, const PassedRequest& r
 RequestExchange::Arrival RequestExchange::Arrive(const Envelope& envelope,
                                                  const PassedRequest& request) {
   if (request.life() != parts_.nonce) {
-    return Arrival::kOfAnotherLife;
+    return Arrival::kOfAnotherRun;
   }
   const uint64_t number = request.question();
   const MutexLock lock(&mutex_);
-  Asker& asker = askers_[NodeId(envelope.from_node())];
-  if (envelope.boot() > asker.boot) {
-    asker = {.boot = envelope.boot(), .seen = {}, .serving = {}};
+  Sender& sender = senders_[NodeId(envelope.from_node())];
+  if (envelope.boot() > sender.boot) {
+    sender = {.boot = envelope.boot(), .seen = {}, .serving = {}};
   }
-  if (envelope.boot() != asker.boot) {
-    return Arrival::kOfAnotherLife;
+  if (envelope.boot() != sender.boot) {
+    return Arrival::kOfAnotherRun;
   }
-  if (!asker.seen.IsNew(number - envelope.nonce())) {
-    return asker.serving.contains(number) ? Arrival::kBeingServed : Arrival::kAnswered;
+  if (!sender.seen.IsNew(number - envelope.nonce())) {
+    return sender.serving.contains(number) ? Arrival::kBeingServed : Arrival::kAnswered;
   }
-  asker.serving.insert(number);
+  sender.serving.insert(number);
   return Arrival::kNew;
 }
 
-void RequestExchange::Serve(NodeId asker, const PassedRequest& request) {
+void RequestExchange::Serve(NodeId sender, const PassedRequest& request) {
   const bool writes = Writes(request);
   auto ticket = std::make_unique<AdmissionTicket>(
       parts_.admission, writes ? RequestKind::kWrite : RequestKind::kRead);
-  absl::Status room = CheckRoomTo(asker);
-  room = room.ok() ? ticket->Enter(request.ByteSizeLong()) : room;
+  absl::Status status = CheckQueueTo(sender);
+  status = status.ok() ? ticket->Enter(request.ByteSizeLong()) : status;
   CallContext call;
   call.deadline = parts_.clock->Now() + std::chrono::milliseconds(request.timeout_ms());
   call.ticket = ticket.get();
-  auto reply = [this, asker, writes, number = request.question(),
+  auto reply = [this, sender, writes, number = request.question(),
                 ticket = std::move(ticket)](absl::StatusOr<PassedAnswer> answer) {
     if (answer.ok()) {
       ticket->Answered(answer->ByteSizeLong());
       // Many small reads may arrive together and return more data than the queue holds.
-      if (absl::Status full = writes ? absl::OkStatus() : CheckRoomTo(asker); !full.ok()) {
+      if (absl::Status full = writes ? absl::OkStatus() : CheckQueueTo(sender); !full.ok()) {
         answer = std::move(full);
       }
     }
-    Answer(asker, number, std::move(answer));
+    Answer(sender, number, std::move(answer));
   };
-  if (room.ok()) {
+  if (status.ok()) {
     ServePassed(parts_.here, std::move(call), request, std::move(reply));
   } else {
-    reply(room);
+    reply(status);
   }
 }
 
-void RequestExchange::Answer(NodeId asker, uint64_t number, absl::StatusOr<PassedAnswer> answer) {
+void RequestExchange::Answer(NodeId sender, uint64_t number, absl::StatusOr<PassedAnswer> answer) {
   PassedAnswer refusal;
   if (!answer.ok()) {
     PutStatus(answer.status(), &refusal);
   }
-  rpc_.Reply(asker, number, std::move(answer.ok() ? *answer : refusal));
+  rpc_.Reply(sender, number, std::move(answer.ok() ? *answer : refusal));
   // Erase after sending, so that no answer to a reminder overtakes this one.
   const MutexLock lock(&mutex_);
-  askers_[asker].serving.erase(number);
+  senders_[sender].serving.erase(number);
 }
 
 }  // namespace quorate

@@ -66,50 +66,50 @@ class RequestExchange final : public ForwardingClient, public EnvelopeReceiver {
   void OnEnvelope(internal::v1::Envelope envelope) override;
 
  private:
-  struct Question {
+  struct Forwarded {
     NodeId node_id;
     uint64_t life = 0;
     MonotonicTime deadline;
     MonotonicTime remind_at;
     bool writes = false;
   };
-  struct Open {
-    Question question;
+  struct Completion {
+    Forwarded call;
     Callback<internal::v1::PassedAnswer> done;
     void operator()(absl::StatusOr<internal::v1::PassedAnswer> answer);
   };
   // The requests received from the latest run of another node.
-  struct Asker {
+  struct Sender {
     uint64_t boot = 0;
     ReplayWindow seen;
     std::set<uint64_t> serving;  // limited by admission control
   };
-  enum class Arrival : uint8_t { kOfAnotherLife, kNew, kBeingServed, kAnswered };
+  enum class Arrival : uint8_t { kOfAnotherRun, kNew, kBeingServed, kAnswered };
 
   // Returns QUEUE_FULL (not done) if the send queue exceeds kQueuedBytesMax.
-  [[nodiscard]] absl::Status CheckRoomTo(NodeId node_id) const;
-  void LookLater(uint64_t number, MonotonicTime deadline);
-  void Look(uint64_t number);
+  [[nodiscard]] absl::Status CheckQueueTo(NodeId node_id) const;
+  void ScheduleCheck(uint64_t number, MonotonicTime deadline);
+  void CheckCall(uint64_t number);
   // Returns OK while an answer may still arrive.
-  [[nodiscard]] absl::Status WhyUnanswered(const Question& question) const;
+  [[nodiscard]] absl::Status WhyUnanswered(const Forwarded& call) const;
   void OnRequest(const internal::v1::Envelope& envelope,
                  const internal::v1::PassedRequest& request);
   // Classifies an incoming number. A new one counts as being served until Answer is called.
   [[nodiscard]] Arrival Arrive(const internal::v1::Envelope& envelope,
                                const internal::v1::PassedRequest& request);
-  void Serve(NodeId asker, const internal::v1::PassedRequest& request);
-  void Answer(NodeId asker, uint64_t number, absl::StatusOr<internal::v1::PassedAnswer> answer);
+  void Serve(NodeId sender, const internal::v1::PassedRequest& request);
+  void Answer(NodeId sender, uint64_t number, absl::StatusOr<internal::v1::PassedAnswer> answer);
 
   const Parts parts_;
-  Counter& passed_;
+  Counter& forwarded_;
   Counter& unanswered_;
   // Admission control limits how many calls are open.
   PeerRpc<&internal::v1::Envelope::mutable_passed_request,
-          &internal::v1::Envelope::mutable_passed_answer, Open>
+          &internal::v1::Envelope::mutable_passed_answer, Completion>
       rpc_;
 
   Mutex mutex_;
-  std::map<NodeId, Asker> askers_ ABSL_GUARDED_BY(mutex_);
+  std::map<NodeId, Sender> senders_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace quorate
