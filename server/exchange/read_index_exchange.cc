@@ -26,7 +26,7 @@ void ReadIndexExchange::Ask(NodeId node_id, GroupId group, MonotonicTime until,
               if (!answer.ok()) {
                 done(answer.status());
               } else if (!answer->served()) {
-                done(absl::UnavailableError("it does not lead, or cannot show that it does"));
+                done(absl::UnavailableError("it cannot confirm that it is the leader"));
               } else {
                 done(answer->index());
               }

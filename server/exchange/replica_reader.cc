@@ -65,13 +65,13 @@ void ReplicaReader::GetAny(GroupId group, std::string key, CallOptions options,
 
 absl::Status ReplicaReader::TooOld(GroupId group, MonotonicTime arrived, Duration bound,
                                    const absl::Status& why) {
-  std::string last = "that was never shown since the node started";
+  std::string last = "it has had no confirmation since the node started";
   if (const auto proof = ProofOf(group)) {
-    last = fmt::format("it was last shown to be up to date {} ms ago",
+    last = fmt::format("it was last confirmed up to date {} ms ago",
                        Millis(AgeAt(std::max(arrived, parts_.clock->Now()), proof->asked)));
   }
   return TooStale(fmt::format(
-      "the replica here cannot show that it is at most {} ms behind: {} ({}); ask another node, or "
+      "this replica cannot confirm that it is at most {} ms behind: {} ({}); ask another node, or "
       "read with a longer bound or mode any",
       Millis(bound), last, std::string(why.message())));
 }
@@ -266,7 +266,7 @@ void ReplicaReader::Ask(GroupId group) {
                         }
                         OnFailed(group, asked,
                                  absl::UnavailableError(fmt::format(
-                                     "node {}, which led when last heard of: {}", leader.value(),
+                                     "node {}, the last known leader: {}", leader.value(),
                                      std::string(index.status().message()))));
                       });
 }

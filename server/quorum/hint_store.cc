@@ -32,7 +32,7 @@ void HintStore::Serve(OwnerRequest request, MonotonicTime deadline,
   }
   if (request.has_merge()) {
     if (!Reserve(request.merge().key().size() + request.merge().value().size())) {
-      done(RefusedFor(absl::StatusCode::kResourceExhausted, "it keeps as many hints as it may"));
+      done(RefusedFor(absl::StatusCode::kResourceExhausted, "its hint store is full"));
       return;
     }
     taken_.Add();
@@ -40,8 +40,7 @@ void HintStore::Serve(OwnerRequest request, MonotonicTime deadline,
   } else if (request.has_read()) {
     request.mutable_read()->set_key(HintRecordOf(group, request.read().key()));
   } else {
-    done(RefusedFor(absl::StatusCode::kInvalidArgument,
-                    "only reads and writes can be stood in for"));
+    done(RefusedFor(absl::StatusCode::kInvalidArgument, "a stand-in serves only reads and writes"));
     return;
   }
   request.set_owner(HintOwnerOf(view->self()).value());

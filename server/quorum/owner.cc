@@ -45,7 +45,7 @@ OwnerAnswer RefusalOf(const absl::Status& status) {
 
 OwnerAnswer AskedByOldPlacement() {
   OwnerAnswer answer = RefusalOf(MakeError(kv::v1::REASON_STALE_EPOCH, kv::v1::OUTCOME_NOT_DONE,
-                                           "the partition is moving: asked by an old placement"));
+                                           "the partition is moving: the placement is outdated"));
   // UNAVAILABLE would mean that the owner cannot serve at all.
   answer.set_code(static_cast<int>(absl::StatusCode::kFailedPrecondition));
   return answer;
@@ -237,7 +237,7 @@ const char* ClockSkewError(const OwnerRequest& request, WallMicros wall) {
   }
   if (expires && request.wall_us() < wall - kSkewMaxUs) {
     return "the write has a ttl, and the coordinator's clock is behind this node's by more than a "
-           "second, or messages take so long";
+           "second, or messages are delayed that long";
   }
   return nullptr;
 }

@@ -17,7 +17,7 @@ using internal::v1::ReadPageResponse;
 
 OwnerAnswer NotOwned() {
   return RefusedFor(absl::StatusCode::kFailedPrecondition,
-                    "it does not own the partition as it was asked for");
+                    "it is not an owner in the requested placement");
 }
 
 OwnerAnswer NotInTime() {
@@ -66,7 +66,7 @@ void OwnerExchange::AskPage(const QuorumPartition& partition, const QuorumPartit
                 if (!page.ok()) {
                   done(page.status());
                 } else if (!page->served()) {
-                  done(absl::UnavailableError("it does not own the partition as it was asked for"));
+                  done(absl::UnavailableError("it is not an owner in the requested placement"));
                 } else {
                   PageAnswer answer = PageAnswerOf(*std::move(page));
                   done(stands_in ? PartitionPageOf(std::move(answer)) : std::move(answer));
@@ -117,7 +117,7 @@ void OwnerExchange::Serve(OwnerRequest request, MonotonicTime deadline,
   }
   std::shared_ptr<void> served = serving_.Take(GroupId(request.group_id()));
   if (served == nullptr) {
-    done(RefusedFor(absl::StatusCode::kResourceExhausted, "it is asked for too much at once"));
+    done(RefusedFor(absl::StatusCode::kResourceExhausted, "it has too many requests in progress"));
     return;
   }
   done = [served = std::move(served), done = std::move(done)](OwnerAnswer answer) mutable {

@@ -111,7 +111,7 @@ void SiblingWrite::OnPlaced(absl::StatusOr<internal::v1::OwnerAnswer> answer) {
       return;
     }
     done_(MakeError(kv::v1::REASON_TOO_MANY_SIBLINGS, kv::v1::OUTCOME_NOT_DONE,
-                    "the key has as many concurrent values as it may: read it, and write what "
+                    "the key has too many concurrent values: read it, and write what "
                     "replaces them with the context that the read gave"));
     return;
   }

@@ -112,7 +112,7 @@ void ChangeServer::Prove(GroupId group, Partition* partition) {
 
 void ChangeServer::OnProof(GroupId group, const absl::Status& proof) {
   constexpr std::string_view kUnproven =
-      "its replica cannot show that it is up to date: it hears no leader, or is far behind";
+      "its replica cannot confirm that it is up to date: it hears no leader, or is far behind";
   const MonotonicTime now = parts_.clock->Now();
   Partition& partition = partitions_.at(group);
   std::vector<OwnedPoll> polls = std::exchange(partition.proving, {});

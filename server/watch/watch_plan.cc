@@ -47,7 +47,7 @@ absl::Status Resume(std::string_view bytes, WatchPlan* plan) {
   }
   if (token->keyspace_id > plan->token.keyspace_id) {
     return MakeError(kv::v1::REASON_TOO_STALE, kv::v1::OUTCOME_NOT_DONE,
-                     "the token is of a later keyspace of this name than this node knows");
+                     "the token is for a recreated keyspace that this node does not know yet");
   }
   if (token->keyspace_id < plan->token.keyspace_id) {
     plan->begins_with_gap = true;

@@ -67,7 +67,7 @@ std::string EncodeWatchToken(const WatchToken& token) {
 absl::StatusOr<WatchToken> DecodeWatchToken(std::string_view bytes) {
   constexpr size_t kCursorsMax = 4096;
   if (!CheckAndStripChecksum(&bytes, kTokenSeed)) {
-    return BadToken("not a token of a watch, or damaged");
+    return BadToken("not a watch token, or damaged");
   }
   ByteReader reader(bytes);
   WatchToken token;

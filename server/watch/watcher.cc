@@ -223,7 +223,7 @@ void Watcher::EndRound(size_t lane) {
   if (stalled_ == lanes_.size()) {
     ended_ = WatchError(
         kv::v1::REASON_TOO_STALE,
-        fmt::format("no replica serves the watch for this node ({}); go on at another node",
+        fmt::format("no replica serves the watch for this node ({}); resume on another node",
                     last_refusal_.empty() ? "none is alive" : last_refusal_));
   }
 }
@@ -349,7 +349,7 @@ void Watcher::Reset() {
   if (plan_.fail_on_gap) {
     ended_ = WatchError(kv::v1::REASON_CHANGES_GONE,
                         "changes that the watch has not sent are no longer kept: start again, "
-                        "without a token; the keyspace's knob `changes` keeps them for longer");
+                        "without a token; the keyspace setting `changes` keeps them for longer");
     return;
   }
   ForgetPolls();

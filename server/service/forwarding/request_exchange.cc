@@ -95,7 +95,7 @@ absl::Status RequestExchange::CheckQueueTo(NodeId node_id) const {
   detail.set_outcome(kv::v1::OUTCOME_NOT_DONE);
   detail.set_retry_delay_ms(kQueueFullDelayMs);
   return MakeError(detail,
-                   fmt::format("the request has to be passed on, and {} bytes wait to be "
+                   fmt::format("the request must be forwarded, but {} bytes wait to be "
                                "sent from node {} to node {} already",
                                queued, parts_.messenger->node_id().value(), node_id.value()));
 }
@@ -133,7 +133,7 @@ void RequestExchange::CheckCall(uint64_t number) {
 absl::Status RequestExchange::WhyUnanswered(const Forwarded& call) const {
   const auto error = [&call](kv::v1::Reason reason, std::string_view what) {
     return MakeError(reason, call.writes ? kv::v1::OUTCOME_UNKNOWN : kv::v1::OUTCOME_NOT_DONE,
-                     fmt::format("the request was passed on to node {}, and {} before it answered",
+                     fmt::format("the request was forwarded to node {}, and {} before it answered",
                                  call.node_id.value(), what));
   };
   if (!parts_.view->Served().ok()) {
@@ -174,7 +174,7 @@ void RequestExchange::OnRequest(const Envelope& envelope, const PassedRequest& r
   const auto lost = [&](kv::v1::Outcome outcome, std::string_view what) {
     Answer(sender, request.question(),
            MakeError(kv::v1::REASON_LEADER_LOST, outcome,
-                     fmt::format("the request was passed on to node {}, and {} lost on the way",
+                     fmt::format("the request was forwarded to node {}, and {} lost on the way",
                                  parts_.messenger->node_id().value(), what)));
   };
   if (request.request_case() != PassedRequest::REQUEST_NOT_SET) {
