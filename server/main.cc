@@ -1,5 +1,5 @@
-// kvd: one node as a process. Composes the parts, tells apart start-up refusals, and stops cleanly
-// on SIGTERM or SIGINT. SIGHUP opens the log file anew.
+// kvd runs one node as a process. It wires up the components, reports startup errors, and stops
+// cleanly on SIGTERM or SIGINT. SIGHUP reopens the log file.
 #include <fmt/format.h>
 #include <pthread.h>
 #include <sys/resource.h>
@@ -47,14 +47,14 @@ constexpr int kExitRefused = 1;
 constexpr int kExitUsage = 2;
 // Requests in flight have this long to end after SIGTERM.
 constexpr Duration kGraceTime = std::chrono::seconds(1);
-// Clients then have so long to take their answers, and to let go of their streams.
+// Clients then have this long to read their responses and close their streams.
 constexpr Duration kDrainTime = std::chrono::seconds(5);
-// Leaders here have this long to hand over, before that.
+// Before that, local leaders have this long to transfer leadership.
 constexpr Duration kHandOverTime = std::chrono::seconds(2);
-// A stop that takes longer is broken off: it hangs, for no disk is that slow. Supervisors that have
-// less patience lose nothing by a kill.
+// A shutdown that takes longer is hung, since no disk is that slow, and is aborted. A supervisor
+// can safely kill the process sooner.
 constexpr Duration kStopTime = std::chrono::seconds(60);
-// How often readiness is looked at: until it is there, and from then on.
+// How often readiness is polled before and after the node becomes ready.
 constexpr Duration kStartingInterval = std::chrono::milliseconds(100);
 constexpr Duration kReadyInterval = std::chrono::milliseconds(500);
 
@@ -89,7 +89,7 @@ size_t OpenFilesMax() {
                                                                                   : limit.rlim_cur;
 }
 
-// What gRPC may hold for connections, of the memory limit.
+// Returns gRPC's share of the memory limit.
 size_t NetworkBytes(size_t memory_limit) {
   constexpr size_t kLeast = size_t{64} << 20;
   constexpr size_t kMost = size_t{512} << 20;
@@ -114,7 +114,7 @@ ConnectionLimits BoundConnections(const KvdOptions& options) {
   return bounds;
 }
 
-// Its connections are a part of all that clients may have.
+// The HTTP data port gets a share of the client connection limit.
 HttpConnectionLimits HttpDataLimits(const KvdOptions& options, size_t connections_max) {
   HttpConnectionLimits limits;
   limits.connections_max = std::clamp<size_t>(connections_max / 4, 1, limits.connections_max);
@@ -135,7 +135,7 @@ void BoundClientPort(const KvdOptions& options, const ConnectionLimits& connecti
                          {"peer_connections_max", connections.peers}});
 }
 
-// One paragraph, whatever the log goes to.
+// Prints to standard error, even if the log goes to a file.
 int Refuse(int code, const absl::Status& status) {
   std::fputs(fmt::format("kvd: {}\n", std::string(status.message())).c_str(), stderr);
   return code;
@@ -173,7 +173,7 @@ NodeOptions ToNodeOptions(const KvdOptions& options, Admission* admission, Audit
   return node;
 }
 
-// The parts of a running kvd, in the order of need: members below are destroyed before those above.
+// The components of a running kvd in dependency order: later members are destroyed first.
 class Process {
  public:
   explicit Process(const KvdOptions& options)
@@ -188,7 +188,7 @@ class Process {
             &audit_writer_, runtime_.runtime().metrics.get()),
         reclaimer_("reclaimer", runtime_.runtime().clock),
         grpc_(options.grpc_threads, "grpc") {}
-  // After a start that failed, too: the loops end before what lives on them.
+  // Stops the loops before destroying the objects that use them, even after a failed start.
   ~Process() {
     if (peers_) {
       peers_->SetReceiver(nullptr);
@@ -200,10 +200,10 @@ class Process {
   Process(const Process&) = delete;
   Process& operator=(const Process&) = delete;
 
-  // An error says why and what may help; the process then only wants to be destroyed.
+  // An error names the cause and a remedy. After an error, only destruction is allowed.
   absl::Status Start();
-  // Follows the node's readiness, and its files for TLS, until a signal comes. An error: the node
-  // may not go on as it was started.
+  // Polls readiness and the TLS files until a signal arrives. Returns an error if the node may no
+  // longer run with its options.
   absl::Status RunUntil(const sigset_t& signals);
   void Stop();
 
@@ -216,7 +216,7 @@ class Process {
 
   const KvdOptions options_;
   ConnectionLimits connections_;  // `clients` less those of --http-data
-  Admission admission_;           // for requests by whichever way they come
+  Admission admission_;           // shared by all ports
   ProductionRuntime runtime_;
   const std::vector<std::shared_ptr<void>> process_metrics_;
   EventLoop audit_writer_;
@@ -256,8 +256,7 @@ absl::Status Process::Start() {
   peers_ = *std::move(peers);
   runtime_.SetNetwork(peers_.get());
 
-  // Before the node, so that a taken port is told before the folder is touched; it answers only
-  // once it is started.
+  // Bind first, to report a port conflict before touching the data directory. Serving starts later.
   auto http = HttpServer::Listen(options_.http, clock, tls_.get());
   if (!http.ok()) {
     return http.status();
@@ -291,7 +290,7 @@ absl::Status Process::Start() {
 }
 
 absl::Status Process::StartNode() {
-  // Other accounts must not read the data. If the folder cannot be made, the node says why.
+  // Other accounts must not read the data. If mkdir fails, the node reports why.
   mkdir(options_.data_dir.c_str(), S_IRWXU);
   NodeOptions node = ToNodeOptions(options_, &admission_, &audit_);
   node.reclaimer = &reclaimer_;
@@ -356,7 +355,7 @@ void Process::FollowReadiness() {
 absl::Status Process::RunUntil(const sigset_t& signals) {
   int signal = -1;
   while (signal < 0) {
-    // Names became required while this node was down, and its last start had said `require`.
+    // Authentication may have been enabled while this node was down, based on its old TLS mode.
     if (const auto view = node_->cluster_view()) {
       absl::Status fits = CheckTlsOfNode(view->access(), tls_->mode() == TlsMode::kRequire);
       if (!fits.ok()) {
@@ -389,7 +388,7 @@ void Process::HandOver() {
 
 void Process::Stop() {
   clients_->SetServing(false);
-  // They never end by themselves, and their clients go on elsewhere meanwhile.
+  // Watches never end by themselves. Their clients can resume on other nodes meanwhile.
   clients_->EndWatches();
   if (http_data_) {
     http_data_->EndWatches();
@@ -414,7 +413,7 @@ void Process::Stop() {
   clients_.reset();
 }
 
-// Breaks the process off when stopping hangs; the data folder is safe at every instant.
+// Exits the process if shutdown hangs. The data directory is crash-safe at every instant.
 void LimitStopTime() {
   std::thread([] {
     std::this_thread::sleep_for(kStopTime);

@@ -16,7 +16,7 @@ Node::~Node() {
   if (parts_->started && !parts_->stopped) {
     parts_->view.Stop();
     parts_->messenger->Stop();
-    // Ends what is under way while those who asked for it are still there.
+    // End in-flight work while its callers still exist.
     parts_->watches->Stop();
     parts_->host->Stop();
   }
@@ -37,7 +37,7 @@ absl::Status Node::Start() {
                            {"boot", parts.identity.boot},
                            {"epoch", parts.cached.epoch()},
                            {"peer_address", options_.peer_address}});
-  // Replicas begin with the state that membership takes up, so listeners come first. The messenger
+  // Membership starts the replicas from the stored state, so listeners come first. The messenger
   // comes last, since peers' messages reach every part.
   parts.host->Listen({parts.membership.get(), parts.data_checks.get()});
   parts.membership->Start(std::move(parts.cached), parts.owner_stream.get());
@@ -384,7 +384,7 @@ void Node::Stop() {
   parts.call_time->End();
   RunAndWait(runtime_.workers[0], [] {});
   parts.guard->FlushAuditLog();
-  // What membership was writing is through; the last act is to say that nothing was cut short.
+  // This runs after membership's pending writes. The final write records a clean stop.
   RunAndWait(runtime_.log_writer, [&parts] {
     auto identity = parts.records->LoadIdentity();
     if (identity.ok() && identity->has_value() && parts.log->Health().ok()) {

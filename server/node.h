@@ -1,5 +1,3 @@
-// One node, composed: stores, replicas, membership and services on one Runtime. What kvd's main()
-// makes one of, and the simulator several.
 #ifndef SERVER_NODE_H_
 #define SERVER_NODE_H_
 
@@ -40,15 +38,15 @@ class LogWriter;
 struct NodeParts;
 
 struct NodeOptions {
-  // The node's folder; made when missing. One node at a time uses it.
+  // Created if missing. Only one node may use it at a time.
   std::string data_dir;
-  // host:port as others reach them: clients, nodes, and metrics and health.
+  // The advertised host:port for clients, for peers, and for metrics and health checks.
   std::string client_address;
   std::string peer_address;
   std::string http_address;
-  // Peer addresses (host:port) of nodes to find a cluster by. May name this node itself.
+  // Peer addresses (host:port) of seed nodes. The list may include this node.
   std::vector<std::string> join;
-  // Where to reach a node's peer port instead of at the address it tells.
+  // Overrides the peer addresses that these nodes advertise.
   std::map<NodeId, std::string> peer_addresses;
   // A path such as "region/zone"; may be empty.
   std::string zone;
@@ -56,49 +54,49 @@ struct NodeOptions {
   uint32_t weight = 1;
   // RocksDB's block cache for data.
   size_t cache_bytes = size_t{256} << 20;
-  // Bytes that each of the two RocksDB instances gathers in memory before it writes a sorted file.
+  // The memtable size of each of the two RocksDB instances.
   size_t write_buffer_bytes = size_t{64} << 20;
   // Applied last to the options of every RocksDB instance. The simulator turns off what would make
   // a write wait for a background job.
   std::function<void(rocksdb::Options&)> adjust_storage;
-  // Stands before the node's log writer, where set. The simulator lets a write be told of only when
-  // the time of its fsync has passed.
+  // If set, wraps the node's log writer. The simulator uses it to model fsync latency.
   std::function<std::unique_ptr<LogWriter>(std::unique_ptr<LogWriter>)> adjust_log_writer;
-  // Timing and bounds of replication and of membership. Idle groups go quiet, since a node watches
-  // over those who lead what is quiet here.
+  // Timing and limits of replication and membership. Idle groups may quiesce, because the node
+  // monitors their leaders through node heartbeats.
   ReplicaHost::Options replication{.quiet_after = std::chrono::seconds(5)};
   MembershipTiming membership;
-  // How owners of quorum partitions are kept equal, and what is kept for those out of reach.
+  // Anti-entropy repair, hinted handoff and tombstone purging in quorum keyspaces.
   RepairOptions repair;
   HintOptions hints;
-  // How tombstones are removed there.
   PurgeOptions purge;
-  // How replicas of raft partitions are compared.
+  // Consistency checks between the replicas of Raft partitions.
   DataCheckOptions data_checks;
-  // What watches may take of the node.
   WatchLimits watches;
-  // The bounds of the node's front door, which hold for what other nodes pass on too; outlives the
-  // node. Null: that has bounds of its own.
+  // The admission control of the client ports, which then covers forwarded requests too. It must
+  // outlive the node. If null, forwarded requests get their own default limits.
   Admission* admission = nullptr;
-  // Its ports take no plaintext. A cluster that requires names has no other nodes.
+  // The node's ports reject plaintext. With authentication on, this must hold for every node.
   bool requires_tls = false;
-  // Clients need a name here even while the cluster does not require one.
+  // Clients must authenticate to this node even while the cluster has authentication off.
   bool closed = false;
-  // Outlives the node. Null: none is kept.
+  // Must outlive the node. If null, no audit log is kept.
   AuditLog* audit = nullptr;
-  // A loop for the SpaceReclaimer alone, to be stopped as the runtime's are. Null: disk comes back
-  // only as more is written.
+  // A dedicated loop for the SpaceReclaimer, to be stopped with the runtime's loops. If null, disk
+  // space is reclaimed only as a side effect of further writes.
   Executor* reclaimer = nullptr;
-  // The program's version and options, as told by GetNodeStatus.
+  // The program's version and options, as reported by GetNodeStatus.
   std::string version;
   std::vector<kv::v1::NodeSetting> settings{};
 };
 
-// Life: construct, Start, serve, Stop, stop the runtime's loops, destroy. A node whose loops are
-// gone and will never run again (the simulator's crash) is destroyed without Stop: the destructor
-// waits for nothing. It must not run while one of the runtime's loops runs a task.
+// One node: stores, replicas, membership and services on one Runtime. kvd runs one, and the
+// simulator several.
 //
-// Threads: Start, Stop and destruction from one thread outside the loops; all else from any.
+// The lifecycle is: construct, Start, serve, Stop, stop the runtime's loops, destroy. If the loops
+// will never run again (a simulated crash), Stop may be skipped, since the destructor waits for
+// nothing. The destructor must not run while any loop is running a task.
+//
+// Call Start, Stop and the destructor from one thread outside the loops. The rest is thread-safe.
 class Node {
  public:
   // What `runtime` points to outlives the node.
@@ -107,34 +105,34 @@ class Node {
   Node(const Node&) = delete;
   Node& operator=(const Node&) = delete;
 
-  // Opens the folder and takes part in the cluster from then on. Everything that reads the disk at
-  // start happens here, on the calling thread. An error names the cause and the mend; the node
-  // then only wants to be destroyed.
+  // Opens the data directory and starts taking part in the cluster. All startup disk reads happen
+  // here, on the calling thread. An error names the cause and a remedy; only destruction may
+  // follow.
   absl::Status Start();
 
-  // Before Stop, for a node whose peers go on: leaders here hand over. See ReplicaHost.
+  // Transfers leadership of local groups to peers. Call it before Stop. See ReplicaHost.
   void HandOverLeadership(absl::AnyInvocable<void()> done);
-  // From now on requests are refused as SHUTTING_DOWN and those under way end, as unknown or not
-  // done. Waits for the loops to let go of the node. Only after Start; a second call does nothing.
+  // Rejects new requests with SHUTTING_DOWN and ends those in flight as unknown or not done. Waits
+  // until the loops no longer use the node. Call it after Start; a second call does nothing.
   void Stop();
 
-  // Live as long as the node; only after Start.
+  // The services exist from Start until the node is destroyed.
   [[nodiscard]] KeyValueService* key_value_service();
   [[nodiscard]] WatchService* watch_service();
   [[nodiscard]] AdminService* admin_service();
-  // Whether that caller may see the node's metrics; only after Start.
+  // Checks that the caller may read the node's metrics. Requires Start.
   [[nodiscard]] absl::Status JudgeForMetrics(std::shared_ptr<const internal::v1::Caller> caller);
 
   [[nodiscard]] NodeReadiness readiness() const;
-  // Only what a restart of the process mends.
+  // Reports only problems that need a restart.
   [[nodiscard]] NodeReadiness health() const;
-  // Who the node is; ids are 0 or empty before it belongs to a cluster. Only after Start.
+  // The ids are 0 or empty until the node belongs to a cluster. Requires Start.
   [[nodiscard]] PeerSelf identity() const;
-  // The cluster as the node knows it; null before it belongs to one.
+  // Returns null until the node belongs to a cluster.
   [[nodiscard]] std::shared_ptr<const ClusterView> cluster_view() const;
-  // For metrics and for the simulator's invariants; only after Start.
+  // Used by metrics and by the simulator's invariant checks. Requires Start.
   [[nodiscard]] ReplicaHost* replica_host();
-  // Deadlines and pauses of what it does for callers: what has ended leaves none.
+  // Counts the pending deadline and backoff timers of requests. A finished request leaves none.
   [[nodiscard]] size_t call_timers() const;
 
  private:

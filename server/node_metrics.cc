@@ -30,7 +30,7 @@ std::vector<std::string> LabelsOf(const ClusterView* view, GroupId group) {
   return {"", std::to_string(group.value())};
 }
 
-// The groups with the largest figure, largest first.
+// Returns the groups with the largest values, largest first.
 template <class Figure>
 std::vector<const ReplicaStats*> Worst(const std::vector<ReplicaStats>& replicas,
                                        const Figure& figure) {

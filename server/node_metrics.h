@@ -1,4 +1,3 @@
-// A node's figures that are asked for, not counted: replicas, stores, loops, the cluster.
 #ifndef SERVER_NODE_METRICS_H_
 #define SERVER_NODE_METRICS_H_
 
@@ -23,16 +22,16 @@
 
 namespace quorate {
 
-// Told in the runtime's registry for as long as this lives. Everything is read on the thread that
-// asks, from what the loops publish anyway: no loop is asked, so a node whose loops are stuck still
-// tells its figures.
+// Registers, for its lifetime, the metrics that are computed at scrape time: replicas, stores,
+// loops and the cluster. The scraping thread reads only what the loops have already published, so a
+// node with stuck loops still reports metrics.
 //
-// Groups are many (thousands on one node) and metrics few: figures are sums and maxima over all
-// groups, and only the kGroupsTold worst of them have series of their own.
+// A node may host thousands of groups, so the metrics are sums and maxima over all of them. Only
+// the worst kGroupsTold groups get their own series.
 class NodeMetrics {
  public:
   static constexpr size_t kGroupsTold = 10;
-  // A group that lags by less is not told by itself, or every busy one would come and go.
+  // A group with less lag gets no series. Otherwise every busy group would flap in and out.
   static constexpr uint64_t kLagTold = 1000;
 
   struct Parts {
@@ -46,17 +45,17 @@ class NodeMetrics {
     const PublishedView* view;
     std::string data_dir;
     std::string version;
-    uint64_t power_losses;  // MachineRecord's
+    uint64_t power_losses;  // from MachineRecord
     uint64_t log_bytes_max = 0;
   };
 
-  // All of `parts` outlives it.
+  // Everything that `parts` points to must outlive this object.
   NodeMetrics(const Runtime& runtime, Parts parts);
   NodeMetrics(const NodeMetrics&) = delete;
   NodeMetrics& operator=(const NodeMetrics&) = delete;
 
  private:
-  // One look at all replicas, shared by the collectors of one scrape.
+  // The result of one scan of all replicas, shared by the collectors of a scrape.
   struct Summary {
     size_t replicas = 0;
     size_t leaders = 0;
@@ -104,7 +103,7 @@ class NodeMetrics {
   Mutex mutex_;
   MonotonicTime looked_ ABSL_GUARDED_BY(mutex_){};
   std::shared_ptr<const Summary> latest_ ABSL_GUARDED_BY(mutex_);
-  // Last: collectors end before what they read.
+  // Declared last, so that the collectors are unregistered before their data is destroyed.
   std::vector<std::shared_ptr<void>> handles_;
 };
 

@@ -1,4 +1,4 @@
-// What a node consists of; for the files of Node alone.
+// The components of a Node. Only Node's own source files include this.
 #ifndef SERVER_NODE_PARTS_H_
 #define SERVER_NODE_PARTS_H_
 
@@ -44,25 +44,25 @@ namespace quorate {
 
 struct NodeOptions;
 
-// What the cluster is told of a node that runs with these.
+// Returns the record that a node with these options advertises to the cluster.
 [[nodiscard]] kv::v1::Node AnnouncedBy(const NodeOptions& options);
 
-// In the order of need: what stands below is destroyed before what it uses.
+// Members are in dependency order, so each is destroyed before those that it uses.
 struct NodeParts {
-  AuthorizedWrites authorized_writes;  // whatever holds a call holds a place in it
+  AuthorizedWrites authorized_writes;  // first, since every in-flight write is registered here
   std::unique_ptr<LogStore> log;
   std::unique_ptr<DataStore> data;
   std::unique_ptr<LogWriter> writer;
-  std::unique_ptr<SpaceReclaimer> reclaimer;  // null: NodeOptions::reclaimer is
+  std::unique_ptr<SpaceReclaimer> reclaimer;  // null without NodeOptions::reclaimer
   std::unique_ptr<NodeRecords> records;
   NodeIdentity identity;  // as of this start
   ReplicaHost::Options replication;
   internal::v1::ClusterState cached;
-  StoredState stored;                        // where that was read from
-  std::unique_ptr<Admission> own_admission;  // where the options name none
+  StoredState stored;                        // the on-disk layout of `cached`
+  std::unique_ptr<Admission> own_admission;  // used without NodeOptions::admission
 
-  // What serves calls goes by it, and by `calls`, which has it in the place of the clock and of the
-  // control loop's timers: a stop ends them all.
+  // Request handlers use `calls`, a runtime whose clock and control loop timers come from
+  // `call_time`. This lets Stop expire all their deadlines at once.
   std::unique_ptr<CallDeadline> call_time;
   Runtime calls;
   std::unique_ptr<AddressBook> addresses;
@@ -95,7 +95,7 @@ struct NodeParts {
   std::unique_ptr<TombstonePurger> purges;
   std::unique_ptr<ConsistencyChecker> data_checks;
   std::unique_ptr<TaskMonitor> tasks;
-  // What the node serves itself: for clients' threads, and for its own.
+  // The services that execute requests locally: one for client threads, one for the node's loops.
   std::unique_ptr<NodeKeyValueService> served_here;
   ServiceContext context_of_loops;
   std::unique_ptr<NodeKeyValueService> served_on_loops;
@@ -105,12 +105,12 @@ struct NodeParts {
   std::unique_ptr<Watches> watches;
   std::unique_ptr<NodeWatchService> watch;
   std::unique_ptr<NodeAdminService> admin;
-  // What the ports get.
+  // The ports use these wrappers, which check authorization.
   std::unique_ptr<KeyValueService> guarded_key_value;
   std::unique_ptr<WatchService> guarded_watch;
   std::unique_ptr<AdminService> guarded_admin;
   std::unique_ptr<NodeMetrics> metrics;
-  std::atomic<bool> started = false;  // readiness is asked from any thread, at any time
+  std::atomic<bool> started = false;  // atomic, since any thread may check readiness
   bool stopped = false;
 };
 

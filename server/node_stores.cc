@@ -1,4 +1,4 @@
-// Node: opening its folder, and what it reads there before any part is made.
+// The part of Node that opens the data directory and loads its records at startup.
 #include <utility>
 
 #include "fmt/format.h"

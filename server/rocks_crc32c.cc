@@ -1,9 +1,9 @@
-// RocksDB's CRC-32C, by the processor's instruction.
+// Replaces RocksDB's CRC-32C with the SSE 4.2 instruction.
 //
-// Debian builds RocksDB for any x86-64, so it sums every byte of the log by tables. The library
-// calls the function through the dynamic linker, which prefers a program's own. So this file is
-// part of kvd, and of no library that other programs link. Where RocksDB does not call it, nothing
-// changes but the speed.
+// Debian builds RocksDB for baseline x86-64, so it checksums the log with lookup tables. It calls
+// the function through the dynamic linker, which prefers the executable's own definition. This file
+// is therefore linked into kvd only, and into no library. If RocksDB does not call it, only speed
+// is lost.
 #if defined(__x86_64__)
 
 #include <dlfcn.h>

@@ -1,4 +1,3 @@
-// Which node this is, and which cluster it belongs to.
 #ifndef SERVER_CLUSTER_LOCAL_MEMBER_H_
 #define SERVER_CLUSTER_LOCAL_MEMBER_H_
 
@@ -16,50 +15,49 @@
 
 namespace quorate {
 
-// A node is
+// This node's identity and cluster membership. It passes through three states:
 //
-//   unjoined  has a disk id only.
-//   saving    is writing down which cluster it belongs to from now on: until that is durable
-//             it does nothing as its member.
-//   member    for ever: has a cluster id and a node id.
+//   unjoined  It has only a disk id.
+//   saving    It is persisting its cluster id, and does not act as a member yet.
+//   member    It has a cluster id and a node id, permanently.
 //
-// Owned by Membership; control loop only. The disk is written on the log writer's loop.
+// Owned by Membership; control loop only. Disk writes run on the log writer's loop.
 class LocalMember {
  public:
-  // When others hear of the cluster: whoever founds one must say so at once, or another that asks
-  // meanwhile founds a second one.
+  // When outgoing messages start to carry the cluster id. A node that bootstraps a cluster must
+  // announce it at once, or a peer that probes in the meantime would bootstrap a second one.
   enum class Told : uint8_t { kAtOnce, kOnceSaved };
 
-  // All outlive it.
+  // These must outlive this object.
   struct Parts {
     NodeRecords* records;
     PeerMessenger* messenger;
     StatePublisher* keeper;
   };
 
-  // `announced`: addresses, zone, weight; node_id is not looked at. From now on the messenger sends
-  // as this node, and the keeper makes this node's views.
+  // `announced` supplies addresses, zone and weight; its node_id is ignored. The constructor passes
+  // the identity to the messenger and the state publisher.
   LocalMember(const Runtime& runtime, const Parts& parts, kv::v1::Node announced,
               NodeIdentity identity);
 
   [[nodiscard]] const NodeIdentity& identity() const { return identity_; }
   [[nodiscard]] NodeId id() const { return identity_.node_id; }
-  // Where others reach it.
+  // Returns the advertised peer address.
   [[nodiscard]] const std::string& address() const { return announced_.peer_address(); }
   [[nodiscard]] bool IsUnjoined() const { return identity_.node_id.IsZero() && !saving_; }
   [[nodiscard]] bool IsMember() const { return !identity_.node_id.IsZero(); }
-  // What the cluster state is to say of this node.
+  // Returns the record that the cluster state should hold for this node.
   [[nodiscard]] internal::v1::NodeRecord Announcement() const;
 
-  // An unjoined node belongs to a cluster from now on. `then`, with OK, once it is a member; an
-  // error: it could not be written down, and the node is unjoined as before.
+  // Makes an unjoined node a member, and calls `then` with OK once that is durable. If the write
+  // fails, `then` gets the error and the node stays unjoined.
   void Join(const std::string& cluster_id, NodeId node_id, Told told,
             absl::AnyInvocable<void(const absl::Status&)> then);
-  // Whoever waits for Join hears nothing any more.
+  // Drops the callback of a pending Join.
   void Stop() { stopped_ = true; }
 
  private:
-  // To those parts that go by who this node is.
+  // Passes the identity to the messenger and the state publisher.
   void Introduce(const NodeIdentity& identity);
 
   Executor* const control_;

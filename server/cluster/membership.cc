@@ -79,12 +79,12 @@ void Membership::Start(internal::v1::ClusterState cached, ViewListener* listener
   const auto stored =
       cached.epoch() == 0 ? nullptr : std::make_shared<const SharedState>(std::move(cached));
   parts_.keeper->Start(stored, this);
-  // Without a state nobody says which replicas are no longer wanted, so none is touched.
+  // Without a cluster state we cannot know which replicas are obsolete, so none is touched.
   if (own_.IsMember() && stored != nullptr) {
     const auto view = std::make_shared<const ClusterView>(stored, own_.id());
     parts_.meta->Start(*view);
-    // Before the replicas, since nobody asks this node yet: the meta group's replica may bring a
-    // newer state as soon as it runs, and that must not be turned back.
+    // Publish before starting replicas, which is safe since no requests arrive yet. The meta
+    // replica may deliver a newer state as soon as it runs, and that must not be overwritten.
     parts_.view->Set(view);
     GoBy(*view);
   }
@@ -193,8 +193,8 @@ void Membership::Dispatch(const Envelope& envelope) {
 void Membership::OnHeartbeat(const Envelope& envelope, const ClusterView* view) {
   const internal::v1::NodeHeartbeat& heartbeat = envelope.heartbeat();
   internal::v1::StateMark mark = heartbeat.mark();
-  mark.set_epoch(heartbeat.epoch());  // all that earlier versions tell
-  // First: the others ask it whether the sender is of this node's history.
+  mark.set_epoch(heartbeat.epoch());  // older versions send only the epoch
+  // This comes first: the handlers below ask MetaClient whether the sender has diverged.
   parts_.meta->OnHeartbeat(envelope, parts_.keeper->RefusalOf(mark));
   gauge_.OnHeartbeat(envelope);
   placement_controller_.OnHeartbeat(envelope);
@@ -238,9 +238,9 @@ void Membership::OnView(std::shared_ptr<const ClusterView> view) {
   }
 }
 
-// The order is a promise. Replicas know what all nodes can apply before they go by the state, and
-// go by it before a running node publishes it: whoever acts on the published view finds them there,
-// and under its policies (PolicyChanger::AskReplicas).
+// The order matters. Replicas learn the feature level before they apply the state, and apply it
+// before a running node publishes it. Code that acts on a published view therefore finds its
+// replicas present and under its policies (PolicyChanger relies on this).
 void Membership::GoBy(const ClusterView& view) {
   const internal::v1::ClusterState& state = view.state();
   for (const internal::v1::NodeRecord& record : state.nodes()) {

@@ -1,5 +1,3 @@
-// The node's place in its cluster: a turn on one loop for each of its parts, and the one place
-// where a new cluster state takes effect.
 #ifndef SERVER_CLUSTER_MEMBERSHIP_H_
 #define SERVER_CLUSTER_MEMBERSHIP_H_
 
@@ -39,22 +37,23 @@
 namespace quorate {
 
 struct MembershipOptions {
-  // What the node announces: addresses, zone, weight; node_id is not looked at.
+  // The addresses, zone and weight to advertise. Its node_id is ignored.
   kv::v1::Node announced;
   std::vector<std::string> join;
   MembershipTiming timing;
   std::string data_dir{};
 };
 
-// A node that belongs to no cluster asks the addresses of --join to let it in, and takes init. A
-// member without a cluster state pulls one; a founder without one goes on founding.
+// Ticks the cluster layer's components and routes control messages to them. This is the only place
+// where a new cluster state takes effect. An unjoined node asks the --join addresses to admit it,
+// and accepts init. A member without a cluster state pulls one, or resumes an interrupted
+// bootstrap.
 //
-// Its parts lie on one control loop, the runtime's first worker; they know nothing of each other
-// but what their constructors say, and nothing of this class. Owned by the node, outlives its
-// loops.
+// The components run on the control loop, which is the runtime's first worker. They know only their
+// constructor arguments, and not this class. Owned by the node; outlives its loops.
 class Membership : public EnvelopeReceiver, public ReplicaListener, public ViewListener {
  public:
-  // What it works on. All outlive it.
+  // These must outlive this object.
   struct Parts {
     PeerMessenger* messenger;
     AddressBook* addresses;
@@ -65,46 +64,46 @@ class Membership : public EnvelopeReceiver, public ReplicaListener, public ViewL
     Liveness* liveness;
     MetaClient* meta;
     const Readiness* readiness;
-    const DataStore* data = nullptr;                // null: the disk is not measured
-    AuthorizedWrites* authorized_writes = nullptr;  // null: which access holds is not told
+    const DataStore* data = nullptr;                // if null, the disk is not measured
+    AuthorizedWrites* authorized_writes = nullptr;  // if null, no access epoch is reported
   };
 
   Membership(const Runtime& runtime, const Parts& parts, const MembershipOptions& options,
              const NodeIdentity& identity);
 
-  // Takes up what was stored. `cached` has epoch 0 when there is no cluster state yet. Before the
-  // messenger starts; the caller's thread. `listener` is told of each state from now on, once it is
-  // in force; it outlives the loops, too.
+  // Resumes from the stored state `cached`, whose epoch is 0 if there is none. Runs on the caller's
+  // thread, and must precede the messenger's start. `listener` receives each state after it has
+  // taken effect, and must outlive the loops.
   void Start(internal::v1::ClusterState cached, ViewListener* listener);
-  // Control loop. Nothing happens any more; those who wait for init are refused.
+  // Stops all activity and fails pending Init calls. Call on the control loop.
   void StopOnLoop();
 
-  // Any thread. Answers by the deadline.
+  // Calls `done` by the deadline. Thread-safe.
   void Init(bool force, MonotonicTime deadline, Callback<InitAnswer> done) {
     bootstrap_.Init(force, deadline, std::move(done));
   }
-  // Any thread. Null where the meta group is not led.
+  // Returns null unless this node leads the meta group. Thread-safe.
   [[nodiscard]] std::shared_ptr<const ReconcileReport> NewestLook() const {
     return placement_controller_.NewestLook();
   }
   [[nodiscard]] const QuotaController& quotas() const { return quotas_; }
-  // Any thread. Answers by the deadline.
+  // Calls `done` by the deadline. Thread-safe.
   void Recover(const kv::v1::RecoverClusterRequest& request, MonotonicTime deadline,
                Callback<kv::v1::RecoverClusterResponse> done) {
     recovery_.Recover(request, deadline, std::move(done));
   }
-  // Any thread.
+  // Thread-safe.
   void OnSettled(GroupId group, uint64_t placement_epoch,
                  const std::vector<ReplicaId>& voters) override {
     placement_controller_.OnSettled(group, placement_epoch, voters);
   }
-  // Any thread. What the messenger received, but for pages and Raft.
+  // Receives the control messages that have no receiver of their own. Thread-safe.
   void OnEnvelope(internal::v1::Envelope envelope) override;
-  // Control loop. From the keeper: this state is in force here from now on.
+  // Puts a new state into effect. The StatePublisher calls this on the control loop.
   void OnView(std::shared_ptr<const ClusterView> view) override;
 
  private:
-  // Control messages that wait for the loop; more are dropped, as any envelope may be.
+  // Control messages are dropped while the loop's queue is longer. Senders tolerate loss.
   static constexpr size_t kQueueMax = 10'000;
 
   void Tick();
@@ -112,7 +111,7 @@ class Membership : public EnvelopeReceiver, public ReplicaListener, public ViewL
   void OnHeartbeat(const internal::v1::Envelope& envelope, const ClusterView* view);
   void OnJoinResponse(const internal::v1::Envelope& envelope);
   void GoBy(const ClusterView& view);
-  // Peer addresses of all other known nodes and of --join. `view` may be null.
+  // Returns the peer addresses of all other known nodes and of --join. `view` may be null.
   [[nodiscard]] std::set<std::string> KnownAddresses(const ClusterView* view) const;
 
   Clock* const clock_;
@@ -122,7 +121,7 @@ class Membership : public EnvelopeReceiver, public ReplicaListener, public ViewL
   const Duration tick_interval_;
   ViewListener* listener_ = nullptr;  // constant after Start
 
-  // Control loop only, from here on.
+  // The members below are used only on the control loop.
   bool stopped_ = false;
   LocalMember own_;
   ClusterBootstrap bootstrap_;

@@ -1,4 +1,4 @@
-// How often and how long membership does things.
+// Intervals and timeouts of the cluster layer.
 #ifndef SERVER_CLUSTER_MEMBERSHIP_OPTIONS_H_
 #define SERVER_CLUSTER_MEMBERSHIP_OPTIONS_H_
 
@@ -9,20 +9,20 @@
 namespace quorate {
 
 struct MembershipTiming {
-  // Between two heartbeats to every known node, and between two attempts to join.
+  // The interval between heartbeats to every known node, and between join attempts.
   Duration heartbeat_interval = std::chrono::milliseconds(500);
-  // A node not heard for this long counts as dead. Several heartbeats, so that one lost packet or a
-  // short pause makes nobody dead.
+  // A node that is silent for this long counts as dead. It spans several heartbeats, to tolerate a
+  // lost packet or a short pause.
   Duration dead_after = std::chrono::seconds(3);
-  // After which silence of a node the followers of what it leads quietly elect others. Two missed
-  // heartbeats; about an election time-out, so that quiet groups are led again as soon as busy
+  // Followers of quiet groups start elections when the leader's node is silent for this long. It is
+  // two missed heartbeats, about an election timeout, so quiet groups fail over as fast as busy
   // ones.
   Duration quiet_silence_max = std::chrono::milliseconds(1100);
-  // What only waits for a node not heard for this long, a move to it say, is given up.
+  // Work that waits for a node, such as a move to it, is abandoned after this much silence.
   Duration gone_after = std::chrono::minutes(1);
-  // Between two probes of an address that has not answered, during init.
+  // The interval between probes of an unresponsive address during init.
   Duration probe_interval = std::chrono::milliseconds(200);
-  // Between two attempts of a founder to get its first entry through its own meta group.
+  // The interval between attempts to commit the meta group's first entry.
   Duration founding_interval = std::chrono::milliseconds(50);
 };
 

@@ -24,9 +24,9 @@ bool IsOnlyVoter(const ClusterView& view) {
          NodeId(state.meta_replicas(0).node_id()) == view.self();
 }
 
-// Whether what this peer holds forbids changes here. An only voter has made all that there is, so
-// whatever else it hears of says that its disk went back. Several voters would all have had to: one
-// stray node does not stop them.
+// Returns whether this peer's state forbids changes here. A sole voter has made every change, so a
+// state that it does not know means that its disk was rolled back. With several voters all would
+// have had to roll back, so one stray node does not stop them.
 bool Contradicts(NodeId node, const PeerStates::Peer& peer, const ClusterView& view) {
   if (peer.line > view.state().line()) {
     return true;
@@ -71,8 +71,8 @@ void MetaClient::OnHeartbeat(const internal::v1::Envelope& envelope, absl::Statu
   }
 }
 
-// Only voters and the leader itself know; others tell what they heard, and two of them would tell
-// each other of a leader of the past for ever.
+// Only voters and the leader know first-hand. Other nodes repeat what they heard, and two of them
+// could keep confirming a former leader to each other.
 bool MetaClient::IsBelieved(const internal::v1::Envelope& heartbeat) const {
   const auto view = view_->Get();
   if (view == nullptr || heartbeat.heartbeat().meta_leader() == heartbeat.from_node()) {

@@ -1,4 +1,3 @@
-// Who leads the meta group, and the way there.
 #ifndef SERVER_CLUSTER_META_CLIENT_H_
 #define SERVER_CLUSTER_META_CLIENT_H_
 
@@ -18,17 +17,17 @@
 
 namespace quorate {
 
-// The cluster state is changed where its group is led, and most nodes have no replica of that
-// group: they go by what heartbeats say. All of it is a hint, so whoever tells the leader something
-// tells it again until the state shows it.
+// Tracks the meta group's leader, sends it reports, and proposes cluster state changes. Most nodes
+// have no meta replica and learn the leader from heartbeats. That is only a hint, so callers must
+// repeat a report until the cluster state reflects it.
 //
-// All changes are proposed through it: it signs them (state/lineage.h), and holds them back where
-// they would begin a second history.
+// All changes are proposed through this class. It stamps them with their origin (state/lineage.h)
+// and rejects those that would fork the state's history.
 //
-// Owned by the node. Any thread.
+// Owned by the node. Thread-safe.
 class MetaClient {
  public:
-  // All outlive it.
+  // These must outlive this object.
   struct Parts {
     const Clock* clock;
     ReplicaHost* host;
@@ -42,43 +41,43 @@ class MetaClient {
         view_(parts.view),
         peers_(parts.clock, timing.dead_after) {}
 
-  // The node starts with this state from its disk.
+  // `stored` is the state that the node loaded from disk.
   void Start(const ClusterView& stored) { peers_.AwaitNodesOf(stored); }
 
-  // The leader's node as far as known here; zero: unknown.
+  // Returns the presumed leader, or zero if it is unknown.
   [[nodiscard]] NodeId leader() const;
-  // By the group's own replica here, not by hearsay.
+  // Consults only the local meta replica, not heartbeats.
   [[nodiscard]] bool IsLedHere() const;
-  // To the leader, if one is known and it is not this node.
+  // Sends to the leader. Does nothing if the leader is unknown or is this node.
   void Tell(internal::v1::Envelope envelope) const;
 
-  // Another node says what it holds, and whom it takes for the leader. `refusal`: why this node did
-  // not take that state.
+  // Records a peer's state and leader hint. `refusal` is why we rejected that state, if we did.
   void OnHeartbeat(const internal::v1::Envelope& envelope, absl::Status refusal = {});
 
-  // As ReplicaHost::ProposeCluster.
+  // Has the contract of ReplicaHost::ProposeCluster.
   void Propose(internal::v1::ClusterCommand command, MonotonicTime deadline,
                absl::AnyInvocable<void(absl::Status)> done) const;
-  // This node leads, hears a majority of the voters, and nothing keeps it from making changes.
+  // Returns whether this node leads, hears from a majority of voters, and may propose changes.
   [[nodiscard]] bool CanChange() const;
-  // Of the meta group's voters, this node counted.
+  // Counts the meta group's voters, including this node if it is one.
   [[nodiscard]] bool HearsMajority(const ClusterView& view) const;
-  // The last change that was judged here, in this life, found the meta group no older than what
-  // this node holds. One that changes nothing tells that, too.
+  // Returns whether the last decided proposal of this process showed the meta group to be at least
+  // as new as this node's state. A proposal that changes nothing shows that too.
   [[nodiscard]] bool IsProven() const { return proof_ == Proof::kSound; }
-  // What only an operator mends: this node's state, or its meta group's, is not the cluster's.
+  // Reports that this node or its meta group diverged from the cluster. Only an operator can fix
+  // it.
   [[nodiscard]] std::optional<NodeReadiness::Cause> Estrangement() const;
 
   [[nodiscard]] bool IsOfOtherHistory(NodeId node) const;
   [[nodiscard]] const PeerStates& peers() const { return peers_; }
-  // Of the changes that this life of the node proposes; not 0.
+  // Returns the nonzero id that marks this process's proposals.
   [[nodiscard]] uint64_t origin() const;
 
  private:
   enum class Proof : uint8_t { kNone, kSound, kWentBack };
 
   [[nodiscard]] bool IsBelieved(const internal::v1::Envelope& heartbeat) const;
-  // Why no change is proposed here now; empty: they are.
+  // Returns why proposals are blocked, or an empty string.
   [[nodiscard]] std::string HeldBackBy(const ClusterView& view) const;
 
   ReplicaHost* const host_;

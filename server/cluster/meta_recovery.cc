@@ -88,7 +88,7 @@ MetaRecovery::Answer MetaRecovery::Advance(Call* call) {
   if (decided && !IsLineToBegin(view->state())) {
     return ResponseOf(*view, line, /*changed=*/call->epoch != 0);
   }
-  // Also where another state reached the keeper first, and it refused the offer.
+  // Also decide again if another state reached the publisher first and ours was rejected.
   if (!decided && (call->epoch == 0 || parts_.keeper->newest_epoch() != call->epoch)) {
     call->epoch = 0;
     return Decide(*view, call);
@@ -215,7 +215,7 @@ void MetaRecovery::BeginLine(const ClusterView& view) {
   proposing_ = true;
   internal::v1::ClusterCommand command;
   *command.mutable_begin_line()->mutable_state() = view.state();
-  // Not by MetaClient, which lets nothing through until this is done.
+  // Bypass MetaClient, which blocks all proposals until this one is applied.
   parts_.host->ProposeCluster(std::move(command), clock_->Now() + kBeginLineTimeout,
                               [this](const absl::Status& status) {
                                 LogInfo("meta_recovery/begun", {{"status", status.ToString()}});

@@ -1,5 +1,3 @@
-// Brings back a cluster state whose meta group is lost: Admin.RecoverCluster on the node that is
-// asked.
 #ifndef SERVER_CLUSTER_META_RECOVERY_H_
 #define SERVER_CLUSTER_META_RECOVERY_H_
 
@@ -20,15 +18,16 @@
 
 namespace quorate {
 
-// Whether the lost voters are gone for good only the operator knows. What this node can see for
-// itself it does: it refuses while anybody of its history leads, and first takes any newer state
-// that a peer holds. state/state_recovery.h has the steps that follow.
+// Implements Admin.RecoverCluster: replaces a lost meta group, starting from this node's cluster
+// state. Only the operator knows whether the lost voters are gone for good. This class checks what
+// it can: it refuses while a node with the same history leads, and first adopts any newer state
+// that a peer holds. See state/state_recovery.h for the remaining steps.
 //
-// Owned by Membership. Control loop, but for what says otherwise.
+// Owned by Membership. Runs on the control loop unless a method says otherwise.
 class MetaRecovery {
  public:
   using Response = kv::v1::RecoverClusterResponse;
-  // All outlive it.
+  // These must outlive this object.
   struct Parts {
     const LocalMember* own;
     ReplicaHost* host;
@@ -40,13 +39,12 @@ class MetaRecovery {
   MetaRecovery(const Runtime& runtime, const Parts& parts)
       : clock_(runtime.clock), control_(runtime.workers[0]), parts_(parts) {}
 
-  // Any thread. Answers by the deadline; done means that the new meta group has made its first
-  // change.
+  // Calls `done` by the deadline, with OK once the new meta group has made a change. Thread-safe.
   void Recover(const kv::v1::RecoverClusterRequest& request, MonotonicTime deadline,
                Callback<Response> done);
-  // At each turn of Membership: a line that was decided on begins, whether or not its asker waits.
+  // Called on every Membership tick, so that a recovery completes even if its caller has left.
   void BeginLine(const ClusterView& view);
-  // Answers those who wait.
+  // Fails all pending calls.
   void Stop();
 
  private:
@@ -57,10 +55,10 @@ class MetaRecovery {
     MonotonicTime began;
     MonotonicTime deadline;
     Callback<Response> done;
-    // Of the state that it has offered to the keeper; 0: nothing is done yet.
+    // The epoch of the state offered to the publisher, or 0 if nothing has been done yet.
     uint64_t epoch = 0;
   };
-  // Nothing: it is to be looked at again.
+  // Nullopt means that the call must be polled again.
   using Answer = std::optional<absl::StatusOr<Response>>;
 
   void Add(Call call);
@@ -68,7 +66,7 @@ class MetaRecovery {
   [[nodiscard]] Answer Advance(Call* call);
   [[nodiscard]] Answer Decide(const ClusterView& view, Call* call);
   [[nodiscard]] absl::Status Refusal(const ClusterView& view, const Call& call) const;
-  // Empty: for nothing.
+  // Returns why the recovery must wait, or an empty string.
   [[nodiscard]] std::string WaitsFor(const ClusterView& view, const Call& call) const;
   [[nodiscard]] Response ResponseOf(const ClusterView& view, uint64_t line, bool changed) const;
 
@@ -77,7 +75,7 @@ class MetaRecovery {
   const Parts parts_;
   bool stopped_ = false;
   bool proposing_ = false;
-  // A poll is due while there are any.
+  // A poll is scheduled whenever this is not empty.
   std::list<Call> calls_;
 };
 

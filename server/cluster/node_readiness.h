@@ -1,4 +1,4 @@
-// What a node says when it is asked whether it serves.
+// The result of a readiness or health check.
 #ifndef SERVER_CLUSTER_NODE_READINESS_H_
 #define SERVER_CLUSTER_NODE_READINESS_H_
 
@@ -9,14 +9,14 @@ namespace quorate {
 
 struct NodeReadiness {
   struct Cause {
-    std::string what;  // is wrong
-    std::string fix;   // empty: nothing but patience
+    std::string what;  // the problem
+    std::string fix;   // empty if waiting is enough
 
     [[nodiscard]] std::string Text() const { return fix.empty() ? what : what + "; " + fix; }
   };
 
   [[nodiscard]] bool ready() const { return causes.empty(); }
-  // All causes in one line, for people; empty when ready.
+  // Returns all causes as one readable line, which is empty if the node is ready.
   [[nodiscard]] std::string Reason() const {
     std::string text;
     for (const Cause& cause : causes) {

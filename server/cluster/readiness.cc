@@ -99,7 +99,7 @@ std::optional<NodeReadiness::Cause> Readiness::LostContact() const {
       leaderless_since_ = now;
     }
   }
-  // Before each replica had a leader, WaitingFor is what tells of it.
+  // Until every replica has had a leader, WaitingFor reports the problem.
   if (!led_once_ || !leaderless_since_ || now - *leaderless_since_ < kContactLostAfter) {
     return std::nullopt;
   }

@@ -1,4 +1,3 @@
-// Whether the node serves, and if not why.
 #ifndef SERVER_CLUSTER_READINESS_H_
 #define SERVER_CLUSTER_READINESS_H_
 
@@ -14,37 +13,37 @@ namespace quorate {
 
 class MetaClient;
 
-// Ready means: a member with the cluster's state, a sound store, not stopping, since its start each
-// of its replicas has once known a leader, and it has not lost contact to its cluster. That each
-// had a leader is a latch: an election later on, or a new keyspace, makes no node unready; requests
-// for such a partition say NO_LEADER themselves. Contact is lost when most of its replicas have
-// known no leader for kContactLostAfter. Any thread.
+// Decides whether the node is ready, and explains why not. A ready node is a member with the
+// cluster's state and a healthy store, is not stopping, has seen a leader for each replica since it
+// started, and has not lost contact with the cluster. The leader condition is latched: later
+// elections and new keyspaces do not make the node unready, and their requests fail with NO_LEADER.
+// Contact is lost when most replicas have had no leader for kContactLostAfter. Thread-safe.
 class Readiness {
  public:
-  // Ten elections' time: whoever is still without leaders then has no majority in reach.
+  // About ten elections. A node that still has no leaders by then cannot reach a majority.
   static constexpr Duration kContactLostAfter = std::chrono::seconds(10);
-  // How often the replicas are looked at; there may be thousands.
+  // Limits how often the replicas are scanned, since there may be thousands.
   static constexpr Duration kLookInterval = std::chrono::seconds(1);
 
-  // All outlive it.
+  // These must outlive this object.
   struct Parts {
     const Clock* clock;
     const ReplicaHost* host;
     const PublishedView* view;
-    const MetaClient* meta = nullptr;  // null: nobody is heard
+    const MetaClient* meta = nullptr;  // if null, divergence from peers is not checked
   };
 
   explicit Readiness(const Parts& parts) : parts_(parts) {}
 
   [[nodiscard]] NodeReadiness Get() const;
-  // Only what a restart of the process mends: for supervisors that restart what is unhealthy.
+  // Reports only problems that need a restart, for supervisors that restart unhealthy processes.
   [[nodiscard]] NodeReadiness Health() const;
 
  private:
   using Cause = NodeReadiness::Cause;
 
   [[nodiscard]] std::optional<Cause> Poison() const;
-  // Nothing: every replica here has, or had, a leader.
+  // Returns nullopt once every local replica has had a leader.
   [[nodiscard]] std::optional<Cause> WaitingFor(const ClusterView& view) const;
   [[nodiscard]] std::optional<Cause> LostContact() const;
 
@@ -52,7 +51,7 @@ class Readiness {
   mutable Mutex mutex_;
   mutable bool led_once_ ABSL_GUARDED_BY(mutex_) = false;
   mutable std::optional<MonotonicTime> next_look_ ABSL_GUARDED_BY(mutex_);
-  // Since when most replicas here know no leader.
+  // When most local replicas became leaderless.
   mutable std::optional<MonotonicTime> leaderless_since_ ABSL_GUARDED_BY(mutex_);
 };
 

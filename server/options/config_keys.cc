@@ -5,8 +5,8 @@
 #include <optional>
 
 #define TOML_EXCEPTIONS 0
-// The parser asserts what some damaged files break ("[" and a zero byte), and answers with an error
-// right behind it. A file is no reason to abort.
+// Some malformed files ("[" and a zero byte) trip an assertion in the parser just before it would
+// return an error. Bad input must not abort the process.
 #define TOML_ASSERT(condition) static_cast<void>(0)
 #include <toml++/toml.h>
 

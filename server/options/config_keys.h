@@ -1,5 +1,4 @@
-// Reads kvd's configuration file. Apart from the option table because of what TOML costs to
-// compile.
+// Reads kvd's configuration file. This is a separate unit because the TOML parser compiles slowly.
 #ifndef SERVER_OPTIONS_CONFIG_KEYS_H_
 #define SERVER_OPTIONS_CONFIG_KEYS_H_
 
@@ -10,14 +9,14 @@
 
 namespace quorate {
 
-// One key of the file; numbers and truth values as text.
+// One key of the file. Numbers and booleans are converted to text.
 struct ConfigKey {
   std::string name;
   std::vector<std::string> values;  // several from a list
   int line = 0;
 };
 
-// The keys of a TOML file without sections. Errors name `source` and the line.
+// Parses a TOML file without sections. Errors name `source` and the line.
 absl::StatusOr<std::vector<ConfigKey>> ReadConfigKeys(const std::string& config,
                                                       const std::string& source);
 

@@ -13,18 +13,18 @@ struct ConnectionResources {
   bool has_tls = false;
 };
 
-// Open at a time, to this node.
+// The limits on concurrent inbound connections.
 struct ConnectionLimits {
   size_t clients = 0;
   size_t peers = 0;
 };
 
-// What anybody can make a node hold with one handshake, beside gRPC's quota: OpenSSL makes room for
-// a message of 128 KiB as soon as it is announced.
+// The memory that an unauthenticated handshake can pin outside gRPC's quota: OpenSSL allocates a
+// buffer for a 128 KiB message as soon as its length is announced.
 inline constexpr size_t kTlsConnectionBytes = size_t{256} << 10;
 
-// File descriptors are left to the store: one that it cannot open a file for fails for good. TLS
-// gets a quarter of the memory.
+// Reserves file descriptors for the store, which fails permanently if it cannot open a file. TLS
+// connections get a quarter of the memory.
 inline ConnectionLimits ConnectionBoundsFor(size_t clients_wanted,
                                             const ConnectionResources& room) {
   constexpr size_t kPeersMax = 4096;

@@ -28,7 +28,7 @@ struct Arguments {
 
 absl::Status Refuse(const std::string& what) { return absl::InvalidArgumentError(what); }
 
-// For a refusal of `name`, which is none; `dashes` as the options are written there.
+// Suggests the option closest to the unknown `name`, prefixed with `dashes`.
 std::string AdviceOnOption(std::string_view name, std::string_view dashes) {
   std::vector<std::string> names;
   for (const KvdOptionInfo& option : KvdOptionTable()) {
@@ -51,7 +51,7 @@ absl::StatusOr<Arguments> SplitArguments(const std::vector<std::string>& argumen
     const std::string& argument = arguments[i];
     if (const auto action = kActions.find(argument); action != kActions.end()) {
       split.action = action->second;
-      // The others end the reading: no option matters to them, right or wrong.
+      // The other actions ignore all options, so parsing stops here.
       if (split.action == Action::kCheckReady) {
         continue;
       }
@@ -146,7 +146,7 @@ absl::Status SettlePorts(KvdOptions* settled) {
   return absl::OkStatus();
 }
 
-// What no single option can tell.
+// Checks the options against each other and fills in derived defaults.
 absl::Status CheckTogether(KvdOptions* options) {
   if (options->data_dir.empty()) {
     return Refuse(
@@ -188,7 +188,7 @@ absl::Status CheckTogether(KvdOptions* options) {
   return absl::OkStatus();
 }
 
-// `layers` in the order of increasing weight.
+// Later layers override earlier ones.
 absl::StatusOr<KvdOptions> Combine(const std::vector<GivenOptions>& layers) {
   GivenOptions all;
   for (const GivenOptions& layer : layers) {
@@ -208,7 +208,7 @@ absl::StatusOr<KvdOptions> Combine(const std::vector<GivenOptions>& layers) {
   return options;
 }
 
-// A switch that is switched off: no value, which hides the layers below.
+// A switch set to false yields an empty list, which still overrides earlier layers.
 absl::StatusOr<std::vector<std::string>> SwitchValues(const std::string& where,
                                                       const std::vector<std::string>& values) {
   const std::string value = values.size() == 1 ? values.front() : "";
@@ -319,7 +319,7 @@ absl::StatusOr<KvdCommand> Finish(const Arguments& arguments, const Environment&
   return command;
 }
 
-// --config, else KVD_CONFIG. First what named the file, for errors.
+// Returns the source (--config, or else KVD_CONFIG) for error messages, and the file's path.
 std::pair<std::string, std::string> ConfigFile(const Arguments& arguments,
                                                const Environment& environment) {
   if (!arguments.config_file.empty()) {

@@ -1,4 +1,4 @@
-// How kvd is told its options: the parser, --help and the sample configuration, all from one table.
+// kvd's option parser, --help text and sample configuration, all derived from one table.
 #ifndef SERVER_OPTIONS_KVD_OPTIONS_H_
 #define SERVER_OPTIONS_KVD_OPTIONS_H_
 
@@ -14,49 +14,48 @@ namespace quorate {
 struct KvdCommand {
   enum class Action { kRun, kCheckReady, kHelp, kVersion, kSampleConfig };
   Action action = Action::kRun;
-  // Of kRun. Of kCheckReady without the checks of one option against another: only `http` counts.
+  // Set for kRun. For kCheckReady only `http` matters, and options are not cross-checked.
   KvdOptions options;
-  // Variables that look like ours and name no option. Not an error: Kubernetes, for one, adds
-  // KVD_PORT and the like for a service named kvd.
+  // KVD_* variables that match no option. They are not an error, because Kubernetes adds KVD_PORT
+  // and similar variables for a service named kvd.
   std::vector<std::string> ignored_environment;
 };
 
-// Name → value of each variable of the environment.
+// Maps environment variables to their values.
 using Environment = std::map<std::string, std::string>;
 
-// `arguments` without the program's name. An option is taken from the command line, else from the
-// environment (--data-dir is KVD_DATA_DIR), else from the file that --config or KVD_CONFIG names.
-// An error names the flag, the variable, or the file and key, and the fix.
+// `arguments` excludes the program name. The command line overrides the environment (--data-dir is
+// KVD_DATA_DIR), which overrides the file named by --config or KVD_CONFIG. An error names the flag,
+// variable or file and key, and the fix.
 absl::StatusOr<KvdCommand> ParseKvdCommandLine(const std::vector<std::string>& arguments,
                                                const Environment& environment);
 
-// The same for a configuration in hand; `source` names it in errors.
+// As above, but takes the file's contents in `config`. `source` names the file in errors.
 absl::StatusOr<KvdCommand> ParseKvdOptions(const std::vector<std::string>& arguments,
                                            const Environment& environment,
                                            const std::string& config, const std::string& source);
 
-// As kv.v1.NodeSetting.
+// Mirrors kv.v1.NodeSetting.
 struct KvdSetting {
   std::string name;
   std::string value{};
   std::string source{};
 };
-// Every option of a node that runs with these, in the order of the help.
+// Returns the effective value of every option, in the order of --help.
 std::vector<KvdSetting> SettingsOf(const KvdOptions& options);
 
-// One option for people: a flag, and a key of the configuration file.
+// The documentation of one option.
 struct KvdOptionInfo {
   std::string name;      // without dashes
-  std::string value;     // what it takes; empty: a switch
-  std::string standard;  // the default; empty: none
+  std::string value;     // the argument's placeholder; empty for a switch
+  std::string standard;  // empty if there is no default
   std::string help;
 };
-// All of them, those that only the command line takes last.
+// Returns all options, with the command-line-only ones last.
 std::vector<KvdOptionInfo> KvdOptionTable();
 
-// For people.
 std::string KvdHelp();
-// A configuration file with every key, its meaning and its default.
+// Returns a configuration file that lists every key with its meaning and default.
 std::string KvdSampleConfig();
 
 }  // namespace quorate

@@ -19,7 +19,7 @@
 
 namespace quorate {
 
-// Meaning, default and unit of each field: OptionSpecs(), or `kvd --help`.
+// See OptionSpecs() or `kvd --help` for each field's meaning, default and unit.
 struct KvdOptions {
   std::string data_dir;
   std::string listen = "127.0.0.1:7400";
@@ -28,7 +28,7 @@ struct KvdOptions {
   std::string peer_listen = "127.0.0.1:7402";
   std::string advertise;       // never empty after parsing
   std::string advertise_peer;  // never empty after parsing
-  // Where others find the HTTP port: --http, or where that is a wildcard the host of --advertise.
+  // The advertised HTTP address: --http, with a wildcard host replaced by that of --advertise.
   std::string advertise_http;
   std::map<NodeId, std::string> peer_addresses;
   std::vector<std::string> join;
@@ -50,7 +50,7 @@ struct KvdOptions {
   uint32_t slow_request_ms = 500;
   std::string audit_dir;  // empty: in data_dir
   bool insecure = false;
-  // Clients reach it from other machines, and `insecure` does not let them in without a name.
+  // Clients must authenticate, because a port is exposed beyond loopback without --insecure.
   bool closed = false;
   std::optional<TlsMode> tls;  // never unset after parsing
   TlsPaths tls_paths;
@@ -59,22 +59,22 @@ struct KvdOptions {
     std::string where;  // the flag, the variable, or file, line and key
     std::vector<std::string> values;
   };
-  // By the option's name: what the fields above were made of.
+  // The raw input that the fields above were parsed from, by option name.
   std::map<std::string, Typed> typed;
 };
 
 struct OptionSpec {
   std::string name;      // without dashes; the key in the configuration file
-  std::string value;     // what it takes, for people; empty: a switch
-  std::string standard;  // the default, for people; empty: none
+  std::string value;     // the argument's placeholder; empty for a switch
+  std::string standard;  // the default as shown in --help; may be empty
   std::string help;
   std::function<Problem(const std::string& value, KvdOptions* options)> set;
   bool repeatable = false;
 };
 
-// In the order of the help.
+// Returns the options in the order of --help.
 const std::vector<OptionSpec>& OptionSpecs();
-// Null: there is none of that name.
+// Returns null if there is no such option.
 const OptionSpec* FindOption(const std::string& name);
 
 }  // namespace quorate

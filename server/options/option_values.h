@@ -1,6 +1,5 @@
-// Texts of options as values.
-//
-// Each answers a message without the option's name, which the caller puts in front; empty: fine.
+// Parsers for option values. Each returns an empty string on success, or else a message that the
+// caller prefixes with the option's name.
 #ifndef SERVER_OPTIONS_OPTION_VALUES_H_
 #define SERVER_OPTIONS_OPTION_VALUES_H_
 
@@ -29,7 +28,7 @@ Problem SetNumber(const std::string& text, T least, T most, T* number) {
   return "";
 }
 
-// These three as common/address.h and text_parsing.h read them.
+// These accept the syntax of common/address.h and common/text_parsing.h.
 Problem SetAddress(const std::string& value, std::string* address);
 Problem SetBytes(const std::string& text, uint64_t least, uint64_t most, uint64_t* bytes);
 Problem SetDuration(const std::string& text, Duration least, Duration* duration);

@@ -9,7 +9,7 @@ namespace quorate {
 namespace {
 
 constexpr Duration kSizesEvery = std::chrono::seconds(10);
-// While the cluster state changes: replicas come and go then.
+// The interval while the cluster state is changing, since replicas may be added or removed.
 constexpr Duration kSizesSoonest = std::chrono::seconds(2);
 
 }  // namespace
@@ -21,7 +21,7 @@ void DiskGauge::Tick() {
   }
   Publish(view->self());
   const bool with_sizes = SizesAreDue(*view);
-  // A volume that cannot be measured is asked seldom.
+  // If the volume could not be measured, retry only when replica sizes are due.
   if (measuring_ || !disk_.bytes_of || (!with_sizes && space_.total_bytes == 0)) {
     return;
   }

@@ -1,4 +1,3 @@
-// Measures the node's disk, and what its replicas take of it.
 #ifndef SERVER_CLUSTER_CONTROLLERS_DISK_GAUGE_H_
 #define SERVER_CLUSTER_CONTROLLERS_DISK_GAUGE_H_
 
@@ -19,22 +18,21 @@
 
 namespace quorate {
 
-// The measuring is done on the background loop, one at a time; who asks gets the last figures. The
-// volume is measured with each heartbeat, replicas seldom: there may be thousands. Free bytes are
-// never older than sizes, so what a replica is told to take is missing from them.
+// Measures this node's disk and the sizes of its replicas on the background loop, one measurement
+// at a time, and caches the result. The volume is measured at every heartbeat, the replicas
+// (possibly thousands) less often. Free space is never older than the sizes, so it already accounts
+// for them. Every node's disk usage is stored in Liveness, where outgoing heartbeats read this
+// node's.
 //
-// All disks, this node's too, are found in Liveness, and heartbeats tell it from there.
-//
-// Owned by Membership. Control loop.
+// Owned by Membership; control loop only.
 class DiskGauge {
  public:
-  // What is measured.
   struct Disk {
     std::string folder{};
-    // Called on the background loop. Empty: nothing is measured.
+    // Called on the background loop. If empty, nothing is measured.
     std::function<uint64_t(ReplicaId)> bytes_of{};
   };
-  // All outlive it.
+  // These must outlive this object.
   struct Parts {
     const ReplicaHost* host;
     const PublishedView* view;
@@ -49,17 +47,17 @@ class DiskGauge {
         parts_(parts),
         disk_(std::move(disk)) {}
 
-  // Before each round of heartbeats.
+  // Call before each round of heartbeats.
   void Tick();
-  // Another node's.
+  // Records the sender's disk usage.
   void OnHeartbeat(const internal::v1::Envelope& envelope) const;
 
-  // Another object with each measurement. Null before the first.
+  // Each measurement yields a new object. Returns null before the first.
   [[nodiscard]] const std::shared_ptr<const ReplicaBytes>& sizes() const { return sizes_; }
 
  private:
   [[nodiscard]] bool SizesAreDue(const ClusterView& view) const;
-  // Background loop.
+  // Runs on the background loop.
   [[nodiscard]] std::shared_ptr<const ReplicaBytes> MeasureSizes(const ClusterView& view) const;
   void Publish(NodeId self) const;
 
@@ -73,7 +71,7 @@ class DiskGauge {
   VolumeSpace space_;
   uint64_t data_bytes_ = 0;  // measured together with sizes_
   std::shared_ptr<const ReplicaBytes> sizes_;
-  // When that began, and by which state.
+  // The start time and cluster epoch of the last size measurement.
   MonotonicTime sizes_at_;
   uint64_t sizes_epoch_ = 0;
 };

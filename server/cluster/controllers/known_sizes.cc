@@ -8,7 +8,7 @@
 namespace quorate {
 namespace {
 
-// Long enough for a node that is slow to measure. Once it has, remembering changes nothing.
+// Long enough for a slow node to measure the new replica. After that the entry has no effect.
 constexpr Duration kArrivalRemembered = std::chrono::minutes(1);
 
 }  // namespace

@@ -1,4 +1,3 @@
-// How large replicas are, as the node that leads the meta group is told.
 #ifndef SERVER_CLUSTER_CONTROLLERS_KNOWN_SIZES_H_
 #define SERVER_CLUSTER_CONTROLLERS_KNOWN_SIZES_H_
 
@@ -13,18 +12,18 @@
 
 namespace quorate {
 
-// For a message.
 [[nodiscard]] internal::v1::ReplicaSizes SizesToTell(const ReplicaBytes& sizes);
 [[nodiscard]] ReplicaBytes SizesTold(const internal::v1::ReplicaSizes& sizes);
 
-// What a node told stays until it tells more. Owned by the PlacementController; control loop.
+// The replica sizes that nodes have reported to the meta leader. A node's report is kept until its
+// next one. Owned by the PlacementController; control loop only.
 class KnownSizes {
  public:
   void Told(NodeId node, const internal::v1::ReplicaSizes& sizes);
-  // The move ends now. Its newcomers are no longer on their way by the cluster state, and not yet
-  // there by what their nodes measured last: without this their room would be given twice.
+  // Records that a move is finishing. Its new replicas are no longer pending in the cluster state,
+  // but are not yet in their nodes' reports. Without this their space would be allocated twice.
   void Arrives(const kv::v1::PartitionPlacement& move, uint64_t bytes, MonotonicTime now);
-  // To those nodes that are in it.
+  // Adds the known sizes to the nodes that are already in the map.
   void AddTo(MonotonicTime now, NodeSights* sights);
 
  private:

@@ -12,16 +12,16 @@ namespace quorate {
 namespace {
 
 constexpr Duration kMoveProposalTimeout = std::chrono::seconds(2);
-// Of what is held up, so many that are new to it are told one by one.
+// At most this many newly blocked partitions are logged individually.
 constexpr size_t kHeldUpLogged = 20;
-// Between two looks for which nothing has changed but the figures of disks.
+// The interval between planning passes when only disk usage has changed.
 constexpr Duration kLookForRoomEvery = std::chrono::seconds(5);
-// Nodes tell sizes at once to a new leader; where that is lost, again within this.
+// Nodes report sizes to a new leader at once, and again within this time if the report is lost.
 constexpr Duration kSizesAwaited = std::chrono::seconds(12);
-// After its end of office. Who leads again soon is not told anew: others may not have noticed.
+// Sizes outlive leadership by this long: nodes that miss a brief leader change do not resend them.
 constexpr Duration kSizesKept = std::chrono::seconds(30);
 
-// Without what changes with every heartbeat.
+// Clears the fields that change with every heartbeat.
 NodeSights WithoutFigures(NodeSights sights) {
   for (auto& [node, sight] : sights) {
     sight.disk = {.failed = sight.disk.failed};
@@ -31,8 +31,8 @@ NodeSights WithoutFigures(NodeSights sights) {
   return sights;
 }
 
-// Replicas here that are not known to be damaged are sound. Not where a store failed: they take no
-// part in their groups until the next start, though the node is heard as ever.
+// Returns whether local replicas not listed as damaged are healthy. After a store failure they are
+// not: they leave their groups until the next start, although the node still sends heartbeats.
 bool OthersAreSound(const ReplicaHost& host) {
   return host.AllStarted() && host.StoreHealth().ok();
 }
@@ -64,7 +64,7 @@ void PlacementController::OnSettled(GroupId group, uint64_t placement_epoch,
 void PlacementController::FinishMove(const internal::v1::MembershipSettled& settled) {
   const auto view = parts_.view->Get();
   if (view == nullptr || !parts_.meta->IsLedHere()) {
-    return;  // told again, and then to the right one
+    return;  // the sender retries until it reaches the leader
   }
   const auto placement = PlacementOf(view->state(), settled.group_id());
   if (!placement || placement->coming_size() == 0 || finishing_.size() >= kFinishingMax ||
@@ -90,8 +90,7 @@ void PlacementController::FinishMove(const internal::v1::MembershipSettled& sett
 void PlacementController::ReportDamage() {
   internal::v1::Envelope envelope;
   internal::v1::DamageReport& report = *envelope.mutable_damage_report();
-  // Before the list: a replica that is found damaged in between is in it then, and not taken for
-  // sound.
+  // Read this before the list, so that a replica found damaged in between is not reported healthy.
   report.set_complete(OthersAreSound(*parts_.host));
   for (const auto& [replica, silent] : parts_.host->Damaged()) {
     report.add_incarnations(replica.value());
@@ -165,7 +164,7 @@ NodeSights PlacementController::Sights(const ClusterView& view) {
   return sights;
 }
 
-// Who has just begun to lead knows all disks and no sizes, and would take each replica for empty.
+// A new leader knows disk usage but no replica sizes yet, and would treat every replica as empty.
 bool PlacementController::AwaitsSizes(const ClusterView& view, const NodeSights& sights) const {
   return clock_->Now() - *led_since_ < kSizesAwaited && !view.state().keyspaces().empty() &&
          std::any_of(
@@ -176,7 +175,7 @@ bool PlacementController::AwaitsSizes(const ClusterView& view, const NodeSights&
              });
 }
 
-// Less room makes no work. More does only where it was short, and then that can wait a little.
+// Less free space never enables a move. More does only if space was short, and that is not urgent.
 bool PlacementController::WouldFindTheSame(const ClusterView* view,
                                            const NodeSights& sights) const {
   if (!nothing_to_do_ || view != looked_.view.get()) {
@@ -211,7 +210,7 @@ void PlacementController::HoldUp(std::vector<BlockedPartition> held_up) {
 void PlacementController::Reconcile() {
   auto view = parts_.view->Get();
   if (view == nullptr || !parts_.meta->IsLedHere()) {
-    // Whoever leads tells it.
+    // Only the meta leader reports these.
     looked_ = {};
     held_up_.Set(0);
     Publish(nullptr);
@@ -229,7 +228,7 @@ void PlacementController::Reconcile() {
     LookAt(view, sights);
   }
   if (looked_.view == nullptr) {
-    return;  // that nothing is held up would be a guess
+    return;  // without a plan, we do not know what is blocked
   }
   Publish(std::make_shared<const ReconcileReport>(ReconcileReport{
       .view = std::move(view), .sights = std::move(sights), .held_up = looked_.held_up}));

@@ -1,4 +1,3 @@
-// Keeps placements as they are wished for: ends moves that are through, and begins the next ones.
 #ifndef SERVER_CLUSTER_CONTROLLERS_PLACEMENT_CONTROLLER_H_
 #define SERVER_CLUSTER_CONTROLLERS_PLACEMENT_CONTROLLER_H_
 
@@ -26,29 +25,29 @@
 
 namespace quorate {
 
-// How the cluster looks from where the meta group is led. Constant; any thread.
+// The meta leader's picture of the cluster. Immutable and thread-safe.
 struct ReconcileReport {
   std::shared_ptr<const ClusterView> view;  // never null
-  // Of all nodes of the view, with their disks and the sizes of their replicas.
+  // Covers every node in the view, including its disk usage and replica sizes.
   NodeSights sights;
   // Never null.
   std::shared_ptr<const std::vector<BlockedPartition>> held_up;
 };
 
-// It works on the node that leads the meta group. Everywhere else it tells that one what it must
-// know: which moves are through, which replicas are damaged, and how large all are. That is told
-// again and again; nothing need be remembered when the leader changes.
+// On the meta leader, runs the reconciler, starts replica moves and finishes completed ones. On
+// other nodes, reports completed moves, damaged replicas and replica sizes to that leader. Reports
+// are repeated, so a new leader needs no state from the old one.
 //
-// Owned by Membership. Control loop, but for what says otherwise.
+// Owned by Membership. Runs on the control loop unless a method says otherwise.
 class PlacementController {
  public:
-  // All outlive it.
+  // These must outlive this object.
   struct Parts {
     ReplicaHost* host;
     const PublishedView* view;
     const Liveness* liveness;
     const MetaClient* meta;
-    const DiskGauge* gauge = nullptr;  // null: sizes are not told
+    const DiskGauge* gauge = nullptr;  // if null, replica sizes are not reported
   };
 
   PlacementController(const Runtime& runtime, const Parts& parts, const MembershipTiming& timing)
@@ -65,29 +64,30 @@ class PlacementController {
             {.name = "quorate_reconciler_looks_total",
              .help = "Looks at all partitions, for what has to move; at rest there are none."})) {}
 
-  // What is under way ends by itself.
+  // Proposals in flight are left to finish.
   void Stop() { stopped_ = true; }
 
-  // Any thread. The replicas of a group led here are those that its placement wishes for.
+  // Reports that a group led by this node has reached its target placement. Thread-safe.
   void OnSettled(GroupId group, uint64_t placement_epoch, const std::vector<ReplicaId>& voters);
-  // The same, told by another node.
+  // Handles such a report on the meta leader.
   void FinishMove(const internal::v1::MembershipSettled& settled);
 
-  // About as often as heartbeats are sent.
+  // Call about once per heartbeat interval.
   void ReportDamage();
   void OnDamageReport(const internal::v1::Envelope& envelope);
-  // What an earlier life said of its replicas says nothing of what this one found.
+  // Discards the sender's damage report if the sender has restarted since.
   void OnHeartbeat(const internal::v1::Envelope& envelope);
   void Reconcile();
 
-  // Any thread. About a heartbeat old. Null where the meta group is not led, and before the first.
+  // The report is about one heartbeat old. It is null unless this node leads the meta group and has
+  // planned at least once. Thread-safe.
   [[nodiscard]] std::shared_ptr<const ReconcileReport> NewestLook() const {
     const MutexLock lock(&mutex_);
     return newest_;
   }
 
  private:
-  // What another node said last of damaged replicas, and when.
+  // A peer's latest damage report.
   struct Damage {
     std::set<uint64_t> incarnations;
     std::set<uint64_t> silent;
@@ -98,7 +98,7 @@ class PlacementController {
 
   static constexpr size_t kFinishingMax = 256;
 
-  // What a look at the cluster rested on, and what it found held up.
+  // The inputs and results of one planning pass.
   struct Look {
     std::shared_ptr<const ClusterView> view;
     NodeSights sights;
@@ -113,7 +113,7 @@ class PlacementController {
   [[nodiscard]] bool WouldFindTheSame(const ClusterView* view, const NodeSights& sights) const;
   void LookAt(std::shared_ptr<const ClusterView> view, const NodeSights& sights);
   void Publish(std::shared_ptr<const ReconcileReport> look);
-  // Told when it changes.
+  // Stores the blocked partitions and logs any change.
   void HoldUp(std::vector<BlockedPartition> held_up);
 
   Clock* const clock_;
@@ -124,17 +124,17 @@ class PlacementController {
   bool stopped_ = false;
   std::map<NodeId, Damage> damage_;
   KnownSizes sizes_;
-  // This node's, as last told, and to whom.
+  // The local replica sizes that were last reported, and their recipient.
   std::shared_ptr<const ReplicaBytes> sizes_told_;
   NodeId sizes_told_to_;
   std::optional<MonotonicTime> led_since_;
   std::optional<MonotonicTime> led_until_;
   // Groups whose move is being finished.
   std::set<uint64_t> finishing_;
-  // Steps of the reconciler that are proposed. The next ones wait for them: they would be the same.
+  // Counts proposed steps. Planning waits for them, because it would only produce them again.
   size_t steps_pending_ = 0;
-  // The last one. While nothing of it changes the next one would find the same: at rest nobody
-  // looks at all partitions twice a second.
+  // The last pass. Planning is skipped while its inputs are unchanged, so that an idle cluster does
+  // not scan all partitions twice a second.
   Look looked_;
   bool nothing_to_do_ = false;
   Gauge& held_up_;

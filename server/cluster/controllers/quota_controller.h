@@ -1,4 +1,3 @@
-// Finds out which keyspaces hold more than their quota, and has the cluster state say so.
 #ifndef SERVER_CLUSTER_CONTROLLERS_QUOTA_CONTROLLER_H_
 #define SERVER_CLUSTER_CONTROLLERS_QUOTA_CONTROLLER_H_
 
@@ -18,15 +17,15 @@
 
 namespace quorate {
 
-// Each node counts its replicas of such keyspaces, and tells the one that leads the meta group
-// again and again. There a partition counts as the middle one of its replicas on nodes that are
-// alive, since one may be stuck, and as empty where it has none. Until all that is told a keyspace
-// can become full, but not cease to be.
+// Marks keyspaces that have reached their storage quota as full in the cluster state. Each node
+// periodically reports the sizes of its replicas of keyspaces with a quota to the meta leader. A
+// partition's size is the median over its live replicas, since one may be stuck, or zero if it has
+// none. While reports are missing, a keyspace can be marked full but not unmarked.
 //
-// Owned by Membership. Control loop, but for what says otherwise.
+// Owned by Membership. Runs on the control loop unless a method says otherwise.
 class QuotaController {
  public:
-  // All outlive it.
+  // These must outlive this object.
   struct Parts {
     const Liveness* liveness;
     const MetaClient* meta;
@@ -36,11 +35,11 @@ class QuotaController {
   QuotaController(const Runtime& runtime, const Parts& parts)
       : clock_(runtime.clock), parts_(parts), count_(runtime, parts.data) {}
 
-  // About as often as heartbeats are sent.
+  // Call about once per heartbeat interval.
   void Tick(const ClusterView& view);
   void OnReport(const internal::v1::Envelope& envelope);
 
-  // Any thread. Nothing: the meta group is not led here, or not all is told yet.
+  // Returns nullopt if this node is not the meta leader or reports are missing. Thread-safe.
   [[nodiscard]] std::optional<uint64_t> StoredBytes(uint64_t keyspace_id) const
       ABSL_LOCKS_EXCLUDED(mutex_);
 
@@ -58,7 +57,7 @@ class QuotaController {
   const Parts parts_;
   StoredBytesCounter count_;
   MonotonicTime next_look_{};
-  std::map<NodeId, ReplicaBytes> told_;  // empty where the meta group is not led
+  std::map<NodeId, ReplicaBytes> told_;  // empty except on the meta leader
   std::atomic<bool> proposing_{false};
   mutable Mutex mutex_;
   std::map<uint64_t, uint64_t> stored_ ABSL_GUARDED_BY(mutex_);  // by keyspace id

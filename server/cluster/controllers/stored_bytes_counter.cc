@@ -71,7 +71,7 @@ void StoredBytesCounter::Step() {
   background_->PostAt(now + kPausePerWork * (now - begun), [this] { Step(); });
 }
 
-// A replica that cannot be read keeps its last sum; others see to its mending.
+// An unreadable replica keeps its last sum. Rebuilding it is the reconciler's job.
 bool StoredBytesCounter::AddPage(Counting* counting) const {
   const DataSnapshot snapshot = data_->Snapshot();
   const auto wall_us = static_cast<uint64_t>(clock_->WallNow());

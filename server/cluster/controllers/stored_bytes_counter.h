@@ -1,4 +1,3 @@
-// Counts the keys and values of this node's replicas, where a quota asks for it.
 #ifndef SERVER_CLUSTER_CONTROLLERS_STORED_BYTES_COUNTER_H_
 #define SERVER_CLUSTER_CONTROLLERS_STORED_BYTES_COUNTER_H_
 
@@ -18,33 +17,34 @@ namespace quorate {
 
 class DataStore;
 
-// It reads them: the size of files tells nothing of a deletion until RocksDB happens to compact,
-// which in a keyspace that takes no more writes may be never. On the background loop, of whose time
-// it takes a tenth; a page of each replica in turn, so that a large one holds up no small one. One
-// in which nothing was applied or has expired since is not read again.
+// Sums the key and value bytes of local replicas for storage quotas. It scans them, because file
+// sizes reflect a deletion only after compaction, which may never happen once writes are refused.
+// It uses a tenth of the background loop's time and reads replicas round-robin, a page at a time,
+// so that a large one delays no small one. It skips replicas with no writes or expiries since the
+// last scan.
 //
-// Owned by the QuotaController, and outlives the loops. Any thread.
+// Owned by the QuotaController, and outlives the loops. Thread-safe.
 class StoredBytesCounter {
  public:
   struct Replica {
     ReplicaId id;
-    // Of a quorum keyspace, which keeps what has expired until the next purge.
+    // True in quorum keyspaces, which keep expired records until the next purge.
     bool keeps_expired = false;
   };
 
-  // `data` outlives it.
+  // `data` must outlive this object.
   StoredBytesCounter(const Runtime& runtime, const DataStore* data)
       : clock_(runtime.clock), background_(runtime.background), data_(data) {}
 
-  // Has each of these counted once more unless it is being counted, and forgets all others.
+  // Schedules a scan of each replica that is not being scanned, and forgets unlisted replicas.
   void Count(const std::vector<Replica>& replicas) ABSL_LOCKS_EXCLUDED(mutex_);
-  // Of those that were counted to their end at least once.
+  // Returns the sizes of the replicas that have been fully scanned at least once.
   [[nodiscard]] ReplicaBytes Counted() const ABSL_LOCKS_EXCLUDED(mutex_);
 
  private:
   struct Sum {
     uint64_t bytes = 0;
-    // What it holds for: as of when the counting began, and until the first of its records expires.
+    // The sum is valid for the index at which the scan began, until its first record expires.
     uint64_t applied_index = 0;
     uint64_t until_us = UINT64_MAX;
   };
@@ -55,12 +55,12 @@ class StoredBytesCounter {
   struct Counting {
     Replica replica;
     std::optional<Sum> last;
-    std::string next_key{};  // empty: it has not begun
+    std::string next_key{};  // empty before the first page
     Sum sum{};
   };
 
   void Step() ABSL_LOCKS_EXCLUDED(mutex_);
-  // True: the replica has more. Else `last` is what counts.
+  // Returns true if more pages remain. Otherwise `last` holds the result.
   [[nodiscard]] bool AddPage(Counting* counting) const;
 
   const Clock* const clock_;

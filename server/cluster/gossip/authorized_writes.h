@@ -1,4 +1,3 @@
-// From when on a change of users and grants holds at this node.
 #ifndef SERVER_CLUSTER_GOSSIP_AUTHORIZED_WRITES_H_
 #define SERVER_CLUSTER_GOSSIP_AUTHORIZED_WRITES_H_
 
@@ -10,26 +9,27 @@
 
 namespace quorate {
 
-// What is refused from some epoch on may have been let in a moment before, and wait for its
-// partition. A read is judged again when it is answered; a write cannot be taken back, so the node
-// tells that epoch only when such writes have ended. Those of other users hold up nothing, nor does
-// one that was answered as unknown: that may take effect at any time.
+// Tracks in-flight writes to determine when a change of users or grants is fully enforced here. A
+// request may have been authorized just before its right was revoked. Reads are checked again when
+// they are answered, but writes cannot be undone, so the node reports the new access epoch only
+// after such writes finish. It does not wait for other users' writes, or for writes already
+// answered as unknown, which may take effect at any time.
 //
-// Owned by the node; outlives the calls. Any thread.
+// Owned by the node; outlives the calls. Thread-safe.
 class AuthorizedWrites {
  private:
   struct Write {
     const internal::v1::Caller* caller;
     const Need* need;
-    bool needs_name;  // whatever the access says
+    bool needs_name;  // requires authentication even if the cluster does not
   };
 
  public:
-  // One write, from its making to its end. Who makes it looks at the newest access once more
-  // afterwards: else a change between the judgement and this would go unseen by both.
+  // Registers one write for the lifetime of this object. After constructing it, check the newest
+  // access again, or a change between authorization and registration would be missed.
   class Place {
    public:
-    // All outlive it.
+    // The arguments must outlive this object.
     Place(AuthorizedWrites* all, const internal::v1::Caller* caller, const Need* need,
           bool needs_name);
     ~Place();
@@ -41,8 +41,8 @@ class AuthorizedWrites {
     std::list<Write>::iterator write_;
   };
 
-  // The epoch of `access`, by which requests are judged already, once no open write is of somebody
-  // whom it refuses; until then the last one of which that was true.
+  // Returns the epoch of `access` if it permits every in-flight write, or else the last epoch that
+  // did. New requests must already be checked against `access`.
   [[nodiscard]] uint64_t HeldEpoch(const kv::v1::Access& access) ABSL_LOCKS_EXCLUDED(mutex_);
 
  private:

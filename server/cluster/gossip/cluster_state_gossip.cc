@@ -14,8 +14,8 @@ uint64_t EpochOf(const ClusterView* view) { return view == nullptr ? 0 : view->e
 
 }  // namespace
 
-// By node id where it is known, so that one which lives at another's old address drops it; the rest
-// by address, which finds nodes whose address is new.
+// Known nodes are addressed by id, so that a node which took over another's address drops the
+// message. The remaining addresses get one without an id, which finds nodes that have moved.
 void ClusterStateGossip::SendHeartbeats(const ClusterView* view,
                                         std::set<std::string> addresses) const {
   internal::v1::Envelope envelope;
@@ -58,7 +58,7 @@ bool ClusterStateGossip::IsAskedFor(const internal::v1::Envelope& heartbeat,
   const uint64_t epoch = heartbeat.heartbeat().epoch();
   const bool for_all = parts_.keeper->needs_all();
   const MonotonicTime now = clock_->Now();
-  // Who has not answered comes behind all others, whose heartbeats come sooner than twice.
+  // Wait two intervals before asking the same peer again, so that the others get their turn first.
   const int beats = heartbeat.from_node() == asked_.node ? 2 : 1;
   if (asked_.known == EpochOf(view) && epoch <= asked_.epoch && for_all == asked_.for_all &&
       now - asked_.at < beats * heartbeat_interval_) {
@@ -77,8 +77,8 @@ void ClusterStateGossip::OnHeartbeat(const internal::v1::Envelope& envelope,
   const internal::v1::NodeHeartbeat& heartbeat = envelope.heartbeat();
   const NodeId sender(envelope.from_node());
   if (parts_.meta->IsOfOtherHistory(sender)) {
-    // Not alive: it follows no state from here, so nothing is to be placed on it or wait for it.
-    // A later line may come to be one that this node can follow.
+    // A diverged node does not count as alive: it accepts none of our states, so nothing should be
+    // placed on it or wait for it. If it is on a later line, we may be able to follow it later.
     if (view != nullptr && heartbeat.mark().line() > view->state().line() &&
         clock_->Now() >= next_try_) {
       next_try_ = clock_->Now() + kTryAgainAfter;

@@ -1,4 +1,3 @@
-// Heartbeats, and the cluster states that they bring to light.
 #ifndef SERVER_CLUSTER_GOSSIP_CLUSTER_STATE_GOSSIP_H_
 #define SERVER_CLUSTER_GOSSIP_CLUSTER_STATE_GOSSIP_H_
 
@@ -22,16 +21,16 @@
 
 namespace quorate {
 
-// Each heartbeat says how new its sender's state is; whoever hears of a newer one pulls it from
-// there. So a state that reaches one node reaches all, whichever messages are lost. What travels
-// are the changes that the asker lacks, and the whole state only where these are more, or do not
-// fit.
+// Sends node heartbeats and spreads the cluster state. Each heartbeat carries its sender's epoch,
+// and a node that sees a newer one pulls from that sender. A state that reaches one node therefore
+// reaches all, despite lost messages. A pull returns deltas, or the full state if the deltas are
+// larger or do not apply.
 //
-// Owned by Membership; control loop only. `view`, null before there is a state, is what this node
-// goes by.
+// Owned by Membership; control loop only. `view` is this node's current view, or null if it has
+// none.
 class ClusterStateGossip {
  public:
-  // All outlive it.
+  // These must outlive this object.
   struct Parts {
     const LocalMember* own;
     PeerMessenger* messenger;
@@ -41,18 +40,18 @@ class ClusterStateGossip {
     const Readiness* readiness;
     Liveness* liveness;
     StatePublisher* keeper;
-    AuthorizedWrites* authorized_writes = nullptr;  // null: which access holds is not told
+    AuthorizedWrites* authorized_writes = nullptr;  // if null, no access epoch is reported
   };
 
   ClusterStateGossip(const Runtime& runtime, const Parts& parts, const MembershipTiming& timing)
       : clock_(runtime.clock), heartbeat_interval_(timing.heartbeat_interval), parts_(parts) {}
 
-  // One to each node of `view`, and one to each address that is none of theirs.
+  // Sends a heartbeat to each node in `view` and to each remaining address.
   void SendHeartbeats(const ClusterView* view, std::set<std::string> addresses) const;
   void OnHeartbeat(const internal::v1::Envelope& envelope, const ClusterView* view);
 
   void PullFrom(const internal::v1::Envelope& sender, const ClusterView* view) const;
-  // For a node without a state.
+  // Used by a node that has no cluster state yet.
   void PullFromAll(const std::set<std::string>& addresses) const;
   void OnPullRequest(const internal::v1::Envelope& envelope, const ClusterView* view) const;
   void OnPullResponse(const internal::v1::Envelope& envelope) const;
@@ -60,21 +59,22 @@ class ClusterStateGossip {
  private:
   static constexpr Duration kTryAgainAfter = std::chrono::seconds(30);
 
-  // Of all that tell of the same news one is asked, and when a heartbeat's time has passed without
-  // an answer somebody else: the whole state may be large, and that one out of reach.
+  // Returns true if this epoch is already being pulled, or else records a new pull. The state may
+  // be large, so one peer is asked at a time, and another after a heartbeat interval without a
+  // reply.
   [[nodiscard]] bool IsAskedFor(const internal::v1::Envelope& heartbeat, const ClusterView* view);
 
   const Clock* const clock_;
   const Duration heartbeat_interval_;
   const Parts parts_;
   struct {
-    uint64_t known = 0;  // of the last question
-    uint64_t epoch = 0;  // that whoever was asked has
+    uint64_t known = 0;  // our epoch at the last pull
+    uint64_t epoch = 0;  // the epoch of the peer that was asked
     bool for_all = false;
     uint64_t node = 0;
     MonotonicTime at;
   } asked_;
-  MonotonicTime next_try_{};  // for a state that was refused
+  MonotonicTime next_try_{};  // when to pull a rejected state again
 };
 
 }  // namespace quorate

@@ -26,8 +26,8 @@ std::vector<QuietGroup> Read(const Groups& from) {
 
 }  // namespace
 
-// More often than they send heartbeats: how exact the bound on their silence is. A look that comes
-// late is left out: this node stood still, and what others said meanwhile waits to be read.
+// Polls several times per heartbeat interval, to detect silence promptly. A late poll is skipped:
+// this process was paused, and heartbeats may be waiting to be read.
 void QuiescenceGossip::Look(MonotonicTime due) {
   if (stopped_) {
     return;
@@ -68,7 +68,7 @@ void QuiescenceGossip::OnQuestion(const internal::v1::Envelope& envelope) const 
   messenger_->Send(sender, std::move(answer));
 }
 
-// Whoever leads such a group now, by whatever mistake, shows itself to the woken follower.
+// If such a group does have a leader, the woken follower will hear from it.
 void QuiescenceGossip::OnAnswer(const internal::v1::Envelope& envelope) const {
   host_->SuspectLeadersOf(Read(envelope.quiet_answer().groups()));
 }

@@ -1,4 +1,3 @@
-// What nodes tell each other of the groups that one leads quietly with members on the other.
 #ifndef SERVER_CLUSTER_GOSSIP_QUIESCENCE_GOSSIP_H_
 #define SERVER_CLUSTER_GOSSIP_QUIESCENCE_GOSSIP_H_
 
@@ -11,11 +10,11 @@
 
 namespace quorate {
 
-// Brings a QuiescenceMonitor what it goes by: heartbeats, time, and answers. Owned by Membership;
-// control loop only.
+// Checks with peers that they still lead the quiet groups which this node follows. Feeds heartbeats
+// and ticks to a QuiescenceMonitor. Owned by Membership; control loop only.
 class QuiescenceGossip {
  public:
-  // All outlive it.
+  // The arguments must outlive this object.
   QuiescenceGossip(const Runtime& runtime, PeerMessenger* messenger, ReplicaHost* host,
                    const MembershipTiming& timing)
       : clock_(runtime.clock),
@@ -25,7 +24,7 @@ class QuiescenceGossip {
         heartbeat_interval_(timing.heartbeat_interval),
         watch_(host, timing.quiet_silence_max) {}
 
-  // Looks for silent leaders from now on.
+  // Starts polling for silent leaders.
   void Start() { Look(clock_->Now()); }
   void Stop() { stopped_ = true; }
 

@@ -21,7 +21,7 @@ void AddressBook::SetState(const internal::v1::ClusterState& state) {
     if (!entry.disk_id.empty() && entry.disk_id != record.disk_id()) {
       entry = Entry();
     }
-    if (record.boot() > entry.boot) {  // a later life than any heard of
+    if (record.boot() > entry.boot) {  // the node has restarted since we last heard from it
       entry.told_address.clear();
       BeginLife(entry, record.boot());
     }

@@ -1,4 +1,3 @@
-// Where peers are reached, and which life of each is the newest.
 #ifndef SERVER_CLUSTER_PEERS_ADDRESS_BOOK_H_
 #define SERVER_CLUSTER_PEERS_ADDRESS_BOOK_H_
 
@@ -13,40 +12,40 @@
 
 namespace quorate {
 
-// A peer's address is, in this order: the operator's override; what the peer itself said since a
-// start later than the one that the cluster state knows (so that nodes which all moved find each
-// other before the state can be changed); the cluster state's.
+// Tracks each peer's address and latest boot. An address comes from, in order of preference: the
+// operator's override; the peer's own messages, unless the cluster state knows a later boot (so
+// that nodes which all moved can find each other before the state is updated); the cluster state.
 //
-// Boots only grow: an envelope of an earlier life is refused, and so is one of the highest boot
-// under another nonce, which only a restored copy of a data folder can send. A copy that goes on
-// with boots of its own is found by what is remembered of the earlier ones' logs.
+// Boot counters only grow. Envelopes from an earlier boot are rejected, as are those with the
+// latest boot but another nonce, which only a restored copy of a data directory can send. A copy
+// that reaches a higher boot is detected by the log positions remembered from earlier boots.
 //
-// Any thread.
+// Thread-safe.
 class AddressBook {
  public:
-  // Who sent an envelope, by its own account.
+  // The identity that an envelope claims for its sender.
   struct Sender {
     NodeId node_id{};
     std::string disk_id;
     uint64_t boot = 0;
     uint64_t nonce = 0;
     std::string address;
-    uint64_t durable_batch = 0;  // of its log, when it sent
+    uint64_t durable_batch = 0;  // the sender's last durable log batch
   };
 
   explicit AddressBook(std::map<NodeId, std::string> overrides)
       : overrides_(std::move(overrides)) {}
 
   void SetState(const internal::v1::ClusterState& state);
-  // OK: the sender is the newest known life of that node, and its address is learned. Error: drop
-  // what it sent; the message says why.
+  // Accepts the sender and learns its address if it is the node's latest known boot. On error, the
+  // caller must drop the envelope.
   absl::Status Admit(const Sender& sender);
-  // The highest durable batch heard of, since this process began, from lives of that node before
-  // the one that asks; of one that is not the newest known, from all others. 0: none.
+  // Returns the highest durable batch that this process has seen from the node's earlier boots, or
+  // 0. If `boot` and `nonce` are not the latest known, the latest boot counts too.
   [[nodiscard]] uint64_t EarlierBatch(NodeId node_id, uint64_t boot, uint64_t nonce) const;
-  // The nonce of the node's newest known life. 0: that was not heard from.
+  // Returns the nonce of the node's latest known boot, or 0 if that boot has sent nothing.
   [[nodiscard]] uint64_t LifeOf(NodeId node_id) const;
-  // Empty: unknown.
+  // Returns an empty string if the address is unknown.
   [[nodiscard]] std::string Resolve(NodeId node_id) const;
 
  private:
@@ -57,12 +56,12 @@ class AddressBook {
   static constexpr size_t kEntriesMax = 65'536;
 
   struct Entry {
-    std::string disk_id;  // by the state, or of the first heard from; empty: neither
+    std::string disk_id;  // from the cluster state, or else the first envelope; may be empty
     std::string state_address;
-    std::string told_address;  // said by the life `boot`; empty: nothing heard from it
+    std::string told_address;  // as sent during `boot`; empty until then
     uint64_t boot = 0;
-    uint64_t nonce = 0;  // 0: not heard from this life
-    // The highest durable batch heard of: from the life `boot`, and from earlier ones.
+    uint64_t nonce = 0;  // 0 until an envelope of `boot` arrives
+    // The highest durable batch seen from `boot`, and from earlier boots.
     uint64_t batch = 0;
     uint64_t earlier_batch = 0;
   };

@@ -1,4 +1,4 @@
-// The checksum around an encoded envelope on its way between two nodes.
+// The end-to-end checksum of envelopes between nodes.
 #ifndef SERVER_CLUSTER_PEERS_ENVELOPE_CHECKSUM_H_
 #define SERVER_CLUSTER_PEERS_ENVELOPE_CHECKSUM_H_
 
@@ -8,13 +8,13 @@
 
 namespace quorate {
 
-// TCP's checksum is 16 bits of sums and ends at each device that takes a packet apart; this one
-// reaches from the sender's encoder to the receiver's decoder.
+// TCP's checksum has only 16 bits, and every middlebox that rewrites a packet recomputes it. This
+// one covers the whole path from the sender's encoder to the receiver's decoder.
 inline constexpr size_t kEnvelopeSealBytes = 8;
 
 // Appends XXH3-64 of the bytes so far.
 void SealEnvelope(std::string* bytes);
-// What was sealed; nullopt when it is not as it was sent.
+// Returns the payload, or nullopt if the checksum does not match.
 [[nodiscard]] std::optional<std::string_view> OpenSealedEnvelope(std::string_view bytes);
 
 }  // namespace quorate

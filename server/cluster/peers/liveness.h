@@ -1,4 +1,3 @@
-// Which nodes were heard from lately, and what they said of their disks and clocks.
 #ifndef SERVER_CLUSTER_PEERS_LIVENESS_H_
 #define SERVER_CLUSTER_PEERS_LIVENESS_H_
 
@@ -16,13 +15,14 @@
 
 namespace quorate {
 
-// Fed by heartbeats. A hint for people and for the planner, never a ground for safety: a dead node
-// may only be slow. Any thread.
+// The failure detector: records when each node last sent a heartbeat, and its disk usage and clock
+// offset. It is a hint for operators and the planner. Safety never depends on it, because a node
+// that seems dead may only be slow. Thread-safe.
 class Liveness {
  public:
   struct Peer {
     MonotonicTime last_heard;
-    // What its last heartbeat said.
+    // These fields come from the last heartbeat.
     uint64_t epoch = 0;
     bool ready = false;
     uint64_t access_epoch = 0;
@@ -30,18 +30,18 @@ class Liveness {
 
   Liveness(const Clock* clock, Duration dead_after) : clock_(clock), dead_after_(dead_after) {}
 
-  // Its heartbeat came just now.
+  // Records a heartbeat that has just arrived.
   void Heard(NodeId node_id, uint64_t epoch, bool ready, uint64_t access_epoch = 0) {
     const MutexLock lock(&mutex_);
     peers_[node_id] = {
         .last_heard = clock_->Now(), .epoch = epoch, .ready = ready, .access_epoch = access_epoch};
   }
-  // That there is such another node; only the first time counts.
+  // Registers a peer and starts its grace period. Later calls have no effect.
   void Knows(NodeId node_id) {
     const MutexLock lock(&mutex_);
     known_.try_emplace(node_id, clock_->Now());
   }
-  // Nothing: never heard since this node's start.
+  // Returns nullopt if the peer has sent no heartbeat since this process started.
   [[nodiscard]] std::optional<Peer> Of(NodeId node_id) const {
     const MutexLock lock(&mutex_);
     const auto found = peers_.find(node_id);
@@ -51,8 +51,8 @@ class Liveness {
     const std::optional<Peer> peer = Of(node_id);
     return peer.has_value() && clock_->Now() - peer->last_heard <= dead_after_;
   }
-  // For who asks whom: alive, or not heard yet, while there was too little time for it since this
-  // node knows of the other. Always true of this node itself, which neither hears nor Knows itself.
+  // Used for routing. Like IsAlive, but also true during the grace period of a peer that has not
+  // been heard yet. Always true for the local node, which is never registered.
   [[nodiscard]] bool SeemsAlive(NodeId node_id) const {
     const MonotonicTime now = clock_->Now();
     const MutexLock lock(&mutex_);
@@ -63,7 +63,7 @@ class Liveness {
     return known == known_.end() || now - known->second <= dead_after_;
   }
 
-  // Its heartbeat says that its answers for this node wait for a slow link.
+  // Records the peer's report that its replies to this node are queued behind a slow link.
   void HeardSlowLink(NodeId node_id) {
     const MutexLock lock(&mutex_);
     slow_links_[node_id] = clock_->Now();
@@ -74,7 +74,7 @@ class Liveness {
     return found != slow_links_.end() && clock_->Now() - found->second <= dead_after_;
   }
 
-  // A heartbeat says that its clock is so far ahead of this node's, less its time on the way.
+  // Records how far the peer's clock is ahead of ours, minus the heartbeat's transit time.
   void HeardClock(NodeId node_id, Duration ahead) {
     const MutexLock lock(&mutex_);
     std::deque<Duration>& heard = clocks_[node_id];
@@ -83,8 +83,8 @@ class Liveness {
       heard.pop_front();
     }
   }
-  // How far this node's clock is ahead of the median of all that are alive, itself among them.
-  // Nothing: no other has told its own.
+  // Returns how far the local clock is ahead of the median of all live nodes, including this one.
+  // Returns nullopt if no live peer has reported its clock.
   [[nodiscard]] std::optional<Duration> OwnClockOffset() const {
     const MonotonicTime now = clock_->Now();
     std::vector<Duration> ahead = {Duration::zero()};
@@ -100,12 +100,12 @@ class Liveness {
     return ahead.size() == 1 ? std::nullopt : std::optional(-median);
   }
 
-  // Of this node too.
+  // Also used for the local node.
   void SetDisk(NodeId node_id, const ReportedDisk& disk) {
     const MutexLock lock(&mutex_);
     disks_[node_id] = disk;
   }
-  // As last told, however long ago.
+  // Returns the last report, however old.
   [[nodiscard]] ReportedDisk DiskOf(NodeId node_id) const {
     const MutexLock lock(&mutex_);
     const auto found = disks_.find(node_id);

@@ -254,7 +254,7 @@ bool PeerMessenger::Admit(Envelope& envelope) {
   }
   if (envelope.to_node() != 0 && NodeId(envelope.to_node()) != own.node_id) {
     if (own.node_id.IsZero()) {
-      return false;  // given an id that it has not written down yet, or a wiped folder
+      return false;  // our id is not persisted yet, or the data directory was wiped
     }
     return Drop(envelope, fmt::format("it is for node {}", envelope.to_node()));
   }
@@ -273,8 +273,8 @@ bool PeerMessenger::Admit(Envelope& envelope) {
   if (admitted.ok()) {
     return true;
   }
-  // Who went back in time is not listened to, but must learn of it: another peer, which remembers
-  // nothing, would let it speak.
+  // A rolled-back node is ignored, but must learn of its rollback: a peer that remembers nothing
+  // about it would accept its messages.
   if (absl::IsAborted(admitted) &&
       envelope.control_case() == internal::v1::Envelope::kStartQuestion) {
     envelope.clear_raft();

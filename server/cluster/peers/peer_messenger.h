@@ -1,4 +1,3 @@
-// Envelopes out and in: fills heads, finds addresses, drops what is not for this node.
 #ifndef SERVER_CLUSTER_PEERS_PEER_MESSENGER_H_
 #define SERVER_CLUSTER_PEERS_PEER_MESSENGER_H_
 
@@ -21,7 +20,7 @@ namespace quorate {
 class LogWriter;
 class ReplicaHost;
 
-// What every envelope says of its sender.
+// The sender's identity, as included in every envelope.
 struct PeerSelf {
   std::string cluster_id;  // empty before the node belongs to one
   NodeId node_id{};
@@ -31,23 +30,22 @@ struct PeerSelf {
   uint64_t nonce = 0;
 };
 
-// Takes envelopes of one kind. Called on the thread that received them: it must not block.
+// Handles envelopes of one kind. It is called on the network thread and must not block.
 class EnvelopeReceiver {
  public:
   virtual ~EnvelopeReceiver() = default;
   virtual void OnEnvelope(internal::v1::Envelope envelope) = 0;
 };
 
-// Owned by the node; outlives its loops. Any thread.
+// Sends and receives envelopes: fills in headers, resolves addresses and dispatches by message
+// type. Owned by the node; outlives its loops. Thread-safe.
 //
-// What arrives is dropped when it is not as it was sent or cannot be read, names another receiver,
-// comes from an earlier life or a copy of its sender, or from another cluster; of the last only
-// probes and the messages about joining pass, so that the two can tell each other. Reasons are
-// logged once a sender.
+// It drops envelopes that are corrupt, are addressed to another node, or come from an earlier boot,
+// a copy of the sender, or another cluster. Probes and join messages do cross clusters, so that
+// both sides learn of the mismatch. Each reason is logged once per sender.
 class PeerMessenger : public ReplicaTransport {
  public:
-  // Who gets what. Most of them send by this messenger, and so are made after it: Start makes them
-  // known to it.
+  // Most receivers also send through this messenger, so they are built later and passed to Start.
   struct Receivers {
     // Raft messages and parts of snapshots.
     ReplicaHost* replicas;
@@ -71,47 +69,45 @@ class PeerMessenger : public ReplicaTransport {
     EnvelopeReceiver* control;
   };
 
-  // All outlive it. Peers are told what `log` has made durable: they hold it against a later life
-  // of this node whose disk has less.
+  // The arguments must outlive this object. Every envelope carries the last durable batch of `log`,
+  // which lets peers detect a later rollback of this node's disk.
   PeerMessenger(PeerNetwork* network, AddressBook* addresses, const LogWriter* log)
       : network_(network), addresses_(addresses), log_(log) {}
 
   void SetSelf(const PeerSelf& self);
   [[nodiscard]] PeerSelf self() const;
-  // Of self(), which copies strings; zero: the node belongs to no cluster.
+  // Cheaper than self(), which copies strings. Returns zero if the node belongs to no cluster.
   [[nodiscard]] NodeId node_id() const;
 
-  // Takes envelopes from now on. The receivers live until Stop has returned.
+  // Starts receiving. The receivers must live until Stop has returned.
   void Start(const Receivers& receivers);
-  // Takes none any more; after it no receiver is called.
+  // Stops receiving. No receiver is called after this returns.
   void Stop();
 
-  // To a node of the cluster; dropped when its address is unknown. Head fields are filled in.
+  // Fills in the header and sends to a member. Drops the envelope if its address is unknown.
   void Send(NodeId node_id, internal::v1::Envelope envelope);
-  // To whoever listens there.
+  // Sends to whichever node listens at `address`.
   void SendTo(const std::string& address, internal::v1::Envelope envelope);
-  // To the sender of `received`.
   void Reply(const internal::v1::Envelope& received, internal::v1::Envelope envelope);
   void SendRaft(NodeId node_id, std::vector<internal::v1::RaftMessage> messages) override;
   void SendSnapshot(NodeId node_id, internal::v1::SnapshotMessage message) override;
-  // Broken also where its address is unknown.
+  // Reports the link as broken if the node's address is unknown.
   [[nodiscard]] PeerNetwork::Way WayTo(NodeId node_id) const;
 
-  // As PeerNetwork's.
   [[nodiscard]] std::optional<std::vector<std::string>> AddressesOf(const std::string& address) {
     return network_->AddressesOf(address);
   }
 
-  // One envelope as it came from the network. Any bytes are safe.
+  // Handles one encoded envelope from the network. Safe for arbitrary input.
   void Receive(const std::string& bytes);
-  // Envelopes dropped since the start, damaged ones aside.
+  // Counts envelopes dropped for any reason but a bad checksum.
   [[nodiscard]] uint64_t dropped() const;
-  // Those that were damaged on their way.
+  // Counts envelopes with a bad checksum.
   [[nodiscard]] uint64_t damaged() const;
 
  private:
   void SendFilled(NodeId node_id, const std::string& address, internal::v1::Envelope& envelope);
-  // Whether it may pass; strips what only members may send.
+  // Returns whether to deliver the envelope. Strips Raft messages that the sender may not send.
   [[nodiscard]] bool Admit(internal::v1::Envelope& envelope);
   [[nodiscard]] bool AdmitStranger(internal::v1::Envelope& envelope, const PeerSelf& own);
   bool Drop(const internal::v1::Envelope& envelope, std::string_view reason);

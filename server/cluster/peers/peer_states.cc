@@ -33,7 +33,7 @@ bool PeerStates::HaveSpoken() const {
   return awaited_.empty() || HadTimeToSpeak();
 }
 
-// Against the view of now, not of the heartbeat: who was ahead is not, once its state is taken.
+// Compares with the current view: a peer is no longer ahead once we have adopted its state.
 std::optional<PeerStates::Peer> PeerStates::Judge(const Heard& heard,
                                                   const ClusterView& view) const {
   if (clock_->Now() - heard.at > dead_after_) {

@@ -1,4 +1,3 @@
-// Which cluster states the other nodes hold, as their heartbeats tell.
 #ifndef SERVER_CLUSTER_PEERS_PEER_STATES_H_
 #define SERVER_CLUSTER_PEERS_PEER_STATES_H_
 
@@ -16,42 +15,43 @@
 
 namespace quorate {
 
-// Nothing on a disk tells that it went back in time, or that its cluster has been recovered without
-// it: only what others hold does. Owned by MetaClient. Any thread.
+// Tracks which cluster state each peer holds, according to its heartbeats. This is the only way for
+// a node to learn that its disk was rolled back, or that the cluster was recovered without it.
+// Owned by MetaClient. Thread-safe.
 class PeerStates {
  public:
-  // Of a peer's state to this node's.
+  // How a peer's state relates to ours.
   enum class Kinship : uint8_t {
-    kOurs,   // the same, or one that it comes from
-    kAhead,  // of a higher epoch, and not looked at yet
-    kOther,  // of another history: neither node takes the other's
+    kOurs,   // the same state, or an ancestor of it
+    kAhead,  // a higher epoch that we have not examined yet
+    kOther,  // diverged: neither node accepts the other's state
   };
   struct Peer {
     Kinship kinship = Kinship::kOurs;
     uint64_t line = 0;
-    // Its version knows descents, or it has no state.
+    // True if the peer's version reports descent (state/lineage.h), or the peer has no state.
     bool tells_descent = true;
-    // When it said that it leads a meta group that can make changes, if it did so last.
+    // The time of its last heartbeat, if that claimed to lead a working meta group.
     std::optional<MonotonicTime> led{};
-    // Why this node did not take its state; OK: it has not refused it.
+    // Why this node rejected the peer's state, or OK.
     absl::Status refusal{};
   };
 
   PeerStates(const Clock* clock, Duration dead_after)
       : clock_(clock), dead_after_(dead_after), started_(clock->Now()) {}
 
-  // The node starts with this state from its disk.
+  // `stored` is the state that the node loaded from disk.
   void AwaitNodesOf(const ClusterView& stored);
   void OnHeartbeat(const internal::v1::Envelope& envelope, absl::Status refusal);
 
-  // Each node of the stored state was heard, or has had the time for it.
+  // Returns whether every node in the stored state has sent a heartbeat or timed out.
   [[nodiscard]] bool HaveSpoken() const;
-  // The same of any node, known here or not.
+  // Returns whether any live node, even an unknown one, has had time to send a heartbeat.
   [[nodiscard]] bool HadTimeToSpeak() const { return HadTimeSince(started_); }
   [[nodiscard]] bool HadTimeSince(MonotonicTime since) const {
     return clock_->Now() - since > dead_after_;
   }
-  // Those that were heard lately.
+  // These return only peers with a recent heartbeat.
   [[nodiscard]] std::map<NodeId, Peer> All(const ClusterView& view) const;
   [[nodiscard]] std::optional<Peer> Of(NodeId node, const ClusterView& view) const;
 
@@ -70,7 +70,7 @@ class PeerStates {
   const Duration dead_after_;
   const MonotonicTime started_;
   mutable Mutex mutex_;
-  // No more than the address book admits.
+  // The address book's limit on node ids bounds this map.
   std::map<NodeId, Heard> heard_ ABSL_GUARDED_BY(mutex_);
   std::set<NodeId> awaited_ ABSL_GUARDED_BY(mutex_);
 };

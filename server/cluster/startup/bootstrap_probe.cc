@@ -15,7 +15,7 @@ namespace {
 
 using internal::v1::Envelope;
 
-// Some attempts, and more than a round trip between nodes that can form a cluster.
+// Allows several attempts, and exceeds the round trip between nodes that can form a cluster.
 constexpr Duration kAnswerCountsFor = std::chrono::seconds(1);
 
 absl::Status Refused(kv::v1::Reason reason, const std::string& message) {

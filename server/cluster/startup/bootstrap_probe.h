@@ -1,4 +1,3 @@
-// Decides whether this node may found a cluster.
 #ifndef SERVER_CLUSTER_STARTUP_BOOTSTRAP_PROBE_H_
 #define SERVER_CLUSTER_STARTUP_BOOTSTRAP_PROBE_H_
 
@@ -16,21 +15,19 @@
 
 namespace quorate {
 
-// Asks every address of --join "what cluster are you in?" until each has answered that it belongs
-// to none and is not about to found one itself. Of two that ask each other the one with the lower
-// address goes on:
+// Decides whether this node may bootstrap a cluster. It probes every --join address until each has
+// replied that it belongs to no cluster and is not about to bootstrap one. If a host name resolves
+// to several addresses, all are probed.
 //
-//   the question itself says "I am about to": a node that is asking and is asked by a lower
-//   address gives up, before it answers. A node that has decided answers with its cluster's id. So
-//   whoever gets the last answer it needs knows that everyone who answered has either given up or
-//   not begun.
+// If two nodes probe each other, the lower address wins. A probe announces the intent to bootstrap,
+// so a probing node that gets one from a lower address gives up before it replies. A node that has
+// already decided replies with its cluster id. A node with all its replies therefore knows that the
+// others have given up or not begun. This holds between nodes that list each other in --join.
 //
-// An answer counts for a second and is asked for again then, so that nobody is believed to belong
-// to no cluster who did long ago, while somebody else was waited for.
+// A reply expires after a second and is requested again, so that it cannot go stale during the wait
+// for another node.
 //
-// A name that resolves to several addresses stands for all of them.
-//
-// That holds between nodes that name each other in --join. Owned by Membership; control loop only.
+// Owned by Membership; control loop only.
 class BootstrapProbe {
  public:
   using Done = absl::AnyInvocable<void(absl::Status)>;
@@ -40,17 +37,17 @@ class BootstrapProbe {
                  const std::vector<std::string>& join, const MembershipTiming& timing,
                  uint64_t first_question);
 
-  // `done` is called once, by `until`, maybe before this returns: OK to found now, in the same
-  // task; or why not. Not while probing(). `force`: who does not answer within a second is left
-  // out, since it is gone for good; whoever does may refuse all the same.
+  // Starts probing; requires !probing(). Calls `done` once by `until`, possibly before returning.
+  // On OK the caller must bootstrap within the same task. With `force`, nodes that do not reply
+  // within a second are presumed gone, but those that reply can still veto.
   void Ask(bool force, MonotonicTime until, Done done);
   [[nodiscard]] bool probing() const { return done_ != nullptr; }
-  // A question under way goes on as if it had been asked with `force` just now.
+  // Continues the current probe as if it had just been started with `force`.
   void Force();
-  // Ends a question under way with this error.
+  // Fails the current probe, if there is one.
   void GiveUp(const absl::Status& why) { Finish(why); }
 
-  // Answers, and gives up to a lower address.
+  // Replies, after giving up our own probe if the sender has a lower address.
   void OnProbeRequest(const internal::v1::Envelope& envelope);
   void OnProbeResponse(const internal::v1::Envelope& envelope);
 
@@ -60,10 +57,10 @@ class BootstrapProbe {
     uint64_t number = 0;
     MonotonicTime asked{};
     bool answered = false;
-    bool missing = true;  // gave no answer to the one before either
+    bool missing = true;  // the previous request went unanswered too
   };
 
-  // Adds a question for each node that the names of --join stand for by now.
+  // Resolves the --join names again and keeps one request per address.
   void AddQuestions(MonotonicTime now);
   void Probe(uint64_t round);
   void Renew(Question* question, MonotonicTime now);
@@ -78,10 +75,10 @@ class BootstrapProbe {
   const MembershipTiming timing_;
 
   uint64_t next_question_;
-  std::vector<Question> questions_;           // one an address
-  std::vector<std::string> unresolved_;       // of `join_`
-  std::optional<MonotonicTime> left_out_at_;  // with `force`: then whoever is silent is
-  MonotonicTime probed_;                      // last
+  std::vector<Question> questions_;           // one per address
+  std::vector<std::string> unresolved_;       // names in `join_`
+  std::optional<MonotonicTime> left_out_at_;  // with `force`, when to skip silent nodes
+  MonotonicTime probed_;                      // when Probe last ran
   // Counts the calls of Ask, so that timers of an earlier one do nothing.
   uint64_t round_ = 0;
   MonotonicTime until_;

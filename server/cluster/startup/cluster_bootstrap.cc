@@ -16,7 +16,7 @@ namespace quorate {
 namespace {
 
 constexpr Duration kFoundingProposalTimeout = std::chrono::seconds(2);
-// What an answer needs to reach its asker in time.
+// Time reserved for the reply to reach the caller.
 constexpr Duration kAnswerMarginMax = std::chrono::milliseconds(200);
 
 }  // namespace
@@ -82,7 +82,7 @@ void ClusterBootstrap::AddWaiter(bool created, MonotonicTime deadline, Callback<
   waiters_.emplace(number, Waiter{.created = created, .done = std::move(done)});
   control_->PostAt(deadline, [this, number] {
     const auto found = waiters_.find(number);
-    // While probing, the founder's own answer, which says who is missing, comes at the same time.
+    // While probing, the probe times out at the same moment, and its error names the silent nodes.
     if (found == waiters_.end() || IsProbing()) {
       return;
     }
@@ -133,7 +133,7 @@ void ClusterBootstrap::Propose() {
   command.mutable_init()->set_cluster_id(parts_.own->identity().cluster_id);
   *command.mutable_init()->mutable_first_node() = parts_.own->Announcement();
   command.mutable_init()->set_meta_incarnation(kFounderMetaReplica.value());
-  // Until the state comes back through the keeper: the one voter may still be electing itself.
+  // Retry until the state is published: the sole voter may still be electing itself.
   parts_.host->ProposeCluster(std::move(command), clock_->Now() + kFoundingProposalTimeout,
                               [this](const absl::Status& status) {
                                 if (!status.ok()) {

@@ -1,4 +1,3 @@
-// Makes this node the first one of a new cluster, once somebody asks for one.
 #ifndef SERVER_CLUSTER_STARTUP_CLUSTER_BOOTSTRAP_H_
 #define SERVER_CLUSTER_STARTUP_CLUSTER_BOOTSTRAP_H_
 
@@ -26,17 +25,18 @@ struct InitAnswer {
   bool created = false;
 };
 
-// Founding goes on until there is a cluster state, also after a restart in the middle:
+// Implements `kvctl init`: makes this node the first member of a new cluster. It continues until a
+// cluster state exists, even across a restart:
 //
-//   probing    the BootstrapProbe asks whether there is a cluster already, or another founder.
-//   saving     the new cluster's id is written down. From here on there is no way back.
-//   proposing  the state's first entry goes through the meta group, whose one voter is here.
+//   probing    BootstrapProbe checks for an existing cluster or a competing bootstrap.
+//   saving     The new cluster id is persisted. This cannot be undone.
+//   proposing  The meta group, whose only voter is this node, commits the first entry.
 //
-// Whoever asks for a cluster meanwhile waits for the same end. Owned by Membership; control loop,
-// but for what says otherwise.
+// Concurrent Init calls share the result. Owned by Membership. Runs on the control loop unless a
+// method says otherwise.
 class ClusterBootstrap {
  public:
-  // All outlive it.
+  // These must outlive this object.
   struct Parts {
     LocalMember* own;
     PeerMessenger* messenger;
@@ -47,16 +47,16 @@ class ClusterBootstrap {
   ClusterBootstrap(const Runtime& runtime, const Parts& parts, const std::vector<std::string>& join,
                    const MembershipTiming& timing);
 
-  // Any thread. Answers by the deadline.
+  // Calls `done` by the deadline. Thread-safe.
   void Init(bool force, MonotonicTime deadline, Callback<InitAnswer> done);
-  // For a founder that has no cluster state yet.
+  // Runs the proposing phase, on a first node that has no cluster state yet.
   void GoOn();
-  // The node has come to belong to a cluster, by whatever way, or could not: answers all who wait.
+  // Completes all pending Init calls, once the node has created or joined a cluster or failed to.
   void Answer(const absl::Status& status);
-  // Those who wait are refused, and nothing happens any more.
+  // Stops all activity and fails pending Init calls.
   void Stop();
 
-  // A node that probes may be about to found a cluster, so it joins none.
+  // A probing node must not join a cluster, because it may be about to create one.
   [[nodiscard]] bool IsProbing() const { return bootstrap_probe_.probing(); }
   void OnProbeRequest(const internal::v1::Envelope& envelope) {
     bootstrap_probe_.OnProbeRequest(envelope);

@@ -1,4 +1,4 @@
-// Who this node is, from its data folder.
+// Loads and updates the node's identity in its data directory.
 #ifndef SERVER_CLUSTER_STARTUP_IDENTITY_H_
 #define SERVER_CLUSTER_STARTUP_IDENTITY_H_
 
@@ -12,19 +12,18 @@ namespace quorate {
 
 class LogStore;
 
-// Once at each start, before BeginBoot, which forgets how the last life ended: MachineRecord's
-// count, raised durably if the machine has stopped since the last start and the node had not
-// stopped cleanly before, or if the log may have lost writes without that. A crash before BeginBoot
-// harms nothing: nothing was written in between, and at worst a loss is counted twice. Blocks on
-// the disk.
+// Returns MachineRecord's count of power losses. It first increments the count durably if the
+// machine rebooted without a clean stop of the node, or if the log may have lost writes otherwise.
+// Call it once per start, before BeginBoot clears the clean-stop flag. A crash between the two is
+// harmless: nothing else was written, and at worst a loss is counted twice. Blocks on disk I/O.
 absl::StatusOr<uint64_t> CountPowerLosses(LogStore* log, const std::string& boot_id);
 
-// Once at each start, before anything is sent: reads the identity, or draws a disk id for a new
-// folder; raises the boot counter, draws a nonce, and makes all of it durable. Blocks on the disk.
-// The seed must differ from start to start and from folder to folder.
+// Loads the identity, or draws a disk id for a new directory. Then increments the boot counter,
+// draws a nonce and persists the result. Call it once per start, before sending anything. Blocks on
+// disk I/O. The seed must differ between starts and between directories.
 absl::StatusOr<NodeIdentity> BeginBoot(NodeRecords* records, uint64_t seed);
 
-// 16 random bytes.
+// Returns 16 random bytes.
 [[nodiscard]] std::string DrawId(uint64_t seed);
 
 }  // namespace quorate

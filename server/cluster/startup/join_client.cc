@@ -34,8 +34,8 @@ void JoinClient::Announce(const ClusterView& view, const std::set<std::string>& 
   const internal::v1::NodeRecord* known = view.node(parts_.own->id());
   const internal::v1::NodeRecord own = parts_.own->Announcement();
   const bool leads = parts_.meta->IsLedHere();
-  // A leader also tells what is known, until that went through: so a meta group that went back in
-  // time is found out now, and not when it is needed.
+  // A leader proposes its record even if it is unchanged, until one proposal succeeds. This detects
+  // a rolled-back meta group now rather than when a real change is needed.
   if (known != nullptr && SameAnnouncement(*known, own) && (!leads || parts_.meta->IsProven())) {
     return;
   }

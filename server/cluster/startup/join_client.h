@@ -1,4 +1,3 @@
-// How this node gets into a cluster, and tells it where it lives.
 #ifndef SERVER_CLUSTER_STARTUP_JOIN_CLIENT_H_
 #define SERVER_CLUSTER_STARTUP_JOIN_CLIENT_H_
 
@@ -14,14 +13,14 @@
 
 namespace quorate {
 
-// Nothing that it sends must arrive: it asks again at each turn, until it is let in, and as a
-// member until the cluster state says of the node what the node says of itself. The other side of
-// it is the JoinHandler.
+// Joins this node to a cluster and keeps its record there up to date. Requests may be lost, so it
+// resends on every tick until the node is admitted and the cluster state matches its announcement.
+// JoinHandler is the server side.
 //
 // Owned by Membership; control loop only.
 class JoinClient {
  public:
-  // All outlive it.
+  // These must outlive this object.
   struct Parts {
     const LocalMember* own;
     PeerMessenger* messenger;
@@ -31,10 +30,10 @@ class JoinClient {
   JoinClient(const Runtime& runtime, const Parts& parts)
       : clock_(runtime.clock), control_(runtime.workers[0]), parts_(parts) {}
 
-  // Turns of an unjoined node and of a member: at most one of them between two heartbeats.
+  // An unjoined node calls Ask and a member calls Announce, at most once per heartbeat interval.
   void Ask(const std::set<std::string>& addresses);
   void Announce(const ClusterView& view, const std::set<std::string>& addresses);
-  // `free`: the node belongs to no cluster and is founding none. True: it is let into the sender's.
+  // Returns true if the node was admitted. `free` means that it is unjoined and not bootstrapping.
   [[nodiscard]] bool OnResponse(const internal::v1::Envelope& envelope, bool free);
 
  private:
@@ -47,8 +46,8 @@ class JoinClient {
   Executor* const control_;
   const Parts parts_;
   bool announcing_ = false;
-  // A redirect was followed since the last turn: two nodes that each take the other for the leader
-  // must not send this one back and forth without end.
+  // Only one redirect is followed per tick. Otherwise two nodes that each believe the other to be
+  // the leader would bounce the request forever.
   bool redirected_ = false;
   std::set<std::string> refusals_logged_;
 };

@@ -10,7 +10,6 @@
 namespace quorate {
 namespace {
 
-// An answer to what that node asked.
 internal::v1::Envelope AnswerTo(const internal::v1::Envelope& request) {
   internal::v1::Envelope answer;
   answer.mutable_join_response()->set_question(request.join_request().question());
@@ -41,8 +40,8 @@ void JoinHandler::OnRequest(const internal::v1::Envelope& envelope, const Cluste
     } else if (known != nullptr || envelope.from_node() == 0) {
       Propose(envelope);
     } else {
-      // It was let in by a change that is lost, or not adopted here yet. It has an id for ever, and
-      // would never go by a second one.
+      // The change that admitted this node is lost or not yet adopted here. Its id is permanent, so
+      // it would never accept a second one.
       LogDebug("membership/member_unknown", {{"node_id", envelope.from_node()}});
     }
     return;

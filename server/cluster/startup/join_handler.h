@@ -1,4 +1,3 @@
-// Lets nodes into the cluster, and into the cluster state what they say of themselves.
 #ifndef SERVER_CLUSTER_STARTUP_JOIN_HANDLER_H_
 #define SERVER_CLUSTER_STARTUP_JOIN_HANDLER_H_
 
@@ -19,17 +18,17 @@ namespace quorate {
 
 // How long a change of a node's record may take before it is proposed again.
 inline constexpr Duration kNodeProposalTimeout = std::chrono::seconds(2);
-// Whether the state machine will never take that node as it is.
+// Returns whether retrying the same node record can never succeed.
 [[nodiscard]] bool IsFinalRefusal(const absl::Status& status);
 
-// Every member answers: where the meta group is led by taking the node in, elsewhere by naming who
-// leads it. A node is told its id only once this one has adopted the state that has it, so it finds
-// a cluster that knows it.
+// Handles requests to join the cluster or to update a node's record. The meta leader proposes the
+// change, and other members redirect to it. A node gets its id only after this node has adopted a
+// state that contains it, so the cluster already knows the newcomer.
 //
 // Owned by Membership; control loop only.
 class JoinHandler {
  public:
-  // All outlive it.
+  // These must outlive this object.
   struct Parts {
     const LocalMember* own;
     PeerMessenger* messenger;
@@ -42,9 +41,9 @@ class JoinHandler {
 
   // `view` may be null.
   void OnRequest(const internal::v1::Envelope& envelope, const ClusterView* view);
-  // Answers those whom the state has by now.
+  // Replies to the waiting nodes that are now in the state.
   void OnView(const ClusterView& view);
-  // Nobody who waits is answered any more.
+  // Drops waiting requests without a reply.
   void Stop() { waiting_.clear(); }
 
  private:

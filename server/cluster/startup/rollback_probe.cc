@@ -5,7 +5,7 @@
 namespace quorate {
 namespace {
 
-// Before it the folder was empty: there is nothing to remember.
+// The directory was empty before the first boot, so there is nothing to roll back.
 constexpr uint64_t kFirstBoot = 1;
 
 }  // namespace

@@ -1,4 +1,3 @@
-// After a start the others are asked what they remember of this node's earlier lives.
 #ifndef SERVER_CLUSTER_STARTUP_ROLLBACK_PROBE_H_
 #define SERVER_CLUSTER_STARTUP_ROLLBACK_PROBE_H_
 
@@ -14,11 +13,12 @@
 
 namespace quorate {
 
-// The replicas here are held until enough have answered (server/replication/rollback_check.h), so
-// each node is asked until it has. Owned by Membership; control loop only.
+// Detects a disk rollback by asking peers how far this node's log had got before it restarted.
+// Local replicas wait for enough replies (server/replication/rollback_check.h), so each peer is
+// asked until it replies. Owned by Membership; control loop only.
 class RollbackProbe {
  public:
-  // All outlive it.
+  // These must outlive this object.
   struct Parts {
     const LocalMember* own;
     PeerMessenger* messenger;
@@ -28,7 +28,7 @@ class RollbackProbe {
 
   explicit RollbackProbe(const Parts& parts) : parts_(parts) {}
 
-  // Those who have not answered yet.
+  // Asks the peers that have not replied yet.
   void Ask(const ClusterView& view) const;
   // `view` may be null.
   void OnQuestion(const internal::v1::Envelope& envelope, const ClusterView* view) const;

@@ -1,4 +1,4 @@
-// Whether a node may start on the cluster state that its folder holds.
+// Checks that the node's version and TLS mode are compatible with its stored cluster state.
 #ifndef SERVER_CLUSTER_STARTUP_STORED_STATE_CHECK_H_
 #define SERVER_CLUSTER_STARTUP_STORED_STATE_CHECK_H_
 
@@ -9,7 +9,7 @@
 
 namespace quorate {
 
-// `node`: what it would announce. FAILED_PRECONDITION says with what to start instead.
+// `node` is the record that it would announce. A FAILED_PRECONDITION error names the remedy.
 [[nodiscard]] absl::Status CheckMatchesStoredState(const internal::v1::ClusterState& stored,
                                                    const kv::v1::Node& node,
                                                    const std::string& folder);

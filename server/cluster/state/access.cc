@@ -23,7 +23,7 @@ const std::string& SortKeyOf(const User& user) { return user.name(); }
 const std::string& SortKeyOf(const KeyspaceRule& rule) { return rule.keyspaces(); }
 const std::string& SortKeyOf(const kv::v1::Grant& grant) { return grant.keyspaces(); }
 
-// Where it is in a sorted list, or belongs.
+// Returns the key's index in a sorted list, or its insertion point.
 template <class List>
 int PlaceIn(const List& list, std::string_view key) {
   const auto before = [key](const auto& each) { return SortKeyOf(each) < key; };
@@ -42,7 +42,7 @@ void EraseFromSorted(List* list, std::string_view key) {
   }
 }
 
-// In the place of the one with its key.
+// Replaces any item with the same key.
 template <class List, class Item>
 void PutIntoSorted(List* list, Item item) {
   EraseFromSorted(list, SortKeyOf(item));
@@ -283,7 +283,7 @@ absl::StatusOr<Access> AccessAfter(const internal::v1::ClusterState& state,
     default:
       status = ChangeUser(change, &access);
   }
-  // What takes a right away is never refused for its size.
+  // A change that revokes a right is never rejected for its size.
   const size_t bytes = access.ByteSizeLong();
   if (bytes > kAccessBytesMax && bytes > state.access().size() && !change.require_names()) {
     status.Update(InvalidField("change", fmt::format("users, grants and rules would take {} bytes, "
@@ -314,7 +314,7 @@ absl::Status ApplyChangeAccess(internal::v1::ClusterState* state,
   }
   state->set_epoch(state->epoch() + 1);
   after->set_epoch(state->epoch());
-  // Under another quota a keyspace is judged anew, even if it can never be counted to its end.
+  // A new quota clears the full mark, even if the keyspace can never be counted completely.
   for (const kv::v1::Keyspace& keyspace : state->keyspaces()) {
     auto& full = *state->mutable_full_keyspaces();
     const auto found = std::find(full.begin(), full.end(), keyspace.keyspace_id());

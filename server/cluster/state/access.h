@@ -1,5 +1,4 @@
-// Users, grants and rules in the cluster state: what they say, and what a change makes of them.
-// Pure.
+// Pure functions that query and change the users, grants and rules in the cluster state.
 #ifndef SERVER_CLUSTER_STATE_ACCESS_H_
 #define SERVER_CLUSTER_STATE_ACCESS_H_
 
@@ -12,7 +11,7 @@
 
 namespace quorate {
 
-// Every node decodes it at each epoch.
+// The limit is small because every node decodes this data at every epoch.
 inline constexpr size_t kAccessBytesMax = size_t{256} << 10;
 inline constexpr int kGrantsOfUserMax = 64;
 inline constexpr int kTokensOfUserMax = 8;
@@ -21,30 +20,30 @@ inline constexpr int kTokensOfUserMax = 8;
 // authentication and has no users, so that only the admin certificate is accepted.
 [[nodiscard]] kv::v1::Access AccessOf(const internal::v1::ClusterState& state);
 
-// An empty `keyspace` stands for all of them, and for the cluster: only "*" matches that.
+// An empty `keyspace` means all keyspaces and the cluster itself. Only "*" matches it.
 [[nodiscard]] bool PatternMatches(std::string_view pattern, std::string_view keyspace);
 
-// Null: there is none.
+// Returns null if there is no such user.
 [[nodiscard]] const kv::v1::User* FindUser(const kv::v1::Access& access, std::string_view name);
-// Whom it is about; empty: no user.
+// Returns the user that the change affects, or an empty string.
 [[nodiscard]] std::string_view UserOf(const kv::v1::AccessChange& change);
 
-// What all rules say of one keyspace. Its pattern is left empty, as are quotas that it has not.
+// Merges all rules that match the keyspace. The pattern and any absent quotas are left unset.
 [[nodiscard]] kv::v1::KeyspaceRule RuleFor(const kv::v1::Access& access, std::string_view keyspace);
 
-// With the epoch as it was. An error says why the change is refused.
+// Returns the result of the change without advancing the epoch, or why the change is rejected.
 [[nodiscard]] absl::StatusOr<kv::v1::Access> AccessAfter(const internal::v1::ClusterState& state,
                                                          const kv::v1::AccessChange& change);
 
 [[nodiscard]] bool IsSameAccess(const kv::v1::Access& a, const kv::v1::Access& b);
 
-// As ApplyClusterCommand.
+// These have the contract of ApplyClusterCommand.
 [[nodiscard]] absl::Status ApplyChangeAccess(internal::v1::ClusterState* state,
                                              const internal::v1::ChangeAccess& change);
 void ApplySetFullKeyspaces(internal::v1::ClusterState* state,
                            const internal::v1::SetFullKeyspaces& full);
 
-// INVALID_FIELD: such a node cannot be one of this cluster, since names would travel in plaintext.
+// Returns INVALID_FIELD if authentication is on and the node would accept plaintext connections.
 [[nodiscard]] absl::Status CheckTlsOfNode(const kv::v1::Access& access, bool requires_tls);
 
 }  // namespace quorate

@@ -22,7 +22,7 @@ absl::StatusOr<std::string_view> NameByToken(const kv::v1::Access& access,
     return NoName("what was sent as a token is none: one is `Bearer quorate.USER.SECRET`");
   }
   const kv::v1::User* const user = FindUser(access, caller.token_user());
-  // The same words for both: a stranger learns no user's name.
+  // Both cases get the same message, so that it does not reveal which users exist.
   if (user == nullptr || std::find(user->tokens().begin(), user->tokens().end(),
                                    caller.token_hash()) == user->tokens().end()) {
     return NoName(

@@ -1,4 +1,4 @@
-// Whether a caller may do something. Pure.
+// Pure functions that authenticate and authorize a caller.
 #ifndef SERVER_CLUSTER_STATE_AUTHORIZE_H_
 #define SERVER_CLUSTER_STATE_AUTHORIZE_H_
 
@@ -11,22 +11,23 @@
 
 namespace quorate {
 
-// What a call asks of its caller.
+// The permission that a call requires.
 struct Need {
-  // Unspecified: a name is enough.
+  // If unspecified, any authenticated user is allowed.
   kv::v1::Right right = kv::v1::RIGHT_UNSPECIFIED;
-  // Empty: on "*".
+  // If empty, the right is required on "*".
   std::string keyspace{};
-  // Also while names are not required.
+  // If true, the permission is enforced even while authentication is off.
   bool always = false;
 };
 
-// The user that the caller has proven to be, or kAdminName; lives as long as `caller`. NO_NAME says
-// what is wrong. A token that is shown decides, whatever certificate comes with it.
+// Returns the authenticated user or kAdminName, valid as long as `caller`, or else a NO_NAME error.
+// A token takes precedence over a certificate.
 [[nodiscard]] absl::StatusOr<std::string_view> NameOfCaller(const kv::v1::Access& access,
                                                             const internal::v1::Caller& caller);
 
-// As if names were required. NO_NAME, or NO_GRANT naming the grant that would do; not done.
+// Checks the caller as if authentication were on. Fails with NO_NAME, or with NO_GRANT naming the
+// missing grant. The outcome of both is "not done".
 [[nodiscard]] absl::Status Authorize(const kv::v1::Access& access,
                                      const internal::v1::Caller& caller, const Need& need);
 

@@ -37,7 +37,7 @@ template <typename Message>
 Message CopyOf(const Message& message, const FieldMask& fields) {
   Message copy;
   FieldMaskUtil::MergeMessageTo(message, fields, {}, &copy);
-  // Those that only a later version knows.
+  // Keep fields that only a later version knows.
   copy.GetReflection()->MutableUnknownFields(&copy)->MergeFrom(
       message.GetReflection()->GetUnknownFields(message));
   return copy;

@@ -1,5 +1,4 @@
-// What a change of the cluster state costs whoever has the state before it: a delta. Pure
-// functions.
+// Pure functions that compute and apply deltas between consecutive cluster states.
 #ifndef SERVER_CLUSTER_STATE_CLUSTER_DELTA_H_
 #define SERVER_CLUSTER_STATE_CLUSTER_DELTA_H_
 
@@ -9,23 +8,22 @@
 
 namespace quorate {
 
-// What the command changed that made `after` of the state one epoch before. It holds whole nodes,
-// and of a keyspace the partitions that changed (all of them, at most 4096, where the policy did),
-// so its size does not depend on that of the state. `sum` is not filled in.
+// Returns the delta of the command that produced `after` from the previous epoch, with `sum` unset.
+// It holds whole node records and only the changed partitions (all of a keyspace's, at most 4096,
+// if its policy changed), so its size does not depend on the state's.
 //
-// Nothing: of such a command nobody knows here what it changes, and only the whole state will do.
+// Returns nullopt for commands that have no delta. The full state must be used then.
 [[nodiscard]] std::optional<internal::v1::ClusterDelta> DeltaOf(
     const internal::v1::ClusterCommand& command, const internal::v1::ClusterState& after);
 
-// Makes of the state that the delta goes on from the one afterwards, byte for byte, fields of later
-// versions included. False: it goes on from another one; `state` is as before.
+// Reproduces the next state byte for byte, including fields of later versions. Returns false and
+// leaves `state` unchanged if the delta is based on another state.
 //
-// Looks at no keyspace but those that the delta names: others may be missing in `state`, and are
-// missing afterwards.
+// Keyspaces that the delta does not name are not touched, and may be absent from `state`.
 [[nodiscard]] bool ApplyDelta(internal::v1::ClusterState* state,
                               const internal::v1::ClusterDelta& delta);
 
-// The state without its nodes and keyspaces.
+// Returns the state without its nodes and keyspaces.
 [[nodiscard]] internal::v1::ClusterState HeadOf(const internal::v1::ClusterState& state);
 
 }  // namespace quorate

@@ -118,7 +118,7 @@ absl::Status ApplyUpsertNode(ClusterState* state, const NodeRecord& record) {
       return absl::OkStatus();
     }
     const uint64_t node_id = found->node().node_id();
-    // Wanted by others: what the node says of itself neither begins nor ends it.
+    // The operator sets these flags. A node's own announcement must not change them.
     const bool drained = found->node().drained();
     const bool removed = found->node().removed();
     *found = record;
@@ -161,7 +161,7 @@ absl::Status CheckPlan(const ClusterState& state, const kv::v1::Keyspace& keyspa
 void AssignIds(ClusterState* state, kv::v1::Keyspace* keyspace) {
   keyspace->set_keyspace_id(state->next_keyspace_id());
   state->set_next_keyspace_id(state->next_keyspace_id() + 1);
-  // There may have been a keyspace of this name: none of its versions is given again.
+  // A dropped keyspace may have had this name. A new era keeps its versions from being reused.
   state->set_era(state->era() + 1);
   keyspace->set_era(state->era());
   keyspace->set_policy_epoch(std::max<uint64_t>(1, keyspace->first_policy_epoch()));
@@ -281,7 +281,7 @@ absl::Status ApplyClusterCommand(ClusterState* state, const ClusterCommand& comm
   if (command.change_case() == ClusterCommand::kBeginLine) {
     return ApplyBeginLine(state, command.begin_line());
   }
-  // Before the next: a replica that went back to before its line began has no state at all.
+  // Check this first: a replica that was rolled back to before its line began has no state at all.
   if (command.has_seen() && IsOutsideDescent(command.seen(), *state)) {
     return NotDone(
         kv::v1::REASON_CORRUPT,
@@ -332,8 +332,8 @@ absl::Status CheckAllKnow(const ClusterState& state, const ClusterCommand& comma
 }
 
 bool SameAnnouncement(const NodeRecord& a, const NodeRecord& b) {
-  // A field that is missing here is not told anew when it changes without a start. One that is
-  // added makes replicas of two versions differ.
+  // A field that is not compared here is announced only at a restart. Adding one would make
+  // replicas of different versions diverge.
   return a.boot() == b.boot() && a.node().address() == b.node().address() &&
          a.node().peer_address() == b.node().peer_address() &&
          a.node().http_address() == b.node().http_address() && a.node().zone() == b.node().zone() &&

@@ -15,36 +15,35 @@
 namespace quorate {
 
 inline constexpr uint32_t kClusterStateFormat = 1;
-// Cluster ids, disk ids.
+// The length of cluster ids and disk ids.
 inline constexpr size_t kIdBytes = 16;
 
-// OK: the change is made (the epoch grew by one), or the state already says so (nothing changed).
-// Error: refused, with outcome not done, and the state is as before.
+// Returns OK if the command was applied, which increments the epoch, or was already in effect,
+// which changes nothing. An error has the outcome "not done" and leaves the state unchanged.
 //
-// Ids are given here: nodes from 1, groups from 1 (0 is the meta group), incarnations, keyspaces
-// from 1 and eras are counted up and never given twice.
+// All ids, incarnations and eras are allocated here from counters and never reused. Node, keyspace
+// and group ids start at 1; group 0 is the meta group.
 //
-// A CreateKeyspace planned on another epoch than the state's is refused as ABORTED: plan again. If
-// the keyspace is there already, an equal policy is OK and another one KEYSPACE_EXISTS, whatever
-// the epoch.
+// A CreateKeyspace planned on another epoch fails with ABORTED and must be planned again. If the
+// keyspace exists, the result is OK for an equal policy and else KEYSPACE_EXISTS, at any epoch.
 //
-// A command whose proposer went by a state that this one does not come from is refused as CORRUPT:
-// the meta group has lost changes (lineage.h).
+// A command fails with CORRUPT if `state` does not descend from the state that its proposer saw.
+// That means that the meta group has lost changes (lineage.h).
 [[nodiscard]] absl::Status ApplyClusterCommand(internal::v1::ClusterState* state,
                                                const internal::v1::ClusterCommand& command);
 
-// The level (server/replication/feature_level.h) that all nodes know, but for those removed. It
-// only grows: nodes that know less are not let in.
+// Returns the lowest feature level (server/replication/feature_level.h) of all nodes that are not
+// removed. It only grows, because nodes with a lower level are not admitted.
 [[nodiscard]] uint32_t FeatureLevelIn(const internal::v1::ClusterState& state);
-// NOT_AVAILABLE_YET naming the nodes that do not know such a command.
+// Returns NOT_AVAILABLE_YET, naming the nodes, if some are too old to apply the command.
 [[nodiscard]] absl::Status CheckAllKnow(const internal::v1::ClusterState& state,
                                         const internal::v1::ClusterCommand& command);
 
-// True when the two records tell the same addresses, zone, weight and boot; ids are not compared.
+// Compares addresses, zone, weight, feature level and boot counter, but not ids.
 [[nodiscard]] bool SameAnnouncement(const internal::v1::NodeRecord& a,
                                     const internal::v1::NodeRecord& b);
 
-// Lower-case hexadecimal digits, two a byte: how ids are shown to people.
+// Formats an id as lower-case hexadecimal.
 [[nodiscard]] std::string HexId(std::string_view bytes);
 
 }  // namespace quorate

@@ -20,7 +20,7 @@ using internal::v1::ClusterState;
 using kv::v1::PartitionPlacement;
 using kv::v1::ReplicaRef;
 
-// A fault in a plan; no cluster needs more.
+// No cluster needs more, so a larger number indicates a faulty plan.
 constexpr int kReplicasMax = 7;
 
 struct KeyspacePlace {
@@ -28,7 +28,7 @@ struct KeyspacePlace {
   PartitionPlacement* placement = nullptr;
 };
 
-// Nulls: not there. Not for the meta group.
+// Returns nulls for an unknown group and for the meta group.
 KeyspacePlace FindGroup(ClusterState* state, uint64_t group_id) {
   const GroupPlace place = FindGroupPlace(*state, group_id);
   return {.keyspace = const_cast<kv::v1::Keyspace*>(place.keyspace),
@@ -54,7 +54,7 @@ absl::Status RefuseQuorumRecovery(ClusterState* state, uint64_t group_id) {
                                found.keyspace->name()));
 }
 
-// Also counts the state's epoch up. The group is there.
+// Also increments the state's epoch. The group must exist.
 void StorePlacement(ClusterState* state, PartitionPlacement placement) {
   placement.set_epoch(placement.epoch() + 1);
   state->set_epoch(state->epoch() + 1);
@@ -82,8 +82,8 @@ absl::Status PlannedOnAnother(uint64_t planned, const PartitionPlacement& placem
                                         placement.group_id(), placement.epoch()));
 }
 
-// A build that does not judge them would end up with another state. Nobody that was removed gets a
-// replica of the meta group any more, but it may have one still.
+// A build that does not validate drains would end up with a different state. A removed node gets no
+// new meta replica, but may still have one.
 bool DoAllJudgeDrains(const ClusterState& state) {
   return std::all_of(state.nodes().begin(), state.nodes().end(), [&state](const auto& record) {
     const NodeId node_id(record.node().node_id());
@@ -98,8 +98,8 @@ bool Contains(const google::protobuf::RepeatedField<uint64_t>& ids, uint64_t id)
   return std::find(ids.begin(), ids.end(), id) != ids.end();
 }
 
-// What `begin` wants is so, or on its way: whoever shall leave is not where the group goes, and
-// each node that shall get a replica is.
+// Returns whether `begin` is already done or in progress: the target placement has none of the
+// leaving replicas and all of the destination nodes.
 bool IsAsWanted(const PartitionPlacement& placement, const BeginMove& begin) {
   const auto& target = placement.coming().empty() ? placement.replicas() : placement.coming();
   return std::none_of(target.begin(), target.end(),
@@ -136,8 +136,7 @@ absl::Status CheckLeaving(const PartitionPlacement& placement, const BeginMove& 
   return absl::OkStatus();
 }
 
-// A keyspace's partition may also get what it lacks; the meta group is as large as its reconciler
-// wishes.
+// A partition may grow up to its replication factor. The reconciler sizes the meta group.
 bool IsSizeAllowed(const ClusterState& state, const PartitionPlacement& placement, int after) {
   if (placement.group_id() == kMetaGroup.value()) {
     return after >= 1 && after <= kReplicasMax;
@@ -149,8 +148,8 @@ bool IsSizeAllowed(const ClusterState& state, const PartitionPlacement& placemen
 
 absl::Status CheckComing(const ClusterState& state, const PartitionPlacement& placement,
                          const BeginMove& begin) {
-  // One that leaves makes room for its successor, where there is a majority without it and nothing
-  // else changes.
+  // A replica may be replaced on its own node if the others form a majority and nothing else
+  // changes.
   const bool may_rebuild =
       placement.replicas_size() > 2 && begin.leaving_size() == 1 && begin.to_nodes_size() == 1;
   std::set<NodeId> holders;
@@ -214,9 +213,9 @@ bool LiesOn(const kv::v1::Keyspace& keyspace, NodeId node_id) {
                      });
 }
 
-// Whoever drains a node has asked whether the others have room for its replicas. Here that is
-// judged by what holds now: of two drains at the same moment each alone may be fine. A keyspace
-// that lacks nodes anyhow counts only where it lies on this one, which would drain for ever.
+// The caller has checked that the other nodes can take the replicas, but two concurrent drains may
+// each pass that check, so repeat it here. A keyspace that already has too few nodes matters only
+// if it has replicas on this one, which would never finish draining.
 absl::Status CheckRoomWithout(const ClusterState& state, const kv::v1::Node& node) {
   if (!DoAllJudgeDrains(state)) {
     return absl::OkStatus();
@@ -238,15 +237,14 @@ absl::Status CheckRoomWithout(const ClusterState& state, const kv::v1::Node& nod
   return absl::OkStatus();
 }
 
-// What a move is planned on: `placement`, without an open move that it takes the place of.
+// Returns the base placement of a move: `placement` without any open move that `begin` supersedes.
 //
-// Where a replica of a Raft group that is just being rebuilt is to leave, that one counts as
-// there already, and the damaged one as gone: the new one has a log of its own and breaks no
-// promise, whether it votes by now or not.
+// If the leaving Raft replica is itself a rebuild in progress, it counts as present and the damaged
+// one as gone. It has its own log, so this is safe whether or not it votes yet.
 //
-// Else the replicas count that were there when the first of these moves began: of a quorum
-// partition's owners only these surely have, together, what was written before. `begin` then names
-// the one of them that leaves.
+// Otherwise the base is the replica set from before the first of these moves, since in a quorum
+// partition only those owners are sure to hold all earlier writes between them. `begin` is then
+// changed to name the one of them that leaves.
 PartitionPlacement PlannedOn(const PartitionPlacement& placement, bool is_quorum,
                              BeginMove* begin) {
   PartitionPlacement base = placement;
@@ -357,7 +355,7 @@ absl::Status ApplyFinishMove(ClusterState* state, const internal::v1::FinishMove
     return absl::OkStatus();  // its keyspace is gone
   }
   if (placement->coming_size() == 0 && AreVoters(placement->replicas(), finish.voters())) {
-    return absl::OkStatus();  // told again
+    return absl::OkStatus();  // a repeated report
   }
   if (placement->coming_size() == 0 || placement->epoch() != finish.placement_epoch()) {
     return PlannedOnAnother(finish.placement_epoch(), *placement);
@@ -382,8 +380,8 @@ absl::Status ApplyCancelMove(ClusterState* state, const internal::v1::CancelMove
                         fmt::format("group {} has no move under way", cancel.group_id()));
   }
   if (placement->epoch() != cancel.placement_epoch()) {
-    // Another replica may have taken the place of the one that came: then nothing is cancelled. A
-    // meta group that shrinks looks as if it were; whoever cancels there plans anew anyhow.
+    // If another replica has replaced the incoming one, nothing was cancelled. A shrinking meta
+    // group only looks cancelled, and its caller plans again anyway.
     const bool is_repeat = WasCancelled(*placement) && cancel.group_id() != kMetaGroup.value();
     return is_repeat ? absl::OkStatus() : PlannedOnAnother(cancel.placement_epoch(), *placement);
   }
@@ -458,7 +456,7 @@ absl::Status ApplySetNodeState(ClusterState* state, const internal::v1::SetNodeS
         return status;
       }
     }
-    // For good: nobody waits any more for what only that node had.
+    // Removal is permanent: nothing waits any more for data that only this node had.
     const bool removed = node.removed() || change.removed();
     const bool drained = removed || change.drained();
     if (node.drained() != drained || node.removed() != removed) {

@@ -1,29 +1,23 @@
-// The cluster state machine: moves of replicas, and what is wanted of nodes.
+// The cluster state machine's commands for moving replicas and for draining or removing nodes.
 //
-// A move is three facts, each a command that is refused when it was planned on another state than
-// the one it meets. It can be repeated: that is told by what it wants, which is so by then; how
-// often the placement has changed since says nothing.
+// A move uses three commands. Each is rejected if it was planned on another placement epoch, unless
+// its goal is already met: a retry is recognised by its goal, not by counting epochs.
 //
-//   BeginMove   `coming` says what the replicas shall be. Nodes make the new replicas, and the
-//               group's leader takes the group's voters there.
-//   CancelMove  exchanges `replicas` and `coming`: the voters go back to where they were.
-//               Not where a damaged replica is rebuilt (a node is on both sides): its
-//               log is gone.
+//   BeginMove   Sets `coming` to the target replicas. Nodes create the new ones, and the group's
+//               leader reconfigures its voters to match.
+//   CancelMove  Swaps `replicas` and `coming`, so that the voters move back. A rebuild (one node
+//               on both sides) cannot be cancelled, because the damaged replica's log is gone.
+//   FinishMove  Makes `coming` the new `replicas`. Nodes delete the replicas no longer listed.
 //
-// Where one replica takes the place of another, a further BeginMove may let it give way to a third
-// one: neither may be left by then. Whoever stays goes on without it, and the group's log says who
-// votes.
+// During a one-for-one move, another BeginMove may replace the incoming replica with a third, since
+// both the old and the new one may be lost by then. The remaining replicas carry on, and the
+// group's log determines who votes. All progress is in the state, so the driver of a move is
+// stateless.
 //
-//   FinishMove  the group is there: `coming` becomes `replicas`, and nodes remove what is in
-//               neither any more.
-//
-// Whoever drives a move needs to remember nothing: all of it is in the state.
-//
-// RecoverPartition is no move: no group agrees to it. It names one replica, of a group that lost
-// its majority, as all that there is. Its node goes on under a new incarnation
-// (server/replication/applying/take_over.h), so nothing that comes from the group as it was is
-// heard any more; and in a new era, so no version that was given before is given again. The
-// replicas that are missing then come by moves.
+// RecoverPartition is not a move, since the group does not agree to it. It makes one survivor the
+// only replica of a group that lost its majority. The survivor gets a new incarnation
+// (server/replication/applying/take_over.h), which fences off the old group, and a new era, so that
+// no version is reused. Ordinary moves then add the missing replicas.
 #ifndef SERVER_CLUSTER_STATE_CLUSTER_STATE_MOVES_H_
 #define SERVER_CLUSTER_STATE_CLUSTER_STATE_MOVES_H_
 
@@ -34,29 +28,27 @@
 
 namespace quorate {
 
-// The replica that comes to where a damaged one of the same node leaves; null: the move, if one is
-// open, is of another kind.
+// Returns the incoming replica that replaces a damaged one on the same node, or null.
 [[nodiscard]] const kv::v1::ReplicaRef* Rebuilt(const kv::v1::PartitionPlacement& placement);
 
-// Of an open move, the replica that may give way to another one; null: none may, or no move is
-// open.
+// Returns the incoming replica of an open one-for-one move, which may still be replaced, or null.
 [[nodiscard]] const kv::v1::ReplicaRef* Retractable(const kv::v1::PartitionPlacement& placement);
 
-// The open move, of a partition or of one replica, goes back to those that were there when it
-// began.
+// Returns whether the open move is going back to the original replicas. The result is valid for a
+// partition, and for any move of a single replica.
 [[nodiscard]] bool WasCancelled(const kv::v1::PartitionPlacement& placement);
 
-// It went on from this replica alone, and that is in it still.
+// Returns whether the placement still contains the replica that was recovered from `survivor`.
 [[nodiscard]] bool RecoveredFrom(const kv::v1::PartitionPlacement& placement, uint64_t survivor);
 
-// What BeginMove makes of the placement: new replicas stand where those were that leave, the rest
-// of them at the end; their incarnations are counted from `first_incarnation`.
+// Returns the placement after `begin`. New replicas take the positions of the leaving ones, and any
+// others are appended. Their incarnations count up from `first_incarnation`.
 [[nodiscard]] kv::v1::PartitionPlacement WithMove(const kv::v1::PartitionPlacement& placement,
                                                   const internal::v1::BeginMove& begin,
                                                   uint64_t first_incarnation);
 
-// Parts of ApplyClusterCommand, with its contract. ABORTED: the placement's epoch is another one,
-// and what is wanted is not so.
+// These have the contract of ApplyClusterCommand. They return ABORTED if the placement's epoch has
+// changed and the command's goal is not already met.
 [[nodiscard]] absl::Status ApplyBeginMove(internal::v1::ClusterState* state,
                                           const internal::v1::BeginMove& planned);
 [[nodiscard]] absl::Status ApplyFinishMove(internal::v1::ClusterState* state,
@@ -65,7 +57,7 @@ namespace quorate {
                                            const internal::v1::CancelMove& cancel);
 [[nodiscard]] absl::Status ApplyRecoverPartition(internal::v1::ClusterState* state,
                                                  const internal::v1::RecoverPartition& recover);
-// No node is drained whose replicas the others would have no room for, once all nodes judge so.
+// Rejects a drain that would leave a keyspace too few nodes, once all nodes support this check.
 [[nodiscard]] absl::Status ApplySetNodeState(internal::v1::ClusterState* state,
                                              const internal::v1::SetNodeState& change);
 

@@ -24,8 +24,8 @@ void Raise(ClusterState* state, Keyspace* keyspace) {
   state->set_epoch(state->epoch() + 1);
 }
 
-// Owners refuse whoever goes by an older placement, and so by the keyspace as it was. By two, as
-// builds do that are upgraded one by one: all nodes have the same state.
+// Makes owners reject requests that use the old placement, and thus the old policy. The step is two
+// because older builds use two, and all nodes must compute the same state in a rolling upgrade.
 void Fence(Keyspace* keyspace) {
   for (kv::v1::PartitionPlacement& placement : *keyspace->mutable_partitions()) {
     placement.set_epoch(placement.epoch() + 2);
@@ -33,8 +33,8 @@ void Fence(Keyspace* keyspace) {
 }
 
 void End(const kv::v1::KeyspacePolicy& policy, Keyspace* keyspace) {
-  // The policy of the change was the stricter one, so who still goes by it breaks no promise. But
-  // of two ttls neither is.
+  // The interim policy was the stricter one, so it is safe to keep using it. The ttl is the
+  // exception, since neither of two ttls is stricter.
   if (IsQuorum(*keyspace) && policy.ttl_ms() != keyspace->policy().ttl_ms()) {
     Fence(keyspace);
   }
@@ -82,7 +82,7 @@ absl::Status ApplyAlterKeyspace(ClusterState* state, const internal::v1::AlterKe
   } else if (absl::Status status = CheckAlteration(keyspace->policy(), *policy); !status.ok()) {
     return status;
   }
-  keyspace->clear_change();  // a purge: nothing rests on it before it is through
+  keyspace->clear_change();  // cancels any purge; nothing depends on an unfinished one
   *keyspace->mutable_change()->mutable_from() = keyspace->policy();
   *keyspace->mutable_change()->mutable_to() = *policy;
   *keyspace->mutable_policy() = StricterOf(keyspace->change().from(), *policy);

@@ -1,17 +1,17 @@
-// The cluster state machine: changes of a keyspace's policy while it serves.
+// The cluster state machine's commands for changing a keyspace's policy online.
 //
-// A change is three facts in the state, each of which nodes see and act upon (policy_changer.h):
+// A change has three phases, which nodes observe and act on (policy_changer.h):
 //
-//   begun         `change` says from what to what; in force is, knob by knob, the stricter of both.
-//                 What is written or read by the policy as it was is refused by whoever has heard.
-//   catching up   all replicas have heard, so nobody goes by the old policy any more. What was
-//                 written under it is brought to all owners. Raft keyspaces have nothing to catch
-//                 up with: that each node has stored this much is what the next fact rests on.
-//   through       the new policy is in force. Nothing is promised that does not hold.
+//   begun        `change` holds both policies, and the stricter value of each setting applies.
+//                Nodes that have seen this reject reads and writes under the old policy.
+//   catching up  All replicas have seen it, so the old policy is out of use. Data written under
+//                it is copied to all owners. Raft keyspaces have nothing to copy, but the last
+//                phase relies on every node having persisted this one.
+//   complete     The new policy applies, and all its guarantees hold.
 //
-// Each raises the policy's epoch, which names the step. Going back to what it was ends a change at
-// once: the old policy's promises have held all along. Only the ttl needs another change, since
-// neither of two ttls is the stricter one.
+// Each phase increments the policy epoch, which identifies it. Reverting to the old policy ends a
+// change at once, because its guarantees have held throughout. Only the ttl needs another change,
+// since neither of two ttls is stricter.
 #ifndef SERVER_CLUSTER_STATE_CLUSTER_STATE_POLICY_H_
 #define SERVER_CLUSTER_STATE_CLUSTER_STATE_POLICY_H_
 
@@ -23,7 +23,7 @@
 
 namespace quorate {
 
-// Parts of ApplyClusterCommand, with its contract. ABORTED: the policy's epoch is another one.
+// These have the contract of ApplyClusterCommand. ABORTED means that the policy epoch differs.
 [[nodiscard]] absl::Status ApplyAlterKeyspace(internal::v1::ClusterState* state,
                                               const internal::v1::AlterKeyspace& alter);
 [[nodiscard]] absl::Status ApplyAdvanceAlter(internal::v1::ClusterState* state,
@@ -31,14 +31,14 @@ namespace quorate {
 [[nodiscard]] absl::Status ApplyBeginPurge(internal::v1::ClusterState* state,
                                            const internal::v1::BeginPurge& purge);
 
-// The open change only raises the purge floor. Changes of the policy take its place.
+// Returns whether the open change only raises the purge floor. A policy change supersedes it.
 [[nodiscard]] inline bool IsPurge(const kv::v1::Keyspace& keyspace) {
   return keyspace.change().purge_floor() != 0;
 }
 
-// The nodes that must be through with a step before the next one: all that hold a replica. To leave
-// `sloppy` every node counts, since any may hold hints. Nobody waits for nodes that were removed.
-// Without a change: of one that would begin now.
+// Returns the nodes that must finish each phase: those with a replica, or all nodes if the old
+// policy is `sloppy`, since any may hold hints. Removed nodes are excluded. If no change is open,
+// the result is for one that would begin now.
 [[nodiscard]] std::set<NodeId> NodesOfChange(const internal::v1::ClusterState& state,
                                              const kv::v1::Keyspace& keyspace);
 

@@ -1,4 +1,3 @@
-// The cluster state as requests use it: one immutable version with indexes, shared by all threads.
 #ifndef SERVER_CLUSTER_STATE_CLUSTER_VIEW_H_
 #define SERVER_CLUSTER_STATE_CLUSTER_VIEW_H_
 
@@ -23,12 +22,13 @@ class Access;
 
 namespace quorate {
 
-// Constant after construction; any thread. Pointers that it gives live as long as it does.
+// One immutable version of the cluster state, indexed for serving requests. Thread-safe. Returned
+// pointers are valid for the lifetime of the view.
 class ClusterView {
  public:
   using Group = GroupPlace;
 
-  // `self` is the node that looks.
+  // `self` is the local node.
   ClusterView(std::shared_ptr<const SharedState> state, NodeId self);
   ClusterView(internal::v1::ClusterState state, NodeId self)
       : ClusterView(std::make_shared<const SharedState>(std::move(state)), self) {}
@@ -40,13 +40,13 @@ class ClusterView {
   [[nodiscard]] const kv::v1::Access& access() const { return *access_; }
   [[nodiscard]] NodeId self() const { return self_; }
   [[nodiscard]] uint64_t epoch() const { return state_->epoch(); }
-  // Null when there is none.
+  // These return null if there is no match.
   [[nodiscard]] const internal::v1::NodeRecord* node(NodeId node_id) const;
   [[nodiscard]] const kv::v1::Keyspace* keyspace(std::string_view name) const;
-  // Not for the meta group. Fields are null when there is none.
+  // The result's fields are null for an unknown group and for the meta group.
   [[nodiscard]] Group group(uint64_t group_id) const { return state_->group(group_id); }
-  // Whether this node has that owner of the quorum partition `group_id`, and knows no later
-  // placement than the asker.
+  // Returns whether this node hosts that owner of the quorum partition `group_id`, and knows no
+  // placement newer than `placement_epoch`.
   [[nodiscard]] bool HasOwner(uint64_t group_id, uint64_t owner, uint64_t placement_epoch) const;
 
  private:
@@ -57,18 +57,18 @@ class ClusterView {
   std::map<std::string, const kv::v1::Keyspace*, std::less<>> keyspaces_;
 };
 
-// Who is told of each new view, in the order of their epochs. Control loop.
+// Receives each new view on the control loop, in epoch order.
 class ViewListener {
  public:
   virtual ~ViewListener() = default;
   virtual void OnView(std::shared_ptr<const ClusterView> view) = 0;
 };
 
-// Where the newest view is found, and whether requests are still served by it. Readers take a share
-// of it and keep it for one request. The lock is held for one copy of a pointer. Any thread.
+// Holds the newest view, and whether the node still serves requests. A reader keeps its shared
+// pointer for one request. The lock is held only to copy that pointer. Thread-safe.
 class PublishedView {
  public:
-  // Null before the node knows a cluster state.
+  // Returns null until the node has a cluster state.
   [[nodiscard]] std::shared_ptr<const ClusterView> Get() const {
     const MutexLock lock(&mutex_);
     return view_;
@@ -77,10 +77,10 @@ class PublishedView {
     const MutexLock lock(&mutex_);
     view_ = std::move(view);
   }
-  // What requests are served by: the newest view. SHUTTING_DOWN from Stop on; NOT_INITIALISED
-  // before the node knows a cluster state.
+  // Returns the view for a new request. Fails with SHUTTING_DOWN after Stop, and with
+  // NOT_INITIALISED until the node has a cluster state.
   [[nodiscard]] absl::StatusOr<std::shared_ptr<const ClusterView>> Served() const;
-  // The node stops: requests are served no more. What is under way still finds the view by Get.
+  // Rejects new requests. Those in flight can still use Get.
   void Stop() {
     const MutexLock lock(&mutex_);
     stopping_ = true;
@@ -92,8 +92,8 @@ class PublishedView {
   bool stopping_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
-// Whether this node may answer in the place of the partition's owners for who goes by that
-// placement. `view` may be null.
+// Returns whether this node may act as a stand-in for the partition's owners in a request that uses
+// this placement epoch. `view` may be null.
 [[nodiscard]] bool TakesHints(const ClusterView* view, uint64_t group, uint64_t placement_epoch);
 
 }  // namespace quorate

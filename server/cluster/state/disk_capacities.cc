@@ -7,7 +7,7 @@
 namespace quorate {
 namespace {
 
-// Figures come from other nodes: a million of them still add up.
+// Clamps a size reported by another node, so that sums cannot overflow.
 int64_t SaneBytes(uint64_t bytes, int bits) {
   return static_cast<int64_t>(std::min(bytes, uint64_t{1} << bits));
 }
@@ -77,7 +77,7 @@ void DiskCapacities::Count(const kv::v1::PartitionPlacement& placement,
   const auto add_rest = [&](const kv::v1::ReplicaRef& replica) {
     Add(NodeId(replica.node_id()), bytes - BytesOfOne(nodes.BytesOf(replica).value_or(0)));
   };
-  // What has come by a move that is cancelled lies there until that is through.
+  // Data copied by a cancelled move occupies the disk until the cancellation completes.
   const bool cancelled = placement.coming_size() > 0 && WasCancelled(placement);
   for (const kv::v1::ReplicaRef& replica : placement.replicas()) {
     if (nodes.SightOf(replica).arrived.contains(replica.incarnation()) ||

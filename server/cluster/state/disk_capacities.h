@@ -1,4 +1,3 @@
-// How much room the nodes' disks have for replicas, and how large those are. Pure.
 #ifndef SERVER_CLUSTER_STATE_DISK_CAPACITIES_H_
 #define SERVER_CLUSTER_STATE_DISK_CAPACITIES_H_
 
@@ -13,59 +12,59 @@
 
 namespace quorate {
 
-// A replica of up to this size counts as empty: sizes are told no better than by blocks.
+// A replica up to this size counts as empty, since sizes are only accurate to a block.
 inline constexpr int64_t kEmptyReplicaBytes = 64 << 10;
-// A node whose replicas take no more of its volume is not what fills it.
+// A node whose replicas use at most this share of a volume is a guest: other data fills the disk.
 inline constexpr int64_t kGuestPercentMax = 1;
-// For partitions in need. Without it all that a lost node held, each in half of what is left,
-// would fill the other disks until their stores fail too.
+// The fill limit for under-replicated partitions. Without it, the replicas of a lost node, each
+// taking up to half of the remaining space, would fill the other disks until they failed too.
 inline constexpr int64_t kDiskPercentInNeedMax = 90;
 
-// A node has room for what leaves its disk at most kDiskPercentMax full, together with all that is
-// on its way there. What is not known stands in nobody's way: a disk then has room, and a replica
-// is empty.
+// Decides which disks have space for which replicas. A replica fits if it leaves the disk at most
+// kDiskPercentMax full, counting incoming moves. Missing data blocks nothing: an unknown disk has
+// space, and a replica of unknown size is empty.
 //
-// A disk beyond that is a last resort for an empty replica; and for any, as long as the node stays
-// a guest on its volume and leaves half of what is free. So a cluster on a laptop that is full of
-// other things works like any other. Where no disk is known to have room, last resorts are as good
-// as any place. A partition that lacks a replica, or has lost one with a node that was given up, is
-// in need: for it a last resort reaches to half of what is free, within kDiskPercentInNeedMax.
+// A fuller disk is a last resort. It accepts empty replicas, and others while the node remains a
+// guest and leaves half of the free space, so that a cluster still works on a nearly full laptop.
+// If no disk is known to have space, last resorts rank like any other. A partition is "in need" if
+// it lacks a replica or has one on a lost, drained node. As a last resort it may use half of the
+// free space, up to kDiskPercentInNeedMax.
 //
-// Made for one look at all partitions. A value that refers to nothing.
+// This is a self-contained value, built for one planning pass.
 class DiskCapacities {
  public:
   DiskCapacities(const internal::v1::ClusterState& state, const NodeSights& sights);
 
-  // Of one replica: the largest that any is known to be. 0 also where no disk is known.
+  // Returns the size of the group's largest known replica, or 0 if no disk is known.
   [[nodiscard]] int64_t BytesOf(uint64_t group_id) const;
   [[nodiscard]] bool IsInNeed(uint64_t group_id) const { return in_need_.contains(group_id); }
   [[nodiscard]] NodeCapacity RoomOn(NodeId node) const;
   [[nodiscard]] DiskFit FitOn(NodeId node, uint64_t group_id) const {
     return RoomOn(node).FitOf(BytesOf(group_id), IsInNeed(group_id));
   }
-  // A replica that is rebuilt lies beside the damaged one only for a while, and leaves the disk
-  // as full as it was. For that it may take half of what is free.
+  // A rebuilt replica coexists with the damaged one only briefly and adds no net usage, so it may
+  // take half of the free space.
   [[nodiscard]] bool FitsBesideItself(NodeId node, uint64_t group_id) const;
-  // Those that have no room even for an empty replica.
+  // Returns the nodes that have no space even for an empty replica.
   [[nodiscard]] std::set<NodeId> FullNodes() const;
-  // Some node has no room for some replica. False: more room would change no plan.
+  // Returns whether some replica does not fit on some node. If not, more space changes no plan.
   [[nodiscard]] bool IsTight() const;
 
-  // A replica of the group is on its way there from now on.
+  // Reserves space on the node for one replica of the group.
   void Take(NodeId node, uint64_t group_id);
 
  private:
   struct Disk {
     int64_t total = 0;
-    int64_t free = 0;  // once all has arrived; may be negative
-    int64_t own = 0;   // what the node's replicas take then
+    int64_t free = 0;  // after all incoming moves; may be negative
+    int64_t own = 0;   // used by the node's replicas after those moves
   };
 
   [[nodiscard]] static int64_t BelowBound(const Disk& disk);
   void Count(const kv::v1::PartitionPlacement& placement, const NodeConditions& nodes);
   void Add(NodeId node, int64_t bytes);
 
-  std::map<NodeId, Disk> disks_;  // those that are known, of nodes that stay
+  std::map<NodeId, Disk> disks_;  // known disks of nodes that are not drained or removed
   absl::flat_hash_map<uint64_t /*group*/, int64_t> bytes_;
   std::set<uint64_t /*group*/> in_need_;
   int64_t largest_ = 0;

@@ -1,4 +1,3 @@
-// How many of those that owned a quorum partition a new owner needs. Pure.
 #ifndef SERVER_CLUSTER_STATE_FORMER_OWNERS_H_
 #define SERVER_CLUSTER_STATE_FORMER_OWNERS_H_
 
@@ -8,16 +7,16 @@
 
 namespace quorate {
 
-// What was acknowledged may be on W of N owners, so N-W+1 are read; a read may have asked R, so as
-// many refuse whoever still goes by the old placement that each W and each R meets one of them.
-// While the policy changes by the weaker of both.
+// How many former owners of a quorum partition a new owner must reach. An acknowledged write may be
+// on only W of N owners, so N-W+1 must be read. Enough of them must also reject the old placement
+// to intersect every read and write quorum. During a policy change the weaker quorums apply.
 struct FormerOwnersNeeded {
   size_t to_read = 0;
-  size_t to_refuse = 0;  // those that are read included
+  size_t to_refuse = 0;  // includes the owners that are read
 };
 
-// `left`: how many of the partition's `replicas` are not on a removed node. What only a removed one
-// had is lost, and nobody waits for it.
+// `left` counts the partition's `replicas` that are not on removed nodes. Data that only a removed
+// node held is lost, and is not waited for.
 [[nodiscard]] FormerOwnersNeeded FormerOwnersNeededBy(const kv::v1::Keyspace& keyspace,
                                                       const kv::v1::PartitionPlacement& placement,
                                                       size_t left);

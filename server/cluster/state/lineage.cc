@@ -29,8 +29,7 @@ int StretchesUpTo(uint64_t epoch, const ClusterState& state) {
       state.descent().begin());
 }
 
-// All that can be asked where stretches tell nothing: of states that earlier versions made, and of
-// very old ones.
+// The only possible check for states without stretches: very old ones, or those of older versions.
 bool GivesIdsAgain(const ClusterState& held, const ClusterState& offered) {
   return offered.next_node_id() < held.next_node_id() ||
          offered.next_keyspace_id() < held.next_keyspace_id() ||
@@ -54,7 +53,7 @@ uint64_t FirstIncarnationApart(const ClusterState& a, const ClusterState& b) {
              : std::min(behind(0, a), behind(0, b));
 }
 
-// The node's replicas of keyspaces: by incarnation, what people call them.
+// Maps the incarnation of each of the node's keyspace replicas to a readable name.
 std::map<uint64_t, std::string> ReplicaNamesOn(NodeId node, const ClusterState& state) {
   std::map<uint64_t, std::string> names;
   for (const kv::v1::Keyspace& keyspace : state.keyspaces()) {
@@ -72,7 +71,7 @@ std::map<uint64_t, std::string> ReplicaNamesOn(NodeId node, const ClusterState& 
   return names;
 }
 
-// Whoever holds a state that the recovered one comes from passes all of it.
+// All these checks pass if `held` is an ancestor of the recovered state.
 absl::Status MayFollowRecovery(const ClusterState& held, const ClusterState& offered, NodeId self) {
   const auto refusal = [&offered](const std::string& what) {
     return absl::FailedPreconditionError(
@@ -90,15 +89,16 @@ absl::Status MayFollowRecovery(const ClusterState& held, const ClusterState& off
   if (const auto given = has.lower_bound(apart); given != has.end()) {
     return refusal(fmt::format("gave this node {}", given->second));
   }
-  // It would begin empty, under a name in which it has voted and acknowledged. Who has followed
-  // another recovery since the histories parted may have lived in both, and cannot tell any more.
+  // The replica would restart empty under an id that has already voted and acknowledged writes. A
+  // node that followed another recovery since the fork may have been on both sides, and cannot
+  // know.
   const bool knows_its_past = held.next_incarnation() - apart < kIncarnationsLeap;
   for (const auto& [incarnation, name] : ReplicaNamesOn(self, offered)) {
     if ((incarnation < apart || !knows_its_past) && !has.contains(incarnation)) {
       return refusal(fmt::format("took, or may have taken, {} from this node", name));
     }
   }
-  // The same of all its replicas, which it has deleted.
+  // The same applies to a removed node, which has deleted all its replicas.
   if (was != nullptr && was->node().removed() && !is->node().removed()) {
     return refusal("removed this node");
   }

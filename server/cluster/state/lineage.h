@@ -1,9 +1,9 @@
-// Which cluster states come from which, and which of them a node may take. Pure functions.
+// Pure functions that track the ancestry of cluster states and decide which a node may adopt.
 //
-// A node deletes the replicas that its state does not name, so a higher epoch is not enough: a meta
-// group whose disk went back in time counts the same epochs again, with another content. Each state
-// therefore lists who made its changes, a stretch for each life of a node that proposed some.
-// docs/decisions/0014-states-have-a-descent.md
+// A node deletes the replicas that its state does not list, so a higher epoch is not enough: a meta
+// group whose disk was rolled back reuses epochs for different content. Each state therefore
+// records its descent as a list of stretches. A stretch is a run of epochs proposed by one boot of
+// one node. See docs/decisions/0014-states-have-a-descent.md.
 #ifndef SERVER_CLUSTER_STATE_LINEAGE_H_
 #define SERVER_CLUSTER_STATE_LINEAGE_H_
 
@@ -15,24 +15,24 @@
 
 namespace quorate {
 
-// A state keeps its last ones: some 20 KB.
+// A state keeps only its latest stretches, about 20 KB.
 inline constexpr int kStretchesMax = 1024;
-// A recovery leaves out so many incarnations: more than a line ever gives.
+// A recovery skips this many incarnations, more than are ever allocated between two recoveries.
 inline constexpr uint64_t kIncarnationsLeap = 10'000'000'000;
 
 [[nodiscard]] internal::v1::StateMark MarkOf(const internal::v1::ClusterState& state);
 
-// The marked state is neither `state` nor one that it comes from; a later one is not. Of one from
-// before all stretches that are kept nothing is known, and the answer is no.
+// Returns true if the marked state is neither `state` nor its ancestor, which includes any later
+// state. Returns false if the mark is older than all retained stretches, since nothing is known.
 [[nodiscard]] bool IsOutsideDescent(const internal::v1::StateMark& mark,
                                     const internal::v1::ClusterState& state);
 
 // Appends it, unless it is the last one already.
 void AddStretch(const internal::v1::Stretch& stretch, internal::v1::ClusterState* state);
 
-// Whether node `self`, which holds one state, may take another one of a higher epoch. It may if
-// that comes from the one held. It may also follow a recovery that lost some of the changes that it
-// holds, if these gave it no replica and took none from it. FAILED_PRECONDITION says why not.
+// Checks whether node `self` may replace `held` with `offered`, which has a higher epoch. It may if
+// `offered` descends from `held`, or comes from a recovery whose lost changes neither added nor
+// removed a replica on this node. Otherwise returns FAILED_PRECONDITION with the reason.
 [[nodiscard]] absl::Status MayFollow(const internal::v1::ClusterState& held,
                                      const internal::v1::ClusterState& offered, NodeId self);
 

@@ -1,4 +1,3 @@
-// The cluster state as the meta group's replica here has applied it.
 #ifndef SERVER_CLUSTER_STATE_META_GROUP_H_
 #define SERVER_CLUSTER_STATE_META_GROUP_H_
 
@@ -17,29 +16,29 @@
 
 namespace quorate {
 
-// What it gives to be stored, and is restored from, are texts of StoredState.
+// The state machine of the local meta replica. It is saved and restored in StoredState's encoding.
 //
-// Owned by the node, given to its ReplicaHost. Called on the apply loop only.
+// Owned by the node and passed to its ReplicaHost. Called only on the apply loop.
 class MetaGroup final : public ClusterApplier {
  public:
-  // `keeper` is offered every new state.
+  // Every new state is offered to the publisher.
   explicit MetaGroup(StatePublisher* keeper) : keeper_(keeper) {}
 
   absl::Status ApplyCluster(const internal::v1::ClusterCommand& command,
                             std::string* new_state) override;
   void RestoreCluster(const std::string& state) override;
 
-  // Of the state here, which views show only once it is durable. Any thread.
+  // May be ahead of the published view, which waits until the state is durable. Thread-safe.
   [[nodiscard]] const std::atomic<uint64_t>& applied_epoch() const { return applied_epoch_; }
 
  private:
-  // What the keeper gets has its own memory, of which only what the command changed is new.
-  // Returns the delta, encoded, if there is one.
+  // Offers the publisher an immutable copy that shares unchanged parts with the previous one.
+  // Returns the encoded delta, if there is one.
   std::vector<std::string> OfferChange(const internal::v1::ClusterCommand& command);
 
   StatePublisher* const keeper_;
   internal::v1::ClusterState state_;
-  // As `state_`; null before there is one.
+  // An immutable copy of `state_`, or null before the first state.
   std::shared_ptr<const SharedState> shared_;
   StoredState stored_;  // in the replica's data
   // The stored state could not be read: nothing can be applied to it.

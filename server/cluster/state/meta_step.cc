@@ -61,7 +61,7 @@ BeginMove Begin(const PartitionPlacement& meta, const Replicas& voters, const Me
   return begin;
 }
 
-// What is due, if it can end.
+// Returns the move for `change`, if it can complete.
 std::optional<BeginMove> Due(const PartitionPlacement& meta, const Replicas& voters,
                              const MetaChange& change, const NodeConditions& nodes) {
   if (change == MetaChange()) {

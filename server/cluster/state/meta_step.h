@@ -1,4 +1,3 @@
-// What changes next about who votes in the meta group. Pure.
 #ifndef SERVER_CLUSTER_STATE_META_STEP_H_
 #define SERVER_CLUSTER_STATE_META_STEP_H_
 
@@ -10,12 +9,12 @@
 
 namespace quorate {
 
-// The meta group's move that is due; nothing while one is under way that gets along.
+// Returns the meta group's next move, or nullopt if none is needed or one is making progress. Pure.
 //
-// The group gets 3 voters from three nodes on, 5 from five on, spread over zones as evenly as the
-// live nodes permit, none on a drained node for longer than it takes to find another one
-// (meta_voters.h). One that is lost while it comes gives way once its node is drained. A node
-// with a full disk gets a voter only where no other one is left, and one with a failed store none.
+// The group gets 3 voters with at least three nodes and 5 with at least five, spread over zones as
+// evenly as the live nodes permit. A voter leaves a drained node as soon as there is a replacement
+// (meta_voters.h). An incoming voter that is lost is replaced once its node is drained. A node with
+// a full disk is chosen only as a last resort, and a node with a failed store never.
 [[nodiscard]] std::optional<internal::v1::BeginMove> MetaStep(
     const internal::v1::ClusterState& state, const NodeSights& sights, const DiskCapacities& rooms);
 [[nodiscard]] inline std::optional<internal::v1::BeginMove> MetaStep(

@@ -62,7 +62,7 @@ Nodes SortedById(Nodes nodes) {
   return nodes;
 }
 
-// One change, in the making.
+// Builds one change.
 class Choice {
  public:
   explicit Choice(const MetaNodes& nodes)
@@ -73,7 +73,7 @@ class Choice {
         candidates_(SortedById(nodes.candidates)),
         levels_(std::max(LevelsOf(voters_), LevelsOf(candidates_))) {}
 
-  // The best candidate votes.
+  // Adds the best candidate as a voter.
   void Come() {
     const auto order = [this](const PlacementNode& node) {
       return std::pair(full_.contains(node.node_id), Unevenness(With(voters_, node), levels_));
@@ -89,7 +89,7 @@ class Choice {
     candidates_ = Without(std::move(candidates_), best);
   }
 
-  // One that is leaving anyway, silent ones first.
+  // Removes a voter from a drained node, preferring unreachable ones.
   void GiveWay() { Leave(&leaving_, BestToLeave(leaving_)); }
 
   // Silent ones first, then those that are leaving anyway.
@@ -104,7 +104,7 @@ class Choice {
     Leave(from, BestToLeave(*from));
   }
 
-  // Where that makes the spread more even. It ends, since each exchange does.
+  // Swaps a voter for a candidate if that improves the zone spread, so swaps cannot cycle.
   void Exchange() {
     std::vector<size_t> best = Unevenness(voters_, levels_);
     for (size_t i = voters_.size(); i-- > 0;) {

@@ -1,4 +1,4 @@
-// Which nodes should hold the meta group's voters. Pure.
+// Pure functions that choose the nodes for the meta group's voters.
 #ifndef SERVER_CLUSTER_STATE_META_VOTERS_H_
 #define SERVER_CLUSTER_STATE_META_VOTERS_H_
 
@@ -11,17 +11,17 @@
 
 namespace quorate {
 
-// How many, in a cluster of so many nodes: 1, from three nodes on 3, from five on 5. Always odd: an
-// even number survives no more losses than the odd one below it.
+// Returns 5 for at least five nodes, 3 for at least three, and otherwise 1. An even number would
+// tolerate no more failures than the odd number below it.
 [[nodiscard]] size_t MetaVotersWanted(size_t nodes);
 
-// Who votes, and who could.
+// The current voters and the candidates.
 struct MetaNodes {
   std::vector<PlacementNode> voters{};
-  std::vector<PlacementNode> leaving{};  // vote, on nodes that are to be emptied
+  std::vector<PlacementNode> leaving{};  // voters on drained nodes
   std::vector<PlacementNode> candidates{};
-  std::set<NodeId> silent{};  // of those that vote
-  std::set<NodeId> full{};    // candidates that come only where no other one is left
+  std::set<NodeId> silent{};  // unreachable voters
+  std::set<NodeId> full{};    // candidates with full disks, used as a last resort
 };
 
 struct MetaChange {
@@ -30,17 +30,17 @@ struct MetaChange {
   friend bool operator==(const MetaChange&, const MetaChange&) = default;
 };
 
-// The next change towards `wanted` voters; empty: none. Each is one that can be cancelled or that
-// waits for nobody, whoever is lost meanwhile: one voter takes the place of another, or two come,
-// or two leave, so that the number stays odd. Whoever is leaving stays until there is somebody in
-// its place. In this order:
+// Returns the next change towards `wanted` voters, which may be empty. Whichever node fails
+// meanwhile, the change can either be cancelled or needs to wait for no node. It replaces one
+// voter, adds two or removes two, so that the count stays odd. A leaving voter stays until it has a
+// replacement. The priorities are:
 //
-//   one that is leaving, silent ones first, gives its place to a candidate;
-//   voters that are too many leave: silent ones, then those that were to leave anyway;
-//   voters that are missing come;
-//   a voter gives its place to a candidate with which the spread over zones is more even.
+//   1. Replace a leaving voter, unreachable ones first.
+//   2. Remove surplus voters: unreachable ones first, then leaving ones.
+//   3. Add missing voters.
+//   4. Replace a voter if that improves the spread over zones.
 //
-// At a tie candidates with a low id come, and voters with a high one go.
+// Ties add the candidate with the lowest id and remove the voter with the highest.
 [[nodiscard]] MetaChange NextMetaChange(const MetaNodes& nodes, size_t wanted);
 
 }  // namespace quorate

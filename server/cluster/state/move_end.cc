@@ -18,7 +18,7 @@ using kv::v1::PartitionPlacement;
 using kv::v1::ReplicaRef;
 using Replicas = google::protobuf::RepeatedPtrField<ReplicaRef>;
 
-// Above all that are ever given.
+// A placeholder incarnation, above all real ones.
 constexpr uint64_t kMadeUp = std::numeric_limits<uint64_t>::max() / 2;
 
 bool IsIn(const ReplicaRef& replica, const Replicas& replicas) {
@@ -27,7 +27,7 @@ bool IsIn(const ReplicaRef& replica, const Replicas& replicas) {
   });
 }
 
-// Another one comes to its node. A Raft replica's log goes as soon as that begins.
+// Returns whether it is being replaced on its own node. A Raft replica loses its log at that point.
 bool IsRebuilt(const ReplicaRef& replica, const Replicas& coming) {
   const ReplicaRef* const here = ReplicaOn(NodeId(replica.node_id()), coming);
   return here != nullptr && here->incarnation() != replica.incarnation();
@@ -73,7 +73,7 @@ std::string WhyTooFewOwners(const Keyspace& keyspace, const PartitionPlacement& 
   for (const ReplicaRef& owner : moving.replicas()) {
     left += nodes.IsRemoved(owner) ? 0 : 1;
     readable += nodes.IsFit(owner) ? 1 : 0;
-    // A damaged one refuses whoever asks.
+    // A damaged owner rejects all requests, so it counts too.
     refusing += nodes.SightOf(owner).IsThere() ? 1 : 0;
   }
   const FormerOwnersNeeded needed = FormerOwnersNeededBy(keyspace, moving, left);

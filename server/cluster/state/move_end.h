@@ -1,4 +1,4 @@
-// Whether a move of replicas can end while the nodes stand as they do. Pure.
+// Pure functions that predict whether a replica move can complete, given the nodes' conditions.
 #ifndef SERVER_CLUSTER_STATE_MOVE_END_H_
 #define SERVER_CLUSTER_STATE_MOVE_END_H_
 
@@ -10,23 +10,23 @@
 
 namespace quorate {
 
-// Why not, in a sentence for people that says what helps; empty: it can. `moving` has `coming`.
+// Returns the obstacle and its remedy as a message, or an empty string if the move can complete.
+// `moving` must have `coming` set. `keyspace` is null for the meta group.
 //
-// A Raft group agrees to the new voters by a majority of the old ones and one of the new, and
-// whoever comes has to be there. In a quorum keyspace the new owner fetches what it lacks itself,
-// from as many of the former ones as FormerOwnersNeededBy says. `keyspace` is null for the meta
-// group.
+// The incoming replicas must be reachable. A Raft group also needs majorities of its old and new
+// voters. A new quorum owner needs to fetch from as many former owners as FormerOwnersNeededBy
+// says.
 [[nodiscard]] std::string WhyMoveCannotEnd(const kv::v1::Keyspace* keyspace,
                                            const kv::v1::PartitionPlacement& moving,
                                            const NodeConditions& nodes);
 
-// What the placement will be once `begin` is applied, also where that takes the place of an open
-// move (cluster_state_moves.h); incarnations of those that come are made up.
+// Returns the placement after `begin`, even if that supersedes an open move
+// (cluster_state_moves.h). Incoming replicas get placeholder incarnations.
 [[nodiscard]] kv::v1::PartitionPlacement AsBegun(const kv::v1::Keyspace* keyspace,
                                                  const kv::v1::PartitionPlacement& placement,
                                                  const internal::v1::BeginMove& begin);
 
-// "node 3", "nodes 3 and 5", "nodes 3, 5 and 7": each once, by id.
+// Formats sorted, distinct ids: "node 3", "nodes 3 and 5", "nodes 3, 5 and 7".
 [[nodiscard]] std::string NamesOf(std::vector<NodeId> nodes);
 
 }  // namespace quorate

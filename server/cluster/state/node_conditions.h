@@ -1,4 +1,3 @@
-// How each node stands: what is wanted of it, and how it looks from where the meta group is led.
 #ifndef SERVER_CLUSTER_STATE_NODE_CONDITIONS_H_
 #define SERVER_CLUSTER_STATE_NODE_CONDITIONS_H_
 
@@ -16,37 +15,38 @@
 
 namespace quorate {
 
-// What replicas take of their node's disk, roughly, by incarnation.
+// The approximate disk usage of replicas, by incarnation.
 using ReplicaBytes = absl::flat_hash_map<uint64_t, uint64_t>;
 
-// How a node looks from here. A hint: a step taken on a wrong one is slow, never unsafe.
+// The meta leader's knowledge of a node. Acting on a wrong observation is slow but never unsafe.
 struct NodeObservation {
   bool alive = false;
-  // Silent for so long that nothing should wait for it.
+  // The node has been silent for so long that nothing should wait for it.
   bool gone = false;
-  // Incarnations there that are damaged; and those of them that take no part in their group any
-  // more, while of the others some value cannot be read.
+  // The incarnations of its damaged replicas. Those also in `silent` no longer take part in their
+  // groups; the others only have an unreadable value.
   std::set<uint64_t> damaged{};
   std::set<uint64_t> silent{};
-  // It has said so lately, of all its replicas: those not in `damaged` are sound.
+  // The node recently reported on all its replicas, so those not in `damaged` are healthy.
   bool reported = false;
   ReportedDisk disk{};
-  // Some seconds old. Null: it has not told.
+  // A few seconds old, or null if the node has not reported them.
   std::shared_ptr<const ReplicaBytes> sizes{};
-  // What came there so lately that `disk` and `sizes` may not show it yet, and how large it is.
+  // The sizes of replicas that arrived so recently that `disk` and `sizes` may not include them.
   std::map<uint64_t /*incarnation*/, uint64_t> arrived{};
 
-  // Its replicas can take part in their groups: with a failed store a node is only heard.
+  // Returns whether its replicas can work. A node with a failed store only sends heartbeats.
   [[nodiscard]] bool IsThere() const { return alive && !disk.failed; }
-  // Nothing should go there, or wait for it.
+  // Nothing should be placed on a lost node, or wait for it.
   [[nodiscard]] bool IsLost() const { return gone || disk.failed; }
 
   friend bool operator==(const NodeObservation&, const NodeObservation&) = default;
 };
-// One that is not in it is neither alive nor gone.
+// A node that is absent from the map is neither alive nor gone.
 using NodeSights = std::map<NodeId, NodeObservation>;
 
-// Both, found at once: made for one look at all partitions. `sights` outlives it; any thread.
+// Combines each node's observation with its drained and removed flags, for one planning pass. The
+// observations must outlive this object. Thread-safe.
 class NodeConditions {
  public:
   NodeConditions(const internal::v1::ClusterState& state, const NodeSights& sights);
@@ -55,7 +55,7 @@ class NodeConditions {
   [[nodiscard]] const NodeObservation& SightOf(const kv::v1::ReplicaRef& replica) const {
     return SightOf(NodeId(replica.node_id()));
   }
-  // What it has shall go. So it is with one that was removed.
+  // Removed nodes count as drained too.
   [[nodiscard]] bool IsDrained(const kv::v1::ReplicaRef& replica) const {
     return Of(NodeId(replica.node_id())).drained;
   }
@@ -63,28 +63,28 @@ class NodeConditions {
     return Of(NodeId(replica.node_id())).removed;
   }
 
-  // Nothing: its node has not told.
+  // Returns nullopt if the replica's node has not reported its size.
   [[nodiscard]] std::optional<uint64_t> BytesOf(const kv::v1::ReplicaRef& replica) const;
 
-  // Of one of its replicas: the largest that any is known to be.
+  // Returns the size of the partition's largest known replica.
   [[nodiscard]] uint64_t BytesOf(const kv::v1::PartitionPlacement& placement) const;
 
-  // The nodes that could take a replica now, had they room, beside these ones.
+  // Returns the available, undrained nodes that hold none of `replicas`. Ignores disk space.
   [[nodiscard]] std::set<NodeId> FreeFor(
       const google::protobuf::RepeatedPtrField<kv::v1::ReplicaRef>& replicas) const;
 
   [[nodiscard]] bool IsDamaged(const kv::v1::ReplicaRef& replica) const {
     return SightOf(replica).damaged.contains(replica.incarnation());
   }
-  // As far as is known.
+  // Returns whether the replica is available and not known to be damaged.
   [[nodiscard]] bool IsFit(const kv::v1::ReplicaRef& replica) const {
     return SightOf(replica).IsThere() && !IsDamaged(replica);
   }
-  // Its node has looked, and found all of it.
+  // Like IsFit, but also requires a recent report from the node that confirms it.
   [[nodiscard]] bool IsSound(const kv::v1::ReplicaRef& replica) const {
     return IsFit(replica) && SightOf(replica).reported;
   }
-  // Takes part in its group, though some value may be damaged.
+  // Returns whether the replica takes part in its group, even if some value is damaged.
   [[nodiscard]] bool Votes(const kv::v1::ReplicaRef& replica) const {
     return SightOf(replica).IsThere() && !SightOf(replica).silent.contains(replica.incarnation());
   }

@@ -1,4 +1,4 @@
-// How many partitions have all, some and none of their replicas. Pure.
+// Counts the partitions that have all, some or none of their replicas.
 #ifndef SERVER_CLUSTER_STATE_PARTITION_COUNTS_H_
 #define SERVER_CLUSTER_STATE_PARTITION_COUNTS_H_
 
@@ -16,8 +16,8 @@ struct PartitionCounts {
   size_t without_any = 0;
 };
 
-// On nodes that are alive, of as many as their keyspace wants. One that is only just coming does
-// not count. Asks once for each node.
+// Compares each partition's replicas on live nodes with its replication factor. Incoming replicas
+// do not count. Calls `is_alive` once per node.
 [[nodiscard]] PartitionCounts CountPartitions(const internal::v1::ClusterState& state,
                                               const std::function<bool(NodeId)>& is_alive);
 

@@ -24,7 +24,7 @@ struct Patient {
   int sound = 0;
 };
 
-// `only`: no other one may leave; null: any may. One without room is in no other's way.
+// If `only` is set, no other replica may be chosen. Replicas that fit on their disks come first.
 template <class Fits>
 Patient PatientOf(const Replicas& replicas, const ReplicaRef* only, const NodeConditions& nodes,
                   const Fits& fits) {
@@ -53,7 +53,7 @@ Patient PatientOf(const Replicas& replicas, const ReplicaRef* only, const NodeCo
 
 Rebuild RebuildOf(const kv::v1::Keyspace* keyspace, const PartitionPlacement& placement,
                   const NodeConditions& nodes, const DiskCapacities& rooms) {
-  // While another move is open only who comes by it may give way.
+  // While another move is open, only its incoming replica may be replaced.
   const ReplicaRef* const only = Retractable(placement);
   const bool open = placement.coming_size() > 0;
   if (open && only == nullptr) {

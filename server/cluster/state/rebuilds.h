@@ -1,4 +1,4 @@
-// Which damaged replica is rebuilt next. Pure.
+// A pure function that chooses the next damaged replica to rebuild.
 #ifndef SERVER_CLUSTER_STATE_REBUILDS_H_
 #define SERVER_CLUSTER_STATE_REBUILDS_H_
 
@@ -13,17 +13,15 @@ namespace quorate {
 
 struct Rebuild {
   std::optional<internal::v1::BeginMove> begin{};
-  // For people, where a damaged replica has to wait. Both empty: none is damaged, or that is being
-  // mended.
+  // Explains why a rebuild must wait. Both fields are empty if none is needed or one is running.
   std::string why_not{};
 };
 
-// A new replica takes the damaged one's place on its node, if that is there, has room and is not
-// drained. One of a group at a time, silent ones first. A Raft group does so only while the others
-// that are alive and vote are a majority and one of them is sound, to lead and to be copied: what
-// is there of a group without is the last that there is. In a quorum keyspace only while there are
-// enough sound owners to fetch everything from. A new one that is damaged before it votes is
-// rebuilt in its turn.
+// Plans a replacement for a damaged replica on the same node, which must be available, have space
+// and not be drained. A group rebuilds one replica at a time, those that no longer vote first. In a
+// Raft group the other live voters must form a majority, with a healthy one to lead and be copied;
+// otherwise the damaged data may be the last copy. A quorum partition needs enough healthy owners
+// to fetch everything from. A replacement that is damaged before it votes is rebuilt again.
 //
 // `keyspace` is null for the meta group.
 [[nodiscard]] Rebuild RebuildOf(const kv::v1::Keyspace* keyspace,

@@ -1,4 +1,3 @@
-// The last changes of the cluster state, for nodes that are a little behind.
 #ifndef SERVER_CLUSTER_STATE_RECENT_CHANGES_H_
 #define SERVER_CLUSTER_STATE_RECENT_CHANGES_H_
 
@@ -10,19 +9,19 @@
 
 namespace quorate {
 
-// Holds a row of changes without gaps, at most 4 MiB of them and no more bytes than the whole state
-// has: who lacks more is better off with that. Owned by the StatePublisher; one thread.
+// Keeps the latest consecutive cluster state deltas for nodes that are slightly behind. It holds at
+// most 4 MiB, and no more than the size of the full state, which would then be cheaper to send.
+// Owned by the StatePublisher; not thread-safe.
 class RecentChanges {
  public:
   static constexpr size_t kBytesMax = size_t{4} << 20;
 
-  // `delta`: an encoded ClusterDelta that leads from the one epoch to the other; `state_bytes`:
-  // size of the state afterwards. One that does not go on from the last is the first of a new row.
+  // `delta` is an encoded ClusterDelta, and `state_bytes` is the size of the resulting state. If
+  // the delta does not follow the previous one, all earlier deltas are dropped.
   void Add(uint64_t from_epoch, uint64_t epoch, std::string delta, size_t state_bytes);
   void Clear();
 
-  // All that lead from the state of epoch `known` to that of `until`, in order. Empty: not all are
-  // here.
+  // Returns the deltas from epoch `known` to `until` in order, or none if any is missing.
   [[nodiscard]] std::vector<std::string> Between(uint64_t known, uint64_t until) const;
   [[nodiscard]] size_t bytes() const { return bytes_; }
 

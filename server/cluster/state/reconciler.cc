@@ -37,7 +37,7 @@ std::vector<ReplicaRef> AllOnlyIn(const Replicas& a, const Replicas& b) {
   return only;
 }
 
-// How much of the worst of them is there; as much as can be: there are none.
+// Rates the least healthy replica from 0 (unavailable) to 3 (fit). An empty list rates 3.
 int WorstOf(const std::vector<ReplicaRef>& replicas, const NodeConditions& nodes) {
   int worst = 3;
   for (const ReplicaRef& replica : replicas) {
@@ -50,9 +50,7 @@ int WorstOf(const std::vector<ReplicaRef>& replicas, const NodeConditions& nodes
   return worst;
 }
 
-// A cancelled move is a move too, so both of its sides are looked at: it must not be cancelled for
-// ever.
-//
+// A cancelled move is itself a move, so both sides are compared to avoid cancelling back and forth.
 // `keyspace` is null for the meta group.
 bool ShouldCancel(const Keyspace* keyspace, const PartitionPlacement& move,
                   const NodeConditions& nodes, const DiskCapacities& rooms) {
@@ -78,11 +76,11 @@ bool ShouldCancel(const Keyspace* keyspace, const PartitionPlacement& move,
   if (leaving.empty() && has_no_majority(move.replicas())) {
     return false;
   }
-  // Who has copied it by now would go, too, and may have all that there is beside the replica that
-  // a recovered partition went on from. So it goes back only where another move could begin then.
+  // Cancelling would also delete finished copies, which may be the only ones besides a recovered
+  // partition's survivor. So cancel only if another move could then begin.
   if (leaving.empty() && keyspace != nullptr) {
     std::set<NodeId> free = nodes.FreeFor(move.replicas());
-    // Those that are coming have their room.
+    // Incoming replicas already have their space reserved.
     std::erase_if(free, [&](NodeId node) {
       return rooms.FitOn(node, move.group_id()) == DiskFit::kNone &&
              ReplicaOn(node, move.coming()) == nullptr;
@@ -102,10 +100,10 @@ bool ShouldCancel(const Keyspace* keyspace, const PartitionPlacement& move,
          std::none_of(leaving.begin(), leaving.end(), drained);
 }
 
-// One look, gathered.
+// Builds the plan of one pass.
 class Look {
  public:
-  // All three outlive it.
+  // The arguments must outlive this object.
   Look(const ClusterState& state, const NodeSights& sights, const DiskCapacities& rooms)
       : state_(state),
         sights_(sights),
@@ -235,7 +233,7 @@ class Look {
   const PartitionPlacement meta_;
   std::optional<internal::v1::BeginMove> meta_step_;
   std::vector<Replacement> mendings_;
-  // Of groups that can be spread better now.
+  // The moves that would improve a group's zone spread now.
   std::map<uint64_t /*group*/, const Replacement*> exchanges_;
   StepList steps_{rooms_};
   std::map<uint64_t /*group*/, BlockedPartition> held_up_;

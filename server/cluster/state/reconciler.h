@@ -1,4 +1,4 @@
-// What the meta leader should do next so that the cluster becomes what is wanted of it. Pure.
+// Pure functions that plan the meta leader's next steps towards the desired placement.
 #ifndef SERVER_CLUSTER_STATE_RECONCILER_H_
 #define SERVER_CLUSTER_STATE_RECONCILER_H_
 
@@ -13,39 +13,37 @@
 
 namespace quorate {
 
-// What cannot be mended while the nodes stand as they do.
+// A partition whose placement cannot be fixed under the current node conditions.
 struct BlockedPartition {
-  std::string keyspace{};  // its name; empty: the cluster state itself
+  std::string keyspace{};  // empty for the meta group
   uint32_t partition = 0;
-  std::string why{};  // for people: what it waits for, and what helps
+  std::string why{};  // a message with the obstacle and its remedy
   friend bool operator==(const BlockedPartition&, const BlockedPartition&) = default;
 };
 
 struct ReconcilePlan {
-  // The next changes to propose; none: nothing to do, or nothing can be done now.
+  // The changes to propose. Empty if nothing needs doing or nothing can be done now.
   std::vector<internal::v1::ClusterCommand> steps{};
-  std::vector<BlockedPartition> held_up{};  // as the state lists them, each once
-  // There are no steps, and with more room on disks there would be.
+  std::vector<BlockedPartition> held_up{};  // in the state's order, without duplicates
+  // True if there are no steps, but more disk space would allow some.
   bool disks_are_tight = false;
 };
 
-// All that it goes by is in the state, so whoever leads the meta group next goes on where this one
-// stopped, and a change proposed twice is done once. In this order:
+// All progress is in the cluster state, so a new meta leader continues where the old one stopped,
+// and a change that is proposed twice is applied once. The priorities are:
 //
-//   moves that cannot end well are cancelled: the one that comes is gone or damaged, and more is
-//   there of the one that would leave; or its node is drained, and the other one is there and
-//   sound; damaged replicas are rebuilt (rebuilds.h); the meta group gets the voters that it
-//   should have (meta_step.h); partitions get the replicas that they lack, drained nodes are
-//   emptied, and what is badly spread over zones is spread better (replacements.h).
+//   1. Cancel a move if the incoming replica is lost or damaged and the outgoing one is healthier,
+//      or if its destination is drained and the outgoing replica is healthy.
+//   2. Rebuild damaged replicas (rebuilds.h).
+//   3. Adjust the meta group's voters (meta_step.h).
+//   4. Add missing replicas, empty drained nodes and improve zone spread (replacements.h).
 //
-// What cannot be done holds up nothing else: no move begins that cannot end (move_end.h), and one
-// that cannot go on any more counts for no node's share of moves. None begins that a disk has no
-// room for (disk_capacities.h); one that is open goes on however full the disk gets, so figures
-// that waver cancel nothing.
+// Blocked work delays nothing else: a move begins only if it can complete (move_end.h), and a stuck
+// move does not count against any node's limit. A move also needs disk space to begin
+// (disk_capacities.h), but then continues regardless, so that fluctuating usage cancels nothing.
 [[nodiscard]] ReconcilePlan LookAhead(const internal::v1::ClusterState& state,
                                       const NodeSights& sights);
 
-// A part of it.
 [[nodiscard]] inline std::vector<internal::v1::ClusterCommand> NextSteps(
     const internal::v1::ClusterState& state, const NodeSights& sights) {
   return LookAhead(state, sights).steps;

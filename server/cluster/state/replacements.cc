@@ -64,7 +64,7 @@ Needs NeedsIn(ReplacementPlan plan) {
   return needs;
 }
 
-// Finds what one partition can do about its need.
+// Chooses the next move for one partition.
 class Mender {
  public:
   Mender(const Keyspace& keyspace, const PartitionPlacement& placement, const NodeConditions& nodes)
@@ -96,7 +96,7 @@ class Mender {
     std::set<NodeId> busy(to.begin(), to.end());
     if (leaving != nullptr) {
       begin.add_leaving(leaving->incarnation());
-      // One that is lost gives nothing.
+      // An unavailable node sends no data, so it does not count as busy.
       if (nodes_.SightOf(*leaving).IsThere()) {
         busy.emplace(leaving->node_id());
       }
@@ -115,19 +115,19 @@ class Mender {
     }
   }
 
-  // A replica that is lost while it comes, and whose node is drained, leaves for another one.
+  // Replaces an incoming replica that is lost and whose node is drained.
   void GiveWay(const Need& need) {
     const ReplicaRef* const newcomer = Retractable(*mending_.placement);
     if (newcomer == nullptr || nodes_.IsFit(*newcomer) || !nodes_.IsDrained(*newcomer)) {
       return;
     }
-    // The successor of a single replica may vote alone already, and have what nobody else has: it
-    // is named until the group has settled where it is. Once it is gone, the move is cancelled.
+    // The successor of a sole replica may already be the only voter and hold unique data, so it
+    // stays listed until the group settles. If it is gone for good, the move is cancelled.
     const auto& replicas = mending_.placement->replicas();
     if (replicas.size() == 1 && !IsQuorum(*mending_.keyspace)) {
       return;
     }
-    // Whichever replica the place was meant for: others that leave do so later.
+    // Use any planned destination. Other leaving replicas can move later.
     for (const auto& [from, to] : need.leaving) {
       // Of two replicas none can be rebuilt beside itself.
       if (!mending_.begin && (replicas.size() > 2 || ReplicaOn(to, replicas) == nullptr)) {
@@ -145,7 +145,7 @@ class Mender {
     mending_.why_not.clear();  // it has all replicas that it wants
   }
 
-  // Not before what is to be copied has shown that it is there.
+  // Adds missing replicas, but only once a source replica is confirmed healthy.
   void Fill(const Need& need) {
     const auto& replicas = mending_.placement->replicas();
     std::vector<NodeId> to = need.lacking;
@@ -162,7 +162,7 @@ class Mender {
     Try(nullptr, to);
   }
 
-  // One replica leaves its drained node: first one that is lost, to a node that is there.
+  // Moves one replica off a drained node, preferring a lost replica and an available destination.
   void Empty(const Need& need) {
     std::vector<const ReplicaRef*> leaving;
     for (const ReplicaRef& replica : mending_.placement->replicas()) {
@@ -170,7 +170,7 @@ class Mender {
         leaving.push_back(&replica);
       }
     }
-    // Where there is no room for all, what was meant for one more takes the place of one.
+    // If destinations are scarce, one planned for an additional replica takes a leaving one.
     std::vector<NodeId> to = need.lacking;
     for (const auto& [from, target] : need.leaving) {
       to.push_back(target);
@@ -193,7 +193,7 @@ class Mender {
   Replacement mending_;
 };
 
-// A further sentence, or none: such a node looks as if it could take replicas.
+// Returns a sentence that names nodes with failed disks, which would otherwise seem eligible.
 std::string WhoHasFailed(const std::vector<FleetNode>& fleet, const NodeSights& sights) {
   std::vector<NodeId> failed;
   for (const FleetNode& each : fleet) {

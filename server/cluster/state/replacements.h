@@ -1,5 +1,4 @@
-// What the partitions of keyspaces need: replicas that they lack, or have on drained nodes, or that
-// would be better spread over zones elsewhere. Pure.
+// Pure functions that plan moves to add missing replicas, drain nodes and improve zone spread.
 #ifndef SERVER_CLUSTER_STATE_REPLACEMENTS_H_
 #define SERVER_CLUSTER_STATE_REPLACEMENTS_H_
 
@@ -17,35 +16,34 @@
 
 namespace quorate {
 
-// One partition's.
+// The next move for one partition.
 struct Replacement {
   const kv::v1::Keyspace* keyspace = nullptr;
   const kv::v1::PartitionPlacement* placement = nullptr;
-  // Nothing: it has to wait.
+  // Nullopt if the partition has to wait.
   std::optional<internal::v1::BeginMove> begin{};
-  std::set<NodeId> nodes{};  // that give or take a replica by it
-  // Then, for people. Empty: it is under way, or would only have been better so.
+  std::set<NodeId> nodes{};  // the move's sources and destinations
+  // Explains the wait. Empty if a move is in progress or would only have been an optimisation.
   std::string why_not{};
-  // 0: what is lost for now; 1: what goes on serving meanwhile; 2: what is only badly spread.
+  // 0 if a replica is missing or unavailable, 1 if it still serves, 2 if it is only badly placed.
   int rank = 0;
 };
 
-// Where a partition's replicas will be once an open move is through.
+// Returns where a partition's replicas will be once any open move completes.
 [[nodiscard]] PartitionOwners OwnersInTheEnd(const kv::v1::PartitionPlacement& placement);
 
-// All replicas on drained nodes and where they should go, and those that partitions lack (from 0):
-// as things stand now, so nothing goes to a silent node. An error names a partition of which some
-// replica has no place.
+// Returns a destination for every replica on a drained node and every missing replica (whose source
+// is node 0). Unavailable nodes are not used. An error names a partition that cannot be placed.
 [[nodiscard]] absl::StatusOr<std::vector<ReplicaMove>> PlanMoves(
     const internal::v1::ClusterState& state, const NodeSights& sights);
 
-// A partition has `has` replicas and wants `wanted`, and there are places for so many more. That
-// many come at once: all, or what makes their number odd. Two voters tolerate no more than one.
+// Returns how many replicas to add at once to a partition with `has` of `wanted`, given `places`
+// destinations. It avoids an even total below `wanted`: two voters are no safer than one.
 [[nodiscard]] size_t AddedAtOnce(size_t has, size_t places, size_t wanted);
 
-// Of all partitions that need something, the most urgent first. None begins that cannot end, so a
-// partition that has to wait is in nobody's way. Each alone fits into `rooms`. The pointers live as
-// long as `state`.
+// Returns an entry for each partition that needs a move, most urgent first. Only moves that can
+// complete are planned, so a waiting partition blocks no other. Each move fits on the disks when
+// taken alone. The pointers are valid as long as `state`.
 [[nodiscard]] std::vector<Replacement> MendingsOf(const internal::v1::ClusterState& state,
                                                   const NodeSights& sights,
                                                   const DiskCapacities& rooms);

@@ -46,7 +46,7 @@ std::optional<ReplicaSpec> SpecOf(const PartitionPlacement& placement, size_t fo
   }
   std::sort(spec.joined.begin(), spec.joined.end());
   std::sort(spec.target_voters.begin(), spec.target_voters.end());
-  // The first: of two here, while a damaged one is rebuilt, that is the one that comes.
+  // During a rebuild this node has two members. The first is the incoming one.
   const auto self = std::find_if(spec.members.begin(), spec.members.end(),
                                  [node_id](const auto& each) { return each.second == node_id; });
   if (self == spec.members.end()) {
@@ -90,7 +90,7 @@ std::vector<ReplicaSpec> OwnerSpecsOf(const PartitionPlacement& placement, NodeI
     spec.members.emplace_back(owner, node);
     spec.target_voters.push_back(owner);
     for (const auto& [other, other_node] : owners) {
-      // Nobody waits for what the lost ones remember.
+      // Do not wait for replies from removed nodes.
       if (other_node != node_id && !removed.contains(other_node)) {
         spec.other_owners.emplace_back(other, other_node);
       }
@@ -134,8 +134,8 @@ std::vector<ReplicaSpec> SpecsOf(const internal::v1::ClusterState& state, NodeId
   }
   const auto meta = PlacementOf(state, kMetaGroup.value());
   if (auto spec = SpecOf(*meta, kMetaFounders, node_id)) {
-    // Where no clock can be trusted keyspaces go without leases, and what the cluster is must hold
-    // there too. It is read rarely.
+    // Keyspaces can turn leases off where clocks are unreliable, and the cluster state must be
+    // correct there too. It is rarely read.
     spec->lease_enabled = false;
     specs.push_back(*std::move(spec));
   }

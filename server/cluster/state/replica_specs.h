@@ -1,4 +1,4 @@
-// Which replicas a node shall hold. Pure functions.
+// Pure functions that derive a node's replicas from the cluster state.
 #ifndef SERVER_CLUSTER_STATE_REPLICA_SPECS_H_
 #define SERVER_CLUSTER_STATE_REPLICA_SPECS_H_
 
@@ -13,31 +13,30 @@
 
 namespace quorate {
 
-// The founder's node id, and the incarnation of its meta replica.
+// The id of the node that bootstraps a cluster, and the incarnation of its meta replica.
 inline constexpr NodeId kFounderNode{1};
 inline constexpr ReplicaId kFounderMetaReplica{1};
-// Replicas that the meta group begins with.
+// The meta group's initial number of replicas.
 inline constexpr size_t kMetaFounders = 1;
 
-// The replicas that the state places on the node, the meta group's and that of its hints included,
-// by group; during a move both those that shall go and those that come. A node that was removed has
-// none.
+// Returns the replicas that the state places on the node, by group, including its meta replica, its
+// hint store, and both sides of open moves. A removed node has none.
 [[nodiscard]] std::vector<ReplicaSpec> SpecsOf(const internal::v1::ClusterState& state,
                                                NodeId node_id);
-// The group that holds a node's hints: an owner of no partition (hint_store.h).
+// Returns the replica that stores a node's hints. It belongs to no partition (hint_store.h).
 [[nodiscard]] constexpr ReplicaId HintOwnerOf(NodeId node_id) {
   return ReplicaId(kFirstPermanentReplica.value() | node_id.value());
 }
 [[nodiscard]] constexpr bool IsHintOwner(ReplicaId replica) { return IsPermanent(replica); }
-// Whether nodes keep hints: some keyspace is sloppy, or is only just leaving that.
+// Returns whether any keyspace is `sloppy` or is still changing from `sloppy`.
 [[nodiscard]] bool KeepsHints(const internal::v1::ClusterState& state);
 
-// The leading part of versions in this partition of the keyspace.
+// Returns the partition's era, which is the most significant part of its versions.
 [[nodiscard]] inline uint32_t EraOf(const kv::v1::Keyspace& keyspace,
                                     const kv::v1::PartitionPlacement& placement) {
   return placement.era() != 0 ? placement.era() : keyspace.era();
 }
-// The meta group as its founder begins it, before there is a state.
+// Returns the meta replica that the first node starts before a cluster state exists.
 [[nodiscard]] ReplicaSpec FounderMetaSpec();
 
 }  // namespace quorate

@@ -1,4 +1,4 @@
-// What a node said last of the volume of its data.
+// A node's latest report on the volume that holds its data.
 #ifndef SERVER_CLUSTER_STATE_REPORTED_DISK_H_
 #define SERVER_CLUSTER_STATE_REPORTED_DISK_H_
 

@@ -1,4 +1,3 @@
-// A keyspace of the cluster state, as all versions of that state share it in which it is like this.
 #ifndef SERVER_CLUSTER_STATE_SHARED_KEYSPACE_H_
 #define SERVER_CLUSTER_STATE_SHARED_KEYSPACE_H_
 
@@ -11,7 +10,8 @@
 
 namespace quorate {
 
-// Constant after construction; any thread. Owned by the SharedStates that have it.
+// An immutable keyspace record, owned jointly by all SharedStates in which it is unchanged.
+// Thread-safe.
 class SharedKeyspace {
  public:
   explicit SharedKeyspace(kv::v1::Keyspace keyspace);
@@ -19,12 +19,12 @@ class SharedKeyspace {
   SharedKeyspace& operator=(const SharedKeyspace&) = delete;
 
   [[nodiscard]] const kv::v1::Keyspace& get() const { return keyspace_; }
-  // Of the partition that has this group; null: none has.
+  // Returns null if the group is not in this keyspace.
   [[nodiscard]] const kv::v1::PartitionPlacement* placement(uint64_t group_id) const;
-  // Lowest and highest of its groups; those of others may lie between them.
+  // Its lowest and highest group ids. Other keyspaces' groups may lie between them.
   [[nodiscard]] uint64_t first_group() const { return first_group_; }
   [[nodiscard]] uint64_t last_group() const { return last_group_; }
-  // Of its encoded bytes: how many, and their XXH3.
+  // The size and XXH3 checksum of its encoding.
   [[nodiscard]] size_t bytes() const { return bytes_; }
   [[nodiscard]] uint64_t sum() const { return sum_; }
 
@@ -34,8 +34,7 @@ class SharedKeyspace {
   uint64_t last_group_ = 0;
   size_t bytes_ = 0;
   uint64_t sum_ = 0;
-  // Group and index, sorted. Empty where groups are counted up with the partitions, as they are
-  // given.
+  // Sorted pairs of group id and partition index. Empty in the usual case of consecutive ids.
   std::vector<std::pair<uint64_t, int>> by_group_;
 };
 

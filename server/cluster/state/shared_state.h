@@ -1,4 +1,3 @@
-// One version of the cluster state, in the memory that is shared with the versions before it.
 #ifndef SERVER_CLUSTER_STATE_SHARED_STATE_H_
 #define SERVER_CLUSTER_STATE_SHARED_STATE_H_
 
@@ -15,27 +14,28 @@
 
 namespace quorate {
 
-// A change costs the keyspaces that it touches, and a little for each other one and each node:
-// never something for each partition of the cluster. Constant after construction; any thread.
-// Pointers that it gives live as long as it does.
+// One immutable version of the cluster state, which shares unchanged keyspaces with earlier
+// versions. A change copies the keyspaces that it touches, and has a small cost per node and per
+// other keyspace, but none per partition of the cluster. Thread-safe. Returned pointers are valid
+// for the lifetime of this object.
 class SharedState {
  public:
   explicit SharedState(internal::v1::ClusterState state);
   SharedState(const SharedState&) = delete;
   SharedState& operator=(const SharedState&) = delete;
 
-  // What `before` becomes by these changes, one after the other. Null: they go on from another
-  // state, as their epochs or the sum of the last one tell.
+  // Applies the deltas in order. Returns null if their epochs or the last one's checksum show that
+  // they are based on another state.
   [[nodiscard]] static std::shared_ptr<const SharedState> After(
       const SharedState& before, const std::vector<internal::v1::ClusterDelta>& deltas);
 
   [[nodiscard]] const internal::v1::ClusterState& get() const { return *state_; }
   [[nodiscard]] uint64_t epoch() const { return state_->epoch(); }
-  // Not for the meta group.
+  // Does not find the meta group.
   [[nodiscard]] GroupPlace group(uint64_t group_id) const;
-  // About as many as the encoded state has.
+  // Returns the approximate encoded size.
   [[nodiscard]] size_t bytes() const { return bytes_; }
-  // Equal states have an equal one, where the same version of the program encoded them; not 0.
+  // Returns a nonzero checksum. Equal states have equal checksums within one program version.
   [[nodiscard]] uint64_t sum() const { return sum_; }
 
  private:
@@ -46,12 +46,11 @@ class SharedState {
     const SharedKeyspace* keyspace;
   };
 
-  // `rest`: without keyspaces.
+  // `rest` must have no keyspaces.
   SharedState(const internal::v1::ClusterState& rest, Keyspaces keyspaces);
 
   const Keyspaces keyspaces_;
-  // Messages on an arena do not own what was put into them, so `state_` may have those of
-  // `keyspaces_`.
+  // An arena message does not own its children, so `state_` can point into `keyspaces_`.
   google::protobuf::Arena arena_;
   internal::v1::ClusterState* const state_;
   size_t bytes_ = 0;

@@ -10,7 +10,7 @@ using internal::v1::NodeRecord;
 using kv::v1::PartitionPlacement;
 using kv::v1::ReplicaRef;
 
-// A keyspace's groups are numbered in one go, so it stands where its number says.
+// A keyspace's group ids are consecutive, so the id gives the partition's index.
 const PartitionPlacement* AtItsNumber(const kv::v1::Keyspace& keyspace, uint64_t group_id) {
   if (keyspace.partitions().empty() || group_id < keyspace.partitions(0).group_id()) {
     return nullptr;

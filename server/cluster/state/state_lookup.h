@@ -1,4 +1,4 @@
-// Where things are in a cluster state. Pure functions.
+// Pure functions that find nodes, keyspaces and groups in a cluster state.
 #ifndef SERVER_CLUSTER_STATE_STATE_LOOKUP_H_
 #define SERVER_CLUSTER_STATE_STATE_LOOKUP_H_
 
@@ -11,10 +11,10 @@
 
 namespace quorate {
 
-// The group whose state this is.
+// The Raft group that replicates the cluster state.
 inline constexpr GroupId kMetaGroup{0};
 
-// Null when there is none. The pointer lives until the state changes.
+// These return null if there is no match. The pointer is valid until the state changes.
 [[nodiscard]] const internal::v1::NodeRecord* FindNode(const internal::v1::ClusterState& state,
                                                        NodeId node_id);
 [[nodiscard]] const internal::v1::NodeRecord* FindNodeByDisk(
@@ -22,19 +22,19 @@ inline constexpr GroupId kMetaGroup{0};
 [[nodiscard]] const kv::v1::Keyspace* FindKeyspace(const internal::v1::ClusterState& state,
                                                    std::string_view name);
 
-// The one on this node; null: none is. The pointer lives until the list changes.
+// Returns the replica on this node, or null. The pointer is valid until the list changes.
 [[nodiscard]] const kv::v1::ReplicaRef* ReplicaOn(
     NodeId node_id, const google::protobuf::RepeatedPtrField<kv::v1::ReplicaRef>& replicas);
 
-// Where a group of a keyspace stands; nulls: there is none, or it is the meta group. Pointers live
-// until the state changes.
+// A group's keyspace and placement. Both are null for an unknown group and for the meta group. The
+// pointers are valid until the state changes.
 struct GroupPlace {
   const kv::v1::Keyspace* keyspace = nullptr;
   const kv::v1::PartitionPlacement* placement = nullptr;
 };
 [[nodiscard]] GroupPlace FindGroupPlace(const internal::v1::ClusterState& state, uint64_t group_id);
 
-// The group's placement, the meta group's (0) included; nothing when there is no such group.
+// Returns the placement of any group, including the meta group, or nullopt if it does not exist.
 [[nodiscard]] std::optional<kv::v1::PartitionPlacement> PlacementOf(
     const internal::v1::ClusterState& state, uint64_t group_id);
 

@@ -10,7 +10,7 @@ namespace {
 
 using internal::v1::ClusterDelta;
 
-// What is refused of a stretch is of all that follows in it. Without one it is that state alone.
+// A rejection covers the state's whole stretch, or only its epoch if it has no stretch.
 std::pair<uint64_t, uint64_t> RefusalKeyOf(const internal::v1::StateMark& mark) {
   return {mark.origin() == 0 ? mark.epoch() : mark.first_epoch(), mark.origin()};
 }
@@ -35,7 +35,7 @@ void StatePublisher::Offer(std::shared_ptr<const SharedState> state,
                            std::vector<ClusterDelta> deltas, uint64_t from_sum) {
   control_->Post([this, state = std::move(state), deltas = std::move(deltas), from_sum]() mutable {
     if (IsNews(state->epoch())) {
-      // Stored behind another state of that epoch they would make one that never was.
+      // Stored on top of a different state of that epoch, the deltas would yield a bogus state.
       if (newest_ == nullptr || newest_->sum() != from_sum) {
         deltas.clear();
       }
@@ -112,7 +112,7 @@ void StatePublisher::Write() {
   auto view = std::make_shared<const ClusterView>(newest_, self_);
   auto deltas = recent_.Between(std::exchange(written_epoch_, view->epoch()), view->epoch());
   disk_->Post([this, view = std::move(view), deltas = std::move(deltas)]() mutable {
-    // Behind a write that failed the store takes none, so no row is left with a gap.
+    // After a failed write the store accepts no more, so the stored deltas never have a gap.
     const absl::Status saved = records_->SaveClusterCache(stored_.Write(view->state(), deltas));
     control_->Post([this, view = std::move(view), saved]() mutable {
       writing_ = false;

@@ -1,4 +1,3 @@
-// Takes newer cluster states, makes them durable, and only then hands them on.
 #ifndef SERVER_CLUSTER_STATE_STATE_PUBLISHER_H_
 #define SERVER_CLUSTER_STATE_STATE_PUBLISHER_H_
 
@@ -21,47 +20,46 @@
 
 namespace quorate {
 
-// Durable first: a node makes its replicas equal to the state, and removes those that the state
-// does not name. If it created a replica by a state that a crash then took back, the next start
-// would remove that replica with the data it had acknowledged.
+// Accepts newer cluster states, persists them, and only then publishes them. The order matters
+// because a node deletes the replicas that its state does not list. If it created a replica from a
+// state that a crash then lost, the next start would delete that replica and its acknowledged data.
 //
-// Disk writes run on the log writer's loop, one at a time; of several states that arrive meanwhile
-// the newest is taken, and what led there is written (stored_state.h). Owned by the node. Control
-// loop, but for what says otherwise.
+// Disk writes run on the log writer's loop, one at a time. States that arrive meanwhile are
+// coalesced into one write (stored_state.h), and only the newest is published. Owned by the node.
+// Runs on the control loop unless a method says otherwise.
 class StatePublisher {
  public:
-  // `stored`: as it was read from `records`. Without it the first state is written whole.
+  // `stored` describes what was read from `records`. Without it the first state is written in full.
   StatePublisher(const Runtime& runtime, NodeRecords* records, StoredState stored = {})
       : control_(runtime.workers[0]),
         disk_(runtime.log_writer),
         records_(records),
         stored_(stored) {}
 
-  // Once, before the first Offer; the caller's thread. `stored` is the state that is stored
-  // already; null: none. `adopter` is told of each later one that is durable. One that could not be
-  // stored is not adopted (the store is poisoned then).
+  // Call once before the first Offer; runs on the caller's thread. `stored` is the state on disk,
+  // or null. `adopter` receives each later state once it is durable. A state that cannot be written
+  // is not published, and the store has then failed for good.
   void Start(std::shared_ptr<const SharedState> stored, ViewListener* adopter);
-  // Whose views are made, before the first Offer.
+  // Sets the local node's id for new views. Call before the first Offer.
   void SetSelf(NodeId node_id) { self_ = node_id; }
-  // Nobody is told of anything any more.
+  // Stops notifying the listener.
   void Stop() { stopped_ = true; }
 
-  // Any thread. Ignored unless newer than all before; refused unless this node may follow it
-  // (lineage.h).
+  // Ignores a state that is not the newest, and rejects one that fails MayFollow. Thread-safe.
   void Offer(internal::v1::ClusterState state);
-  // Any thread. As above. `deltas`, with their sums, led there from the state whose sum is
-  // `from_sum`; none: nobody can tell what changed.
+  // As above. `deltas`, with their checksums, lead to `state` from the state whose checksum is
+  // `from_sum`. They are empty if the changes are unknown. Thread-safe.
   void Offer(std::shared_ptr<const SharedState> state,
              std::vector<internal::v1::ClusterDelta> deltas, uint64_t from_sum = 0);
-  // Any thread. Changes in a row, the last ones with their sums; those that are known already are
-  // passed over. Where the rest does not go on from the newest state here, none of them is taken.
+  // Offers consecutive deltas, the last with its checksum. Known deltas are skipped. If the rest do
+  // not apply to the newest state, all are dropped. Thread-safe.
   void OfferChanges(std::vector<internal::v1::ClusterDelta> deltas);
 
-  // The last changes that were offered did not go on from what is here: only a whole state will do.
+  // Returns true if the last offered deltas did not apply, so that a full state is needed.
   [[nodiscard]] bool needs_all() const { return needs_all_; }
-  // Why a state of the same stretch as the marked one was refused; OK: none of the last ones was.
+  // Returns why a state of the same stretch (lineage.h) was recently rejected, or OK.
   [[nodiscard]] absl::Status RefusalOf(const internal::v1::StateMark& mark) const;
-  // Of the newest state here, which may not be durable yet; 0: there is none.
+  // Returns the newest accepted epoch, which may not be durable yet, or 0.
   [[nodiscard]] uint64_t newest_epoch() const { return newest_ == nullptr ? 0 : newest_->epoch(); }
   // See RecentChanges::Between.
   [[nodiscard]] std::vector<std::string> ChangesBetween(uint64_t known, uint64_t until) const {
@@ -81,8 +79,8 @@ class StatePublisher {
   Executor* const control_;
   Executor* const disk_;
   NodeRecords* const records_;
-  StoredState stored_;  // the log writer's loop
-  // Of the state that was last given to the disk.
+  StoredState stored_;  // used only on the log writer's loop
+  // The epoch of the last write that was started.
   uint64_t written_epoch_ = 0;
   ViewListener* adopter_ = nullptr;
   bool stopped_ = false;
@@ -92,7 +90,7 @@ class StatePublisher {
   bool needs_all_ = false;
   std::map<std::pair<uint64_t, uint64_t>, absl::Status> refusals_;
   bool writing_ = false;
-  bool newest_waits_ = false;  // to be written
+  bool newest_waits_ = false;  // newest_ has yet to be written
 };
 
 }  // namespace quorate

@@ -13,7 +13,7 @@ namespace {
 
 using internal::v1::ClusterState;
 
-// More than a line gives of each, unseen by the node that it is recovered from. Round, for people.
+// Each gap exceeds what the old line can have allocated unseen. Round numbers are easier to read.
 constexpr uint64_t kEpochsOfALine = 1'000'000'000;
 constexpr uint64_t kNodesLeap = 1'000;
 constexpr uint64_t kKeyspacesLeap = 100'000;

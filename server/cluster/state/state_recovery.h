@@ -1,9 +1,9 @@
-// A cluster state whose meta group is lost goes on from one node's copy. Pure functions.
+// Pure functions that restart the cluster state from one node's copy after the meta group is lost.
 //
-// No group agrees to that. The node makes the first state of a new line by itself, and stores it as
-// it stores any. That state gives it a new, empty replica as the meta group's only voter, and the
-// first entry of that one's log, BeginLine, holds the state. A crash in between loses nothing: the
-// state tells that its line is still to begin.
+// This bypasses consensus. The node builds the first state of a new line (the history between two
+// recoveries) and persists it as usual. That state makes a new, empty replica on this node the only
+// meta voter, and its first log entry, BeginLine, carries the state. A crash in between loses
+// nothing, because the stored state shows that BeginLine is still due.
 #ifndef SERVER_CLUSTER_STATE_STATE_RECOVERY_H_
 #define SERVER_CLUSTER_STATE_STATE_RECOVERY_H_
 
@@ -17,22 +17,22 @@ namespace quorate {
 
 struct StateRecovery {
   NodeId voter;
-  // Above that of the state, and of any other that is known of.
+  // Must exceed the state's line and every other known line.
   uint64_t line = 0;
-  // The voter's: see Stretch.origin.
+  // The voter's origin; see Stretch.origin.
   uint64_t origin = 0;
 };
 
-// The old line may have gone on unseen, or go on yet. So all that counts up (epochs, ids, eras)
-// leaps ahead: nothing is given twice, and whoever compares epochs finds the new line newer. All
-// nodes have to know descents from then on. OUT_OF_RANGE: there are no numbers left.
+// Returns the new line's first state. The old line may have advanced unseen, or may yet, so all
+// epochs, ids and eras jump ahead: none is reused, and the new line compares as newer. All nodes
+// must support lineage.h from then on. Returns OUT_OF_RANGE if the numbers are exhausted.
 [[nodiscard]] absl::StatusOr<internal::v1::ClusterState> FirstOfLine(
     internal::v1::ClusterState state, const StateRecovery& wanted);
 
-// The state is the first of a new line, and its meta group does not have it yet.
+// Returns whether this is the first state of a new line, which its meta group has yet to apply.
 [[nodiscard]] bool IsLineToBegin(const internal::v1::ClusterState& state);
 
-// Part of ApplyClusterCommand. Does nothing where there is a state.
+// Part of ApplyClusterCommand. Does nothing if a state already exists.
 [[nodiscard]] absl::Status ApplyBeginLine(internal::v1::ClusterState* state,
                                           const internal::v1::BeginLine& begin);
 

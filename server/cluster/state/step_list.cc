@@ -53,7 +53,7 @@ bool StepList::HasRoom(const std::set<NodeId>& nodes) const {
 
 bool StepList::StillFits(const internal::v1::BeginMove& begin, NodeId node) const {
   const DiskFit planned = planned_by_.FitOn(node, begin.group_id());
-  // Only a rebuild is planned without.
+  // Only a rebuild is planned on a disk where the replica does not fit.
   return planned == DiskFit::kNone ? rooms_.FitsBesideItself(node, begin.group_id())
                                    : rooms_.FitOn(node, begin.group_id()) == planned;
 }

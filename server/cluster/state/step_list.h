@@ -1,4 +1,3 @@
-// The changes that one look at the cluster state ends in. Pure.
 #ifndef SERVER_CLUSTER_STATE_STEP_LIST_H_
 #define SERVER_CLUSTER_STATE_STEP_LIST_H_
 
@@ -14,29 +13,29 @@
 
 namespace quorate {
 
-// Moves that one node gives or takes at once.
+// The limit on concurrent moves from or to one node.
 inline constexpr uint32_t kMovesPerNodeMax = 2;
 
-// At most one change for each group, and no node has more moves than it may. Moves that cannot go
-// on are not counted: they cost nothing, and might never end. What begins fits on its disks
-// together.
+// Collects the commands of one planning pass. It allows one command per group, enforces
+// kMovesPerNodeMax, and ensures that the new moves fit on their disks together. Stuck moves do not
+// count against the limit, because they cost nothing and might never end.
 class StepList {
  public:
-  // `rooms`, which the steps were planned by, outlives it.
+  // Takes the capacities that the steps were planned with. They must outlive this object.
   explicit StepList(const DiskCapacities& rooms) : planned_by_(rooms) {}
 
-  // An open move that gets along.
+  // Counts an open move that is making progress against its nodes' limits.
   void CountOpen(const kv::v1::PartitionPlacement& move);
 
   [[nodiscard]] bool Touches(uint64_t group_id) const { return touched_.contains(group_id); }
 
   void Cancel(const kv::v1::PartitionPlacement& move);
-  // Whatever else the nodes have to do.
+  // Adds the move regardless of the nodes' limits.
   void BeginAtOnce(internal::v1::BeginMove begin);
-  // None of these nodes, which give or take a replica, has enough to do.
+  // Returns whether all these nodes are below kMovesPerNodeMax.
   [[nodiscard]] bool HasRoom(const std::set<NodeId>& nodes) const;
-  // Unless there is no room, steps before it have taken what it needs of a disk, or something else
-  // happens to the group: then it is left for later.
+  // Adds the move unless a node is at its limit, earlier steps took the disk space, or the group
+  // already has a command. A skipped move is left to a later pass.
   void BeginWithRoom(internal::v1::BeginMove begin, const std::set<NodeId>& nodes);
 
   [[nodiscard]] std::vector<internal::v1::ClusterCommand> Take() { return std::move(steps_); }

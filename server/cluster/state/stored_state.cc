@@ -28,7 +28,7 @@ absl::StatusOr<StoredState> StoredState::Read(std::string_view text,
   }
   stored.row_ = *row;
   stored.room_ = parts.front().size();
-  // Their sums are not looked at: another version of the program may encode a state differently.
+  // Checksums are not verified, because another program version may encode a state differently.
   internal::v1::ClusterDelta delta;
   for (size_t number = 1; number < parts.size(); ++number) {
     if (!ParseStored(parts[number], &delta) || !ApplyDelta(state, delta)) {
@@ -42,8 +42,8 @@ absl::StatusOr<StoredState> StoredState::Read(std::string_view text,
 
 std::string StoredState::Write(const internal::v1::ClusterState& state,
                                const std::vector<std::string>& deltas) {
-  // Before the first signed change an earlier version may still be started here, and would pass
-  // over the commands that it cannot apply to a row. At signed ones it stops.
+  // Until the first change with an origin, an older version may still be started here, and would
+  // skip commands that it cannot apply to a base with deltas. It stops at commands with an origin.
   if (FeatureLevelIn(state) < kDeltasFrom || state.descent().empty()) {
     room_ = 0;
     return state.SerializeAsString();

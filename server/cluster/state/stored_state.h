@@ -1,4 +1,3 @@
-// The cluster state on a disk, where a change costs what it changes: a base and the deltas since.
 #ifndef SERVER_CLUSTER_STATE_STORED_STATE_H_
 #define SERVER_CLUSTER_STATE_STORED_STATE_H_
 
@@ -14,33 +13,33 @@
 
 namespace quorate {
 
-// Knows what one store holds, a node's cache or a meta replica's data, and makes the texts
-// (state_row.h) to write there; each must be written, in order. A value, used by one thread.
+// Encodes the cluster state on disk as a base plus deltas, so that a small change is a small write.
+// It tracks the contents of one store (a node's cache or a meta replica's data) and produces the
+// records (state_row.h) for it. The caller must write all of them, in order. Not thread-safe.
 //
-// The deltas never weigh more than their base: the change that would make them is written as a new
-// base. So a start reads at most twice the base, and over time a change costs about twice its
-// weight.
+// When the deltas would outweigh their base, a new base is written instead. Startup therefore reads
+// at most twice the base, and the amortised cost of a change is about twice its weight.
 class StoredState {
  public:
-  // Below this feature level of the cluster a state is written whole: a node may still be put back
-  // to a version that knows nothing else, and snapshots go to such ones.
+  // Below this cluster feature level the state is written in full, because a node may still be
+  // downgraded to a version without deltas, and snapshots may be sent to such nodes.
   static constexpr uint32_t kDeltasFrom = 10;
-  // A delta weighs its bytes and so many more: a start pays for each record, however small.
+  // A delta's weight is its size plus this overhead, since every record costs time at startup.
   static constexpr size_t kRecordWeight = 256;
 
-  // Of a store that holds `text`, whose state is put into `state`; an empty one if it holds none.
-  // kDataLoss: the text is none, and why.
+  // Decodes a store's contents into `state`, which is empty if the store is. Returns kDataLoss if
+  // `text` is malformed.
   [[nodiscard]] static absl::StatusOr<StoredState> Read(std::string_view text,
                                                         internal::v1::ClusterState* state);
 
-  // What makes the store hold `state`. `deltas`, encoded, lead there from the very state that it
-  // holds now; none: nobody can tell what changed.
+  // Returns what to write so that the store holds `state`. The encoded `deltas` must lead there
+  // from exactly the stored state, or be empty if the changes are unknown.
   [[nodiscard]] std::string Write(const internal::v1::ClusterState& state,
                                   const std::vector<std::string>& deltas);
 
  private:
   StateRow row_;
-  // For the weight of further deltas. 0 where the store holds no row.
+  // The weight left for further deltas, or 0 if the store has no base to append to.
   size_t room_ = 0;
 };
 
