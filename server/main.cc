@@ -100,16 +100,16 @@ size_t MemoryLimit(const KvdOptions& options) {
   return options.memory_limit_bytes.value_or(AvailableMemoryBytes() / 100 * 70);
 }
 
-ConnectionLimits BoundConnections(const KvdOptions& options) {
-  const ConnectionResources room{.open_files = OpenFilesMax(),
-                                 .memory_bytes = MemoryLimit(options),
-                                 .has_tls = options.tls != TlsMode::kOff};
-  const ConnectionLimits bounds = ConnectionBoundsFor(options.connections_max, room);
+ConnectionLimits LimitConnections(const KvdOptions& options) {
+  const ConnectionResources resources{.open_files = OpenFilesMax(),
+                                      .memory_bytes = MemoryLimit(options),
+                                      .has_tls = options.tls != TlsMode::kOff};
+  const ConnectionLimits bounds = ConnectionLimitsFor(options.connections_max, resources);
   if (bounds.clients < options.connections_max) {
     LogWarning("kvd/connections_limited", {{"connections_max", bounds.clients},
                                            {"wanted", options.connections_max},
-                                           {"open_files", room.open_files},
-                                           {"memory_limit_bytes", room.memory_bytes}});
+                                           {"open_files", resources.open_files},
+                                           {"memory_limit_bytes", resources.memory_bytes}});
   }
   return bounds;
 }
@@ -122,7 +122,7 @@ HttpConnectionLimits HttpDataLimits(const KvdOptions& options, size_t connection
   return limits;
 }
 
-void BoundClientPort(const KvdOptions& options, const ConnectionLimits& connections,
+void LimitClientPort(const KvdOptions& options, const ConnectionLimits& connections,
                      GrpcServerOptions* port) {
   const size_t memory = port->admission->limits().memory_bytes_max;
   port->memory_bytes = ResidentBytes;
@@ -165,10 +165,10 @@ NodeOptions ToNodeOptions(const KvdOptions& options, Admission* admission, Audit
   KvdOptions settled = options;
   settled.memory_limit_bytes = MemoryLimit(options);
   for (const KvdSetting& setting : SettingsOf(settled)) {
-    kv::v1::NodeSetting& told = node.settings.emplace_back();
-    told.set_name(setting.name);
-    told.set_value(setting.value);
-    told.set_source(setting.source);
+    kv::v1::NodeSetting& reported = node.settings.emplace_back();
+    reported.set_name(setting.name);
+    reported.set_value(setting.value);
+    reported.set_source(setting.source);
   }
   return node;
 }
@@ -178,7 +178,7 @@ class Process {
  public:
   explicit Process(const KvdOptions& options)
       : options_(options),
-        connections_(BoundConnections(options)),
+        connections_(LimitConnections(options)),
         admission_(AdmissionLimits::For(MemoryLimit(options))),
         runtime_({.workers = options.workers}),
         process_metrics_(AddProcessMetrics(*runtime_.runtime().metrics)),
@@ -229,7 +229,7 @@ class Process {
   std::unique_ptr<GrpcServer> clients_;
   std::unique_ptr<HttpDataServer> http_data_;  // null: off
   std::unique_ptr<HttpServer> http_;
-  std::optional<std::string> readiness_told_;
+  std::optional<std::string> logged_readiness_;
 };
 
 absl::Status Process::Start() {
@@ -285,7 +285,7 @@ absl::Status Process::Start() {
       {.readiness = [this] { return node_->readiness(); },
        .health = [this] { return node_->health(); },
        .metrics = [this] { return runtime_.runtime().metrics->Expose(); },
-       .judge = [this](auto caller) { return node_->JudgeForMetrics(std::move(caller)); }});
+       .judge = [this](auto caller) { return node_->AuthorizeMetrics(std::move(caller)); }});
   return absl::OkStatus();
 }
 
@@ -325,7 +325,7 @@ GrpcServerOptions Process::ClientPortOptions() {
   };
   options.admission = &admission_;
   options.watches = node_->watch_service();
-  BoundClientPort(options_, connections_, &options);
+  LimitClientPort(options_, connections_, &options);
   options.return_memory = [background = runtime_.runtime().background] {
     background->Post(ReturnFreeMemory);
   };
@@ -334,7 +334,7 @@ GrpcServerOptions Process::ClientPortOptions() {
 
 void Process::FollowReadiness() {
   const NodeReadiness now = node_->readiness();
-  if (readiness_told_ == now.Reason()) {
+  if (logged_readiness_ == now.Reason()) {
     return;
   }
   clients_->SetServing(now.ready());
@@ -349,7 +349,7 @@ void Process::FollowReadiness() {
   } else {
     LogInfo("kvd/not_ready", {{"reason", now.Reason()}});
   }
-  readiness_told_ = now.Reason();
+  logged_readiness_ = now.Reason();
 }
 
 absl::Status Process::RunUntil(const sigset_t& signals) {
@@ -364,7 +364,7 @@ absl::Status Process::RunUntil(const sigset_t& signals) {
     }
     FollowReadiness();
     tls_->Refresh();
-    const Duration pause = readiness_told_ == "" ? kReadyInterval : kStartingInterval;
+    const Duration pause = logged_readiness_ == "" ? kReadyInterval : kStartingInterval;
     const timespec interval = {0, std::chrono::nanoseconds(pause).count()};
     signal = sigtimedwait(&signals, nullptr, &interval);
     if (signal == SIGHUP) {

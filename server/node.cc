@@ -100,7 +100,7 @@ void Node::Compose() {
   ComposeOwners();
   ComposeContext();
   ComposeCoordinator();
-  ComposeKeepers();
+  ComposeMaintenance();
   ComposeKeyValue();
   ComposeWatches();
   ComposeServices();
@@ -108,9 +108,9 @@ void Node::Compose() {
 
 void Node::ComposeReplicas() {
   Parts& parts = *parts_;
-  parts.state_keeper =
+  parts.state_publisher =
       std::make_unique<StatePublisher>(runtime_, parts.records.get(), parts.stored);
-  parts.meta = std::make_unique<MetaGroup>(parts.state_keeper.get());
+  parts.meta = std::make_unique<MetaGroup>(parts.state_publisher.get());
   parts.feed = std::make_unique<ChangeFeed>(options_.watches.feed_bytes_each,
                                             options_.watches.feed_bytes_max);
   parts.host = ReplicaHost::Create(runtime_, parts.replication,
@@ -120,7 +120,7 @@ void Node::ComposeReplicas() {
                                     .mail = parts.messenger.get(),
                                     .cluster = parts.meta.get(),
                                     .changes = parts.feed.get()});
-  parts.meta_link =
+  parts.meta_client =
       std::make_unique<MetaClient>(MetaClient::Parts{.clock = runtime_.clock,
                                                      .host = parts.host.get(),
                                                      .messenger = parts.messenger.get(),
@@ -129,7 +129,7 @@ void Node::ComposeReplicas() {
   parts.readiness = std::make_unique<Readiness>(Readiness::Parts{.clock = runtime_.clock,
                                                                  .host = parts.host.get(),
                                                                  .view = &parts.view,
-                                                                 .meta = parts.meta_link.get()});
+                                                                 .meta = parts.meta_client.get()});
 }
 
 void Node::ComposeKeyValue() {
@@ -191,7 +191,7 @@ void Node::ComposeServices() {
   parts.admin = std::make_unique<NodeAdminService>(
       NodeAdminService::Parts{.context = &parts.context,
                               .membership = parts.membership.get(),
-                              .meta = parts.meta_link.get(),
+                              .meta = parts.meta_client.get(),
                               .applied_epoch = &parts.meta->applied_epoch(),
                               .messenger = parts.messenger.get(),
                               .liveness = parts.liveness.get(),
@@ -290,7 +290,7 @@ void Node::ComposeCoordinator() {
   parts.context.coordinator = parts.coordinator.get();
 }
 
-void Node::ComposeKeepers() {
+void Node::ComposeMaintenance() {
   Parts& parts = *parts_;
   parts.repair = std::make_unique<RepairScheduler>(
       RepairScheduler::Parts{.tools = {.context = &parts.quorum,
@@ -327,7 +327,7 @@ void Node::ComposePolicies() {
                                                                .view = &parts.view,
                                                                .metrics = runtime_.metrics.get(),
                                                                .liveness = parts.liveness.get(),
-                                                               .meta = parts.meta_link.get()},
+                                                               .meta = parts.meta_client.get()},
                                         options_.purge);
   parts.policies =
       std::make_unique<PolicyChanger>(PolicyChanger::Parts{.clock = runtime_.clock,
@@ -337,7 +337,7 @@ void Node::ComposePolicies() {
                                                            .hints = parts.hints.get(),
                                                            .repair = parts.repair.get(),
                                                            .log = parts.writer.get(),
-                                                           .meta = parts.meta_link.get()});
+                                                           .meta = parts.meta_client.get()});
 }
 
 void Node::ComposeMembership() {
@@ -351,11 +351,11 @@ void Node::ComposeMembership() {
                                    Membership::Parts{.messenger = parts.messenger.get(),
                                                      .addresses = parts.addresses.get(),
                                                      .records = parts.records.get(),
-                                                     .keeper = parts.state_keeper.get(),
+                                                     .publisher = parts.state_publisher.get(),
                                                      .host = parts.host.get(),
                                                      .view = &parts.view,
                                                      .liveness = parts.liveness.get(),
-                                                     .meta = parts.meta_link.get(),
+                                                     .meta = parts.meta_client.get(),
                                                      .readiness = parts.readiness.get(),
                                                      .data = parts.data.get(),
                                                      .authorized_writes = &parts.authorized_writes},
@@ -401,7 +401,7 @@ WatchService* Node::watch_service() { return parts_->guarded_watch.get(); }
 
 AdminService* Node::admin_service() { return parts_->guarded_admin.get(); }
 
-absl::Status Node::JudgeForMetrics(std::shared_ptr<const internal::v1::Caller> caller) {
+absl::Status Node::AuthorizeMetrics(std::shared_ptr<const internal::v1::Caller> caller) {
   Guard::Passage passage(std::move(caller), ComesFrom::kClient,
                          {"/metrics", Permission::kNodeStatus});
   return parts_->guard->Enter(&passage, nullptr);

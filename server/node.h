@@ -121,7 +121,7 @@ class Node {
   [[nodiscard]] WatchService* watch_service();
   [[nodiscard]] AdminService* admin_service();
   // Checks that the caller may read the node's metrics. Requires Start.
-  [[nodiscard]] absl::Status JudgeForMetrics(std::shared_ptr<const internal::v1::Caller> caller);
+  [[nodiscard]] absl::Status AuthorizeMetrics(std::shared_ptr<const internal::v1::Caller> caller);
 
   [[nodiscard]] NodeReadiness readiness() const;
   // Reports only problems that need a restart.
@@ -146,7 +146,7 @@ class Node {
   void ComposeOwners();
   void ComposeMembership();
   void ComposeCoordinator();
-  void ComposeKeepers();
+  void ComposeMaintenance();
   void ComposePolicies();
   void ComposeKeyValue();
   void ComposeWatches();

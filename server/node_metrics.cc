@@ -36,14 +36,14 @@ std::vector<const ReplicaStats*> Worst(const std::vector<ReplicaStats>& replicas
                                        const Figure& figure) {
   std::vector<const ReplicaStats*> worst;
   for (const ReplicaStats& replica : replicas) {
-    if (figure(replica) >= NodeMetrics::kLagTold) {
+    if (figure(replica) >= NodeMetrics::kReportedLagMin) {
       worst.push_back(&replica);
     }
   }
   std::sort(worst.begin(), worst.end(), [&figure](const auto* left, const auto* right) {
     return std::pair(figure(*right), left->group) < std::pair(figure(*left), right->group);
   });
-  worst.resize(std::min(worst.size(), NodeMetrics::kGroupsTold));
+  worst.resize(std::min(worst.size(), NodeMetrics::kGroupSeriesMax));
   return worst;
 }
 
@@ -59,7 +59,7 @@ NodeMetrics::NodeMetrics(const Runtime& runtime, Parts parts)
   AddPeers();
 }
 
-NodeMetrics::Summary NodeMetrics::Look() const {
+NodeMetrics::Summary NodeMetrics::Summarize() const {
   const HostStats host = parts_.host->Figures();
   Summary all;
   all.pending_write_bytes = host.pending_write_bytes;
@@ -90,14 +90,15 @@ NodeMetrics::Summary NodeMetrics::Look() const {
     all.open_writes += replica.open_writes;
     all.open_reads += replica.open_reads;
   }
-  TellGroups(host.replicas, &all);
+  AddGroupSeries(host.replicas, &all);
   return all;
 }
 
-void NodeMetrics::TellGroups(const std::vector<ReplicaStats>& replicas, Summary* summary) const {
+void NodeMetrics::AddGroupSeries(const std::vector<ReplicaStats>& replicas,
+                                 Summary* summary) const {
   const auto view = parts_.view->Get();
   for (const ReplicaStats& replica : replicas) {
-    if (summary->groups_in_trouble.size() == kGroupsTold) {
+    if (summary->groups_in_trouble.size() == kGroupSeriesMax) {
       break;
     }
     const char* trouble = replica.quarantined            ? "quarantined"
@@ -111,22 +112,23 @@ void NodeMetrics::TellGroups(const std::vector<ReplicaStats>& replicas, Summary*
     labels.emplace_back(trouble);
     summary->groups_in_trouble.push_back({std::move(labels), 1});
   }
-  const auto tell = [&](const auto& figure, Samples* samples) {
+  const auto add_worst = [&](const auto& figure, Samples* samples) {
     for (const ReplicaStats* replica : Worst(replicas, figure)) {
       samples->push_back(
           {LabelsOf(view.get(), replica->group), static_cast<double>(figure(*replica))});
     }
   };
-  tell([](const ReplicaStats& replica) { return replica.apply_lag; }, &summary->apply_lags);
-  tell([](const ReplicaStats& replica) { return replica.follower_lag; }, &summary->follower_lags);
+  add_worst([](const ReplicaStats& replica) { return replica.apply_lag; }, &summary->apply_lags);
+  add_worst([](const ReplicaStats& replica) { return replica.follower_lag; },
+            &summary->follower_lags);
 }
 
 std::shared_ptr<const NodeMetrics::Summary> NodeMetrics::Latest() {
   const MonotonicTime now = runtime_.clock->Now();
   const MutexLock lock(&mutex_);
-  if (latest_ == nullptr || now - looked_ > kSummaryAge) {
-    latest_ = std::make_shared<const Summary>(Look());
-    looked_ = now;
+  if (latest_ == nullptr || now - summarized_at_ > kSummaryAge) {
+    latest_ = std::make_shared<const Summary>(Summarize());
+    summarized_at_ = now;
   }
   return latest_;
 }

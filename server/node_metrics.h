@@ -27,12 +27,12 @@ namespace quorate {
 // node with stuck loops still reports metrics.
 //
 // A node may host thousands of groups, so the metrics are sums and maxima over all of them. Only
-// the worst kGroupsTold groups get their own series.
+// the worst kGroupSeriesMax groups get their own series.
 class NodeMetrics {
  public:
-  static constexpr size_t kGroupsTold = 10;
+  static constexpr size_t kGroupSeriesMax = 10;
   // A group with less lag gets no series. Otherwise every busy group would flap in and out.
-  static constexpr uint64_t kLagTold = 1000;
+  static constexpr uint64_t kReportedLagMin = 1000;
 
   struct Parts {
     const ReplicaHost* host;
@@ -85,8 +85,8 @@ class NodeMetrics {
   };
   using Samples = std::vector<Sample>;
 
-  [[nodiscard]] Summary Look() const;
-  void TellGroups(const std::vector<ReplicaStats>& replicas, Summary* summary) const;
+  [[nodiscard]] Summary Summarize() const;
+  void AddGroupSeries(const std::vector<ReplicaStats>& replicas, Summary* summary) const;
   [[nodiscard]] std::shared_ptr<const Summary> Latest();
   void Add(MetricName name, const std::string& kind, std::function<Samples()> collect);
   void AddGauge(const char* name, const char* help, std::function<double()> value);
@@ -101,7 +101,7 @@ class NodeMetrics {
   const Runtime runtime_;
   const Parts parts_;
   Mutex mutex_;
-  MonotonicTime looked_ ABSL_GUARDED_BY(mutex_){};
+  MonotonicTime summarized_at_ ABSL_GUARDED_BY(mutex_){};
   std::shared_ptr<const Summary> latest_ ABSL_GUARDED_BY(mutex_);
   // Declared last, so that the collectors are unregistered before their data is destroyed.
   std::vector<std::shared_ptr<void>> handles_;

@@ -99,9 +99,9 @@ TEST_F(NodeMetricsTest, SeriesDoNotGrowWithGroups) {
     replica.follower_lag = 1000 + replica.group.value();
   }
   const std::string text = Expose();
-  EXPECT_EQ(Count(text, "quorate_raft_group_trouble{"), NodeMetrics::kGroupsTold);
-  EXPECT_EQ(Count(text, "quorate_raft_group_apply_lag_entries{"), NodeMetrics::kGroupsTold);
-  EXPECT_EQ(Count(text, "quorate_raft_group_follower_lag_entries{"), NodeMetrics::kGroupsTold);
+  EXPECT_EQ(Count(text, "quorate_raft_group_trouble{"), NodeMetrics::kGroupSeriesMax);
+  EXPECT_EQ(Count(text, "quorate_raft_group_apply_lag_entries{"), NodeMetrics::kGroupSeriesMax);
+  EXPECT_EQ(Count(text, "quorate_raft_group_follower_lag_entries{"), NodeMetrics::kGroupSeriesMax);
   EXPECT_THAT(text, HasSubstr("quorate_raft_group_apply_lag_entries{keyspace=\"orders\","
                               "partition=\"5000\"} 6000\n"))
       << "the worst are told";

@@ -69,14 +69,14 @@ struct NodeParts {
   std::unique_ptr<PeerMessenger> messenger;
   PublishedView view;
   std::unique_ptr<Guard> guard;
-  std::unique_ptr<StatePublisher> state_keeper;
+  std::unique_ptr<StatePublisher> state_publisher;
   std::unique_ptr<Liveness> liveness;
   ServiceContext context;
   std::unique_ptr<MetaGroup> meta;
   std::unique_ptr<ConflictLog> conflicts;
   std::unique_ptr<ChangeFeed> feed;
   std::unique_ptr<ReplicaHost> host;
-  std::unique_ptr<MetaClient> meta_link;
+  std::unique_ptr<MetaClient> meta_client;
   std::unique_ptr<Readiness> readiness;
   std::unique_ptr<Membership> membership;
   std::unique_ptr<ReadIndexExchange> read_indexes;

@@ -11,17 +11,17 @@ LocalMember::LocalMember(const Runtime& runtime, const Parts& parts, kv::v1::Nod
       parts_(parts),
       announced_(std::move(announced)),
       identity_(std::move(identity)) {
-  Introduce(identity_);
+  PublishIdentity(identity_);
 }
 
-void LocalMember::Introduce(const NodeIdentity& identity) {
+void LocalMember::PublishIdentity(const NodeIdentity& identity) {
   parts_.messenger->SetSelf({.cluster_id = identity.cluster_id,
                              .node_id = identity.node_id,
                              .address = address(),
                              .disk_id = identity.disk_id,
                              .boot = identity.boot,
                              .nonce = identity.nonce});
-  parts_.keeper->SetSelf(identity.node_id);
+  parts_.publisher->SetSelf(identity.node_id);
 }
 
 internal::v1::NodeRecord LocalMember::Announcement() const {
@@ -33,14 +33,14 @@ internal::v1::NodeRecord LocalMember::Announcement() const {
   return record;
 }
 
-void LocalMember::Join(const std::string& cluster_id, NodeId node_id, Told told,
+void LocalMember::Join(const std::string& cluster_id, NodeId node_id, Announce announce,
                        absl::AnyInvocable<void(const absl::Status&)> then) {
   NodeIdentity joined = identity_;
   joined.cluster_id = cluster_id;
   joined.node_id = node_id;
   saving_ = true;
-  if (told == Told::kAtOnce) {
-    Introduce(joined);
+  if (announce == Announce::kAtOnce) {
+    PublishIdentity(joined);
   }
   disk_->Post([this, joined = std::move(joined), then = std::move(then)]() mutable {
     const absl::Status saved = parts_.records->SaveIdentity(joined);
@@ -52,7 +52,7 @@ void LocalMember::Join(const std::string& cluster_id, NodeId node_id, Told told,
       if (saved.ok()) {
         identity_ = std::move(joined);
       }
-      Introduce(identity_);
+      PublishIdentity(identity_);
       then(saved);
     });
   });

@@ -26,13 +26,13 @@ class LocalMember {
  public:
   // When outgoing messages start to carry the cluster id. A node that bootstraps a cluster must
   // announce it at once, or a peer that probes in the meantime would bootstrap a second one.
-  enum class Told : uint8_t { kAtOnce, kOnceSaved };
+  enum class Announce : uint8_t { kAtOnce, kOnceSaved };
 
   // These must outlive this object.
   struct Parts {
     NodeRecords* records;
     PeerMessenger* messenger;
-    StatePublisher* keeper;
+    StatePublisher* publisher;
   };
 
   // `announced` supplies addresses, zone and weight; its node_id is ignored. The constructor passes
@@ -51,14 +51,14 @@ class LocalMember {
 
   // Makes an unjoined node a member, and calls `then` with OK once that is durable. If the write
   // fails, `then` gets the error and the node stays unjoined.
-  void Join(const std::string& cluster_id, NodeId node_id, Told told,
+  void Join(const std::string& cluster_id, NodeId node_id, Announce announce,
             absl::AnyInvocable<void(const absl::Status&)> then);
   // Drops the callback of a pending Join.
   void Stop() { stopped_ = true; }
 
  private:
   // Passes the identity to the messenger and the state publisher.
-  void Introduce(const NodeIdentity& identity);
+  void PublishIdentity(const NodeIdentity& identity);
 
   Executor* const control_;
   Executor* const disk_;

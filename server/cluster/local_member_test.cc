@@ -10,7 +10,7 @@ namespace {
 
 class OwnNodeTest : public ::testing::Test {
  protected:
-  void Join(LocalMember::Told told) {
+  void Join(LocalMember::Announce told) {
     node_.own->Join(fakes::ClusterId(), NodeId(7), told,
                     [this](const absl::Status& status) { joined_ = status; });
   }
@@ -21,7 +21,7 @@ class OwnNodeTest : public ::testing::Test {
 
 TEST_F(OwnNodeTest, IsNoMemberBeforeThatIsDurable) {
   EXPECT_TRUE(node_.own->IsUnjoined());
-  Join(LocalMember::Told::kOnceSaved);
+  Join(LocalMember::Announce::kOnceSaved);
   EXPECT_FALSE(node_.own->IsUnjoined());
   EXPECT_FALSE(node_.own->IsMember());
   EXPECT_EQ(node_.messenger.node_id(), NodeId());
@@ -35,13 +35,13 @@ TEST_F(OwnNodeTest, IsNoMemberBeforeThatIsDurable) {
 }
 
 TEST_F(OwnNodeTest, WhoeverFoundsAClusterSaysSoBeforeItIsDurable) {
-  Join(LocalMember::Told::kAtOnce);
+  Join(LocalMember::Announce::kAtOnce);
   EXPECT_EQ(node_.messenger.self().cluster_id, fakes::ClusterId());
   EXPECT_FALSE(node_.own->IsMember());
 }
 
 TEST_F(OwnNodeTest, AfterAStopNothingFollowsFromJoining) {
-  Join(LocalMember::Told::kOnceSaved);
+  Join(LocalMember::Announce::kOnceSaved);
   node_.own->Stop();
   node_.time.RunFor(std::chrono::seconds(1));
   EXPECT_FALSE(joined_.has_value());

@@ -31,7 +31,7 @@ Membership::Membership(const Runtime& runtime, const Parts& parts, const Members
       join_(options.join),
       tick_interval_(options.timing.heartbeat_interval),
       own_(runtime,
-           {.records = parts.records, .messenger = parts.messenger, .keeper = parts.keeper},
+           {.records = parts.records, .messenger = parts.messenger, .publisher = parts.publisher},
            options.announced, identity),
       bootstrap_(
           runtime,
@@ -44,17 +44,17 @@ Membership::Membership(const Runtime& runtime, const Parts& parts, const Members
                               .meta = parts.meta}),
       gauge_(runtime, {.host = parts.host, .view = parts.view, .liveness = parts.liveness},
              DiskOf(parts.data, options.data_dir)),
-      news_(runtime,
-            {.own = &own_,
-             .messenger = parts.messenger,
-             .addresses = parts.addresses,
-             .host = parts.host,
-             .meta = parts.meta,
-             .readiness = parts.readiness,
-             .liveness = parts.liveness,
-             .keeper = parts.keeper,
-             .authorized_writes = parts.authorized_writes},
-            options.timing),
+      state_gossip_(runtime,
+                    {.own = &own_,
+                     .messenger = parts.messenger,
+                     .addresses = parts.addresses,
+                     .host = parts.host,
+                     .meta = parts.meta,
+                     .readiness = parts.readiness,
+                     .liveness = parts.liveness,
+                     .publisher = parts.publisher,
+                     .authorized_writes = parts.authorized_writes},
+                    options.timing),
       quiescence_gossip_(runtime, parts.messenger, parts.host, options.timing),
       rollback_probe_({.own = &own_,
                        .messenger = parts.messenger,
@@ -72,13 +72,13 @@ Membership::Membership(const Runtime& runtime, const Parts& parts, const Members
                           .host = parts.host,
                           .view = parts.view,
                           .meta = parts.meta,
-                          .keeper = parts.keeper}) {}
+                          .publisher = parts.publisher}) {}
 
 void Membership::Start(internal::v1::ClusterState cached, ViewListener* listener) {
   listener_ = listener;
   const auto stored =
       cached.epoch() == 0 ? nullptr : std::make_shared<const SharedState>(std::move(cached));
-  parts_.keeper->Start(stored, this);
+  parts_.publisher->Start(stored, this);
   // Without a cluster state we cannot know which replicas are obsolete, so none is touched.
   if (own_.IsMember() && stored != nullptr) {
     const auto view = std::make_shared<const ClusterView>(stored, own_.id());
@@ -86,7 +86,7 @@ void Membership::Start(internal::v1::ClusterState cached, ViewListener* listener
     // Publish before starting replicas, which is safe since no requests arrive yet. The meta
     // replica may deliver a newer state as soon as it runs, and that must not be overwritten.
     parts_.view->Set(view);
-    GoBy(*view);
+    ApplyView(*view);
   }
   control_->Post([this] {
     Tick();
@@ -94,14 +94,14 @@ void Membership::Start(internal::v1::ClusterState cached, ViewListener* listener
     if (const auto view = parts_.view->Get(); view != nullptr) {
       listener_->OnView(view);
     } else if (own_.id() == kFounderNode) {
-      bootstrap_.GoOn();
+      bootstrap_.StartMetaGroup();
     }
   });
 }
 
 void Membership::StopOnLoop() {
   stopped_ = true;
-  parts_.keeper->Stop();
+  parts_.publisher->Stop();
   own_.Stop();
   bootstrap_.Stop();
   join_handler_.Stop();
@@ -126,9 +126,9 @@ void Membership::Tick() {
       quotas_.Tick(*view);
     }
     gauge_.Tick();
-    news_.SendHeartbeats(view.get(), addresses);
+    state_gossip_.SendHeartbeats(view.get(), addresses);
     if (view == nullptr) {
-      news_.PullFromAll(addresses);
+      state_gossip_.PullFromAll(addresses);
     }
     placement_controller_.ReportDamage();
     placement_controller_.Reconcile();
@@ -172,9 +172,9 @@ void Membership::Dispatch(const Envelope& envelope) {
     case Envelope::kQuietAnswer:
       return quiescence_gossip_.OnAnswer(envelope);
     case Envelope::kPullRequest:
-      return news_.OnPullRequest(envelope, view.get());
+      return state_gossip_.OnPullRequest(envelope, view.get());
     case Envelope::kPullResponse:
-      return news_.OnPullResponse(envelope);
+      return state_gossip_.OnPullResponse(envelope);
     case Envelope::kMembershipSettled:
       return placement_controller_.FinishMove(envelope.membership_settled());
     case Envelope::kStartQuestion:
@@ -195,11 +195,11 @@ void Membership::OnHeartbeat(const Envelope& envelope, const ClusterView* view) 
   internal::v1::StateMark mark = heartbeat.mark();
   mark.set_epoch(heartbeat.epoch());  // older versions send only the epoch
   // This comes first: the handlers below ask MetaClient whether the sender has diverged.
-  parts_.meta->OnHeartbeat(envelope, parts_.keeper->RefusalOf(mark));
+  parts_.meta->OnHeartbeat(envelope, parts_.publisher->RefusalOf(mark));
   gauge_.OnHeartbeat(envelope);
   placement_controller_.OnHeartbeat(envelope);
   quiescence_gossip_.OnHeartbeat(envelope);
-  news_.OnHeartbeat(envelope, view);
+  state_gossip_.OnHeartbeat(envelope, view);
 }
 
 void Membership::OnJoinResponse(const Envelope& envelope) {
@@ -208,7 +208,7 @@ void Membership::OnJoinResponse(const Envelope& envelope) {
     return;
   }
   own_.Join(envelope.cluster_id(), NodeId(envelope.join_response().node_id()),
-            LocalMember::Told::kOnceSaved, [this, envelope](const absl::Status& saved) {
+            LocalMember::Announce::kOnceSaved, [this, envelope](const absl::Status& saved) {
               if (!saved.ok()) {
                 LogError("membership/identity_not_stored", {{"error", saved.ToString()}});
                 bootstrap_.Answer(saved);
@@ -218,7 +218,7 @@ void Membership::OnJoinResponse(const Envelope& envelope) {
                                             {"node_id", own_.id().value()},
                                             {"by", envelope.from_address()}});
               bootstrap_.Answer(absl::OkStatus());
-              news_.PullFrom(envelope, nullptr);
+              state_gossip_.PullFrom(envelope, nullptr);
             });
 }
 
@@ -226,7 +226,7 @@ void Membership::OnView(std::shared_ptr<const ClusterView> view) {
   LogInfo("membership/state", {{"epoch", view->epoch()},
                                {"nodes", view->state().nodes_size()},
                                {"keyspaces", view->state().keyspaces_size()}});
-  GoBy(*view);
+  ApplyView(*view);
   parts_.view->Set(view);
   rollback_probe_.Ask(*view);
   listener_->OnView(view);
@@ -234,14 +234,14 @@ void Membership::OnView(std::shared_ptr<const ClusterView> view) {
   bootstrap_.Answer(absl::OkStatus());
   // Tell everybody at once: a new keyspace is wanted now, not at the next beat.
   if (parts_.meta->IsLedHere()) {
-    news_.SendHeartbeats(view.get(), KnownAddresses(view.get()));
+    state_gossip_.SendHeartbeats(view.get(), KnownAddresses(view.get()));
   }
 }
 
 // The order matters. Replicas learn the feature level before they apply the state, and apply it
 // before a running node publishes it. Code that acts on a published view therefore finds its
 // replicas present and under its policies (PolicyChanger relies on this).
-void Membership::GoBy(const ClusterView& view) {
+void Membership::ApplyView(const ClusterView& view) {
   const internal::v1::ClusterState& state = view.state();
   for (const internal::v1::NodeRecord& record : state.nodes()) {
     if (const NodeId node_id(record.node().node_id()); node_id != view.self()) {

@@ -58,7 +58,7 @@ class Membership : public EnvelopeReceiver, public ReplicaListener, public ViewL
     PeerMessenger* messenger;
     AddressBook* addresses;
     NodeRecords* records;
-    StatePublisher* keeper;
+    StatePublisher* publisher;
     ReplicaHost* host;
     PublishedView* view;
     Liveness* liveness;
@@ -110,7 +110,7 @@ class Membership : public EnvelopeReceiver, public ReplicaListener, public ViewL
   void Dispatch(const internal::v1::Envelope& envelope);
   void OnHeartbeat(const internal::v1::Envelope& envelope, const ClusterView* view);
   void OnJoinResponse(const internal::v1::Envelope& envelope);
-  void GoBy(const ClusterView& view);
+  void ApplyView(const ClusterView& view);
   // Returns the peer addresses of all other known nodes and of --join. `view` may be null.
   [[nodiscard]] std::set<std::string> KnownAddresses(const ClusterView* view) const;
 
@@ -128,7 +128,7 @@ class Membership : public EnvelopeReceiver, public ReplicaListener, public ViewL
   JoinClient join_client_;
   JoinHandler join_handler_;
   DiskGauge gauge_;
-  ClusterStateGossip news_;
+  ClusterStateGossip state_gossip_;
   QuiescenceGossip quiescence_gossip_;
   RollbackProbe rollback_probe_;
   PlacementController placement_controller_;

@@ -56,7 +56,7 @@ class NewStateTest : public ::testing::Test, public ViewListener {
                          {.messenger = &node_.messenger,
                           .addresses = &node_.addresses,
                           .records = &node_.records,
-                          .keeper = node_.keeper.get(),
+                          .publisher = node_.keeper.get(),
                           .host = &node_.host,
                           .view = &node_.view,
                           .liveness = &liveness_,

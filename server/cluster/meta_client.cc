@@ -16,7 +16,7 @@
 namespace quorate {
 namespace {
 
-using Kinship = PeerStates::Kinship;
+using Relation = PeerStates::Relation;
 
 bool IsOnlyVoter(const ClusterView& view) {
   const internal::v1::ClusterState& state = view.state();
@@ -32,8 +32,8 @@ bool Contradicts(NodeId node, const PeerStates::Peer& peer, const ClusterView& v
     return true;
   }
   const internal::v1::NodeRecord* const record = view.node(node);
-  return peer.kinship != Kinship::kOurs && peer.line == view.state().line() && IsOnlyVoter(view) &&
-         (record == nullptr || !record->node().removed());
+  return peer.relation != Relation::kOurs && peer.line == view.state().line() &&
+         IsOnlyVoter(view) && (record == nullptr || !record->node().removed());
 }
 
 }  // namespace
@@ -57,7 +57,7 @@ bool MetaClient::IsLedHere() const {
   return !own.IsZero() && own == messenger_->node_id();
 }
 
-void MetaClient::Tell(internal::v1::Envelope envelope) const {
+void MetaClient::SendToLeader(internal::v1::Envelope envelope) const {
   if (const NodeId to = leader(); !to.IsZero() && to != messenger_->node_id()) {
     messenger_->Send(to, std::move(envelope));
   }
@@ -65,7 +65,7 @@ void MetaClient::Tell(internal::v1::Envelope envelope) const {
 
 void MetaClient::OnHeartbeat(const internal::v1::Envelope& envelope, absl::Status refusal) {
   peers_.OnHeartbeat(envelope, std::move(refusal));
-  if (envelope.heartbeat().meta_leader() != 0 && IsBelieved(envelope) &&
+  if (envelope.heartbeat().meta_leader() != 0 && IsFirstHand(envelope) &&
       !IsOfOtherHistory(NodeId(envelope.from_node()))) {
     heard_.store(NodeId(envelope.heartbeat().meta_leader()), std::memory_order_relaxed);
   }
@@ -73,7 +73,7 @@ void MetaClient::OnHeartbeat(const internal::v1::Envelope& envelope, absl::Statu
 
 // Only voters and the leader know first-hand. Other nodes repeat what they heard, and two of them
 // could keep confirming a former leader to each other.
-bool MetaClient::IsBelieved(const internal::v1::Envelope& heartbeat) const {
+bool MetaClient::IsFirstHand(const internal::v1::Envelope& heartbeat) const {
   const auto view = view_->Get();
   if (view == nullptr || heartbeat.heartbeat().meta_leader() == heartbeat.from_node()) {
     return true;
@@ -89,16 +89,16 @@ bool MetaClient::IsBelieved(const internal::v1::Envelope& heartbeat) const {
 bool MetaClient::IsOfOtherHistory(NodeId node) const {
   const auto view = view_->Get();
   const auto peer = view == nullptr ? std::nullopt : peers_.Of(node, *view);
-  return peer && peer->kinship == Kinship::kOther;
+  return peer && peer->relation == Relation::kOther;
 }
 
 uint64_t MetaClient::origin() const { return std::max<uint64_t>(messenger_->self().nonce, 1); }
 
-std::string MetaClient::HeldBackBy(const ClusterView& view) const {
+std::string MetaClient::WhyBlocked(const ClusterView& view) const {
   if (IsLineToBegin(view.state())) {
     return "the cluster state is being recovered";
   }
-  if (IsOnlyVoter(view) && !peers_.HaveSpoken()) {
+  if (IsOnlyVoter(view) && !peers_.HeardAllOrTimedOut()) {
     return "the meta group's only voter has just started, and listens for the other nodes first";
   }
   for (const auto& [node, peer] : peers_.All(view)) {
@@ -114,7 +114,7 @@ std::string MetaClient::HeldBackBy(const ClusterView& view) const {
 void MetaClient::Propose(internal::v1::ClusterCommand command, MonotonicTime deadline,
                          absl::AnyInvocable<void(absl::Status)> done) const {
   if (const auto view = view_->Get(); view != nullptr) {
-    if (const std::string why = HeldBackBy(*view); !why.empty()) {
+    if (const std::string why = WhyBlocked(*view); !why.empty()) {
       done(MakeError(kv::v1::REASON_NO_LEADER, kv::v1::OUTCOME_NOT_DONE, why));
       return;
     }
@@ -150,10 +150,10 @@ bool MetaClient::CanChange() const {
   const auto view = view_->Get();
   // A quiet leader does not notice by itself that its followers are gone.
   return view != nullptr && IsLedHere() && proof_ != Proof::kWentBack && HearsMajority(*view) &&
-         HeldBackBy(*view).empty();
+         WhyBlocked(*view).empty();
 }
 
-std::optional<NodeReadiness::Cause> MetaClient::Estrangement() const {
+std::optional<NodeReadiness::Cause> MetaClient::Divergence() const {
   const auto view = view_->Get();
   if (view == nullptr) {
     return std::nullopt;
@@ -161,10 +161,10 @@ std::optional<NodeReadiness::Cause> MetaClient::Estrangement() const {
   const std::map<NodeId, PeerStates::Peer> peers = peers_.All(*view);
   const bool ours_is_led =
       IsLedHere() || std::any_of(peers.begin(), peers.end(), [](const auto& each) {
-        return each.second.kinship != Kinship::kOther && each.second.led;
+        return each.second.relation != Relation::kOther && each.second.led;
       });
   for (const auto& [node, peer] : peers) {
-    const bool other = peer.kinship == Kinship::kOther;
+    const bool other = peer.relation == Relation::kOther;
     if (peer.line > view->state().line() && other) {
       return NodeReadiness::Cause{
           .what = std::string(peer.refusal.message()),

@@ -49,7 +49,7 @@ class MetaClient {
   // Consults only the local meta replica, not heartbeats.
   [[nodiscard]] bool IsLedHere() const;
   // Sends to the leader. Does nothing if the leader is unknown or is this node.
-  void Tell(internal::v1::Envelope envelope) const;
+  void SendToLeader(internal::v1::Envelope envelope) const;
 
   // Records a peer's state and leader hint. `refusal` is why we rejected that state, if we did.
   void OnHeartbeat(const internal::v1::Envelope& envelope, absl::Status refusal = {});
@@ -66,7 +66,7 @@ class MetaClient {
   [[nodiscard]] bool IsProven() const { return proof_ == Proof::kSound; }
   // Reports that this node or its meta group diverged from the cluster. Only an operator can fix
   // it.
-  [[nodiscard]] std::optional<NodeReadiness::Cause> Estrangement() const;
+  [[nodiscard]] std::optional<NodeReadiness::Cause> Divergence() const;
 
   [[nodiscard]] bool IsOfOtherHistory(NodeId node) const;
   [[nodiscard]] const PeerStates& peers() const { return peers_; }
@@ -76,9 +76,9 @@ class MetaClient {
  private:
   enum class Proof : uint8_t { kNone, kSound, kWentBack };
 
-  [[nodiscard]] bool IsBelieved(const internal::v1::Envelope& heartbeat) const;
+  [[nodiscard]] bool IsFirstHand(const internal::v1::Envelope& heartbeat) const;
   // Returns why proposals are blocked, or an empty string.
-  [[nodiscard]] std::string HeldBackBy(const ClusterView& view) const;
+  [[nodiscard]] std::string WhyBlocked(const ClusterView& view) const;
 
   ReplicaHost* const host_;
   PeerMessenger* const messenger_;

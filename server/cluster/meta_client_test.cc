@@ -21,7 +21,7 @@ class MetaLinkTest : public ::testing::Test {
   size_t Tell() {
     internal::v1::Envelope envelope;
     envelope.mutable_damage_report();
-    node_.meta.Tell(std::move(envelope));
+    node_.meta.SendToLeader(std::move(envelope));
     return node_.network.Take().size();
   }
 
@@ -114,7 +114,7 @@ TEST_F(ProposalsTest, AnOnlyVoterMakesNoneWhileItHearsOfWhatItHasNotMade) {
   EXPECT_FALSE(Proposes());
   EXPECT_FALSE(node_.meta.CanChange());
   EXPECT_TRUE(node_.meta.IsOfOtherHistory(NodeId(3)));
-  EXPECT_TRUE(node_.meta.Estrangement());
+  EXPECT_TRUE(node_.meta.Divergence());
   node_.time.RunFor(std::chrono::seconds(4));
   EXPECT_TRUE(Proposes()) << "it was stopped";
 }
@@ -124,7 +124,7 @@ TEST_F(ProposalsTest, SeveralVotersAreStoppedByAHigherLineAlone) {
   Hear(2, /*epoch=*/9, /*origin=*/8);
   Hear(3, /*epoch=*/4, /*origin=*/8);
   EXPECT_TRUE(Proposes());
-  EXPECT_FALSE(node_.meta.Estrangement());
+  EXPECT_FALSE(node_.meta.Divergence());
   Hear(3, /*epoch=*/100, /*origin=*/8, /*line=*/1);
   EXPECT_FALSE(Proposes());
 }
@@ -141,7 +141,7 @@ TEST(MetaLinkOfAnUnjoinedNodeTest, NobodyLeadsAndNobodyIsTold) {
   fakes::TestNode node(0);
   EXPECT_EQ(node.meta.leader(), NodeId());
   EXPECT_FALSE(node.meta.IsLedHere()) << "no leader is not node 0";
-  node.meta.Tell({});
+  node.meta.SendToLeader({});
   EXPECT_TRUE(node.network.Take().empty());
 }
 

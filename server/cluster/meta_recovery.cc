@@ -89,7 +89,7 @@ MetaRecovery::Answer MetaRecovery::Advance(Call* call) {
     return ResponseOf(*view, line, /*changed=*/call->epoch != 0);
   }
   // Also decide again if another state reached the publisher first and ours was rejected.
-  if (!decided && (call->epoch == 0 || parts_.keeper->newest_epoch() != call->epoch)) {
+  if (!decided && (call->epoch == 0 || parts_.publisher->newest_epoch() != call->epoch)) {
     call->epoch = 0;
     return Decide(*view, call);
   }
@@ -128,7 +128,7 @@ MetaRecovery::Answer MetaRecovery::Decide(const ClusterView& view, Call* call) {
   }
   LogWarning("meta_recovery/new_line", {{"line", wanted.line}, {"from_epoch", view.epoch()}});
   call->epoch = first->epoch();
-  parts_.keeper->Offer(*std::move(first));
+  parts_.publisher->Offer(*std::move(first));
   return std::nullopt;
 }
 
@@ -158,12 +158,12 @@ absl::Status MetaRecovery::Refusal(const ClusterView& view, const Call& call) co
                         fmt::format("the meta group is not lost: node {} leads it", node.value()));
   };
   for (const auto& [node, peer] : parts_.meta->peers().All(view)) {
-    if (!peer.tells_descent) {
+    if (!peer.reports_descent) {
       return MakeError(
           kv::v1::REASON_NOT_AVAILABLE_YET, kv::v1::OUTCOME_NOT_DONE,
           fmt::format("node {} runs an earlier version: upgrade or stop it first", node.value()));
     }
-    if (peer.kinship != PeerStates::Kinship::kOther && peer.led > call.began) {
+    if (peer.relation != PeerStates::Relation::kOther && peer.led > call.began) {
       return led_by(node);
     }
   }
@@ -171,21 +171,21 @@ absl::Status MetaRecovery::Refusal(const ClusterView& view, const Call& call) co
 }
 
 std::string MetaRecovery::WaitsFor(const ClusterView& view, const Call& call) const {
-  if (!parts_.meta->peers().HadTimeToSpeak()) {
+  if (!parts_.meta->peers().IsStartupWaitOver()) {
     return "this node has only just started, and listens for the others first";
   }
   if (parts_.meta->HearsMajority(view) && !parts_.meta->peers().HadTimeSince(call.began)) {
     return "a majority of the meta group's voters is alive, and may be electing a leader";
   }
-  if (parts_.keeper->newest_epoch() != view.epoch()) {
+  if (parts_.publisher->newest_epoch() != view.epoch()) {
     return "this node is still storing a newer cluster state";
   }
   for (const auto& [node, peer] : parts_.meta->peers().All(view)) {
-    if (peer.kinship == PeerStates::Kinship::kAhead) {
+    if (peer.relation == PeerStates::Relation::kAhead) {
       return fmt::format("node {} holds a newer cluster state, which this one has not got yet",
                          node.value());
     }
-    if (peer.kinship == PeerStates::Kinship::kOurs && peer.led) {
+    if (peer.relation == PeerStates::Relation::kOurs && peer.led) {
       return fmt::format("node {} led the meta group a moment ago", node.value());
     }
   }
@@ -201,7 +201,7 @@ MetaRecovery::Response MetaRecovery::ResponseOf(const ClusterView& view, uint64_
     const NodeId node(record.node().node_id());
     const auto peer = parts_.meta->peers().Of(node, view);
     if (node != view.self() && !record.node().removed() &&
-        (!peer || peer->kinship == PeerStates::Kinship::kOther)) {
+        (!peer || peer->relation == PeerStates::Relation::kOther)) {
       response.add_missing_nodes(node.value());
     }
   }

@@ -33,7 +33,7 @@ class MetaRecovery {
     ReplicaHost* host;
     const PublishedView* view;
     const MetaClient* meta;
-    StatePublisher* keeper;
+    StatePublisher* publisher;
   };
 
   MetaRecovery(const Runtime& runtime, const Parts& parts)

@@ -10,7 +10,7 @@
 
 namespace quorate {
 
-std::optional<NodeReadiness::Cause> Readiness::Poison() const {
+std::optional<NodeReadiness::Cause> Readiness::StoreFailure() const {
   const absl::Status health = parts_.host->StoreHealth();
   if (health.ok()) {
     return std::nullopt;
@@ -25,7 +25,7 @@ std::optional<NodeReadiness::Cause> Readiness::Poison() const {
 
 NodeReadiness Readiness::Health() const {
   NodeReadiness health;
-  if (auto poison = Poison()) {
+  if (auto poison = StoreFailure()) {
     health.causes.push_back(*std::move(poison));
   }
   return health;
@@ -46,8 +46,8 @@ NodeReadiness Readiness::Get() const {
          .fix = "wipe its data directory and start it: it joins as a new node"});
     return readiness;
   }
-  const auto estranged = parts_.meta == nullptr ? std::nullopt : parts_.meta->Estrangement();
-  for (const auto& cause : {estranged, WaitingFor(**view), LostContact()}) {
+  const auto diverged = parts_.meta == nullptr ? std::nullopt : parts_.meta->Divergence();
+  for (const auto& cause : {diverged, WaitingFor(**view), LostContact()}) {
     if (cause) {
       readiness.causes.push_back(*cause);
     }
@@ -83,8 +83,8 @@ std::optional<NodeReadiness::Cause> Readiness::WaitingFor(const ClusterView& vie
 std::optional<NodeReadiness::Cause> Readiness::LostContact() const {
   const MonotonicTime now = parts_.clock->Now();
   const MutexLock lock(&mutex_);
-  if (!next_look_ || now >= *next_look_) {
-    next_look_ = now + kLookInterval;
+  if (!next_poll_ || now >= *next_poll_) {
+    next_poll_ = now + kScanInterval;
     size_t sound = 0;
     size_t leaderless = 0;
     for (const ReplicaStats& replica : parts_.host->Figures().replicas) {

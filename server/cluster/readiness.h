@@ -23,7 +23,7 @@ class Readiness {
   // About ten elections. A node that still has no leaders by then cannot reach a majority.
   static constexpr Duration kContactLostAfter = std::chrono::seconds(10);
   // Limits how often the replicas are scanned, since there may be thousands.
-  static constexpr Duration kLookInterval = std::chrono::seconds(1);
+  static constexpr Duration kScanInterval = std::chrono::seconds(1);
 
   // These must outlive this object.
   struct Parts {
@@ -42,7 +42,7 @@ class Readiness {
  private:
   using Cause = NodeReadiness::Cause;
 
-  [[nodiscard]] std::optional<Cause> Poison() const;
+  [[nodiscard]] std::optional<Cause> StoreFailure() const;
   // Returns nullopt once every local replica has had a leader.
   [[nodiscard]] std::optional<Cause> WaitingFor(const ClusterView& view) const;
   [[nodiscard]] std::optional<Cause> LostContact() const;
@@ -50,7 +50,7 @@ class Readiness {
   const Parts parts_;
   mutable Mutex mutex_;
   mutable bool led_once_ ABSL_GUARDED_BY(mutex_) = false;
-  mutable std::optional<MonotonicTime> next_look_ ABSL_GUARDED_BY(mutex_);
+  mutable std::optional<MonotonicTime> next_poll_ ABSL_GUARDED_BY(mutex_);
   // When most local replicas became leaderless.
   mutable std::optional<MonotonicTime> leaderless_since_ ABSL_GUARDED_BY(mutex_);
 };

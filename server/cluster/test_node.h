@@ -40,7 +40,7 @@ class SentEnvelopes final : public PeerNetwork {
 
   void Send(const std::string& address, std::string bytes) override {
     Sent& sent = sent_.emplace_back(Sent{.address = address, .envelope = {}});
-    const auto opened = OpenSealedEnvelope(bytes);
+    const auto opened = VerifyEnvelopeChecksum(bytes);
     EXPECT_TRUE(opened && sent.envelope.ParseFromString(std::string(*opened)));
   }
   void SetReceiver(Receiver /*receiver*/) override {}
@@ -73,7 +73,7 @@ struct TestNode {
     announced.set_peer_address("me");
     own = std::make_unique<LocalMember>(
         runtime,
-        LocalMember::Parts{.records = &records, .messenger = &messenger, .keeper = keeper.get()},
+        LocalMember::Parts{.records = &records, .messenger = &messenger, .publisher = keeper.get()},
         std::move(announced),
         NodeIdentity{.cluster_id = self == 0 ? "" : ClusterId(),
                      .node_id = NodeId(self),

@@ -25,16 +25,16 @@ inline constexpr size_t kTlsConnectionBytes = size_t{256} << 10;
 
 // Reserves file descriptors for the store, which fails permanently if it cannot open a file. TLS
 // connections get a quarter of the memory.
-inline ConnectionLimits ConnectionBoundsFor(size_t clients_wanted,
-                                            const ConnectionResources& room) {
+inline ConnectionLimits ConnectionLimitsFor(size_t clients_wanted,
+                                            const ConnectionResources& resources) {
   constexpr size_t kPeersMax = 4096;
   constexpr size_t kLeast = 32;
-  const size_t files = room.open_files;
+  const size_t files = resources.open_files;
   const size_t kept = std::max(files / 4, std::min<size_t>(files / 2, 512));
   ConnectionLimits bounds{.clients = std::min(clients_wanted, files - kept),
                           .peers = std::min(kept / 4, kPeersMax)};
-  if (room.has_tls && room.memory_bytes != 0) {
-    const size_t all = room.memory_bytes / 4 / kTlsConnectionBytes;
+  if (resources.has_tls && resources.memory_bytes != 0) {
+    const size_t all = resources.memory_bytes / 4 / kTlsConnectionBytes;
     bounds.peers = std::min(bounds.peers, std::max(all / 8, kLeast));
     bounds.clients = std::min(bounds.clients, std::max(all - all / 8, kLeast));
   }

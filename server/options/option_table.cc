@@ -199,7 +199,7 @@ std::vector<OptionSpec> ReplicationOptions() {
   };
 }
 
-std::vector<OptionSpec> BoundOptions() {
+std::vector<OptionSpec> LimitOptions() {
   return {
       {"memory-limit-bytes", "SIZE", "70 % of the machine's or control group's",
        "Memory that the process may use; near it requests are refused. 0: no limit.",
@@ -231,7 +231,7 @@ const std::vector<OptionSpec>& OptionSpecs() {
            return value.empty() ? Problem("it is empty") : Problem();
          }}};
     for (auto& group :
-         {AddressOptions(), TlsOptions(), OtherOptions(), ReplicationOptions(), BoundOptions()}) {
+         {AddressOptions(), TlsOptions(), OtherOptions(), ReplicationOptions(), LimitOptions()}) {
       options->insert(options->end(), group.begin(), group.end());
     }
     return options;

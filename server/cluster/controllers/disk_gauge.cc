@@ -65,10 +65,10 @@ void DiskGauge::Publish(NodeId self) const {
 }
 
 void DiskGauge::OnHeartbeat(const internal::v1::Envelope& envelope) const {
-  const internal::v1::DiskReport& told = envelope.heartbeat().disk();
-  parts_.liveness->SetDisk(NodeId(envelope.from_node()), {.total_bytes = told.total_bytes(),
-                                                          .free_bytes = told.free_bytes(),
-                                                          .failed = told.failed()});
+  const internal::v1::DiskReport& reported = envelope.heartbeat().disk();
+  parts_.liveness->SetDisk(NodeId(envelope.from_node()), {.total_bytes = reported.total_bytes(),
+                                                          .free_bytes = reported.free_bytes(),
+                                                          .failed = reported.failed()});
 }
 
 }  // namespace quorate

@@ -13,18 +13,18 @@ constexpr Duration kArrivalRemembered = std::chrono::minutes(1);
 
 }  // namespace
 
-internal::v1::ReplicaSizes SizesToTell(const ReplicaBytes& sizes) {
+internal::v1::ReplicaSizes EncodeReplicaSizes(const ReplicaBytes& sizes) {
   std::vector<std::pair<uint64_t, uint64_t>> sorted(sizes.begin(), sizes.end());
   std::sort(sorted.begin(), sorted.end());
-  internal::v1::ReplicaSizes told;
+  internal::v1::ReplicaSizes reported;
   for (const auto& [incarnation, bytes] : sorted) {
-    told.add_incarnations(incarnation);
-    told.add_bytes(bytes);
+    reported.add_incarnations(incarnation);
+    reported.add_bytes(bytes);
   }
-  return told;
+  return reported;
 }
 
-ReplicaBytes SizesTold(const internal::v1::ReplicaSizes& sizes) {
+ReplicaBytes DecodeReplicaSizes(const internal::v1::ReplicaSizes& sizes) {
   ReplicaBytes bytes;
   for (int i = 0; i < std::min(sizes.incarnations_size(), sizes.bytes_size()); ++i) {
     bytes[sizes.incarnations(i)] = sizes.bytes(i);
@@ -32,12 +32,12 @@ ReplicaBytes SizesTold(const internal::v1::ReplicaSizes& sizes) {
   return bytes;
 }
 
-void KnownSizes::Told(NodeId node, const internal::v1::ReplicaSizes& sizes) {
-  told_[node] = std::make_shared<ReplicaBytes>(SizesTold(sizes));
+void KnownSizes::OnReport(NodeId node, const internal::v1::ReplicaSizes& sizes) {
+  reported_[node] = std::make_shared<ReplicaBytes>(DecodeReplicaSizes(sizes));
 }
 
-void KnownSizes::Arrives(const kv::v1::PartitionPlacement& move, uint64_t bytes,
-                         MonotonicTime now) {
+void KnownSizes::RecordArrival(const kv::v1::PartitionPlacement& move, uint64_t bytes,
+                               MonotonicTime now) {
   for (const kv::v1::ReplicaRef& coming : move.coming()) {
     const bool was_there = std::any_of(
         move.replicas().begin(), move.replicas().end(),
@@ -52,14 +52,14 @@ void KnownSizes::Arrives(const kv::v1::PartitionPlacement& move, uint64_t bytes,
 void KnownSizes::AddTo(MonotonicTime now, NodeSights* sights) {
   std::erase_if(arrivals_,
                 [now](const auto& each) { return now - each.second.at > kArrivalRemembered; });
-  for (auto& [node, sight] : *sights) {
-    if (const auto told = told_.find(node); told != told_.end()) {
-      sight.sizes = told->second;
+  for (auto& [node, seen] : *sights) {
+    if (const auto reported = reported_.find(node); reported != reported_.end()) {
+      seen.sizes = reported->second;
     }
   }
   for (const auto& [incarnation, arrival] : arrivals_) {
-    if (const auto sight = sights->find(arrival.node); sight != sights->end()) {
-      sight->second.arrived[incarnation] = arrival.bytes;
+    if (const auto seen = sights->find(arrival.node); seen != sights->end()) {
+      seen->second.arrived[incarnation] = arrival.bytes;
     }
   }
 }

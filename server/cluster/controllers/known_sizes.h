@@ -12,17 +12,17 @@
 
 namespace quorate {
 
-[[nodiscard]] internal::v1::ReplicaSizes SizesToTell(const ReplicaBytes& sizes);
-[[nodiscard]] ReplicaBytes SizesTold(const internal::v1::ReplicaSizes& sizes);
+[[nodiscard]] internal::v1::ReplicaSizes EncodeReplicaSizes(const ReplicaBytes& sizes);
+[[nodiscard]] ReplicaBytes DecodeReplicaSizes(const internal::v1::ReplicaSizes& sizes);
 
 // The replica sizes that nodes have reported to the meta leader. A node's report is kept until its
 // next one. Owned by the PlacementController; control loop only.
 class KnownSizes {
  public:
-  void Told(NodeId node, const internal::v1::ReplicaSizes& sizes);
+  void OnReport(NodeId node, const internal::v1::ReplicaSizes& sizes);
   // Records that a move is finishing. Its new replicas are no longer pending in the cluster state,
   // but are not yet in their nodes' reports. Without this their space would be allocated twice.
-  void Arrives(const kv::v1::PartitionPlacement& move, uint64_t bytes, MonotonicTime now);
+  void RecordArrival(const kv::v1::PartitionPlacement& move, uint64_t bytes, MonotonicTime now);
   // Adds the known sizes to the nodes that are already in the map.
   void AddTo(MonotonicTime now, NodeSights* sights);
 
@@ -33,7 +33,7 @@ class KnownSizes {
     MonotonicTime at;
   };
 
-  std::map<NodeId, std::shared_ptr<const ReplicaBytes>> told_;
+  std::map<NodeId, std::shared_ptr<const ReplicaBytes>> reported_;
   std::map<uint64_t /*incarnation*/, Arrival> arrivals_;
 };
 

@@ -13,20 +13,20 @@ namespace {
 
 constexpr Duration kMoveProposalTimeout = std::chrono::seconds(2);
 // At most this many newly blocked partitions are logged individually.
-constexpr size_t kHeldUpLogged = 20;
+constexpr size_t kBlockedLoggedMax = 20;
 // The interval between planning passes when only disk usage has changed.
-constexpr Duration kLookForRoomEvery = std::chrono::seconds(5);
+constexpr Duration kDiskReplanInterval = std::chrono::seconds(5);
 // Nodes report sizes to a new leader at once, and again within this time if the report is lost.
 constexpr Duration kSizesAwaited = std::chrono::seconds(12);
 // Sizes outlive leadership by this long: nodes that miss a brief leader change do not resend them.
 constexpr Duration kSizesKept = std::chrono::seconds(30);
 
 // Clears the fields that change with every heartbeat.
-NodeSights WithoutFigures(NodeSights sights) {
-  for (auto& [node, sight] : sights) {
-    sight.disk = {.failed = sight.disk.failed};
-    sight.sizes = nullptr;
-    sight.arrived.clear();
+NodeSights WithoutDiskUsage(NodeSights sights) {
+  for (auto& [node, seen] : sights) {
+    seen.disk = {.failed = seen.disk.failed};
+    seen.sizes = nullptr;
+    seen.arrived.clear();
   }
   return sights;
 }
@@ -56,7 +56,7 @@ void PlacementController::OnSettled(GroupId group, uint64_t placement_epoch,
     } else {
       internal::v1::Envelope envelope;
       *envelope.mutable_membership_settled() = settled;
-      parts_.meta->Tell(std::move(envelope));
+      parts_.meta->SendToLeader(std::move(envelope));
     }
   });
 }
@@ -71,9 +71,10 @@ void PlacementController::FinishMove(const internal::v1::MembershipSettled& sett
       !finishing_.insert(settled.group_id()).second) {
     return;
   }
-  if (const auto look = NewestLook(); look != nullptr) {
-    sizes_.Arrives(*placement, NodeConditions(view->state(), look->sights).BytesOf(*placement),
-                   clock_->Now());
+  if (const auto report = NewestLook(); report != nullptr) {
+    sizes_.RecordArrival(*placement,
+                         NodeConditions(view->state(), report->sights).BytesOf(*placement),
+                         clock_->Now());
   }
   internal::v1::ClusterCommand command;
   command.mutable_finish_move()->set_group_id(settled.group_id());
@@ -100,12 +101,12 @@ void PlacementController::ReportDamage() {
   }
   const NodeId leader = parts_.meta->leader();
   const auto sizes = parts_.gauge == nullptr ? nullptr : parts_.gauge->sizes();
-  if (sizes != nullptr && (sizes != sizes_told_ || leader != sizes_told_to_)) {
-    *report.mutable_sizes() = SizesToTell(*sizes);
-    sizes_told_ = sizes;
-    sizes_told_to_ = leader;
+  if (sizes != nullptr && (sizes != sizes_sent_ || leader != sizes_sent_to_)) {
+    *report.mutable_sizes() = EncodeReplicaSizes(*sizes);
+    sizes_sent_ = sizes;
+    sizes_sent_to_ = leader;
   }
-  parts_.meta->Tell(std::move(envelope));
+  parts_.meta->SendToLeader(std::move(envelope));
 }
 
 void PlacementController::OnDamageReport(const internal::v1::Envelope& envelope) {
@@ -118,7 +119,7 @@ void PlacementController::OnDamageReport(const internal::v1::Envelope& envelope)
         .boot = envelope.boot(),
         .heard = clock_->Now()};
     if (report.has_sizes()) {
-      sizes_.Told(NodeId(envelope.from_node()), report.sizes());
+      sizes_.OnReport(NodeId(envelope.from_node()), report.sizes());
     }
   }
 }
@@ -130,7 +131,7 @@ void PlacementController::OnHeartbeat(const internal::v1::Envelope& envelope) {
   }
 }
 
-NodeSights PlacementController::Sights(const ClusterView& view) {
+NodeSights PlacementController::Observe(const ClusterView& view) {
   const MonotonicTime now = clock_->Now();
   NodeSights sights;
   for (const internal::v1::NodeRecord& record : view.state().nodes()) {
@@ -170,49 +171,48 @@ bool PlacementController::AwaitsSizes(const ClusterView& view, const NodeSights&
          std::any_of(
              sights.begin(), sights.end(),
              [](const auto& each) {
-               const NodeObservation& sight = each.second;
-               return sight.alive && sight.disk.total_bytes > 0 && sight.sizes == nullptr;
+               const NodeObservation& seen = each.second;
+               return seen.alive && seen.disk.total_bytes > 0 && seen.sizes == nullptr;
              });
 }
 
 // Less free space never enables a move. More does only if space was short, and that is not urgent.
-bool PlacementController::WouldFindTheSame(const ClusterView* view,
-                                           const NodeSights& sights) const {
-  if (!nothing_to_do_ || view != looked_.view.get()) {
+bool PlacementController::CanSkipPass(const ClusterView* view, const NodeSights& sights) const {
+  if (!nothing_to_do_ || view != last_pass_.view.get()) {
     return false;
   }
-  return looked_.disks_are_tight && clock_->Now() - looked_.at >= kLookForRoomEvery
-             ? sights == looked_.sights
-             : WithoutFigures(sights) == WithoutFigures(looked_.sights);
+  return last_pass_.disks_are_tight && clock_->Now() - last_pass_.at >= kDiskReplanInterval
+             ? sights == last_pass_.sights
+             : WithoutDiskUsage(sights) == WithoutDiskUsage(last_pass_.sights);
 }
 
-void PlacementController::HoldUp(std::vector<BlockedPartition> held_up) {
-  held_up_.Set(static_cast<int64_t>(held_up.size()));
-  if (held_up == *looked_.held_up) {
+void PlacementController::MarkBlocked(std::vector<BlockedPartition> blocked) {
+  blocked_.Set(static_cast<int64_t>(blocked.size()));
+  if (blocked == *last_pass_.blocked) {
     return;
   }
   std::set<std::pair<std::string_view, uint32_t>> known;
-  for (const BlockedPartition& before : *looked_.held_up) {
+  for (const BlockedPartition& before : *last_pass_.blocked) {
     known.emplace(before.keyspace, before.partition);
   }
   size_t logged = 0;
-  for (const BlockedPartition& now : held_up) {
-    if (logged < kHeldUpLogged && known.emplace(now.keyspace, now.partition).second) {
+  for (const BlockedPartition& now : blocked) {
+    if (logged < kBlockedLoggedMax && known.emplace(now.keyspace, now.partition).second) {
       LogWarning("reconciler/held_up",
                  {{"keyspace", now.keyspace}, {"partition", now.partition}, {"why", now.why}});
       ++logged;
     }
   }
-  LogInfo("reconciler/waits", {{"partitions", held_up.size()}});
-  looked_.held_up = std::make_shared<const std::vector<BlockedPartition>>(std::move(held_up));
+  LogInfo("reconciler/waits", {{"partitions", blocked.size()}});
+  last_pass_.blocked = std::make_shared<const std::vector<BlockedPartition>>(std::move(blocked));
 }
 
 void PlacementController::Reconcile() {
   auto view = parts_.view->Get();
   if (view == nullptr || !parts_.meta->IsLedHere()) {
     // Only the meta leader reports these.
-    looked_ = {};
-    held_up_.Set(0);
+    last_pass_ = {};
+    blocked_.Set(0);
     Publish(nullptr);
     led_since_.reset();
     if (led_until_ && clock_->Now() - *led_until_ > kSizesKept) {
@@ -223,33 +223,33 @@ void PlacementController::Reconcile() {
   }
   led_since_ = led_since_.value_or(clock_->Now());
   led_until_ = clock_->Now();
-  NodeSights sights = Sights(*view);
-  if (steps_pending_ == 0 && !AwaitsSizes(*view, sights) && !WouldFindTheSame(view.get(), sights)) {
-    LookAt(view, sights);
+  NodeSights sights = Observe(*view);
+  if (steps_pending_ == 0 && !AwaitsSizes(*view, sights) && !CanSkipPass(view.get(), sights)) {
+    RunPass(view, sights);
   }
-  if (looked_.view == nullptr) {
+  if (last_pass_.view == nullptr) {
     return;  // without a plan, we do not know what is blocked
   }
   Publish(std::make_shared<const ReconcileReport>(ReconcileReport{
-      .view = std::move(view), .sights = std::move(sights), .held_up = looked_.held_up}));
+      .view = std::move(view), .sights = std::move(sights), .blocked = last_pass_.blocked}));
 }
 
-void PlacementController::Publish(std::shared_ptr<const ReconcileReport> look) {
+void PlacementController::Publish(std::shared_ptr<const ReconcileReport> report) {
   const MutexLock lock(&mutex_);
-  newest_.swap(look);  // the one before is destroyed outside of the lock
+  newest_.swap(report);  // the one before is destroyed outside of the lock
 }
 
-void PlacementController::LookAt(std::shared_ptr<const ClusterView> view,
-                                 const NodeSights& sights) {
-  ReconcilePlan outlook = LookAhead(view->state(), sights);
-  HoldUp(std::move(outlook.held_up));
-  looked_.view = std::move(view);
-  looked_.sights = sights;
-  looked_.at = clock_->Now();
-  looked_.disks_are_tight = outlook.disks_are_tight;
-  looks_.Add(1);
-  nothing_to_do_ = outlook.steps.empty();
-  for (internal::v1::ClusterCommand& step : outlook.steps) {
+void PlacementController::RunPass(std::shared_ptr<const ClusterView> view,
+                                  const NodeSights& sights) {
+  ReconcilePlan plan = PlanReconciliation(view->state(), sights);
+  MarkBlocked(std::move(plan.blocked));
+  last_pass_.view = std::move(view);
+  last_pass_.sights = sights;
+  last_pass_.at = clock_->Now();
+  last_pass_.disks_are_tight = plan.disks_are_tight;
+  passes_.Add(1);
+  nothing_to_do_ = plan.steps.empty();
+  for (internal::v1::ClusterCommand& step : plan.steps) {
     ++steps_pending_;
     const std::string what = step.ShortDebugString();
     parts_.meta->Propose(std::move(step), clock_->Now() + kMoveProposalTimeout,

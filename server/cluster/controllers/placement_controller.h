@@ -31,7 +31,7 @@ struct ReconcileReport {
   // Covers every node in the view, including its disk usage and replica sizes.
   NodeSights sights;
   // Never null.
-  std::shared_ptr<const std::vector<BlockedPartition>> held_up;
+  std::shared_ptr<const std::vector<BlockedPartition>> blocked;
 };
 
 // On the meta leader, runs the reconciler, starts replica moves and finishes completed ones. On
@@ -56,11 +56,11 @@ class PlacementController {
         parts_(parts),
         timing_(timing),
         started_(clock_->Now()),
-        held_up_(runtime.metrics->GetGauge({.name = "quorate_partitions_held_up",
+        blocked_(runtime.metrics->GetGauge({.name = "quorate_partitions_held_up",
                                             .help = "Partitions whose replicas cannot be repaired "
                                                     "now; reported by the node that leads "
                                                     "the meta group, 0 elsewhere."})),
-        looks_(runtime.metrics->GetCounter(
+        passes_(runtime.metrics->GetCounter(
             {.name = "quorate_reconciler_looks_total",
              .help = "Looks at all partitions, for what has to move; at rest there are none."})) {}
 
@@ -99,22 +99,22 @@ class PlacementController {
   static constexpr size_t kFinishingMax = 256;
 
   // The inputs and results of one planning pass.
-  struct Look {
+  struct Pass {
     std::shared_ptr<const ClusterView> view;
     NodeSights sights;
     MonotonicTime at;
     bool disks_are_tight = false;
-    std::shared_ptr<const std::vector<BlockedPartition>> held_up =
+    std::shared_ptr<const std::vector<BlockedPartition>> blocked =
         std::make_shared<const std::vector<BlockedPartition>>();
   };
 
-  [[nodiscard]] NodeSights Sights(const ClusterView& view);
+  [[nodiscard]] NodeSights Observe(const ClusterView& view);
   [[nodiscard]] bool AwaitsSizes(const ClusterView& view, const NodeSights& sights) const;
-  [[nodiscard]] bool WouldFindTheSame(const ClusterView* view, const NodeSights& sights) const;
-  void LookAt(std::shared_ptr<const ClusterView> view, const NodeSights& sights);
-  void Publish(std::shared_ptr<const ReconcileReport> look);
+  [[nodiscard]] bool CanSkipPass(const ClusterView* view, const NodeSights& sights) const;
+  void RunPass(std::shared_ptr<const ClusterView> view, const NodeSights& sights);
+  void Publish(std::shared_ptr<const ReconcileReport> report);
   // Stores the blocked partitions and logs any change.
-  void HoldUp(std::vector<BlockedPartition> held_up);
+  void MarkBlocked(std::vector<BlockedPartition> blocked);
 
   Clock* const clock_;
   Executor* const control_;
@@ -125,8 +125,8 @@ class PlacementController {
   std::map<NodeId, Damage> damage_;
   KnownSizes sizes_;
   // The local replica sizes that were last reported, and their recipient.
-  std::shared_ptr<const ReplicaBytes> sizes_told_;
-  NodeId sizes_told_to_;
+  std::shared_ptr<const ReplicaBytes> sizes_sent_;
+  NodeId sizes_sent_to_;
   std::optional<MonotonicTime> led_since_;
   std::optional<MonotonicTime> led_until_;
   // Groups whose move is being finished.
@@ -135,10 +135,10 @@ class PlacementController {
   size_t steps_pending_ = 0;
   // The last pass. Planning is skipped while its inputs are unchanged, so that an idle cluster does
   // not scan all partitions twice a second.
-  Look looked_;
+  Pass last_pass_;
   bool nothing_to_do_ = false;
-  Gauge& held_up_;
-  Counter& looks_;
+  Gauge& blocked_;
+  Counter& passes_;
   mutable Mutex mutex_;
   std::shared_ptr<const ReconcileReport> newest_ ABSL_GUARDED_BY(mutex_);
 };

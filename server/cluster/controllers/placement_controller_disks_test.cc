@@ -54,7 +54,7 @@ class StewardDisksTest : public ::testing::Test {
   void TellSizes() {
     internal::v1::Envelope envelope = fakes::TestNode::From(2);
     *envelope.mutable_damage_report()->mutable_sizes() =
-        SizesToTell({{20, 60 * kGibibyte}, {21, 60 * kGibibyte}});
+        EncodeReplicaSizes({{20, 60 * kGibibyte}, {21, 60 * kGibibyte}});
     placement_controller_->OnDamageReport(envelope);
     envelope.set_from_node(1);
     envelope.mutable_damage_report()->mutable_sizes()->Clear();

@@ -101,7 +101,7 @@ TEST_F(StewardTest, WhatIsHeldUpIsTold) {
   EXPECT_TRUE(node_->host.proposed.empty());
   const auto held_up = [this] { return node_->runtime.metrics->Sum("quorate_partitions_held_up"); };
   EXPECT_EQ(held_up(), 1);
-  EXPECT_EQ(placement_controller_->NewestLook()->held_up->size(), 1u);
+  EXPECT_EQ(placement_controller_->NewestLook()->blocked->size(), 1u);
   // It would be begun now.
   liveness_->Heard(NodeId(2), /*epoch=*/5, /*ready=*/true);
   liveness_->Heard(NodeId(3), /*epoch=*/5, /*ready=*/true);

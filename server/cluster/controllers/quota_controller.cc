@@ -14,7 +14,7 @@
 namespace quorate {
 namespace {
 
-constexpr Duration kQuotaLookInterval = std::chrono::seconds(1);
+constexpr Duration kQuotaPollInterval = std::chrono::seconds(1);
 constexpr Duration kQuotaProposalTimeout = std::chrono::seconds(5);
 
 std::vector<StoredBytesCounter::Replica> ReplicasToCount(const ClusterView& view) {
@@ -36,54 +36,54 @@ std::vector<StoredBytesCounter::Replica> ReplicasToCount(const ClusterView& view
 }  // namespace
 
 void QuotaController::Tick(const ClusterView& view) {
-  if (!view.state().has_access() || parts_.data == nullptr || clock_->Now() < next_look_) {
+  if (!view.state().has_access() || parts_.data == nullptr || clock_->Now() < next_poll_) {
     return;
   }
-  next_look_ = clock_->Now() + kQuotaLookInterval;
+  next_poll_ = clock_->Now() + kQuotaPollInterval;
   count_.Count(ReplicasToCount(view));
   ReplicaBytes counted = count_.Counted();
   if (parts_.meta->IsLedHere()) {
-    told_[view.self()] = std::move(counted);
-    Judge(view);
+    reported_[view.self()] = std::move(counted);
+    UpdateFullKeyspaces(view);
     return;
   }
-  told_.clear();
+  reported_.clear();
   Publish({});
   if (!counted.empty()) {
     internal::v1::Envelope envelope;
-    *envelope.mutable_stored_report() = SizesToTell(counted);
-    parts_.meta->Tell(std::move(envelope));
+    *envelope.mutable_stored_report() = EncodeReplicaSizes(counted);
+    parts_.meta->SendToLeader(std::move(envelope));
   }
 }
 
 void QuotaController::OnReport(const internal::v1::Envelope& envelope) {
-  told_[NodeId(envelope.from_node())] = SizesTold(envelope.stored_report());
+  reported_[NodeId(envelope.from_node())] = DecodeReplicaSizes(envelope.stored_report());
 }
 
 QuotaController::Sum QuotaController::SumOf(const kv::v1::Keyspace& keyspace) const {
   Sum sum;
   for (const kv::v1::PartitionPlacement& placement : keyspace.partitions()) {
     std::vector<uint64_t> sizes;
-    bool can_be_told = false;
+    bool has_live_replica = false;
     for (const kv::v1::ReplicaRef& replica : placement.replicas()) {
       const NodeId node(replica.node_id());
       if (!parts_.liveness->SeemsAlive(node)) {
         continue;
       }
-      can_be_told = true;
-      const auto told = told_.find(node);
-      if (told != told_.end() && told->second.contains(replica.incarnation())) {
-        sizes.push_back(told->second.at(replica.incarnation()));
+      has_live_replica = true;
+      const auto reported = reported_.find(node);
+      if (reported != reported_.end() && reported->second.contains(replica.incarnation())) {
+        sizes.push_back(reported->second.at(replica.incarnation()));
       }
     }
     std::sort(sizes.begin(), sizes.end());
     sum.bytes += sizes.empty() ? 0 : sizes[(sizes.size() - 1) / 2];
-    sum.complete = sum.complete && (!sizes.empty() || !can_be_told);
+    sum.complete = sum.complete && (!sizes.empty() || !has_live_replica);
   }
   return sum;
 }
 
-void QuotaController::Judge(const ClusterView& view) {
+void QuotaController::UpdateFullKeyspaces(const ClusterView& view) {
   const auto& before = view.state().full_keyspaces();
   std::vector<uint64_t> full;
   std::map<uint64_t, uint64_t> stored;

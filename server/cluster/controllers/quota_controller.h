@@ -50,14 +50,14 @@ class QuotaController {
   };
 
   [[nodiscard]] Sum SumOf(const kv::v1::Keyspace& keyspace) const;
-  void Judge(const ClusterView& view);
+  void UpdateFullKeyspaces(const ClusterView& view);
   void Publish(std::map<uint64_t, uint64_t> stored) ABSL_LOCKS_EXCLUDED(mutex_);
 
   const Clock* const clock_;
   const Parts parts_;
   StoredBytesCounter count_;
-  MonotonicTime next_look_{};
-  std::map<NodeId, ReplicaBytes> told_;  // empty except on the meta leader
+  MonotonicTime next_poll_{};
+  std::map<NodeId, ReplicaBytes> reported_;  // empty except on the meta leader
   std::atomic<bool> proposing_{false};
   mutable Mutex mutex_;
   std::map<uint64_t, uint64_t> stored_ ABSL_GUARDED_BY(mutex_);  // by keyspace id

@@ -4,15 +4,16 @@
 
 namespace quorate {
 
-AuthorizedWrites::Place::Place(AuthorizedWrites* all, const internal::v1::Caller* caller,
-                               const Need* need, bool needs_name)
+AuthorizedWrites::Registration::Registration(AuthorizedWrites* all,
+                                             const internal::v1::Caller* caller, const Need* need,
+                                             bool needs_name)
     : all_(all) {
   const MutexLock lock(&all_->mutex_);
   write_ = all_->writes_.insert(all_->writes_.end(),
                                 {.caller = caller, .need = need, .needs_name = needs_name});
 }
 
-AuthorizedWrites::Place::~Place() {
+AuthorizedWrites::Registration::~Registration() {
   const MutexLock lock(&all_->mutex_);
   all_->writes_.erase(write_);
 }

@@ -27,14 +27,14 @@ class AuthorizedWrites {
  public:
   // Registers one write for the lifetime of this object. After constructing it, check the newest
   // access again, or a change between authorization and registration would be missed.
-  class Place {
+  class Registration {
    public:
     // The arguments must outlive this object.
-    Place(AuthorizedWrites* all, const internal::v1::Caller* caller, const Need* need,
-          bool needs_name);
-    ~Place();
-    Place(const Place&) = delete;
-    Place& operator=(const Place&) = delete;
+    Registration(AuthorizedWrites* all, const internal::v1::Caller* caller, const Need* need,
+                 bool needs_name);
+    ~Registration();
+    Registration(const Registration&) = delete;
+    Registration& operator=(const Registration&) = delete;
 
    private:
     AuthorizedWrites* const all_;

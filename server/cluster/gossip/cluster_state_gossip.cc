@@ -53,10 +53,10 @@ void ClusterStateGossip::SendHeartbeats(const ClusterView* view,
   }
 }
 
-bool ClusterStateGossip::IsAskedFor(const internal::v1::Envelope& heartbeat,
-                                    const ClusterView* view) {
+bool ClusterStateGossip::IsAlreadyPulling(const internal::v1::Envelope& heartbeat,
+                                          const ClusterView* view) {
   const uint64_t epoch = heartbeat.heartbeat().epoch();
-  const bool for_all = parts_.keeper->needs_all();
+  const bool for_all = parts_.publisher->needs_all();
   const MonotonicTime now = clock_->Now();
   // Wait two intervals before asking the same peer again, so that the others get their turn first.
   const int beats = heartbeat.from_node() == asked_.node ? 2 : 1;
@@ -96,7 +96,7 @@ void ClusterStateGossip::OnHeartbeat(const internal::v1::Envelope& envelope,
     parts_.liveness->HeardClock(
         sender, std::chrono::microseconds(std::clamp(ahead_us, -kCenturyUs, kCenturyUs)));
   }
-  if (heartbeat.epoch() > EpochOf(view) && !IsAskedFor(envelope, view)) {
+  if (heartbeat.epoch() > EpochOf(view) && !IsAlreadyPulling(envelope, view)) {
     PullFrom(envelope, view);
   }
 }
@@ -105,7 +105,7 @@ void ClusterStateGossip::PullFrom(const internal::v1::Envelope& sender,
                                   const ClusterView* view) const {
   internal::v1::Envelope envelope;
   envelope.mutable_pull_request()->set_known_epoch(EpochOf(view));
-  envelope.mutable_pull_request()->set_takes_deltas(!parts_.keeper->needs_all());
+  envelope.mutable_pull_request()->set_takes_deltas(!parts_.publisher->needs_all());
   parts_.messenger->Reply(sender, std::move(envelope));
 }
 
@@ -126,7 +126,7 @@ void ClusterStateGossip::OnPullRequest(const internal::v1::Envelope& envelope,
   internal::v1::Envelope answer;
   internal::v1::PullResponse* const response = answer.mutable_pull_response();
   if (asked.takes_deltas()) {
-    for (const auto& delta : parts_.keeper->ChangesBetween(asked.known_epoch(), view->epoch())) {
+    for (const auto& delta : parts_.publisher->ChangesBetween(asked.known_epoch(), view->epoch())) {
       response->add_deltas()->ParseFromString(delta);
     }
   }
@@ -149,9 +149,9 @@ void ClusterStateGossip::OnPullResponse(const internal::v1::Envelope& envelope) 
     return;
   }
   if (response.deltas().empty()) {
-    parts_.keeper->Offer(response.state());
+    parts_.publisher->Offer(response.state());
   } else {
-    parts_.keeper->OfferChanges({response.deltas().begin(), response.deltas().end()});
+    parts_.publisher->OfferChanges({response.deltas().begin(), response.deltas().end()});
   }
 }
 

@@ -39,7 +39,7 @@ class ClusterStateGossip {
     const MetaClient* meta;
     const Readiness* readiness;
     Liveness* liveness;
-    StatePublisher* keeper;
+    StatePublisher* publisher;
     AuthorizedWrites* authorized_writes = nullptr;  // if null, no access epoch is reported
   };
 
@@ -62,7 +62,8 @@ class ClusterStateGossip {
   // Returns true if this epoch is already being pulled, or else records a new pull. The state may
   // be large, so one peer is asked at a time, and another after a heartbeat interval without a
   // reply.
-  [[nodiscard]] bool IsAskedFor(const internal::v1::Envelope& heartbeat, const ClusterView* view);
+  [[nodiscard]] bool IsAlreadyPulling(const internal::v1::Envelope& heartbeat,
+                                      const ClusterView* view);
 
   const Clock* const clock_;
   const Duration heartbeat_interval_;

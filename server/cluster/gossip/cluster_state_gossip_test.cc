@@ -30,7 +30,7 @@ class StateNewsTest : public ::testing::Test {
                             .meta = &node_.meta,
                             .readiness = &readiness_,
                             .liveness = &liveness_,
-                            .keeper = node_.keeper.get()},
+                            .publisher = node_.keeper.get()},
                            timing_};
 };
 

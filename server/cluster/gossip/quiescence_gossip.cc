@@ -28,7 +28,7 @@ std::vector<QuietGroup> Read(const Groups& from) {
 
 // Polls several times per heartbeat interval, to detect silence promptly. A late poll is skipped:
 // this process was paused, and heartbeats may be waiting to be read.
-void QuiescenceGossip::Look(MonotonicTime due) {
+void QuiescenceGossip::Poll(MonotonicTime due) {
   if (stopped_) {
     return;
   }
@@ -37,7 +37,7 @@ void QuiescenceGossip::Look(MonotonicTime due) {
     watch_.Tick(now);
   }
   const MonotonicTime next = now + heartbeat_interval_ / 5;
-  control_->PostAt(next, [this, next] { Look(next); });
+  control_->PostAt(next, [this, next] { Poll(next); });
 }
 
 void QuiescenceGossip::OnHeartbeat(const internal::v1::Envelope& envelope) {

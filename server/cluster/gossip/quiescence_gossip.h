@@ -25,7 +25,7 @@ class QuiescenceGossip {
         watch_(host, timing.quiet_silence_max) {}
 
   // Starts polling for silent leaders.
-  void Start() { Look(clock_->Now()); }
+  void Start() { Poll(clock_->Now()); }
   void Stop() { stopped_ = true; }
 
   void OnHeartbeat(const internal::v1::Envelope& envelope);
@@ -33,7 +33,7 @@ class QuiescenceGossip {
   void OnAnswer(const internal::v1::Envelope& envelope) const;
 
  private:
-  void Look(MonotonicTime due);
+  void Poll(MonotonicTime due);
 
   Clock* const clock_;
   Executor* const control_;

@@ -69,7 +69,7 @@ class NewsNode : public ViewListener {
                             .meta = &node_.meta,
                             .readiness = &readiness_,
                             .liveness = &liveness_,
-                            .keeper = node_.keeper.get()},
+                            .publisher = node_.keeper.get()},
                            MembershipTiming{}};
 };
 

@@ -8,7 +8,7 @@
 
 namespace quorate {
 
-void AddressBook::BeginLife(Entry& entry, uint64_t boot) {
+void AddressBook::StartNewBoot(Entry& entry, uint64_t boot) {
   entry.boot = boot;
   entry.nonce = 0;
   entry.earlier_batch = std::max(entry.earlier_batch, std::exchange(entry.batch, 0));
@@ -22,8 +22,8 @@ void AddressBook::SetState(const internal::v1::ClusterState& state) {
       entry = Entry();
     }
     if (record.boot() > entry.boot) {  // the node has restarted since we last heard from it
-      entry.told_address.clear();
-      BeginLife(entry, record.boot());
+      entry.announced_address.clear();
+      StartNewBoot(entry, record.boot());
     }
     entry.disk_id = record.disk_id();
     entry.state_address = record.node().peer_address();
@@ -57,12 +57,12 @@ absl::Status AddressBook::Admit(const Sender& sender) {
   }
   entry.disk_id = sender.disk_id;  // until the state says otherwise
   if (sender.boot > entry.boot) {
-    BeginLife(entry, sender.boot);
+    StartNewBoot(entry, sender.boot);
   }
   entry.nonce = sender.nonce;
   entry.batch = std::max(entry.batch, sender.durable_batch);
   if (!sender.address.empty()) {
-    entry.told_address = sender.address;
+    entry.announced_address = sender.address;
   }
   return absl::OkStatus();
 }
@@ -94,7 +94,7 @@ std::string AddressBook::Resolve(NodeId node_id) const {
     return "";
   }
   const Entry& entry = found->second;
-  return entry.told_address.empty() ? entry.state_address : entry.told_address;
+  return entry.announced_address.empty() ? entry.state_address : entry.announced_address;
 }
 
 }  // namespace quorate

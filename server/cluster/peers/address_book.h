@@ -50,7 +50,7 @@ class AddressBook {
 
  private:
   struct Entry;
-  static void BeginLife(Entry& entry, uint64_t boot);
+  static void StartNewBoot(Entry& entry, uint64_t boot);
 
   // Far above any sensible number of nodes: a peer must not grow the book by inventing ids.
   static constexpr size_t kEntriesMax = 65'536;
@@ -58,7 +58,7 @@ class AddressBook {
   struct Entry {
     std::string disk_id;  // from the cluster state, or else the first envelope; may be empty
     std::string state_address;
-    std::string told_address;  // as sent during `boot`; empty until then
+    std::string announced_address;  // as sent during `boot`; empty until then
     uint64_t boot = 0;
     uint64_t nonce = 0;  // 0 until an envelope of `boot` arrives
     // The highest durable batch seen from `boot`, and from earlier boots.

@@ -62,9 +62,9 @@ PeerConnection ConnectionFor(const Envelope& envelope) {
   }
 }
 
-std::string SealedBytesOf(const Envelope& envelope) {
+std::string EncodeWithChecksum(const Envelope& envelope) {
   std::string bytes;
-  bytes.reserve(envelope.ByteSizeLong() + kEnvelopeSealBytes);
+  bytes.reserve(envelope.ByteSizeLong() + kEnvelopeChecksumBytes);
   envelope.AppendToString(&bytes);
   SealEnvelope(&bytes);
   return bytes;
@@ -73,7 +73,7 @@ std::string SealedBytesOf(const Envelope& envelope) {
 // The address in a damaged envelope, which most likely is whole; empty when it cannot be found.
 // Parsed without the schema, since protobuf complains about damaged text on standard error.
 std::string SenderIn(std::string_view bytes) {
-  const size_t size = bytes.size() - std::min(bytes.size(), kEnvelopeSealBytes);
+  const size_t size = bytes.size() - std::min(bytes.size(), kEnvelopeChecksumBytes);
   google::protobuf::UnknownFieldSet fields;
   if (!fields.ParseFromArray(bytes.data(), static_cast<int>(size))) {
     return "";
@@ -173,15 +173,15 @@ void PeerMessenger::SendFilled(NodeId node_id, const std::string& address, Envel
   }
   envelope.set_to_node(node_id.value());
   envelope.set_durable_batch(log_->DurableBatch());
-  network_->SendOn(ConnectionFor(envelope), address, SealedBytesOf(envelope));
+  network_->SendOn(ConnectionFor(envelope), address, EncodeWithChecksum(envelope));
   if (envelope.has_heartbeat() && !node_id.IsZero()) {
     envelope.clear_heartbeat();
-    network_->KeepConnected(address, /*marker=*/SealedBytesOf(envelope));
+    network_->KeepConnected(address, /*marker=*/EncodeWithChecksum(envelope));
   }
 }
 
 void PeerMessenger::Receive(const std::string& bytes) {
-  const std::optional<std::string_view> sealed = OpenSealedEnvelope(bytes);
+  const std::optional<std::string_view> sealed = VerifyEnvelopeChecksum(bytes);
   if (!sealed) {
     DropDamaged(bytes);
     return;
@@ -259,7 +259,7 @@ bool PeerMessenger::Admit(Envelope& envelope) {
     return Drop(envelope, fmt::format("it is for node {}", envelope.to_node()));
   }
   if (own.cluster_id.empty() || envelope.cluster_id() != own.cluster_id) {
-    return AdmitStranger(envelope, own);
+    return AdmitNonMember(envelope, own);
   }
   if (envelope.from_node() == 0 || NodeId(envelope.from_node()) == own.node_id) {
     return Drop(envelope, fmt::format("its sender says it is node {}", envelope.from_node()));
@@ -283,7 +283,7 @@ bool PeerMessenger::Admit(Envelope& envelope) {
   return Drop(envelope, std::string(admitted.message()));
 }
 
-bool PeerMessenger::AdmitStranger(Envelope& envelope, const PeerSelf& own) {
+bool PeerMessenger::AdmitNonMember(Envelope& envelope, const PeerSelf& own) {
   envelope.clear_raft();
   if (IsAboutJoining(envelope)) {
     return true;

@@ -109,7 +109,7 @@ class PeerMessenger : public ReplicaTransport {
   void SendFilled(NodeId node_id, const std::string& address, internal::v1::Envelope& envelope);
   // Returns whether to deliver the envelope. Strips Raft messages that the sender may not send.
   [[nodiscard]] bool Admit(internal::v1::Envelope& envelope);
-  [[nodiscard]] bool AdmitStranger(internal::v1::Envelope& envelope, const PeerSelf& own);
+  [[nodiscard]] bool AdmitNonMember(internal::v1::Envelope& envelope, const PeerSelf& own);
   bool Drop(const internal::v1::Envelope& envelope, std::string_view reason);
   void DropDamaged(std::string_view bytes);
 

@@ -124,7 +124,7 @@ TEST_F(PeerMessengerTest, HeadsAreFilledAndRaftArrives) {
   ASSERT_EQ(network_.sent.size(), 1u);
   EXPECT_EQ(network_.sent[0].first, "peer") << "the address that the peer told";
   Envelope sent;
-  const auto opened = OpenSealedEnvelope(network_.sent[0].second);
+  const auto opened = VerifyEnvelopeChecksum(network_.sent[0].second);
   ASSERT_TRUE(opened);
   ASSERT_TRUE(sent.ParseFromString(std::string(*opened)));
   EXPECT_EQ(sent.from_node(), 1u);
@@ -192,7 +192,7 @@ TEST_F(PeerMessengerTest, ReportsOfMarksToPurgeAndOfStepsOfAChangeGoToDifferentR
 // Nodes of other versions check it. The figure is that of xxHash's XXH3_64bits.
 TEST_F(PeerMessengerTest, SealIsFixed) {
   EXPECT_EQ(Sealed(std::string(3000, 'e')).substr(3000),
-            std::string("\x37\x19\xd9\x8f\x79\x32\x7e\x5b", kEnvelopeSealBytes));
+            std::string("\x37\x19\xd9\x8f\x79\x32\x7e\x5b", kEnvelopeChecksumBytes));
 }
 
 TEST_F(PeerMessengerTest, EveryFlippedBitIsNoticed) {

@@ -28,25 +28,25 @@ void PeerStates::OnHeartbeat(const internal::v1::Envelope& envelope, absl::Statu
                   .refusal = std::move(refusal)};
 }
 
-bool PeerStates::HaveSpoken() const {
+bool PeerStates::HeardAllOrTimedOut() const {
   const MutexLock lock(&mutex_);
-  return awaited_.empty() || HadTimeToSpeak();
+  return awaited_.empty() || IsStartupWaitOver();
 }
 
 // Compares with the current view: a peer is no longer ahead once we have adopted its state.
-std::optional<PeerStates::Peer> PeerStates::Judge(const Heard& heard,
-                                                  const ClusterView& view) const {
+std::optional<PeerStates::Peer> PeerStates::Classify(const Heard& heard,
+                                                     const ClusterView& view) const {
   if (clock_->Now() - heard.at > dead_after_) {
     return std::nullopt;
   }
   Peer peer{.line = heard.mark ? heard.mark->line() : 0,
-            .tells_descent = heard.mark.has_value() || heard.epoch == 0,
+            .reports_descent = heard.mark.has_value() || heard.epoch == 0,
             .led = heard.leads ? std::optional(heard.at) : std::nullopt};
   if (heard.epoch > view.epoch()) {
     peer.refusal = heard.refusal;
-    peer.kinship = heard.refusal.ok() ? Kinship::kAhead : Kinship::kOther;
+    peer.relation = heard.refusal.ok() ? Relation::kAhead : Relation::kOther;
   } else if (heard.mark && IsOutsideDescent(*heard.mark, view.state())) {
-    peer.kinship = Kinship::kOther;
+    peer.relation = Relation::kOther;
   }
   return peer;
 }
@@ -55,7 +55,7 @@ std::map<NodeId, PeerStates::Peer> PeerStates::All(const ClusterView& view) cons
   std::map<NodeId, Peer> peers;
   const MutexLock lock(&mutex_);
   for (const auto& [node, heard] : heard_) {
-    if (auto peer = Judge(heard, view)) {
+    if (auto peer = Classify(heard, view)) {
       peers.emplace(node, *std::move(peer));
     }
   }
@@ -65,7 +65,7 @@ std::map<NodeId, PeerStates::Peer> PeerStates::All(const ClusterView& view) cons
 std::optional<PeerStates::Peer> PeerStates::Of(NodeId node, const ClusterView& view) const {
   const MutexLock lock(&mutex_);
   const auto found = heard_.find(node);
-  return found == heard_.end() ? std::nullopt : Judge(found->second, view);
+  return found == heard_.end() ? std::nullopt : Classify(found->second, view);
 }
 
 }  // namespace quorate

@@ -21,16 +21,16 @@ namespace quorate {
 class PeerStates {
  public:
   // How a peer's state relates to ours.
-  enum class Kinship : uint8_t {
+  enum class Relation : uint8_t {
     kOurs,   // the same state, or an ancestor of it
     kAhead,  // a higher epoch that we have not examined yet
     kOther,  // diverged: neither node accepts the other's state
   };
   struct Peer {
-    Kinship kinship = Kinship::kOurs;
+    Relation relation = Relation::kOurs;
     uint64_t line = 0;
     // True if the peer's version reports descent (state/lineage.h), or the peer has no state.
-    bool tells_descent = true;
+    bool reports_descent = true;
     // The time of its last heartbeat, if that claimed to lead a working meta group.
     std::optional<MonotonicTime> led{};
     // Why this node rejected the peer's state, or OK.
@@ -45,9 +45,9 @@ class PeerStates {
   void OnHeartbeat(const internal::v1::Envelope& envelope, absl::Status refusal);
 
   // Returns whether every node in the stored state has sent a heartbeat or timed out.
-  [[nodiscard]] bool HaveSpoken() const;
+  [[nodiscard]] bool HeardAllOrTimedOut() const;
   // Returns whether any live node, even an unknown one, has had time to send a heartbeat.
-  [[nodiscard]] bool HadTimeToSpeak() const { return HadTimeSince(started_); }
+  [[nodiscard]] bool IsStartupWaitOver() const { return HadTimeSince(started_); }
   [[nodiscard]] bool HadTimeSince(MonotonicTime since) const {
     return clock_->Now() - since > dead_after_;
   }
@@ -64,7 +64,7 @@ class PeerStates {
     absl::Status refusal;
   };
 
-  [[nodiscard]] std::optional<Peer> Judge(const Heard& heard, const ClusterView& view) const;
+  [[nodiscard]] std::optional<Peer> Classify(const Heard& heard, const ClusterView& view) const;
 
   const Clock* const clock_;
   const Duration dead_after_;

@@ -16,7 +16,7 @@ namespace {
 using internal::v1::Envelope;
 
 // Allows several attempts, and exceeds the round trip between nodes that can form a cluster.
-constexpr Duration kAnswerCountsFor = std::chrono::seconds(1);
+constexpr Duration kProbeReplyLifetime = std::chrono::seconds(1);
 
 absl::Status Refused(kv::v1::Reason reason, const std::string& message) {
   return MakeError(reason, kv::v1::OUTCOME_NOT_DONE, message);
@@ -26,13 +26,13 @@ absl::Status Refused(kv::v1::Reason reason, const std::string& message) {
 
 BootstrapProbe::BootstrapProbe(const Runtime& runtime, PeerMessenger* messenger,
                                std::string own_address, const std::vector<std::string>& join,
-                               const MembershipTiming& timing, uint64_t first_question)
+                               const MembershipTiming& timing, uint64_t first_request_id)
     : clock_(runtime.clock),
       control_(runtime.workers[0]),
       messenger_(messenger),
       own_address_(std::move(own_address)),
       timing_(timing),
-      next_question_(first_question) {
+      next_request_id_(first_request_id) {
   for (const std::string& address : join) {
     if (address != own_address_) {
       join_.push_back(address);
@@ -47,9 +47,9 @@ void BootstrapProbe::Ask(bool force, MonotonicTime until, Done done) {
   probed_ = now;
   left_out_at_.reset();
   if (force) {
-    left_out_at_ = now + std::min(kAnswerCountsFor, (until - now) / 2);
+    left_out_at_ = now + std::min(kProbeReplyLifetime, (until - now) / 2);
   }
-  questions_.clear();
+  targets_.clear();
   if (join_.empty()) {
     Finish(absl::OkStatus());
     return;
@@ -58,10 +58,10 @@ void BootstrapProbe::Ask(bool force, MonotonicTime until, Done done) {
 }
 
 void BootstrapProbe::Force() {
-  left_out_at_ = std::min(left_out_at_.value_or(until_), clock_->Now() + kAnswerCountsFor);
+  left_out_at_ = std::min(left_out_at_.value_or(until_), clock_->Now() + kProbeReplyLifetime);
 }
 
-void BootstrapProbe::AddQuestions(MonotonicTime now) {
+void BootstrapProbe::RefreshTargets(MonotonicTime now) {
   unresolved_.clear();
   std::set<std::string> addresses;
   for (const std::string& name : join_) {
@@ -72,15 +72,14 @@ void BootstrapProbe::AddQuestions(MonotonicTime now) {
     }
   }
   // A name may have lost an address since.
-  std::erase_if(questions_,
-                [&](const Question& each) { return addresses.erase(each.address) == 0; });
+  std::erase_if(targets_, [&](const Target& each) { return addresses.erase(each.address) == 0; });
   for (const std::string& address : addresses) {
-    Renew(&questions_.emplace_back(Question{.address = address}), now);
+    Renew(&targets_.emplace_back(Target{.address = address}), now);
   }
 }
 
-void BootstrapProbe::Renew(Question* question, MonotonicTime now) {
-  question->number = ++next_question_;
+void BootstrapProbe::Renew(Target* question, MonotonicTime now) {
+  question->number = ++next_request_id_;
   question->asked = now;
   question->answered = false;
 }
@@ -102,9 +101,9 @@ void BootstrapProbe::Probe(uint64_t round) {
     Finish(Unanswered());
     return;
   }
-  AddQuestions(now);
-  for (Question& question : questions_) {
-    if (now - question.asked >= kAnswerCountsFor) {
+  RefreshTargets(now);
+  for (Target& question : targets_) {
+    if (now - question.asked >= kProbeReplyLifetime) {
       question.missing = !question.answered;
       Renew(&question, now);
     }
@@ -120,7 +119,7 @@ void BootstrapProbe::Probe(uint64_t round) {
 
 absl::Status BootstrapProbe::Unanswered() const {
   std::vector<std::string> addresses = unresolved_;
-  for (const Question& question : questions_) {
+  for (const Target& question : targets_) {
     if (question.missing && !question.answered) {
       addresses.push_back(question.address);
     }
@@ -149,10 +148,10 @@ void BootstrapProbe::OnProbeRequest(const Envelope& envelope) {
 }
 
 void BootstrapProbe::OnProbeResponse(const Envelope& envelope) {
-  const auto asked = std::find_if(questions_.begin(), questions_.end(), [&](const Question& each) {
+  const auto asked = std::find_if(targets_.begin(), targets_.end(), [&](const Target& each) {
     return each.number == envelope.probe_response().question();
   });
-  if (!probing() || asked == questions_.end()) {
+  if (!probing() || asked == targets_.end()) {
     return;
   }
   const bool itself = envelope.disk_id() == messenger_->self().disk_id;
@@ -172,8 +171,8 @@ void BootstrapProbe::OnProbeResponse(const Envelope& envelope) {
     return;
   }
   asked->answered = true;
-  if (unresolved_.empty() && std::all_of(questions_.begin(), questions_.end(),
-                                         [](const Question& each) { return each.answered; })) {
+  if (unresolved_.empty() && std::all_of(targets_.begin(), targets_.end(),
+                                         [](const Target& each) { return each.answered; })) {
     Finish(absl::OkStatus());
   }
 }
@@ -182,7 +181,7 @@ void BootstrapProbe::Finish(const absl::Status& status) {
   if (!probing()) {
     return;
   }
-  questions_.clear();
+  targets_.clear();
   Done done = std::move(done_);
   done_ = nullptr;
   done(status);

@@ -35,7 +35,7 @@ class BootstrapProbe {
   // `own_address` is the advertised peer address; it is left out of `join`.
   BootstrapProbe(const Runtime& runtime, PeerMessenger* messenger, std::string own_address,
                  const std::vector<std::string>& join, const MembershipTiming& timing,
-                 uint64_t first_question);
+                 uint64_t first_request_id);
 
   // Starts probing; requires !probing(). Calls `done` once by `until`, possibly before returning.
   // On OK the caller must bootstrap within the same task. With `force`, nodes that do not reply
@@ -52,7 +52,7 @@ class BootstrapProbe {
   void OnProbeResponse(const internal::v1::Envelope& envelope);
 
  private:
-  struct Question {
+  struct Target {
     std::string address;
     uint64_t number = 0;
     MonotonicTime asked{};
@@ -61,9 +61,9 @@ class BootstrapProbe {
   };
 
   // Resolves the --join names again and keeps one request per address.
-  void AddQuestions(MonotonicTime now);
+  void RefreshTargets(MonotonicTime now);
   void Probe(uint64_t round);
-  void Renew(Question* question, MonotonicTime now);
+  void Renew(Target* question, MonotonicTime now);
   void Finish(const absl::Status& status);
   [[nodiscard]] absl::Status Unanswered() const;
 
@@ -74,8 +74,8 @@ class BootstrapProbe {
   std::vector<std::string> join_;
   const MembershipTiming timing_;
 
-  uint64_t next_question_;
-  std::vector<Question> questions_;           // one per address
+  uint64_t next_request_id_;
+  std::vector<Target> targets_;               // one per address
   std::vector<std::string> unresolved_;       // names in `join_`
   std::optional<MonotonicTime> left_out_at_;  // with `force`, when to skip silent nodes
   MonotonicTime probed_;                      // when Probe last ran

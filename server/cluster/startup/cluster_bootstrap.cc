@@ -69,7 +69,7 @@ void ClusterBootstrap::InitOnLoop(bool force, MonotonicTime deadline, Callback<I
   AddWaiter(true, until, std::move(done));
   bootstrap_probe_.Ask(force, until, [this](const absl::Status& status) {
     if (status.ok()) {
-      Found();
+      CreateCluster();
     } else {
       LogWarning("membership/init_refused", {{"why", std::string(status.message())}});
       Answer(status);
@@ -105,10 +105,10 @@ void ClusterBootstrap::Answer(const absl::Status& status) {
   }
 }
 
-void ClusterBootstrap::Found() {
+void ClusterBootstrap::CreateCluster() {
   const std::string cluster_id = DrawId(MixSeed(MixSeed(seed_, 3), parts_.own->identity().boot));
   parts_.own->Join(
-      cluster_id, kFounderNode, LocalMember::Told::kAtOnce, [this](const absl::Status& saved) {
+      cluster_id, kFounderNode, LocalMember::Announce::kAtOnce, [this](const absl::Status& saved) {
         if (!saved.ok()) {
           Answer(MakeError(
               kv::v1::REASON_STORE_POISONED, kv::v1::OUTCOME_UNKNOWN,
@@ -116,11 +116,11 @@ void ClusterBootstrap::Found() {
           return;
         }
         LogInfo("membership/founded", {{"cluster_id", HexId(parts_.own->identity().cluster_id)}});
-        GoOn();
+        StartMetaGroup();
       });
 }
 
-void ClusterBootstrap::GoOn() {
+void ClusterBootstrap::StartMetaGroup() {
   parts_.host->SetReplicas({FounderMetaSpec()});
   Propose();
 }

@@ -50,7 +50,7 @@ class ClusterBootstrap {
   // Calls `done` by the deadline. Thread-safe.
   void Init(bool force, MonotonicTime deadline, Callback<InitAnswer> done);
   // Runs the proposing phase, on a first node that has no cluster state yet.
-  void GoOn();
+  void StartMetaGroup();
   // Completes all pending Init calls, once the node has created or joined a cluster or failed to.
   void Answer(const absl::Status& status);
   // Stops all activity and fails pending Init calls.
@@ -75,7 +75,7 @@ class ClusterBootstrap {
 
   void InitOnLoop(bool force, MonotonicTime deadline, Callback<InitAnswer> done);
   void AddWaiter(bool created, MonotonicTime deadline, Callback<InitAnswer> done);
-  void Found();
+  void CreateCluster();
   void Propose();
 
   Clock* const clock_;

@@ -26,7 +26,7 @@ bool IsFinalRefusal(const absl::Status& status) {
 void JoinHandler::OnRequest(const internal::v1::Envelope& envelope, const ClusterView* view) {
   if (!envelope.cluster_id().empty() &&
       envelope.cluster_id() != parts_.own->identity().cluster_id) {
-    RefuseStranger(envelope);
+    RejectForeignNode(envelope);
     return;
   }
   const internal::v1::NodeRecord& record = envelope.join_request().node();
@@ -36,7 +36,7 @@ void JoinHandler::OnRequest(const internal::v1::Envelope& envelope, const Cluste
   if (parts_.meta->IsLedHere()) {
     const internal::v1::NodeRecord* known = FindNodeByDisk(view->state(), record.disk_id());
     if (known != nullptr && SameAnnouncement(*known, record)) {
-      LetIn(envelope, NodeId(known->node().node_id()));
+      ReplyAccepted(envelope, NodeId(known->node().node_id()));
     } else if (known != nullptr || envelope.from_node() == 0) {
       Propose(envelope);
     } else {
@@ -53,7 +53,7 @@ void JoinHandler::OnRequest(const internal::v1::Envelope& envelope, const Cluste
   parts_.messenger->Reply(envelope, std::move(answer));
 }
 
-void JoinHandler::RefuseStranger(const internal::v1::Envelope& envelope) {
+void JoinHandler::RejectForeignNode(const internal::v1::Envelope& envelope) {
   LogWarning("membership/stranger_refused",
              {{"address", envelope.from_address()}, {"cluster_id", HexId(envelope.cluster_id())}});
   internal::v1::Envelope answer = AnswerTo(envelope);
@@ -98,12 +98,12 @@ void JoinHandler::OnView(const ClusterView& view) {
       ++waiting;
       continue;
     }
-    LetIn(waiting->second, NodeId(known->node().node_id()));
+    ReplyAccepted(waiting->second, NodeId(known->node().node_id()));
     waiting = waiting_.erase(waiting);
   }
 }
 
-void JoinHandler::LetIn(const internal::v1::Envelope& envelope, NodeId node_id) {
+void JoinHandler::ReplyAccepted(const internal::v1::Envelope& envelope, NodeId node_id) {
   internal::v1::Envelope answer = AnswerTo(envelope);
   answer.mutable_join_response()->set_node_id(node_id.value());
   parts_.messenger->Reply(envelope, std::move(answer));

@@ -49,10 +49,10 @@ class JoinHandler {
  private:
   static constexpr size_t kWaitingMax = 256;
 
-  void RefuseStranger(const internal::v1::Envelope& envelope);
+  void RejectForeignNode(const internal::v1::Envelope& envelope);
   void Propose(const internal::v1::Envelope& envelope);
   void OnRefused(const std::string& disk_id, const absl::Status& status);
-  void LetIn(const internal::v1::Envelope& envelope, NodeId node_id);
+  void ReplyAccepted(const internal::v1::Envelope& envelope, NodeId node_id);
 
   Clock* const clock_;
   Executor* const control_;

@@ -12,7 +12,7 @@ namespace quorate {
 // `node` is the record that it would announce. A FAILED_PRECONDITION error names the remedy.
 [[nodiscard]] absl::Status CheckMatchesStoredState(const internal::v1::ClusterState& stored,
                                                    const kv::v1::Node& node,
-                                                   const std::string& folder);
+                                                   const std::string& data_dir);
 
 }  // namespace quorate
 

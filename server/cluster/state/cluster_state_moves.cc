@@ -84,7 +84,7 @@ absl::Status PlannedOnAnother(uint64_t planned, const PartitionPlacement& placem
 
 // A build that does not validate drains would end up with a different state. A removed node gets no
 // new meta replica, but may still have one.
-bool DoAllJudgeDrains(const ClusterState& state) {
+bool AllNodesValidateDrains(const ClusterState& state) {
   return std::all_of(state.nodes().begin(), state.nodes().end(), [&state](const auto& record) {
     const NodeId node_id(record.node().node_id());
     const bool applies = !record.node().removed() ||
@@ -216,8 +216,8 @@ bool LiesOn(const kv::v1::Keyspace& keyspace, NodeId node_id) {
 // The caller has checked that the other nodes can take the replicas, but two concurrent drains may
 // each pass that check, so repeat it here. A keyspace that already has too few nodes matters only
 // if it has replicas on this one, which would never finish draining.
-absl::Status CheckRoomWithout(const ClusterState& state, const kv::v1::Node& node) {
-  if (!DoAllJudgeDrains(state)) {
+absl::Status CheckEnoughNodesWithout(const ClusterState& state, const kv::v1::Node& node) {
+  if (!AllNodesValidateDrains(state)) {
     return absl::OkStatus();
   }
   const auto others = static_cast<uint32_t>(
@@ -452,7 +452,7 @@ absl::Status ApplySetNodeState(ClusterState* state, const internal::v1::SetNodeS
                                       change.node_id()));
     }
     if (change.drained() && !change.removed() && !node.drained()) {
-      if (absl::Status status = CheckRoomWithout(*state, node); !status.ok()) {
+      if (absl::Status status = CheckEnoughNodesWithout(*state, node); !status.ok()) {
         return status;
       }
     }

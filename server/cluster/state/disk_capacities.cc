@@ -37,10 +37,10 @@ DiskCapacities::DiskCapacities(const internal::v1::ClusterState& state, const No
   const NodeConditions nodes(state, sights);
   for (const internal::v1::NodeRecord& record : state.nodes()) {
     const NodeId node(record.node().node_id());
-    const ReportedDisk& told = nodes.SightOf(node).disk;
-    if (told.total_bytes > 0 && !record.node().drained() && !record.node().removed()) {
-      disks_[node] = {.total = VolumeBytes(told.total_bytes),
-                      .free = VolumeBytes(std::min(told.free_bytes, told.total_bytes))};
+    const ReportedDisk& reported = nodes.SightOf(node).disk;
+    if (reported.total_bytes > 0 && !record.node().drained() && !record.node().removed()) {
+      disks_[node] = {.total = VolumeBytes(reported.total_bytes),
+                      .free = VolumeBytes(std::min(reported.free_bytes, reported.total_bytes))};
     }
   }
   if (disks_.empty()) {
@@ -61,7 +61,7 @@ DiskCapacities::DiskCapacities(const internal::v1::ClusterState& state, const No
       }
     }
   }
-  any_has_room_ = std::any_of(disks_.begin(), disks_.end(), [&nodes](const auto& disk) {
+  any_has_space_ = std::any_of(disks_.begin(), disks_.end(), [&nodes](const auto& disk) {
     return BelowBound(disk.second) >= 0 && !nodes.SightOf(disk.first).IsLost();
   });
 }
@@ -110,7 +110,7 @@ int64_t DiskCapacities::BytesOf(uint64_t group_id) const {
   return found == bytes_.end() ? 0 : found->second;
 }
 
-NodeCapacity DiskCapacities::RoomOn(NodeId node) const {
+NodeCapacity DiskCapacities::CapacityOn(NodeId node) const {
   const auto found = disks_.find(node);
   if (found == disks_.end()) {
     return {};
@@ -118,20 +118,20 @@ NodeCapacity DiskCapacities::RoomOn(NodeId node) const {
   const Disk& disk = found->second;
   const int64_t as_guest = std::min(disk.total * kGuestPercentMax / 100 - disk.own, disk.free / 2);
   const int64_t last_resort = std::max(kEmptyReplicaBytes, as_guest);
-  return {.bytes = any_has_room_ ? BelowBound(disk) : std::max(BelowBound(disk), last_resort),
+  return {.bytes = any_has_space_ ? BelowBound(disk) : std::max(BelowBound(disk), last_resort),
           .last_resort_bytes = last_resort,
           .in_need_bytes = std::min(
               disk.free / 2, disk.total * kDiskPercentInNeedMax / 100 - (disk.total - disk.free))};
 }
 
-bool DiskCapacities::FitsBesideItself(NodeId node, uint64_t group_id) const {
+bool DiskCapacities::FitsRebuild(NodeId node, uint64_t group_id) const {
   return FitOn(node, group_id) != DiskFit::kNone || BytesOf(group_id) <= disks_.at(node).free / 2;
 }
 
 std::set<NodeId> DiskCapacities::FullNodes() const {
   std::set<NodeId> full;
   for (const auto& [node, disk] : disks_) {
-    if (RoomOn(node).FitOf(0) != DiskFit::kRoom) {
+    if (CapacityOn(node).FitOf(0) != DiskFit::kRoom) {
       full.insert(node);
     }
   }
@@ -140,7 +140,7 @@ std::set<NodeId> DiskCapacities::FullNodes() const {
 
 bool DiskCapacities::IsTight() const {
   return std::any_of(disks_.begin(), disks_.end(), [this](const auto& disk) {
-    return RoomOn(disk.first).FitOf(largest_) != DiskFit::kRoom;
+    return CapacityOn(disk.first).FitOf(largest_) != DiskFit::kRoom;
   });
 }
 

@@ -38,13 +38,13 @@ class DiskCapacities {
   // Returns the size of the group's largest known replica, or 0 if no disk is known.
   [[nodiscard]] int64_t BytesOf(uint64_t group_id) const;
   [[nodiscard]] bool IsInNeed(uint64_t group_id) const { return in_need_.contains(group_id); }
-  [[nodiscard]] NodeCapacity RoomOn(NodeId node) const;
+  [[nodiscard]] NodeCapacity CapacityOn(NodeId node) const;
   [[nodiscard]] DiskFit FitOn(NodeId node, uint64_t group_id) const {
-    return RoomOn(node).FitOf(BytesOf(group_id), IsInNeed(group_id));
+    return CapacityOn(node).FitOf(BytesOf(group_id), IsInNeed(group_id));
   }
   // A rebuilt replica coexists with the damaged one only briefly and adds no net usage, so it may
   // take half of the free space.
-  [[nodiscard]] bool FitsBesideItself(NodeId node, uint64_t group_id) const;
+  [[nodiscard]] bool FitsRebuild(NodeId node, uint64_t group_id) const;
   // Returns the nodes that have no space even for an empty replica.
   [[nodiscard]] std::set<NodeId> FullNodes() const;
   // Returns whether some replica does not fit on some node. If not, more space changes no plan.
@@ -68,7 +68,7 @@ class DiskCapacities {
   absl::flat_hash_map<uint64_t /*group*/, int64_t> bytes_;
   std::set<uint64_t /*group*/> in_need_;
   int64_t largest_ = 0;
-  bool any_has_room_ = false;
+  bool any_has_space_ = false;
 };
 
 }  // namespace quorate

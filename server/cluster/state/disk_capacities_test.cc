@@ -76,7 +76,7 @@ TEST_F(DiskRoomsTest, WhatBeginsAndWhatIsOnItsWayFitTogether) {
   EXPECT_THAT(Step(), IsEmpty());
   EXPECT_THAT(HeldUp(state_, sights_),
               AllOf(SizeIs(1), Each(Field(&BlockedPartition::why, HasSubstr("disk of node 4")))));
-  EXPECT_TRUE(LookAhead(state_, sights_).disks_are_tight);
+  EXPECT_TRUE(PlanReconciliation(state_, sights_).disks_are_tight);
   Use(4, 680);
   Step();
   EXPECT_THAT(Moving(), SizeIs(2)) << "80 % exactly";
@@ -116,14 +116,14 @@ TEST_F(DiskRoomsTest, AFullDiskThatHoldsNothingBackIsNoReasonToLookAgain) {
   Grow(3);
   Use(1, 0);
   Use(2, 900);
-  EXPECT_FALSE(LookAhead(state_, sights_).disks_are_tight);
+  EXPECT_FALSE(PlanReconciliation(state_, sights_).disks_are_tight);
 }
 
 TEST_F(DiskRoomsTest, WhatIsNotKnownStandsInNobodysWay) {
   DrainWith({900}, 0);
   Sight(4).disk = {};
   EXPECT_THAT(NextSteps(state_, sights_), SizeIs(1));
-  EXPECT_FALSE(LookAhead(state_, sights_).disks_are_tight);
+  EXPECT_FALSE(PlanReconciliation(state_, sights_).disks_are_tight);
   Use(4, 900);
   for (auto& [node, sight] : sights_) {
     sight.sizes = nullptr;

@@ -43,7 +43,7 @@ std::vector<std::string> MetaGroup::OfferChange(const internal::v1::ClusterComma
   if (!deltas.empty()) {
     encoded.push_back(deltas.front().SerializeAsString());
   }
-  keeper_->Offer(shared_, std::move(deltas), before == nullptr ? 0 : before->sum());
+  publisher_->Offer(shared_, std::move(deltas), before == nullptr ? 0 : before->sum());
   return encoded;
 }
 
@@ -63,7 +63,7 @@ void MetaGroup::RestoreCluster(const std::string& state) {
   shared_ = nullptr;
   if (state_.epoch() != 0) {
     shared_ = std::make_shared<const SharedState>(state_);
-    keeper_->Offer(shared_, {});
+    publisher_->Offer(shared_, {});
   }
 }
 

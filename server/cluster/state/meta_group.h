@@ -22,7 +22,7 @@ namespace quorate {
 class MetaGroup final : public ClusterApplier {
  public:
   // Every new state is offered to the publisher.
-  explicit MetaGroup(StatePublisher* keeper) : keeper_(keeper) {}
+  explicit MetaGroup(StatePublisher* publisher) : publisher_(publisher) {}
 
   absl::Status ApplyCluster(const internal::v1::ClusterCommand& command,
                             std::string* new_state) override;
@@ -36,7 +36,7 @@ class MetaGroup final : public ClusterApplier {
   // Returns the encoded delta, if there is one.
   std::vector<std::string> OfferChange(const internal::v1::ClusterCommand& command);
 
-  StatePublisher* const keeper_;
+  StatePublisher* const publisher_;
   internal::v1::ClusterState state_;
   // An immutable copy of `state_`, or null before the first state.
   std::shared_ptr<const SharedState> shared_;

@@ -17,35 +17,35 @@ using kv::v1::PartitionPlacement;
 using kv::v1::ReplicaRef;
 using Replicas = google::protobuf::RepeatedPtrField<ReplicaRef>;
 
-struct Wish {
+struct VoterGoal {
   MetaNodes nodes;
   size_t wanted = 0;
 };
 
-Wish WishFor(const ClusterState& state, const Replicas& voters, const NodeConditions& standings,
-             const DiskCapacities& rooms) {
-  Wish wish;
-  wish.nodes.full = rooms.FullNodes();
+VoterGoal VoterGoalFor(const ClusterState& state, const Replicas& voters,
+                       const NodeConditions& conditions, const DiskCapacities& disks) {
+  VoterGoal goal;
+  goal.nodes.full = disks.FullNodes();
   size_t staying = 0;
   for (const internal::v1::NodeRecord& record : state.nodes()) {
     const kv::v1::Node& node = record.node();
     const NodeId node_id(node.node_id());
     const PlacementNode placed{.node_id = node_id, .zone = node.zone(), .weight = node.weight()};
-    const bool alive = standings.SightOf(node_id).IsThere();
+    const bool alive = conditions.SightOf(node_id).IsAvailable();
     const bool leaves = node.drained() || node.removed();
     staying += leaves ? 0 : 1;
     if (ReplicaOn(node_id, voters) != nullptr) {
       // Silent ones as well: a voter that is restarted keeps its place.
-      (leaves ? wish.nodes.leaving : wish.nodes.voters).push_back(placed);
+      (leaves ? goal.nodes.leaving : goal.nodes.voters).push_back(placed);
       if (!alive) {
-        wish.nodes.silent.insert(node_id);
+        goal.nodes.silent.insert(node_id);
       }
     } else if (alive && !leaves) {
-      wish.nodes.candidates.push_back(placed);
+      goal.nodes.candidates.push_back(placed);
     }
   }
-  wish.wanted = MetaVotersWanted(staying);
-  return wish;
+  goal.wanted = MetaVotersWanted(staying);
+  return goal;
 }
 
 BeginMove Begin(const PartitionPlacement& meta, const Replicas& voters, const MetaChange& change) {
@@ -76,24 +76,24 @@ std::optional<BeginMove> Due(const PartitionPlacement& meta, const Replicas& vot
 }  // namespace
 
 std::optional<BeginMove> MetaStep(const ClusterState& state, const NodeSights& sights,
-                                  const DiskCapacities& rooms) {
+                                  const DiskCapacities& disks) {
   const PartitionPlacement meta = *PlacementOf(state, kMetaGroup.value());
   const NodeConditions nodes(state, sights);
   if (meta.coming().empty()) {
-    const Wish wish = WishFor(state, meta.replicas(), nodes, rooms);
-    return Due(meta, meta.replicas(), NextMetaChange(wish.nodes, wish.wanted), nodes);
+    const VoterGoal goal = VoterGoalFor(state, meta.replicas(), nodes, disks);
+    return Due(meta, meta.replicas(), NextMetaChange(goal.nodes, goal.wanted), nodes);
   }
   const ReplicaRef* const newcomer = Retractable(meta);
   if (newcomer == nullptr || nodes.IsFit(*newcomer) || !nodes.IsDrained(*newcomer)) {
     return std::nullopt;
   }
   // Only that one may leave now, for another one, or for none where there are enough without it.
-  Wish wish = WishFor(state, meta.coming(), nodes, rooms);
+  VoterGoal goal = VoterGoalFor(state, meta.coming(), nodes, disks);
   const NodeId lost(newcomer->node_id());
-  std::erase_if(wish.nodes.leaving, [lost](const auto& node) { return node.node_id != lost; });
-  const MetaChange change = wish.nodes.voters.size() >= wish.wanted
+  std::erase_if(goal.nodes.leaving, [lost](const auto& node) { return node.node_id != lost; });
+  const MetaChange change = goal.nodes.voters.size() >= goal.wanted
                                 ? MetaChange{.leaves = {lost}}
-                                : NextMetaChange(wish.nodes, wish.wanted);
+                                : NextMetaChange(goal.nodes, goal.wanted);
   return Due(meta, meta.coming(), change, nodes);
 }
 

@@ -74,7 +74,7 @@ class Choice {
         levels_(std::max(LevelsOf(voters_), LevelsOf(candidates_))) {}
 
   // Adds the best candidate as a voter.
-  void Come() {
+  void AddVoter() {
     const auto order = [this](const PlacementNode& node) {
       return std::pair(full_.contains(node.node_id), Unevenness(With(voters_, node), levels_));
     };
@@ -90,7 +90,7 @@ class Choice {
   }
 
   // Removes a voter from a drained node, preferring unreachable ones.
-  void GiveWay() { Leave(&leaving_, BestToLeave(leaving_)); }
+  void RemoveLeaving() { Leave(&leaving_, BestToLeave(leaving_)); }
 
   // Silent ones first, then those that are leaving anyway.
   void Shrink() {
@@ -157,8 +157,8 @@ MetaChange NextMetaChange(const MetaNodes& nodes, size_t wanted) {
   const size_t stay = nodes.voters.size();
   const size_t all = stay + nodes.leaving.size();
   if (stay < wanted && !nodes.leaving.empty() && !nodes.candidates.empty()) {
-    choice.Come();
-    choice.GiveWay();
+    choice.AddVoter();
+    choice.RemoveLeaving();
   } else if (all > wanted) {
     for (size_t i = 0; i < std::min<size_t>(2, all - wanted); ++i) {
       choice.Shrink();
@@ -166,7 +166,7 @@ MetaChange NextMetaChange(const MetaNodes& nodes, size_t wanted) {
   } else if (const size_t missing = all % 2 == 0 ? 1 : 2;
              all < wanted && nodes.candidates.size() >= missing) {
     for (size_t i = 0; i < missing; ++i) {
-      choice.Come();
+      choice.AddVoter();
     }
   } else {
     choice.Exchange();

@@ -19,7 +19,7 @@ using kv::v1::ReplicaRef;
 using Replicas = google::protobuf::RepeatedPtrField<ReplicaRef>;
 
 // A placeholder incarnation, above all real ones.
-constexpr uint64_t kMadeUp = std::numeric_limits<uint64_t>::max() / 2;
+constexpr uint64_t kPlaceholderIncarnation = std::numeric_limits<uint64_t>::max() / 2;
 
 bool IsIn(const ReplicaRef& replica, const Replicas& replicas) {
   return std::any_of(replicas.begin(), replicas.end(), [&replica](const ReplicaRef& other) {
@@ -74,7 +74,7 @@ std::string WhyTooFewOwners(const Keyspace& keyspace, const PartitionPlacement& 
     left += nodes.IsRemoved(owner) ? 0 : 1;
     readable += nodes.IsFit(owner) ? 1 : 0;
     // A damaged owner rejects all requests, so it counts too.
-    refusing += nodes.SightOf(owner).IsThere() ? 1 : 0;
+    refusing += nodes.SightOf(owner).IsAvailable() ? 1 : 0;
   }
   const FormerOwnersNeeded needed = FormerOwnersNeededBy(keyspace, moving, left);
   if (readable >= needed.to_read && refusing >= needed.to_refuse) {
@@ -105,12 +105,12 @@ std::string NamesOf(std::vector<NodeId> nodes) {
 PartitionPlacement AsBegun(const Keyspace* keyspace, const PartitionPlacement& placement,
                            const internal::v1::BeginMove& begin) {
   if (placement.coming().empty()) {
-    return WithMove(placement, begin, kMadeUp);
+    return WithMove(placement, begin, kPlaceholderIncarnation);
   }
   PartitionPlacement settled = placement;
   *settled.mutable_replicas() = placement.coming();
   settled.clear_coming();
-  PartitionPlacement begun = WithMove(settled, begin, kMadeUp);
+  PartitionPlacement begun = WithMove(settled, begin, kPlaceholderIncarnation);
   const bool is_quorum = keyspace != nullptr && IsQuorum(*keyspace);
   const bool goes_on_from_coming =
       WasCancelled(placement) || (!is_quorum && Rebuilt(placement) != nullptr);

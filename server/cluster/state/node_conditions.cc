@@ -15,8 +15,8 @@ const NodeObservation& Unseen() {
 NodeConditions::NodeConditions(const internal::v1::ClusterState& state, const NodeSights& sights) {
   for (const internal::v1::NodeRecord& record : state.nodes()) {
     const NodeId node(record.node().node_id());
-    const auto sight = sights.find(node);
-    nodes_[node] = {.sight = sight == sights.end() ? &Unseen() : &sight->second,
+    const auto seen = sights.find(node);
+    nodes_[node] = {.seen = seen == sights.end() ? &Unseen() : &seen->second,
                     .drained = record.node().drained() || record.node().removed(),
                     .removed = record.node().removed()};
   }
@@ -47,8 +47,8 @@ uint64_t NodeConditions::BytesOf(const kv::v1::PartitionPlacement& placement) co
 std::set<NodeId> NodeConditions::FreeFor(
     const google::protobuf::RepeatedPtrField<kv::v1::ReplicaRef>& replicas) const {
   std::set<NodeId> free;
-  for (const auto& [node, standing] : nodes_) {
-    if (standing.sight->IsThere() && !standing.drained) {
+  for (const auto& [node, condition] : nodes_) {
+    if (condition.seen->IsAvailable() && !condition.drained) {
       free.insert(node);
     }
   }
@@ -58,8 +58,8 @@ std::set<NodeId> NodeConditions::FreeFor(
   return free;
 }
 
-const NodeConditions::Standing& NodeConditions::Of(NodeId node) const {
-  static const Standing unknown{.sight = &Unseen()};
+const NodeConditions::Condition& NodeConditions::Of(NodeId node) const {
+  static const Condition unknown{.seen = &Unseen()};
   const auto found = nodes_.find(node);
   return found == nodes_.end() ? unknown : found->second;
 }

@@ -36,7 +36,7 @@ struct NodeObservation {
   std::map<uint64_t /*incarnation*/, uint64_t> arrived{};
 
   // Returns whether its replicas can work. A node with a failed store only sends heartbeats.
-  [[nodiscard]] bool IsThere() const { return alive && !disk.failed; }
+  [[nodiscard]] bool IsAvailable() const { return alive && !disk.failed; }
   // Nothing should be placed on a lost node, or wait for it.
   [[nodiscard]] bool IsLost() const { return gone || disk.failed; }
 
@@ -51,7 +51,7 @@ class NodeConditions {
  public:
   NodeConditions(const internal::v1::ClusterState& state, const NodeSights& sights);
 
-  [[nodiscard]] const NodeObservation& SightOf(NodeId node) const { return *Of(node).sight; }
+  [[nodiscard]] const NodeObservation& SightOf(NodeId node) const { return *Of(node).seen; }
   [[nodiscard]] const NodeObservation& SightOf(const kv::v1::ReplicaRef& replica) const {
     return SightOf(NodeId(replica.node_id()));
   }
@@ -78,7 +78,7 @@ class NodeConditions {
   }
   // Returns whether the replica is available and not known to be damaged.
   [[nodiscard]] bool IsFit(const kv::v1::ReplicaRef& replica) const {
-    return SightOf(replica).IsThere() && !IsDamaged(replica);
+    return SightOf(replica).IsAvailable() && !IsDamaged(replica);
   }
   // Like IsFit, but also requires a recent report from the node that confirms it.
   [[nodiscard]] bool IsSound(const kv::v1::ReplicaRef& replica) const {
@@ -86,19 +86,20 @@ class NodeConditions {
   }
   // Returns whether the replica takes part in its group, even if some value is damaged.
   [[nodiscard]] bool Votes(const kv::v1::ReplicaRef& replica) const {
-    return SightOf(replica).IsThere() && !SightOf(replica).silent.contains(replica.incarnation());
+    return SightOf(replica).IsAvailable() &&
+           !SightOf(replica).silent.contains(replica.incarnation());
   }
 
  private:
-  struct Standing {
-    const NodeObservation* sight = nullptr;  // never null
+  struct Condition {
+    const NodeObservation* seen = nullptr;  // never null
     bool drained = false;
     bool removed = false;
   };
 
-  [[nodiscard]] const Standing& Of(NodeId node) const;
+  [[nodiscard]] const Condition& Of(NodeId node) const;
 
-  absl::flat_hash_map<NodeId, Standing> nodes_;
+  absl::flat_hash_map<NodeId, Condition> nodes_;
 };
 
 }  // namespace quorate

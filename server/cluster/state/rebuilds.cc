@@ -16,7 +16,7 @@ using kv::v1::ReplicaRef;
 using Replicas = google::protobuf::RepeatedPtrField<ReplicaRef>;
 
 // Of a group's replicas, the one to be rebuilt, if the others can do without it.
-struct Patient {
+struct RebuildCandidate {
   const ReplicaRef* replica = nullptr;  // null: none
   bool votes = false;
   bool fits = false;  // on its disk
@@ -26,33 +26,33 @@ struct Patient {
 
 // If `only` is set, no other replica may be chosen. Replicas that fit on their disks come first.
 template <class Fits>
-Patient PatientOf(const Replicas& replicas, const ReplicaRef* only, const NodeConditions& nodes,
-                  const Fits& fits) {
-  Patient patient;
+RebuildCandidate ChooseRebuildCandidate(const Replicas& replicas, const ReplicaRef* only,
+                                        const NodeConditions& nodes, const Fits& fits) {
+  RebuildCandidate candidate;
   for (const ReplicaRef& replica : replicas) {
-    if (!nodes.SightOf(replica).IsThere()) {
+    if (!nodes.SightOf(replica).IsAvailable()) {
       continue;
     }
     const bool votes = nodes.SightOf(replica).reported && nodes.Votes(replica);
-    patient.others_voting += votes ? 1 : 0;
-    patient.sound += nodes.IsSound(replica) ? 1 : 0;
+    candidate.others_voting += votes ? 1 : 0;
+    candidate.sound += nodes.IsSound(replica) ? 1 : 0;
     const bool may_leave = only == nullptr || only->incarnation() == replica.incarnation();
     if (nodes.IsDamaged(replica) && may_leave && !nodes.IsDrained(replica) &&
-        (patient.replica == nullptr ||
-         (fits(replica) == patient.fits ? patient.votes : !patient.fits))) {
-      patient.fits = fits(replica);
-      patient.replica = &replica;
-      patient.votes = votes;
+        (candidate.replica == nullptr ||
+         (fits(replica) == candidate.fits ? candidate.votes : !candidate.fits))) {
+      candidate.fits = fits(replica);
+      candidate.replica = &replica;
+      candidate.votes = votes;
     }
   }
-  patient.others_voting -= patient.votes ? 1 : 0;
-  return patient;
+  candidate.others_voting -= candidate.votes ? 1 : 0;
+  return candidate;
 }
 
 }  // namespace
 
 Rebuild RebuildOf(const kv::v1::Keyspace* keyspace, const PartitionPlacement& placement,
-                  const NodeConditions& nodes, const DiskCapacities& rooms) {
+                  const NodeConditions& nodes, const DiskCapacities& disks) {
   // While another move is open, only its incoming replica may be replaced.
   const ReplicaRef* const only = Retractable(placement);
   const bool open = placement.coming_size() > 0;
@@ -60,28 +60,29 @@ Rebuild RebuildOf(const kv::v1::Keyspace* keyspace, const PartitionPlacement& pl
     return {};
   }
   const Replicas& replicas = open ? placement.coming() : placement.replicas();
-  const Patient patient = PatientOf(replicas, only, nodes, [&](const ReplicaRef& replica) {
-    return rooms.FitsBesideItself(NodeId(replica.node_id()), placement.group_id());
-  });
-  if (patient.replica == nullptr) {
+  const RebuildCandidate candidate =
+      ChooseRebuildCandidate(replicas, only, nodes, [&](const ReplicaRef& replica) {
+        return disks.FitsRebuild(NodeId(replica.node_id()), placement.group_id());
+      });
+  if (candidate.replica == nullptr) {
     return {};
   }
   BeginMove begin;
   begin.set_group_id(placement.group_id());
   begin.set_placement_epoch(placement.epoch());
-  begin.add_leaving(patient.replica->incarnation());
-  begin.add_to_nodes(patient.replica->node_id());
+  begin.add_leaving(candidate.replica->incarnation());
+  begin.add_to_nodes(candidate.replica->node_id());
   std::string why;
   if (replicas.size() <= 2) {
     why = "there are too few to do so beside it. Move it to another node (kvctl partition move)";
   } else if (keyspace != nullptr && IsQuorum(*keyspace)) {
     why = WhyMoveCannotEnd(keyspace, AsBegun(keyspace, placement, begin), nodes);
-  } else if (patient.sound == 0 || patient.others_voting <= replicas.size() / 2) {
+  } else if (candidate.sound == 0 || candidate.others_voting <= replicas.size() / 2) {
     why =
         "the others that are there make no majority with a sound one among them: bring back "
         "those that are away";
   }
-  if (why.empty() && !patient.fits) {
+  if (why.empty() && !candidate.fits) {
     why =
         "its disk is too full for a second one beside it. Make room there, or move it to another "
         "node (kvctl partition move)";
@@ -90,7 +91,7 @@ Rebuild RebuildOf(const kv::v1::Keyspace* keyspace, const PartitionPlacement& pl
     return {.begin = std::move(begin)};
   }
   return {.why_not = fmt::format("its replica on node {} is damaged, and cannot be rebuilt: {}",
-                                 patient.replica->node_id(), why)};
+                                 candidate.replica->node_id(), why)};
 }
 
 }  // namespace quorate

@@ -26,7 +26,7 @@ struct Rebuild {
 // `keyspace` is null for the meta group.
 [[nodiscard]] Rebuild RebuildOf(const kv::v1::Keyspace* keyspace,
                                 const kv::v1::PartitionPlacement& placement,
-                                const NodeConditions& nodes, const DiskCapacities& rooms);
+                                const NodeConditions& nodes, const DiskCapacities& disks);
 
 }  // namespace quorate
 

@@ -41,10 +41,10 @@ std::vector<ReplicaRef> AllOnlyIn(const Replicas& a, const Replicas& b) {
 int WorstOf(const std::vector<ReplicaRef>& replicas, const NodeConditions& nodes) {
   int worst = 3;
   for (const ReplicaRef& replica : replicas) {
-    const int there = !nodes.SightOf(replica).IsThere() ? 0
-                      : !nodes.Votes(replica)           ? 1
-                      : !nodes.IsFit(replica)           ? 2
-                                                        : 3;
+    const int there = !nodes.SightOf(replica).IsAvailable() ? 0
+                      : !nodes.Votes(replica)               ? 1
+                      : !nodes.IsFit(replica)               ? 2
+                                                            : 3;
     worst = std::min(worst, there);
   }
   return worst;
@@ -53,7 +53,7 @@ int WorstOf(const std::vector<ReplicaRef>& replicas, const NodeConditions& nodes
 // A cancelled move is itself a move, so both sides are compared to avoid cancelling back and forth.
 // `keyspace` is null for the meta group.
 bool ShouldCancel(const Keyspace* keyspace, const PartitionPlacement& move,
-                  const NodeConditions& nodes, const DiskCapacities& rooms) {
+                  const NodeConditions& nodes, const DiskCapacities& disks) {
   const std::vector<ReplicaRef> coming = AllOnlyIn(move.coming(), move.replicas());
   const std::vector<ReplicaRef> leaving = AllOnlyIn(move.replicas(), move.coming());
   const auto lost = [&](const ReplicaRef& replica) {
@@ -82,7 +82,7 @@ bool ShouldCancel(const Keyspace* keyspace, const PartitionPlacement& move,
     std::set<NodeId> free = nodes.FreeFor(move.replicas());
     // Incoming replicas already have their space reserved.
     std::erase_if(free, [&](NodeId node) {
-      return rooms.FitOn(node, move.group_id()) == DiskFit::kNone &&
+      return disks.FitOn(node, move.group_id()) == DiskFit::kNone &&
              ReplicaOn(node, move.coming()) == nullptr;
     });
     const size_t places = std::min(coming.size(), free.size());
@@ -101,20 +101,20 @@ bool ShouldCancel(const Keyspace* keyspace, const PartitionPlacement& move,
 }
 
 // Builds the plan of one pass.
-class Look {
+class ReconcilePass {
  public:
   // The arguments must outlive this object.
-  Look(const ClusterState& state, const NodeSights& sights, const DiskCapacities& rooms)
+  ReconcilePass(const ClusterState& state, const NodeSights& sights, const DiskCapacities& disks)
       : state_(state),
-        sights_(sights),
+        observed_(sights),
         nodes_(state, sights),
-        rooms_(rooms),
+        disks_(disks),
         meta_(*PlacementOf(state, kMetaGroup.value())),
-        meta_step_(MetaStep(state, sights, rooms_)),
-        mendings_(MendingsOf(state, sights, rooms_)) {
-    for (const Replacement& mending : mendings_) {
-      if (mending.rank == 2 && mending.begin) {
-        exchanges_[mending.placement->group_id()] = &mending;
+        meta_step_(MetaStep(state, sights, disks_)),
+        replacements_(MendingsOf(state, sights, disks_)) {
+    for (const Replacement& replacement : replacements_) {
+      if (replacement.rank == 2 && replacement.begin) {
+        exchanges_[replacement.placement->group_id()] = &replacement;
       }
     }
   }
@@ -127,15 +127,15 @@ class Look {
     });
     AddRebuilds();
     AddMetaStep();
-    AddMendings();
-    ReconcilePlan outlook;
-    for (auto& [group, held_up] : held_up_) {
+    AddReplacements();
+    ReconcilePlan plan;
+    for (auto& [group, blocked] : blocked_) {
       if (!steps_.Touches(group)) {
-        outlook.held_up.push_back(std::move(held_up));
+        plan.blocked.push_back(std::move(blocked));
       }
     }
-    outlook.steps = steps_.Take();
-    return outlook;
+    plan.steps = steps_.Take();
+    return plan;
   }
 
  private:
@@ -150,9 +150,9 @@ class Look {
     }
   }
 
-  void HoldUp(const Keyspace* keyspace, const PartitionPlacement& placement, std::string why) {
+  void MarkBlocked(const Keyspace* keyspace, const PartitionPlacement& placement, std::string why) {
     if (!why.empty()) {
-      held_up_.try_emplace(placement.group_id(),
+      blocked_.try_emplace(placement.group_id(),
                            BlockedPartition{.keyspace = keyspace == nullptr ? "" : keyspace->name(),
                                             .partition = placement.partition(),
                                             .why = std::move(why)});
@@ -160,14 +160,14 @@ class Look {
   }
 
   void AddOpen(const Keyspace* keyspace, const PartitionPlacement& move) {
-    if (ShouldCancel(keyspace, move, nodes_, rooms_)) {
+    if (ShouldCancel(keyspace, move, nodes_, disks_)) {
       steps_.Cancel(move);
     }
     std::string why = WhyMoveCannotEnd(keyspace, move, nodes_);
     if (why.empty()) {
       steps_.CountOpen(move);
     }
-    HoldUp(keyspace, move, std::move(why));
+    MarkBlocked(keyspace, move, std::move(why));
   }
 
   // The damaged replica is about to leave for a better zone: it is not copied twice.
@@ -175,12 +175,12 @@ class Look {
     const auto exchange = exchanges_.find(rebuild.group_id());
     return exchange != exchanges_.end() &&
            exchange->second->begin->leaving(0) == rebuild.leaving(0) &&
-           steps_.HasRoom(exchange->second->nodes);
+           steps_.IsBelowMoveLimit(exchange->second->nodes);
   }
 
   void AddRebuilds() {
-    const bool any = std::any_of(sights_.begin(), sights_.end(),
-                                 [](const auto& sight) { return !sight.second.damaged.empty(); });
+    const bool any = std::any_of(observed_.begin(), observed_.end(),
+                                 [](const auto& seen) { return !seen.second.damaged.empty(); });
     if (!any) {
       return;
     }
@@ -189,16 +189,16 @@ class Look {
       if (keyspace == nullptr && meta_step_) {
         return;
       }
-      Rebuild rebuild = RebuildOf(keyspace, placement, nodes_, rooms_);
+      Rebuild rebuild = RebuildOf(keyspace, placement, nodes_, disks_);
       if (rebuild.begin) {
         const NodeId node(rebuild.begin->to_nodes(0));
         if (!nodes_.SightOf(node).silent.contains(rebuild.begin->leaving(0)) &&
             IsLeavingNow(*rebuild.begin)) {
           return;
         }
-        steps_.BeginWithRoom(*std::move(rebuild.begin), {node});
+        steps_.BeginWithinLimits(*std::move(rebuild.begin), {node});
       }
-      HoldUp(keyspace, placement, std::move(rebuild.why_not));
+      MarkBlocked(keyspace, placement, std::move(rebuild.why_not));
     });
   }
 
@@ -209,46 +209,47 @@ class Look {
     }
     for (const ReplicaRef& voter : meta_.replicas()) {
       if (meta_.coming().empty() && nodes_.IsDrained(voter)) {
-        HoldUp(nullptr, meta_,
-               fmt::format("a voter of the cluster state is to leave node {}, and no other node is "
-                           "there to take its place: start one",
-                           voter.node_id()));
+        MarkBlocked(
+            nullptr, meta_,
+            fmt::format("a voter of the cluster state is to leave node {}, and no other node is "
+                        "there to take its place: start one",
+                        voter.node_id()));
       }
     }
   }
 
-  void AddMendings() {
-    for (Replacement& mending : mendings_) {
-      if (mending.begin) {
-        steps_.BeginWithRoom(*std::move(mending.begin), mending.nodes);
+  void AddReplacements() {
+    for (Replacement& replacement : replacements_) {
+      if (replacement.begin) {
+        steps_.BeginWithinLimits(*std::move(replacement.begin), replacement.nodes);
       }
-      HoldUp(mending.keyspace, *mending.placement, std::move(mending.why_not));
+      MarkBlocked(replacement.keyspace, *replacement.placement, std::move(replacement.why_not));
     }
   }
 
   const ClusterState& state_;
-  const NodeSights& sights_;
+  const NodeSights& observed_;
   const NodeConditions nodes_;
-  const DiskCapacities& rooms_;
+  const DiskCapacities& disks_;
   const PartitionPlacement meta_;
   std::optional<internal::v1::BeginMove> meta_step_;
-  std::vector<Replacement> mendings_;
+  std::vector<Replacement> replacements_;
   // The moves that would improve a group's zone spread now.
   std::map<uint64_t /*group*/, const Replacement*> exchanges_;
-  StepList steps_{rooms_};
-  std::map<uint64_t /*group*/, BlockedPartition> held_up_;
+  StepList steps_{disks_};
+  std::map<uint64_t /*group*/, BlockedPartition> blocked_;
 };
 
 }  // namespace
 
-ReconcilePlan LookAhead(const ClusterState& state, const NodeSights& sights) {
-  const DiskCapacities rooms(state, sights);
-  ReconcilePlan outlook = Look(state, sights, rooms).Take();
-  if (outlook.steps.empty() && rooms.IsTight()) {
+ReconcilePlan PlanReconciliation(const ClusterState& state, const NodeSights& sights) {
+  const DiskCapacities disks(state, sights);
+  ReconcilePlan plan = ReconcilePass(state, sights, disks).Take();
+  if (plan.steps.empty() && disks.IsTight()) {
     const DiskCapacities boundless(state, {});
-    outlook.disks_are_tight = !Look(state, sights, boundless).Take().steps.empty();
+    plan.disks_are_tight = !ReconcilePass(state, sights, boundless).Take().steps.empty();
   }
-  return outlook;
+  return plan;
 }
 
 }  // namespace quorate

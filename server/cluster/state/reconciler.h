@@ -24,7 +24,7 @@ struct BlockedPartition {
 struct ReconcilePlan {
   // The changes to propose. Empty if nothing needs doing or nothing can be done now.
   std::vector<internal::v1::ClusterCommand> steps{};
-  std::vector<BlockedPartition> held_up{};  // in the state's order, without duplicates
+  std::vector<BlockedPartition> blocked{};  // in the state's order, without duplicates
   // True if there are no steps, but more disk space would allow some.
   bool disks_are_tight = false;
 };
@@ -41,16 +41,16 @@ struct ReconcilePlan {
 // Blocked work delays nothing else: a move begins only if it can complete (move_end.h), and a stuck
 // move does not count against any node's limit. A move also needs disk space to begin
 // (disk_capacities.h), but then continues regardless, so that fluctuating usage cancels nothing.
-[[nodiscard]] ReconcilePlan LookAhead(const internal::v1::ClusterState& state,
-                                      const NodeSights& sights);
+[[nodiscard]] ReconcilePlan PlanReconciliation(const internal::v1::ClusterState& state,
+                                               const NodeSights& sights);
 
 [[nodiscard]] inline std::vector<internal::v1::ClusterCommand> NextSteps(
     const internal::v1::ClusterState& state, const NodeSights& sights) {
-  return LookAhead(state, sights).steps;
+  return PlanReconciliation(state, sights).steps;
 }
 [[nodiscard]] inline std::vector<BlockedPartition> HeldUp(const internal::v1::ClusterState& state,
                                                           const NodeSights& sights) {
-  return LookAhead(state, sights).held_up;
+  return PlanReconciliation(state, sights).blocked;
 }
 
 }  // namespace quorate

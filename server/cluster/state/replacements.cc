@@ -21,15 +21,15 @@ using kv::v1::Keyspace;
 using kv::v1::PartitionPlacement;
 using kv::v1::ReplicaRef;
 
-PlacedKeyspace AsPlaced(const Keyspace& keyspace, const DiskCapacities& rooms) {
+PlacedKeyspace AsPlaced(const Keyspace& keyspace, const DiskCapacities& disks) {
   PlacedKeyspace placed{.keyspace_id = keyspace.keyspace_id(),
                         .replicas = keyspace.policy().replicas(),
                         .partitions = {}};
   placed.partitions.reserve(static_cast<size_t>(keyspace.partitions_size()));
   for (const PartitionPlacement& placement : keyspace.partitions()) {
     placed.partitions.push_back(OwnersInTheEnd(placement));
-    placed.bytes.push_back(rooms.BytesOf(placement.group_id()));
-    if (rooms.IsInNeed(placement.group_id())) {
+    placed.bytes.push_back(disks.BytesOf(placement.group_id()));
+    if (disks.IsInNeed(placement.group_id())) {
       placed.in_need.insert(static_cast<uint32_t>(placed.partitions.size() - 1));
     }
   }
@@ -47,12 +47,12 @@ using Needs = std::map<std::pair<uint64_t /*keyspace*/, uint32_t /*partition*/>,
 
 Needs NeedsIn(ReplacementPlan plan) {
   Needs needs;
-  for (const PlannedReplacement& mend : plan.mends) {
-    const ReplicaMove& move = mend.move;
+  for (const PlannedReplacement& planned : plan.mends) {
+    const ReplicaMove& move = planned.move;
     Need& need = needs[{move.keyspace_id, move.partition}];
-    if (mend.reason == MoveReason::kLacks) {
+    if (planned.reason == MoveReason::kLacks) {
       need.lacking.push_back(move.to);
-    } else if (mend.reason == MoveReason::kLeaves) {
+    } else if (planned.reason == MoveReason::kLeaves) {
       need.leaving.emplace_back(move.from, move.to);
     } else {
       need.spread = move;
@@ -65,39 +65,40 @@ Needs NeedsIn(ReplacementPlan plan) {
 }
 
 // Chooses the next move for one partition.
-class Mender {
+class MoveChooser {
  public:
-  Mender(const Keyspace& keyspace, const PartitionPlacement& placement, const NodeConditions& nodes)
-      : nodes_(nodes), mending_{.keyspace = &keyspace, .placement = &placement} {}
+  MoveChooser(const Keyspace& keyspace, const PartitionPlacement& placement,
+              const NodeConditions& nodes)
+      : nodes_(nodes), result_{.keyspace = &keyspace, .placement = &placement} {}
 
-  Replacement PlannedReplacement(const Need& need) {
-    if (mending_.placement->coming_size() > 0) {
-      GiveWay(need);
+  Replacement Choose(const Need& need) {
+    if (result_.placement->coming_size() > 0) {
+      ReplaceIncoming(need);
     } else if (need.spread) {
       Spread(*need.spread);
     } else {
       Fill(need);
-      if (!mending_.begin) {
-        Empty(need);
+      if (!result_.begin) {
+        Drain(need);
       }
     }
-    if (!mending_.begin && mending_.why_not.empty()) {
-      mending_.why_not = need.why_unplaced;
+    if (!result_.begin && result_.why_not.empty()) {
+      result_.why_not = need.why_unplaced;
     }
-    return std::move(mending_);
+    return std::move(result_);
   }
 
  private:
   // `leaving` is null where nothing leaves.
   void Try(const ReplicaRef* leaving, const std::vector<NodeId>& to) {
     BeginMove begin;
-    begin.set_group_id(mending_.placement->group_id());
-    begin.set_placement_epoch(mending_.placement->epoch());
+    begin.set_group_id(result_.placement->group_id());
+    begin.set_placement_epoch(result_.placement->epoch());
     std::set<NodeId> busy(to.begin(), to.end());
     if (leaving != nullptr) {
       begin.add_leaving(leaving->incarnation());
       // An unavailable node sends no data, so it does not count as busy.
-      if (nodes_.SightOf(*leaving).IsThere()) {
+      if (nodes_.SightOf(*leaving).IsAvailable()) {
         busy.emplace(leaving->node_id());
       }
     }
@@ -105,67 +106,67 @@ class Mender {
       begin.add_to_nodes(node.value());
     }
     std::string why = WhyMoveCannotEnd(
-        mending_.keyspace, AsBegun(mending_.keyspace, *mending_.placement, begin), nodes_);
+        result_.keyspace, AsBegun(result_.keyspace, *result_.placement, begin), nodes_);
     if (why.empty()) {
-      mending_.begin = std::move(begin);
-      mending_.nodes = std::move(busy);
-      mending_.why_not.clear();
-    } else if (mending_.why_not.empty()) {
-      mending_.why_not = std::move(why);
+      result_.begin = std::move(begin);
+      result_.nodes = std::move(busy);
+      result_.why_not.clear();
+    } else if (result_.why_not.empty()) {
+      result_.why_not = std::move(why);
     }
   }
 
   // Replaces an incoming replica that is lost and whose node is drained.
-  void GiveWay(const Need& need) {
-    const ReplicaRef* const newcomer = Retractable(*mending_.placement);
+  void ReplaceIncoming(const Need& need) {
+    const ReplicaRef* const newcomer = Retractable(*result_.placement);
     if (newcomer == nullptr || nodes_.IsFit(*newcomer) || !nodes_.IsDrained(*newcomer)) {
       return;
     }
     // The successor of a sole replica may already be the only voter and hold unique data, so it
     // stays listed until the group settles. If it is gone for good, the move is cancelled.
-    const auto& replicas = mending_.placement->replicas();
-    if (replicas.size() == 1 && !IsQuorum(*mending_.keyspace)) {
+    const auto& replicas = result_.placement->replicas();
+    if (replicas.size() == 1 && !IsQuorum(*result_.keyspace)) {
       return;
     }
     // Use any planned destination. Other leaving replicas can move later.
     for (const auto& [from, to] : need.leaving) {
       // Of two replicas none can be rebuilt beside itself.
-      if (!mending_.begin && (replicas.size() > 2 || ReplicaOn(to, replicas) == nullptr)) {
+      if (!result_.begin && (replicas.size() > 2 || ReplicaOn(to, replicas) == nullptr)) {
         Try(newcomer, {to});
       }
     }
   }
 
   void Spread(const ReplicaMove& move) {
-    const ReplicaRef* const leaving = ReplicaOn(move.from, mending_.placement->replicas());
-    if (nodes_.SightOf(*leaving).IsThere()) {
+    const ReplicaRef* const leaving = ReplicaOn(move.from, result_.placement->replicas());
+    if (nodes_.SightOf(*leaving).IsAvailable()) {
       Try(leaving, {move.to});
     }
-    mending_.rank = 2;
-    mending_.why_not.clear();  // it has all replicas that it wants
+    result_.rank = 2;
+    result_.why_not.clear();  // it has all replicas that it wants
   }
 
   // Adds missing replicas, but only once a source replica is confirmed healthy.
   void Fill(const Need& need) {
-    const auto& replicas = mending_.placement->replicas();
+    const auto& replicas = result_.placement->replicas();
     std::vector<NodeId> to = need.lacking;
     to.resize(AddedAtOnce(static_cast<size_t>(replicas.size()), to.size(),
-                          mending_.keyspace->policy().replicas()));
-    if (to.empty() || IsQuorum(*mending_.keyspace)) {
+                          result_.keyspace->policy().replicas()));
+    if (to.empty() || IsQuorum(*result_.keyspace)) {
       return;
     }
     if (std::none_of(replicas.begin(), replicas.end(),
                      [this](const ReplicaRef& replica) { return nodes_.IsSound(replica); })) {
-      mending_.why_not = "none of its replicas is known to be whole, to be copied";
+      result_.why_not = "none of its replicas is known to be whole, to be copied";
       return;
     }
     Try(nullptr, to);
   }
 
   // Moves one replica off a drained node, preferring a lost replica and an available destination.
-  void Empty(const Need& need) {
+  void Drain(const Need& need) {
     std::vector<const ReplicaRef*> leaving;
-    for (const ReplicaRef& replica : mending_.placement->replicas()) {
+    for (const ReplicaRef& replica : result_.placement->replicas()) {
       if (nodes_.IsDrained(replica)) {
         leaving.push_back(&replica);
       }
@@ -183,18 +184,18 @@ class Mender {
           return nodes_.IsFit(*a) < nodes_.IsFit(*b);
         });
     const NodeId there = *std::max_element(to.begin(), to.end(), [this](NodeId a, NodeId b) {
-      return nodes_.SightOf(a).IsThere() < nodes_.SightOf(b).IsThere();
+      return nodes_.SightOf(a).IsAvailable() < nodes_.SightOf(b).IsAvailable();
     });
     Try(first, {there});
-    mending_.rank = nodes_.IsFit(*first) ? 1 : 0;
+    result_.rank = nodes_.IsFit(*first) ? 1 : 0;
   }
 
   const NodeConditions& nodes_;
-  Replacement mending_;
+  Replacement result_;
 };
 
 // Returns a sentence that names nodes with failed disks, which would otherwise seem eligible.
-std::string WhoHasFailed(const std::vector<FleetNode>& fleet, const NodeSights& sights) {
+std::string FailedDisksNote(const std::vector<FleetNode>& fleet, const NodeSights& sights) {
   std::vector<NodeId> failed;
   for (const FleetNode& each : fleet) {
     if (each.use == NodeUse::kKeeps && sights.contains(each.node.node_id) &&
@@ -209,27 +210,27 @@ std::string WhoHasFailed(const std::vector<FleetNode>& fleet, const NodeSights& 
 // that `keeps` gets none.
 template <class Keeps>
 ReplacementPlan PlanFor(const ClusterState& state, const NodeSights& sights,
-                        const DiskCapacities& rooms, const Keeps& keeps) {
+                        const DiskCapacities& disks, const Keeps& keeps) {
   static const NodeObservation unseen;
   std::vector<FleetNode> fleet;
   for (const internal::v1::NodeRecord& record : state.nodes()) {
     const kv::v1::Node& node = record.node();
     const NodeId node_id(node.node_id());
-    const auto sight = sights.find(node_id);
+    const auto seen = sights.find(node_id);
     const bool leaves = node.drained() || node.removed();
-    const bool takes = !keeps(sight == sights.end() ? unseen : sight->second);
+    const bool takes = !keeps(seen == sights.end() ? unseen : seen->second);
     fleet.push_back({.node = {.node_id = node_id, .zone = node.zone(), .weight = node.weight()},
                      .use = leaves  ? NodeUse::kLeaves
                             : takes ? NodeUse::kTakes
                                     : NodeUse::kKeeps,
-                     .room = rooms.RoomOn(node_id)});
+                     .room = disks.CapacityOn(node_id)});
   }
   std::vector<PlacedKeyspace> keyspaces;
   for (const Keyspace& keyspace : state.keyspaces()) {
-    keyspaces.push_back(AsPlaced(keyspace, rooms));
+    keyspaces.push_back(AsPlaced(keyspace, disks));
   }
   ReplacementPlan plan = PlanMends(fleet, keyspaces);
-  const std::string failed = WhoHasFailed(fleet, sights);
+  const std::string failed = FailedDisksNote(fleet, sights);
   for (Unplaced& unplaced : plan.unplaced) {
     unplaced.why += failed;
   }
@@ -251,14 +252,14 @@ absl::StatusOr<std::vector<ReplicaMove>> PlanMoves(const ClusterState& state,
                                                    const NodeSights& sights) {
   const ReplacementPlan plan =
       PlanFor(state, sights, DiskCapacities(state, sights),
-              [](const NodeObservation& sight) { return !sight.IsThere(); });
+              [](const NodeObservation& seen) { return !seen.IsAvailable(); });
   if (!plan.unplaced.empty()) {
     return absl::FailedPreconditionError(plan.unplaced.front().why);
   }
   std::vector<ReplicaMove> moves;
-  for (const PlannedReplacement& mend : plan.mends) {
-    if (mend.reason != MoveReason::kSpread) {
-      moves.push_back(mend.move);
+  for (const PlannedReplacement& planned : plan.mends) {
+    if (planned.reason != MoveReason::kSpread) {
+      moves.push_back(planned.move);
     }
   }
   return moves;
@@ -270,25 +271,26 @@ size_t AddedAtOnce(size_t has, size_t places, size_t wanted) {
 }
 
 std::vector<Replacement> MendingsOf(const ClusterState& state, const NodeSights& sights,
-                                    const DiskCapacities& rooms) {
+                                    const DiskCapacities& disks) {
   const Needs needs = NeedsIn(
-      PlanFor(state, sights, rooms, [](const NodeObservation& sight) { return sight.IsLost(); }));
+      PlanFor(state, sights, disks, [](const NodeObservation& seen) { return seen.IsLost(); }));
   const NodeConditions nodes(state, sights);
   std::map<uint64_t, const Keyspace*> keyspaces;
   for (const Keyspace& keyspace : state.keyspaces()) {
     keyspaces[keyspace.keyspace_id()] = &keyspace;
   }
-  std::vector<Replacement> mendings;
+  std::vector<Replacement> replacements;
   for (const auto& [place, need] : needs) {
     const Keyspace& keyspace = *keyspaces.at(place.first);
     const PartitionPlacement& placement = keyspace.partitions(static_cast<int>(place.second));
-    mendings.push_back(Mender(keyspace, placement, nodes).PlannedReplacement(need));
+    replacements.push_back(MoveChooser(keyspace, placement, nodes).Choose(need));
   }
-  std::sort(mendings.begin(), mendings.end(), [](const Replacement& a, const Replacement& b) {
-    return std::tuple(a.rank, a.keyspace->keyspace_id(), a.placement->partition()) <
-           std::tuple(b.rank, b.keyspace->keyspace_id(), b.placement->partition());
-  });
-  return mendings;
+  std::sort(replacements.begin(), replacements.end(),
+            [](const Replacement& a, const Replacement& b) {
+              return std::tuple(a.rank, a.keyspace->keyspace_id(), a.placement->partition()) <
+                     std::tuple(b.rank, b.keyspace->keyspace_id(), b.placement->partition());
+            });
+  return replacements;
 }
 
 }  // namespace quorate

@@ -46,7 +46,7 @@ struct Replacement {
 // taken alone. The pointers are valid as long as `state`.
 [[nodiscard]] std::vector<Replacement> MendingsOf(const internal::v1::ClusterState& state,
                                                   const NodeSights& sights,
-                                                  const DiskCapacities& rooms);
+                                                  const DiskCapacities& disks);
 [[nodiscard]] inline std::vector<Replacement> MendingsOf(const internal::v1::ClusterState& state,
                                                          const NodeSights& sights) {
   return MendingsOf(state, sights, DiskCapacities(state, sights));

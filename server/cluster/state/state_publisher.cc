@@ -25,7 +25,7 @@ void StatePublisher::Start(std::shared_ptr<const SharedState> stored, ViewListen
 
 void StatePublisher::Offer(internal::v1::ClusterState state) {
   control_->Post([this, state = std::move(state)]() mutable {
-    if (IsNews(state.epoch())) {
+    if (IsNewerEpoch(state.epoch())) {
       Take(std::make_shared<const SharedState>(std::move(state)), {});
     }
   });
@@ -34,7 +34,7 @@ void StatePublisher::Offer(internal::v1::ClusterState state) {
 void StatePublisher::Offer(std::shared_ptr<const SharedState> state,
                            std::vector<ClusterDelta> deltas, uint64_t from_sum) {
   control_->Post([this, state = std::move(state), deltas = std::move(deltas), from_sum]() mutable {
-    if (IsNews(state->epoch())) {
+    if (IsNewerEpoch(state->epoch())) {
       // Stored on top of a different state of that epoch, the deltas would yield a bogus state.
       if (newest_ == nullptr || newest_->sum() != from_sum) {
         deltas.clear();
@@ -48,10 +48,12 @@ void StatePublisher::OfferChanges(std::vector<ClusterDelta> deltas) {
   control_->Post([this, deltas = std::move(deltas)]() mutable { TakeChanges(std::move(deltas)); });
 }
 
-bool StatePublisher::IsNews(uint64_t epoch) const { return !stopped_ && epoch > newest_epoch(); }
+bool StatePublisher::IsNewerEpoch(uint64_t epoch) const {
+  return !stopped_ && epoch > newest_epoch();
+}
 
 void StatePublisher::TakeChanges(std::vector<ClusterDelta> deltas) {
-  std::erase_if(deltas, [this](const auto& delta) { return !IsNews(delta.head().epoch()); });
+  std::erase_if(deltas, [this](const auto& delta) { return !IsNewerEpoch(delta.head().epoch()); });
   if (deltas.empty()) {
     return;
   }

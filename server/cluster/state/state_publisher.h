@@ -70,7 +70,7 @@ class StatePublisher {
   static constexpr size_t kRefusalsMax = 16;
 
   void Refuse(const internal::v1::StateMark& mark, const absl::Status& why);
-  [[nodiscard]] bool IsNews(uint64_t epoch) const;
+  [[nodiscard]] bool IsNewerEpoch(uint64_t epoch) const;
   void Take(std::shared_ptr<const SharedState> state,
             const std::vector<internal::v1::ClusterDelta>& deltas);
   void TakeChanges(std::vector<internal::v1::ClusterDelta> deltas);

@@ -44,7 +44,7 @@ void StepList::BeginAtOnce(internal::v1::BeginMove begin) {
   }
 }
 
-bool StepList::HasRoom(const std::set<NodeId>& nodes) const {
+bool StepList::IsBelowMoveLimit(const std::set<NodeId>& nodes) const {
   return std::all_of(nodes.begin(), nodes.end(), [this](NodeId node) {
     const auto moves = moves_.find(node);
     return moves == moves_.end() || moves->second < kMovesPerNodeMax;
@@ -54,18 +54,18 @@ bool StepList::HasRoom(const std::set<NodeId>& nodes) const {
 bool StepList::StillFits(const internal::v1::BeginMove& begin, NodeId node) const {
   const DiskFit planned = planned_by_.FitOn(node, begin.group_id());
   // Only a rebuild is planned on a disk where the replica does not fit.
-  return planned == DiskFit::kNone ? rooms_.FitsBesideItself(node, begin.group_id())
-                                   : rooms_.FitOn(node, begin.group_id()) == planned;
+  return planned == DiskFit::kNone ? disks_.FitsRebuild(node, begin.group_id())
+                                   : disks_.FitOn(node, begin.group_id()) == planned;
 }
 
-void StepList::BeginWithRoom(internal::v1::BeginMove begin, const std::set<NodeId>& nodes) {
+void StepList::BeginWithinLimits(internal::v1::BeginMove begin, const std::set<NodeId>& nodes) {
   const auto fits = [&](uint64_t node) { return StillFits(begin, NodeId(node)); };
-  if (!HasRoom(nodes) || Touches(begin.group_id()) ||
+  if (!IsBelowMoveLimit(nodes) || Touches(begin.group_id()) ||
       !std::all_of(begin.to_nodes().begin(), begin.to_nodes().end(), fits)) {
     return;
   }
   for (const uint64_t node : begin.to_nodes()) {
-    rooms_.Take(NodeId(node), begin.group_id());
+    disks_.Take(NodeId(node), begin.group_id());
   }
   for (const NodeId node : nodes) {
     ++moves_[node];

@@ -22,7 +22,7 @@ inline constexpr uint32_t kMovesPerNodeMax = 2;
 class StepList {
  public:
   // Takes the capacities that the steps were planned with. They must outlive this object.
-  explicit StepList(const DiskCapacities& rooms) : planned_by_(rooms) {}
+  explicit StepList(const DiskCapacities& disks) : planned_by_(disks) {}
 
   // Counts an open move that is making progress against its nodes' limits.
   void CountOpen(const kv::v1::PartitionPlacement& move);
@@ -33,10 +33,10 @@ class StepList {
   // Adds the move regardless of the nodes' limits.
   void BeginAtOnce(internal::v1::BeginMove begin);
   // Returns whether all these nodes are below kMovesPerNodeMax.
-  [[nodiscard]] bool HasRoom(const std::set<NodeId>& nodes) const;
+  [[nodiscard]] bool IsBelowMoveLimit(const std::set<NodeId>& nodes) const;
   // Adds the move unless a node is at its limit, earlier steps took the disk space, or the group
   // already has a command. A skipped move is left to a later pass.
-  void BeginWithRoom(internal::v1::BeginMove begin, const std::set<NodeId>& nodes);
+  void BeginWithinLimits(internal::v1::BeginMove begin, const std::set<NodeId>& nodes);
 
   [[nodiscard]] std::vector<internal::v1::ClusterCommand> Take() { return std::move(steps_); }
 
@@ -44,7 +44,7 @@ class StepList {
   [[nodiscard]] bool StillFits(const internal::v1::BeginMove& begin, NodeId node) const;
 
   const DiskCapacities& planned_by_;
-  DiskCapacities rooms_ = planned_by_;  // with the steps so far
+  DiskCapacities disks_ = planned_by_;  // with the steps so far
   std::map<NodeId, uint32_t> moves_;
   std::set<uint64_t> touched_;
   std::vector<internal::v1::ClusterCommand> steps_;

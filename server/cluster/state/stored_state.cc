@@ -27,7 +27,7 @@ absl::StatusOr<StoredState> StoredState::Read(std::string_view text,
     return stored;
   }
   stored.row_ = *row;
-  stored.room_ = parts.front().size();
+  stored.delta_budget_ = parts.front().size();
   // Checksums are not verified, because another program version may encode a state differently.
   internal::v1::ClusterDelta delta;
   for (size_t number = 1; number < parts.size(); ++number) {
@@ -35,7 +35,7 @@ absl::StatusOr<StoredState> StoredState::Read(std::string_view text,
       return absl::DataLossError(fmt::format("change {} of {} does not go on from epoch {}", number,
                                              parts.size() - 1, state->epoch()));
     }
-    stored.room_ -= std::min(stored.room_, parts[number].size() + kRecordWeight);
+    stored.delta_budget_ -= std::min(stored.delta_budget_, parts[number].size() + kRecordWeight);
   }
   return stored;
 }
@@ -45,19 +45,19 @@ std::string StoredState::Write(const internal::v1::ClusterState& state,
   // Until the first change with an origin, an older version may still be started here, and would
   // skip commands that it cannot apply to a base with deltas. It stops at commands with an origin.
   if (FeatureLevelIn(state) < kDeltasFrom || state.descent().empty()) {
-    room_ = 0;
+    delta_budget_ = 0;
     return state.SerializeAsString();
   }
   size_t weight = 0;
   for (const std::string& delta : deltas) {
     weight += delta.size() + kRecordWeight;
   }
-  if (!deltas.empty() && weight <= room_) {
-    room_ -= weight;
+  if (!deltas.empty() && weight <= delta_budget_) {
+    delta_budget_ -= weight;
     return row_.Append(deltas);
   }
   const std::string base = state.SerializeAsString();
-  room_ = base.size();
+  delta_budget_ = base.size();
   return row_.Begin(base);
 }
 

@@ -40,7 +40,7 @@ class StoredState {
  private:
   StateRow row_;
   // The weight left for further deltas, or 0 if the store has no base to append to.
-  size_t room_ = 0;
+  size_t delta_budget_ = 0;
 };
 
 }  // namespace quorate
