@@ -417,7 +417,7 @@ void Process::Stop() {
 void LimitStopTime() {
   std::thread([] {
     std::this_thread::sleep_for(kStopTime);
-    std::fputs("kvd: stopping took too long and was broken off\n", stderr);
+    std::fputs("kvd: shutdown took too long and was aborted\n", stderr);
     std::_Exit(kExitRefused);
   }).detach();
 }

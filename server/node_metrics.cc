@@ -292,7 +292,7 @@ void NodeMetrics::AddCluster() {
       "counter", [this] { return Samples{{{}, static_cast<double>(parts_.power_losses)}}; });
   Add({.name = "quorate_peer_envelopes_refused_total",
        .help =
-           "Envelopes received and dropped: of another cluster, an earlier life, or malformed."},
+           "Envelopes received and dropped: of another cluster, an earlier boot, or malformed."},
       "counter",
       [this] { return Samples{{{}, static_cast<double>(parts_.messenger->dropped())}}; });
   Add({.name = "quorate_peer_envelopes_damaged_total",

@@ -169,9 +169,9 @@ std::optional<NodeReadiness::Cause> MetaClient::Divergence() const {
       return NodeReadiness::Cause{
           .what = std::string(peer.refusal.message()),
           .fix =
-              "nothing was deleted here. `kvctl cluster recover --node ID` goes on from this "
-              "node's state instead; wipe its directory only once its partitions are whole without "
-              "it"};
+              "nothing was deleted here. `kvctl cluster recover --node ID` continues from this "
+              "node's state instead; wipe its directory only once its partitions are fully "
+              "replicated without it"};
     }
     if (peer.line == view->state().line() &&
         (Contradicts(node, peer, *view) || (other && peer.led && !ours_is_led))) {
@@ -180,7 +180,7 @@ std::optional<NodeReadiness::Cause> MetaClient::Divergence() const {
                               "directory, or that one's, went back in time",
                               node.value()),
           .fix =
-              "`kvctl cluster recover --node ID` goes on from the state of the node that you "
+              "`kvctl cluster recover --node ID` continues from the state of the node that you "
               "trust"};
     }
   }
@@ -189,7 +189,7 @@ std::optional<NodeReadiness::Cause> MetaClient::Divergence() const {
         .what =
             "the meta group has lost changes of the cluster state that its nodes hold: its "
             "data went back in time",
-        .fix = "`kvctl cluster recover` goes on from what they hold"};
+        .fix = "`kvctl cluster recover` continues from what they hold"};
   }
   return std::nullopt;
 }

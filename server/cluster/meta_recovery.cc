@@ -43,7 +43,7 @@ void MetaRecovery::Add(Call call) {
     call.done(StopsBeforeRecovery(kv::v1::OUTCOME_NOT_DONE));
   } else if (calls_.size() >= kCallsMax) {
     call.done(MakeError(kv::v1::REASON_QUEUE_FULL, kv::v1::OUTCOME_NOT_DONE,
-                        "too many recoveries wait already"));
+                        "too many recovery requests are pending"));
   } else {
     calls_.push_back(std::move(call));
     if (calls_.size() == 1) {
@@ -95,7 +95,7 @@ MetaRecovery::Answer MetaRecovery::Advance(Call* call) {
   }
   if (clock_->Now() + kRecoveryPollInterval >= call->deadline) {
     return MakeError(kv::v1::REASON_DEADLINE, kv::v1::OUTCOME_UNKNOWN,
-                     "the recovery has begun and goes on, but took longer than the deadline");
+                     "the deadline passed, but the recovery continues in the background");
   }
   BeginLine(*view);
   return std::nullopt;

@@ -41,8 +41,7 @@ NodeReadiness Readiness::Get() const {
   const internal::v1::NodeRecord* const node = (*view)->node((*view)->self());
   if (node != nullptr && node->node().removed()) {
     readiness.causes.push_back(
-        {.what =
-             "the node was given up as lost (kvctl node remove), and has no part in the cluster",
+        {.what = "the node was removed from the cluster (kvctl node remove)",
          .fix = "wipe its data directory and start it: it joins as a new node"});
     return readiness;
   }
@@ -103,13 +102,12 @@ std::optional<NodeReadiness::Cause> Readiness::LostContact() const {
   if (!led_once_ || !leaderless_since_ || now - *leaderless_since_ < kContactLostAfter) {
     return std::nullopt;
   }
-  return Cause{
-      .what = fmt::format("most replicas here have had no leader for {} s or more: the node has "
-                          "lost contact to its cluster",
-                          kContactLostAfter / std::chrono::seconds(1)),
-      .fix =
-          "start the nodes that are down (`kvctl status`), or fix the network between the "
-          "nodes' peer ports"};
+  return Cause{.what = fmt::format("most replicas here have had no leader for {} s or more: the "
+                                   "node has lost contact with its cluster",
+                                   kContactLostAfter / std::chrono::seconds(1)),
+               .fix =
+                   "start the nodes that are down (`kvctl status`), or fix the network between the "
+                   "nodes' peer ports"};
 }
 
 }  // namespace quorate

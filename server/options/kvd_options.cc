@@ -150,8 +150,8 @@ absl::Status SettlePorts(KvdOptions* settled) {
 absl::Status CheckTogether(KvdOptions* options) {
   if (options->data_dir.empty()) {
     return Refuse(
-        "--data-dir is missing: name the directory that is to hold this node's data, such "
-        "as --data-dir /var/lib/quorate");
+        "--data-dir is missing: specify a directory for this node's data, such as --data-dir "
+        "/var/lib/quorate");
   }
   absl::Status status = SettleTls(options);
   status.Update(SettlePorts(options));
@@ -394,12 +394,12 @@ std::vector<KvdOptionInfo> KvdOptionTable() {
     table.push_back({spec.name, spec.value, spec.standard, spec.help});
   }
   table.push_back({"config", "FILE", "", "Read options from a TOML file."});
-  table.push_back({"check-ready", "", "",
-                   "Ask the node at --http of this machine whether it is ready, say why not, and "
-                   "end: 0 ready."});
-  table.push_back({"print-config", "", "", "Print a sample of that file and end."});
-  table.push_back({"version", "", "", "Print the version and end."});
-  table.push_back({"help", "", "", "Print this and end."});
+  table.push_back(
+      {"check-ready", "", "",
+       "Check the local node at --http. Exit with 0 if it is ready, or print why not."});
+  table.push_back({"print-config", "", "", "Print a sample configuration file and exit."});
+  table.push_back({"version", "", "", "Print the version and exit."});
+  table.push_back({"help", "", "", "Print this help and exit."});
   return table;
 }
 
@@ -407,11 +407,11 @@ std::string KvdHelp() {
   std::string text =
       "kvd, a node of a Quorate cluster\n\n"
       "usage: kvd --data-dir DIR [options]\n\n"
-      "The first cluster: start each node with --join naming the others' peer addresses, then run\n"
+      "To create a cluster, start each node with the others' peer addresses in --join, then run\n"
       "`kvctl init` once.\n\n"
-      "Each option may stand on the command line, in the environment (--data-dir DIR is\n"
-      "KVD_DATA_DIR, a switch is true or false, lists have commas) or in a file; the command line\n"
-      "goes before the environment, and that before the file.\n\n";
+      "Options can be set on the command line, in the environment (--data-dir DIR is\n"
+      "KVD_DATA_DIR, a switch is true or false, lists use commas) or in a file; the command line\n"
+      "overrides the environment, which overrides the file.\n\n";
   for (const KvdOptionInfo& option : KvdOptionTable()) {
     const std::string standard =
         option.standard.empty() ? "" : fmt::format(" Default: {}.", option.standard);
@@ -424,8 +424,8 @@ std::string KvdHelp() {
 std::string KvdSampleConfig() {
   std::string text =
       "# Configuration of kvd, in TOML; `kvd --print-config` prints this sample. Keys are kvd's\n"
-      "# flags without the dashes. A flag on the command line, or a variable of the environment\n"
-      "# (data-dir: KVD_DATA_DIR), replaces the key here.\n";
+      "# flags without the dashes. A command-line flag or an environment variable\n"
+      "# (KVD_DATA_DIR for data-dir) overrides the key here.\n";
   for (const OptionSpec& spec : OptionSpecs()) {
     text += fmt::format("\n# {}\n", spec.help);
     if (!spec.standard.empty()) {

@@ -60,32 +60,31 @@ Problem SetTlsMode(const std::string& value, KvdOptions* options) {
 
 std::vector<OptionSpec> AddressOptions() {
   return {
-      {"listen", "HOST:PORT", "127.0.0.1:7400", "Where clients are served.",
+      {"listen", "HOST:PORT", "127.0.0.1:7400", "Address to listen on for gRPC clients.",
        [](const auto& value, auto* options) { return SetAddress(value, &options->listen); }},
-      {"http", "HOST:PORT", "127.0.0.1:7401", "Where /healthz, /readyz and /metrics are served.",
+      {"http", "HOST:PORT", "127.0.0.1:7401", "Address for /healthz, /readyz and /metrics.",
        [](const auto& value, auto* options) { return SetAddress(value, &options->http); }},
-      {"http-data", "HOST:PORT", "off", "Where keys are read and written by plain HTTP.",
+      {"http-data", "HOST:PORT", "off", "Address to listen on for the HTTP key-value API.",
        [](const auto& value, auto* options) {
          return value == "off" ? Problem() : SetAddress(value, &options->http_data);
        }},
-      {"peer-listen", "HOST:PORT", "127.0.0.1:7402", "Where other nodes are served.",
+      {"peer-listen", "HOST:PORT", "127.0.0.1:7402", "Address to listen on for other nodes.",
        [](const auto& value, auto* options) { return SetAddress(value, &options->peer_listen); }},
-      {"advertise", "HOST:PORT", "as --listen", "Where clients reach this node.",
+      {"advertise", "HOST:PORT", "as --listen", "Address to advertise to clients.",
        [](const auto& value, auto* options) { return SetAddress(value, &options->advertise); }},
-      {"advertise-peer", "HOST:PORT", "as --peer-listen", "Where other nodes reach this node.",
+      {"advertise-peer", "HOST:PORT", "as --peer-listen", "Address to advertise to other nodes.",
        [](const auto& value, auto* options) {
          return SetAddress(value, &options->advertise_peer);
        }},
       {"join", "HOST:PORT,…", "",
-       "Peer addresses of nodes to find the cluster by; may name this node too.", AddJoin},
+       "Peer addresses of seed nodes, used to find the cluster. May include this node.", AddJoin},
       {"peer-address", "ID=HOST:PORT", "",
-       "Where to reach node ID's peer port instead of at the address it advertises, for tests and "
-       "behind address translation. May be given several times.",
+       "Override the peer address that node ID advertises, for tests or NAT. May be repeated.",
        AddPeerAddress, true},
       {"insecure", "", "",
-       "Serve addresses beyond this machine to anybody, until the cluster requires names: whoever "
-       "reaches them can read and write everything. Without it they need tls = require, and "
-       "clients a name.",
+       "Allow unauthenticated access on non-loopback addresses: until `kvctl auth enable`, anyone "
+       "who can connect can read and write everything. Without this flag, such addresses need "
+       "--tls require, and clients must authenticate.",
        [](const auto&, auto* options) {
          options->insecure = true;
          return Problem();
@@ -101,22 +100,20 @@ std::vector<OptionSpec> TlsOptions() {
     };
   };
   return {
-      {"tls", "MODE", "require where its files are named, else off",
-       "off, allow, prefer or require. The two in the middle take TLS and plaintext; allow dials "
-       "other nodes in plaintext, prefer with TLS. A cluster that serves goes through them in "
-       "turn.",
+      {"tls", "MODE", "require if TLS files are given, else off",
+       "off, allow, prefer or require. Both allow and prefer accept TLS and plaintext; allow dials "
+       "other nodes in plaintext, prefer with TLS. To enable TLS on a live cluster, roll out the "
+       "modes in this order.",
        SetTlsMode},
-      {"tls-ca", "FILE", "", "The authorities whose certificates are trusted, in PEM.",
-       file(&TlsPaths::ca)},
+      {"tls-ca", "FILE", "", "Trusted CA certificates, in PEM format.", file(&TlsPaths::ca)},
       {"tls-cert", "FILE", "",
-       "This node's certificate, as `kvctl cert node` makes it. Changes of the three files are "
-       "reloaded within a second.",
+       "This node's certificate, from `kvctl cert node`. All three TLS files are reloaded within a "
+       "second of a change.",
        file(&TlsPaths::cert)},
-      {"tls-key", "FILE", "", "The key of that certificate.", file(&TlsPaths::key)},
+      {"tls-key", "FILE", "", "Private key for --tls-cert.", file(&TlsPaths::key)},
       {"audit-dir", "DIR", "audit in the data directory",
-       "Where the audit log goes: admin.jsonl, refused.jsonl and data.jsonl, each rotated at 32 "
-       "MiB, "
-       "four old ones kept.",
+       "Directory for the audit logs admin.jsonl, refused.jsonl and data.jsonl. Each is rotated at "
+       "32 MiB, and four old files are kept.",
        [](const auto& value, auto* options) {
          options->audit_dir = value;
          return Problem();
@@ -127,40 +124,40 @@ std::vector<OptionSpec> TlsOptions() {
 std::vector<OptionSpec> OtherOptions() {
   return {
       {"zone", "PATH", "none",
-       "Where the node stands, such as eu-west/a; copies are spread over zones.", SetZone},
+       "This node's failure domain, such as eu-west/a. Replicas are spread across zones.", SetZone},
       {"weight", "N", "1", "Share of the data relative to other nodes, 1 to 1000.",
        [](const auto& value, auto* options) {
          return SetNumber<uint32_t>(value, 1, 1000, &options->weight);
        }},
-      {"cache-bytes", "SIZE", "256MiB", "Memory for data read lately.",
+      {"cache-bytes", "SIZE", "256MiB", "Size of the block cache for reads.",
        [](const auto& value, auto* options) {
          return SetBytes(value, 0, kBytesMax, &options->cache_bytes);
        }},
       {"workers", "N", "1",
-       "Event loops that partitions are spread over. More help once one is busy all the time.",
+       "Number of event loops that run partitions. Raise it if a loop is always busy.",
        [](const auto& value, auto* options) {
          return SetNumber<size_t>(value, 1, 64, &options->workers);
        }},
       {"grpc-threads", "N", "1",
-       "Threads that take requests from the network. More pay only with cores to spare.",
+       "Number of gRPC network threads. Raise it only if there are idle cores.",
        [](const auto& value, auto* options) {
          return SetNumber<size_t>(value, 1, 64, &options->grpc_threads);
        }},
-      {"log-level", "LEVEL", "info", "Least important lines to log: debug, info, warning or error.",
+      {"log-level", "LEVEL", "info", "Minimum level to log: debug, info, warning or error.",
        [](const auto& value, auto* options) {
          return ParseLogLevel(value, &options->log_level)
                     ? Problem()
                     : fmt::format("'{}' is not debug, info, warning or error", value);
        }},
       {"slow-request-ms", "N", "500",
-       "Log requests that take at least so long, with where the time went. 0: none.",
+       "Log requests that take at least this long, with a timing breakdown. 0 turns this off.",
        [](const auto& value, auto* options) {
          const auto typed = ParseMilliseconds(value);
          return SetNumber<uint32_t>(typed ? fmt::format("{}", *typed) : value, 0, 3'600'000,
                                     &options->slow_request_ms);
        }},
       {"log-file", "FILE", "standard error",
-       "Log to a file, rotated at 64 MiB, four old ones kept. SIGHUP reopens it.",
+       "Log to this file. It is rotated at 64 MiB, and four old files are kept. SIGHUP reopens it.",
        [](const auto& value, auto* options) {
          options->log_file = value;
          return Problem();
@@ -171,28 +168,28 @@ std::vector<OptionSpec> OtherOptions() {
 std::vector<OptionSpec> ReplicationOptions() {
   return {
       {"log-keep-bytes", "SIZE", "16MiB",
-       "A partition's log is truncated to about this once its entries are in the data. A longer "
-       "one spares nodes that were away a snapshot. 1MiB to 256GiB.",
+       "Truncate each partition's Raft log to about this size once its entries are applied. A "
+       "longer log lets lagging nodes catch up without a snapshot. 1MiB to 256GiB.",
        [](const auto& value, auto* options) {
          return SetBytes(value, kMiB, 256 * kGiB, &options->log_keep_bytes);
        }},
-      {"log-age-max", "TIME", "10m", "Entries of a partition's log go, too, when they are so old.",
+      {"log-age-max", "TIME", "10m", "Also truncate applied Raft log entries older than this.",
        [](const auto& value, auto* options) {
          return SetDuration(value, std::chrono::seconds(1), &options->log_age_max);
        }},
       {"log-bytes-max", "SIZE", "1GiB",
-       "A partition whose log is longer refuses writes; half of it is kept for a follower that "
-       "answers and is behind. At least four times log-keep-bytes, at most 1024GiB.",
+       "Reject writes to a partition whose Raft log exceeds this size. Up to half of it is kept "
+       "for a live follower that lags. At least four times log-keep-bytes, at most 1024GiB.",
        [](const auto& value, auto* options) {
          return SetBytes(value, kMiB, kBytesMax, &options->log_bytes_max);
        }},
       {"snapshot-bytes-per-second", "SIZE", "64MiB",
-       "What all snapshots that this node sends may take of its network and disk. 1MiB to 64GiB.",
+       "Rate limit for all outgoing snapshots together. 1MiB to 64GiB.",
        [](const auto& value, auto* options) {
          return SetBytes(value, kMiB, 64 * kGiB, &options->snapshot_bytes_per_second);
        }},
       {"snapshots-max", "N", "4",
-       "Snapshots that this node sends at a time, and as many that it receives. 1 to 64.",
+       "Maximum number of concurrent snapshots in each direction. 1 to 64.",
        [](const auto& value, auto* options) {
          return SetNumber<size_t>(value, 1, 64, &options->snapshots_max);
        }},
@@ -201,18 +198,18 @@ std::vector<OptionSpec> ReplicationOptions() {
 
 std::vector<OptionSpec> LimitOptions() {
   return {
-      {"memory-limit-bytes", "SIZE", "70 % of the machine's or control group's",
-       "Memory that the process may use; near it requests are refused. 0: no limit.",
+      {"memory-limit-bytes", "SIZE", "70 % of machine or cgroup memory",
+       "Memory limit of the process. Requests are rejected near the limit. 0 means no limit.",
        [](const auto& value, auto* options) {
          return SetBytes(value, 0, kBytesMax, &options->memory_limit_bytes.emplace());
        }},
       {"connections-max", "N", "10000",
-       "Connections of clients at a time; fewer where the limit on open files is near.",
+       "Maximum number of client connections. A low limit on open files reduces it.",
        [](const auto& value, auto* options) {
          return SetNumber<size_t>(value, 1, 1'000'000, &options->connections_max);
        }},
       {"slow-reader-timeout", "TIME", "30s",
-       "A request whose answer is not read for so long is ended.",
+       "Cancel a request if the client does not read its response for this long.",
        [](const auto& value, auto* options) {
          return SetDuration(value, std::chrono::milliseconds(100), &options->slow_reader_timeout);
        }},
@@ -224,8 +221,7 @@ std::vector<OptionSpec> LimitOptions() {
 const std::vector<OptionSpec>& OptionSpecs() {
   static const auto* const kOptions = [] {
     auto* options = new std::vector<OptionSpec>{
-        {"data-dir", "DIR", "",
-         "The directory that holds this node's data. Needed; made when missing.",
+        {"data-dir", "DIR", "", "Directory for this node's data. Required; created if missing.",
          [](const auto& value, auto* parsed) {
            parsed->data_dir = value;
            return value.empty() ? Problem("it is empty") : Problem();

@@ -62,7 +62,7 @@ class PlacementController {
                                                     "the meta group, 0 elsewhere."})),
         passes_(runtime.metrics->GetCounter(
             {.name = "quorate_reconciler_looks_total",
-             .help = "Looks at all partitions, for what has to move; at rest there are none."})) {}
+             .help = "Reconciler passes over all partitions; an idle cluster has none."})) {}
 
   // Proposals in flight are left to finish.
   void Stop() { stopped_ = true; }

@@ -44,15 +44,14 @@ absl::Status AddressBook::Admit(const Sender& sender) {
   }
   if (sender.boot < entry.boot) {
     return absl::AbortedError(
-        fmt::format("node {} was heard from after start {}, this is of start {}: late, or its data "
-                    "directory was rolled back (then wipe it and let it join again)",
+        fmt::format("node {} has reached boot {}, but this message is from boot {}: it is late, or "
+                    "its data directory was rolled back (then wipe it and let it join again)",
                     sender.node_id.value(), entry.boot, sender.boot));
   }
   if (sender.boot == entry.boot && entry.nonce != 0 && sender.nonce != entry.nonce) {
     return absl::AbortedError(
         fmt::format("two copies of node {}'s data directory made start {}, or it lost what it "
-                    "wrote since: wipe "
-                    "the older copy, or restart the node if there is but one",
+                    "wrote since: wipe the older copy, or restart the node if there is only one",
                     sender.node_id.value(), sender.boot));
   }
   entry.disk_id = sender.disk_id;  // until the state says otherwise

@@ -126,8 +126,8 @@ absl::Status BootstrapProbe::Unanswered() const {
   }
   return Refused(
       kv::v1::REASON_DEADLINE,
-      fmt::format("no cluster was made: {} named by --join did not answer, and may "
-                  "belong to a cluster; start what is missing, check that --join names peer ports "
+      fmt::format("no cluster was created: {} named by --join did not answer, and may belong to a "
+                  "cluster; start what is missing, check that --join names peer ports "
                   "(--peer-listen) and not client ports, or use --force if it is gone for good",
                   fmt::join(addresses, ", ")));
 }

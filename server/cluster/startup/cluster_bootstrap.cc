@@ -47,7 +47,7 @@ void ClusterBootstrap::InitOnLoop(bool force, MonotonicTime deadline, Callback<I
     done(stopped_ ? MakeError(kv::v1::REASON_SHUTTING_DOWN, kv::v1::OUTCOME_NOT_DONE,
                               "the node is stopping")
                   : MakeError(kv::v1::REASON_QUEUE_FULL, kv::v1::OUTCOME_NOT_DONE,
-                              "too many init requests wait already"));
+                              "too many init requests are pending"));
     return;
   }
   const LocalMember& own = *parts_.own;
@@ -89,7 +89,7 @@ void ClusterBootstrap::AddWaiter(bool created, MonotonicTime deadline, Callback<
     Callback<InitAnswer> waiting = std::move(found->second.done);
     waiters_.erase(found);
     waiting(MakeError(kv::v1::REASON_DEADLINE, kv::v1::OUTCOME_UNKNOWN,
-                      "founding has begun and goes on, but took longer than the deadline"));
+                      "the deadline passed, but cluster creation continues in the background"));
   });
 }
 
@@ -112,7 +112,7 @@ void ClusterBootstrap::CreateCluster() {
         if (!saved.ok()) {
           Answer(MakeError(
               kv::v1::REASON_STORE_POISONED, kv::v1::OUTCOME_UNKNOWN,
-              fmt::format("the new cluster could not be written down: {}", saved.ToString())));
+              fmt::format("the new cluster could not be saved to disk: {}", saved.ToString())));
           return;
         }
         LogInfo("membership/founded", {{"cluster_id", HexId(parts_.own->identity().cluster_id)}});

@@ -57,15 +57,13 @@ absl::Status CheckPattern(std::string pattern) {
   }
   return CheckKeyspaceName("keyspaces", pattern).ok()
              ? absl::OkStatus()
-             : InvalidField(
-                   "keyspaces",
-                   "must be the name of a keyspace, or a beginning of names with one * behind");
+             : InvalidField("keyspaces", "must be a keyspace name, or a prefix followed by one *");
 }
 
 absl::Status CheckUserName(std::string_view name) {
   if (name == kAdminName || name == kNodeName) {
-    return InvalidField(
-        "user", fmt::format("{} is the name of a certificate, and cannot be a user's", name));
+    return InvalidField("user",
+                        fmt::format("the name {} is reserved for a built-in certificate", name));
   }
   return IsUserName(name) ? absl::OkStatus() : InvalidField("user", kUserNameRule);
 }
@@ -79,7 +77,7 @@ absl::Status AddToken(const std::string& hash, User* user) {
     return absl::OkStatus();
   }
   if (user->tokens_size() >= kTokensOfUserMax) {
-    return InvalidField("user", fmt::format("{} has {} tokens, which is the most: drop one first",
+    return InvalidField("user", fmt::format("{} has {} tokens, the maximum: drop one first",
                                             user->name(), kTokensOfUserMax));
   }
   user->add_tokens(hash);
@@ -103,14 +101,14 @@ absl::Status SetGrant(const kv::v1::Grant& asked, User* user) {
   }
   // Not by Right_IsValid, whose answer would change with the version that applies this.
   if (asked.right() < kv::v1::RIGHT_UNSPECIFIED || asked.right() > kv::v1::RIGHT_ADMIN) {
-    return InvalidField("right", "is read, write or admin");
+    return InvalidField("right", "must be read, write or admin");
   }
   EraseFromSorted(user->mutable_grants(), asked.keyspaces());
   if (asked.right() == kv::v1::RIGHT_UNSPECIFIED) {
     return absl::OkStatus();
   }
   if (user->grants_size() >= kGrantsOfUserMax) {
-    return InvalidField("user", fmt::format("{} has {} grants, which is the most: use patterns",
+    return InvalidField("user", fmt::format("{} has {} grants, the maximum: use patterns",
                                             user->name(), kGrantsOfUserMax));
   }
   PutIntoSorted(user->mutable_grants(), asked);
@@ -161,7 +159,7 @@ absl::Status SetRule(const KeyspaceRule& asked, Access* access) {
     return status;
   }
   if (asked.audit() < kv::v1::AUDIT_UNSPECIFIED || asked.audit() > kv::v1::AUDIT_ALL) {
-    return InvalidField("audit", "is none, writes or all");
+    return InvalidField("audit", "must be none, writes or all");
   }
   const int place = PlaceIn(access->rules(), asked.keyspaces());
   KeyspaceRule merged =
@@ -197,11 +195,10 @@ absl::Status CheckAllRequireTls(const internal::v1::ClusterState& state) {
   }
   return without.empty()
              ? absl::OkStatus()
-             : InvalidField(
-                   "require_names",
-                   fmt::format("not before all nodes run with --tls require, and node {} does not; "
-                               "one that is gone for good is given up with `kvctl node remove`",
-                               fmt::join(without, ", ")));
+             : InvalidField("require_names",
+                            fmt::format("all nodes must run with --tls require, and node {} does "
+                                        "not; if it is permanently lost, use `kvctl node remove`",
+                                        fmt::join(without, ", ")));
 }
 
 }  // namespace
@@ -340,7 +337,7 @@ absl::Status CheckTlsOfNode(const Access& access, bool requires_tls) {
   return !access.names_required() || requires_tls
              ? absl::OkStatus()
              : InvalidField("tls",
-                            "the cluster requires names, so each of its nodes has to run with "
+                            "the cluster requires authentication, so every node must run with "
                             "--tls require");
 }
 

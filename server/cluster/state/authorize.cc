@@ -19,14 +19,14 @@ absl::Status NoName(const std::string& why) {
 absl::StatusOr<std::string_view> NameByToken(const kv::v1::Access& access,
                                              const internal::v1::Caller& caller) {
   if (caller.token_user().empty()) {
-    return NoName("what was sent as a token is none: one is `Bearer quorate.USER.SECRET`");
+    return NoName("malformed token: expected `Bearer quorate.USER.SECRET`");
   }
   const kv::v1::User* const user = FindUser(access, caller.token_user());
   // Both cases get the same message, so that it does not reveal which users exist.
   if (user == nullptr || std::find(user->tokens().begin(), user->tokens().end(),
                                    caller.token_hash()) == user->tokens().end()) {
     return NoName(
-        fmt::format("this token of {} is not known: it was dropped, or is of another cluster",
+        fmt::format("this token of {} is not known: it was dropped, or belongs to another cluster",
                     caller.token_user()));
   }
   return caller.token_user();
@@ -37,14 +37,14 @@ absl::StatusOr<std::string_view> NameByToken(const kv::v1::Access& access,
 absl::StatusOr<std::string_view> NameOfCaller(const kv::v1::Access& access,
                                               const internal::v1::Caller& caller) {
   if (caller.plaintext()) {
-    return NoName("a name is needed for this, and none is believed without TLS");
+    return NoName("authentication required: credentials are accepted only over TLS");
   }
   if (caller.has_token()) {
     return NameByToken(access, caller);
   }
   const std::string& name = caller.certificate_name();
   if (name.empty()) {
-    return NoName("a name is needed for this: show a user's certificate, or a token");
+    return NoName("authentication required: present a client certificate or a token");
   }
   if (name == kAdminName || FindUser(access, name) != nullptr) {
     return name;
@@ -56,9 +56,9 @@ absl::StatusOr<std::string_view> NameOfCaller(const kv::v1::Access& access,
   }
   return NoName(IsUserName(name) && name != kNodeName
                     ? fmt::format("the certificate names {0}, and there is no such user: `kvctl "
-                                  "user create {0} --no-token` makes it",
+                                  "user create {0} --no-token` creates it",
                                   name)
-                    : "the certificate has a name that no user can have");
+                    : "the certificate's common name is not a valid user name");
 }
 
 absl::Status Authorize(const kv::v1::Access& access, const internal::v1::Caller& caller,

@@ -286,8 +286,8 @@ absl::Status ApplyClusterCommand(ClusterState* state, const ClusterCommand& comm
     return NotDone(
         kv::v1::REASON_CORRUPT,
         fmt::format(
-            "the meta group is at epoch {} and has lost epoch {}, which its nodes hold: "
-            "its data went back in time. `kvctl cluster recover` goes on from what they hold",
+            "the meta group is at epoch {} and has lost epoch {}, which its nodes hold: its data "
+            "went back in time. `kvctl cluster recover` continues from what they hold",
             state->epoch(), command.seen().epoch()));
   }
   if (state->epoch() == 0) {
@@ -323,12 +323,11 @@ absl::Status CheckAllKnow(const ClusterState& state, const ClusterCommand& comma
       behind.push_back(node.node().node_id());
     }
   }
-  return behind.empty()
-             ? absl::OkStatus()
-             : NotDone(kv::v1::REASON_NOT_AVAILABLE_YET,
-                       fmt::format("not while nodes run an earlier version, which does not know "
-                                   "this: upgrade node {} first",
-                                   fmt::join(behind, ", ")));
+  return behind.empty() ? absl::OkStatus()
+                        : NotDone(kv::v1::REASON_NOT_AVAILABLE_YET,
+                                  fmt::format("some nodes run an earlier version that does not "
+                                              "support this: upgrade node {} first",
+                                              fmt::join(behind, ", ")));
 }
 
 bool SameAnnouncement(const NodeRecord& a, const NodeRecord& b) {

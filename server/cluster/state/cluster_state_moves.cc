@@ -227,11 +227,10 @@ absl::Status CheckEnoughNodesWithout(const ClusterState& state, const kv::v1::No
   for (const kv::v1::Keyspace& keyspace : state.keyspaces()) {
     const uint32_t replicas = keyspace.policy().replicas();
     if (replicas == others + 1 || (replicas > others && LiesOn(keyspace, NodeId(node.node_id())))) {
-      return InvalidField(
-          "node_id",
-          fmt::format("keyspace {} has {} copies on distinct nodes, and without node {} only {} "
-                      "would take any. Start another node first",
-                      keyspace.name(), replicas, node.node_id(), others));
+      return InvalidField("node_id",
+                          fmt::format("keyspace {} has {} copies on distinct nodes, and without "
+                                      "node {} only {} would remain. Start another node first",
+                                      keyspace.name(), replicas, node.node_id(), others));
     }
   }
   return absl::OkStatus();
@@ -403,7 +402,7 @@ absl::Status ApplyRecoverPartition(ClusterState* state,
     return NoSuchGroup(recover.group_id());
   }
   if (recover.group_id() == kMetaGroup.value() || recover.survivor() == 0) {
-    return InvalidField("group_id", "only a partition can go on from one named replica");
+    return InvalidField("group_id", "only a partition can be recovered, from a named replica");
   }
   if (absl::Status status = RefuseQuorumRecovery(state, recover.group_id()); !status.ok()) {
     return status;

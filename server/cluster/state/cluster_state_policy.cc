@@ -65,8 +65,8 @@ absl::Status ApplyAlterKeyspace(ClusterState* state, const internal::v1::AlterKe
   if (changing) {
     if (!SamePolicy(keyspace->change().from(), *policy)) {
       return InvalidField("policy",
-                          fmt::format("{} is being altered already: wait until that is through, or "
-                                      "alter it to what it was",
+                          fmt::format("{} is being altered already: wait until that completes, or "
+                                      "alter it back to its previous policy",
                                       keyspace->name()));
     }
     const uint64_t ttl_ms = keyspace->policy().ttl_ms();

@@ -84,7 +84,7 @@ std::string WhyTooFewOwners(const Keyspace& keyspace, const PartitionPlacement& 
       moving.replicas(),
       [&nodes](const ReplicaRef& owner) { return nodes.IsFit(owner) || nodes.IsRemoved(owner); });
   return fmt::format(
-      "acknowledged writes may be on {} alone: bring it back whole, or give it up (kvctl node "
+      "acknowledged writes may be on {} alone: bring it back intact, or remove it (kvctl node "
       "remove)",
       NamesOf(missing));
 }
@@ -127,14 +127,14 @@ std::string WhyMoveCannotEnd(const Keyspace* keyspace, const PartitionPlacement&
   });
   if (!lost.empty() && nodes.SightOf(lost.front()).disk.failed) {
     return fmt::format(
-        "a replica is to come to node {}, whose disk has failed: see to that and restart the "
-        "node, or drain it (kvctl node drain)",
+        "a replica is moving to node {}, whose disk has failed: fix the disk and restart the node, "
+        "or drain it (kvctl node drain)",
         lost.front().value());
   }
   if (!lost.empty()) {
     return fmt::format(
-        "a replica is to come to {}, which is not there whole: bring it back, or "
-        "drain it (kvctl node drain)",
+        "a replica is moving to {}, which is unavailable or damaged: bring it back, or drain it "
+        "(kvctl node drain)",
         NamesOf(lost));
   }
   if (keyspace != nullptr && IsQuorum(*keyspace)) {
@@ -155,7 +155,7 @@ std::string WhyMoveCannotEnd(const Keyspace* keyspace, const PartitionPlacement&
   };
   if (why.empty() && !only_leave &&
       std::none_of(moving.replicas().begin(), moving.replicas().end(), can_be_copied)) {
-    why = "none of its replicas that are there is whole, to be copied";
+    why = "no available replica is healthy enough to copy from";
   }
   return why;
 }

@@ -48,7 +48,7 @@ TEST_F(MoveEndTest, ARaftGroupNeedsBothMajoritiesAndWhoComes) {
   EXPECT_THAT(Why({1, 2, 3}, {11, 2, 3}), HasSubstr("no majority without nodes 1 and 3"))
       << "what is built anew votes no more";
   sights_[NodeId(4)].alive = false;
-  EXPECT_THAT(Why({1, 2, 3}, {1, 2, 14}), HasSubstr("to come to node 4"));
+  EXPECT_THAT(Why({1, 2, 3}, {1, 2, 14}), HasSubstr("is moving to node 4"));
   EXPECT_THAT(Why({1, 3, 4}, {1, 3, 15}), HasSubstr("no majority without nodes 3 and 4"));
   EXPECT_THAT(Why({1, 2, 3, 4, 5}, {1, 3, 4}), HasSubstr("no majority without nodes 3 and 4"));
   EXPECT_THAT(Why({3}, {15}), HasSubstr("no majority without node 3"));
@@ -63,7 +63,7 @@ TEST_F(MoveEndTest, ANewOwnerNeedsAllWhoMayHaveAWriteAlone) {
   EXPECT_THAT(Why({1, 2, 3}, {1, 2, 14}), IsEmpty()) << "two of three have each write";
   keyspace_.mutable_policy()->set_write_quorum(static_cast<kv::v1::QuorumSize>(1));
   EXPECT_THAT(Why({1, 2, 3}, {1, 2, 14}), HasSubstr("may be on node 3 alone"));
-  EXPECT_THAT(Why({1, 2, 14}, {1, 2, 3}), HasSubstr("to come to node 3")) << "turned back";
+  EXPECT_THAT(Why({1, 2, 14}, {1, 2, 3}), HasSubstr("is moving to node 3")) << "turned back";
   Remove(3);
   EXPECT_THAT(Why({1, 2, 3}, {1, 2, 14}), IsEmpty()) << "what it had is lost";
   sights_[NodeId(2)].damaged = {2};

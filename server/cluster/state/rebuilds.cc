@@ -74,18 +74,20 @@ Rebuild RebuildOf(const kv::v1::Keyspace* keyspace, const PartitionPlacement& pl
   begin.add_to_nodes(candidate.replica->node_id());
   std::string why;
   if (replicas.size() <= 2) {
-    why = "there are too few to do so beside it. Move it to another node (kvctl partition move)";
+    why =
+        "there are too few replicas to rebuild in place. Move it to another node (kvctl partition "
+        "move)";
   } else if (keyspace != nullptr && IsQuorum(*keyspace)) {
     why = WhyMoveCannotEnd(keyspace, AsBegun(keyspace, placement, begin), nodes);
   } else if (candidate.sound == 0 || candidate.others_voting <= replicas.size() / 2) {
     why =
-        "the others that are there make no majority with a sound one among them: bring back "
-        "those that are away";
+        "the other available replicas form no majority that includes a healthy one: bring back the "
+        "nodes that are down";
   }
   if (why.empty() && !candidate.fits) {
     why =
-        "its disk is too full for a second one beside it. Make room there, or move it to another "
-        "node (kvctl partition move)";
+        "its disk is too full for a second copy. Free space there, or move it to another node "
+        "(kvctl partition move)";
   }
   if (why.empty()) {
     return {.begin = std::move(begin)};

@@ -209,11 +209,10 @@ class ReconcilePass {
     }
     for (const ReplicaRef& voter : meta_.replicas()) {
       if (meta_.coming().empty() && nodes_.IsDrained(voter)) {
-        MarkBlocked(
-            nullptr, meta_,
-            fmt::format("a voter of the cluster state is to leave node {}, and no other node is "
-                        "there to take its place: start one",
-                        voter.node_id()));
+        MarkBlocked(nullptr, meta_,
+                    fmt::format("a voter of the cluster state must leave node {}, and no other "
+                                "node is available to replace it: start one",
+                                voter.node_id()));
       }
     }
   }

@@ -120,7 +120,7 @@ TEST_F(ReconcilerWaitsTest, MovesThatCannotGoOnCountForNoNodesShare) {
   EXPECT_EQ(Open(), 2 * kMovesPerNodeMax);
   EXPECT_THAT(
       HeldUp(state_, sights_),
-      AllOf(SizeIs(2), Each(Field(&BlockedPartition::why, HasSubstr("to come to node 4")))));
+      AllOf(SizeIs(2), Each(Field(&BlockedPartition::why, HasSubstr("is moving to node 4")))));
 }
 
 TEST_F(ReconcilerWaitsTest, MovesThatCannotGoOnKeepNoLiveNodeBusy) {

@@ -157,7 +157,7 @@ class MoveChooser {
     }
     if (std::none_of(replicas.begin(), replicas.end(),
                      [this](const ReplicaRef& replica) { return nodes_.IsSound(replica); })) {
-      result_.why_not = "none of its replicas is known to be whole, to be copied";
+      result_.why_not = "no replica is known to be healthy enough to copy from";
       return;
     }
     Try(nullptr, to);

@@ -20,7 +20,7 @@ absl::StatusOr<StoredState> StoredState::Read(std::string_view text,
   std::vector<std::string_view> parts;
   const auto row = StateRow::Of(text, &parts);
   if (!ParseStored(row ? parts.front() : text, state)) {
-    return absl::DataLossError("it is no cluster state");
+    return absl::DataLossError("it is not a valid cluster state");
   }
   StoredState stored;
   if (!row) {
