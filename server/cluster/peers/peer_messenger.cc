@@ -136,6 +136,9 @@ void PeerMessenger::Reply(const Envelope& received, Envelope envelope) {
 void PeerMessenger::SendRaft(NodeId node_id, std::vector<internal::v1::RaftMessage> messages) {
   Envelope appends;
   Envelope others;
+  const auto ordered = static_cast<int>(std::ranges::count_if(messages, KeepsLogOrder));
+  appends.mutable_raft()->Reserve(ordered);
+  others.mutable_raft()->Reserve(static_cast<int>(messages.size()) - ordered);
   for (internal::v1::RaftMessage& message : messages) {
     Envelope& envelope = KeepsLogOrder(message) ? appends : others;
     *envelope.add_raft() = std::move(message);

@@ -23,9 +23,14 @@ class FakeNetwork final : public PeerNetwork {
   void Send(const std::string& address, std::string bytes) override {
     sent.emplace_back(address, std::move(bytes));
   }
+  void SendOn(PeerConnection connection, const std::string& address, std::string bytes) override {
+    connections.push_back(connection);
+    Send(address, std::move(bytes));
+  }
   void SetReceiver(Receiver receiver) override { receive = std::move(receiver); }
 
   std::vector<std::pair<std::string, std::string>> sent;
+  std::vector<PeerConnection> connections;
   Receiver receive;
 };
 
@@ -134,6 +139,27 @@ TEST_F(PeerMessengerTest, HeadsAreFilledAndRaftArrives) {
   EXPECT_EQ(sent.nonce(), 40u);
   EXPECT_EQ(sent.durable_batch(), 77u);
   EXPECT_EQ(sent.raft_size(), 2);
+}
+
+// If it overtook them, the successor would campaign with a short log and could lose.
+TEST_F(PeerMessengerTest, TimeoutNowStaysBehindAppendsOnTheMainConnection) {
+  Receive(FromPeer());
+  std::vector<internal::v1::RaftMessage> messages(3);
+  messages[0].mutable_append_request();
+  messages[1].mutable_vote_request();
+  messages[2].mutable_timeout_now();
+  messenger_.SendRaft(NodeId(2), messages);
+  ASSERT_EQ(network_.connections, (std::vector{PeerConnection::kMain, PeerConnection::kControl}));
+  const auto payload = VerifyEnvelopeChecksum(network_.sent[0].second);
+  ASSERT_TRUE(payload);
+  Envelope sent;
+  ASSERT_TRUE(sent.ParseFromString(std::string(*payload)));
+  ASSERT_EQ(sent.raft_size(), 2);
+  EXPECT_TRUE(sent.raft(0).has_append_request());
+  EXPECT_TRUE(sent.raft(1).has_timeout_now());
+
+  messenger_.SendRaft(NodeId(2), {messages[2]});
+  EXPECT_EQ(network_.connections.back(), PeerConnection::kMain) << "also when it is sent alone";
 }
 
 TEST_F(PeerMessengerTest, AnotherClustersEnvelopesAreDropped) {
