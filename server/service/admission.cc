@@ -12,8 +12,8 @@
 namespace quorate {
 namespace {
 
-// Of the memory limit, in percent: where a level begins, and below which it ends. The distance
-// keeps a node that hovers about a mark from refusing and taking in turns.
+// The percentages of the memory limit at which each level begins and ends. The hysteresis keeps a
+// node near a threshold from flapping.
 constexpr size_t kShortFrom = 80;
 constexpr size_t kShortUntil = 75;
 constexpr size_t kCriticalFrom = 92;
@@ -102,7 +102,7 @@ absl::Status Admission::Enter(RequestKind kind, size_t bytes) {
   }
   Account& account = Of(kind);
   const AdmissionLimits::Bound& bound = BoundOf(kind);
-  // Counted before it is judged, so that of many that come at once each sees those before it.
+  // Count first and check afterwards, so that concurrent requests see each other.
   const size_t requests_before = account.requests.fetch_add(1, std::memory_order_relaxed);
   const size_t bytes_before = account.bytes.fetch_add(bytes, std::memory_order_relaxed);
   if (requests_before < bound.requests_max &&
@@ -124,7 +124,7 @@ absl::Status Admission::EnterPartition(RequestKind kind, GroupId group, size_t b
   const uint64_t load = account.LoadOf(group).fetch_add(OneOf(bytes), std::memory_order_relaxed);
   const size_t own_requests = load >> 32;
   const size_t own_bytes = load & UINT32_MAX;
-  // Without this one, which has entered.
+  // Exclude this request, which is already counted.
   const size_t requests = account.requests.load(std::memory_order_relaxed) - 1;
   const size_t all_bytes = account.bytes.load(std::memory_order_relaxed) - bytes;
   if (MayTakeMore(own_requests, requests, bound.requests_max) &&
@@ -132,10 +132,9 @@ absl::Status Admission::EnterPartition(RequestKind kind, GroupId group, size_t b
     return absl::OkStatus();
   }
   LeavePartition(kind, group, bytes);
-  return RefuseAsFull(kind,
-                      fmt::format("{} {} requests ({} bytes) wait for this partition, and the node "
-                                  "has no more room than that left for all others",
-                                  own_requests, RequestKindName(kind), own_bytes));
+  return RefuseAsFull(kind, fmt::format("{} {} requests ({} bytes) wait for this partition, which "
+                                        "has used its share of the node's capacity",
+                                        own_requests, RequestKindName(kind), own_bytes));
 }
 
 void Admission::Answered(RequestKind kind, size_t expected, size_t bytes) {
@@ -161,7 +160,7 @@ absl::Status Admission::RefuseForMemory(RequestKind kind) {
   const size_t limit = limits_.memory_bytes_max;
   const double beyond = static_cast<double>(used) / static_cast<double>(limit) -
                         static_cast<double>(kShortUntil) / 100;
-  // As much again for each sixteenth of the limit.
+  // Add the base delay for each sixteenth of the limit.
   const double delay = std::min(kDelayMsMax, kMemoryDelayMs * (1 + 16 * std::max(0.0, beyond)));
   return Refusal(kv::v1::REASON_MEMORY_PRESSURE, static_cast<uint32_t>(delay),
                  fmt::format("the node uses {} of {} MiB of memory and takes no {} requests",

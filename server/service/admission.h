@@ -1,4 +1,3 @@
-// The front door's bounds: which requests may come in, and what the others are told.
 #ifndef SERVER_SERVICE_ADMISSION_H_
 #define SERVER_SERVICE_ADMISSION_H_
 
@@ -19,7 +18,7 @@
 
 namespace quorate {
 
-// Each kind has bounds of its own, so that a flood of one leaves the others what is theirs.
+// Each kind has its own limits, so that a flood of one kind cannot starve the others.
 enum class RequestKind : uint8_t { kRead, kWrite, kScan, kAdmin };
 inline constexpr size_t kRequestKinds = 4;
 [[nodiscard]] std::string_view RequestKindName(RequestKind kind);
@@ -36,7 +35,7 @@ struct AdmissionLimits {
   struct Bound {
     // Requests being served or answered.
     size_t requests_max = 0;
-    // Bytes they hold: request and answer; of a scan, one page. One request is always let in.
+    // Counts requests and responses (one page per scan). A lone request is always admitted.
     size_t bytes_max = 0;
   };
   Bound reads{.requests_max = 16384, .bytes_max = size_t{64} << 20};
@@ -44,11 +43,10 @@ struct AdmissionLimits {
   Bound writes{.requests_max = 16384, .bytes_max = size_t{128} << 20};
   Bound scans{.requests_max = 256, .bytes_max = size_t{128} << 20};
   Bound admin{.requests_max = 128, .bytes_max = size_t{32} << 20};
-  // What the process may use; 0: memory is not looked at.
+  // The process's memory limit. 0 turns the memory check off.
   size_t memory_bytes_max = 0;
 
-  // For a process that may use `memory_bytes_max`: the bounds above, in bytes at most a sixteenth
-  // of it (reads: a thirty-second).
+  // Returns the defaults with each byte limit capped at 1/16 of the memory (1/32 for reads).
   static AdmissionLimits For(size_t memory_bytes_max);
 };
 
@@ -60,53 +58,50 @@ enum class MemoryLevel : uint8_t {
 
 [[nodiscard]] std::string_view MemoryLevelName(MemoryLevel level);
 
-// Counts what is in flight. What is beyond a bound is refused with QUEUE_FULL, what memory forbids
-// with MEMORY_PRESSURE; both are certainly not done and carry a retry delay. That of a full queue
-// grows with the excess, refused to taken requests of the last seconds, so that what comes back is
-// spread over the time it takes to serve it; that of memory with the distance from the mark.
-// Administration is never refused for memory: an operator must be able to look.
+// Admission control. It rejects requests over a limit with QUEUE_FULL, and under memory pressure
+// with MEMORY_PRESSURE. Both mean "not done" and carry a retry delay, which spreads out retries.
+// The delay grows with the recent ratio of rejected to admitted requests, or with the memory
+// overshoot. Admin requests are never rejected for memory, so that operators can investigate.
 //
-// No partition takes all the room: what waits for one that is stuck is refused as soon as it holds
-// as much as is left for all others (fair_share.h).
+// A stuck partition cannot take all capacity: its requests are rejected once they hold as much as
+// remains for all other partitions (fair_share.h).
 //
-// Pure: time and memory come in through Tick. Threads: Tick from one at a time, all else from any.
-// A bound may be passed by what enters at the same instant: it guards memory, not an exact number.
+// Time and memory usage come only from Tick, whose calls must not overlap. Everything else is
+// thread-safe. Simultaneous requests may overshoot a limit slightly.
 class Admission {
  public:
-  // For what waits for partitions that nobody has told apart.
+  // The shared account for requests that may wait for several partitions.
   static constexpr GroupId kNoOnePartition{std::numeric_limits<uint64_t>::max()};
 
   explicit Admission(const AdmissionLimits& limits);
 
-  // OK: Leave must follow, with the same kind.
+  // Admits a request. On success the caller must later call Leave with the same kind.
   [[nodiscard]] absl::Status Enter(RequestKind kind, size_t bytes);
-  // What answers of this kind held lately, on average. Counted for a request when it enters, so
-  // that thousands of reads do not come in together whose answers no bound allows.
+  // Returns the recent mean response size. Requests reserve this on entry, so that thousands of
+  // small reads cannot be admitted together and then exceed the limit with their responses.
   [[nodiscard]] size_t ExpectedAnswerBytes(RequestKind kind) const {
     return Of(kind).answer_bytes_mean.load(std::memory_order_relaxed);
   }
-  // A request that has entered with so many bytes is going to wait for the partition of this group.
-  // An error: that has its share. OK: LeavePartition must follow, with the same values.
+  // Charges an admitted request to the partition that it will wait for, and fails if that has used
+  // its share. On success the caller must later call LeavePartition with the same values.
   [[nodiscard]] absl::Status EnterPartition(RequestKind kind, GroupId group, size_t bytes);
   void LeavePartition(RequestKind kind, GroupId group, size_t bytes) {
     Of(kind).LoadOf(group).fetch_sub(OneOf(bytes), std::memory_order_relaxed);
   }
-  // A request that has entered holds its answer, of `bytes` instead of those `expected`. Never
-  // refused.
+  // Replaces the `expected` response size of an admitted request with the actual size.
   void Answered(RequestKind kind, size_t expected, size_t bytes);
   void Leave(RequestKind kind, size_t bytes) {
     Of(kind).requests.fetch_sub(1, std::memory_order_relaxed);
     Of(kind).bytes.fetch_sub(bytes, std::memory_order_relaxed);
   }
 
-  // Several times a second: the process's memory as of `now`.
+  // Reports the process's memory usage. Call it several times a second.
   void Tick(MonotonicTime now, size_t memory_bytes);
 
   [[nodiscard]] MemoryLevel memory_level() const { return level_.load(std::memory_order_relaxed); }
-  // Some bound on bytes is more than half used up: time to let go of what nobody fetches.
+  // Returns true if a byte limit is over half used, so unread responses should be dropped sooner.
   [[nodiscard]] bool IsCrowded() const;
 
-  // For metrics.
   struct Usage {
     size_t requests = 0;
     size_t bytes = 0;
@@ -117,15 +112,15 @@ class Admission {
   [[nodiscard]] const AdmissionLimits& limits() const { return limits_; }
   [[nodiscard]] const AdmissionLimits::Bound& BoundOf(RequestKind kind) const;
   [[nodiscard]] size_t memory_bytes() const { return memory_.load(std::memory_order_relaxed); }
-  // Of all kinds: in flight, and ever taken.
+  // These return the requests in flight and the requests ever admitted, over all kinds.
   [[nodiscard]] size_t requests() const;
   [[nodiscard]] uint64_t taken_total() const;
 
  private:
-  // What waits for one partition: requests in the upper half, their bytes in the lower one.
+  // One partition's waiting requests: their count in the upper half, their bytes in the lower.
   using PartitionLoad = std::atomic<uint64_t>;
   static constexpr uint64_t OneOf(size_t bytes) { return (uint64_t{1} << 32) + bytes; }
-  // Partitions whose groups' numbers are so far apart count as one.
+  // Groups whose ids are equal modulo this number share one counter.
   static constexpr size_t kPartitions = 8192;
 
   struct Account {
@@ -142,7 +137,7 @@ class Admission {
     std::atomic<uint64_t> memory_pressure{0};
     // Set by Tick.
     std::atomic<uint32_t> retry_delay_ms{0};
-    // Tick's own: figures at the last window's end, and the smoothed excess.
+    // Only Tick uses these: the totals at the last window's end, and the smoothed rejection ratio.
     uint64_t taken_before = 0;
     uint64_t queue_full_before = 0;
     double excess = 0;
@@ -165,8 +160,8 @@ class Admission {
   MonotonicTime window_begin_{};
 };
 
-// What one request holds of the admission, from its arrival until its answer has left or it is
-// gone. For one thread at a time. The admission outlives it.
+// Holds one request's reservation from its arrival until its response is sent or dropped. It is not
+// thread-safe, and the Admission must outlive it.
 class AdmissionTicket {
  public:
   AdmissionTicket(Admission* admission, RequestKind kind) : admission_(admission), kind_(kind) {}
@@ -189,7 +184,7 @@ class AdmissionTicket {
     admission_->Leave(kind_, bytes_);
   }
 
-  // Once. An error: refused, and nothing is held.
+  // Admits the request, or fails and reserves nothing. Call it once.
   [[nodiscard]] absl::Status Enter(size_t request_bytes) {
     expected_bytes_ = admission_->ExpectedAnswerBytes(kind_);
     bytes_ = request_bytes + expected_bytes_;
@@ -197,8 +192,8 @@ class AdmissionTicket {
     entered_ = status.ok();
     return status;
   }
-  // Before it is handed on to whatever may have it wait for this partition; after Enter. It is
-  // counted for the first that takes it. An error: too much waits for that already.
+  // Charges the request to a partition, or fails if that has used its share. Call it after Enter
+  // and before anything that may wait. Only the first successful call counts.
   [[nodiscard]] absl::Status WaitFor(GroupId partition) {
     if (partition_) {
       return absl::OkStatus();
@@ -210,7 +205,7 @@ class AdmissionTicket {
     }
     return status;
   }
-  // Instead of what was expected of its answer it holds one of `bytes` now. After Enter.
+  // Replaces the expected response size with the actual one. Call it after Enter.
   void Answered(size_t bytes) {
     admission_->Answered(kind_, expected_bytes_, bytes);
     bytes_ += bytes - expected_bytes_;
@@ -219,14 +214,14 @@ class AdmissionTicket {
  private:
   Admission* admission_;
   RequestKind kind_;
-  size_t expected_bytes_ = 0;  // of bytes_, for the answer
+  size_t expected_bytes_ = 0;  // the part of bytes_ reserved for the response
   size_t bytes_ = 0;
   bool entered_ = false;
-  std::optional<GroupId> partition_;  // that it waits for, by its group
-  size_t partition_bytes_ = 0;        // counted there
+  std::optional<GroupId> partition_;  // the group that the request waits for
+  size_t partition_bytes_ = 0;        // charged to that group
 };
 
-// The same for a request that may hold nothing of a door.
+// Calls WaitFor if the request has a ticket.
 [[nodiscard]] inline absl::Status WaitForPartition(AdmissionTicket* ticket, GroupId partition) {
   return ticket == nullptr ? absl::OkStatus() : ticket->WaitFor(partition);
 }

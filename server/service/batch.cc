@@ -129,7 +129,7 @@ void BatchRun::Start(const ServiceContext* context, BatchPlan plan,
     run->done_(std::move(run->results_));
     return;
   }
-  // Before any begins: the first one may be done before the second begins.
+  // Set this first, because one share may finish before the next starts.
   run->shares_left_ = run->shares_.size();
   for (Share& share : run->shares_) {
     run->Advance(share);
@@ -238,7 +238,7 @@ void BatchRun::Write(Share& share, const std::vector<int>& stage) {
   internal::v1::Command command;
   if (plan_.request.header().has_request_id()) {
     const kv::v1::RequestId& id = plan_.request.header().request_id();
-    // Not the sequence: each step is remembered by its own, since a repeat may lack some of them.
+    // Omit the sequence. Each step is deduplicated by its own, since a retry may lack some steps.
     command.mutable_request_id()->set_client_id(id.client_id());
     command.mutable_request_id()->set_cluster_time_us(id.cluster_time_us());
   }

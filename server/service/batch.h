@@ -1,4 +1,3 @@
-// A Batch on its way through the groups that it touches.
 #ifndef SERVER_SERVICE_BATCH_H_
 #define SERVER_SERVICE_BATCH_H_
 
@@ -14,29 +13,29 @@
 
 namespace quorate {
 
-// A checked request; lives until its answer.
+// A validated batch request. It lives until the response.
 struct BatchPlan {
   SharedView view;
-  const kv::v1::Keyspace* keyspace = nullptr;  // of the view
-  CallOptions terms;                           // a trace only when atomic: it tells of one group
+  const kv::v1::Keyspace* keyspace = nullptr;  // points into `view`
+  CallOptions terms;                           // has a trace only if atomic (one group)
   kv::v1::BatchRequest request;
 };
 
 using BatchResults = std::vector<kv::v1::BatchResult>;
 
-// All or nothing, one command or one read. An error is that of the whole, with its outcome.
-// `context` outlives it; `done` is called once, by the deadline, on any thread.
+// Runs the batch as one command or one read. An error and its outcome apply to the whole batch.
+// `context` must outlive the call. `done` is called once, by the deadline, on any thread.
 void RunAtomicBatch(const ServiceContext* context, BatchPlan plan, Callback<BatchResults> done);
 
-// Independent operations: each partition's stages one after the other, partitions side by side; the
-// writes of a stage are one log entry. When an operation is refused, what its partition has left is
-// refused too, as not done, so that whoever repeats it keeps the order.
+// Runs a non-atomic batch. Partitions run in parallel and their stages in sequence; the writes of a
+// stage form one log entry. If an operation is rejected, the partition's remaining operations fail
+// as "not done", so that a retry keeps their order.
 //
-// Keeps itself alive until it is done. Any thread; each result is written by its partition's share,
-// which is never in two places at once.
+// It keeps itself alive until it is done, and runs on any thread. Only a partition's Share writes
+// that partition's results, and never on two threads at once.
 class BatchRun : public std::enable_shared_from_this<BatchRun> {
  public:
-  // As RunAtomicBatch, but there is an answer to every operation, never an error.
+  // Like RunAtomicBatch, but every operation gets its own result and the batch never fails.
   static void Start(const ServiceContext* context, BatchPlan plan,
                     absl::AnyInvocable<void(BatchResults)> done);
 
@@ -51,24 +50,24 @@ class BatchRun : public std::enable_shared_from_this<BatchRun> {
   BatchRun(const ServiceContext* context, BatchPlan plan,
            absl::AnyInvocable<void(BatchResults)> done);
 
-  // Finds the partition of each operation; those that are not here get their result.
+  // Groups the operations by partition, and fails those without a local replica.
   void Route();
-  // Does stages until one waits for its answer; at the end of the last share the batch is done.
+  // Runs stages until one has to wait. The last share to finish completes the batch.
   void Advance(Share& share);
-  // True: the stage has its results; false: Advance will be called, or was.
+  // Returns true if the stage finished inline. Otherwise its callback calls Advance.
   [[nodiscard]] bool Read(Share& share, const std::vector<int>& stage);
   void ReadByIndex(Share& share, const std::vector<int>& stage, size_t from);
   void Write(Share& share, const std::vector<int>& stage);
-  // False: the answer holds no more.
+  // Returns false if the response is full.
   [[nodiscard]] bool GiveValue(int position, ReadAnswer answer);
-  // Refuses the stage's operations from this one on, and the stages after it as not done.
+  // Fails the stage's operations starting at `from`, and all later stages as "not done".
   void Refuse(Share& share, const std::vector<int>& stage, size_t from, const absl::Status& status);
 
   const ServiceContext* const context_;
   BatchPlan plan_;
   std::vector<Share> shares_;
   BatchResults results_;
-  // Values given so far.
+  // The size of the values in the response so far.
   std::atomic<size_t> value_bytes_{0};
   std::atomic<size_t> shares_left_{0};
   absl::AnyInvocable<void(BatchResults)> done_;

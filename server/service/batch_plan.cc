@@ -44,7 +44,7 @@ absl::Status CheckOne(const BatchOperation& operation, bool atomic) {
   }
   const kv::v1::Condition& condition = ConditionOf(operation);
   if (operation.has_check() && !atomic) {
-    return InvalidField("condition", "guards nothing in a batch that is not atomic");
+    return InvalidField("condition", "has no effect in a batch that is not atomic");
   }
   if (operation.has_check() && condition.test_case() == kv::v1::Condition::TEST_NOT_SET) {
     return InvalidField("condition", "is needed in a check");
@@ -71,7 +71,7 @@ absl::Status CheckSequences(const BatchRequest& request) {
     const uint64_t room =
         std::numeric_limits<uint64_t>::max() - request.header().request_id().sequence();
     if (operation.sequence() == 0 && static_cast<uint64_t>(i) > room) {
-      return invalid("would pass the largest sequence");
+      return invalid("would exceed the largest sequence");
     }
     if (!seen.insert(SequenceOf(request, i)).second) {
       return invalid(fmt::format("{} names another write of this batch", SequenceOf(request, i)));
@@ -98,7 +98,7 @@ bool IsWrite(const BatchOperation& operation) {
 }
 
 uint64_t SequenceOf(const BatchRequest& request, int position) {
-  // A repeat that lacks some operations of the first attempt says itself which ones it has.
+  // A retry that omits some operations carries explicit sequence numbers.
   const uint64_t own = request.operations(position).sequence();
   return own != 0 ? own
                   : request.header().request_id().sequence() + static_cast<uint64_t>(position);

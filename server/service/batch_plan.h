@@ -1,4 +1,4 @@
-// What a Batch request may hold, and in which order its operations are done. Pure.
+// Pure functions that validate a batch and order its operations.
 #ifndef SERVER_SERVICE_BATCH_PLAN_H_
 #define SERVER_SERVICE_BATCH_PLAN_H_
 
@@ -14,38 +14,38 @@
 namespace quorate {
 
 inline constexpr int kBatchOperationsMax = 1024;
-// Of keys and values of a request, and of the values of an answer (of which one always fits).
+// Limits a request's keys and values, and a response's values. One value always fits a response.
 inline constexpr size_t kBatchBytesMax = size_t{4} << 20;
 
 [[nodiscard]] const std::string& KeyOf(const kv::v1::BatchOperation& operation);
 [[nodiscard]] const kv::v1::Condition& ConditionOf(const kv::v1::BatchOperation& operation);
-// Checks too: they are judged in the log.
+// A check counts as a write, because it is evaluated in the log.
 [[nodiscard]] bool IsWrite(const kv::v1::BatchOperation& operation);
 
-// All that can be said without knowing the keyspace. INVALID_FIELD, with the operation's position
-// in the path of the field: operations[3].put.key.
+// Checks what does not depend on the keyspace. An error is INVALID_FIELD, and its field includes
+// the operation's position: operations[3].put.key.
 [[nodiscard]] absl::Status CheckBatch(const kv::v1::BatchRequest& request);
-// The rest.
+// Checks the batch against the keyspace's routing rule and policy.
 [[nodiscard]] absl::Status CheckBatchIn(const kv::v1::BatchRequest& request, RoutingRule rule,
                                         const kv::v1::KeyspacePolicy& policy);
 
-// The sequence of the request id of the write at this position of a batch that is not atomic.
+// Returns the sequence number in the request id of one write of a non-atomic batch.
 [[nodiscard]] uint64_t SequenceOf(const kv::v1::BatchRequest& request, int position);
 
-// The operations on one partition in stages, to be done one after the other: reads, writes, reads
-// and so on, each possibly empty. Operations on one key keep their order; beyond that as few stages
-// as possible, since each costs a round trip.
+// Splits one partition's operations into sequential stages, which alternate between reads and
+// writes and may be empty. Operations on the same key keep their order. It uses as few stages as
+// possible, because each costs a round trip.
 class BatchStages {
  public:
   void Add(const kv::v1::BatchOperation& operation, int position);
 
-  // Positions in their order. Stage 0, 2, … reads; 1, 3, … writes.
+  // Returns each stage's positions in order. Even stages read, and odd stages write.
   [[nodiscard]] const std::vector<std::vector<int>>& stages() const { return stages_; }
   [[nodiscard]] static bool Reads(size_t stage) { return stage % 2 == 0; }
 
  private:
-  // Of keys and values. A watch sends the writes of a log entry in one message, and gRPC's clients
-  // take 4 MiB by default.
+  // Limits a stage's keys and values. A watch sends the writes of a log entry in one message, and
+  // gRPC clients accept 4 MiB by default.
   static constexpr size_t kWriteStageBytesMax = size_t{2} << 20;
 
   std::vector<std::vector<int>> stages_;

@@ -18,7 +18,7 @@ absl::Status KeyNotFound() {
 
 namespace {
 
-// Judged when applied, and not done.
+// Returns the "not done" error for a write that was rejected when applied.
 absl::Status Judged(kv::v1::Reason reason, const AppliedResult& result, const char* message) {
   kv::v1::ErrorDetail detail;
   detail.set_reason(reason);
@@ -59,7 +59,7 @@ absl::Status RefusalOf(const AppliedResult& result) {
 
 absl::Status AnswerTooLarge() {
   return MakeError(kv::v1::REASON_ANSWER_TOO_LARGE, kv::v1::OUTCOME_NOT_DONE,
-                   "the values read or touched are more than one request may have: ask for fewer "
+                   "the values read or touched exceed the size limit of one request: ask for fewer "
                    "keys at a time");
 }
 

@@ -1,4 +1,4 @@
-// From what replication answers to the result of one operation of a batch. Pure.
+// Pure functions that convert the replication layer's answers to per-operation results.
 #ifndef SERVER_SERVICE_BATCH_RESULT_H_
 #define SERVER_SERVICE_BATCH_RESULT_H_
 
@@ -9,21 +9,20 @@
 
 namespace quorate {
 
-// Also the answers of single operations.
+// Single operations return these errors too.
 [[nodiscard]] absl::Status KeyNotFound();
 [[nodiscard]] absl::Status ConditionIsFalse(const internal::v1::AppliedResult& result);
-// Why a single write was judged and not done; OK: it was.
+// Returns why a single write was rejected when applied, or OK if it took effect.
 [[nodiscard]] absl::Status RefusalOf(const internal::v1::AppliedResult& result);
-// A batch asks for more than one answer holds.
 [[nodiscard]] absl::Status AnswerTooLarge();
-// For what was not tried because `first`, before it in its partition, was refused. Has the same
-// reason, so that callers who try the one again try the other too, and in their order.
+// Returns the error for an operation skipped because an earlier one in its partition failed with
+// `first`. The reason is the same, so that callers retry both, in order.
 [[nodiscard]] absl::Status NotTried(const absl::Status& first);
 
 [[nodiscard]] kv::v1::BatchResult RefusedResult(const absl::Status& status);
-// Of the receipt these two fill in the position; who answers knows the rest.
+// These two fill in only the receipt's position. The caller adds the rest.
 [[nodiscard]] kv::v1::BatchResult ReadResult(ReadAnswer answer);
-// `answer`: the whole command's.
+// `answer` is the answer to the whole command.
 [[nodiscard]] kv::v1::BatchResult StepResult(internal::v1::AppliedResult step, bool is_get,
                                              const WriteAnswer& answer);
 

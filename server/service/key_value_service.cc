@@ -44,7 +44,7 @@ absl::Status FirstError(std::initializer_list<absl::Status> statuses) {
   return absl::OkStatus();
 }
 
-// Of writes in raft keyspaces.
+// Rejects a causal context on a write to a raft keyspace.
 absl::Status CheckNoContext(const std::string& context) {
   return context.empty() ? absl::OkStatus()
                          : InvalidField("context",
@@ -52,7 +52,7 @@ absl::Status CheckNoContext(const std::string& context) {
                                         "condition, if_version, ties a write to what was read");
 }
 
-// What a request reads by.
+// Returns the effective read mode.
 kv::v1::ReadMode ReadModeOf(const kv::v1::RequestHeader& header,
                             const kv::v1::KeyspacePolicy& policy) {
   if (header.read_mode() != kv::v1::READ_MODE_UNSPECIFIED) {
@@ -61,7 +61,7 @@ kv::v1::ReadMode ReadModeOf(const kv::v1::RequestHeader& header,
   if (header.staleness_bound_ms() != 0) {
     return kv::v1::READ_MODE_BOUNDED;
   }
-  // The keyspace's default must not take a session back.
+  // The keyspace's default must not weaken a session's guarantees.
   if (!header.session_token().entries().empty()) {
     if (policy.read() == kv::v1::READ_MODE_ANY) {
       return kv::v1::READ_MODE_SESSION;
@@ -96,7 +96,7 @@ absl::Status CheckPolicyEpoch(const kv::v1::RequestHeader& header,
                   keyspace.policy_epoch(), keyspace.name(), header.policy_epoch()));
 }
 
-// A session of an earlier history of this keyspace, or of this partition, can never be met.
+// Rejects a session from an earlier era of the keyspace or partition, which can never be served.
 absl::Status CheckEras(const kv::v1::SessionToken& token, const kv::v1::Keyspace& keyspace) {
   for (const kv::v1::SessionTokenEntry& entry : token.entries()) {
     const auto version = Version::FromBytes(entry.version());
@@ -107,10 +107,11 @@ absl::Status CheckEras(const kv::v1::SessionToken& token, const kv::v1::Keyspace
     const uint32_t partition =
         PartitionOfHash(entry.hash_begin(), static_cast<uint32_t>(keyspace.partitions_size()));
     if (version->era() < EraOf(keyspace, keyspace.partitions(static_cast<int>(partition)))) {
-      return MakeError(kv::v1::REASON_TOKEN_OF_OLDER_ERA, kv::v1::OUTCOME_NOT_DONE,
-                       "the session token is of an earlier history of this keyspace, which was "
-                       "broken off: what the session saw may be gone. Begin a new session, and "
-                       "read again what it had relied on");
+      return MakeError(
+          kv::v1::REASON_TOKEN_OF_OLDER_ERA, kv::v1::OUTCOME_NOT_DONE,
+          "the session token is of an earlier history of this keyspace, which was interrupted: "
+          "data that the session saw may be lost. Begin a new session, and "
+          "read again what it had relied on");
     }
   }
   return absl::OkStatus();
@@ -219,7 +220,7 @@ void NodeKeyValueService::Handle(const CallContext& call, const kv::v1::GetReque
   }
   const bool quorum = IsQuorum(*admitted->keyspace);
   const kv::v1::ReadMode mode = ReadModeOf(request.header(), admitted->keyspace->policy());
-  // As good as any mode asks for, and the cheapest. It does not tell what a session has to know.
+  // A lease read is cheapest and satisfies every mode, but lacks the version that sessions need.
   if (!quorum && admitted->session == nullptr) {
     if (auto leased = context_->TryLeaseGet(admitted->group(), request.key())) {
       reply(GetResponseOf(*admitted->view, Duration::zero(), *std::move(leased)));
@@ -318,7 +319,7 @@ kv::v1::BatchResponse NodeKeyValueService::BatchResponseOf(const ClusterView& vi
              response.mutable_header());
   response.mutable_results()->Reserve(static_cast<int>(results.size()));
   for (kv::v1::BatchResult& result : results) {
-    // Of raft keyspaces it has its position only.
+    // In raft keyspaces the receipt has only its position so far.
     if (result.receipt().served_by() != result.served_by()) {
       auto receipt = ReceiptOf(view.self(), result.served_by());
       receipt.MergeFrom(result.receipt());
@@ -348,8 +349,8 @@ void NodeKeyValueService::Handle(const CallContext& call, const kv::v1::BatchReq
     reply(std::move(allowed));
     return;
   }
-  // Any partition's may be the one operation that a batch waits for, so all batches share one place
-  // at the front door and leave half of it to others.
+  // A batch may wait for any of its partitions, so all batches share one admission account, which
+  // leaves half of the capacity to other requests.
   if (absl::Status room = WaitForPartition(call.ticket, Admission::kNoOnePartition); !room.ok()) {
     reply(std::move(room));
     return;

@@ -1,4 +1,3 @@
-// The data API on one node.
 #ifndef SERVER_SERVICE_KEY_VALUE_SERVICE_H_
 #define SERVER_SERVICE_KEY_VALUE_SERVICE_H_
 
@@ -16,8 +15,8 @@
 
 namespace quorate {
 
-// Owned by the node. Threads and replies as in services.h; a lease read is answered on the calling
-// thread without any hand-off.
+// Serves the data API on this node, which owns it. See services.h for threads and replies. A lease
+// read is answered on the calling thread without any hand-off.
 class NodeKeyValueService final : public KeyValueService {
  public:
   // `context` outlives it.
@@ -28,14 +27,14 @@ class NodeKeyValueService final : public KeyValueService {
  private:
   enum class Use : uint8_t { kRead, kWrite };
 
-  // A request that may go on: where to, and until when.
+  // An admitted request's destination and deadline.
   struct Admitted {
     SharedView view;
     const kv::v1::Keyspace* keyspace = nullptr;
     const kv::v1::PartitionPlacement* placement = nullptr;  // null for scans
     MonotonicTime deadline;
     RequestTrace* trace = nullptr;
-    // What the session has seen; null: the request is of none.
+    // Null if the request is not part of a session.
     std::shared_ptr<const kv::v1::SessionToken> session{};
 
     [[nodiscard]] CallOptions terms() const { return {.deadline = deadline, .trace = trace}; }
@@ -49,14 +48,14 @@ class NodeKeyValueService final : public KeyValueService {
   template <class Request, class Response>
   void Handle(const CallContext& call, const Request& request, Reply<Response> reply);
 
-  // `valid`: how the fields of the request were found; all else is looked at only if they are.
+  // `valid` is the result of validating the request. If it is an error, nothing else is checked.
   [[nodiscard]] absl::StatusOr<Admitted> Admit(const absl::Status& valid, const CallContext& call,
                                                const kv::v1::RequestHeader& header) const;
   [[nodiscard]] absl::StatusOr<Admitted> AdmitKey(const absl::Status& valid,
                                                   const CallContext& call, Use use,
                                                   const kv::v1::RequestHeader& header,
                                                   std::string_view key) const;
-  // Puts, deletes, increments and touches, once the command is made.
+  // Proposes the command of a put, delete, increment or touch.
   template <class Response>
   void Write(const Admitted& admitted, internal::v1::Command command, Reply<Response> reply) const;
   [[nodiscard]] kv::v1::BatchResponse BatchResponseOf(const ClusterView& view, bool atomic,
@@ -66,12 +65,12 @@ class NodeKeyValueService final : public KeyValueService {
                                                   uint64_t bounds_hash) const;
   void FillHeader(std::string version, kv::v1::ConsistencyReceipt receipt,
                   kv::v1::ResponseHeader* header) const;
-  // Quorum keyspaces (key_value_service_quorum.cc). `asked`: the request's own wish, none or at
-  // least the policy's.
+  // These serve quorum keyspaces (key_value_service_quorum.cc). `asked` is the request's own
+  // quorum, which is either unset or at least the policy's.
   [[nodiscard]] static absl::StatusOr<QuorumPartition> QuorumPartitionOf(
       const Admitted& admitted, const kv::v1::PartitionPlacement& placement,
       kv::v1::QuorumSize asked);
-  // Modes that only raft keyspaces have.
+  // Rejects the read modes that only raft keyspaces support.
   [[nodiscard]] static absl::Status CheckQuorumMode(const Admitted& admitted,
                                                     const kv::v1::RequestHeader& header,
                                                     bool scans);
@@ -83,21 +82,21 @@ class NodeKeyValueService final : public KeyValueService {
                                               std::string_view what);
   void BatchByQuorum(const Admitted& admitted, const kv::v1::BatchRequest& request,
                      Reply<kv::v1::BatchResponse> reply) const;
-  // How the key was read is told whether there is one or not. `age`: as ReplicaRead's.
+  // Attaches a receipt whether or not the key exists. For `age`, see ReplicaRead.
   [[nodiscard]] absl::StatusOr<kv::v1::GetResponse> GetResponseOf(const ClusterView& view,
                                                                   std::optional<Duration> age,
                                                                   ReadAnswer answer) const;
-  // Reads of raft keyspaces that no lease serves at once (key_value_service_replica.cc).
+  // These serve raft reads that a lease cannot answer at once (key_value_service_replica.cc).
   [[nodiscard]] static Duration BoundOf(const kv::v1::RequestHeader& header,
                                         const kv::v1::KeyspacePolicy& policy);
   void GetFromReplica(const Admitted& admitted, kv::v1::ReadMode mode,
                       const kv::v1::GetRequest& request, Reply<kv::v1::GetResponse> reply) const;
   void AnswerGet(const Admitted& admitted, std::optional<Duration> age, ReadAnswer answer,
                  Reply<kv::v1::GetResponse>& reply) const;
-  // What the session has seen now that an answer rests on this version of the partition.
+  // Returns the session token, advanced to this version of the partition.
   [[nodiscard]] static kv::v1::SessionToken NextToken(const Admitted& admitted,
                                                       const Version& partition_version);
-  // The same for an error that tells something of the partition.
+  // Attaches that token to an error that reveals the partition's state.
   [[nodiscard]] static absl::Status InSession(const Admitted& admitted,
                                               const Version& partition_version,
                                               absl::Status refused);

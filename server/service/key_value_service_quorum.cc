@@ -94,7 +94,7 @@ absl::Status NodeKeyValueService::CheckQuorumMode(const Admitted& admitted,
   }
   return InvalidField("header.read_mode",
                       fmt::format("bounded and any need a keyspace with replication = "
-                                  "raft; reads of {} go by its read_quorum, and by header.quorum",
+                                  "raft; reads of {} use its read_quorum or header.quorum",
                                   admitted.keyspace->name()));
 }
 

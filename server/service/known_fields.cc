@@ -15,7 +15,7 @@ using google::protobuf::FieldDescriptor;
 using google::protobuf::Message;
 using google::protobuf::Reflection;
 
-// Its path is put together on the way out: a request that is all known costs no string.
+// The path is built while unwinding, so that a valid request allocates no string.
 struct Unknown {
   std::string path;
   std::string what;
@@ -65,7 +65,7 @@ std::optional<Unknown> UnknownInField(const Message& message, const Reflection& 
   return std::nullopt;
 }
 
-// As deep as the API's messages nest, none of which holds its own kind.
+// The recursion is bounded, because no API message contains its own type.
 std::optional<Unknown> UnknownIn(const Message& message) {
   const Reflection& reflection = *message.GetReflection();
   auto unknown = UnknownOwnField(message, reflection);

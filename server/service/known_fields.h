@@ -1,5 +1,5 @@
-// Refuses what a request says and this version does not understand. Protobuf would pass over it,
-// and a write with a condition of a later version would be done without.
+// Rejects requests with fields that this version does not know. Protobuf would ignore them, so a
+// write with a newer kind of condition would be applied unconditionally.
 #ifndef SERVER_SERVICE_KNOWN_FIELDS_H_
 #define SERVER_SERVICE_KNOWN_FIELDS_H_
 
@@ -10,10 +10,10 @@
 
 namespace quorate {
 
-// Fields and values of enums, at any depth. INVALID_FIELD, not done; the path of an unknown field
-// ends with its number: operations[3].put.9.
+// Checks fields and enum values at any depth. An error is INVALID_FIELD and "not done". The path of
+// an unknown field ends with its number: operations[3].put.9.
 [[nodiscard]] absl::Status CheckAllKnown(const google::protobuf::Message& request);
-// The fields of `message` itself, not those within them. `path`: what stands before their numbers.
+// Checks only the top-level fields. `path` is the prefix of the field's number in an error.
 [[nodiscard]] absl::Status CheckOwnFieldsKnown(const google::protobuf::Message& message,
                                                std::string_view path);
 

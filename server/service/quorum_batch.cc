@@ -55,18 +55,18 @@ BatchResult ResultOf(const absl::StatusOr<QuorumWrite>& written, NodeId self) {
   return result;
 }
 
-// For what stands behind `operation` on its key, which ended with `refused`.
+// Returns the error for the later operations on a key after `operation` failed with `refused`.
 absl::Status NotTriedBehind(const BatchOperation& operation, const absl::Status& refused) {
   if (IsWrite(operation) && OutcomeOf(refused) == kv::v1::OUTCOME_UNKNOWN) {
-    // Whoever cannot repeat that write ends what stands behind it as well, by its place.
+    // A client that cannot retry that write also fails the operations after it, by their position.
     return MakeError(kv::v1::REASON_TOO_FEW_OWNERS, kv::v1::OUTCOME_NOT_DONE,
-                     "not tried, since an earlier write of the same key may be done or not: " +
+                     "not tried, since an earlier write of the same key has an unknown outcome: " +
                          std::string(refused.message()));
   }
   return NotTried(refused);
 }
 
-// What it holds of the answer.
+// Returns the bytes that the result adds to the response.
 size_t ValueBytes(const BatchResult& result) {
   size_t bytes = result.value().size();
   for (const std::string& sibling : result.siblings()) {

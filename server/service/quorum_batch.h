@@ -1,4 +1,3 @@
-// A Batch in a quorum keyspace.
 #ifndef SERVER_SERVICE_QUORUM_BATCH_H_
 #define SERVER_SERVICE_QUORUM_BATCH_H_
 
@@ -16,24 +15,24 @@
 
 namespace quorate {
 
-// Each operation by itself; those on one key one after the other, a bounded number of keys at a
-// time. When an operation is refused, or its outcome is unknown, what its key has left is refused
-// too, as not done: for the same reason, so that whoever repeats it keeps the order, and behind a
-// write of unknown outcome as TOO_FEW_OWNERS. Gets read no more values than the answer is likely to
-// hold (read_ahead.h); the rest is refused as ANSWER_TOO_LARGE, to be asked for again.
+// Runs a batch in a quorum keyspace. Operations on one key run in order, and a limited number of
+// keys run in parallel. After a failure, the key's remaining operations fail as "not done" with the
+// same reason, so that a retry keeps their order; after a write of unknown outcome the reason is
+// TOO_FEW_OWNERS. Gets that probably would not fit the response (read_ahead.h) fail with
+// ANSWER_TOO_LARGE, and can be retried.
 //
-// Keeps itself alive until it is done. Any thread.
+// It keeps itself alive until it is done, and is thread-safe.
 class QuorumBatch : public std::enable_shared_from_this<QuorumBatch> {
  public:
   using Results = std::vector<kv::v1::BatchResult>;
   struct Plan {
     uint64_t keyspace_id = 0;
     kv::v1::BatchRequest request;             // checked, not atomic
-    std::vector<QuorumPartition> partitions;  // of each operation
+    std::vector<QuorumPartition> partitions;  // one per operation
     MonotonicTime deadline;
   };
 
-  // `coordinator` and `sizes` outlive it. An answer to every operation, by the deadline.
+  // `coordinator` and `sizes` must outlive the batch. All operations get a result by the deadline.
   static void Start(Coordinator* coordinator, ValueSizes* sizes, Plan plan,
                     absl::AnyInvocable<void(Results)> done);
 
@@ -49,15 +48,15 @@ class QuorumBatch : public std::enable_shared_from_this<QuorumBatch> {
   QuorumBatch(Coordinator* coordinator, ValueSizes* sizes, Plan plan,
               absl::AnyInvocable<void(Results)> done);
 
-  // Begins operations while there are any and room; whoever finds none left ends the batch.
+  // Starts as many operations as the limits allow, and completes the batch when none is left.
   void Pump();
-  // The chain whose next operation may begin; null: none, for now.
+  // Returns a chain whose next operation may start now, or null.
   [[nodiscard]] Chain* TakeNext() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Begin(Chain* chain);
   void Get(Chain* chain, int position);
   void Write(Chain* chain, int position);
   void End(Chain* chain, int position, kv::v1::BatchResult result) ABSL_LOCKS_EXCLUDED(mutex_);
-  // What the chain has left is not tried. Its last operation that was has its result.
+  // Skips the rest of the chain. The last attempted operation must have its result already.
   void BreakOff(Chain* chain) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   Coordinator* const coordinator_;
@@ -66,7 +65,7 @@ class QuorumBatch : public std::enable_shared_from_this<QuorumBatch> {
   std::vector<Chain> chains_;
 
   Mutex mutex_;
-  // Have operations left, none of them under way.
+  // The chains that have operations left and none in flight.
   std::deque<Chain*> waiting_ ABSL_GUARDED_BY(mutex_);
   size_t under_way_ ABSL_GUARDED_BY(mutex_) = 0;
   ReadAhead values_ ABSL_GUARDED_BY(mutex_);

@@ -1,5 +1,4 @@
-// Between the API and the coordinator of quorum keyspaces: what a write stores, and the contexts
-// that tie it to a read. Pure.
+// Pure functions that convert between the API's writes and causal contexts and the coordinator's.
 #ifndef SERVER_SERVICE_QUORUM_VALUES_H_
 #define SERVER_SERVICE_QUORUM_VALUES_H_
 
@@ -13,12 +12,12 @@
 
 namespace quorate {
 
-// GetResponse.context.
+// Returns the value of GetResponse.context.
 [[nodiscard]] std::string ContextOf(const QuorumRead& read, uint64_t keyspace_id,
                                     std::string_view key);
 
-// `context`: as a read of this key gave it; empty: the writer does not say what it knew.
-// INVALID_FIELD when it is none.
+// Adds a context from a read of this key to `value`. An empty one means a blind write. Returns
+// INVALID_FIELD if the context is invalid.
 [[nodiscard]] absl::StatusOr<QuorumValue> QuorumValueOf(uint64_t keyspace_id, QuorumValue value,
                                                         std::string_view context);
 

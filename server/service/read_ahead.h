@@ -1,4 +1,3 @@
-// How many values to read at once for an answer that holds only so many bytes.
 #ifndef SERVER_SERVICE_READ_AHEAD_H_
 #define SERVER_SERVICE_READ_AHEAD_H_
 
@@ -10,48 +9,48 @@
 
 namespace quorate {
 
-// Sizes are known only once the values are there, and what does not fit was read for nothing. So as
-// many are read at once as fit if they are like the last ones, and nothing more once the answer is
-// at least half full and the next one would probably pass it. Pure; one thread at a time.
+// Decides how many values to read in parallel for a response of limited size. Sizes are unknown in
+// advance, so it assumes that values resemble the latest ones. It stops once the response is at
+// least half full and the next value would probably not fit. It is pure and not thread-safe.
 class ReadAhead {
  public:
   enum class Next : uint8_t {
     kRead,
-    kWait,  // for one that is under way
-    kFull,  // what is left is for another answer
+    kWait,  // wait for a read in flight
+    kFull,  // the remaining keys need another request
   };
 
-  // `expected`: bytes of a value, as far as anybody knows.
+  // `expected` is the estimated size of a value.
   ReadAhead(size_t bytes_max, size_t expected) : bytes_max_(bytes_max), expected_(expected) {}
 
   [[nodiscard]] Next Look() const;
   void Begin() { ++under_way_; }
-  // One has come. False: it does not fit. The first one always does.
+  // Records a finished read. Returns false if the value does not fit. The first one always fits.
   [[nodiscard]] bool End(size_t bytes);
 
-  // Kept, or probably coming.
+  // Returns the bytes held plus the bytes expected from reads in flight.
   [[nodiscard]] size_t bytes() const { return held_ + under_way_ * expected_; }
   [[nodiscard]] size_t expected() const { return expected_; }
 
  private:
   const size_t bytes_max_;
-  // Follows large values at once, and small ones by halves.
+  // The estimate rises at once for a large value, and decays by halves for small ones.
   size_t expected_;
   size_t held_ = 0;
   size_t under_way_ = 0;
   bool full_ = false;  // one did not fit
 };
 
-// What to expect of the values of a keyspace: as those read last. Any thread.
+// Estimates each keyspace's value size from its latest reads. It is thread-safe.
 class ValueSizes {
  public:
   [[nodiscard]] size_t Expected(uint64_t keyspace_id) ABSL_LOCKS_EXCLUDED(mutex_);
   void Note(uint64_t keyspace_id, size_t expected) ABSL_LOCKS_EXCLUDED(mutex_);
 
  private:
-  // Of a keyspace of which nothing is known yet: some are read at once, and not too many.
+  // The initial estimate, which allows moderate parallelism.
   static constexpr size_t kExpectedFirst = size_t{256} << 10;
-  static constexpr size_t kKeyspacesMax = 1024;  // more: begun anew
+  static constexpr size_t kKeyspacesMax = 1024;  // the map is cleared beyond this
 
   Mutex mutex_;
   absl::flat_hash_map<uint64_t, size_t> expected_ ABSL_GUARDED_BY(mutex_);

@@ -20,7 +20,7 @@ void AddNodes(const Answer& answer, kv::v1::ConsistencyReceipt* receipt) {
   }
 }
 
-// Promises nothing yet.
+// Returns a receipt without any guarantee set.
 kv::v1::ConsistencyReceipt ServedBy(NodeId node, kv::v1::ServedBy how) {
   kv::v1::ConsistencyReceipt receipt;
   receipt.set_served_by(how);
@@ -69,7 +69,7 @@ kv::v1::ConsistencyReceipt ReceiptOf(NodeId node, const QuorumWrite& written) {
 kv::v1::ConsistencyReceipt ReceiptOf(NodeId node, kv::v1::ServedBy served_by,
                                      const PageAnswer& page) {
   auto receipt = ReceiptOf(node, served_by);
-  // Those of leaders have all that was acknowledged before.
+  // Pages from leaders include every acknowledged write.
   const bool may_be_old =
       served_by == kv::v1::SERVED_BY_REPLICA || served_by == kv::v1::SERVED_BY_QUORUM_READ;
   SetAge(may_be_old ? page.age : Duration::zero(), &receipt);

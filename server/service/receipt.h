@@ -1,4 +1,4 @@
-// How an answer came about, as it tells whoever asked. Pure.
+// Pure functions that build receipts, which tell the client how a request was served.
 #ifndef SERVER_SERVICE_RECEIPT_H_
 #define SERVER_SERVICE_RECEIPT_H_
 
@@ -12,19 +12,18 @@
 
 namespace quorate {
 
-// `node` answers. Of raft keyspaces: linearizable, but for what a replica or several partitions
-// say; how old that is the caller knows.
+// Builds the receipt that `node` gives in a raft keyspace. It says linearizable, except for replica
+// reads and reads of several partitions, whose age the caller sets.
 [[nodiscard]] kv::v1::ConsistencyReceipt ReceiptOf(NodeId node, kv::v1::ServedBy served_by);
-// Of quorum keyspaces.
+// These two are for quorum keyspaces.
 [[nodiscard]] kv::v1::ConsistencyReceipt ReceiptOf(NodeId node, const QuorumRead& read);
 [[nodiscard]] kv::v1::ConsistencyReceipt ReceiptOf(NodeId node, const QuorumWrite& written);
-// Of a page of a scan.
+// This one is for a page of a scan.
 [[nodiscard]] kv::v1::ConsistencyReceipt ReceiptOf(NodeId node, kv::v1::ServedBy served_by,
                                                    const PageAnswer& page);
 
-// Raft keyspaces: how far the log of the answer's partition was applied. `answer`: a ReadAnswer,
-// WriteAnswer or PageAnswer; one without an index is about no single partition, or comes from a
-// node of an earlier version.
+// Records the Raft applied index of a ReadAnswer, WriteAnswer or PageAnswer. An answer has no index
+// if it spans partitions or comes from a node of an older version.
 template <class Answer>
 void SetPosition(const Answer& answer, kv::v1::ConsistencyReceipt* receipt) {
   if (answer.applied_index == 0) {
@@ -35,10 +34,10 @@ void SetPosition(const Answer& answer, kv::v1::ConsistencyReceipt* receipt) {
   receipt->set_applied_index(answer.applied_index);
 }
 
-// Nothing: no bound is proven.
+// `age` is nullopt if no staleness bound is proven.
 void SetAge(std::optional<Duration> age, kv::v1::ConsistencyReceipt* receipt);
 
-// `refused`, which tells something of what is there, such as that the key is absent.
+// Attaches a receipt to an error that reveals data, such as that the key is absent.
 [[nodiscard]] absl::Status WithReceipt(const absl::Status& refused,
                                        kv::v1::ConsistencyReceipt receipt);
 

@@ -1,4 +1,4 @@
-// From a request to the group that serves it, by one version of the cluster state.
+// Routes a request to its group, using one version of the cluster state.
 #ifndef SERVER_SERVICE_ROUTING_H_
 #define SERVER_SERVICE_ROUTING_H_
 
@@ -15,27 +15,26 @@ namespace quorate {
 
 using SharedView = std::shared_ptr<const ClusterView>;
 
-// KEYSPACE_NOT_FOUND; lives as long as the view.
+// Returns a pointer into the view, or KEYSPACE_NOT_FOUND.
 [[nodiscard]] absl::StatusOr<const kv::v1::Keyspace*> RequireKeyspace(const ClusterView& view,
                                                                       std::string_view name);
 
-// The same for a request on data, if that may be served. WRONG_CLUSTER: it is meant for another
-// cluster. NOT_AVAILABLE_YET: it is marked as needing a feature level that some node lacks.
+// Like RequireKeyspace, for a data request. It also fails with WRONG_CLUSTER, or with
+// NOT_AVAILABLE_YET if the request needs a feature level that some node lacks.
 [[nodiscard]] absl::StatusOr<const kv::v1::Keyspace*> KeyspaceOfRequest(
     const ClusterView& view, const kv::v1::RequestHeader& header);
 
-// The partition of `key`. Errors: STALE_EPOCH when the sender routed by an older placement,
-// WRONG_NODE when this node owns no replica of it; both carry the placement and whom to ask. Quorum
-// keyspaces are served by any node.
+// Returns the key's partition. Fails with STALE_EPOCH if the sender used an older placement, and
+// with WRONG_NODE if this node has no replica. Both carry the placement and a node to try. Any node
+// can serve a quorum keyspace.
 [[nodiscard]] absl::StatusOr<const kv::v1::PartitionPlacement*> RouteKey(
     const ClusterView& view, const kv::v1::Keyspace& keyspace, const kv::v1::RequestHeader& header,
     std::string_view key);
 
-// 0 when the id is; the address is empty when the node is unknown.
+// A zero id gives an empty reference, and an unknown node has an empty address.
 [[nodiscard]] kv::v1::NodeRef NodeRefOf(const ClusterView& view, NodeId node_id);
 
-// The same error with the leader's client address filled in, where replication named a leader by
-// its id only.
+// Adds the leader's client address to an error that names the leader only by id.
 [[nodiscard]] absl::Status WithLeaderAddress(const absl::Status& status, const ClusterView& view);
 
 }  // namespace quorate

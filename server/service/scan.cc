@@ -24,7 +24,7 @@ size_t ShareBytes(const ScanPlan& plan, size_t bytes_min) {
   return std::min(plan.page_bytes, std::max(bytes_min, even));
 }
 
-// A partition that cannot serve is told as a get tells it; all else as the time that it has cost.
+// An unavailable partition gives the same reason as for a get. Anything else is a timeout.
 kv::v1::Reason ReasonOfLastRefusal(const absl::Status& why) {
   const kv::v1::Reason reason = DetailOf(why).value_or(kv::v1::ErrorDetail()).reason();
   if (reason == kv::v1::REASON_NO_LEADER || reason == kv::v1::REASON_NOT_LEADER) {
@@ -101,7 +101,7 @@ void ScanOperation::Pump() {
     share.node = FirstNodeOf(share.partition);
     share.search_until = SearchTimeOf(share.partition);
     Fetch(share);
-    // And once more round: answers that came meanwhile left what follows them to this call.
+    // Loop again, because answers that arrived meanwhile left their follow-up work to this call.
     const MutexLock lock(&mutex_);
     pumping_ = false;
   }
@@ -120,8 +120,8 @@ bool ScanOperation::SeemsAlive(NodeId node_id) const {
   return context_->liveness == nullptr || context_->liveness->SeemsAlive(node_id);
 }
 
-// A question to a node that is down takes the whole time of an attempt, and a scan of many
-// partitions asks about many of them one after the other.
+// A request to a dead node costs a whole attempt timeout, and a scan of many partitions would pay
+// that many times over.
 NodeId ScanOperation::OwnerFrom(const kv::v1::PartitionPlacement& placement, int first) const {
   const int owners = placement.replicas_size();
   for (int i = 0; i < owners; ++i) {
@@ -141,7 +141,7 @@ MonotonicTime ScanOperation::SearchTimeOf(size_t partition) const {
 }
 
 PageQuery ScanOperation::QueryOf(const Share& share) {
-  // Something, even where no time is left: each page gets the scan on.
+  // Allow some time even if none is left, so that every page makes progress.
   const Duration reading =
       std::max<Duration>(share.search_until - context_->clock->Now(), std::chrono::milliseconds(1));
   // Owners count values that have expired, so a small limit would get past a few at a time.
@@ -178,7 +178,7 @@ void ScanOperation::Fetch(const Share& share) {
                context_->clock->Now() + kAttemptTimeout * (1 << std::min(share.attempts, 6U)));
   auto self = shared_from_this();
   if (!plan_.quorum.empty()) {
-    // For all the time there is: the coordinator asks all owners, so nobody else can do better.
+    // Use the whole timeout: the coordinator asks all owners, so a retry could do no better.
     context_->coordinator->ReadPage(
         plan_.quorum[share.partition], std::move(query), plan_.deadline,
         [self, share](absl::StatusOr<PageAnswer> page) { self->OnPage(share, std::move(page)); });
@@ -272,7 +272,7 @@ void ScanOperation::OnPage(Share share, absl::StatusOr<PageAnswer> page) {
     return;
   }
   if (!sound) {
-    Retry(share, NodeId(), absl::InternalError("it says that there is more, but gave nothing"));
+    Retry(share, NodeId(), absl::InternalError("it reported more keys but returned none"));
     return;
   }
   Pump();
@@ -296,7 +296,7 @@ void ScanOperation::Retry(Share share, NodeId leader, const absl::Status& why) {
   if (now + kRetryDelay >= plan_.deadline) {
     Finish(
         MakeError(ReasonOfLastRefusal(why), kv::v1::OUTCOME_NOT_DONE,
-                  fmt::format("partition {} did not answer in time; node {} said last: {}",
+                  fmt::format("partition {} did not answer in time; last error from node {}: {}",
                               placement.partition(), asked.value(), std::string(why.message()))));
     return;
   }
@@ -319,7 +319,7 @@ void ScanOperation::Finish(absl::StatusOr<PageAnswer> page) {
     timer = timer_;
   }
   context_->control->Cancel(timer);
-  // Not behind a good page: the next one of the same stream has the same flag.
+  // Only on failure, because the stream's next page shares the flag.
   if (!page.ok()) {
     given_up_->store(true);
   }

@@ -1,4 +1,3 @@
-// One page of a scan over one or more partitions.
 #ifndef SERVER_SERVICE_SCAN_H_
 #define SERVER_SERVICE_SCAN_H_
 
@@ -20,9 +19,9 @@ namespace quorate {
 
 struct ScanPlan {
   std::shared_ptr<const ClusterView> view;
-  // Of the view.
+  // These point into `view`.
   std::vector<const kv::v1::PartitionPlacement*> partitions;
-  // The same, in quorum keyspaces; else empty.
+  // The same partitions in a quorum keyspace. It is empty for raft.
   std::vector<QuorumPartition> quorum{};
   std::string begin;  // inclusive
   std::string end;    // exclusive; empty: to the end
@@ -31,36 +30,36 @@ struct ScanPlan {
   bool keys_only = false;
   KeyOrder order{};
   MonotonicTime deadline;
-  // Raft keyspaces: any replica may serve, the one on this node first, with pages that are at most
-  // so old. Unset `bound`: however old.
+  // In a raft keyspace, lets any replica serve, preferably the local one. `bound`, if set, limits
+  // the staleness.
   bool from_replicas = false;
   std::optional<Duration> bound{};
-  // CallContext's.
+  // See CallContext::given_up.
   std::shared_ptr<std::atomic<bool>> given_up{};
 };
 
-// Asks each partition's leader for a share of the page, a bounded number at a time, and merges what
-// comes. A share that fails is asked for again, of the leader that the refusal names or of the next
-// owner, until the deadline; a share costs its partition only what the page can still hold. The
-// page is as old as its oldest share. Once the scan has failed, or its caller has gone, shares that
-// are still to be read are not.
+// Reads one page of a scan. It fetches a share of the page from each partition's leader, a limited
+// number at a time, and merges them. A failed share is retried at the hinted leader or the next
+// owner until the deadline. A share reads only what the page can still hold, and the page is as
+// stale as its oldest share. Reading stops when the scan fails or its caller is gone.
 //
-// Where there are only deleted keys a share goes on behind them, for a while: then the page ends
-// where it is, perhaps without an entry, so that its caller hears in good time from where to go on.
+// A share skips deleted keys for a limited time. The page then ends, possibly empty, so that the
+// caller learns in time where to resume.
 //
-// Keeps itself alive until it is done. Any thread.
+// It keeps itself alive until it is done, and is thread-safe.
 class ScanOperation : public std::enable_shared_from_this<ScanOperation> {
  public:
   // `context` outlives it. `done` is called once, by the deadline, on any thread.
   static void Run(const ServiceContext* context, ScanPlan plan, Callback<PageAnswer> done);
 
  private:
-  // Shares under way at once: bounds memory, since each holds at least one value.
+  // Limits the shares in flight, and so the memory, since each holds at least one value.
   static constexpr size_t kParallelMax = 16;
-  // The first; each further one of a share has twice as long, since the page may need it.
+  // The timeout of a share's first attempt. It doubles with each retry, in case the page is slow.
   static constexpr Duration kAttemptTimeout = std::chrono::seconds(1);
   static constexpr Duration kRetryDelay = std::chrono::milliseconds(30);
-  // In all, of half of the time there is at most. Clients ask another node after a second.
+  // The total time for skipping deleted keys, capped at half the timeout. Clients try another node
+  // after a second.
   static constexpr Duration kSearchTime = std::chrono::milliseconds(500);
   static constexpr size_t kShareBytesMin = 4096;
 
@@ -68,14 +67,13 @@ class ScanOperation : public std::enable_shared_from_this<ScanOperation> {
     size_t partition = 0;
     NodeId node{};  // to ask next
     uint32_t attempts = 0;
-    std::string after{};  // all keys up to this one are deleted; empty: none was looked at
+    std::string after{};  // if not empty, all keys up to this one are deleted
     MonotonicTime search_until{};
   };
 
   ScanOperation(const ServiceContext* context, ScanPlan plan, Callback<PageAnswer> done);
 
-  // Begins shares while there are any and room. Not recursive: answers that come at once only make
-  // the running call go on.
+  // Starts shares up to the limit. An inline answer continues the running call without recursing.
   void Pump();
   void Fetch(const Share& share);
   void FetchFromReplica(const Share& share, PageQuery query, MonotonicTime until);
@@ -83,17 +81,17 @@ class ScanOperation : public std::enable_shared_from_this<ScanOperation> {
                      MonotonicTime until);
   [[nodiscard]] NodeId FirstNodeOf(size_t partition) const;
   [[nodiscard]] bool SeemsAlive(NodeId node_id) const;
-  // The first of the owners, from that one on, that seems alive; else that one.
+  // Returns the first owner from index `first` on that seems alive, or else the one at `first`.
   [[nodiscard]] NodeId OwnerFrom(const kv::v1::PartitionPlacement& placement, int first) const;
   [[nodiscard]] PageQuery QueryOf(const Share& share);
-  // The shares that are still to come need their part of the time.
+  // Returns when this share must stop skipping deleted keys, to leave time for later shares.
   [[nodiscard]] MonotonicTime SearchTimeOf(size_t partition) const;
   void OnPage(Share share, absl::StatusOr<PageAnswer> page);
-  // There may be something behind what the page looked at, and time to see. Not in raft keyspaces,
-  // where a page of a partition is of one moment, and searches for all of that time by itself.
+  // Returns true if more keys may follow and time remains. It is false in raft keyspaces, where a
+  // partition's page reads one snapshot and uses the whole search time itself.
   [[nodiscard]] bool GoesOn(const Share& share, const PageAnswer& page) const
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  // `leader`: 0 when the refusal named none.
+  // `leader` is 0 if the error had no leader hint.
   void Retry(Share share, NodeId leader, const absl::Status& why);
   void Finish(absl::StatusOr<PageAnswer> page);
 
@@ -110,14 +108,14 @@ class ScanOperation : public std::enable_shared_from_this<ScanOperation> {
   bool pumping_ ABSL_GUARDED_BY(mutex_) = false;
   bool finished_ ABSL_GUARDED_BY(mutex_) = false;
   std::optional<Duration> age_ ABSL_GUARDED_BY(mutex_) = Duration::zero();
-  // Of the last share: where there is but one, the page's.
+  // The last share's log position, which is the page's if there is only one share.
   struct {
     uint32_t era = 0;
     uint64_t index = 0;
   } position_ ABSL_GUARDED_BY(mutex_);
   std::set<NodeId> owners_ ABSL_GUARDED_BY(mutex_);
   std::set<NodeId> stand_ins_ ABSL_GUARDED_BY(mutex_);
-  TimerId timer_ ABSL_GUARDED_BY(mutex_) = 0;  // of the deadline; goes with the answer
+  TimerId timer_ ABSL_GUARDED_BY(mutex_) = 0;  // the deadline timer, cancelled by Finish
   Callback<PageAnswer> done_ ABSL_GUARDED_BY(mutex_);
 };
 

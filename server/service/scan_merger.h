@@ -1,4 +1,3 @@
-// Merges pages of several partitions into one page in key order.
 #ifndef SERVER_SERVICE_SCAN_MERGER_H_
 #define SERVER_SERVICE_SCAN_MERGER_H_
 
@@ -14,12 +13,12 @@
 
 namespace quorate {
 
-// Partitions hold disjoint keys. A partition that has more than it gave has said nothing of keys
-// behind the last one that it looked at, so the page ends at the first such key: the horizon,
-// which may lie before any entry. What lies behind it is dropped, and so is what exceeds the page's
-// bounds, as soon as it comes: at most one page and the page that is being added are in memory.
+// Merges pages of several partitions, whose keys are disjoint, into one page in key order. A
+// truncated page says nothing beyond the last key that it examined, so the result ends at the first
+// such key. This horizon may precede every entry. Entries beyond it or over the limits are dropped
+// on arrival, so memory holds at most the result and the page being added.
 //
-// One thread at a time.
+// It is not thread-safe.
 class ScanMerger {
  public:
   struct Bounds {
@@ -30,12 +29,12 @@ class ScanMerger {
   explicit ScanMerger(Bounds bounds, KeyOrder order = {})
       : bounds_(bounds), order_(order), entries_(order) {}
 
-  // False, and nothing is changed, for a page that has more but looked at nothing.
+  // Returns false, and changes nothing, if the page is truncated but examined no key.
   [[nodiscard]] bool Add(PageAnswer page);
 
-  // The last key that the page can still hold; nothing: no end yet. Never goes on.
+  // Returns the last key that the page can hold, or nullopt if unlimited so far. It never advances.
   [[nodiscard]] const std::optional<std::string>& horizon() const { return horizon_; }
-  // The page in key order, and whether keys may follow, and then behind which. Once.
+  // Returns the merged page, and where to resume if more keys may follow. Call it once.
   [[nodiscard]] PageAnswer Take();
   [[nodiscard]] bool taken() const { return taken_; }
 

@@ -1,4 +1,4 @@
-// Where a scan goes on: the opaque page token.
+// The opaque page token that resumes a scan.
 #ifndef SERVER_SERVICE_SCAN_TOKEN_H_
 #define SERVER_SERVICE_SCAN_TOKEN_H_
 
@@ -21,8 +21,8 @@ namespace quorate {
 
 [[nodiscard]] std::string EncodeScanToken(uint64_t bounds_hash, std::string_view last_key);
 
-// The last key. INVALID_FIELD naming page_token: not a token, damaged, of a newer version, or of
-// another scan.
+// Returns the last key. Fails with INVALID_FIELD (page_token) if the token is malformed, damaged,
+// from a newer version or from another scan.
 [[nodiscard]] absl::StatusOr<std::string> DecodeScanToken(uint64_t bounds_hash,
                                                           std::string_view token);
 

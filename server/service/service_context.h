@@ -1,4 +1,3 @@
-// What all services of one node work on.
 #ifndef SERVER_SERVICE_SERVICE_CONTEXT_H_
 #define SERVER_SERVICE_SERVICE_CONTEXT_H_
 
@@ -18,7 +17,7 @@ class Liveness;
 class PageClient;
 class ReplicaReader;
 
-// Owned by the node; outlives the services. What it points to may be used from any thread.
+// The thread-safe dependencies of a node's services. The node owns it, and it outlives them.
 struct ServiceContext {
   Clock* clock = nullptr;
   // For timers.
@@ -27,22 +26,21 @@ struct ServiceContext {
   const PublishedView* view = nullptr;
   // Reads pages on other nodes.
   PageClient* pages = nullptr;
-  // Whom to ask first. Null: all nodes seem alive.
+  // Decides which node to try first. If it is null, all nodes count as alive.
   const Liveness* liveness = nullptr;
   // Serves quorum keyspaces.
   Coordinator* coordinator = nullptr;
-  // Serves reads of raft keyspaces that may be old.
+  // Serves reads of raft keyspaces that may be stale.
   ReplicaReader* replica_reader = nullptr;
 
-  // Whether a read may wait for the disk on the thread that asks. Not on those that carry the
-  // messages between nodes.
+  // Whether a read may block the calling thread on disk. It must not on threads with peer traffic.
   bool reads_in_place = true;
 
-  // As ReplicaHost's, where reads are done in place.
+  // Calls ReplicaHost::TryLeaseGet if `reads_in_place` allows it.
   [[nodiscard]] std::optional<ReadAnswer> TryLeaseGet(GroupId group, std::string_view key) const {
     return reads_in_place ? host->TryLeaseGet(group, key) : std::nullopt;
   }
-  // For request ids: never 0, which would make an id look infinitely old.
+  // Returns the time for request ids. It is never 0, which would make an id look infinitely old.
   [[nodiscard]] uint64_t ClusterTimeMicros() const;
 };
 

@@ -1,5 +1,4 @@
-// The requests that a node takes, decoded: what gRPC handlers call in production and what the
-// simulator calls directly.
+// A node's service interfaces. The ports call them in production, and the simulator directly.
 #ifndef SERVER_SERVICE_SERVICES_H_
 #define SERVER_SERVICE_SERVICES_H_
 
@@ -23,18 +22,18 @@ namespace quorate {
 
 class AdmissionTicket;
 
-// What every lower call knows of its caller.
+// Per-request information that is passed down through the layers.
 struct CallContext {
   MonotonicTime deadline;  // when the caller gives up
   std::string trace_id;
-  // Where the request's way is noted; lives until the reply. May be null.
+  // Records the request's stages. It lives until the reply, and may be null.
   RequestTrace* trace = nullptr;
-  // What the request holds of the front door's bounds; lives until the reply. May be null.
+  // The request's admission reservation. It lives until the reply, and may be null.
   AdmissionTicket* ticket = nullptr;
-  // Set when nobody waits for the reply any more: by the caller that goes away, and by the service
-  // where it ends the request with an error. Null: nobody would tell.
+  // A cancellation flag, set when the caller goes away or the service fails the request. It is null
+  // if the caller cannot cancel.
   std::shared_ptr<std::atomic<bool>> given_up{};
-  // Null: nobody, from nowhere.
+  // Null means an anonymous caller without an address.
   std::shared_ptr<const internal::v1::Caller> caller{};
 };
 
@@ -77,23 +76,23 @@ class KeyValueService : public RpcService<KeyValueRpc> {
   }
 };
 
-// One watch, for who carries it to its client. Destroying it ends the watch; a reply that is open
-// then still comes, soon. Any thread, one call at a time.
+// One watch, as a port sees it. Destroying it ends the watch, and a pending reply still comes soon
+// after. Any thread may call it, one at a time.
 class WatchStream {
  public:
   virtual ~WatchStream() = default;
-  // The next message, within 5 s. To be called again only when the network has taken it, from
-  // within the reply too: a watcher that is slow holds one. The reply comes exactly once, on a loop
-  // or before the call returns, and must not block. An error is the last one.
+  // Delivers the next message within 5 s. Call it again, possibly from the reply, only once that is
+  // sent, so that a slow watcher holds one message. The reply comes exactly once, on a loop or
+  // before the call returns, and must not block. An error ends the stream.
   virtual void Next(Reply<kv::v1::WatchResponse> reply) = 0;
 };
 
-// Any thread.
+// Opens watches. It is thread-safe.
 class WatchService {
  public:
   virtual ~WatchService() = default;
-  // Never null: a refusal is the first reply. The context's deadline has no say. The stream must
-  // not outlive the service.
+  // Never returns null: a rejection is the first reply. The context's deadline is ignored. The
+  // stream must not outlive the service.
   [[nodiscard]] virtual std::unique_ptr<WatchStream> Watch(const CallContext& context,
                                                            const kv::v1::WatchRequest& request) = 0;
 };

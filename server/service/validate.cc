@@ -44,8 +44,8 @@ absl::Status CheckOutOfSession(const kv::v1::RequestHeader& header, std::string_
   return header.session_token().entries().empty()
              ? absl::OkStatus()
              : InvalidField("header.session_token",
-                            fmt::format("{} take no part in sessions, whose next token would lack "
-                                        "what they saw: leave it out",
+                            fmt::format("{} do not support sessions, because the next token would "
+                                        "not cover them: leave it out",
                                         what));
 }
 
@@ -53,7 +53,7 @@ absl::Status CheckOutOfSession(const kv::v1::RequestHeader& header, std::string_
 template <class Request>
 absl::Status CheckRange(const Request& request) {
   if (!request.prefix().empty() && !(request.begin().empty() && request.end().empty())) {
-    return InvalidField("prefix", "excludes begin and end");
+    return InvalidField("prefix", "cannot be combined with begin or end");
   }
   for (const auto& [field, bytes] :
        {std::pair("prefix", &request.prefix()), std::pair("begin", &request.begin()),
@@ -200,7 +200,7 @@ absl::Status CheckWatch(const kv::v1::WatchRequest& request) {
   }
   if (!request.key().empty() && !(request.prefix().empty() && request.begin().empty() &&
                                   request.end().empty() && request.routing_key().empty())) {
-    return InvalidField("key", "excludes prefix, begin, end and routing_key");
+    return InvalidField("key", "cannot be combined with prefix, begin, end or routing_key");
   }
   absl::Status status = CheckHeader(request.header());
   status.Update(CheckLinearizable(request.header(), "watches"));

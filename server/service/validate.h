@@ -1,5 +1,5 @@
-// What a request may hold. Pure functions; every error is INVALID_FIELD naming the field by its
-// path in the proto, or NOT_AVAILABLE_YET, and never done.
+// Pure functions that validate requests. Every error is "not done", and is either INVALID_FIELD
+// with the field's path in the proto, or NOT_AVAILABLE_YET.
 #ifndef SERVER_SERVICE_VALIDATE_H_
 #define SERVER_SERVICE_VALIDATE_H_
 
@@ -21,22 +21,22 @@ inline constexpr uint64_t kLevelMark = uint64_t{1} << 63;
 inline constexpr Duration kTimeoutDefault = std::chrono::seconds(5);
 
 [[nodiscard]] absl::Status CheckReadHeader(const kv::v1::RequestHeader& header);
-// For what has no other read mode, and is no part of a session: `what`, in the plural.
+// Rejects other read modes and sessions. `what` names the operation in the error, in the plural.
 [[nodiscard]] absl::Status CheckLinearizable(const kv::v1::RequestHeader& header,
                                              std::string_view what);
 [[nodiscard]] absl::Status CheckWriteHeader(const kv::v1::RequestHeader& header);
 [[nodiscard]] absl::Status CheckKey(std::string_view key);
 [[nodiscard]] absl::Status CheckValue(std::string_view value, uint32_t value_bytes_max);
 [[nodiscard]] absl::Status CheckCondition(const kv::v1::Condition& condition);
-// And of touches.
+// This applies to touches too.
 [[nodiscard]] absl::Status CheckDeleteCondition(const kv::v1::Condition& condition);
 // A touch that names no ttl must not make a key last for ever.
 [[nodiscard]] absl::Status CheckTouchTtl(bool given, const kv::v1::KeyspacePolicy& policy);
 [[nodiscard]] absl::Status CheckScan(const kv::v1::ScanRequest& request);
 [[nodiscard]] absl::Status CheckWatch(const kv::v1::WatchRequest& request);
 
-// When the request ends: the earlier of the caller's deadline and header.timeout_ms from now. A
-// caller without a deadline (zero or the largest time) and without timeout_ms gets kTimeoutDefault.
+// Returns the earlier of the caller's deadline and `timeout_ms` from now. A caller with neither (a
+// deadline of zero or the largest time is none) gets kTimeoutDefault.
 [[nodiscard]] MonotonicTime DeadlineOf(const CallContext& context, uint32_t timeout_ms,
                                        MonotonicTime now);
 

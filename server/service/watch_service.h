@@ -1,4 +1,3 @@
-// KeyValue.Watch on one node.
 #ifndef SERVER_SERVICE_WATCH_SERVICE_H_
 #define SERVER_SERVICE_WATCH_SERVICE_H_
 
@@ -12,11 +11,10 @@ namespace quorate {
 
 class Watches;
 
-// Judges requests as those of scans are, and hands them to the watch loop. Owned by the node. Any
-// thread.
+// Validates watch requests and hands them to the watch loop. The node owns it. It is thread-safe.
 class NodeWatchService final : public WatchService {
  public:
-  // Both outlive it.
+  // The arguments must outlive the service.
   NodeWatchService(const ServiceContext* context, Watches* watches)
       : context_(context), watches_(watches) {}
 

@@ -43,14 +43,14 @@ absl::Status CheckQuorumKeyspace(const KeyspacePolicy& policy) {
   if (policy.atomic() && (read + write <= replicas || 2 * write <= replicas)) {
     return InvalidField(
         "policy.atomic",
-        fmt::format("needs every read and every write to meet the last write: read_quorum {} and "
-                    "write_quorum {} of {} replicas do not; use quorum for both",
+        fmt::format("needs every read and write quorum to overlap the last write: read_quorum {} "
+                    "and write_quorum {} of {} replicas do not; use quorum for both",
                     read, write, replicas));
   }
   if (policy.atomic() && IsSloppy(policy)) {
     return InvalidField("policy.atomic",
-                        "needs on_partition = strict: what stands in for owners on two sides of a "
-                        "partition does not meet");
+                        "needs on_partition = strict: sloppy quorums on two sides of a network "
+                        "partition do not overlap");
   }
   if (KeepsSiblings(policy) && policy.value_bytes_max() > kSiblingValueBytesMax) {
     return InvalidField("policy.value_bytes_max",
@@ -68,7 +68,7 @@ absl::Status CheckQuorumKeyspace(const KeyspacePolicy& policy) {
                             ? "atomic needs fsync: an owner that lost power may not know "
                               "the last version any more"
                             : "conflict = siblings needs fsync: an owner that lost power "
-                              "might name two writes alike");
+                              "might give two writes the same id");
   }
   return absl::OkStatus();
 }
@@ -178,13 +178,13 @@ absl::Status CheckTtl(std::string_view field, uint64_t ttl_ms, const KeyspacePol
   if (ttl_ms == 0 || (!policy.atomic() && !KeepsSiblings(policy))) {
     return absl::OkStatus();
   }
-  return InvalidField(
-      std::string(field),
-      policy.atomic()
-          ? "a ttl does not go with atomic: clocks that differ would let a value come back once "
-            "it was read as gone; use replication = raft"
-          : "a ttl does not go with conflict = siblings, whose values are stored as one; use lww, "
-            "or replication = raft");
+  return InvalidField(std::string(field),
+                      policy.atomic()
+                          ? "a ttl cannot be used with atomic: clock skew could bring back a value "
+                            "that was read as expired; use replication = raft"
+                          : "a ttl cannot be used with conflict = siblings, whose values are "
+                            "stored as one; use lww, "
+                            "or replication = raft");
 }
 
 bool IsQuorum(const kv::v1::Keyspace& keyspace) {

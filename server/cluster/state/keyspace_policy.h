@@ -1,5 +1,4 @@
-// What a keyspace may be: its name's rules, its policy's defaults, and what this version refuses.
-// Pure functions.
+// Pure functions that validate keyspace names and policies, and fill in defaults.
 #ifndef SERVER_CLUSTER_STATE_KEYSPACE_POLICY_H_
 #define SERVER_CLUSTER_STATE_KEYSPACE_POLICY_H_
 
@@ -19,35 +18,35 @@ inline constexpr uint32_t kQuorumReplicasMax = 7;
 inline constexpr uint32_t kSiblingValueBytesMax = 2u << 20;
 inline constexpr size_t kKeyspaceNameBytesMax = 64;
 
-// 1..64 of a-z, A-Z, 0-9, "-", "_", "."; not "." or "..". `field` is named by the error.
+// A name is 1..64 of a-z, A-Z, 0-9, "-", "_", ".", but not "." or "..". Errors name `field`.
 [[nodiscard]] absl::Status CheckKeyspaceName(std::string_view field, std::string_view name);
 
-// What a client asks for, completed. A setting that this version does not know, as a newer client
-// may send it, is refused with NOT_AVAILABLE_YET and not left out.
+// Like CompletePolicy, for a client's request. An unknown setting, which a newer client may send,
+// fails with NOT_AVAILABLE_YET instead of being ignored.
 [[nodiscard]] absl::StatusOr<kv::v1::KeyspacePolicy> PolicyAskedFor(
     const kv::v1::KeyspacePolicy& asked);
 
-// `asked` with all defaults filled in. Errors: INVALID_FIELD naming the field; NOT_AVAILABLE_YET
-// for what the API knows and this version does not do. Nothing is weakened silently.
+// Fills in all defaults. Fails with INVALID_FIELD, or with NOT_AVAILABLE_YET for a value that the
+// API defines but this version does not implement. It never weakens a setting silently.
 [[nodiscard]] absl::StatusOr<kv::v1::KeyspacePolicy> CompletePolicy(
     const kv::v1::KeyspacePolicy& asked);
 
-// INVALID_FIELD where a write, or the policy itself, may not have this ttl.
+// Returns INVALID_FIELD if the policy does not allow this ttl, on a write or as its default.
 [[nodiscard]] absl::Status CheckTtl(std::string_view field, uint64_t ttl_ms,
                                     const kv::v1::KeyspacePolicy& policy);
 
 [[nodiscard]] bool IsQuorum(const kv::v1::Keyspace& keyspace);
-// How many owners a quorum of that size is, of so many.
+// Returns the number of owners that form a quorum of this size.
 [[nodiscard]] uint32_t OwnersIn(kv::v1::QuorumSize size, uint32_t replicas);
 
-// A complete policy on this many nodes: refused when it wants more replicas than there are nodes.
+// Fails if the complete policy needs more replicas than there are nodes.
 [[nodiscard]] absl::Status CheckEnoughNodes(const kv::v1::KeyspacePolicy& policy, size_t nodes);
 
-// What holds while a policy changes: knob by knob the stricter of both. Where neither of two ways
-// to read is the stricter one, linearizable. Both complete, and of one kind.
+// Returns the policy in force during a change: the stricter value of each setting, and linearizable
+// if neither read mode is stricter. Both must be complete and use the same replication.
 [[nodiscard]] kv::v1::KeyspacePolicy StricterOf(const kv::v1::KeyspacePolicy& a,
                                                 const kv::v1::KeyspacePolicy& b);
-// Whether a keyspace can become so while it serves. Both complete.
+// Checks that a live keyspace can change from one complete policy to the other.
 [[nodiscard]] absl::Status CheckAlteration(const kv::v1::KeyspacePolicy& from,
                                            const kv::v1::KeyspacePolicy& to);
 
@@ -68,7 +67,7 @@ inline constexpr size_t kKeyspaceNameBytesMax = 64;
   return policy.conflict() == kv::v1::CONFLICT_SIBLINGS;
 }
 
-// Equal in every knob. Both complete.
+// Compares every setting of two complete policies.
 [[nodiscard]] bool SamePolicy(const kv::v1::KeyspacePolicy& a, const kv::v1::KeyspacePolicy& b);
 
 }  // namespace quorate

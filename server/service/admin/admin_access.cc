@@ -103,7 +103,7 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::ChangeAcces
   change->plan =
       [this, caller = CallerIn(call), request, planned_on](
           const ClusterView& view) -> absl::StatusOr<std::optional<internal::v1::ClusterCommand>> {
-    // By the very access that the command names: who has lost the right changes nothing any more.
+    // Authorize against the access that the command names, so that a revoked user changes nothing.
     absl::Status status = parts_.guard->Judge(&view, caller, Describe(request).need);
     const auto after = AccessAfter(view.state(), request.change());
     if (status.Update(after.status()); !status.ok()) {

@@ -20,7 +20,7 @@ namespace {
 using internal::v1::ClusterCommand;
 using internal::v1::ClusterState;
 
-// Nothing: the keyspace is, or is becoming, as asked for.
+// Returns nullopt if the keyspace already has the requested policy, or is changing to it.
 absl::StatusOr<std::optional<ClusterCommand>> PlanAlteration(
     const ClusterState& state, const kv::v1::Keyspace& keyspace,
     const kv::v1::AlterKeyspaceRequest& asked) {
@@ -32,7 +32,7 @@ absl::StatusOr<std::optional<ClusterCommand>> PlanAlteration(
   if (!policy.ok()) {
     return policy.status();
   }
-  // Looked at before the epoch: a repeat of what was done has an old one, and is no error.
+  // This precedes the epoch check: a retry of a finished change has an old epoch, and succeeds.
   if (SamePolicy(present, *policy)) {
     return std::nullopt;
   }

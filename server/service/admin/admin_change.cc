@@ -13,10 +13,10 @@
 namespace quorate {
 namespace {
 
-// Between two looks whether a change has reached this node's own view.
+// How often to check whether a change has reached this node's view.
 constexpr Duration kChangeLookInterval = std::chrono::milliseconds(10);
 
-// An error: it was made, and somebody has changed more since.
+// An error counts too: the change was made, and the state has changed again since.
 bool LeavesNothing(const absl::StatusOr<std::optional<internal::v1::ClusterCommand>>& planned) {
   return !planned.ok() || !planned->has_value();
 }
@@ -50,8 +50,8 @@ void AdminChanges::Run(const std::shared_ptr<AdminChange>& change) const {
     return;
   }
   if (!planned->has_value()) {
-    // No proposal will find out whether the view is old: a leader that was deposed a moment ago
-    // would say "done" of a drain that somebody has taken back since.
+    // Without a proposal, nothing detects a stale view. A leader that was just deposed would report
+    // a drain as done although it has been undone since.
     if (change->dry_run || change->caught_up) {
       change->done((*view)->state(), false);
     } else {
@@ -65,7 +65,7 @@ void AdminChanges::Run(const std::shared_ptr<AdminChange>& change) const {
     return;
   }
   if (change->dry_run) {
-    // Nothing is proposed that would show it: a node may take itself for the leader long after the
+    // A dry run proposes nothing, so check here: a node may believe that it leads long after the
     // other voters are gone.
     if (!meta_->CanChange()) {
       change->done(MakeError(kv::v1::REASON_NO_LEADER, kv::v1::OUTCOME_NOT_DONE,
@@ -79,23 +79,23 @@ void AdminChanges::Run(const std::shared_ptr<AdminChange>& change) const {
                  true);
     return;
   }
-  meta_->Propose(
-      *std::move(*planned), change->deadline, [this, change](const absl::Status& status) {
-        const MonotonicTime next_look = context_->clock->Now() + kChangeLookInterval;
-        if (status.ok()) {
-          context_->control->PostAt(next_look, [this, change] { AwaitShown(change); });
-        } else if (status.code() != absl::StatusCode::kAborted) {
-          change->done(WithLeader(status), false);
-        } else if (next_look < change->deadline) {
-          // Planned on a state of the past: again, on the view that is about to come.
-          context_->control->PostAt(next_look, [this, change] { Run(change); });
-        } else {
-          change->done(MakeError(kv::v1::REASON_DEADLINE, kv::v1::OUTCOME_NOT_DONE,
-                                 "the cluster state changed each time before this was made: " +
-                                     std::string(status.message())),
-                       false);
-        }
-      });
+  meta_->Propose(*std::move(*planned), change->deadline,
+                 [this, change](const absl::Status& status) {
+                   const MonotonicTime next_look = context_->clock->Now() + kChangeLookInterval;
+                   if (status.ok()) {
+                     context_->control->PostAt(next_look, [this, change] { AwaitShown(change); });
+                   } else if (status.code() != absl::StatusCode::kAborted) {
+                     change->done(WithLeader(status), false);
+                   } else if (next_look < change->deadline) {
+                     // The plan used a stale state. Plan again on the next view.
+                     context_->control->PostAt(next_look, [this, change] { Run(change); });
+                   } else {
+                     change->done(MakeError(kv::v1::REASON_DEADLINE, kv::v1::OUTCOME_NOT_DONE,
+                                            "the cluster state changed during every attempt: " +
+                                                std::string(status.message())),
+                                  false);
+                   }
+                 });
 }
 
 void AdminChanges::CatchUp(const std::shared_ptr<AdminChange>& change) const {
@@ -127,21 +127,21 @@ void AdminChanges::AwaitEpoch(uint64_t epoch, const std::shared_ptr<AdminChange>
 }
 
 void AdminChanges::AwaitShown(const std::shared_ptr<AdminChange>& change) const {
-  // Whoever leads by now, and while the node stops, too: ViewOfLeader would say "not done" then, of
-  // what is done.
+  // Avoid ViewOfLeader: after a leader change or during shutdown it would report a committed change
+  // as "not done".
   const View view = context_->view->Get();
   if (change->shows ? change->shows(*view) : LeavesNothing(change->plan(*view))) {
     change->done(view->state(), true);
     return;
   }
-  // This node's view is behind. Proposed once more it could undo what somebody else has changed
-  // since.
+  // This node's view is behind. Proposing again could undo somebody else's later change.
   const MonotonicTime now = context_->clock->Now();
   if (now >= change->deadline) {
-    change->done(MakeError(kv::v1::REASON_DEADLINE, kv::v1::OUTCOME_UNKNOWN,
-                           "the change was made, and perhaps cancelled since: this node has not "
-                           "taken it over yet"),
-                 false);
+    change->done(
+        MakeError(
+            kv::v1::REASON_DEADLINE, kv::v1::OUTCOME_UNKNOWN,
+            "the change was made, and perhaps cancelled since: this node has not applied it yet"),
+        false);
     return;
   }
   context_->control->PostAt(now + kChangeLookInterval, [this, change] { AwaitShown(change); });
@@ -158,7 +158,7 @@ absl::StatusOr<AdminChanges::View> AdminChanges::ViewOfLeader() const {
   const NodeId leader = meta_->leader();
   kv::v1::ErrorDetail detail;
   detail.set_outcome(kv::v1::OUTCOME_NOT_DONE);
-  // What a former leader that is cut off has heard last is that it leads itself.
+  // An isolated former leader still has itself as its leader hint.
   if (leader.IsZero() || leader == (*view)->self()) {
     detail.set_reason(kv::v1::REASON_NO_LEADER);
     return MakeError(detail, "the meta group has no leader that this node knows of");

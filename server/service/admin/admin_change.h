@@ -1,4 +1,3 @@
-// How the admin API changes the cluster state.
 #ifndef SERVER_SERVICE_ADMIN_ADMIN_CHANGE_H_
 #define SERVER_SERVICE_ADMIN_ADMIN_CHANGE_H_
 
@@ -19,50 +18,50 @@
 
 namespace quorate {
 
-// What an answer needs to reach its asker in time.
+// The time reserved before the deadline for the response to reach the caller.
 inline constexpr Duration kChangeAnswerMargin = std::chrono::milliseconds(50);
 
-// KEYSPACE_NOT_FOUND, or INVALID_FIELD where the keyspace has fewer partitions.
+// Fails with KEYSPACE_NOT_FOUND, or with INVALID_FIELD if the partition is out of range.
 [[nodiscard]] absl::StatusOr<kv::v1::PartitionPlacement> RequirePartition(
     const ClusterView& view, const std::string& keyspace_name, uint32_t partition);
 
 struct AdminChange {
-  // What to propose so that the state is as asked for; nothing: it is.
+  // Returns the command to propose, or nullopt if the state is already as requested.
   std::function<absl::StatusOr<std::optional<internal::v1::ClusterCommand>>(const ClusterView&)>
       plan;
-  // Whether a view has what was made. Unset: one that leaves nothing to propose.
+  // Returns whether a view includes the change. By default it does once `plan` proposes nothing.
   std::function<bool(const ClusterView&)> shows;
   bool dry_run = false;
   MonotonicTime deadline;
-  // This node's view is known to hold all that was changed before the call.
+  // True if this node's view is known to include every change made before the call.
   bool caught_up = false;
-  // `state` is as asked for, or in a dry run as it would be.
+  // Receives the resulting state or, in a dry run, the state that would result.
   absl::AnyInvocable<void(absl::StatusOr<internal::v1::ClusterState> state, bool changed)> done;
 };
 
-// Plans and proposes changes where the meta group is led, and waits until they show. Owned by the
-// admin service; what it is given outlives it. Threads and answers as in services.h.
+// Plans and proposes cluster state changes on the meta leader, and waits until they are visible.
+// The admin service owns it, and its dependencies outlive it. See services.h for threads.
 class AdminChanges {
  public:
   using View = std::shared_ptr<const ClusterView>;
 
-  // `applied_epoch`: of the state that the meta group's replica here has applied.
+  // `applied_epoch` is the epoch that the local meta replica has applied.
   AdminChanges(const ServiceContext* context, const MetaClient* meta,
                const std::atomic<uint64_t>* applied_epoch)
       : context_(context), meta_(meta), applied_epoch_(applied_epoch) {}
 
-  // Plans anew where the state was another one by the time it was proposed.
+  // Runs the change, and plans it again if the state changed before it was proposed.
   void Run(const std::shared_ptr<AdminChange>& change) const;
-  // The same error with the address of the meta group's leader, where it names one by its id.
+  // Adds the meta leader's address to an error that names the leader by id.
   [[nodiscard]] absl::Status WithLeader(const absl::Status& status) const;
-  // The view, on the node that leads the meta group; NOT_LEADER with its address elsewhere.
+  // Returns the view on the meta leader. Other nodes return NOT_LEADER with the leader's address.
   [[nodiscard]] absl::StatusOr<View> ViewOfLeader() const;
 
  private:
-  // Runs it again once the group has confirmed this leader, and its view has caught up.
+  // Reruns the change once this node's leadership is confirmed and its view is current.
   void CatchUp(const std::shared_ptr<AdminChange>& change) const;
   void AwaitEpoch(uint64_t epoch, const std::shared_ptr<AdminChange>& change) const;
-  // It was made: answers when this node's view shows it.
+  // Replies once this node's view includes the committed change.
   void AwaitShown(const std::shared_ptr<AdminChange>& change) const;
 
   const ServiceContext* const context_;

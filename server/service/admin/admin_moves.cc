@@ -25,7 +25,7 @@ using kv::v1::PartitionPlacement;
 using kv::v1::ReplicaRef;
 using Replicas = google::protobuf::RepeatedPtrField<ReplicaRef>;
 
-// Nothing: the placement is as asked for.
+// Returns nullopt if the placement is already as requested.
 absl::StatusOr<std::optional<ClusterCommand>> PlanMove(const ClusterState& state,
                                                        const PartitionPlacement& placement,
                                                        const kv::v1::MovePartitionRequest& asked) {
@@ -45,7 +45,7 @@ absl::StatusOr<std::optional<ClusterCommand>> PlanMove(const ClusterState& state
   const bool leaves_rebuild = rebuilt != nullptr && rebuilt->node_id() == asked.from_node();
   const ReplicaRef* leaving =
       leaves_rebuild ? rebuilt : ReplicaOn(NodeId(asked.from_node()), placement.replicas());
-  // Before what is refused below: a repeat of the move that is under way is no error.
+  // This precedes the checks below, so that a retry of the running move succeeds.
   if (ReplicaOn(NodeId(asked.to_node()), target) != nullptr &&
       ReplicaOn(NodeId(asked.from_node()), target) == nullptr) {
     return std::nullopt;
@@ -74,11 +74,10 @@ absl::StatusOr<std::optional<ClusterCommand>> PlanMove(const ClusterState& state
   return command;
 }
 
-// `leads`: this node leads the partition itself. What it knows of other leaders is a hint, and may
-// be of long ago.
+// `leads` is true if this node leads the partition. Hints about other leaders may be stale.
 absl::StatusOr<std::optional<ClusterCommand>> PlanRecovery(
     const PartitionPlacement& placement, const kv::v1::RecoverPartitionRequest& asked, bool leads) {
-  // Before what is refused below: a repeat finds the partition led again.
+  // This precedes the checks below, because a retry finds that the partition has a leader again.
   if (RecoveredFrom(placement, asked.incarnation())) {
     return std::nullopt;
   }
@@ -88,7 +87,7 @@ absl::StatusOr<std::optional<ClusterCommand>> PlanRecovery(
   }
   if (!asked.accept_loss() && !asked.dry_run()) {
     return InvalidField("accept_loss",
-                        "must be true: what only the other replicas have is lost for good");
+                        "must be true: writes that only the other replicas have will be lost");
   }
   const auto holds = [&asked](const ReplicaRef& replica) {
     return replica.node_id() == asked.from_node() && replica.incarnation() == asked.incarnation();
@@ -133,8 +132,8 @@ absl::StatusOr<std::optional<ClusterCommand>> PlanNodeState(const ClusterState& 
   if (absl::Status status = ApplyClusterCommand(&tried, command); !status.ok()) {
     return status;
   }
-  // A node whose replicas fit nowhere else would drain for ever. Of a lost one at least those are
-  // rebuilt that have a place.
+  // A live node whose replicas fit nowhere else would drain for ever. For a dead node, the replicas
+  // that do fit are still rebuilt.
   if (!asked.undo() && alive) {
     if (const auto moves = PlanMoves(tried, sights); !moves.ok()) {
       return InvalidField("node_id", std::string(moves.status().message()));
@@ -182,7 +181,7 @@ void NodeAdminService::RunPartitionChange(const CallContext& call, const Request
   auto change = std::make_shared<AdminChange>();
   change->dry_run = request.dry_run();
   change->deadline = DeadlineOf(call, 0, context_->clock->Now()) - kChangeAnswerMargin;
-  // The group once found: what follows is about it, even if its keyspace's name gets another.
+  // Remember the group, in case the keyspace's name is reused meanwhile.
   auto group = std::make_shared<uint64_t>(0);
   change->plan = [keyspace = request.keyspace(), partition = request.partition(), group,
                   plan = std::move(plan)](
@@ -219,7 +218,7 @@ void NodeAdminService::RunPartitionChange(const CallContext& call, const Request
 }
 
 NodeSights NodeAdminService::SightsOf(const ClusterView& view) const {
-  // Sizes and damage as the steward knows them; who lives, and the disks, as of now.
+  // Sizes and damage come from the PlacementController's report. Liveness and disks are current.
   const auto look = parts_.membership == nullptr ? nullptr : parts_.membership->NewestLook();
   NodeSights sights = look == nullptr ? NodeSights() : look->sights;
   for (const internal::v1::NodeRecord& record : view.state().nodes()) {
@@ -289,7 +288,7 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::TransferLea
   }
   if (IsQuorum(*(*view)->keyspace(request.keyspace()))) {
     reply(MakeError(kv::v1::REASON_NEEDS_RAFT, kv::v1::OUTCOME_NOT_DONE,
-                    fmt::format("nobody leads in keyspace {}: it has replication = quorum",
+                    fmt::format("keyspace {} has no leaders: it has replication = quorum",
                                 request.keyspace())));
     return;
   }

@@ -1,4 +1,4 @@
-// NodeAdminService: what owners of quorum partitions know of each other's writes.
+// NodeAdminService: repair and conflicts in quorum keyspaces.
 #include <algorithm>
 #include <chrono>
 #include <utility>
@@ -15,7 +15,7 @@ namespace {
 
 constexpr size_t kConflictBytesMax = size_t{4} << 20;
 
-// Empty names all of them.
+// An empty name means all quorum keyspaces.
 absl::Status CheckHasOwners(const ClusterView& view, const std::string& name) {
   if (name.empty()) {
     return absl::OkStatus();
@@ -27,8 +27,8 @@ absl::Status CheckHasOwners(const ClusterView& view, const std::string& name) {
   return IsQuorum(**keyspace)
              ? absl::OkStatus()
              : InvalidField("keyspace",
-                            fmt::format("{} has replication = raft, whose replicas are equal by "
-                                        "their log; kvctl partition list {} --checksum compares "
+                            fmt::format("{} has replication = raft, whose log keeps replicas in "
+                                        "sync; kvctl partition list {} --checksum compares "
                                         "them",
                                         name, name));
 }
@@ -85,7 +85,7 @@ void NodeAdminService::Handle(const CallContext& /*call*/,
   kv::v1::ListConflictsResponse response;
   response.set_dropped(parts_.conflicts->dropped());
   size_t bytes = 0;
-  // From the newest on: what does not fit are the oldest.
+  // Start with the newest, so that the oldest are dropped if not all fit.
   for (auto entry = all.rbegin(); entry != all.rend() && bytes < kConflictBytesMax; ++entry) {
     if ((*view)->group(entry->group).keyspace != *keyspace) {
       continue;

@@ -23,7 +23,7 @@ namespace {
 using internal::v1::ClusterCommand;
 using internal::v1::ClusterState;
 
-// An owner's own group (GroupOfOwner) is nobody's business. 0: its keyspace is gone.
+// Maps an owner's internal group (GroupOfOwner) to its partition's, or 0 if the keyspace is gone.
 uint64_t GroupOfPartition(const ClusterView& view, const kv::v1::ReplicaStatus& owner) {
   const kv::v1::Keyspace* keyspace = view.keyspace(owner.keyspace());
   return keyspace == nullptr || static_cast<int>(owner.partition()) >= keyspace->partitions_size()
@@ -69,7 +69,7 @@ void AddPeers(const ClusterView& view, const Liveness& liveness, const MetaClien
   }
 }
 
-// Nothing: the keyspace is there already.
+// Returns nullopt if the keyspace exists already.
 absl::StatusOr<std::optional<ClusterCommand>> PlanCreation(const ClusterView& view,
                                                            const Liveness& liveness,
                                                            MonotonicTime now,
@@ -306,11 +306,11 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::ListReplica
           if (status_of.role() == kv::v1::REPLICA_ROLE_OWNER) {
             status_of.set_group_id(GroupOfPartition(*view, status_of));
           }
-          // By it a guess at what was written could be tried.
+          // A checksum would let the caller test guesses about the data.
           if (!Has(call, *view, kv::v1::RIGHT_READ, status_of.keyspace())) {
             status_of.clear_applied_hash();
           }
-          // The group of the node's hints is no partition's.
+          // The group that stores the node's hints belongs to no partition.
           if (!IsHintOwner(ReplicaId(status_of.incarnation())) &&
               (keyspace.empty() || status_of.keyspace() == keyspace)) {
             *response.add_replicas() = std::move(status_of);

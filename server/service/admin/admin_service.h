@@ -1,4 +1,3 @@
-// The admin API on one node.
 #ifndef SERVER_SERVICE_ADMIN_ADMIN_SERVICE_H_
 #define SERVER_SERVICE_ADMIN_ADMIN_SERVICE_H_
 
@@ -29,10 +28,10 @@
 
 namespace quorate {
 
-// Owned by the node. Threads and replies as in services.h.
+// Serves the admin API. The node owns it. See services.h for threads and replies.
 class NodeAdminService final : public AdminService {
  public:
-  // All outlive it.
+  // These must outlive the service.
   struct Parts {
     const ServiceContext* context;
     Membership* membership;
@@ -84,14 +83,14 @@ class NodeAdminService final : public AdminService {
   MethodHandler<kv::v1::GetAccessRequest> Handle;
   MethodHandler<kv::v1::ChangeAccessRequest> Handle;
 
-  // Of one partition: `plan` gets the view and the partition's placement.
+  // Runs a change to one partition. `plan` receives the view and the partition's placement.
   template <class Request, class Response, class Plan>
   void RunPartitionChange(const CallContext& call, const Request& request, Reply<Response> reply,
                           Plan plan);
   [[nodiscard]] NodeSights SightsOf(const ClusterView& view) const;
   [[nodiscard]] bool Has(const CallContext& call, const ClusterView& view, kv::v1::Right right,
                          const std::string& keyspace) const;
-  // Where the access of that epoch does not hold yet.
+  // Returns the nodes that do not enforce this access epoch yet.
   [[nodiscard]] kv::v1::NodesBehind NodesBehind(uint64_t access_epoch) const;
   void AwaitHeld(uint64_t access_epoch, MonotonicTime deadline,
                  kv::v1::ChangeAccessResponse response, Reply<kv::v1::ChangeAccessResponse> reply);

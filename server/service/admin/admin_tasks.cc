@@ -11,7 +11,7 @@ namespace {
 
 absl::Status NoLookYet() {
   return MakeError(kv::v1::REASON_NO_LEADER, kv::v1::OUTCOME_NOT_DONE,
-                   "the meta group has no leader that has looked at the cluster");
+                   "the meta group has no leader that has surveyed the cluster yet");
 }
 
 }  // namespace
@@ -24,7 +24,7 @@ void NodeAdminService::Handle(const CallContext& /*call*/,
     reply(std::move(status));
     return;
   }
-  // A timer of calls, since that comes also where the node stops.
+  // Use a timer, because that also fires when the node stops.
   context_->control->PostAt(context_->clock->Now(), [this, reply = std::move(reply)]() mutable {
     if (auto tasks = parts_.tasks->List()) {
       reply(*std::move(tasks));
@@ -51,7 +51,7 @@ void NodeAdminService::Handle(const CallContext& call,
             deadline = DeadlineOf(call, 0, now), reply = std::move(reply)]() mutable {
         if (context_->clock->Now() >= deadline) {
           reply(MakeError(kv::v1::REASON_DEADLINE, kv::v1::OUTCOME_NOT_DONE,
-                          "the deadline passed before it was this question's turn"));
+                          "the deadline passed while the request was queued"));
         } else if (auto explained = parts_.tasks->Explain(asked_on, group_id)) {
           reply(*std::move(explained));
         } else {

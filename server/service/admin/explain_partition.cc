@@ -18,7 +18,7 @@
 namespace quorate {
 namespace {
 
-// Those among which the planner chooses.
+// Returns the planner's candidates.
 std::vector<PlacementNode> UndrainedNodes(const internal::v1::ClusterState& state) {
   std::vector<PlacementNode> nodes;
   for (const internal::v1::NodeRecord& record : state.nodes()) {
@@ -155,7 +155,7 @@ class Explainer {
     return standings_.SightOf(now).alive ? "" : "; silence alone moves no replica";
   }
 
-  // Nothing where all nodes stand in one zone.
+  // Says who shares the node's zone. It is empty if the cluster has only one zone.
   [[nodiscard]] std::string Company(NodeId node) const {
     const auto index = nodes_.IndexOf(node);
     const auto elsewhere = [&](const PlacementNode& other) {
@@ -201,7 +201,7 @@ class Explainer {
                        bounds_[index].least, bounds_[index].most);
   }
 
-  // What it would do to the spread in the place of each of the owners.
+  // Says how the zone spread would change if the candidate replaced each owner.
   [[nodiscard]] std::string ByZones(NodeIndex candidate) const {
     ZoneUse use(tree_);
     std::vector<NodeIndex> staying;
@@ -266,9 +266,9 @@ class Explainer {
   const NodeList nodes_;
   const ZoneTree tree_;
   const Replacement next_;
-  // Once an open move and the next one are through.
+  // The owners after the current move and the next one have finished.
   const PartitionOwners owners_;
-  // Of the keyspace, as `nodes_`.
+  // The keyspace's replica counts, indexed like `nodes_`.
   std::vector<uint64_t> loads_;
   std::vector<LoadBounds> bounds_;
 };

@@ -1,4 +1,3 @@
-// Why a partition's replicas are where they are. Pure.
 #ifndef SERVER_SERVICE_ADMIN_EXPLAIN_PARTITION_H_
 #define SERVER_SERVICE_ADMIN_EXPLAIN_PARTITION_H_
 
@@ -13,12 +12,11 @@
 
 namespace quorate {
 
-// The state does not record why a node was chosen, and the loads of then are gone. So of the past
-// only that is said which the state tells (since the beginning, by a move, by a recovery), and the
-// rest is why it stays so or does not: what happens next is asked of the planner itself, and zones
-// are compared as it compares them.
+// Explains why a partition's replicas are where they are. The state records only how a replica
+// arrived (creation, move or recovery), not why its node was chosen. The rest therefore explains
+// why it stays or leaves, using the planner's own next steps and zone comparison.
 //
-// `mendings` are MendingsOf the state; they and `place` point into it.
+// `replacements` are those planned for `state`. They and `place` point into it. This is pure.
 [[nodiscard]] kv::v1::ExplainPartitionResponse ExplainPlacement(
     const internal::v1::ClusterState& state, const NodeSights& sights,
     const std::vector<Replacement>& mendings, const std::vector<BlockedPartition>& held_up,

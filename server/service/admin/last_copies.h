@@ -1,4 +1,3 @@
-// What is lost with a node that is given up. Pure.
 #ifndef SERVER_SERVICE_ADMIN_LAST_COPIES_H_
 #define SERVER_SERVICE_ADMIN_LAST_COPIES_H_
 
@@ -11,9 +10,9 @@ namespace quorate {
 
 inline constexpr int kLastCopiesNamedMax = 1000;
 
-// Names the partitions that have a replica on `node` and on no other one that is not removed. One
-// that is only coming by a move is no copy yet: nothing in the state says how much it has. Nor is
-// one that is damaged, or being rebuilt.
+// Lists the partitions that would be lost with `node`. Replicas do not count as copies if they are
+// on a removed node, damaged, being rebuilt, or still arriving by a move (the state does not say
+// how much those hold). This is pure.
 void AddLastCopies(const internal::v1::ClusterState& state, const NodeSights& sights, NodeId node,
                    kv::v1::DrainNodeResponse* response);
 

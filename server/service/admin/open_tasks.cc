@@ -33,7 +33,7 @@ std::vector<const ReplicaRef*> ReplicasBeyond(const Replicas& a, const Replicas&
   return beyond;
 }
 
-// Each drained node once, also where it is on both sides of a move.
+// Visits each drained node once, even if it is on both sides of a move.
 template <class Call>
 void ForDrainedOf(const PartitionPlacement& placement, const NodeConditions& nodes,
                   const Call& call) {
@@ -73,7 +73,7 @@ void SurveyHeldUp(const Keyspace* keyspace, const PartitionPlacement& placement,
   }
 }
 
-// Those of drains are told by their drain.
+// Leaves out replicas on drained nodes, which the drain's task reports.
 void SurveyQueued(const ClusterState& state, const NodeSights& sights, const NodeConditions& nodes,
                   TaskSurvey* survey) {
   for (const Replacement& mending : MendingsOf(state, sights)) {
@@ -86,7 +86,7 @@ void SurveyQueued(const ClusterState& state, const NodeSights& sights, const Nod
   }
 }
 
-// Each one that comes is to get as much as the largest of those has that are there.
+// Assumes that each new replica grows to the size of the largest existing one.
 void TellBytes(const PartitionPlacement& move, const std::vector<const ReplicaRef*>& coming,
                const NodeConditions& nodes, OpenTask* open) {
   std::optional<uint64_t> whole;

@@ -1,4 +1,4 @@
-// What is under way in a cluster or waits, as of one moment. Pure.
+// Pure functions that list the cluster's running and waiting tasks.
 #ifndef SERVER_SERVICE_ADMIN_OPEN_TASKS_H_
 #define SERVER_SERVICE_ADMIN_OPEN_TASKS_H_
 
@@ -18,16 +18,16 @@
 
 namespace quorate {
 
-// Of partitions that are held up so many become tasks, and the rest is counted: all may be, and
-// would leave no room in an answer for what gets along.
+// At most this many blocked partitions are listed as tasks, and the rest are only counted. They
+// could otherwise crowd the running tasks out of a response.
 inline constexpr size_t kHeldUpTasksMax = 500;
 
-// What takes a look at all partitions to find. It holds while the state and what is held up stay
-// the same, so a cluster at rest is not looked through again. Points into the view.
+// The result of a pass over all partitions. It stays valid until the state or the set of blocked
+// partitions changes, so an idle cluster is not scanned again. It points into the view.
 struct TaskSurvey {
   struct Drain {
     uint64_t replicas = 0;
-    uint64_t held_up = 0;  // of them
+    uint64_t held_up = 0;  // included in `replicas`
     std::string first_why{};
   };
   struct HeldUp {
@@ -35,11 +35,11 @@ struct TaskSurvey {
     BlockedPartition partition{};
   };
 
-  std::vector<GroupPlace> moves{};   // open ones of keyspaces
+  std::vector<GroupPlace> moves{};   // unfinished moves, except the meta group's
   std::map<NodeId, Drain> drains{};  // drained nodes that still have replicas
   // Replicas that can be added or spread better, and wait for other moves to end.
   std::map<uint64_t /*keyspace*/, uint64_t> queued{};
-  // Without those whose open move cannot end: that says it itself.
+  // Excludes partitions with a blocked move, because the move's own task reports that.
   std::vector<HeldUp> held_up{};
   uint64_t held_up_more = 0;
 };
@@ -47,23 +47,22 @@ struct TaskSurvey {
 [[nodiscard]] TaskSurvey SurveyTasks(const ClusterView& view, const NodeSights& sights,
                                      const std::vector<BlockedPartition>& held_up);
 
-// A task without its past: no times yet, and `stuck` only where something stands in its way.
+// A task without history: it has no times yet, and is `stuck` only if something blocks it.
 struct OpenTask {
   kv::v1::Task task{};
-  // With its kind and `round` it names the task from one look to the next: a group, a node or a
-  // keyspace.
+  // A group, node or keyspace id. With the kind and `round`, it identifies the task across polls.
   uint64_t subject = 0;
   uint64_t round = 0;
-  // Grows while it gets further.
+  // Increases whenever the task makes progress.
   uint64_t mark = 0;
-  // Made of moves, of which only those are known that are left.
+  // True if the task consists of moves. Only the remaining ones are known.
   bool made_of_moves = false;
 };
 
-// The nodes that are not through with the present step of a keyspace's change.
+// Returns the nodes that have not finished the current step of a keyspace's policy change.
 using AwaitedNodes = std::function<std::set<NodeId>(const kv::v1::Keyspace&)>;
 
-// `survey` is of `view`. Costs what there is of nodes, keyspaces and tasks, not of partitions.
+// `survey` must come from `view`. The cost grows with nodes, keyspaces and tasks, not partitions.
 [[nodiscard]] std::vector<OpenTask> OpenTasks(const ClusterView& view, const NodeSights& sights,
                                               const TaskSurvey& survey,
                                               const AwaitedNodes& awaited);

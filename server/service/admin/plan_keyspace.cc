@@ -20,7 +20,7 @@ namespace {
 // Whoever is silent for longer is not just restarting.
 constexpr Duration kRestartMax = std::chrono::minutes(1);
 
-// Its partitions are served while one of their replicas is not there.
+// Returns true if partitions stay available with one replica missing.
 bool MayMissOne(const kv::v1::KeyspacePolicy& policy) {
   const uint32_t replicas = policy.replicas();
   return replicas >= 3 && (policy.replication() != kv::v1::REPLICATION_QUORUM ||
@@ -28,8 +28,8 @@ bool MayMissOne(const kv::v1::KeyspacePolicy& policy) {
                             OwnersIn(policy.read_quorum(), replicas) < replicas));
 }
 
-// The live ones; all, where those are too few, or only one is silent and may just be restarting:
-// what it should have would move there later, or never.
+// Returns the live nodes. It returns all if too few are live, or if a single silent node may just
+// be restarting: its share would otherwise move there late or never.
 std::vector<PlacementNode> NodesFor(const ClusterView& view, const Liveness& liveness,
                                     const kv::v1::KeyspacePolicy& policy, MonotonicTime now) {
   size_t restarting = 0;
@@ -57,8 +57,8 @@ std::vector<PlacementNode> NodesFor(const ClusterView& view, const Liveness& liv
   return live.size() < policy.replicas() || (one_restarts && MayMissOne(policy)) ? all : live;
 }
 
-// Only these nodes count for whether any has room. Without what is on its way to them: only who
-// leads the meta group knows sizes.
+// Finds the full nodes, comparing only these. It ignores incoming moves, because only the meta
+// leader knows their sizes.
 std::set<NodeId> FullAmong(const std::vector<PlacementNode>& nodes, const ClusterView& view,
                            const Liveness& liveness) {
   NodeSights sights;

@@ -1,4 +1,3 @@
-// Where a new keyspace's replicas go: the planner, asked with a cluster state.
 #ifndef SERVER_SERVICE_ADMIN_PLAN_KEYSPACE_H_
 #define SERVER_SERVICE_ADMIN_PLAN_KEYSPACE_H_
 
@@ -12,12 +11,12 @@
 
 namespace quorate {
 
-// A keyspace with this name and complete policy, placed on the view's nodes; the ids are left to
-// the cluster state. Drained nodes get none, dead ones only where the live ones are too few for the
-// replicas asked for; a node that just joined counts as live, and so does one that is silent alone
-// and for less than a minute, if no partition needs all of its replicas. One whose store has failed
-// counts as dead; one whose disk is full gets replicas only for the sake of zones, or where the
-// others are too few (disk_capacities.h). INVALID_FIELD when there are fewer nodes than replicas.
+// Places a new keyspace with a complete policy on the view's nodes, leaving its ids unassigned.
+// Returns INVALID_FIELD if there are fewer nodes than replicas.
+// - Drained nodes get no replicas. Dead nodes and failed stores do only if too few nodes are live.
+// - A node that just joined counts as live. So does a single node that has been silent for under a
+//   minute, unless partitions need all their replicas.
+// - A full node gets replicas only for zone spread or for lack of others (disk_capacities.h).
 [[nodiscard]] absl::StatusOr<kv::v1::Keyspace> PlanNewKeyspace(
     const ClusterView& view, const Liveness& liveness, MonotonicTime now, const std::string& name,
     const kv::v1::KeyspacePolicy& policy);

@@ -13,7 +13,7 @@ void ReplicaSizer::Add(MonotonicTime deadline, kv::v1::ListReplicasResponse resp
   if (++answers_ > kAnswersMax) {
     --answers_;
     reply(MakeError(kv::v1::REASON_QUEUE_FULL, kv::v1::OUTCOME_NOT_DONE,
-                    "the sizes of replicas are being read for others; ask again"));
+                    "too many requests for replica sizes are running; try again"));
     return;
   }
   auto answer = std::make_unique<Answer>(

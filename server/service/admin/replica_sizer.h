@@ -1,4 +1,3 @@
-// Tells how much replicas hold, at a cost that does not grow with it.
 #ifndef SERVER_SERVICE_ADMIN_REPLICA_SIZER_H_
 #define SERVER_SERVICE_ADMIN_REPLICA_SIZER_H_
 
@@ -14,24 +13,24 @@ namespace quorate {
 
 class DataStore;
 
-// Reads the beginning of each replica on the background loop, one replica a task: a small one is
-// counted, a large one estimated (DataStore::Sample).
+// Measures replicas at a bounded cost. Each background task reads the start of one replica, which
+// counts a small one exactly and estimates a large one (DataStore::Sample).
 //
-// Owned by the admin service, and outlives the loop. Any thread.
+// The admin service owns it, and it outlives the background loop. It is thread-safe.
 class ReplicaSizer {
  public:
-  // What one answer reads: of all replicas together, and the least and the most of each.
+  // Limits on the bytes read for one response, in total and per replica.
   static constexpr uint64_t kAllBytes = uint64_t{64} << 20;
   static constexpr uint64_t kEachBytesMin = uint64_t{64} << 10;
   static constexpr uint64_t kEachBytesMax = uint64_t{4} << 20;
   static constexpr int kAnswersMax = 4;
 
-  // All outlive it.
+  // The arguments must outlive the sizer.
   ReplicaSizer(const Clock* clock, Executor* background, const DataStore* data)
       : clock_(clock), background_(background), data_(data) {}
 
-  // Replies with `response` and the sizes of its replicas; DEADLINE, or QUEUE_FULL where
-  // kAnswersMax are being made.
+  // Adds the replicas' sizes to `response` and replies. Fails with DEADLINE, or with QUEUE_FULL if
+  // kAnswersMax responses are already in progress.
   void Add(MonotonicTime deadline, kv::v1::ListReplicasResponse response,
            Reply<kv::v1::ListReplicasResponse> reply);
 

@@ -19,7 +19,7 @@ void AddHint(GroupId group, NodeId leader, kv::v1::GetClusterStateResponse* resp
   }
 }
 
-// By name; each once, however often it is named.
+// Returns the requested keyspaces, sorted by name and without duplicates.
 std::vector<const kv::v1::Keyspace*> Named(const ClusterView& view,
                                            const kv::v1::GetClusterStateRequest& request) {
   std::vector<const kv::v1::Keyspace*> keyspaces;
@@ -42,7 +42,7 @@ kv::v1::GetClusterStateResponse StateAnswerOf(const ClusterView& view, const Rep
   response.set_cluster_id(HexId(state.cluster_id()));
   response.set_epoch(state.epoch());
   response.set_named_only(request.named_only());
-  // Leaders also where the state is unchanged: who leads changes without an epoch.
+  // Leaders are sent even if the state is unchanged, because elections do not raise the epoch.
   if (request.named_only()) {
     AddHint(kMetaGroup, host.LeaderOf(kMetaGroup), &response);
     for (const kv::v1::Keyspace* const keyspace : named) {
@@ -56,7 +56,7 @@ kv::v1::GetClusterStateResponse StateAnswerOf(const ClusterView& view, const Rep
       AddHint(group, leader, &response);
     }
   }
-  // Who knows a later state than this node keeps it.
+  // A client with a newer state than this node's keeps it.
   if (request.known_epoch() != 0 && request.known_epoch() >= state.epoch()) {
     response.set_unchanged(true);
     return response;

@@ -1,4 +1,3 @@
-// What a node tells of the cluster state.
 #ifndef SERVER_SERVICE_ADMIN_STATE_ANSWER_H_
 #define SERVER_SERVICE_ADMIN_STATE_ANSWER_H_
 
@@ -8,8 +7,8 @@
 
 namespace quorate {
 
-// The answer to GetClusterState but the time. It costs what is asked for, not what there is; no
-// request gets more than the whole state, whatever it names. Any thread.
+// Builds the GetClusterState response, except for the time. The cost depends on what is requested,
+// and the response never exceeds the whole state. This is thread-safe.
 [[nodiscard]] kv::v1::GetClusterStateResponse StateAnswerOf(
     const ClusterView& view, const ReplicaHost& host,
     const kv::v1::GetClusterStateRequest& request);

@@ -1,4 +1,3 @@
-// Since when tasks are there, and since when they stand still. Pure: the time is given.
 #ifndef SERVER_SERVICE_ADMIN_TASK_HISTORY_H_
 #define SERVER_SERVICE_ADMIN_TASK_HISTORY_H_
 
@@ -14,16 +13,15 @@
 
 namespace quorate {
 
-// A move to which no byte has come for so long is stuck.
+// A move is stuck if it has transferred nothing for this long.
 inline constexpr Duration kBytesIdleMax = std::chrono::minutes(15);
-// The same for what shows its progress in large steps only, or not at all: slow is not stuck.
+// A longer limit applies to tasks that report progress rarely or never.
 inline constexpr Duration kStepsIdleMax = std::chrono::hours(1);
 
-// Holds one entry for each task of the last look, and none of those that have ended. One thread.
+// Tracks when each open task began and last made progress. It is pure and not thread-safe.
 class TaskHistory {
  public:
-  // `open` are all tasks as of `now`. Returns them with their times, in their order but with those
-  // first that are stuck.
+  // Takes all open tasks and returns them with their times: stuck ones first, otherwise in order.
   [[nodiscard]] std::vector<kv::v1::Task> Note(std::vector<OpenTask> open, MonotonicTime now);
   [[nodiscard]] size_t size() const { return entries_.size(); }
 
@@ -32,7 +30,7 @@ class TaskHistory {
   struct Entry {
     MonotonicTime seen;
     MonotonicTime further;
-    uint64_t mark = 0;  // the highest: sizes go up and down with compactions
+    uint64_t mark = 0;  // the maximum seen, because compactions make sizes fluctuate
     uint64_t left = 0;
   };
 

@@ -31,11 +31,11 @@ TaskMonitor::TaskMonitor(const Parts& parts) : parts_(parts) {
        .help = "Long changes of the cluster that are under way or wait; reported by the node that "
                "leads the meta group, 0 elsewhere.",
        .labels = {"kind"}});
-  MetricFamily<Gauge>& stuck = parts.metrics->GaugeFamily(
-      {.name = "quorate_tasks_stuck",
-       .help = "Those of quorate_tasks that need a node back or an operator, or have not got "
-               "further for long.",
-       .labels = {"kind"}});
+  MetricFamily<Gauge>& stuck =
+      parts.metrics->GaugeFamily({.name = "quorate_tasks_stuck",
+                                  .help = "Those of quorate_tasks that need a node back or an "
+                                          "operator, or have made no progress for a long time.",
+                                  .labels = {"kind"}});
   for (const auto& [kind, label] : kTaskLabels) {
     figures_.push_back({.kind = kind, .open = &open.With({label}), .stuck = &stuck.With({label})});
   }

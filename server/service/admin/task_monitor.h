@@ -1,4 +1,3 @@
-// Watches the cluster's long changes, so that what is stuck shows when nobody asks, too.
 #ifndef SERVER_SERVICE_ADMIN_TASK_MONITOR_H_
 #define SERVER_SERVICE_ADMIN_TASK_MONITOR_H_
 
@@ -18,13 +17,13 @@
 
 namespace quorate {
 
-// It works on the node that leads the meta group, from what the steward saw last, and changes
-// nothing. Times begin anew with each leader.
+// Polls long-running cluster changes, so that stuck ones show in the metrics. It works on the meta
+// leader and only reads the PlacementController's last report. Times restart with each leader.
 //
-// Owned by the node. Control loop.
+// The node owns it, and it runs on the control loop.
 class TaskMonitor {
  public:
-  // All outlive it.
+  // These must outlive the monitor.
   struct Parts {
     const Clock* clock = nullptr;
     Executor* control = nullptr;
@@ -35,12 +34,12 @@ class TaskMonitor {
 
   explicit TaskMonitor(const Parts& parts);
 
-  // Goes on for as long as the loop runs.
+  // Starts polling, which continues until the loop stops.
   void Start();
-  // Nothing: the meta group is not led here, or only just.
+  // Returns nullopt if this node is not the meta leader, or has only just become it.
   [[nodiscard]] std::optional<kv::v1::ListTasksResponse> List();
-  // Of a group of `view`, which may be newer than the steward's: who has just moved a replica sees
-  // that. All who ask during one look share one plan. Nothing: as List.
+  // Explains a group by `view`, which may be newer than the report, so that callers see their own
+  // moves. Calls share one plan per report. Returns nullopt when List would.
   [[nodiscard]] std::optional<kv::v1::ExplainPartitionResponse> Explain(
       const std::shared_ptr<const ClusterView>& view, uint64_t group_id);
 
@@ -52,18 +51,18 @@ class TaskMonitor {
   };
 
   struct Plan {
-    std::shared_ptr<const ClusterView> view{};  // `mendings` point into it
+    std::shared_ptr<const ClusterView> view{};  // `replacements` point into it
     std::shared_ptr<const ReconcileReport> look{};
     std::vector<Replacement> mendings{};
   };
 
-  // Sets the metrics. Nothing: as List.
+  // Updates the metrics and returns the tasks, or nullopt when List would.
   std::optional<std::vector<kv::v1::Task>> Look();
   void Tell(const std::vector<kv::v1::Task>& tasks);
 
   const Parts parts_;
   std::vector<Figures> figures_;
-  // What `survey_` is of, and points into.
+  // The report that `survey_` was computed from and points into.
   std::shared_ptr<const ReconcileReport> surveyed_;
   TaskSurvey survey_;
   TaskHistory ledger_;

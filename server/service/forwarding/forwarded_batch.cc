@@ -13,7 +13,7 @@
 namespace quorate {
 namespace {
 
-// Its partition has had its say on the operation, and goes on with the next.
+// Returns true if the partition evaluated the operation, so that the next one may run.
 bool WasJudged(const kv::v1::BatchResult& result) {
   switch (result.error().reason()) {
     case kv::v1::REASON_KEY_NOT_FOUND:
@@ -27,7 +27,7 @@ bool WasJudged(const kv::v1::BatchResult& result) {
   }
 }
 
-// Of one operation, where all that was sent with it ended so.
+// Returns one operation's result when the whole forwarded request failed.
 kv::v1::BatchResult ResultOfLost(const kv::v1::BatchOperation& operation,
                                  const absl::Status& status) {
   kv::v1::BatchResult result = RefusedResult(status);
@@ -58,14 +58,14 @@ void ForwardedBatch::Start(ForwardingContext* context, CallContext call,
   for (Share& share : batch->shares_) {
     shares.push_back(&share);
   }
-  // And one for this call: there may be none.
+  // The extra count is for this function, in case there are no shares.
   batch->shares_left_ = shares.size() + 1;
   batch->Step(shares);
   batch->EndShare();
 }
 
 void ForwardedBatch::FindShares() {
-  // Nothing: an operation of that partition may have been done, so those behind it must not be.
+  // nullopt marks a partition with an operation that may have been done. Later ones must not run.
   std::map<GroupId, std::optional<Share>> shares;
   const LeaderSearch search(context_->parts().clock->Now(), call_.deadline);
   for (int i = 0; i < request_.operations_size(); ++i) {
@@ -138,7 +138,7 @@ void ForwardedBatch::Ask(NodeId node_id, Shares shares) {
     for (const int position : share->open) {
       kv::v1::BatchOperation& operation = *part.add_operations();
       operation = request_.operations(position);
-      // By default it follows from the position, which is another one in the part.
+      // The default sequence depends on the position, which differs in the forwarded part.
       if (IsWrite(operation) && request_.header().has_request_id()) {
         operation.set_sequence(SequenceOf(request_, position));
       }
@@ -159,7 +159,7 @@ void ForwardedBatch::OnAnswer(NodeId node_id, const Shares& shares,
   }
   if (answer.ok() && static_cast<size_t>(answer->batch().results_size()) != asked) {
     answer = MakeError(kv::v1::REASON_INTERNAL_FAULT, kv::v1::OUTCOME_UNKNOWN,
-                       "the node that served a part of the batch answered another one");
+                       "the response to a forwarded part of the batch does not match it");
   }
   Shares going_on;
   int next = 0;

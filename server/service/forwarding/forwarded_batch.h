@@ -1,4 +1,3 @@
-// What a node could not do of a batch that is not atomic, on its way to those that can.
 #ifndef SERVER_SERVICE_FORWARDING_FORWARDED_BATCH_H_
 #define SERVER_SERVICE_FORWARDING_FORWARDED_BATCH_H_
 
@@ -18,28 +17,26 @@
 
 namespace quorate {
 
-// Keeps BatchRun's promises over several nodes: each partition's stages one after the other,
-// nothing of a partition after one of its operations was refused, and no more values than one
-// answer holds. That is why a stage is sent only when the one before is answered: only this node
-// knows whether a value still fits. Stages for the same node travel together, and no node waits for
-// another.
+// Forwards the parts of a non-atomic batch that this node could not serve, with BatchRun's
+// guarantees: a partition's stages run in sequence and stop at a rejection, and the values fit one
+// response. Only this node knows what still fits, so it sends a stage once the previous one is
+// answered. Stages for the same node share a request, and nodes proceed independently.
 //
-// Keeps itself alive until it is done. Any thread; each result is written by its partition's share,
-// which is never in two places at once.
+// It keeps itself alive until it is done, and runs on any thread. Only a partition's Share writes
+// that partition's results, and never on two threads at once.
 class ForwardedBatch : public std::enable_shared_from_this<ForwardedBatch> {
  public:
-  // `response`: this node's own. `reply` gets it, with what others have served, by the deadline of
-  // `call`.
+  // Adds the other nodes' results to the local `response`, and replies by the call's deadline.
   static void Start(ForwardingContext* context, CallContext call, kv::v1::BatchRequest request,
                     kv::v1::BatchResponse response, Reply<kv::v1::BatchResponse> reply);
 
  private:
-  // What is left of one partition.
+  // One partition's remaining operations.
   struct Share {
     LeaderSearch search;
     BatchStages stages{};
-    size_t next = 0;          // of stages
-    std::vector<int> open{};  // positions of the stage before it that have no result yet
+    size_t next = 0;          // index of the next stage
+    std::vector<int> open{};  // positions in the current stage that have no result yet
   };
   using Shares = std::vector<Share*>;
 
@@ -47,17 +44,17 @@ class ForwardedBatch : public std::enable_shared_from_this<ForwardedBatch> {
                  kv::v1::BatchResponse response, Reply<kv::v1::BatchResponse> reply);
 
   void FindShares();
-  // Each of them is sent to a node, pauses, or ends.
+  // Sends, delays or finishes each share.
   void Step(const Shares& shares);
   void Ask(NodeId node_id, Shares shares);
   void OnAnswer(NodeId node_id, const Shares& shares,
                 absl::StatusOr<internal::v1::PassedAnswer> answer);
-  // `results`: one for each of the share's open positions. False: the share has ended.
+  // Records one result per open position. Returns false if the share has finished.
   [[nodiscard]] bool Take(NodeId node_id, Share& share, std::vector<kv::v1::BatchResult> results);
   [[nodiscard]] bool Fits(size_t value_bytes);
-  // False: there is none.
+  // Returns false if no stage is left.
   [[nodiscard]] static bool OpenNextStage(Share& share);
-  // What is open is refused so, and the stages after it are not tried.
+  // Fails the open operations with `status`, and skips the later stages.
   void Refuse(Share& share, const absl::Status& status);
   void EndShare();
 
@@ -66,7 +63,7 @@ class ForwardedBatch : public std::enable_shared_from_this<ForwardedBatch> {
   const kv::v1::BatchRequest request_;
   kv::v1::BatchResponse response_;
   std::vector<Share> shares_;
-  // Values given so far.
+  // The size of the values in the response so far.
   std::atomic<size_t> value_bytes_{0};
   std::atomic<size_t> shares_left_{0};
   Reply<kv::v1::BatchResponse> reply_;

@@ -1,4 +1,3 @@
-// A request for one partition, on its way to the node that serves it.
 #ifndef SERVER_SERVICE_FORWARDING_FORWARDED_CALL_H_
 #define SERVER_SERVICE_FORWARDING_FORWARDED_CALL_H_
 
@@ -13,14 +12,14 @@
 
 namespace quorate {
 
-// Asks one node at a time, and the next one only when that has certainly done nothing. An unknown
-// outcome goes to the client, who alone knows whether a repeat is safe.
+// Forwards a request for one partition. It tries another node only if the last one certainly did
+// nothing. An unknown outcome goes to the client, which alone knows whether a retry is safe.
 //
-// Keeps itself alive until it is done. Any thread, and never on two at once.
+// It keeps itself alive until it is done, and runs on any thread, one at a time.
 class ForwardedCall : public std::enable_shared_from_this<ForwardedCall> {
  public:
-  // `refusal`: this node's own, which is for another node. `done` is called once, by the deadline
-  // of `call`.
+  // `refusal` is the local error, and satisfies IsForAnotherNode. `done` runs once, by the
+  // deadline.
   static void Start(ForwardingContext* context, CallContext call,
                     internal::v1::PassedRequest request, absl::Status refusal,
                     Callback<internal::v1::PassedAnswer> done);

@@ -58,7 +58,7 @@ void ServePassed(KeyValueService* service, CallContext call,
     case PassedRequest::REQUEST_NOT_SET:
       break;
   }
-  done(InvalidField("request", "is of a kind that the node which was to serve it does not know"));
+  done(InvalidField("request", "was forwarded to a node that does not support it"));
 }
 
 }  // namespace quorate

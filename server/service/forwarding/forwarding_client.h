@@ -1,4 +1,3 @@
-// How a node has a client's request served by another.
 #ifndef SERVER_SERVICE_FORWARDING_FORWARDING_CLIENT_H_
 #define SERVER_SERVICE_FORWARDING_FORWARDING_CLIENT_H_
 
@@ -10,25 +9,25 @@
 
 namespace quorate {
 
-// Any thread.
+// Sends a client's request to another node. It is thread-safe.
 class ForwardingClient {
  public:
   virtual ~ForwardingClient() = default;
-  // Whether it is worth asking: this node, or one that was heard a moment ago.
+  // Returns true for this node, and for nodes that were heard from recently.
   [[nodiscard]] virtual bool Reaches(NodeId node_id) const = 0;
-  // Asks `node_id`, which may be this node, once. `done` is called once, by the deadline, with the
-  // response, or with an error that has its outcome: that node's own, or that it did not answer.
+  // Sends the request once to `node_id`, which may be this node. `done` is called once, by the
+  // deadline, with the response, the node's error or a timeout. Every error states its outcome.
   virtual void Ask(NodeId node_id, internal::v1::PassedRequest request, MonotonicTime deadline,
                    Callback<internal::v1::PassedAnswer> done) = 0;
 };
 
-// Whether it may change something, so that without an answer its outcome is unknown.
+// Returns true if the request may change data, so that a lost response means an unknown outcome.
 [[nodiscard]] bool Writes(const internal::v1::PassedRequest& request);
 
-// A request that says whose it is, and nothing else yet.
+// Returns a request with only the caller's details filled in.
 [[nodiscard]] internal::v1::PassedRequest PassedFor(const CallContext& call);
 
-// The call of `service` that the request names, by the caller that it names.
+// Dispatches a forwarded request to `service` on behalf of its original caller.
 void ServePassed(KeyValueService* service, CallContext call,
                  const internal::v1::PassedRequest& request,
                  Callback<internal::v1::PassedAnswer> done);

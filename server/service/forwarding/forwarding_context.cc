@@ -69,24 +69,24 @@ absl::Status ForwardingContext::NotFound(const Destination& destination,
   }
   kv::v1::ErrorDetail detail = DetailOf(search.refusal()).value_or(kv::v1::ErrorDetail());
   detail.set_outcome(kv::v1::OUTCOME_NOT_DONE);
-  // Nobody could be asked; or one that has not heard of the keyspace, which is there.
+  // No node was reachable, or the last one has not learned of the keyspace yet.
   if (search.refusal().ok() || detail.reason() == kv::v1::REASON_KEYSPACE_NOT_FOUND) {
     detail.set_reason(kv::v1::REASON_NO_LEADER);
   }
   return MakeError(detail,
-                   fmt::format("node {} found none that serves partition {} of {}{}{}{}",
+                   fmt::format("node {} found no node that serves partition {} of {}{}{}{}",
                                destination.view->self().value(), destination.placement->partition(),
                                destination.keyspace->name(), silent,
-                               search.refusal().ok() ? "" : "; the last one asked said: ",
+                               search.refusal().ok() ? "" : "; last error: ",
                                std::string(search.refusal().message())));
 }
 
 absl::Status ForwardingContext::BrokenOff() const {
   const auto view = parts_.view->Served();
-  return view.ok() ? MakeError(kv::v1::REASON_NO_LEADER, kv::v1::OUTCOME_NOT_DONE,
-                               "the keyspace was dropped, or the request given up, while a node "
-                               "that serves it was looked for")
-                   : view.status();
+  return view.ok()
+             ? MakeError(kv::v1::REASON_NO_LEADER, kv::v1::OUTCOME_NOT_DONE,
+                         "the keyspace was dropped, or the request cancelled, during forwarding")
+             : view.status();
 }
 
 }  // namespace quorate

@@ -1,4 +1,3 @@
-// What all requests that a node passes on work with.
 #ifndef SERVER_SERVICE_FORWARDING_FORWARDING_CONTEXT_H_
 #define SERVER_SERVICE_FORWARDING_FORWARDING_CONTEXT_H_
 
@@ -19,7 +18,7 @@
 
 namespace quorate {
 
-// The partition of a key by the newest cluster state.
+// A key's partition according to the newest cluster state.
 struct Destination {
   SharedView view;
   const kv::v1::Keyspace* keyspace = nullptr;
@@ -28,11 +27,11 @@ struct Destination {
   [[nodiscard]] GroupId group() const { return GroupId(placement->group_id()); }
 };
 
-// Finds where keys lie, and takes the steps of searches. Owned by the node's service; outlives the
-// requests. Any thread.
+// Locates keys and drives the leader searches of all forwarded requests. The ForwardingService owns
+// it, and it outlives the requests. It is thread-safe.
 class ForwardingContext {
  public:
-  // All outlive it.
+  // These must outlive the context.
   struct Parts {
     Clock* clock;
     Executor* control;
@@ -43,23 +42,23 @@ class ForwardingContext {
   explicit ForwardingContext(const Parts& parts) : parts_(parts) {}
 
   [[nodiscard]] const Parts& parts() const { return parts_; }
-  // Nothing: it is not to be passed on. This node stops, the keyspace is gone or is served by any
-  // node anyway, or some node would not understand.
+  // Returns nullopt if the request must not be forwarded: this node is stopping, the keyspace is
+  // gone or is a quorum keyspace, or some node is too old to support forwarding.
   [[nodiscard]] std::optional<Destination> Find(std::string_view keyspace,
                                                 std::string_view key) const;
   [[nodiscard]] LeaderSearch::Step Next(const Destination& destination, LeaderSearch* search);
-  // What the client is told when the search is over: the last refusal, and who could not be asked.
+  // Returns the error for a failed search, with the last rejection and the unreachable nodes.
   [[nodiscard]] absl::Status NotFound(const Destination& destination,
                                       const LeaderSearch& search) const;
-  // And when it cannot go on, since nothing is found any more or nobody waits. Not done.
+  // Returns the "not done" error for when Find fails during a search or the caller has gone.
   [[nodiscard]] absl::Status BrokenOff() const;
 
  private:
-  // Groups whose numbers are so far apart share one.
+  // Groups whose ids are equal modulo this number share one leader hint.
   static constexpr size_t kNamedLeaders = 8192;
 
   const Parts parts_;
-  // Who was last named as a group's leader: a node without a replica has no other way to know.
+  // The last leader hint for each group. A node without a replica has no other source.
   std::vector<std::atomic<uint64_t>> named_ = std::vector<std::atomic<uint64_t>>(kNamedLeaders);
 };
 

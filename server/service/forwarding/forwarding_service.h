@@ -1,4 +1,3 @@
-// The data API as clients meet it: any node serves any request.
 #ifndef SERVER_SERVICE_FORWARDING_FORWARDING_SERVICE_H_
 #define SERVER_SERVICE_FORWARDING_FORWARDING_SERVICE_H_
 
@@ -9,14 +8,14 @@
 
 namespace quorate {
 
-// Every request is first tried here, which checks it and counts it against the bounds. What this
-// node refuses as not its own is passed on, unless the client has routed it: that one wants to
-// learn of the better node (docs/decisions/0015-requests-are-passed-on.md).
+// Lets any node serve any data request. It first tries the local service, which validates and
+// admits it, and forwards it if it belongs elsewhere. A client that does its own routing gets the
+// redirect instead (docs/decisions/0015-requests-are-passed-on.md).
 //
-// Owned by the node. Threads and replies as in services.h.
+// The node owns it. See services.h for threads and replies.
 class ForwardingService final : public KeyValueService {
  public:
-  // `here` serves what this node can, and outlives it.
+  // `here` is the local service, and must outlive this one.
   ForwardingService(KeyValueService* here, const ForwardingContext::Parts& parts)
       : here_(here), context_(parts) {}
 

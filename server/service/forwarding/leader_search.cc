@@ -8,7 +8,7 @@
 namespace quorate {
 namespace {
 
-// It may be otherwise in a moment, at the same node too.
+// Returns true if a retry may soon succeed, even at the same node.
 bool MayPass(kv::v1::Reason reason) {
   switch (reason) {
     case kv::v1::REASON_NOT_LEADER:
@@ -37,7 +37,7 @@ bool IsForAnotherNode(const absl::Status& refusal) {
 
 NodeId LeaderNamedIn(const absl::Status& refusal) {
   const auto detail = DetailOf(refusal);
-  // Whom a node without a replica names is a guess.
+  // A hint from a node without a replica is only a guess.
   return detail && detail->reason() != kv::v1::REASON_WRONG_NODE
              ? NodeId(detail->leader().node_id())
              : NodeId();

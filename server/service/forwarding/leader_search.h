@@ -1,4 +1,3 @@
-// Whom to ask next for a request that a node could not serve. Pure.
 #ifndef SERVER_SERVICE_FORWARDING_LEADER_SEARCH_H_
 #define SERVER_SERVICE_FORWARDING_LEADER_SEARCH_H_
 
@@ -12,36 +11,36 @@
 
 namespace quorate {
 
-// Whether the request was certainly not done, for a reason that another node may not have.
+// Returns true if the request was certainly not done and another node might serve it.
 [[nodiscard]] bool IsForAnotherNode(const absl::Status& refusal);
-// Whom a follower named in its refusal; zero: nobody.
+// Returns the leader hint in a follower's error, or zero.
 [[nodiscard]] NodeId LeaderNamedIn(const absl::Status& refusal);
 
-// Goes in rounds, in each of which a node is asked once: the leader that the last one named, else
-// the partition's replicas in their order. Between rounds it pauses, for an election to end.
+// Picks the next node to forward to. A round tries each node once: the hinted leader first, then
+// the replicas in order. It backs off between rounds to let an election finish. It does no I/O.
 class LeaderSearch {
  public:
-  // Rounds begin for so long, and in the first half of the request's time only: where this node is
-  // the one that is cut off, the client has the rest for another.
+  // No round starts after this time, or after half of the request's timeout. If this node is the
+  // one that is cut off, the client then has time to try another.
   static constexpr Duration kTimeMax = std::chrono::seconds(2);
   static constexpr Duration kPauseFirst = std::chrono::milliseconds(25);
   static constexpr Duration kPauseMax = std::chrono::milliseconds(200);
 
-  // Neither: the search is over.
+  // If neither field is set, the search is over.
   struct Step {
     NodeId ask{};
     Duration pause{};
   };
 
-  // `first`: whom to begin with, where somebody has just served.
+  // `first` is the node to try first, if one has just served this partition.
   LeaderSearch(MonotonicTime now, MonotonicTime deadline, NodeId first = {});
 
-  // `refusal` is for another node.
+  // Records an error that satisfies IsForAnotherNode.
   void Refused(NodeId by, absl::Status refusal);
   [[nodiscard]] Step Next(const std::vector<NodeId>& replicas,
                           absl::FunctionRef<bool(NodeId)> reaches, MonotonicTime now);
 
-  // The last one; OK: there was none.
+  // Returns the last recorded error, or OK.
   [[nodiscard]] const absl::Status& refusal() const { return refusal_; }
 
  private:
@@ -49,9 +48,9 @@ class LeaderSearch {
   Duration pause_ = kPauseFirst;
   NodeId named_;
   absl::Status refusal_;
-  // Of this round.
+  // The nodes tried in this round.
   std::vector<NodeId> asked_;
-  bool may_pass_ = false;  // something stood in the way that goes by itself
+  bool may_pass_ = false;  // this round met a transient failure
 };
 
 }  // namespace quorate

@@ -1,4 +1,3 @@
-// Tells a message that arrives again from one that is new.
 #ifndef SERVER_SERVICE_FORWARDING_REPLAY_WINDOW_H_
 #define SERVER_SERVICE_FORWARDING_REPLAY_WINDOW_H_
 
@@ -8,14 +7,13 @@
 
 namespace quorate {
 
-// The numbers of one sender, which grow but may arrive in any order. Pure; its size is fixed.
+// Detects duplicates among one sender's sequence numbers, which may arrive out of order.
 class ReplayWindow {
  public:
-  // Far more than one thread of a sender is overtaken by others.
+  // This far exceeds the reordering that a sender's threads can cause.
   static constexpr uint64_t kWidth = 65536;
 
-  // True at most once for a number. One that is kWidth or more behind the highest may have been
-  // seen, and so is never new.
+  // Returns true at most once per number, and never for one kWidth or more behind the highest.
   [[nodiscard]] bool IsNew(uint64_t number) {
     if (number > highest_) {
       for (uint64_t back = 0; back < std::min(number - highest_, kWidth); ++back) {

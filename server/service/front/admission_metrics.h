@@ -1,4 +1,3 @@
-// What the admission tells of itself.
 #ifndef SERVER_SERVICE_FRONT_ADMISSION_METRICS_H_
 #define SERVER_SERVICE_FRONT_ADMISSION_METRICS_H_
 
@@ -10,7 +9,7 @@
 
 namespace quorate {
 
-// Told until the handles die; `admission` outlives them.
+// Exports admission metrics until the handles are destroyed. `admission` must outlive them.
 [[nodiscard]] std::vector<std::shared_ptr<void>> AddAdmissionMetrics(MetricsRegistry& registry,
                                                                      const Admission* admission);
 

@@ -1,4 +1,4 @@
-// From what a client has shown at a port to the Caller that the guard judges.
+// Converts the credentials that a client presents to the Caller that the Guard authorizes.
 #ifndef SERVER_SERVICE_FRONT_CREDENTIALS_H_
 #define SERVER_SERVICE_FRONT_CREDENTIALS_H_
 
@@ -14,11 +14,11 @@ namespace quorate {
 struct Credentials {
   std::string address;
   bool has_tls = false;
-  std::string certificate_name{};                   // empty: none
-  std::optional<std::string_view> authorization{};  // the header of that name
+  std::string certificate_name{};                   // empty without a certificate
+  std::optional<std::string_view> authorization{};  // the Authorization header
 };
 
-// Keeps nothing of a token but its hash, and the name in it.
+// The Caller keeps only a token's hash and user name, never the token.
 [[nodiscard]] std::shared_ptr<const internal::v1::Caller> CallerOf(Credentials shown);
 
 }  // namespace quorate

@@ -1,4 +1,3 @@
-// One unary call of the completion-queue API, from accepting it to the reply having left.
 #ifndef SERVER_SERVICE_FRONT_GRPC_CALL_H_
 #define SERVER_SERVICE_FRONT_GRPC_CALL_H_
 
@@ -25,7 +24,7 @@
 
 namespace quorate {
 
-// What all calls of a server share. Outlives them.
+// The state that a server's calls share. It outlives them.
 struct GrpcCallEnvironment {
   const Clock* clock;
   GrpcWork* work;
@@ -34,8 +33,8 @@ struct GrpcCallEnvironment {
   ConnectionCorks* corks;
 };
 
-// A reply that is given exactly once even if the service drops it (its loops were stopped, say):
-// then the caller hears that the node is stopping.
+// Replies exactly once. If the service drops it, for example because its loops have stopped, the
+// client is told that the node is stopping.
 template <class Call, class Answer>
 class GrpcReplyOnce {
  public:
@@ -57,7 +56,7 @@ class GrpcReplyOnce {
   Call* call_;
 };
 
-// A unary method, and who serves it.
+// A unary method and its handler.
 template <class Request, class Response>
 struct GrpcUnaryMethod : GrpcMethod {
   std::function<void(const CallContext&, const Request&, Reply<Response>)> serve;
@@ -66,8 +65,8 @@ struct GrpcUnaryMethod : GrpcMethod {
   Duration default_timeout = std::chrono::seconds(5);  // for callers that give no deadline
 };
 
-// Owns itself: lives from Accept until both the service has returned and the reply has left (or the
-// client is gone). Deleted on the loop's threads only. The reply may come on any thread.
+// One unary call on the completion queue. It deletes itself, on a loop thread, once the service has
+// returned and the reply is sent or the client is gone. The reply may come on any thread.
 template <class Request, class Response>
 class GrpcUnaryCall final : public GrpcIncomingCall, public PendingWrites::Write {
  public:
@@ -82,7 +81,7 @@ class GrpcUnaryCall final : public GrpcIncomingCall, public PendingWrites::Write
   void Reply(absl::StatusOr<Response> answer) {
     Observe(answer.status());
     environment_.writes->Begin(this);
-    // The writer comes last: when the reply has left, another thread may delete the call.
+    // Finish must come last: once the reply is sent, another thread may delete the call.
     if (!answer.ok()) {
       stream_.FinishWithError(ToGrpc(answer.status()), this);
       return;
@@ -162,7 +161,7 @@ class GrpcUnaryCall final : public GrpcIncomingCall, public PendingWrites::Write
   grpc::ServerAsyncReader<Response, Request> stream_;
   RequestObservation observation_;
   AdmissionTicket ticket_;
-  // The service's use of the request, and the reply's way out.
+  // One reference is for the service's use of the request, and one for sending the reply.
   std::atomic<int> holders_{2};
 };
 

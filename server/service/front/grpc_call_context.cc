@@ -21,7 +21,7 @@ std::optional<Duration> GrpcTimeLeft(const grpc::ServerContext& server_context) 
   using WallClock = std::chrono::system_clock;
   const WallClock::time_point deadline = server_context.deadline();
   const WallClock::time_point now = WallClock::now();
-  // Beyond a year: "never", which gRPC tells as a time that overflows sums.
+  // More than a year means no deadline, for which gRPC gives a time that overflows sums.
   if (deadline == WallClock::time_point::max() || deadline - now > std::chrono::hours(24 * 365)) {
     return std::nullopt;
   }

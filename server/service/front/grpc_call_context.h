@@ -1,4 +1,4 @@
-// From what gRPC knows of a call to the CallContext that services take.
+// Builds a CallContext from a gRPC call.
 #ifndef SERVER_SERVICE_FRONT_GRPC_CALL_CONTEXT_H_
 #define SERVER_SERVICE_FRONT_GRPC_CALL_CONTEXT_H_
 
@@ -12,7 +12,7 @@
 
 namespace quorate {
 
-// The request's header where its type has one.
+// Returns the request's header, or null if its type has none.
 template <class Request>
 const kv::v1::RequestHeader* HeaderOf(const Request& request) {
   if constexpr (requires { request.header(); }) {
@@ -22,7 +22,7 @@ const kv::v1::RequestHeader* HeaderOf(const Request& request) {
   }
 }
 
-// The same for its key.
+// Returns the size of the request's key, or 0 if its type has none.
 template <class Request>
 size_t KeyBytesOf(const Request& request) {
   if constexpr (requires { request.key(); }) {
@@ -32,9 +32,9 @@ size_t KeyBytesOf(const Request& request) {
   }
 }
 
-// When the caller gives up: the earlier of the gRPC deadline and header.timeout_ms; nothing when
-// neither was given. Of the gRPC deadline a little is kept back, so that the answer, which says
-// whether a write may have happened, still reaches a client that stops listening at that instant.
+// Returns the earlier of the gRPC deadline and header.timeout_ms, or nullopt if neither is set. The
+// gRPC deadline is shortened a little, so that the client still receives the response, which says
+// whether a write may have happened.
 std::optional<MonotonicTime> ExplicitDeadline(const grpc::ServerContext& server_context,
                                               const kv::v1::RequestHeader* header,
                                               MonotonicTime now);
@@ -42,16 +42,16 @@ std::optional<MonotonicTime> ExplicitDeadline(const grpc::ServerContext& server_
 [[nodiscard]] std::shared_ptr<const internal::v1::Caller> CallerOf(
     const grpc::ServerContext& server_context);
 
-// Without its caller, who is the same for all operations of a stream.
+// Leaves `caller` unset, because all operations of a stream share one.
 CallContext MakeCallContext(const grpc::ServerContext& server_context,
                             const kv::v1::RequestHeader* header, Duration default_timeout,
                             const Clock& clock);
 
-// For a reply that the service let go of without giving it.
+// Returns the error for a reply that the service destroyed without calling it.
 absl::Status DroppedReplyError(bool writes);
 
-// Ends a call whose client does not take its answer, with RESOURCE_EXHAUSTED; what was written and
-// not taken is dropped. The status needs no room in the client's window, but carries no detail.
+// Cancels a call whose client is not reading with RESOURCE_EXHAUSTED, and drops the unsent data.
+// The status bypasses flow control, but carries no ErrorDetail.
 void BreakOffUnread(grpc::ServerContext& server_context);
 
 }  // namespace quorate

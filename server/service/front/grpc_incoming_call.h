@@ -45,13 +45,13 @@ struct GrpcMethod {
   KeyValueService* authenticator = nullptr;  // null: anybody may call it
   RequestMethodMetrics* metrics = nullptr;   // null: not observed
 
-  // `tag` comes when the headers of the next call have arrived.
+  // `tag` completes when the headers of the next call have arrived.
   template <class Stream>
   void Accept(grpc::ServerContext* context, Stream* stream, GrpcWork* work, GrpcTag* tag) const {
     service->RequestAsyncBidiStreaming(descriptor->index(), context, stream, work->queue(),
                                        work->queue(), tag);
   }
-  // Counts a refusal as a request.
+  // A rejected caller counts as a request in the metrics.
   [[nodiscard]] absl::Status Authenticate(const std::shared_ptr<const internal::v1::Caller>& caller,
                                           const Clock& clock) const;
 };

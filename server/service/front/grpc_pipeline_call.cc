@@ -13,7 +13,7 @@ namespace quorate {
 namespace {
 
 constexpr size_t kStreamsMax = 16384;
-// A message of answers ends with the one that passes this.
+// A response message ends with the first answer that exceeds this size.
 constexpr size_t kMessageBytes = size_t{1} << 20;
 
 }  // namespace
@@ -28,7 +28,7 @@ void GrpcPipelines::Start(Methods methods, const GrpcCallEnvironment& environmen
 void GrpcPipelines::Drain() {
   MutexLock lock(&mutex_);
   draining_ = true;
-  // None of them goes meanwhile: a call's end waits for the lock in Remove.
+  // No call is destroyed meanwhile, because Remove needs the lock.
   for (GrpcPipelineCall* call : calls_) {
     call->AskToClose();
   }
@@ -148,8 +148,9 @@ void GrpcPipelineCall::Accept(GrpcPipelines* pipelines, const GrpcCallEnvironmen
   std::shared_ptr<GrpcPipelineCall> call(new GrpcPipelineCall(pipelines, environment),
                                          [](GrpcPipelineCall* gone) {
                                            GrpcWork* const work = gone->environment_.work;
-                                           // First out of the set, whose walkers still call it;
-                                           // last its work, after which the server may go.
+                                           // Leave the set first, since its iterations still use
+                                           // the call. End the work last, since the server may then
+                                           // be destroyed.
                                            gone->pipelines_->Remove(gone);
                                            delete gone;
                                            work->End();
@@ -185,10 +186,10 @@ void GrpcPipelineCall::OnAccepted(bool ok) {
       writing_ = false;
     }
     End(MakeError(kv::v1::REASON_QUEUE_FULL, kv::v1::OUTCOME_NOT_DONE,
-                  "the node takes no further pipelines"));
+                  "the node accepts no more pipelines"));
     return;
   }
-  // Without answers: tells the client that it may send.
+  // An empty message tells the client that it may send.
   environment_.writes->Begin(this);
   stream_.Write(message_, &written_);
   ReadNext();
@@ -218,12 +219,12 @@ void GrpcPipelineCall::OnRead(bool ok) {
     MutexLock lock(&mutex_);
     reading_ = false;
     if (ok && valid.ok()) {
-      // All at once: between two of them, with none open, the stream could be ended.
+      // Count them all at once, or the stream could end between two while none is open.
       open_ += static_cast<size_t>(count);
     }
   }
   if (!ok || !valid.ok()) {
-    // Not ok: the client has said all, or is gone.
+    // If !ok, the client has half-closed or is gone.
     End(ok ? valid : absl::OkStatus());
     LetGoIfOver();  // it may have ended while this was read
     return;
@@ -236,7 +237,7 @@ void GrpcPipelineCall::OnRead(bool ok) {
       Serve(operation);
     }
   }
-  // Behind the turns that this message caused, since asking for the next one sends a packet.
+  // Read after the turns that this message caused, since starting a read sends a packet.
   LentThread::Afterwards([self = shared_from_this()] {
     self->ReadNext();
     self->LetGoIfOver();  // as above
@@ -297,7 +298,7 @@ void GrpcPipelineCall::Take(Answer answer) {
       --open_;
     } else {
       answers_.push_back(std::move(answer));
-      // The end of the write under way, or the one that is planned, takes it along.
+      // The current write's completion, or the scheduled write, will send it.
       if (writing_ || std::exchange(write_planned_, true)) {
         return;
       }

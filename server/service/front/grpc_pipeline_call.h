@@ -1,4 +1,3 @@
-// kv.v1.KeyValue.Pipeline: one client's stream of operations, many in flight.
 #ifndef SERVER_SERVICE_FRONT_GRPC_PIPELINE_CALL_H_
 #define SERVER_SERVICE_FRONT_GRPC_PIPELINE_CALL_H_
 
@@ -19,13 +18,12 @@ namespace quorate {
 
 class GrpcPipelineCall;
 
-// How gRPC is asked for a stream, who serves its operations, and which streams are open. Outlives
-// them. Any thread.
+// Accepts and tracks a server's KeyValue.Pipeline streams. It outlives them and is thread-safe.
 class GrpcPipelines {
  public:
   using Stream = grpc::ServerAsyncReaderWriter<kv::v1::PipelineResponse, kv::v1::PipelineRequest>;
 
-  // The methods of the single calls serve the operations too.
+  // Pipelined operations use the handlers of the unary methods.
   struct Methods {
     std::function<void(grpc::ServerContext*, Stream*, GrpcTag*)> accept{};
     GrpcMethod pipeline{};
@@ -36,17 +34,17 @@ class GrpcPipelines {
     const GrpcUnaryMethod<kv::v1::TouchRequest, kv::v1::TouchResponse>* touch = nullptr;
   };
 
-  // Waits for a stream, and when it has come for the next one.
+  // Starts accepting streams.
   void Start(Methods methods, const GrpcCallEnvironment& environment);
-  // The server is about to stop: clients are asked to end their streams, and no more are taken.
+  // Asks clients to close their streams and rejects new ones, before the server stops.
   void Drain();
-  // The same for those that have carried nothing since then.
+  // Asks clients to close the streams that have been idle since `since`.
   void CloseUnused(MonotonicTime since);
 
  private:
   friend class GrpcPipelineCall;
 
-  // False: too many are open.
+  // Returns false if no more streams are accepted.
   bool Add(GrpcPipelineCall* call);
   void Remove(GrpcPipelineCall* call);
 
@@ -56,12 +54,12 @@ class GrpcPipelines {
   std::set<GrpcPipelineCall*> calls_ ABSL_GUARDED_BY(mutex_);
 };
 
-// Reads operations and hands them to the services as they come; writes in one message all answers
-// that gathered while the one before was on its way. A client that does not take its answers is cut
-// off (PendingWrites), and one with too many open operations is read no further. Each operation
-// takes its request out of the message that it came in, so a slow one holds no more than that.
+// One client's stream of concurrent operations. It dispatches them as they arrive, and batches the
+// responses that accumulate during a write. It cancels a client that does not read (PendingWrites),
+// and stops reading from one with too many open operations. Each operation moves its request out of
+// the incoming message, so that a slow one does not pin the whole message.
 //
-// Held by gRPC's events under way and by its open operations. Answers come on any thread.
+// Pending gRPC events and open operations keep it alive. Responses may come on any thread.
 class GrpcPipelineCall final : public std::enable_shared_from_this<GrpcPipelineCall>,
                                public PendingWrites::Write {
  public:
@@ -79,7 +77,7 @@ class GrpcPipelineCall final : public std::enable_shared_from_this<GrpcPipelineC
   struct Event final : GrpcTag {
     using Handler = void (GrpcPipelineCall::*)(bool ok);
     Event(GrpcPipelineCall* owner, Handler handler) : call(owner), on(handler) {}
-    // Another thread's event may be the last one meanwhile.
+    // Holds a reference, because an event on another thread may drop the last one.
     void Proceed(bool ok) override {
       const std::shared_ptr<GrpcPipelineCall> held = call->shared_from_this();
       (call->*on)(ok);
@@ -87,7 +85,7 @@ class GrpcPipelineCall final : public std::enable_shared_from_this<GrpcPipelineC
     GrpcPipelineCall* const call;
     const Handler on;
   };
-  // Waits for its way out, and with it what it holds of the admission.
+  // A response that waits to be sent, with its admission ticket.
   struct Answer {
     kv::v1::PipelineAnswer message;
     AdmissionTicket ticket;
@@ -108,9 +106,9 @@ class GrpcPipelineCall final : public std::enable_shared_from_this<GrpcPipelineC
   void Serve(const GrpcUnaryMethod<Request, Response>& method, uint64_t id, Request& request);
   void Take(Answer answer) ABSL_LOCKS_EXCLUDED(mutex_);
   void WriteGathered() ABSL_LOCKS_EXCLUDED(mutex_);
-  // Into message_. False: there is nothing to write, or it is not the time.
+  // Moves queued responses into message_. Returns false if nothing can be written now.
   bool TakeGathered() ABSL_LOCKS_EXCLUDED(mutex_);
-  // Serves no further operation; the stream ends with this once none is open.
+  // Stops serving new operations. The stream ends with `status` once none is open.
   void End(const absl::Status& status) ABSL_LOCKS_EXCLUDED(mutex_);
   void FinishIfDone() ABSL_LOCKS_EXCLUDED(mutex_);
   void LetGoIfOver() ABSL_LOCKS_EXCLUDED(mutex_);
@@ -126,26 +124,26 @@ class GrpcPipelineCall final : public std::enable_shared_from_this<GrpcPipelineC
   Event finished_{this, &GrpcPipelineCall::OnFinished};
   std::atomic<MonotonicTime> last_used_{};
   std::unique_ptr<kv::v1::PipelineRequest> frame_;  // being read
-  // Being written, with what its answers hold.
+  // The message being written, and the tickets of its responses.
   kv::v1::PipelineResponse message_;
   std::vector<AdmissionTicket> tickets_;
 
   Mutex mutex_;
-  // While gRPC has events under way.
+  // Keeps the call alive while gRPC events are pending.
   std::shared_ptr<GrpcPipelineCall> self_ ABSL_GUARDED_BY(mutex_);
   std::deque<Answer> answers_ ABSL_GUARDED_BY(mutex_);
-  // Operations whose answer the network has not taken.
+  // The number of operations whose response has not been sent.
   size_t open_ ABSL_GUARDED_BY(mutex_) = 0;
   bool reading_ ABSL_GUARDED_BY(mutex_) = false;
   bool writing_ ABSL_GUARDED_BY(mutex_) = false;
   bool write_planned_ ABSL_GUARDED_BY(mutex_) = false;  // at the end of a burst
-  bool closing_ ABSL_GUARDED_BY(mutex_) = false;        // the client is to be asked, or was
-  bool asked_ ABSL_GUARDED_BY(mutex_) = false;          // and that was written
+  bool closing_ ABSL_GUARDED_BY(mutex_) = false;        // the client should close the stream
+  bool asked_ ABSL_GUARDED_BY(mutex_) = false;          // the request to close was written
   bool ended_ ABSL_GUARDED_BY(mutex_) = false;          // no more operations will be served
   absl::Status end_ ABSL_GUARDED_BY(mutex_);            // why
-  bool broken_ ABSL_GUARDED_BY(mutex_) = false;         // answers reach nobody any more
-  bool finishing_ ABSL_GUARDED_BY(mutex_) = false;      // the stream's end was given to gRPC
-  bool over_ ABSL_GUARDED_BY(mutex_) = false;           // and taken
+  bool broken_ ABSL_GUARDED_BY(mutex_) = false;         // responses cannot be delivered
+  bool finishing_ ABSL_GUARDED_BY(mutex_) = false;      // Finish was called
+  bool over_ ABSL_GUARDED_BY(mutex_) = false;           // Finish has completed
 };
 
 }  // namespace quorate

@@ -65,7 +65,8 @@ class GrpcReflection::Stream final : public GrpcTag {
           return;
         }
         if (request_.ByteSizeLong() > kQuestionBytesMax || ++questions_ > kQuestionsMax) {
-          Finish({grpc::StatusCode::RESOURCE_EXHAUSTED, "too large a question, or too many"});
+          Finish(
+              {grpc::StatusCode::RESOURCE_EXHAUSTED, "reflection requests too large or too many"});
           return;
         }
         phase_ = Phase::kWriting;

@@ -1,4 +1,3 @@
-// grpc.reflection.v1alpha: what tools ask to learn which services there are.
 #ifndef SERVER_SERVICE_FRONT_GRPC_REFLECTION_H_
 #define SERVER_SERVICE_FRONT_GRPC_REFLECTION_H_
 
@@ -10,30 +9,28 @@
 
 namespace quorate {
 
-// Answers from the descriptors that are linked in. Owned by the server's owner; outlives the server
-// it is registered with, and its work.
+// Serves grpc.reflection.v1alpha from the linked-in descriptors. The server's owner owns it, and it
+// must outlive the server and its pending work.
 class GrpcReflection {
  public:
   using Service = grpc::reflection::v1alpha::ServerReflection::AsyncService;
   using Request = grpc::reflection::v1alpha::ServerReflectionRequest;
   using Response = grpc::reflection::v1alpha::ServerReflectionResponse;
 
-  // Streams open at a time; more are refused.
+  // Further concurrent streams are rejected.
   static constexpr size_t kStreamsMax = 64;
-  // A larger question ends its stream, and so does the last of so many.
+  // A stream ends when it exceeds either limit.
   static constexpr size_t kQuestionBytesMax = 4096;
   static constexpr int kQuestionsMax = 1000;
 
-  // `services`: the full names to list.
+  // `services` are the full names to list.
   explicit GrpcReflection(std::vector<std::string> services) : services_(std::move(services)) {}
 
-  // Of the protocol.
   static std::string name() {
     return grpc::reflection::v1alpha::ServerReflection::service_full_name();
   }
-  // For the builder.
   [[nodiscard]] Service* service() { return &service_; }
-  // Takes streams from here on, until the server is shut down. Once, when the server has started.
+  // Accepts streams until shutdown. Call it once, after the server has started.
   void Accept(GrpcWork* work);
 
   [[nodiscard]] Response Answer(const Request& request) const;

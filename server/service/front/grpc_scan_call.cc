@@ -8,14 +8,14 @@ namespace quorate {
 namespace {
 
 constexpr Duration kPageTimeout = std::chrono::seconds(5);
-// While the other scans hold less than this part of the bound, a page passes that is larger than
-// what is left: a value may be larger than all of it.
+// An oversized page is allowed while the other scans hold less than this fraction of the limit,
+// because one value may exceed the whole limit.
 constexpr size_t kAlonePart = 16;
 
 }  // namespace
 
-// gRPC tells it once a call that came is over, however it ended: in the midst of a page when the
-// client is gone, else when nobody looks any more, and perhaps after the GrpcScanCall.
+// gRPC completes this tag when an accepted call ends. That may be in the middle of a page, if the
+// client disconnects, or after the GrpcScanCall is deleted.
 class GrpcScanCall::EndOfCall final : public GrpcTag {
  public:
   EndOfCall(GrpcWork* work, std::shared_ptr<std::atomic<bool>> given_up)
@@ -47,7 +47,7 @@ GrpcScanCall::GrpcScanCall(const GrpcScanMethod* method, const GrpcCallEnvironme
       stream_(&server_context_),
       end_of_call_(new EndOfCall(environment.work, given_up_)) {
   environment_.work->Begin();
-  // gRPC takes it only before the call is asked for.
+  // gRPC requires this before the call is requested.
   server_context_.AsyncNotifyWhenDone(end_of_call_);
 }
 
@@ -135,7 +135,7 @@ absl::Status GrpcScanCall::Charge(size_t page_bytes) {
   if (fits) {
     return absl::OkStatus();
   }
-  // Told, and counted, as to a scan that comes now.
+  // Produce and count the same error that a new scan would get.
   absl::Status full = scans.Enter(RequestKind::kScan, 0);
   if (full.ok()) {  // another one has just ended
     scans.Leave(RequestKind::kScan, 0);

@@ -1,4 +1,3 @@
-// KeyValue.Scan: a server stream made of pages.
 #ifndef SERVER_SERVICE_FRONT_GRPC_SCAN_CALL_H_
 #define SERVER_SERVICE_FRONT_GRPC_SCAN_CALL_H_
 
@@ -19,25 +18,23 @@ struct GrpcScanMethod : GrpcMethod {
       serve_page;
 };
 
-// Asks for a page, writes it, and asks for the next one only when the network has taken it: a slow
-// reader slows its own scan and holds one page of memory. The admission knows how much that is:
-// each page is charged as it is, until the next one, which is likely as large and has that room. A
-// page that the bound on all scans has no room for ends its scan as QUEUE_FULL. A client that went
-// away fails the write, which ends the scan; one that does not take a page for too long is cut off
-// (PendingWrites).
+// Streams the pages of a KeyValue.Scan. It requests a page only once the previous one is sent, so a
+// slow reader slows only its own scan and holds one page. Each page stays charged to admission
+// control until the next, probably of similar size, replaces it. A page that exceeds the limit for
+// all scans ends its scan with QUEUE_FULL.
 //
-// A client that goes away while a page is made is noticed too: what is still to be read for it is
-// not (CallContext::given_up).
+// A disconnect ends the scan and cancels pending reads (CallContext::given_up). A client that stops
+// reading is cancelled (PendingWrites).
 //
-// Owns itself, as GrpcUnaryCall. A step is over when both the service has returned and the network
-// has taken the page; steps never overlap.
+// It owns itself, like GrpcUnaryCall. A step ends when the service has returned and the page is
+// sent. Steps never overlap.
 class GrpcScanCall final : public GrpcIncomingCall, public PendingWrites::Write {
  public:
   static void Accept(const GrpcScanMethod* method, const GrpcCallEnvironment& environment);
 
   void CutOff() override { BreakOffUnread(server_context_); }
 
-  // For GrpcReplyOnce. Any thread.
+  // GrpcReplyOnce calls this, on any thread.
   void Reply(absl::StatusOr<kv::v1::ScanResponse> page);
   [[nodiscard]] static bool writes() { return false; }
 
@@ -57,12 +54,11 @@ class GrpcScanCall final : public GrpcIncomingCall, public PendingWrites::Write 
 
   void AskForPages();
   void AskForPage();
-  // The scan holds a page of so many bytes instead of what was charged so far. An error: the bound
-  // has no room for them, and it holds none.
+  // Replaces the charge for the previous page. If the new page does not fit, none stays charged.
   [[nodiscard]] absl::Status Charge(size_t page_bytes);
   void Observe(const absl::Status& status);
-  // Called by both holders of a step. True for the one that is to ask for the next page; after
-  // false the call may be gone.
+  // Both holders of a step call this. It returns true to the one that must request the next page.
+  // After it returns false, the call may have been deleted.
   bool EndOfStep();
 
   const GrpcScanMethod* const method_;
@@ -72,14 +68,14 @@ class GrpcScanCall final : public GrpcIncomingCall, public PendingWrites::Write 
   RequestObservation observation_;  // of the present page
   // Set when the call is over for its client.
   const std::shared_ptr<std::atomic<bool>> given_up_ = std::make_shared<std::atomic<bool>>(false);
-  EndOfCall* const end_of_call_;  // owns itself once the call has come
+  EndOfCall* const end_of_call_;  // owns itself once the call has arrived
   bool admitted_ = false;
-  bool finished_ = false;  // the stream's end has been given to gRPC
+  bool finished_ = false;  // Finish was called
   bool client_is_gone_ = false;
-  // What is charged: of the request, and of the last page or of the first one to be expected.
+  // The bytes charged for the request and for the last page (an estimate before the first).
   size_t request_bytes_ = 0;
   size_t page_bytes_ = 0;
-  // Of the whole scan; without one each page has kPageTimeout.
+  // The deadline of the whole scan. Without one, each page has kPageTimeout.
   std::optional<MonotonicTime> deadline_;
   // Where the next page starts; set by Reply for the next step.
   std::string next_page_token_;

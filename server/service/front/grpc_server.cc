@@ -39,7 +39,7 @@ constexpr int kConnectionIdleMs = 600'000;
 constexpr int kHeaderBytesMax = 16 << 10;
 // How often memory and unread answers are looked at.
 constexpr Duration kTickInterval = std::chrono::milliseconds(100);
-// While no requests come: what an idle node costs is its wake-ups.
+// An idle node ticks less often, because wake-ups are its main cost.
 constexpr Duration kIdleTickInterval = std::chrono::milliseconds(500);
 constexpr Duration kReturnMemoryInterval = std::chrono::seconds(3);
 constexpr Duration kPipelinesInterval = std::chrono::seconds(10);
@@ -154,7 +154,7 @@ class GrpcServerImpl final : public GrpcServer {
     }
   }
 
-  // Returns when to come again.
+  // Returns the delay until the next tick.
   Duration Tick();
   void AddCollectors();
   void BindMethods();
@@ -218,7 +218,7 @@ void Configure(grpc::ServerBuilder& builder, const GrpcServerOptions& options) {
   builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_TIME_MS, kKeepaliveTimeMs);
   builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, kKeepaliveTimeoutMs);
   builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_PERMIT_WITHOUT_CALLS, 1);
-  // Clients may look for dead links as often as every second.
+  // Clients may send a keepalive ping every second.
   builder.AddChannelArgument(GRPC_ARG_HTTP2_MIN_RECV_PING_INTERVAL_WITHOUT_DATA_MS,
                              kPingIntervalMinMs);
 }

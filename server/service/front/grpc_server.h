@@ -25,71 +25,68 @@ struct GrpcServerOptions {
   // Threads that wait for network events and run the handlers. More than one costs hand-offs and
   // pays only on machines with cores to spare.
   size_t polling_threads = 1;
-  // Has these threads instead, if there is one that carries more than this server; outlives it.
+  // If set, the server uses this shared loop instead of its own threads. It outlives the server.
   GrpcCompletionLoop* loop = nullptr;
-  // Outlives the server. Null: plaintext.
+  // Must outlive the server. Null means plaintext.
   NodeTls* tls = nullptr;
-  // Largest message taken or sent. Room for a value of 16 MiB and its key.
+  // The largest message in either direction. It fits a 16 MiB value and its key.
   size_t message_bytes_max = size_t{20} << 20;
   // Connections open at a time; more are closed at once.
   size_t connections_max = 10'000;
-  // Requests that one connection may have open, watches too; its client holds back more.
+  // Limits a connection's concurrent requests, including watches. The client queues the rest.
   size_t streams_per_connection_max = 1024;
-  // What gRPC may hold for all connections before it slows them down, and then ends requests that
-  // are still on their way in. 0: as much as it likes.
+  // gRPC's memory quota for all connections, or 0 for none. Above it, gRPC slows connections down
+  // and then cancels requests that are still arriving.
   size_t network_bytes_max = size_t{512} << 20;
-  // Requests in flight, and what the process's memory allows.
+  // The limits on requests in flight and on process memory.
   AdmissionLimits limits{};
-  // Has this one instead, if requests come by other ways too; outlives the server, which ticks it.
+  // If set, it replaces `limits` and is shared with other ports. It outlives the server, which
+  // ticks it.
   Admission* admission = nullptr;
-  // What the process uses now; for the limits' memory_bytes_max.
+  // Returns the process's memory usage, which is compared with the limits' memory_bytes_max.
   std::function<size_t()> memory_bytes{};
-  // Called every few seconds while memory is short: to give back what is free. Must not block.
+  // Called every few seconds under memory pressure to release free memory. It must not block.
   std::function<void()> return_memory{};
-  // An answer that its client does not take for so long is dropped, and the request ended; when
-  // answers crowd the node, after kCrowdedReaderTimeout.
+  // A request is cancelled if its response stays unread for this long, or for kCrowdedReaderTimeout
+  // while Admission::IsCrowded.
   Duration slow_reader_timeout = std::chrono::seconds(30);
-  // Calls waited for at a time, per method of KeyValue: what can arrive in one burst without going
-  // through gRPC's own queue.
+  // Pending accepts per KeyValue method. A burst of this size bypasses gRPC's own queue.
   size_t accepts_per_method = 32;
-  // Figures and log lines of the requests.
+  // Configures request metrics and logging.
   RequestMetricsOptions observe{};
-  // Serves KeyValue.Watch, and is there until EndWatches or Drain has returned. Null:
-  // UNIMPLEMENTED.
+  // Must live until EndWatches or Drain returns. If it is null, Watch returns UNIMPLEMENTED.
   WatchService* watches = nullptr;
 };
 
-// An adapter: decodes, hands over to the services, and writes the reply from whatever thread it
-// comes on. Every request is answered exactly once, also when a service drops it.
+// Decodes requests, calls the services, and writes each reply from the thread that produces it.
+// Every request is answered exactly once, even if a service drops it.
 //
-// Owned by main(). Order at the end: Drain, then stop what serves (all replies are given then),
+// main() owns it. To shut down, call Drain, stop the services (which completes all replies), and
 // then destroy the server, which waits for those replies.
 class GrpcServer {
  public:
-  // Listens and takes requests. `clock` and the services outlive the server. Fails when the address
-  // cannot be listened on, naming why and what may help.
+  // Starts serving. `clock` and the services must outlive the server. If it cannot listen on the
+  // address, the error gives the cause and a remedy.
   static absl::StatusOr<std::unique_ptr<GrpcServer>> Start(const GrpcServerOptions& options,
                                                            const Clock* clock,
                                                            KeyValueService* key_value,
                                                            AdminService* admin);
   virtual ~GrpcServer() = default;
 
-  // The port listened on.
   [[nodiscard]] virtual int port() const = 0;
-  // What grpc.health.v1 answers, for the node as a whole and for each service. At first: not
-  // serving. Any thread.
+  // Sets the grpc.health.v1 status of the node and of each service, which starts as not serving.
+  // This is thread-safe.
   virtual void SetServing(bool serving) = 0;
   // Requests being served or answered.
   [[nodiscard]] virtual size_t requests_inflight() const = 0;
-  // For another port to count on; lives as long as the server.
+  // Another port may share these metrics. They live as long as the server.
   [[nodiscard]] virtual RequestMetrics* request_metrics() = 0;
-  // Open connections.
   [[nodiscard]] virtual size_t connections() const = 0;
-  // Ends all watches as SHUTTING_DOWN, those to come too, without waiting for their clients. When
-  // it returns no WatchStream is left.
+  // Ends all current and future watches with SHUTTING_DOWN, without waiting for their clients. No
+  // WatchStream is left when it returns.
   virtual void EndWatches() = 0;
-  // Ends the watches, takes no new requests and waits until those in flight have ended, at most
-  // `grace`; then cancels the rest for their clients. Once.
+  // Ends the watches, rejects new requests, waits up to `grace` for those in flight, and cancels
+  // the rest. Call it once.
   virtual void Drain(Duration grace) = 0;
 };
 

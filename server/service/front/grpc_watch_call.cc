@@ -20,7 +20,7 @@ GrpcWatchCall::GrpcWatchCall(const GrpcWatchMethod* method, const GrpcCallEnviro
       environment_(environment),
       stream_(&server_context_),
       watch_(method->watches) {
-  // gRPC takes it only before the call is asked for.
+  // gRPC requires this before the call is requested.
   server_context_.AsyncNotifyWhenDone(&over_);
   environment_.work->Begin();
 }
@@ -49,7 +49,7 @@ void GrpcWatchCall::AskForMessage() {
 void GrpcWatchCall::Send(const absl::StatusOr<kv::v1::WatchResponse>& message) {
   finished_ = !message.ok();
   environment_.writes->Begin(this);
-  // The writer comes last: when the stream's end has left, another thread may delete the call.
+  // Write last: once the stream has finished, another thread may delete the call.
   if (message.ok()) {
     stream_.Write(*message, this);
   } else {

@@ -1,4 +1,3 @@
-// KeyValue.Watch: a server stream that ends with an error only.
 #ifndef SERVER_SERVICE_FRONT_GRPC_WATCH_CALL_H_
 #define SERVER_SERVICE_FRONT_GRPC_WATCH_CALL_H_
 
@@ -16,12 +15,12 @@ struct GrpcWatchMethod : GrpcMethod {
   OpenWatches* watches = nullptr;
 };
 
-// Asks for a message, writes it, and asks for the next one only when the network has taken it. A
-// client that goes away ends the watch at once; one that does not take a message for too long is
-// cut off (PendingWrites).
+// Streams a KeyValue.Watch, which only ends with an error. It requests a message once the previous
+// one is sent. A disconnect ends the watch at once, and a client that stops reading is cancelled
+// (PendingWrites).
 //
-// Owns itself, and is deleted on the loop's threads when its last write has ended and gRPC has said
-// that the call is over. Messages come on any thread.
+// It deletes itself on a loop thread once its last write has completed and gRPC reports that the
+// call is done. Messages may come on any thread.
 class GrpcWatchCall final : public GrpcIncomingCall, public PendingWrites::Write {
  public:
   static void Accept(const GrpcWatchMethod* method, const GrpcCallEnvironment& environment);
@@ -29,7 +28,7 @@ class GrpcWatchCall final : public GrpcIncomingCall, public PendingWrites::Write
   void CutOff() override { BreakOffUnread(server_context_); }
 
  private:
-  // Of a call that came, however it ended; on another thread perhaps before the call itself.
+  // Completes when an accepted call ends. Another thread may see it before the accept event.
   struct Over final : GrpcTag {
     explicit Over(GrpcWatchCall* owner) : call(owner) {}
     void Proceed(bool ok) override;
@@ -55,10 +54,10 @@ class GrpcWatchCall final : public GrpcIncomingCall, public PendingWrites::Write
   kv::v1::WatchRequest request_;
   grpc::ServerAsyncReaderWriter<kv::v1::WatchResponse, kv::v1::WatchRequest> stream_;
   Over over_{this};
-  bool finished_ = false;  // the stream's end has been given to gRPC
-  // The writes, and `over_`.
+  bool finished_ = false;  // Finish was called
+  // One reference is for the writes, and one for `over_`.
   std::atomic<int> holders_{2};
-  // Destroyed first: that waits for a thread that is still within it.
+  // This is destroyed first, because its destructor waits for any thread still inside it.
   OpenWatch watch_;
 };
 

@@ -63,7 +63,7 @@ int StatusOfInvalid(const std::string& field) {
   return 400;
 }
 
-// Reasons of later versions go by their code.
+// Reasons that this version does not know are mapped by their status code.
 int StatusOfNotDone(absl::StatusCode code, const kv::v1::ErrorDetail& detail) {
   switch (detail.reason()) {
     case kv::v1::REASON_CONDITION_FALSE:

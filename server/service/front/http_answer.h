@@ -1,4 +1,4 @@
-// From the answers of the data API to those of HTTP (docs/using/http.md). Pure.
+// Pure functions that translate data API responses to HTTP (docs/using/http.md).
 #ifndef SERVER_SERVICE_FRONT_HTTP_ANSWER_H_
 #define SERVER_SERVICE_FRONT_HTTP_ANSWER_H_
 
@@ -11,14 +11,14 @@
 
 namespace quorate {
 
-// Each has the header Quorate-Outcome, and those that keep a browser from running its body.
+// Every response has Quorate-Outcome, and headers that stop a browser from executing its body.
 struct HttpAnswer {
   int status = 200;
   std::map<std::string, std::string> headers;
   std::string body;
 };
 
-// `writes`: an error that does not say whether it was done leaves that unknown.
+// If `writes` is true, an error without an outcome is reported as unknown.
 [[nodiscard]] HttpAnswer HttpErrorAnswer(const absl::Status& error, bool writes);
 
 [[nodiscard]] HttpAnswer HttpGetAnswer(const HttpConditions& conditions,
@@ -28,11 +28,11 @@ struct HttpAnswer {
 [[nodiscard]] HttpAnswer HttpDeleteAnswer(const kv::v1::DeleteResponse& response);
 [[nodiscard]] HttpAnswer HttpTouchAnswer(const kv::v1::TouchResponse& response);
 
-// What stands before the lines of a scan; without a body.
+// Returns the status and headers of a scan.
 [[nodiscard]] HttpAnswer HttpScanAnswer();
-// A line for each entry, which `kvctl import` reads.
+// Returns one line per entry, in the format that `kvctl import` reads.
 [[nodiscard]] std::string HttpScanLines(const kv::v1::ScanResponse& page, bool keys_only);
-// The last line of a scan that cannot go on.
+// Returns the last line of a failed scan.
 [[nodiscard]] std::string HttpScanErrorLine(const absl::Status& error);
 
 }  // namespace quorate

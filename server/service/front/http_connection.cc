@@ -19,7 +19,7 @@
 namespace quorate {
 namespace {
 
-// Read at a time; and what is smaller is gathered, so that head and body leave as one packet.
+// The read size. Smaller writes are buffered, so that head and body leave as one packet.
 constexpr size_t kBufferBytes = size_t{16} << 10;
 static_assert(kBufferBytes >= TlsSocket::kRecordBytesMax);
 
@@ -47,7 +47,7 @@ HttpConnection::HttpConnection(int descriptor, const Clock* clock,
       peer_(PeerOfDescriptor(descriptor)),
       port_(port),
       knows_kind_(ModeOf(port.tls) == TlsMode::kOff) {
-  // The listener's would end a reader that pauses, long before the patience does.
+  // The timeout inherited from the listener would drop a paused reader long before HttpTimeouts.
   const int none = 0;
   setsockopt(descriptor_, IPPROTO_TCP, TCP_USER_TIMEOUT, &none, sizeof(none));
 }
@@ -179,7 +179,7 @@ bool HttpConnection::Await(int16_t events) {
   const MonotonicTime begun = clock_->Now();
   pollfd wait{.fd = descriptor_, .events = events, .revents = 0};
   poll(&wait, 1, static_cast<int>(kHttpLookInterval / std::chrono::milliseconds(1)));
-  // What is more than was asked for is this machine's lateness, not the client's.
+  // Oversleeping is this machine's fault, and does not count against the client.
   behind_ += std::min<Duration>(clock_->Now() - begun, kHttpLookInterval);
   return true;
 }

@@ -1,4 +1,3 @@
-// One connection to an HTTP port: its bytes, and how long its client is waited for.
 #ifndef SERVER_SERVICE_FRONT_HTTP_CONNECTION_H_
 #define SERVER_SERVICE_FRONT_HTTP_CONNECTION_H_
 
@@ -24,64 +23,65 @@ class NodeTls;
 class TlsSocket;
 struct HttpHead;
 
-// How often a thread that waits looks whether that is still of use.
+// How often a blocked thread checks whether it should keep waiting.
 inline constexpr Duration kHttpLookInterval = std::chrono::milliseconds(100);
 
-// A client may fall so far behind one that moves so many bytes. A bound on each single wait would
-// let one that sends a byte now and then keep its thread for ever.
+// A client may lag `behind_max` behind the rate `bytes_per_second`. With a timeout per wait, a
+// client that trickles bytes could hold its thread for ever.
 struct HttpTimeouts {
-  Duration behind_max;  // zero: nothing more is read, not even what has come
+  Duration behind_max;  // zero stops all reading, even of data that has arrived
   size_t bytes_per_second;
 };
 
 struct HttpPort {
-  // Of kvd, without dashes: names the port in errors and metrics.
+  // The kvd flag, without dashes, that names the port in errors and metrics.
   const char* option = "";
-  // Outlives the port. Null: plaintext.
+  // Must outlive the port. Null means plaintext.
   NodeTls* tls = nullptr;
 };
 
-// Owned by HttpConnections, and by one thread at a time. Closes its descriptor.
+// Buffered I/O with timeouts on one HTTP connection. It closes its descriptor. HttpConnections owns
+// it, and one thread uses it at a time.
 class HttpConnection {
  public:
-  // `descriptor` does not block. `patience` is asked again and again during a wait.
+  // `descriptor` must be non-blocking. `timeouts` is called repeatedly during a wait.
   HttpConnection(int descriptor, const Clock* clock, std::function<HttpTimeouts()> patience,
                  HttpPort port = {});
   ~HttpConnection();
   HttpConnection(const HttpConnection&) = delete;
   HttpConnection& operator=(const HttpConnection&) = delete;
 
-  // Between requests; none of these waits.
+  // These are used between requests, and never block.
   enum class Arrival : uint8_t { kNothingYet, kHead, kEnd };
-  // kHead: a whole one, or more than one may have.
+  // Returns kHead once the request head is complete or exceeds the size limit.
   [[nodiscard]] Arrival Receive();
   [[nodiscard]] std::string TakeHead();
-  // Nothing more is sent, and what comes is dropped until the client closes. To close at once would
-  // reset a client that still sends a body, which then never sees why it was refused.
+  // Half-closes the connection, and discards input until the client closes. A full close would
+  // reset a client that is still sending a body, and it would never see the error.
   void EndSending();
 
-  // During a request; these wait for the client. 0, false: it is gone, or too slow.
+  // These block, during a request. They return 0 or false if the client is gone or too slow.
   [[nodiscard]] size_t Read(char* into, size_t bytes_max);
-  // The last so many bytes of the last Read come again.
+  // Pushes back the last `bytes` of the previous Read.
   void Unread(size_t bytes) { taken_ -= bytes; }
-  // Of a few bytes none leaves before the next Write or Flush.
+  // A small write stays buffered until the next Write or Flush.
   [[nodiscard]] bool Write(std::string_view bytes);
   [[nodiscard]] bool Flush();
 
-  // It has closed its side at least.
+  // Returns true if the client has closed at least its sending side.
   [[nodiscard]] bool ClientIsGone() const;
-  // It is in plaintext, and the node requires TLS.
+  // Returns true if the connection is plaintext although the node requires TLS.
   [[nodiscard]] bool LacksTls() const;
-  // Who asks with that head. Never null.
+  // Returns the caller of this request, never null.
   [[nodiscard]] std::shared_ptr<const internal::v1::Caller> CallerWith(const HttpHead& head) const;
-  // When the head was whole.
+  // Returns the time at which the head was complete.
   [[nodiscard]] MonotonicTime arrived() const { return arrived_; }
   [[nodiscard]] const std::string& peer() const { return peer_; }
   [[nodiscard]] const Clock& clock() const { return *clock_; }
   [[nodiscard]] int descriptor() const { return descriptor_; }
 
  private:
-  // False: the client sends no more.
+  // Returns false at the end of the input.
   bool Fill();
   ssize_t ReceiveSome(char* into, size_t bytes_max);
   bool FindHead();
@@ -94,12 +94,12 @@ class HttpConnection {
   const std::function<HttpTimeouts()> patience_;
   const std::string peer_;
   const HttpPort port_;
-  bool knows_kind_;                 // whether it is TLS
+  bool knows_kind_;                 // TLS or plaintext has been detected
   std::unique_ptr<TlsSocket> tls_;  // null: plaintext
   std::string received_;
-  size_t taken_ = 0;       // of received_
-  size_t searched_ = 0;    // of received_, for the end of a head
-  size_t head_bytes_ = 0;  // at its beginning
+  size_t taken_ = 0;       // bytes of received_ that were consumed
+  size_t searched_ = 0;    // bytes of received_ searched for the end of a head
+  size_t head_bytes_ = 0;  // size of the head at the start of received_
   std::string unsent_;
   MonotonicTime arrived_{};
   Duration behind_{};

@@ -1,4 +1,3 @@
-// All connections to an HTTP port, and the threads that serve them.
 #ifndef SERVER_SERVICE_FRONT_HTTP_CONNECTIONS_H_
 #define SERVER_SERVICE_FRONT_HTTP_CONNECTIONS_H_
 
@@ -24,22 +23,22 @@ class ThreadPool;
 namespace quorate {
 
 struct HttpConnectionLimits {
-  // Requests served at a time; further ones wait for a thread, one a connection.
+  // Limits concurrent requests. Others wait for a thread, at most one per connection.
   size_t threads = 128;
-  // At the bound a new one takes the place of the one that has been without a request for longest.
+  // At this limit, a new connection evicts the one that has been idle longest.
   size_t connections_max = 1024;
-  // For the whole head of the next request; and HttpTimeouts::behind_max.
+  // The time allowed for the next request's head. It is also HttpTimeouts::behind_max.
   Duration client_timeout = std::chrono::seconds(30);
 };
 
-// The HTTP library's own server gives each connection a thread for as long as it is open, so that a
-// few silent or kept ones shut out all others. Here one thread watches all that are between
-// requests, and a connection gets a thread once a head has arrived whole.
+// Serves the connections of an HTTP port. The HTTP library's own server dedicates a thread to each
+// connection, so a few idle ones lock out all others. Here one thread polls the idle connections,
+// and a connection gets a worker only once a complete head has arrived.
 //
-// Owned by its server. Start and Drain from one thread, all else from any.
+// Its server owns it. Call Start and Drain from one thread. The rest is thread-safe.
 class HttpConnections {
  public:
-  // Takes the head and answers it. False: no further request can be read from this connection.
+  // Serves one request. Returns false if the connection cannot be reused.
   using Serve = std::function<bool(HttpConnection*)>;
 
   static absl::StatusOr<std::unique_ptr<HttpConnections>> Listen(const std::string& address,
@@ -48,14 +47,13 @@ class HttpConnections {
   ~HttpConnections();
 
   [[nodiscard]] int port() const { return acceptor_->port(); }
-  // Once. While `short_of_room`, or requests wait for a thread, slow clients get little time.
+  // Call it once. Timeouts shrink while `under_pressure` is true or requests wait for a thread.
   void Start(Serve serve, std::function<bool()> short_of_room);
-  // Closes the port, and returns when no request is served any more. Clients are waited for during
-  // `grace` only. A second call does nothing.
+  // Closes the port and waits for all requests, giving clients at most `grace`. It is idempotent.
   void Drain(Duration grace) ABSL_LOCKS_EXCLUDED(mutex_);
 
   [[nodiscard]] bool draining() const { return draining_.load(); }
-  // The grace of Drain has passed.
+  // Returns true once Drain's grace period has passed.
   [[nodiscard]] bool IsOver() const { return draining() && clock_->Now() >= over_at_; }
 
  private:
@@ -64,7 +62,7 @@ class HttpConnections {
     Connection connection;
     MonotonicTime until;
   };
-  // By a number that rises, so the oldest comes first.
+  // The keys increase, so the oldest connection comes first.
   using IdleOnes = std::map<uint64_t, Idle>;
 
   HttpConnections(const HttpConnectionLimits& limits, const Clock* clock, HttpPort port);
@@ -73,7 +71,7 @@ class HttpConnections {
   void Watch() ABSL_LOCKS_EXCLUDED(mutex_);
   void ReceiveOf(uint64_t number) ABSL_LOCKS_EXCLUDED(mutex_);
   void ServeOne(const Connection& connection) ABSL_LOCKS_EXCLUDED(mutex_);
-  // To a thread, to the idle ones, or to its end.
+  // Hands the connection to a worker, marks it idle, or closes it.
   void Place(Connection connection, HttpConnection::Arrival arrival)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   Connection Remove(IdleOnes::iterator idle) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
@@ -82,14 +80,14 @@ class HttpConnections {
   const Clock* const clock_;
   const HttpPort port_;
   const int epoll_;
-  const int wake_;  // an eventfd; readable: it drains
+  const int wake_;  // an eventfd that Drain signals
   std::unique_ptr<GrpcAcceptor> acceptor_;
   Serve serve_;
   std::function<bool()> short_of_room_;
   std::unique_ptr<httplib::ThreadPool> pool_;
   MonotonicTime over_at_{};  // set before draining_
   std::atomic<bool> draining_{false};
-  std::atomic<size_t> busy_{0};  // with a thread, or waiting for one
+  std::atomic<size_t> busy_{0};  // connections that have or await a worker
 
   Mutex mutex_;
   IdleOnes idle_ ABSL_GUARDED_BY(mutex_);

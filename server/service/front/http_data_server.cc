@@ -19,8 +19,8 @@
 namespace quorate {
 namespace {
 
-// A body is admitted by what has come, in steps that double from this: what is only announced holds
-// no memory, and must not take the room of others.
+// A body is admitted as it arrives, in steps that double from this size. Bytes that are only
+// announced use no memory, and must not take capacity from other requests.
 constexpr size_t kFirstBodyBytes = size_t{16} << 10;
 constexpr size_t kThreadsForOneScan = 4;
 constexpr size_t kThreadsForOneWatch = 2;
@@ -37,20 +37,20 @@ absl::Status NodeStops(bool maybe_done) {
                     "the node is stopping and did not finish this request");
 }
 
-// Heard by a client that has closed its own side only.
+// Only a client that has half-closed the connection sees this error.
 absl::Status ClientLeft(bool maybe_done) {
   return EndedEarly(kv::v1::REASON_DEADLINE, maybe_done,
                     "the client closed its side of the connection; keep it open until the answer");
 }
 
-// Of a scan that is counted with its `own` bytes already. The rule of GrpcScanCall::Charge.
+// Applies the rule of GrpcScanCall::Charge to a scan whose `own` bytes are already counted.
 absl::Status CheckRoomForPage(Admission* admission, size_t own) {
   const size_t most = admission->BoundOf(RequestKind::kScan).bytes_max;
   const size_t all = admission->UsageOf(RequestKind::kScan).bytes;
   if (all <= most || all < own + most / kPageAlonePart) {
     return absl::OkStatus();
   }
-  // Told, and counted, as to a scan that comes now.
+  // Produce and count the same error that a new scan would get.
   return AdmissionTicket(admission, RequestKind::kScan).Enter(0);
 }
 
@@ -99,7 +99,7 @@ class Flight {
 
   Request& request() { return request_; }
 
-  // Instead of what it held before.
+  // Replaces the previous reservation.
   absl::Status Admit(size_t bytes) {
     return ticket_.emplace(port_->admission, RequestKindOf<Request>()).Enter(bytes);
   }
@@ -163,7 +163,7 @@ class Flight {
   absl::StatusOr<Response> answer_ ABSL_GUARDED_BY(mutex_);
 };
 
-// Ends a flight exactly once, even if the service drops it.
+// Ends a ServiceCall exactly once, even if the service drops the reply.
 template <class Request, class Response>
 class FlightReply {
  public:
@@ -269,7 +269,7 @@ class DataCall {
     context.caller = connection_->CallerWith(*head_);
     if (context.deadline <= now) {
       allowed.Update(EndedEarly(kv::v1::REASON_DEADLINE, /*maybe_done=*/false,
-                                "the timeout passed before the request's turn came"));
+                                "the timeout passed while the request was queued"));
     }
     if (allowed.ok()) {
       port_->service->Call(context, flight->request(), FlightReply<Request, Response>(flight));
@@ -326,7 +326,7 @@ class DataCall {
 
   HttpAnswer Put(const kv::v1::PutRequest& put, const HttpBodyReader& body) {
     const auto flight = NewFlight<kv::v1::PutResponse>(port_->puts, put);
-    // Before the body: a stranger's would take the room of others' writes.
+    // Check the caller first, or an unauthorized body would take capacity from other writes.
     CallContext caller;
     caller.caller = connection_->CallerWith(*head_);
     absl::Status allowed = port_->service->CheckPutCaller(caller, put);
@@ -429,7 +429,7 @@ class DataCall {
   const HttpHead* const head_;
   MonotonicTime begun_;  // when the head was whole, plus the time that the body took
   HttpRequest request_;
-  std::shared_ptr<void> held_;  // the last flight, whose ticket counts the answer until it has left
+  std::shared_ptr<void> held_;  // the last ServiceCall, whose ticket covers the unsent answer
   std::optional<HttpPiece> first_page_;
   bool is_scanning_ = false;
   std::optional<HttpWatchCall> watch_;

@@ -1,4 +1,3 @@
-// The HTTP port for data: keys, scans and watches for what has no gRPC (docs/using/http.md).
 #ifndef SERVER_SERVICE_FRONT_HTTP_DATA_SERVER_H_
 #define SERVER_SERVICE_FRONT_HTTP_DATA_SERVER_H_
 
@@ -13,11 +12,11 @@
 
 namespace quorate {
 
-// An adapter: a thread translates a request, hands it to the service, and waits for the reply or
-// until its client is gone. Scans get a quarter of the threads at most, and watches half.
+// Serves keys, scans and watches over HTTP (docs/using/http.md). A thread translates a request,
+// calls the service, and waits for the reply or a disconnect. Scans may use a quarter of the
+// threads, and watches half.
 //
-// Owned by main(). Order at the end: Drain, then stop what serves (all replies are given then),
-// then destroy the server, which waits for those replies.
+// main() owns it, and shuts it down in the same order as GrpcServer.
 class HttpDataServer {
  public:
   // Listens on host:port; port 0 takes a free one. Connections wait until Start. Fails with the
@@ -28,16 +27,15 @@ class HttpDataServer {
                                                                 NodeTls* tls = nullptr);
   virtual ~HttpDataServer() = default;
 
-  // The port listened on.
   [[nodiscard]] virtual int port() const = 0;
-  // Once. The bounds and figures are the client port's; all outlive the server. Without
-  // `watches` a watch is answered with 501.
+  // Call it once, with the gRPC port's admission control and metrics. The arguments must outlive
+  // the server. If `watches` is null, watches get status 501.
   virtual void Start(KeyValueService* service, WatchService* watches, Admission* admission,
                      RequestMetrics* metrics) = 0;
   // As GrpcServer::EndWatches.
   virtual void EndWatches() = 0;
-  // Takes no new requests, breaks scans and watches off, and waits until the others have ended, at
-  // most `grace`; the rest are told that the node is stopping.
+  // Rejects new requests, aborts scans and watches, and waits up to `grace` for other requests. The
+  // rest are told that the node is stopping.
   virtual void Drain(Duration grace) = 0;
 };
 

@@ -12,9 +12,9 @@ namespace {
 // Some clients hold a whole chunk in memory.
 constexpr size_t kChunkBytesMax = size_t{64} << 10;
 
-// Between two pieces of a body: a chunk's first line, or the trailers.
+// Limits the framing between two pieces of a body: a chunk's first line, or the trailers.
 constexpr size_t kFramingBytesMax = size_t{64} << 10;
-// In all of a body, or one that is mostly framing would keep its thread for hours.
+// Limits a body's total framing, which could otherwise hold its thread for hours.
 constexpr size_t kAllFramingBytesMax = size_t{1} << 20;
 
 bool ReadHttpBody(HttpConnection* connection, const HttpHead& head,

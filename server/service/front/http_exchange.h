@@ -13,12 +13,12 @@
 
 namespace quorate {
 
-// Hands the request's body to `take` in pieces, until that says false. True: it came whole. Once.
+// Feeds the body to `take` until that returns false. Returns true if all was read. Call it once.
 using HttpBodyReader = std::function<bool(const std::function<bool(std::string_view)>& take)>;
 
-// Of an answer that is streamed.
+// One piece of a streamed response.
 struct HttpPiece {
-  // After kBrokeOff the last chunk is not sent, by which the client knows.
+  // kAborted omits the final chunk, which tells the client that the response is incomplete.
   enum class Then : uint8_t { kMore, kEnded, kBrokeOff };
   std::string bytes;
   Then then = Then::kEnded;
@@ -26,19 +26,17 @@ struct HttpPiece {
 
 struct HttpReply {
   HttpAnswer answer;
-  // Instead of the answer's body; asked when the network has taken the piece before.
+  // If set, this streams the body. It is called after the previous piece is sent.
   std::function<HttpPiece()> next_piece{};
-  bool closes = false;  // no further request is taken on this connection
+  bool closes = false;  // close the connection after this response
 };
 
-// `head` was taken from `connection`. Calls `handle` once, and blocks until its reply is written.
-// Its end leaves with the connection's next Flush. False: no further request can be read from this
-// connection.
+// Calls `handle` once for the request with this head, and blocks until the reply is written. The
+// next Flush sends its last bytes. Returns false if the connection cannot be reused.
 [[nodiscard]] bool ExchangeHttp(HttpConnection* connection, const HttpHead& head,
                                 const std::function<HttpReply(const HttpBodyReader&)>& handle);
 
-// Answers the request whose head was taken with this error, as not done. Returns false, as
-// ExchangeHttp would.
+// Rejects the current request as "not done". Returns false: the connection cannot be reused.
 bool RefuseHttp(HttpConnection* connection, const absl::Status& error);
 
 // The error for a connection that LacksTls.

@@ -15,16 +15,17 @@
 
 namespace quorate {
 
-// Room for the four keys that a scan can name, with each of their bytes percent-encoded.
+// This fits the four keys that a scan can name, with every byte percent-encoded.
 inline constexpr size_t kHttpHeadBytesMax = size_t{64} << 10;
 
-// Takes the framing off the body that follows a head. One thread at a time.
+// Decodes the framing of a request body. It is not thread-safe.
 class HttpBodyParser {
  public:
   using Take = std::function<bool(std::string_view)>;
 
-  // Hands what `bytes` hold of the body to `take`, and returns how many it has used. The rest is
-  // passed again with more, or belongs to the next request. Unset: malformed, or `take` said false.
+  // Feeds the body data in `bytes` to `take`, and returns the bytes consumed. The rest must be
+  // passed again, or belongs to the next request. Returns nullopt if the body is malformed or
+  // `take` returns false.
   [[nodiscard]] std::optional<size_t> Parse(std::string_view bytes, const Take& take) const;
   [[nodiscard]] bool is_done() const;
 
@@ -33,27 +34,27 @@ class HttpBodyParser {
 };
 
 struct HttpHead {
-  // Null: not sent. `name` in small letters.
+  // Returns null if the header is absent. `name` must be lowercase.
   [[nodiscard]] const std::string* Header(const std::string& name) const;
   [[nodiscard]] bool has_body() const { return chunked || content_length != 0; }
 
   std::string method;
   std::string target;  // path and query, not decoded
-  // By their names in small letters; the values of a repeated one are joined by commas.
+  // Names are lowercase. The values of a repeated header are joined by commas.
   std::map<std::string, std::string> headers;
   uint64_t content_length = 0;
   bool chunked = false;  // then content_length is 0
   bool is_http_1_0 = false;
   bool closes = false;            // no request follows on this connection
-  bool expects_continue = false;  // the body is sent once it is asked for
+  bool expects_continue = false;  // the client waits for 100 Continue
   HttpBodyParser body{};
 };
 
-// Of the head that `received` begins with, its empty line included; 0: it is not whole yet. That it
-// is not within the first `searched` bytes is known.
+// Returns the length of the head in `received`, including its empty line, or 0 if it is incomplete.
+// The caller knows that it does not end within the first `searched` bytes.
 [[nodiscard]] size_t HttpHeadLength(std::string_view received, size_t searched);
 
-// By RFC 9112. An error is INVALID_FIELD; where the next request begins is not known after one.
+// Parses by RFC 9112. After an error (INVALID_FIELD), the start of the next request is unknown.
 [[nodiscard]] absl::StatusOr<HttpHead> ParseHttpHead(std::string_view text);
 
 // "Not Found" for 404.

@@ -11,7 +11,7 @@ namespace quorate {
 namespace {
 
 constexpr time_t kConnectTimeoutSeconds = 2;
-// The page asks no loop of the node, so only a machine without processor time is so late.
+// /readyz waits for no event loop, so only a machine starved of CPU takes this long.
 constexpr time_t kReadTimeoutSeconds = 4;
 
 std::string ReachableHost(const std::string& host) {

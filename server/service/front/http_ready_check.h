@@ -1,4 +1,3 @@
-// Asks a node over HTTP whether it is ready: the other side of /readyz, for health checks.
 #ifndef SERVER_SERVICE_FRONT_HTTP_READY_CHECK_H_
 #define SERVER_SERVICE_FRONT_HTTP_READY_CHECK_H_
 
@@ -8,10 +7,9 @@
 
 namespace quorate {
 
-// Asks the node that was told to serve HTTP at `address`; where that is a wildcard, on this
-// machine's loopback. Blocks for a few seconds at most.
-//
-// OK: ready. FailedPrecondition: it answers and says why it is not. Unavailable: no answer.
+// Queries /readyz at `address`, or on loopback if that is a wildcard, and blocks for a few seconds
+// at most. Returns OK if the node is ready, FailedPrecondition with the cause if it is not, and
+// Unavailable if it does not respond.
 absl::Status CheckReadyOverHttp(const std::string& address);
 
 }  // namespace quorate

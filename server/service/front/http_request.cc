@@ -21,7 +21,7 @@ namespace quorate {
 namespace {
 
 constexpr size_t kTagBytes = 16;
-// Of a request with a ttl, a touch or if_present.
+// The feature level mark for a request with a ttl, a touch or if_present.
 constexpr uint64_t kMarkOfExpiry = kLevelMark + kExpiryFrom;
 constexpr uint64_t kDayMs = 86'400'000;
 constexpr uint64_t kTtlDaysMax = 36'525;
@@ -110,7 +110,7 @@ class QueryParameters {
     }
     const auto [count, rest] = LeadingNumber(*text);
     if (count == 0 || !rest.empty()) {
-      Refuse(name, "must be a number from 1 on");
+      Refuse(name, "must be a positive integer");
     }
     return count;
   }
@@ -146,7 +146,7 @@ class QueryParameters {
   absl::Status Finish() {
     if (!given_.empty()) {
       // ErrorDetail.field has to be text, which a name may not be.
-      Refuse("query", fmt::format("'{}' is no parameter of this request; it takes {}",
+      Refuse("query", fmt::format("'{}' is not a parameter of this request; it takes {}",
                                   given_.begin()->first, fmt::join(known_, ", ")));
     }
     return mistake_;
@@ -231,7 +231,7 @@ absl::Status ReadTags(const HttpHead& head, const std::string& name,
                : InvalidField(name, "must be * or a version as ETag gives it, with its quotes");
 }
 
-// The one condition that the log judges with a write.
+// Sets the write's condition. The log supports only one.
 template <class Write>
 absl::Status SetCondition(const HttpConditions& conditions, Write* write) {
   const auto& [if_match, if_none_match] = conditions;
@@ -250,7 +250,7 @@ absl::Status SetCondition(const HttpConditions& conditions, Write* write) {
     if (if_match->versions.size() > 1) {
       return NotAvailableYet("If-Match", "in writes, more than one version");
     }
-    // For a tag that is no version, one that no key reaches: the answer then tells what is there.
+    // A tag that is no version becomes one that never matches, so the answer shows the current one.
     write->mutable_condition()->set_if_version(
         if_match->versions.empty() ? std::string(kTagBytes, '\xff') : if_match->versions.front());
   }
@@ -278,12 +278,12 @@ absl::Status CheckHeaders(const HttpHead& head, bool of_key) {
       return InvalidField("Content-Encoding", "a value is stored as it is sent; leave it out");
     }
     if (name.starts_with("quorate-ttl")) {
-      return InvalidField(name, "is no header of a request; a PUT or PATCH takes ?ttl=30m");
+      return InvalidField(name, "is not a request header; a PUT or PATCH takes ?ttl=30m");
     }
     const bool is_condition = name == "if-match" || name == "if-none-match";
     const bool is_known = name == "quorate-session" || (name == "quorate-context" && writes);
     if ((is_condition && !of_key) || (name.starts_with("quorate-") && !(is_known && of_key))) {
-      return InvalidField(name, "is no header of this request");
+      return InvalidField(name, "is not a header of this request");
     }
   }
   return CheckHttpBodyBytes(head.content_length);
@@ -303,7 +303,7 @@ absl::Status ReadSession(const HttpHead& head, kv::v1::RequestHeader* header) {
 absl::Status SettleSessionMode(const HttpHead& head, bool reads, kv::v1::RequestHeader* header) {
   const std::string* const session = head.Header("quorate-session");
   const bool by_session = header->read_mode() == kv::v1::READ_MODE_SESSION;
-  // curl leaves out a header whose variable is empty; that must not begin a session anew.
+  // curl omits a header whose variable is empty. That must not start a new session.
   if (session == nullptr) {
     return by_session
                ? InvalidField("Quorate-Session",
@@ -337,7 +337,7 @@ void TakeHeaderParameters(bool reads, QueryParameters* query, kv::v1::RequestHea
   }
 }
 
-// The first byte string behind all that begin with these bytes; empty: there is none.
+// Returns the first byte string after all with this prefix, or an empty one if there is none.
 std::string BehindAllWith(std::string prefix) {
   prefix.erase(prefix.find_last_not_of('\xff') + 1);
   if (!prefix.empty()) {
@@ -381,7 +381,7 @@ absl::Status TakeScanParameters(QueryParameters* query, kv::v1::ScanRequest* sca
     return InvalidField(
         "after", fmt::format("must be at most {} bytes, not {}", kKeyBytesMax, after.size()));
   }
-  // The bounds as they were given: behind this they may be others.
+  // Validate the bounds as given, before they are adjusted.
   absl::Status status = CheckScan(*scan);
   if (status.ok() && !after.empty()) {
     GoOnAfter(after, scan);
@@ -389,8 +389,8 @@ absl::Status TakeScanParameters(QueryParameters* query, kv::v1::ScanRequest* sca
   return status;
 }
 
-// An empty key or token is refused: a script whose variable is not set must not get all keys for
-// it, or begin anew with a gap.
+// Rejects an empty key or token. A script with an unset variable must not watch all keys, or
+// restart with a gap.
 absl::Status FillWatch(const HttpHead& head, QueryParameters* query, kv::v1::WatchRequest* watch) {
   const std::optional<std::string> key = query->Bytes("key");
   watch->set_key(key.value_or(""));

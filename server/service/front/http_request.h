@@ -1,5 +1,4 @@
-// From the head of an HTTP request to the request of the data API that it stands for
-// (docs/using/http.md). Pure.
+// Pure functions that translate HTTP requests to data API requests (docs/using/http.md).
 #ifndef SERVER_SERVICE_FRONT_HTTP_REQUEST_H_
 #define SERVER_SERVICE_FRONT_HTTP_REQUEST_H_
 
@@ -17,29 +16,29 @@
 
 namespace quorate {
 
-// Stands for a session whose token has outgrown a header. Its reads are linearizable from then on,
-// and so see all that it has seen.
+// Replaces a session token that is too large for a header. The session's reads are linearizable
+// from then on, which preserves its guarantees.
 inline constexpr char kHttpLinearizableSession[] = "linearizable";
-// Node.js takes heads of 16 KiB.
+// Node.js accepts at most 16 KiB of headers.
 inline constexpr size_t kHttpSessionBytesMax = 15'000;
 
-// What If-Match or If-None-Match names.
+// The entity tags in If-Match or If-None-Match.
 struct HttpTags {
   [[nodiscard]] bool Names(const std::string& version) const;
 
   bool any = false;  // *
-  // Without tags that no version has, and for If-Match without weak ones: neither can match.
+  // Omits tags that cannot match: those that are not versions, and weak ones in If-Match.
   std::vector<std::string> versions;
 };
 
-// Of a get they are judged by what it has read; those of a write are in its request.
+// A get evaluates these against its result. A write carries its condition in its request.
 struct HttpConditions {
   std::optional<HttpTags> if_match;
   std::optional<HttpTags> if_none_match;
 };
 
 struct HttpRequest {
-  // A put lacks its value, which is the body. None has routed itself.
+  // A put has no value yet, since that is the body. No request is marked as routed by the client.
   std::variant<kv::v1::GetRequest, kv::v1::PutRequest, kv::v1::DeleteRequest, kv::v1::TouchRequest,
                kv::v1::ScanRequest, kv::v1::WatchRequest>
       call;
@@ -47,21 +46,21 @@ struct HttpRequest {
   std::optional<Duration> timeout;
 };
 
-// Whatever is asked for and cannot be honoured is an error, not done, that names the parameter or
-// header; or "path", or "method". What the service judges is left to it.
+// Anything unsupported fails as "not done", naming the parameter, the header, "path" or "method".
+// It leaves the service's own validation to the service.
 [[nodiscard]] absl::StatusOr<HttpRequest> TranslateHttpRequest(const HttpHead& head);
 
-// An error: the port listens on loopback, and the request names a host that DNS may have led there.
-// A web page could have sent it, whose own name was made to resolve to 127.0.0.1.
+// Prevents DNS rebinding: on a loopback port, it rejects a Host that DNS may have resolved. A web
+// page could send such a request after pointing its own name at 127.0.0.1.
 [[nodiscard]] absl::Status CheckHttpHost(const HttpHead& head, std::string_view listen_address);
 
-// An error: HTTP/1.1 without exactly one Host, or a PUT of HTTP/1.0 whose body has no length.
+// Rejects HTTP/1.1 without exactly one Host, and an HTTP/1.0 PUT without Content-Length.
 [[nodiscard]] absl::Status CheckHttpFraming(const HttpHead& head);
 
-// As the header Allow lists them; empty: there is no such path.
+// Returns the value of the Allow header, which is empty for an unknown path.
 [[nodiscard]] std::string_view HttpMethodsOf(std::string_view target);
 
-// An error: no keyspace takes a value of so many bytes.
+// Fails if no keyspace could accept a value of this size.
 [[nodiscard]] absl::Status CheckHttpBodyBytes(uint64_t bytes);
 
 }  // namespace quorate

@@ -56,7 +56,7 @@ bool ServePage(HttpConnection* connection, const HttpSources& sources) {
     return RefuseHttp(connection, head.status());
   }
   return ExchangeHttp(connection, *head, [&](const HttpBodyReader&) {
-    // Those who ask here come again after longer than a connection is kept.
+    // Probes and scrapers return less often than an idle connection is kept.
     return HttpReply{.answer = PageFor(*head, *connection, sources), .closes = true};
   });
 }

@@ -1,4 +1,4 @@
-// The HTTP port: what supervisors, orchestrators and Prometheus ask.
+// The HTTP port for health checks and metrics.
 #ifndef SERVER_SERVICE_FRONT_HTTP_SERVER_H_
 #define SERVER_SERVICE_FRONT_HTTP_SERVER_H_
 
@@ -19,24 +19,24 @@ namespace quorate {
 class HttpConnections;
 class NodeTls;
 
-// What the pages tell; asked for at each request, on a thread of the server, which may wait for it.
+// Supplies the pages' content. These run for each request on a server thread, and may block.
 struct HttpSources {
   std::function<NodeReadiness()> readiness;
   std::function<NodeReadiness()> health;
   // In Prometheus' text format.
   std::function<std::string()> metrics;
-  // Whether that caller may have them. Empty: anybody may.
+  // Checks that the caller may read the metrics. If it is unset, anybody may.
   std::function<absl::Status(std::shared_ptr<const internal::v1::Caller>)> judge{};
 };
 
-// GET /healthz  200 while the process runs; 503 and why when only a restart helps.
-// GET /readyz   200 when the node serves; else 503 and a line for each cause, with its mend.
+// GET /healthz  200 while the process runs; 503 with the cause if it needs a restart.
+// GET /readyz   200 if the node is serving; otherwise 503 with each cause and its remedy.
 // GET /metrics  Prometheus text.
 //
-// The first two answer in plaintext too where TLS is required: supervisors have no certificates.
+// The first two allow plaintext even if TLS is required, since supervisors have no certificates.
 //
-// An adapter of its own, off the data path, with two threads. Owned by main(); the destructor
-// closes the port, and waits for the requests that are being answered.
+// The server has two threads of its own, off the data path. main() owns it. The destructor closes
+// the port and waits for running requests.
 class HttpServer {
  public:
   // Listens on host:port; port 0 takes a free one. Connections wait until Start. Fails with the
@@ -46,9 +46,8 @@ class HttpServer {
                                                             NodeTls* tls = nullptr);
   ~HttpServer();
 
-  // The port listened on.
   [[nodiscard]] int port() const;
-  // Once.
+  // Call it once.
   void Start(HttpSources sources);
 
  private:

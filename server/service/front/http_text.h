@@ -1,4 +1,4 @@
-// Bytes as URLs and headers carry them. Pure functions.
+// Pure functions that encode and decode bytes in URLs and headers.
 #ifndef SERVER_SERVICE_FRONT_HTTP_TEXT_H_
 #define SERVER_SERVICE_FRONT_HTTP_TEXT_H_
 
@@ -9,16 +9,16 @@
 
 namespace quorate {
 
-// Two small digits a byte, as kvctl shows versions.
+// Returns lowercase hex, as kvctl prints versions.
 [[nodiscard]] std::string HexText(std::string_view bytes);
-// Nothing: it is not what HexText gives.
+// Reverses HexText, or returns nullopt for any other text.
 [[nodiscard]] std::optional<std::string> BytesOfHexText(std::string_view text);
 
-// Nothing: a % without two hexadecimal digits behind it.
+// Returns nullopt if a % is not followed by two hexadecimal digits.
 [[nodiscard]] std::optional<std::string> PercentDecoded(std::string_view text);
 
 [[nodiscard]] std::string LowerCase(std::string_view text);
-// One more than there are separators.
+// Splits at every separator, and keeps empty parts.
 [[nodiscard]] std::vector<std::string_view> PartsOf(std::string_view text, char separator);
 
 }  // namespace quorate

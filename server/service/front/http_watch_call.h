@@ -1,4 +1,3 @@
-// One watch on the HTTP port for data.
 #ifndef SERVER_SERVICE_FRONT_HTTP_WATCH_CALL_H_
 #define SERVER_SERVICE_FRONT_HTTP_WATCH_CALL_H_
 
@@ -12,7 +11,7 @@
 
 namespace quorate {
 
-// What the watches of the port share. Outlives them.
+// The state that a port's watches share. It outlives them.
 struct HttpWatches {
   HttpWatches(WatchService* service, RequestMethodMetrics* metrics, const Clock* clock,
               size_t threads)
@@ -23,9 +22,8 @@ struct HttpWatches {
   std::atomic<size_t> threads_taken{0};
 };
 
-// Streams a watch as server-sent events; asks for a message when the network has taken the last.
-//
-// Owned by the thread that serves the request, which it keeps until the watch ends.
+// Streams a watch as server-sent events, and requests a message once the previous one is sent. The
+// serving thread owns it, and is occupied until the watch ends.
 class HttpWatchCall {
  public:
   HttpWatchCall(HttpWatches* watches, const HttpConnection* connection,
@@ -34,13 +32,13 @@ class HttpWatchCall {
   HttpWatchCall(const HttpWatchCall&) = delete;
   HttpWatchCall& operator=(const HttpWatchCall&) = delete;
 
-  // Once. Waits for the first message, so that a watch that cannot begin has the status for it. The
-  // call outlives the reply.
+  // Waits for the first message, so that a rejected watch gets the right HTTP status. Call it once.
+  // This object must outlive the reply.
   [[nodiscard]] HttpReply Begin(const HttpHead& head);
 
  private:
   [[nodiscard]] absl::Status TakeThread();
-  // Into message_.
+  // Stores the next message in message_.
   [[nodiscard]] absl::Status AwaitMessage() ABSL_LOCKS_EXCLUDED(mutex_);
   [[nodiscard]] HttpPiece NextPiece();
 

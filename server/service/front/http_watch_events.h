@@ -1,5 +1,5 @@
-// From the messages of a watch to server-sent events (HTML Standard, section 9.2;
-// docs/using/http.md). Pure.
+// Pure functions that translate watch messages to server-sent events (HTML Standard, section 9.2;
+// docs/using/http.md).
 #ifndef SERVER_SERVICE_FRONT_HTTP_WATCH_EVENTS_H_
 #define SERVER_SERVICE_FRONT_HTTP_WATCH_EVENTS_H_
 
@@ -11,16 +11,15 @@
 
 namespace quorate {
 
-// What stands before the events; without a body.
+// Returns the status and headers of a watch.
 [[nodiscard]] HttpAnswer HttpWatchAnswer();
 
-// An error: the message's token is too long to come back in the head of a request.
+// Fails if the resume token is too long for the client to send back in a header.
 [[nodiscard]] absl::Status CheckHttpWatchToken(const kv::v1::WatchResponse& message);
 
-// At least one: behind its own, a message that has none or tells of stalled partitions has the
-// event `progress`.
+// Returns at least 1. A message without events, or with stalled partitions, adds `progress` last.
 [[nodiscard]] int HttpWatchEventCount(const kv::v1::WatchResponse& message);
-// The last one has the token as its id: that stands for all of the message.
+// Only the last event has the resume token as its id, since the token covers the whole message.
 void AppendHttpWatchEvent(const kv::v1::WatchResponse& message, int index, bool keys_only,
                           std::string* text);
 // The last event of a watch.

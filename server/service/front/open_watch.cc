@@ -10,7 +10,7 @@ namespace {
 
 absl::Status WatchedNodeStops() {
   return MakeError(kv::v1::REASON_SHUTTING_DOWN, kv::v1::OUTCOME_NOT_DONE,
-                   "the node is stopping; go on at another one with the last resume token");
+                   "the node is stopping; resume at another node with the last resume token");
 }
 
 }  // namespace
@@ -59,7 +59,7 @@ void OpenWatches::EndAll() {
   const absl::Status why = WatchedNodeStops();
   MutexLock lock(&mutex_);
   ended_.store(true);
-  // None of them goes meanwhile: its destructor waits for the lock.
+  // No watch is destroyed meanwhile, because its destructor needs the lock.
   for (OpenWatch* watch : watches_) {
     watch->End(why);
   }
@@ -117,7 +117,7 @@ void OpenWatch::Next(Reply<kv::v1::WatchResponse> reply) {
 void OpenWatch::End(const absl::Status& why) {
   MutexLock lock(&mutex_);
   end_.Update(why);
-  // First, or it would hear what the service says of a stream that was destroyed.
+  // Take the reply first, or it would get the service's error for the destroyed stream.
   Reply<kv::v1::WatchResponse> reply = waiter_->Take();
   stream_.reset();
   if (reply) {

@@ -1,4 +1,3 @@
-// The watches that a port carries to its clients.
 #ifndef SERVER_SERVICE_FRONT_OPEN_WATCH_H_
 #define SERVER_SERVICE_FRONT_OPEN_WATCH_H_
 
@@ -15,18 +14,18 @@ namespace quorate {
 
 class OpenWatch;
 
-// All watches of one port, so that a node that stops can end them. They take nothing of the
-// admission: the service bounds their number and their memory.
+// Tracks a port's watches, so that a stopping node can end them. They bypass admission control,
+// because the service limits their number and memory.
 //
-// Owned by the port's server; outlives its watches. Any thread.
+// The port's server owns it, and it outlives its watches. It is thread-safe.
 class OpenWatches {
  public:
   // Without a service every watch is UNIMPLEMENTED.
   OpenWatches(WatchService* service, RequestMethodMetrics* metrics, const Clock* clock)
       : service_(service), metrics_(metrics), clock_(clock) {}
 
-  // Ends all as SHUTTING_DOWN, those to come too. When it returns no stream of the service is left,
-  // and the service is never called again. Waits for no client and no reply.
+  // Ends all current and future watches with SHUTTING_DOWN, without waiting for clients or replies.
+  // Afterwards no WatchStream is left, and the service is never called again.
   void EndAll() ABSL_LOCKS_EXCLUDED(mutex_);
   [[nodiscard]] bool ended() const { return ended_.load(); }
 
@@ -41,10 +40,10 @@ class OpenWatches {
   std::set<OpenWatch*> watches_ ABSL_GUARDED_BY(mutex_);
 };
 
-// A WatchStream that any thread may end at any time. For the metrics and the log it is one request,
-// which its first message answers.
+// A WatchStream that any thread may end at any time. Metrics and logs count it as one request,
+// which completes with the first message.
 //
-// Owned by the call that carries it, which destroys it only when no Next is open.
+// Its call owns it, and must not destroy it while a Next is pending.
 class OpenWatch {
  public:
   explicit OpenWatch(OpenWatches* all);
@@ -52,13 +51,13 @@ class OpenWatch {
   OpenWatch(const OpenWatch&) = delete;
   OpenWatch& operator=(const OpenWatch&) = delete;
 
-  // Once, before Next. `request` outlives the watch.
+  // Call it once, before Next. `request` must outlive the watch.
   void Begin(const kv::v1::WatchRequest* request,
              std::shared_ptr<const internal::v1::Caller> caller) ABSL_LOCKS_EXCLUDED(mutex_);
-  // As WatchStream::Next, but the reply comes even if the service drops it, and it must not call
-  // the watch: it may run under its lock.
+  // Like WatchStream::Next, but replies even if the service drops the callback. `reply` may run
+  // under the watch's lock, so it must not call the watch.
   void Next(Reply<kv::v1::WatchResponse> reply) ABSL_LOCKS_EXCLUDED(mutex_);
-  // Destroys the stream; an open Next, and all later ones, get the first `why`. Before Begin too.
+  // Destroys the stream. Pending and later Next calls get the first `why`. It may precede Begin.
   void End(const absl::Status& why) ABSL_LOCKS_EXCLUDED(mutex_);
 
  private:
@@ -73,8 +72,7 @@ class OpenWatch {
   std::string peer_;
   RequestObservation observation_;
 
-  // Held during calls of the stream, which takes one at a time. The service's replies never take
-  // it.
+  // Serializes calls to the stream. The service's replies never take it.
   Mutex mutex_;
   std::unique_ptr<WatchStream> stream_ ABSL_GUARDED_BY(mutex_);
   absl::Status end_ ABSL_GUARDED_BY(mutex_);

@@ -31,7 +31,7 @@ size_t PendingWrites::CutOff(MonotonicTime now, Duration timeout) {
     write->CutOff();
     ++cut;
   }
-  // Those that no look has seen yet are the last ones, so this costs what is new, not what waits.
+  // Entries without a time are at the end, so this visits only the new ones.
   for (Write* write = last_; write != nullptr && write->since_ == kUnseen; write = write->before_) {
     write->since_ = now;
   }

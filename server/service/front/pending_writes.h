@@ -1,4 +1,3 @@
-// Answers that were given to the network and that it has not taken yet.
 #ifndef SERVER_SERVICE_FRONT_PENDING_WRITES_H_
 #define SERVER_SERVICE_FRONT_PENDING_WRITES_H_
 
@@ -9,18 +8,17 @@
 
 namespace quorate {
 
-// An answer waits in the server's memory while its client does not read. Here all of them stand in
-// the order in which they began to wait, so that the old ones can be cut off, and with them what
-// they hold.
+// Lists unsent responses, oldest first, so that the server can cancel calls whose clients do not
+// read, and free their memory. It is thread-safe.
 //
-// Time comes in through CutOff, several times a second; an answer's time begins with the first of
-// them that sees it, so that a look that comes late never makes a fresh answer old. Any thread.
+// Call CutOff several times a second. A response's age counts from the first CutOff that sees it,
+// so a late tick never makes a fresh response look old.
 class PendingWrites {
  public:
-  // One of a call's; the call owns it, and gives it for one answer at a time.
+  // A list entry. A call owns it, and uses it for one response at a time.
   class Write {
    public:
-    // Breaks the call off. Under the list's lock: it must not come back to the list.
+    // Cancels the call. It runs under the list's lock, so it must not call the list.
     virtual void CutOff() = 0;
 
    protected:
@@ -34,11 +32,11 @@ class PendingWrites {
     bool waits_ = false;
   };
 
-  // The answer is about to be given; before the network can say that it was taken.
+  // Call it before starting the write, so that it precedes the write's completion.
   void Begin(Write* write);
-  // It was taken, or failed. CutOff is not running for it and will not be called.
+  // Call it when the write completes or fails. Afterwards CutOff is not running and never will.
   void End(Write* write);
-  // Cuts off all that wait for `timeout` or longer. Returns their number.
+  // Cancels the writes that have waited for at least `timeout`, and returns their number.
   size_t CutOff(MonotonicTime now, Duration timeout);
 
  private:

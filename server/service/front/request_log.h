@@ -1,4 +1,3 @@
-// Log lines about single requests: slow ones with a breakdown, and refused ones.
 #ifndef SERVER_SERVICE_FRONT_REQUEST_LOG_H_
 #define SERVER_SERVICE_FRONT_REQUEST_LOG_H_
 
@@ -17,14 +16,14 @@
 
 namespace quorate {
 
-// A request as log lines tell it: never its key or value.
+// What the log records about a request. It never includes the key or value.
 struct RequestDescription {
   std::string peer;                               // the client's address
-  const kv::v1::RequestHeader* header = nullptr;  // null: its type has none
+  const kv::v1::RequestHeader* header = nullptr;  // null if the request type has none
   size_t key_bytes = 0;
 };
 
-// Lets through at most `lines_max` lines a second. Any thread.
+// Allows at most `lines_max` lines a second. It is thread-safe.
 class LineLimit {
  public:
   explicit LineLimit(uint32_t lines_max) : lines_max_(lines_max) {}
@@ -36,20 +35,19 @@ class LineLimit {
   std::atomic<uint32_t> lines_{0};
 };
 
-// One of each node's client port; any thread. Lines beyond kLinesPerSecond of a kind are only
-// counted: a log that grows with the trouble makes it worse.
+// Logs the slow and rejected requests of a client port. Beyond kLinesPerSecond of each kind it only
+// counts them, so that logging does not worsen an overload. It is thread-safe.
 class RequestLog {
  public:
   static constexpr uint32_t kLinesPerSecond = 10;
 
-  // `slow`: from this duration on a request is told; zero: none is.
+  // Requests that take at least `slow` are logged. Zero turns that off.
   RequestLog(MetricsRegistry& registry, Duration slow);
 
   [[nodiscard]] bool IsSlow(Duration total) const {
     return slow_ > Duration::zero() && total >= slow_;
   }
-  // Whether an answer with this reason is trouble that the operator may want to read about, and
-  // not just an answer (no such key) or a client that has to ask elsewhere.
+  // Returns true if an error is worth logging. Ordinary results and redirects are not.
   [[nodiscard]] static bool IsTrouble(kv::v1::Reason reason);
 
   struct Line {
@@ -61,7 +59,7 @@ class RequestLog {
     MonotonicTime begun;
     MonotonicTime ended;
   };
-  // One line request/slow or, when it was not slow, request/refused.
+  // Logs request/slow if the request was slow, and request/refused otherwise.
   void Tell(const Line& line);
 
  private:

@@ -1,4 +1,3 @@
-// Figures and log lines of the requests that a node takes, by method and keyspace.
 #ifndef SERVER_SERVICE_FRONT_REQUEST_METRICS_H_
 #define SERVER_SERVICE_FRONT_REQUEST_METRICS_H_
 
@@ -22,16 +21,16 @@ namespace quorate {
 
 struct RequestMetricsOptions {
   std::shared_ptr<MetricsRegistry> registry = std::make_shared<MetricsRegistry>();
-  // Only keyspaces for which it says true become label values, so that requests cannot invent any.
-  // Empty: none. Any thread.
+  // Only keyspaces that this accepts become label values, so that requests cannot invent labels. If
+  // it is unset, none does. It may be called on any thread.
   std::function<bool(const std::string& name)> keyspace_exists{};
-  // Requests from this duration on are logged with a breakdown; zero: none.
+  // Requests that take at least this long are logged with a breakdown. Zero turns that off.
   Duration slow_request = std::chrono::milliseconds(500);
 };
 
 class RequestMetrics;
 
-// What the requests of one method count on. Any thread; lives as long as its RequestMetrics.
+// One method's metrics. It is thread-safe, and lives as long as its RequestMetrics.
 class RequestMethodMetrics {
  public:
   struct Figures {
@@ -42,14 +41,14 @@ class RequestMethodMetrics {
 
   RequestMethodMetrics(std::string method, RequestMetrics* shared);
 
-  // A short lock, held for a look-up by the polling threads only.
+  // Takes a short lock, for which only the polling threads compete.
   const Figures& For(const std::string& keyspace) ABSL_LOCKS_EXCLUDED(mutex_);
   void CountError(const absl::Status& status, kv::v1::Reason reason);
   [[nodiscard]] const std::string& method() const { return method_; }
   [[nodiscard]] RequestMetrics& shared() const { return *shared_; }
 
  private:
-  // Keyspaces with figures of their own, over the life of the process; further ones share "other".
+  // This many keyspaces get their own label until the process exits. Later ones share "other".
   static constexpr size_t kKeyspacesMax = 64;
 
   [[nodiscard]] std::unique_ptr<Figures> Make(const std::string& keyspace) const;
@@ -64,12 +63,12 @@ class RequestMethodMetrics {
   absl::flat_hash_map<std::string, std::unique_ptr<Figures>> keyspaces_ ABSL_GUARDED_BY(mutex_);
 };
 
-// Owned by the client port's server; outlives all requests.
+// Request metrics by method and keyspace. The gRPC server owns it, and it outlives all requests.
 class RequestMetrics {
  public:
   explicit RequestMetrics(RequestMetricsOptions options);
 
-  // At start-up only.
+  // Call it only during start-up.
   RequestMethodMetrics* MethodOf(const std::string& name);
   [[nodiscard]] RequestLog& log() { return log_; }
 
@@ -85,13 +84,13 @@ class RequestMetrics {
   std::map<std::string, std::unique_ptr<RequestMethodMetrics>> methods_;
 };
 
-// One request, from its arrival to its answer. Begin on one thread, End later on any.
+// Measures one request from arrival to response. Begin and End may run on different threads.
 class RequestObservation {
  public:
-  // Null: the method is not observed.
+  // Nothing is recorded if `method` is null.
   void Begin(RequestMethodMetrics* method, const kv::v1::RequestHeader* header, MonotonicTime now);
   [[nodiscard]] RequestTrace* trace() { return &trace_; }
-  // `describe` gives a RequestDescription; called only when there is a line to write.
+  // `describe` returns a RequestDescription, and is called only if the request is logged.
   template <class Describe>
   void End(const absl::Status& status, const Clock& clock, const Describe& describe) {
     if (method_ == nullptr) {
@@ -112,7 +111,7 @@ class RequestObservation {
   }
 
  private:
-  // True when there is something to tell in the log.
+  // Returns true if the request should be logged.
   bool Count(const absl::Status& status, MonotonicTime now);
 
   RequestMethodMetrics* method_ = nullptr;

@@ -151,7 +151,7 @@ std::string AuditDetailsOf(const Message& request) {
   } else if (type->FindFieldByName("header") != nullptr) {
     AddKeys(request, kKeyBytesMax, &json);
   } else if (request.ByteSizeLong() > kAuditedRequestBytesMax) {
-    // Unknown fields may be what makes it so, and must not hide the others.
+    // Unknown fields may be what makes the request too large, and must not hide the others.
     const std::unique_ptr<Message> known(request.New());
     known->CopyFrom(request);
     known->DiscardUnknownFields();

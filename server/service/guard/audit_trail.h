@@ -1,4 +1,3 @@
-// What the audit log says of a call (docs/operating/security.md has the fields).
 #ifndef SERVER_SERVICE_GUARD_AUDIT_TRAIL_H_
 #define SERVER_SERVICE_GUARD_AUDIT_TRAIL_H_
 
@@ -15,40 +14,40 @@
 
 namespace quorate {
 
-// Members of a JSON object, each behind a comma: the keys that a request names and never their
-// values; of other requests all.
+// Returns JSON object members, each preceded by a comma. They hold the keys of a data request but
+// never its values, and all fields of any other request.
 [[nodiscard]] std::string AuditDetailsOf(const google::protobuf::Message& request);
 
-// Makes the lines. Owned by the Guard. Any thread.
+// Formats audit log lines (docs/operating/security.md). The Guard owns it. It is thread-safe.
 class AuditTrail {
  public:
-  // Anybody can be refused, as often as they like.
+  // Logging of rejections is rate-limited, because anybody can cause them.
   static constexpr uint32_t kRefusalsPerSecond = 100;
-  // Of those, by quotas: a client that is held to its rate must not hide a stranger.
+  // Quota rejections get a small share, so that a throttled client cannot hide an intruder.
   static constexpr uint32_t kQuotaRefusalsPerSecond = 10;
 
   struct Entry {
-    const ClusterView* view;  // by which the call was judged; null: there was none
+    const ClusterView* view;  // the view used for authorization; may be null
     const internal::v1::Caller& caller;
     const CallDescription& call;
     const std::string& details;
     const absl::Status& status;
     const google::protobuf::Message* answer = nullptr;
-    // The status is a refusal that was not enforced.
+    // True if `status` is a rejection that was not enforced.
     bool served = false;
   };
 
-  // All outlive it. Without a log nothing is written. `timers` may be null, and else stops before
-  // this is destroyed; it writes the count of refusals left out where no further line carries it.
+  // The arguments must outlive the trail. A null `log` disables it. `timers` flushes the count of
+  // suppressed rejections if no later line carries it; it may be null, and must stop first.
   AuditTrail(const Clock* clock, AuditLog* log, Executor* timers)
       : clock_(clock), log_(log), timers_(timers) {}
 
   void Write(AuditKind kind, const Entry& entry) ABSL_LOCKS_EXCLUDED(mutex_);
-  // A line with that count alone, unless it is zero.
+  // Writes the count of suppressed rejections, unless it is zero.
   void WriteLeftOut() ABSL_LOCKS_EXCLUDED(mutex_);
 
  private:
-  // False: this one is left out too.
+  // Returns false if the rate limit suppresses this rejection.
   [[nodiscard]] bool TakeRefusal(const Entry& entry, uint64_t* left_out)
       ABSL_LOCKS_EXCLUDED(mutex_);
   [[nodiscard]] std::string BeginLine(NodeId node) const;
@@ -60,7 +59,7 @@ class AuditTrail {
   MonotonicTime second_ends_ ABSL_GUARDED_BY(mutex_){};
   uint32_t refusals_ ABSL_GUARDED_BY(mutex_) = 0;
   uint64_t left_out_ ABSL_GUARDED_BY(mutex_) = 0;
-  NodeId node_ ABSL_GUARDED_BY(mutex_);  // as of the last one left out
+  NodeId node_ ABSL_GUARDED_BY(mutex_);  // from the last suppressed entry
 };
 
 }  // namespace quorate

@@ -17,7 +17,7 @@ bool IsRefusalOfCaller(const absl::Status& status) {
   return absl::IsUnauthenticated(status) || absl::IsPermissionDenied(status);
 }
 
-// The caller will ask another node, whose log has what came of it.
+// The caller will retry at another node, which audits the result.
 bool IsSentElsewhere(const absl::Status& status) {
   const kv::v1::Reason reason = ReasonOf(status);
   return OutcomeOf(status) == kv::v1::OUTCOME_NOT_DONE &&
@@ -29,11 +29,11 @@ bool IsSentElsewhere(const absl::Status& status) {
 
 Guard::Guard(const Parts& parts)
     : parts_(parts),
-      unenforced_(parts.metrics->GetCounter(
-          {.name = "quorate_requests_unenforced_total",
-           .help =
-               "Requests that were served, and would be refused if names were required; counted "
-               "once there is a user."})),
+      unenforced_(
+          parts.metrics->GetCounter({.name = "quorate_requests_unenforced_total",
+                                     .help = "Requests that were served, and would be refused if "
+                                             "authentication were enabled; counted "
+                                             "once there is a user."})),
       trail_(parts.clock, parts.audit, parts.timers) {}
 
 bool Guard::IsIdle() const {
@@ -56,7 +56,7 @@ bool Guard::IsEnforced(const Passage& passage) const {
 absl::Status Guard::JudgeCaller(Passage* passage, const google::protobuf::Message* request) {
   const kv::v1::Access& access = AccessIn(passage->view_.get());
   const bool is_enforced = IsEnforced(*passage);
-  // Not where a stream is judged again.
+  // An unenforced rejection is logged once, not each time that a stream is rechecked.
   const bool is_rehearsed =
       !access.users().empty() && passage->from_ == ComesFrom::kClient && !passage->entered_;
   if (!is_enforced && !is_rehearsed) {
@@ -66,7 +66,7 @@ absl::Status Guard::JudgeCaller(Passage* passage, const google::protobuf::Messag
   if (status.ok()) {
     return status;
   }
-  // Not what a stranger's request names: it may have megabytes.
+  // Skip the details of an unauthenticated request, which may be megabytes long.
   if (request != nullptr && absl::IsPermissionDenied(status) && passage->call_.operations == 1) {
     passage->details_ = AuditDetailsOf(*request);
   }
@@ -78,7 +78,7 @@ absl::Status Guard::JudgeCaller(Passage* passage, const google::protobuf::Messag
 absl::Status Guard::Enter(Passage* passage, const google::protobuf::Message* request) {
   const CallDescription& call = passage->call_;
   passage->view_ = parts_.view->Get();
-  // Else it would be judged by no state, and served by one that comes a moment later.
+  // Otherwise the call would be authorized without a state, and served by one that arrives later.
   if (passage->view_ == nullptr && call.needs_cluster()) {
     auto served = parts_.view->Served();
     if (!served.ok()) {
@@ -124,7 +124,7 @@ absl::Status Guard::TakeQuotas(Passage* passage, const kv::v1::KeyspaceRule& rul
       std::binary_search(full.begin(), full.end(), passage->view_->keyspace(name)->keyspace_id())) {
     return QuotaExceeded(
         "stored_bytes", Duration::zero(),
-        fmt::format("{} holds its quota of {} bytes: delete keys, or have it raised", name,
+        fmt::format("{} has reached its quota of {} bytes: delete keys, or raise the quota", name,
                     rule.stored_bytes()));
   }
   if (!rule.has_operations_per_second() && !rule.has_bytes_per_second()) {
@@ -178,7 +178,7 @@ absl::Status Guard::Leave(Passage* passage, const absl::Status& end,
   if (refused.ok() && passage->counts_bytes_ && answer != nullptr) {
     refused = CountAnswer(passage, *answer);
   }
-  if (refused.ok() && IsRefusalOfCaller(end)) {  // by a node that it was passed on to, say
+  if (refused.ok() && IsRefusalOfCaller(end)) {  // for example, after forwarding
     Log(AuditKind::kRefused, *passage, end);
   } else if (refused.ok() && passage->audited_ && (end.ok() || !IsSentElsewhere(end))) {
     Log(*passage->audited_, *passage, end, answer);

@@ -1,4 +1,3 @@
-// The one door through which every call of every port passes before it does anything.
 #ifndef SERVER_SERVICE_GUARD_GUARD_H_
 #define SERVER_SERVICE_GUARD_GUARD_H_
 
@@ -21,31 +20,31 @@ namespace quorate {
 
 enum class ComesFrom : uint8_t {
   kClient,
-  // Which has counted and logged it, and vouches for what its caller has shown.
+  // The forwarding node has counted and audited the call, and vouches for its credentials.
   kNode,
 };
 
-// Judges callers by the newest cluster state, counts against quotas, and keeps the audit log.
-// Nothing is judged where log entries are applied: replicas would differ.
+// Authorizes every call of every port against the newest cluster state, enforces quotas, and writes
+// the audit log. None of this happens when log entries are applied, or replicas would diverge.
 //
-// Owned by the node; outlives the calls. Any thread.
+// The node owns it, and it outlives the calls. It is thread-safe.
 class Guard {
  public:
-  // All outlive it.
+  // These must outlive the Guard.
   struct Parts {
     const Clock* clock;
     const PublishedView* view;
     AuthorizedWrites* authorized_writes;
     MetricsRegistry* metrics;
-    AuditLog* audit = nullptr;  // null: none is kept
-    // Clients need a name here whatever the cluster state says.
+    AuditLog* audit = nullptr;  // null turns auditing off
+    // If true, this node's clients must authenticate whatever the cluster state says.
     bool closed = false;
-    // Names can come to be required at any moment, with calls under way.
+    // If true, authentication may be enabled at any moment, with calls in flight.
     bool requires_tls = false;
-    Executor* timers = nullptr;  // as AuditTrail's
+    Executor* timers = nullptr;  // see AuditTrail
   };
 
-  // One call, from Enter until its answer is judged. On one thread at a time.
+  // The state of one call from Enter to Leave. It is not thread-safe.
   class Passage {
    public:
     // `caller` may be null.
@@ -63,7 +62,7 @@ class Guard {
     const std::shared_ptr<const internal::v1::Caller> caller_;
     const ComesFrom from_;
     const CallDescription call_;
-    std::shared_ptr<const ClusterView> view_;  // by which it was last judged; a stream keeps none
+    std::shared_ptr<const ClusterView> view_;  // used for the last check; streams release it
     std::optional<AuthorizedWrites::Place> place_;
     std::optional<AuditKind> audited_;
     std::string details_;
@@ -73,31 +72,31 @@ class Guard {
 
   explicit Guard(const Parts& parts);
 
-  // No user or rule was ever made, and names cannot be required: requests for keys need no Passage.
+  // True if data requests may skip the Guard: access was never set up and cannot be enforced.
   [[nodiscard]] bool IsIdle() const;
 
-  // An error is the call's answer, and not done. `request` may be null.
+  // Authorizes the call and charges its quotas. An error means "not done". `request` may be null.
   [[nodiscard]] absl::Status Enter(Passage* passage, const google::protobuf::Message* request);
-  // Only whether Enter would refuse the caller, for a request whose body is still to come. Logs a
-  // refusal, and counts nothing. The passage is not used again.
+  // Checks only the caller, before the request's body is read. It logs a rejection and charges no
+  // quota. `state` must not be reused.
   [[nodiscard]] absl::Status JudgeEarly(Passage* passage, const google::protobuf::Message* request);
-  // With how the call has ended, once; `answer` may be null. An error is to be answered instead:
-  // the caller may not read this any more.
+  // Call it once with the call's result; `answer` may be null. If it fails, for example because the
+  // caller has lost read access, send that error instead of the result.
   [[nodiscard]] absl::Status Leave(Passage* passage, const absl::Status& end,
                                    const google::protobuf::Message* answer);
-  // For a stream, between its messages. As Leave's error.
+  // Checks the caller again between the messages of a stream. Treat an error like one from Leave.
   [[nodiscard]] absl::Status JudgeAgain(Passage* passage);
 
-  // When the node stops.
+  // Call it when the node stops.
   void FlushAuditLog() { trail_.WriteLeftOut(); }
 
-  // What Enter would say of the caller by this view, which may be null.
+  // Authorizes the caller as Enter would, against `view`, which may be null.
   [[nodiscard]] absl::Status Judge(const ClusterView* view, const internal::v1::Caller& caller,
                                    const Need& need) const;
 
  private:
   [[nodiscard]] bool IsEnforced(const Passage& passage) const;
-  // By the passage's view. A refusal is logged.
+  // Authorizes against the call's view, and logs a rejection.
   [[nodiscard]] absl::Status JudgeCaller(Passage* passage,
                                          const google::protobuf::Message* request);
   [[nodiscard]] absl::Status JudgeByNewest(Passage* passage);

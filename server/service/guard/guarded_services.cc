@@ -64,8 +64,8 @@ class GuardedKeyValue final : public GuardedService<KeyValueService, KeyValueRpc
   }
 };
 
-// Each message is judged when it is there, so none leaves that was made after its reader's grant
-// went. For quotas and the audit log the watch is one call, which its first message ends.
+// Authorizes each message when it is ready, so that none made after a revocation is sent. Quotas
+// and the audit log count the watch as one call, which ends with its first message.
 class GuardedStream final : public WatchStream {
  public:
   GuardedStream(Guard* guard, WatchService* service, const CallContext& call,

@@ -1,4 +1,3 @@
-// The services as the ports get them: each call passes the Guard.
 #ifndef SERVER_SERVICE_GUARD_GUARDED_SERVICES_H_
 #define SERVER_SERVICE_GUARD_GUARDED_SERVICES_H_
 
@@ -10,7 +9,8 @@
 
 namespace quorate {
 
-// Owned by the node. Threads and replies as in services.h. `guard` and `inner` outlive them.
+// These wrap a service so that every call goes through the Guard. The node owns the wrappers, and
+// `guard` and `inner` must outlive them. See services.h for threads and replies.
 [[nodiscard]] std::unique_ptr<KeyValueService> Guarded(Guard* guard, KeyValueService* inner,
                                                        ComesFrom from);
 [[nodiscard]] std::unique_ptr<WatchService> Guarded(Guard* guard, WatchService* inner);

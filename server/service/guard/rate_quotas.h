@@ -1,4 +1,3 @@
-// Operations and bytes a second, for each keyspace at this node.
 #ifndef SERVER_SERVICE_GUARD_RATE_QUOTAS_H_
 #define SERVER_SERVICE_GUARD_RATE_QUOTAS_H_
 
@@ -14,12 +13,12 @@
 
 namespace quorate {
 
-// A keyspace may be up to a second ahead of its quota. A request is taken while it is less, however
-// large that is, and later ones wait until it is paid off, a minute at most. So none is too large
-// for a quota, and answers count when their size is known. Reads that were taken together could run
-// far ahead so; their answers are refused once earlier answers alone are a second ahead.
+// Limits each keyspace's operations and bytes per second on this node. A request of any size is
+// admitted while the keyspace's debt is under one second of quota. Later ones are rejected until
+// the debt, at most a minute, is paid off. Responses are charged once their size is known.
+// Concurrent reads could overshoot that way, so they fail once responses alone owe a second.
 //
-// Owned by the Guard. Any thread.
+// The Guard owns it. It is thread-safe.
 class RateQuotas {
  public:
   struct Use {
@@ -27,13 +26,13 @@ class RateQuotas {
     uint64_t bytes = 0;
   };
 
-  // QUOTA_EXCEEDED with the quota's name and the time until it has room; nothing is counted then.
+  // Charges `use`, or charges nothing and returns QUOTA_EXCEEDED with the quota and a retry delay.
   [[nodiscard]] absl::Status Take(const std::string& keyspace, const kv::v1::KeyspaceRule& rule,
                                   Use use, MonotonicTime now) ABSL_LOCKS_EXCLUDED(mutex_);
-  // Before AddBytes for a read, whose answer may be dropped. Fails as Take.
+  // Checks whether a read's response may be sent. Call it before AddBytes. It fails like Take.
   [[nodiscard]] absl::Status CheckAnswer(const std::string& keyspace, MonotonicTime now)
       ABSL_LOCKS_EXCLUDED(mutex_);
-  // Of an answer.
+  // Charges the size of a response.
   void AddBytes(const std::string& keyspace, uint64_t bytes, MonotonicTime now)
       ABSL_LOCKS_EXCLUDED(mutex_);
 
@@ -42,7 +41,7 @@ class RateQuotas {
     uint64_t per_second = 0;  // 0: no quota
     MonotonicTime paid_at{};
 
-    // Another quota forgives it.
+    // Changing the quota clears the debt.
     void GoBy(uint64_t quota);
     void Add(uint64_t amount, MonotonicTime now);
     // `unit`: "bytes" or "operations".
@@ -57,11 +56,11 @@ class RateQuotas {
 
   Mutex mutex_;
   absl::flat_hash_map<std::string, Debts> keyspaces_ ABSL_GUARDED_BY(mutex_);
-  // From this size on those that owe nothing are forgotten: keyspaces come and go.
+  // At this size the map drops entries without debt, so that dropped keyspaces do not pile up.
   size_t sweep_at_ ABSL_GUARDED_BY(mutex_) = 64;
 };
 
-// Not done. `quota`: a field of KeyspaceRule.
+// Returns a "not done" error. `quota` names a field of KeyspaceRule.
 [[nodiscard]] absl::Status QuotaExceeded(const std::string& quota, Duration delay,
                                          const std::string& message);
 
