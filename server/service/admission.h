@@ -71,7 +71,7 @@ enum class MemoryLevel : uint8_t {
 class Admission {
  public:
   // The shared account for requests that may wait for several partitions.
-  static constexpr GroupId kNoOnePartition{std::numeric_limits<uint64_t>::max()};
+  static constexpr GroupId kManyPartitions{std::numeric_limits<uint64_t>::max()};
 
   explicit Admission(const AdmissionLimits& limits);
 
@@ -125,7 +125,7 @@ class Admission {
 
   struct Account {
     PartitionLoad& LoadOf(GroupId group) {
-      return by_partition[group == kNoOnePartition ? kPartitions : group.value() % kPartitions];
+      return by_partition[group == kManyPartitions ? kPartitions : group.value() % kPartitions];
     }
 
     std::atomic<size_t> requests{0};

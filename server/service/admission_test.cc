@@ -250,7 +250,7 @@ TEST_F(PartitionShareTest, WhoIsStuckLeavesRoomForOthers) {
 }
 
 TEST_F(PartitionShareTest, WhatIsOfNoOnePartitionCountsForNoRealOne) {
-  EXPECT_GT(Flood(Admission::kNoOnePartition.value(), 1), 0U);
+  EXPECT_GT(Flood(Admission::kManyPartitions.value(), 1), 0U);
   for (uint64_t group = 0; group < 20'000; ++group) {
     ASSERT_TRUE(Wait(group, 1).ok()) << group;
     waiting_.pop_back();

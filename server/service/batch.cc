@@ -44,7 +44,7 @@ void ReadAtomically(const ServiceContext* context, GroupId group, BatchPlan plan
     keys.push_back(KeyOf(operation));
   }
   const size_t count = keys.size();
-  context->host->GetMany(group, std::move(keys), kBatchBytesMax, plan.terms,
+  context->host->GetMany(group, std::move(keys), kBatchBytesMax, plan.options,
                          [count, view = plan.view, done = std::move(done)](
                              absl::StatusOr<std::vector<ReadAnswer>> answers) mutable {
                            if (!answers.ok()) {
@@ -71,10 +71,10 @@ void RunAtomicBatch(const ServiceContext* context, BatchPlan plan, Callback<Batc
     return;
   }
   const GroupId group((*placement)->group_id());
-  if (plan.terms.trace != nullptr) {
-    plan.terms.trace->routed = true;
-    plan.terms.trace->group = group;
-    plan.terms.trace->partition = (*placement)->partition();
+  if (plan.options.trace != nullptr) {
+    plan.options.trace->routed = true;
+    plan.options.trace->group = group;
+    plan.options.trace->partition = (*placement)->partition();
   }
   std::vector<bool> gets;
   for (const BatchOperation& operation : plan.request.operations()) {
@@ -94,7 +94,7 @@ void RunAtomicBatch(const ServiceContext* context, BatchPlan plan, Callback<Batc
         StepOf(std::move(*plan.request.mutable_operations(i)), i, plan.keyspace->policy());
   }
   context->host->Write(
-      group, std::move(command), plan.terms,
+      group, std::move(command), plan.options,
       [gets = std::move(gets), view = plan.view,
        done = std::move(done)](absl::StatusOr<WriteAnswer> answer) mutable {
         if (!answer.ok()) {
@@ -211,7 +211,7 @@ void BatchRun::ReadByIndex(Share& share, const std::vector<int>& stage, size_t f
   for (size_t i = from; i < stage.size(); ++i) {
     keys.push_back(KeyOf(plan_.request.operations(stage[i])));
   }
-  context_->host->GetMany(share.group, std::move(keys), kBatchBytesMax, plan_.terms,
+  context_->host->GetMany(share.group, std::move(keys), kBatchBytesMax, plan_.options,
                           [self = shared_from_this(), &share, &stage,
                            from](absl::StatusOr<std::vector<ReadAnswer>> answers) {
                             // If there are fewer answers than keys.
@@ -251,7 +251,7 @@ void BatchRun::Write(Share& share, const std::vector<int>& stage) {
     step->set_sequence(sequence);
   }
   context_->host->Write(
-      share.group, std::move(command), plan_.terms,
+      share.group, std::move(command), plan_.options,
       [self = shared_from_this(), &share, &stage](absl::StatusOr<WriteAnswer> answer) {
         if (answer.ok()) {
           auto& steps = *answer->result.mutable_steps();

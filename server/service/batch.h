@@ -17,7 +17,7 @@ namespace quorate {
 struct BatchPlan {
   SharedView view;
   const kv::v1::Keyspace* keyspace = nullptr;  // points into `view`
-  CallOptions terms;                           // has a trace only if atomic (one group)
+  CallOptions options;                         // has a trace only if atomic (one group)
   kv::v1::BatchRequest request;
 };
 

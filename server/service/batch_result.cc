@@ -19,7 +19,8 @@ absl::Status KeyNotFound() {
 namespace {
 
 // Returns the "not done" error for a write that was rejected when applied.
-absl::Status Judged(kv::v1::Reason reason, const AppliedResult& result, const char* message) {
+absl::Status RejectedOnApply(kv::v1::Reason reason, const AppliedResult& result,
+                             const char* message) {
   kv::v1::ErrorDetail detail;
   detail.set_reason(reason);
   detail.set_outcome(kv::v1::OUTCOME_NOT_DONE);
@@ -33,10 +34,10 @@ absl::Status Judged(kv::v1::Reason reason, const AppliedResult& result, const ch
 }  // namespace
 
 absl::Status ConditionIsFalse(const AppliedResult& result) {
-  return Judged(kv::v1::REASON_CONDITION_FALSE, result,
-                result.version().empty()
-                    ? "the condition is false: the key is absent"
-                    : "the condition is false: the key has another version or value");
+  return RejectedOnApply(kv::v1::REASON_CONDITION_FALSE, result,
+                         result.version().empty()
+                             ? "the condition is false: the key is absent"
+                             : "the condition is false: the key has another version or value");
 }
 
 absl::Status RefusalOf(const AppliedResult& result) {
@@ -47,12 +48,12 @@ absl::Status RefusalOf(const AppliedResult& result) {
     return KeyNotFound();
   }
   if (result.not_a_number()) {
-    return Judged(kv::v1::REASON_NOT_A_NUMBER, result,
-                  "the key's value is not the decimal text of a 64-bit number");
+    return RejectedOnApply(kv::v1::REASON_NOT_A_NUMBER, result,
+                           "the key's value is not the decimal text of a 64-bit number");
   }
   if (result.number_overflow()) {
-    return Judged(kv::v1::REASON_NUMBER_OVERFLOW, result,
-                  "the sum is out of the range of a 64-bit number");
+    return RejectedOnApply(kv::v1::REASON_NUMBER_OVERFLOW, result,
+                           "the sum is out of the range of a 64-bit number");
   }
   return absl::OkStatus();
 }

@@ -175,8 +175,8 @@ absl::StatusOr<NodeKeyValueService::Admitted> NodeKeyValueService::AdmitKey(
     if (absl::Status epoch = CheckPolicyEpoch(header, *admitted->keyspace); !epoch.ok()) {
       return epoch;
     }
-    if (absl::Status room = WaitForPartition(call.ticket, admitted->group()); !room.ok()) {
-      return room;
+    if (absl::Status reserved = WaitForPartition(call.ticket, admitted->group()); !reserved.ok()) {
+      return reserved;
     }
   }
   return admitted;
@@ -229,8 +229,8 @@ void NodeKeyValueService::Handle(const CallContext& call, const kv::v1::GetReque
   }
   // What may have to wait for the partition is counted for it; reads of any replica never wait.
   if (quorum || mode != kv::v1::READ_MODE_ANY) {
-    if (absl::Status room = WaitForPartition(call.ticket, admitted->group()); !room.ok()) {
-      reply(std::move(room));
+    if (absl::Status reserved = WaitForPartition(call.ticket, admitted->group()); !reserved.ok()) {
+      reply(std::move(reserved));
       return;
     }
   }
@@ -246,7 +246,7 @@ void NodeKeyValueService::Write(const Admitted& admitted, internal::v1::Command 
                                 Reply<Response> reply) const {
   // The callback has all of `admitted`: keyspace and placement point into its view.
   context_->host->Write(
-      admitted.group(), std::move(command), admitted.terms(),
+      admitted.group(), std::move(command), admitted.options(),
       [this, admitted, reply = std::move(reply)](absl::StatusOr<WriteAnswer> answer) mutable {
         if (!answer.ok()) {
           reply(WithLeaderAddress(answer.status(), *admitted.view));
@@ -351,8 +351,9 @@ void NodeKeyValueService::Handle(const CallContext& call, const kv::v1::BatchReq
   }
   // A batch may wait for any of its partitions, so all batches share one admission account, which
   // leaves half of the capacity to other requests.
-  if (absl::Status room = WaitForPartition(call.ticket, Admission::kNoOnePartition); !room.ok()) {
-    reply(std::move(room));
+  if (absl::Status reserved = WaitForPartition(call.ticket, Admission::kManyPartitions);
+      !reserved.ok()) {
+    reply(std::move(reserved));
     return;
   }
   if (IsQuorum(*admitted->keyspace)) {
@@ -370,7 +371,7 @@ void NodeKeyValueService::Handle(const CallContext& call, const kv::v1::BatchReq
   BatchPlan plan{
       .view = admitted->view,
       .keyspace = admitted->keyspace,
-      .terms = {.deadline = admitted->deadline, .trace = request.atomic() ? call.trace : nullptr},
+      .options = {.deadline = admitted->deadline, .trace = request.atomic() ? call.trace : nullptr},
       .request = request};
   auto answer = [this, view = admitted->view, atomic = request.atomic(),
                  reply = std::move(reply)](absl::StatusOr<BatchResults> results) mutable {

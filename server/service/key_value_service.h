@@ -37,7 +37,7 @@ class NodeKeyValueService final : public KeyValueService {
     // Null if the request is not part of a session.
     std::shared_ptr<const kv::v1::SessionToken> session{};
 
-    [[nodiscard]] CallOptions terms() const { return {.deadline = deadline, .trace = trace}; }
+    [[nodiscard]] CallOptions options() const { return {.deadline = deadline, .trace = trace}; }
     [[nodiscard]] GroupId group() const { return GroupId(placement->group_id()); }
   };
 

@@ -75,7 +75,7 @@ void NodeKeyValueService::GetFromReplica(const Admitted& admitted, kv::v1::ReadM
   const GroupId group = admitted.group();
   if (mode == kv::v1::READ_MODE_LINEARIZABLE) {
     context_->host->Get(
-        group, request.key(), admitted.terms(),
+        group, request.key(), admitted.options(),
         [this, admitted, reply = std::move(reply)](absl::StatusOr<ReadAnswer> answer) mutable {
           answer.ok() ? AnswerGet(admitted, Duration::zero(), *std::move(answer), reply)
                       : reply(WithLeaderAddress(answer.status(), *admitted.view));
@@ -89,15 +89,15 @@ void NodeKeyValueService::GetFromReplica(const Admitted& admitted, kv::v1::ReadM
   ReplicaReader& reader = *context_->replica_reader;
   if (mode == kv::v1::READ_MODE_BOUNDED) {
     reader.GetBounded(group, request.key(), BoundOf(request.header(), admitted.keyspace->policy()),
-                      admitted.terms(), std::move(done));
+                      admitted.options(), std::move(done));
   } else if (mode == kv::v1::READ_MODE_SESSION) {
     const HashRange range = RangeOf(*admitted.keyspace, *admitted.placement);
     const std::string seen =
         SeenIn(*admitted.session, admitted.keyspace->keyspace_id(), range.begin, range.end);
     reader.GetSince(group, request.key(), Version::FromBytes(seen).value_or(Version()),
-                    admitted.terms(), std::move(done));
+                    admitted.options(), std::move(done));
   } else {
-    reader.GetAny(group, request.key(), admitted.terms(), std::move(done));
+    reader.GetAny(group, request.key(), admitted.options(), std::move(done));
   }
 }
 

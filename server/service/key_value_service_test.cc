@@ -237,11 +237,11 @@ TEST_F(KeyValueServiceTest, WhatWaitsForOnePartitionLeavesTheFrontDoorToOthers) 
       put.set_key(key);
       service_.Call(call, put, [status](const auto& answer) { *status = answer.status(); });
     }
-    const bool room = ReasonOf(*status) != kv::v1::REASON_QUEUE_FULL;
-    if (!room) {
+    const bool reserved = ReasonOf(*status) != kv::v1::REASON_QUEUE_FULL;
+    if (!reserved) {
       open.pop_back();
     }
-    return room;
+    return reserved;
   };
   for (const RequestKind kind : {RequestKind::kWrite, RequestKind::kRead}) {
     size_t waiting = 0;

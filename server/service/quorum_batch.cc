@@ -56,7 +56,7 @@ BatchResult ResultOf(const absl::StatusOr<QuorumWrite>& written, NodeId self) {
 }
 
 // Returns the error for the later operations on a key after `operation` failed with `refused`.
-absl::Status NotTriedBehind(const BatchOperation& operation, const absl::Status& refused) {
+absl::Status NotTriedAfter(const BatchOperation& operation, const absl::Status& refused) {
   if (IsWrite(operation) && OutcomeOf(refused) == kv::v1::OUTCOME_UNKNOWN) {
     // A client that cannot retry that write also fails the operations after it, by their position.
     return MakeError(kv::v1::REASON_TOO_FEW_OWNERS, kv::v1::OUTCOME_NOT_DONE,
@@ -115,7 +115,7 @@ void QuorumBatch::Pump() {
       const MutexLock lock(&mutex_);
       chain = TakeNext();
       // Two threads may see that nothing is left; the second one finds no results.
-      if (waiting_.empty() && under_way_ == 0 && !results_.empty()) {
+      if (waiting_.empty() && inflight_ == 0 && !results_.empty()) {
         results.swap(results_);
         sizes_->Note(plan_.keyspace_id, values_.expected());
       }
@@ -131,11 +131,11 @@ void QuorumBatch::Pump() {
 }
 
 QuorumBatch::Chain* QuorumBatch::TakeNext() {
-  while (!waiting_.empty() && under_way_ < kParallelMax) {
+  while (!waiting_.empty() && inflight_ < kParallelMax) {
     Chain* const chain = waiting_.front();
     const int position = chain->positions[chain->next];
     const bool reads = plan_.request.operations(position).has_get();
-    const ReadAhead::Next next = reads ? values_.Look() : ReadAhead::Next::kRead;
+    const ReadAhead::Next next = reads ? values_.NextAction() : ReadAhead::Next::kRead;
     // Something is under way then, and its end pumps again.
     if (next == ReadAhead::Next::kWait) {
       return nullptr;
@@ -144,13 +144,13 @@ QuorumBatch::Chain* QuorumBatch::TakeNext() {
     ++chain->next;
     if (next == ReadAhead::Next::kFull) {
       results_[static_cast<size_t>(position)] = RefusedResult(AnswerTooLarge());
-      BreakOff(chain);
+      SkipRest(chain);
       continue;
     }
     if (reads) {
       values_.Begin();
     }
-    ++under_way_;
+    ++inflight_;
     return chain;
   }
   return nullptr;
@@ -209,22 +209,22 @@ void QuorumBatch::End(Chain* chain, int position, BatchResult result) {
     }
     results_[static_cast<size_t>(position)] = std::move(result);
     if (!goes_on) {
-      BreakOff(chain);
+      SkipRest(chain);
     } else if (chain->next < chain->positions.size()) {
       waiting_.push_front(chain);
     }
-    --under_way_;
+    --inflight_;
   }
   StepPump::Run([self = shared_from_this()] { self->Pump(); });
 }
 
-void QuorumBatch::BreakOff(Chain* chain) {
+void QuorumBatch::SkipRest(Chain* chain) {
   if (chain->next == chain->positions.size()) {
     return;  // most keys have one operation
   }
   const int last = chain->positions[chain->next - 1];
-  const BatchResult not_tried = RefusedResult(NotTriedBehind(
-      plan_.request.operations(last), StatusIn(results_[static_cast<size_t>(last)])));
+  const BatchResult not_tried = RefusedResult(
+      NotTriedAfter(plan_.request.operations(last), StatusIn(results_[static_cast<size_t>(last)])));
   for (; chain->next < chain->positions.size(); ++chain->next) {
     results_[static_cast<size_t>(chain->positions[chain->next])] = not_tried;
   }

@@ -57,7 +57,7 @@ class QuorumBatch : public std::enable_shared_from_this<QuorumBatch> {
   void Write(Chain* chain, int position);
   void End(Chain* chain, int position, kv::v1::BatchResult result) ABSL_LOCKS_EXCLUDED(mutex_);
   // Skips the rest of the chain. The last attempted operation must have its result already.
-  void BreakOff(Chain* chain) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void SkipRest(Chain* chain) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   Coordinator* const coordinator_;
   ValueSizes* const sizes_;
@@ -67,7 +67,7 @@ class QuorumBatch : public std::enable_shared_from_this<QuorumBatch> {
   Mutex mutex_;
   // The chains that have operations left and none in flight.
   std::deque<Chain*> waiting_ ABSL_GUARDED_BY(mutex_);
-  size_t under_way_ ABSL_GUARDED_BY(mutex_) = 0;
+  size_t inflight_ ABSL_GUARDED_BY(mutex_) = 0;
   ReadAhead values_ ABSL_GUARDED_BY(mutex_);
   Results results_ ABSL_GUARDED_BY(mutex_);  // taken at the end
   absl::AnyInvocable<void(Results)> done_;   // called by whoever takes them

@@ -4,21 +4,21 @@
 
 namespace quorate {
 
-ReadAhead::Next ReadAhead::Look() const {
+ReadAhead::Next ReadAhead::NextAction() const {
   if (full_) {
     return Next::kFull;
   }
   if (bytes() + expected_ <= bytes_max_) {
     return Next::kRead;
   }
-  if (under_way_ > 0) {
+  if (inflight_ > 0) {
     return Next::kWait;
   }
   return held_ >= bytes_max_ / 2 ? Next::kFull : Next::kRead;
 }
 
 bool ReadAhead::End(size_t bytes) {
-  --under_way_;
+  --inflight_;
   expected_ = std::max(bytes, expected_ / 2);
   // An absent key fits even behind a first value that is larger than the whole answer.
   if (bytes != 0 && held_ != 0 && held_ + bytes > bytes_max_) {

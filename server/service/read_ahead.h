@@ -23,13 +23,13 @@ class ReadAhead {
   // `expected` is the estimated size of a value.
   ReadAhead(size_t bytes_max, size_t expected) : bytes_max_(bytes_max), expected_(expected) {}
 
-  [[nodiscard]] Next Look() const;
-  void Begin() { ++under_way_; }
+  [[nodiscard]] Next NextAction() const;
+  void Begin() { ++inflight_; }
   // Records a finished read. Returns false if the value does not fit. The first one always fits.
   [[nodiscard]] bool End(size_t bytes);
 
   // Returns the bytes held plus the bytes expected from reads in flight.
-  [[nodiscard]] size_t bytes() const { return held_ + under_way_ * expected_; }
+  [[nodiscard]] size_t bytes() const { return held_ + inflight_ * expected_; }
   [[nodiscard]] size_t expected() const { return expected_; }
 
  private:
@@ -37,7 +37,7 @@ class ReadAhead {
   // The estimate rises at once for a large value, and decays by halves for small ones.
   size_t expected_;
   size_t held_ = 0;
-  size_t under_way_ = 0;
+  size_t inflight_ = 0;
   bool full_ = false;  // one did not fit
 };
 

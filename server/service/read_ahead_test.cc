@@ -12,7 +12,7 @@ constexpr size_t kMax = 4000;
 // Begins as many as it may.
 size_t BeginAll(ReadAhead* ahead) {
   size_t begun = 0;
-  while (begun < 1000 && ahead->Look() == Next::kRead) {
+  while (begun < 1000 && ahead->NextAction() == Next::kRead) {
     ahead->Begin();
     ++begun;
   }
@@ -22,24 +22,24 @@ size_t BeginAll(ReadAhead* ahead) {
 TEST(ReadAheadTest, AsManyAreReadAsFitIfTheyAreAsExpected) {
   ReadAhead ahead(kMax, /*expected=*/1000);
   EXPECT_EQ(BeginAll(&ahead), 4U);
-  EXPECT_EQ(ahead.Look(), Next::kWait);
+  EXPECT_EQ(ahead.NextAction(), Next::kWait);
   for (int i = 0; i < 4; ++i) {
     EXPECT_TRUE(ahead.End(900));
   }
-  EXPECT_EQ(ahead.Look(), Next::kFull) << "the next one would be read for nothing";
+  EXPECT_EQ(ahead.NextAction(), Next::kFull) << "the next one would be read for nothing";
 }
 
 TEST(ReadAheadTest, TheFirstValueFitsHoweverLarge) {
   ReadAhead ahead(kMax, /*expected=*/10 * kMax);
   EXPECT_EQ(BeginAll(&ahead), 1U);
   EXPECT_TRUE(ahead.End(10 * kMax));
-  EXPECT_EQ(ahead.Look(), Next::kFull);
+  EXPECT_EQ(ahead.NextAction(), Next::kFull);
 }
 
 TEST(ReadAheadTest, SmallValuesAfterLargeOnesAreSoonReadTogether) {
   ReadAhead ahead(kMax, /*expected=*/10 * kMax);
   for (int i = 0; i < 12; ++i) {
-    ASSERT_EQ(ahead.Look(), Next::kRead) << "an answer that is all but empty is not full";
+    ASSERT_EQ(ahead.NextAction(), Next::kRead) << "an answer that is all but empty is not full";
     ahead.Begin();
     ASSERT_TRUE(ahead.End(1));
   }
@@ -53,7 +53,7 @@ TEST(ReadAheadTest, AfterOneThatDidNotFitNothingIsReadButWhatIsHereIsKept) {
   }
   EXPECT_TRUE(ahead.End(3000));
   EXPECT_FALSE(ahead.End(3000));
-  EXPECT_EQ(ahead.Look(), Next::kFull);
+  EXPECT_EQ(ahead.NextAction(), Next::kFull);
   EXPECT_TRUE(ahead.End(10));
 }
 

@@ -73,7 +73,7 @@ void ScanOperation::Pump() {
         return;
       }
       if (next_ == plan_.partitions.size()) {
-        if (under_way_ > 0) {
+        if (inflight_ > 0) {
           return;
         }
         // Several threads may see the end of the last share; one takes the page.
@@ -86,12 +86,12 @@ void ScanOperation::Pump() {
         }
         page->owners = std::move(owners_);
         page->stand_ins = std::move(stand_ins_);
-      } else if (under_way_ == kParallelMax) {
+      } else if (inflight_ == kParallelMax) {
         return;
       } else {
         pumping_ = true;
         share.partition = next_++;
-        ++under_way_;
+        ++inflight_;
       }
     }
     if (page) {
@@ -256,13 +256,13 @@ void ScanOperation::OnPage(Share share, absl::StatusOr<PageAnswer> page) {
     position_ = {.era = page->era, .index = page->applied_index};
     owners_.merge(page->owners);
     stand_ins_.merge(page->stand_ins);
-    goes_on = GoesOn(share, *page);
+    goes_on = ShouldContinue(share, *page);
     if (goes_on) {
       share.after = std::move(page->through);
     } else {
       sound = merger_.Add(*std::move(page));
       // A share that is asked for again keeps its place.
-      under_way_ -= sound ? 1 : 0;
+      inflight_ -= sound ? 1 : 0;
     }
   }
   if (goes_on) {
@@ -278,7 +278,7 @@ void ScanOperation::OnPage(Share share, absl::StatusOr<PageAnswer> page) {
   Pump();
 }
 
-bool ScanOperation::GoesOn(const Share& share, const PageAnswer& page) const {
+bool ScanOperation::ShouldContinue(const Share& share, const PageAnswer& page) const {
   return !plan_.quorum.empty() && page.more && page.entries.empty() && !page.through.empty() &&
          (share.after.empty() || plan_.order(share.after, page.through)) &&
          (!merger_.horizon() || plan_.order(page.through, *merger_.horizon())) &&

@@ -89,7 +89,7 @@ class ScanOperation : public std::enable_shared_from_this<ScanOperation> {
   void OnPage(Share share, absl::StatusOr<PageAnswer> page);
   // Returns true if more keys may follow and time remains. It is false in raft keyspaces, where a
   // partition's page reads one snapshot and uses the whole search time itself.
-  [[nodiscard]] bool GoesOn(const Share& share, const PageAnswer& page) const
+  [[nodiscard]] bool ShouldContinue(const Share& share, const PageAnswer& page) const
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // `leader` is 0 if the error had no leader hint.
   void Retry(Share share, NodeId leader, const absl::Status& why);
@@ -104,7 +104,7 @@ class ScanOperation : public std::enable_shared_from_this<ScanOperation> {
   Mutex mutex_;
   ScanMerger merger_ ABSL_GUARDED_BY(mutex_);
   size_t next_ ABSL_GUARDED_BY(mutex_) = 0;
-  size_t under_way_ ABSL_GUARDED_BY(mutex_) = 0;
+  size_t inflight_ ABSL_GUARDED_BY(mutex_) = 0;
   bool pumping_ ABSL_GUARDED_BY(mutex_) = false;
   bool finished_ ABSL_GUARDED_BY(mutex_) = false;
   std::optional<Duration> age_ ABSL_GUARDED_BY(mutex_) = Duration::zero();

@@ -12,7 +12,7 @@
 namespace quorate {
 namespace {
 
-constexpr Duration kHeldLookInterval = std::chrono::milliseconds(25);
+constexpr Duration kEnforcedPollInterval = std::chrono::milliseconds(25);
 
 const internal::v1::Caller& CallerIn(const CallContext& call) {
   return call.caller == nullptr ? internal::v1::Caller::default_instance() : *call.caller;
@@ -29,7 +29,8 @@ kv::v1::User WithTokenIds(kv::v1::User user) {
 
 bool NodeAdminService::Has(const CallContext& call, const ClusterView& view, kv::v1::Right right,
                            const std::string& keyspace) const {
-  return parts_.guard->Judge(&view, CallerIn(call), {.right = right, .keyspace = keyspace}).ok();
+  return parts_.guard->CheckAccess(&view, CallerIn(call), {.right = right, .keyspace = keyspace})
+      .ok();
 }
 
 kv::v1::NodesBehind NodeAdminService::NodesBehind(uint64_t access_epoch) const {
@@ -104,7 +105,7 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::ChangeAcces
       [this, caller = CallerIn(call), request, planned_on](
           const ClusterView& view) -> absl::StatusOr<std::optional<internal::v1::ClusterCommand>> {
     // Authorize against the access that the command names, so that a revoked user changes nothing.
-    absl::Status status = parts_.guard->Judge(&view, caller, Describe(request).need);
+    absl::Status status = parts_.guard->CheckAccess(&view, caller, Describe(request).need);
     const auto after = AccessAfter(view.state(), request.change());
     if (status.Update(after.status()); !status.ok()) {
       return status;
@@ -118,7 +119,7 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::ChangeAcces
     command.mutable_change_access()->set_access_epoch(*planned_on);
     return command;
   };
-  change->shows = [planned_on](const ClusterView& view) {
+  change->is_visible = [planned_on](const ClusterView& view) {
     return view.access().epoch() > *planned_on;
   };
   change->done = [this, request, deadline = change->deadline, reply = std::move(reply)](
@@ -134,25 +135,25 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::ChangeAcces
     if (const kv::v1::User* user = FindUser(access, UserOf(request.change()))) {
       *response.mutable_user() = WithTokenIds(*user);
     }
-    AwaitHeld(request.dry_run() ? 0 : access.epoch(), deadline, std::move(response),
-              std::move(reply));
+    AwaitEnforced(request.dry_run() ? 0 : access.epoch(), deadline, std::move(response),
+                  std::move(reply));
   };
   changes_.Run(change);
 }
 
-void NodeAdminService::AwaitHeld(uint64_t access_epoch, MonotonicTime deadline,
-                                 kv::v1::ChangeAccessResponse response,
-                                 Reply<kv::v1::ChangeAccessResponse> reply) {
+void NodeAdminService::AwaitEnforced(uint64_t access_epoch, MonotonicTime deadline,
+                                     kv::v1::ChangeAccessResponse response,
+                                     Reply<kv::v1::ChangeAccessResponse> reply) {
   *response.mutable_behind() = NodesBehind(access_epoch);
-  const MonotonicTime next_look = context_->clock->Now() + kHeldLookInterval;
-  if (response.behind().busy().empty() || next_look >= deadline) {
+  const MonotonicTime next_poll = context_->clock->Now() + kEnforcedPollInterval;
+  if (response.behind().busy().empty() || next_poll >= deadline) {
     reply(std::move(response));
     return;
   }
   context_->control->PostAt(
-      next_look, [this, access_epoch, deadline, response = std::move(response),
+      next_poll, [this, access_epoch, deadline, response = std::move(response),
                   reply = std::move(reply)]() mutable {
-        AwaitHeld(access_epoch, deadline, std::move(response), std::move(reply));
+        AwaitEnforced(access_epoch, deadline, std::move(response), std::move(reply));
       });
 }
 

@@ -14,7 +14,7 @@ namespace quorate {
 namespace {
 
 // How often to check whether a change has reached this node's view.
-constexpr Duration kChangeLookInterval = std::chrono::milliseconds(10);
+constexpr Duration kChangePollInterval = std::chrono::milliseconds(10);
 
 // An error counts too: the change was made, and the state has changed again since.
 bool LeavesNothing(const absl::StatusOr<std::optional<internal::v1::ClusterCommand>>& planned) {
@@ -81,14 +81,14 @@ void AdminChanges::Run(const std::shared_ptr<AdminChange>& change) const {
   }
   meta_->Propose(*std::move(*planned), change->deadline,
                  [this, change](const absl::Status& status) {
-                   const MonotonicTime next_look = context_->clock->Now() + kChangeLookInterval;
+                   const MonotonicTime next_poll = context_->clock->Now() + kChangePollInterval;
                    if (status.ok()) {
-                     context_->control->PostAt(next_look, [this, change] { AwaitShown(change); });
+                     context_->control->PostAt(next_poll, [this, change] { AwaitVisible(change); });
                    } else if (status.code() != absl::StatusCode::kAborted) {
                      change->done(WithLeader(status), false);
-                   } else if (next_look < change->deadline) {
+                   } else if (next_poll < change->deadline) {
                      // The plan used a stale state. Plan again on the next view.
-                     context_->control->PostAt(next_look, [this, change] { Run(change); });
+                     context_->control->PostAt(next_poll, [this, change] { Run(change); });
                    } else {
                      change->done(MakeError(kv::v1::REASON_DEADLINE, kv::v1::OUTCOME_NOT_DONE,
                                             "the cluster state changed during every attempt: " +
@@ -121,16 +121,16 @@ void AdminChanges::AwaitEpoch(uint64_t epoch, const std::shared_ptr<AdminChange>
                            "this node has not stored the newest cluster state yet"),
                  false);
   } else {
-    context_->control->PostAt(now + kChangeLookInterval,
+    context_->control->PostAt(now + kChangePollInterval,
                               [this, epoch, change] { AwaitEpoch(epoch, change); });
   }
 }
 
-void AdminChanges::AwaitShown(const std::shared_ptr<AdminChange>& change) const {
+void AdminChanges::AwaitVisible(const std::shared_ptr<AdminChange>& change) const {
   // Avoid ViewOfLeader: after a leader change or during shutdown it would report a committed change
   // as "not done".
   const View view = context_->view->Get();
-  if (change->shows ? change->shows(*view) : LeavesNothing(change->plan(*view))) {
+  if (change->is_visible ? change->is_visible(*view) : LeavesNothing(change->plan(*view))) {
     change->done(view->state(), true);
     return;
   }
@@ -144,7 +144,7 @@ void AdminChanges::AwaitShown(const std::shared_ptr<AdminChange>& change) const 
         false);
     return;
   }
-  context_->control->PostAt(now + kChangeLookInterval, [this, change] { AwaitShown(change); });
+  context_->control->PostAt(now + kChangePollInterval, [this, change] { AwaitVisible(change); });
 }
 
 absl::StatusOr<AdminChanges::View> AdminChanges::ViewOfLeader() const {

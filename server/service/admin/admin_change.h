@@ -30,7 +30,7 @@ struct AdminChange {
   std::function<absl::StatusOr<std::optional<internal::v1::ClusterCommand>>(const ClusterView&)>
       plan;
   // Returns whether a view includes the change. By default it does once `plan` proposes nothing.
-  std::function<bool(const ClusterView&)> shows;
+  std::function<bool(const ClusterView&)> is_visible;
   bool dry_run = false;
   MonotonicTime deadline;
   // True if this node's view is known to include every change made before the call.
@@ -62,7 +62,7 @@ class AdminChanges {
   void CatchUp(const std::shared_ptr<AdminChange>& change) const;
   void AwaitEpoch(uint64_t epoch, const std::shared_ptr<AdminChange>& change) const;
   // Replies once this node's view includes the committed change.
-  void AwaitShown(const std::shared_ptr<AdminChange>& change) const;
+  void AwaitVisible(const std::shared_ptr<AdminChange>& change) const;
 
   const ServiceContext* const context_;
   const MetaClient* const meta_;

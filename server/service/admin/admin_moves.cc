@@ -115,8 +115,8 @@ absl::StatusOr<std::optional<ClusterCommand>> PlanNodeState(const ClusterState& 
   if (asked.remove() ? node->node().removed() : node->node().drained() == !asked.undo()) {
     return std::nullopt;
   }
-  const auto sight = sights.find(NodeId(asked.node_id()));
-  const bool alive = sight != sights.end() && sight->second.alive;
+  const auto observation = sights.find(NodeId(asked.node_id()));
+  const bool alive = observation != sights.end() && observation->second.alive;
   if (asked.remove() && alive) {
     return InvalidField(
         "node_id", fmt::format("node {} is alive, or was until a moment ago: {}stop it, and repeat "
@@ -217,10 +217,10 @@ void NodeAdminService::RunPartitionChange(const CallContext& call, const Request
   changes_.Run(change);
 }
 
-NodeSights NodeAdminService::SightsOf(const ClusterView& view) const {
+NodeSights NodeAdminService::ObserveNodes(const ClusterView& view) const {
   // Sizes and damage come from the PlacementController's report. Liveness and disks are current.
-  const auto look = parts_.membership == nullptr ? nullptr : parts_.membership->NewestLook();
-  NodeSights sights = look == nullptr ? NodeSights() : look->sights;
+  const auto report = parts_.membership == nullptr ? nullptr : parts_.membership->NewestLook();
+  NodeSights sights = report == nullptr ? NodeSights() : report->sights;
   for (const internal::v1::NodeRecord& record : view.state().nodes()) {
     const NodeId node_id(record.node().node_id());
     sights[node_id].alive = parts_.liveness->SeemsAlive(node_id);
@@ -255,7 +255,7 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::DrainNodeRe
   change->deadline = DeadlineOf(call, 0, context_->clock->Now()) - kChangeAnswerMargin;
   auto sights = std::make_shared<NodeSights>();
   change->plan = [this, request, sights](const ClusterView& view) {
-    *sights = SightsOf(view);
+    *sights = ObserveNodes(view);
     return PlanNodeState(view.state(), *sights, request);
   };
   change->done = [request, sights, reply = std::move(reply)](absl::StatusOr<ClusterState> state,

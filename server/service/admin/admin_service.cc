@@ -213,7 +213,7 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::CreateKeysp
     }
     return command;
   };
-  change->shows = [name = request.name()](const ClusterView& view) {
+  change->is_visible = [name = request.name()](const ClusterView& view) {
     return view.keyspace(name) != nullptr;
   };
   change->done = [name = request.name(), dry_run = request.dry_run(), planned,
@@ -256,7 +256,7 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::DropKeyspac
     command.mutable_drop_keyspace()->set_keyspace_id(dropped->keyspace_id());
     return command;
   };
-  change->shows = [dropped](const ClusterView& view) {
+  change->is_visible = [dropped](const ClusterView& view) {
     const kv::v1::Keyspace* left = view.keyspace(dropped->name());
     // Another keyspace may have the name by now.
     return left == nullptr || left->keyspace_id() != dropped->keyspace_id();

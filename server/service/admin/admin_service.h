@@ -87,13 +87,14 @@ class NodeAdminService final : public AdminService {
   template <class Request, class Response, class Plan>
   void RunPartitionChange(const CallContext& call, const Request& request, Reply<Response> reply,
                           Plan plan);
-  [[nodiscard]] NodeSights SightsOf(const ClusterView& view) const;
+  [[nodiscard]] NodeSights ObserveNodes(const ClusterView& view) const;
   [[nodiscard]] bool Has(const CallContext& call, const ClusterView& view, kv::v1::Right right,
                          const std::string& keyspace) const;
   // Returns the nodes that do not enforce this access epoch yet.
   [[nodiscard]] kv::v1::NodesBehind NodesBehind(uint64_t access_epoch) const;
-  void AwaitHeld(uint64_t access_epoch, MonotonicTime deadline,
-                 kv::v1::ChangeAccessResponse response, Reply<kv::v1::ChangeAccessResponse> reply);
+  void AwaitEnforced(uint64_t access_epoch, MonotonicTime deadline,
+                     kv::v1::ChangeAccessResponse response,
+                     Reply<kv::v1::ChangeAccessResponse> reply);
 
   const Parts parts_;
   const ServiceContext* const context_;

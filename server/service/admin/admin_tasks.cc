@@ -9,7 +9,7 @@
 namespace quorate {
 namespace {
 
-absl::Status NoLookYet() {
+absl::Status NoReportYet() {
   return MakeError(kv::v1::REASON_NO_LEADER, kv::v1::OUTCOME_NOT_DONE,
                    "the meta group has no leader that has surveyed the cluster yet");
 }
@@ -29,7 +29,7 @@ void NodeAdminService::Handle(const CallContext& /*call*/,
     if (auto tasks = parts_.tasks->List()) {
       reply(*std::move(tasks));
     } else {
-      reply(NoLookYet());
+      reply(NoReportYet());
     }
   });
 }
@@ -55,7 +55,7 @@ void NodeAdminService::Handle(const CallContext& call,
         } else if (auto explained = parts_.tasks->Explain(asked_on, group_id)) {
           reply(*std::move(explained));
         } else {
-          reply(NoLookYet());
+          reply(NoReportYet());
         }
       });
 }

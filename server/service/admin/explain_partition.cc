@@ -30,11 +30,11 @@ std::vector<PlacementNode> UndrainedNodes(const internal::v1::ClusterState& stat
   return nodes;
 }
 
-Replacement MendingOf(const std::vector<Replacement>& mendings,
-                      const kv::v1::PartitionPlacement& placement) {
-  for (const Replacement& mending : mendings) {
-    if (mending.placement->group_id() == placement.group_id()) {
-      return mending;
+Replacement FindReplacement(const std::vector<Replacement>& replacements,
+                            const kv::v1::PartitionPlacement& placement) {
+  for (const Replacement& replacement : replacements) {
+    if (replacement.placement->group_id() == placement.group_id()) {
+      return replacement;
     }
   }
   return {};
@@ -51,21 +51,21 @@ std::string OriginOf(const kv::v1::ReplicaRef& replica) {
 class Explainer {
  public:
   Explainer(const internal::v1::ClusterState& state, const NodeSights& sights,
-            const std::vector<Replacement>& mendings, const GroupPlace& place)
+            const std::vector<Replacement>& replacements, const GroupPlace& place)
       : state_(state),
         keyspace_(*place.keyspace),
         placement_(*place.placement),
         standings_(state, sights),
-        rooms_(state, sights),
+        capacities_(state, sights),
         nodes_(UndrainedNodes(state)),
         tree_(nodes_.nodes()),
-        next_(MendingOf(mendings, placement_)),
+        next_(FindReplacement(replacements, placement_)),
         owners_(OwnersInTheEnd(next_.begin ? AsBegun(&keyspace_, placement_, *next_.begin)
                                            : placement_)) {
     CountLoads();
   }
 
-  kv::v1::ExplainPartitionResponse Explain(const std::string& held_up) const {
+  kv::v1::ExplainPartitionResponse Explain(const std::string& blocked) const {
     kv::v1::ExplainPartitionResponse response;
     *response.mutable_placement() = placement_;
     for (const bool with_one : {true, false}) {
@@ -79,7 +79,7 @@ class Explainer {
         }
       }
     }
-    response.set_outlook(OutlookWith(held_up));
+    response.set_outlook(OutlookWith(blocked));
     return response;
   }
 
@@ -123,10 +123,10 @@ class Explainer {
       told->set_role("comes");
       told->set_why((WasCancelled(placement_) ? "the move that took it away was cancelled"
                                               : "an open move brings it") +
-                    Standing(*then) + Company(id));
+                    Standing(*then) + ZoneNeighbours(id));
     } else {
       told->set_role("holds");
-      told->set_why(OriginOf(*now) + Standing(*now) + Fate(*now, *then) + Company(id));
+      told->set_why(OriginOf(*now) + Standing(*now) + Fate(*now, *then) + ZoneNeighbours(id));
     }
   }
 
@@ -156,7 +156,7 @@ class Explainer {
   }
 
   // Says who shares the node's zone. It is empty if the cluster has only one zone.
-  [[nodiscard]] std::string Company(NodeId node) const {
+  [[nodiscard]] std::string ZoneNeighbours(NodeId node) const {
     const auto index = nodes_.IndexOf(node);
     const auto elsewhere = [&](const PlacementNode& other) {
       return other.zone != nodes_.nodes()[*index].zone;
@@ -177,28 +177,28 @@ class Explainer {
 
   [[nodiscard]] std::string WhyNone(const kv::v1::Node& node) const {
     const NodeId id(node.node_id());
-    const NodeObservation& sight = standings_.SightOf(id);
+    const NodeObservation& observation = standings_.SightOf(id);
     if (node.drained()) {
       return "it is drained, and gets no replicas";
     }
     if (WillOwn(id)) {
       return "the planner has chosen it for the next move";
     }
-    if (sight.gone) {
+    if (observation.gone) {
       return "it has been silent for long, and gets no replicas until it is back";
     }
-    if (sight.disk.failed) {
+    if (observation.disk.failed) {
       return "its store has failed, and it gets no replicas until it is started again";
     }
-    if (const DiskFit fit = rooms_.FitOn(id, placement_.group_id()); fit != DiskFit::kRoom) {
+    if (const DiskFit fit = capacities_.FitOn(id, placement_.group_id()); fit != DiskFit::kRoom) {
       return fmt::format("disk: it would be more than {} % full with this replica{}",
                          kDiskPercentMax,
                          fit == DiskFit::kNone ? "" : ", so it is a last resort only");
     }
     const NodeIndex index = *nodes_.IndexOf(id);
     return fmt::format("{}{}; it has {} replicas of the keyspace, its bounds are {} to {}",
-                       sight.alive ? "" : "it does not answer; ", ByZones(index), loads_[index],
-                       bounds_[index].least, bounds_[index].most);
+                       observation.alive ? "" : "it does not answer; ", ByZones(index),
+                       loads_[index], bounds_[index].least, bounds_[index].most);
   }
 
   // Says how the zone spread would change if the candidate replaced each owner.
@@ -234,7 +234,7 @@ class Explainer {
                        NamesOf(equal));
   }
 
-  [[nodiscard]] std::string OutlookWith(const std::string& held_up) const {
+  [[nodiscard]] std::string OutlookWith(const std::string& blocked) const {
     if (!placement_.coming().empty()) {
       const std::string why = WhyMoveCannotEnd(&keyspace_, placement_, standings_);
       return why.empty() ? "a move is under way" : "its open move cannot end: " + why;
@@ -246,7 +246,7 @@ class Explainer {
       }
       return fmt::format("a move to {} begins when it is its turn", NamesOf(to));
     }
-    if (const std::string& why = next_.why_not.empty() ? held_up : next_.why_not; !why.empty()) {
+    if (const std::string& why = next_.why_not.empty() ? blocked : next_.why_not; !why.empty()) {
       return "it is held up: " + why;
     }
     const auto& replicas = placement_.replicas();
@@ -262,7 +262,7 @@ class Explainer {
   const kv::v1::Keyspace& keyspace_;
   const kv::v1::PartitionPlacement& placement_;
   const NodeConditions standings_;
-  const DiskCapacities rooms_;
+  const DiskCapacities capacities_;
   const NodeList nodes_;
   const ZoneTree tree_;
   const Replacement next_;
@@ -277,16 +277,16 @@ class Explainer {
 
 kv::v1::ExplainPartitionResponse ExplainPlacement(const internal::v1::ClusterState& state,
                                                   const NodeSights& sights,
-                                                  const std::vector<Replacement>& mendings,
-                                                  const std::vector<BlockedPartition>& held_up,
+                                                  const std::vector<Replacement>& replacements,
+                                                  const std::vector<BlockedPartition>& blocked,
                                                   const GroupPlace& place) {
   const auto found =
-      std::find_if(held_up.begin(), held_up.end(), [&place](const BlockedPartition& each) {
+      std::find_if(blocked.begin(), blocked.end(), [&place](const BlockedPartition& each) {
         return each.partition == place.placement->partition() &&
                each.keyspace == place.keyspace->name();
       });
-  return Explainer(state, sights, mendings, place)
-      .Explain(found == held_up.end() ? "" : found->why);
+  return Explainer(state, sights, replacements, place)
+      .Explain(found == blocked.end() ? "" : found->why);
 }
 
 }  // namespace quorate

@@ -50,53 +50,53 @@ void ForDrainedOf(const PartitionPlacement& placement, const NodeConditions& nod
   }
 }
 
-void SurveyHeldUp(const Keyspace* keyspace, const PartitionPlacement& placement,
-                  const BlockedPartition& held_up, const NodeConditions& nodes,
-                  TaskSurvey* survey) {
+void SurveyBlocked(const Keyspace* keyspace, const PartitionPlacement& placement,
+                   const BlockedPartition& blocked, const NodeConditions& nodes,
+                   TaskSurvey* survey) {
   ForDrainedOf(placement, nodes, [&](NodeId node) {
     TaskSurvey::Drain& drain = survey->drains[node];
-    if (++drain.held_up == 1) {
+    if (++drain.blocked == 1) {
       drain.first_why = fmt::format(
           "{}: {}",
           keyspace == nullptr ? "the cluster state"
                               : fmt::format("{}/{}", keyspace->name(), placement.partition()),
-          held_up.why);
+          blocked.why);
     }
   });
   if (!placement.coming().empty() && !WhyMoveCannotEnd(keyspace, placement, nodes).empty()) {
     return;
   }
-  if (survey->held_up.size() < kHeldUpTasksMax) {
-    survey->held_up.push_back({.group_id = placement.group_id(), .partition = held_up});
+  if (survey->blocked.size() < kBlockedTasksMax) {
+    survey->blocked.push_back({.group_id = placement.group_id(), .partition = blocked});
   } else {
-    ++survey->held_up_more;
+    ++survey->blocked_unlisted;
   }
 }
 
 // Leaves out replicas on drained nodes, which the drain's task reports.
 void SurveyQueued(const ClusterState& state, const NodeSights& sights, const NodeConditions& nodes,
                   TaskSurvey* survey) {
-  for (const Replacement& mending : MendingsOf(state, sights)) {
+  for (const Replacement& replacement : MendingsOf(state, sights)) {
     bool drains = false;
-    ForDrainedOf(*mending.placement, nodes, [&drains](NodeId /*node*/) { drains = true; });
-    if (mending.begin && !drains) {
-      survey->queued[mending.keyspace->keyspace_id()] +=
-          static_cast<uint64_t>(mending.begin->to_nodes_size());
+    ForDrainedOf(*replacement.placement, nodes, [&drains](NodeId /*node*/) { drains = true; });
+    if (replacement.begin && !drains) {
+      survey->queued[replacement.keyspace->keyspace_id()] +=
+          static_cast<uint64_t>(replacement.begin->to_nodes_size());
     }
   }
 }
 
 // Assumes that each new replica grows to the size of the largest existing one.
-void TellBytes(const PartitionPlacement& move, const std::vector<const ReplicaRef*>& coming,
-               const NodeConditions& nodes, OpenTask* open) {
+void SetByteProgress(const PartitionPlacement& move, const std::vector<const ReplicaRef*>& coming,
+                     const NodeConditions& nodes, OpenTask* open) {
   std::optional<uint64_t> whole;
   for (const ReplicaRef& replica : move.replicas()) {
     whole = std::max(whole, nodes.BytesOf(replica));
   }
-  const auto tells = [&nodes](const ReplicaRef* replica) {
+  const auto reports_size = [&nodes](const ReplicaRef* replica) {
     return nodes.SightOf(*replica).sizes != nullptr;
   };
-  if (!whole || coming.empty() || !std::all_of(coming.begin(), coming.end(), tells)) {
+  if (!whole || coming.empty() || !std::all_of(coming.begin(), coming.end(), reports_size)) {
     return;
   }
   open->task.set_unit("bytes");
@@ -130,7 +130,7 @@ OpenTask TaskOfMove(const Keyspace* keyspace, const PartitionPlacement& move,
   task.set_waits_for(WhyMoveCannotEnd(keyspace, move, nodes));
   task.set_stuck(!task.waits_for().empty());
   if (!WasCancelled(move)) {
-    TellBytes(move, coming, nodes, &open);
+    SetByteProgress(move, coming, nodes, &open);
   }
   if (!task.stuck()) {
     task.set_waits_for(WasCancelled(move)
@@ -147,10 +147,10 @@ OpenTask TaskOfDrain(NodeId node, const TaskSurvey::Drain& drain) {
   open.task.add_from_nodes(node.value());
   open.task.set_left(drain.replicas);
   open.task.set_unit("replicas");
-  open.task.set_stuck(drain.held_up > 0);
+  open.task.set_stuck(drain.blocked > 0);
   open.task.set_waits_for(
-      drain.held_up > 0
-          ? fmt::format("{} of its replicas cannot leave; {}", drain.held_up, drain.first_why)
+      drain.blocked > 0
+          ? fmt::format("{} of its replicas cannot leave; {}", drain.blocked, drain.first_why)
           : fmt::format("its replicas leave, {} at a time for each node", kMovesPerNodeMax));
   return open;
 }
@@ -199,14 +199,14 @@ OpenTask TaskOfChange(const ClusterState& state, const Keyspace& keyspace,
   return open;
 }
 
-OpenTask TaskOfHeldUp(const TaskSurvey::HeldUp& held_up) {
-  OpenTask open{.subject = held_up.group_id};
+OpenTask TaskOfBlocked(const TaskSurvey::Blocked& blocked) {
+  OpenTask open{.subject = blocked.group_id};
   open.task.set_kind(kv::v1::TASK_KIND_HELD_UP);
-  if (!held_up.partition.keyspace.empty()) {
-    open.task.set_keyspace(held_up.partition.keyspace);
-    open.task.set_partition(held_up.partition.partition);
+  if (!blocked.partition.keyspace.empty()) {
+    open.task.set_keyspace(blocked.partition.keyspace);
+    open.task.set_partition(blocked.partition.partition);
   }
-  open.task.set_waits_for(held_up.partition.why);
+  open.task.set_waits_for(blocked.partition.why);
   open.task.set_stuck(true);
   return open;
 }
@@ -214,7 +214,7 @@ OpenTask TaskOfHeldUp(const TaskSurvey::HeldUp& held_up) {
 }  // namespace
 
 TaskSurvey SurveyTasks(const ClusterView& view, const NodeSights& sights,
-                       const std::vector<BlockedPartition>& held_up) {
+                       const std::vector<BlockedPartition>& blocked) {
   const ClusterState& state = view.state();
   const NodeConditions nodes(state, sights);
   TaskSurvey survey;
@@ -229,14 +229,14 @@ TaskSurvey SurveyTasks(const ClusterView& view, const NodeSights& sights,
       }
     }
   }
-  for (const BlockedPartition& each : held_up) {
+  for (const BlockedPartition& each : blocked) {
     // It may have been found on an earlier state, with other keyspaces.
     const Keyspace* const keyspace = view.keyspace(each.keyspace);
     const auto partition = static_cast<int>(each.partition);
     if (each.keyspace.empty()) {
-      SurveyHeldUp(nullptr, meta, each, nodes, &survey);
+      SurveyBlocked(nullptr, meta, each, nodes, &survey);
     } else if (keyspace != nullptr && partition < keyspace->partitions_size()) {
-      SurveyHeldUp(keyspace, keyspace->partitions(partition), each, nodes, &survey);
+      SurveyBlocked(keyspace, keyspace->partitions(partition), each, nodes, &survey);
     }
   }
   // Nothing waits for its turn while no move is open.
@@ -269,8 +269,8 @@ std::vector<OpenTask> OpenTasks(const ClusterView& view, const NodeSights& sight
   for (const GroupPlace& move : survey.moves) {
     tasks.push_back(TaskOfMove(move.keyspace, *move.placement, nodes));
   }
-  for (const TaskSurvey::HeldUp& held_up : survey.held_up) {
-    tasks.push_back(TaskOfHeldUp(held_up));
+  for (const TaskSurvey::Blocked& blocked : survey.blocked) {
+    tasks.push_back(TaskOfBlocked(blocked));
   }
   return tasks;
 }

@@ -20,17 +20,17 @@ namespace quorate {
 
 // At most this many blocked partitions are listed as tasks, and the rest are only counted. They
 // could otherwise crowd the running tasks out of a response.
-inline constexpr size_t kHeldUpTasksMax = 500;
+inline constexpr size_t kBlockedTasksMax = 500;
 
 // The result of a pass over all partitions. It stays valid until the state or the set of blocked
 // partitions changes, so an idle cluster is not scanned again. It points into the view.
 struct TaskSurvey {
   struct Drain {
     uint64_t replicas = 0;
-    uint64_t held_up = 0;  // included in `replicas`
+    uint64_t blocked = 0;  // included in `replicas`
     std::string first_why{};
   };
-  struct HeldUp {
+  struct Blocked {
     uint64_t group_id = 0;
     BlockedPartition partition{};
   };
@@ -40,12 +40,12 @@ struct TaskSurvey {
   // Replicas that can be added or spread better, and wait for other moves to end.
   std::map<uint64_t /*keyspace*/, uint64_t> queued{};
   // Excludes partitions with a blocked move, because the move's own task reports that.
-  std::vector<HeldUp> held_up{};
-  uint64_t held_up_more = 0;
+  std::vector<Blocked> blocked{};
+  uint64_t blocked_unlisted = 0;
 };
 
 [[nodiscard]] TaskSurvey SurveyTasks(const ClusterView& view, const NodeSights& sights,
-                                     const std::vector<BlockedPartition>& held_up);
+                                     const std::vector<BlockedPartition>& blocked);
 
 // A task without history: it has no times yet, and is `stuck` only if something blocks it.
 struct OpenTask {

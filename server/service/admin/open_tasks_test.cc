@@ -22,7 +22,7 @@ class TasksTest : public MovingTest {
     now_ += time;
     const ClusterView view(state_, NodeId(1));
     survey_ = SurveyTasks(view, sights_, HeldUp(state_, sights_));
-    return ledger_.Note(
+    return history_.Note(
         OpenTasks(view, sights_, survey_, [this](const kv::v1::Keyspace&) { return awaited_; }),
         now_);
   }
@@ -47,7 +47,7 @@ class TasksTest : public MovingTest {
   static constexpr Duration kMinute = std::chrono::minutes(1);
   MonotonicTime now_{};
   TaskSurvey survey_;
-  TaskHistory ledger_;
+  TaskHistory history_;
   std::set<NodeId> awaited_;
 };
 
@@ -68,7 +68,7 @@ TEST_F(TasksTest, AMoveTellsItsBytesAndIsForgottenWhenItEnds) {
   EXPECT_FALSE(task.stuck());
   Finish(Partitions()[0].group_id());
   EXPECT_TRUE(After(kMinute).empty());
-  EXPECT_EQ(ledger_.size(), 0);
+  EXPECT_EQ(history_.size(), 0);
 }
 
 TEST_F(TasksTest, ASlowMoveIsNotStuckAndOneThatStandsStillIs) {
@@ -133,9 +133,9 @@ TEST_F(TasksTest, WhatIsHeldUpIsBoundedAndHoldsUpItsDrain) {
   Lose(3);
   Drain(3, /*remove=*/true);
   const std::vector<kv::v1::Task> tasks = After(kMinute);
-  EXPECT_EQ(tasks.size(), 1 + kHeldUpTasksMax);
-  EXPECT_EQ(ledger_.size(), tasks.size());
-  EXPECT_EQ(survey_.held_up_more, 1024 - kHeldUpTasksMax);
+  EXPECT_EQ(tasks.size(), 1 + kBlockedTasksMax);
+  EXPECT_EQ(history_.size(), tasks.size());
+  EXPECT_EQ(survey_.blocked_unlisted, 1024 - kBlockedTasksMax);
   EXPECT_EQ(tasks[0].kind(), kv::v1::TASK_KIND_DRAIN);
   EXPECT_TRUE(tasks[0].stuck());
   EXPECT_THAT(tasks[0].waits_for(), HasSubstr("1024 of its replicas cannot leave; orders/0: "));

@@ -14,7 +14,7 @@ uint64_t WholeMilliseconds(Duration duration) {
       std::chrono::duration_cast<std::chrono::milliseconds>(duration).count());
 }
 
-void JudgeIdle(kv::v1::Task* task) {
+void MarkStuckIfIdle(kv::v1::Task* task) {
   const Duration idle_max = task->unit() == "bytes" ? kBytesIdleMax : kStepsIdleMax;
   if (!task->stuck() && task->idle_ms() >= WholeMilliseconds(idle_max)) {
     task->set_stuck(true);
@@ -27,37 +27,38 @@ void JudgeIdle(kv::v1::Task* task) {
 
 std::vector<kv::v1::Task> TaskHistory::Note(std::vector<OpenTask> open, MonotonicTime now) {
   const std::map<Key, Entry> before = std::exchange(entries_, {});
-  bool a_move_gets_along = false;
+  bool any_move_progresses = false;
   for (OpenTask& each : open) {
     kv::v1::Task& task = each.task;
     const Key key(task.kind(), each.subject, each.round);
     const auto known = before.find(key);
-    Entry entry = known != before.end()
-                      ? known->second
-                      : Entry{.seen = now, .further = now, .mark = each.mark, .left = task.left()};
+    Entry entry =
+        known != before.end()
+            ? known->second
+            : Entry{.seen = now, .progressed = now, .mark = each.mark, .left = task.left()};
     if (each.made_of_moves) {
       each.mark = entry.mark + entry.left - std::min(entry.left, task.left());
       task.set_done(each.mark);
     }
     if (each.mark > entry.mark) {
       entry.mark = each.mark;
-      entry.further = now;
+      entry.progressed = now;
     }
     entry.left = task.left();
     task.set_age_ms(WholeMilliseconds(now - entry.seen));
-    task.set_idle_ms(WholeMilliseconds(now - entry.further));
+    task.set_idle_ms(WholeMilliseconds(now - entry.progressed));
     entries_.emplace(key, entry);
     if (!each.made_of_moves) {
-      JudgeIdle(&task);
-      a_move_gets_along = a_move_gets_along || (task.to_nodes_size() > 0 && !task.stuck());
+      MarkStuckIfIdle(&task);
+      any_move_progresses = any_move_progresses || (task.to_nodes_size() > 0 && !task.stuck());
     }
   }
   std::vector<kv::v1::Task> tasks;
   std::vector<kv::v1::Task> going;
   for (OpenTask& each : open) {
     // One large replica may take hours, its own or one that it waits behind.
-    if (each.made_of_moves && !a_move_gets_along) {
-      JudgeIdle(&each.task);
+    if (each.made_of_moves && !any_move_progresses) {
+      MarkStuckIfIdle(&each.task);
     }
     std::vector<kv::v1::Task>& among = each.task.stuck() ? tasks : going;
     among.push_back(std::move(each.task));

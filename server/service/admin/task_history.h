@@ -29,7 +29,7 @@ class TaskHistory {
   using Key = std::tuple<kv::v1::TaskKind, uint64_t /*subject*/, uint64_t /*round*/>;
   struct Entry {
     MonotonicTime seen;
-    MonotonicTime further;
+    MonotonicTime progressed;
     uint64_t mark = 0;  // the maximum seen, because compactions make sizes fluctuate
     uint64_t left = 0;
   };

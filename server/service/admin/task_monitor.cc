@@ -11,7 +11,7 @@
 namespace quorate {
 namespace {
 
-constexpr Duration kTaskLookInterval = std::chrono::seconds(2);
+constexpr Duration kTaskPollInterval = std::chrono::seconds(2);
 constexpr size_t kTasksListedMax = 1000;
 
 constexpr std::array<std::pair<kv::v1::TaskKind, const char*>, 6> kTaskLabels = {{
@@ -37,18 +37,18 @@ TaskMonitor::TaskMonitor(const Parts& parts) : parts_(parts) {
                                           "operator, or have made no progress for a long time.",
                                   .labels = {"kind"}});
   for (const auto& [kind, label] : kTaskLabels) {
-    figures_.push_back({.kind = kind, .open = &open.With({label}), .stuck = &stuck.With({label})});
+    gauges_.push_back({.kind = kind, .open = &open.With({label}), .stuck = &stuck.With({label})});
   }
 }
 
 void TaskMonitor::Start() {
   plan_ = {};
-  Look();
-  parts_.control->PostAt(parts_.clock->Now() + kTaskLookInterval, [this] { Start(); });
+  Poll();
+  parts_.control->PostAt(parts_.clock->Now() + kTaskPollInterval, [this] { Start(); });
 }
 
 std::optional<kv::v1::ListTasksResponse> TaskMonitor::List() {
-  auto tasks = Look();
+  auto tasks = Poll();
   if (!tasks) {
     return std::nullopt;
   }
@@ -57,58 +57,59 @@ std::optional<kv::v1::ListTasksResponse> TaskMonitor::List() {
   for (size_t i = 0; i < listed; ++i) {
     *response.add_tasks() = std::move((*tasks)[i]);
   }
-  response.set_left_out(tasks->size() - listed + survey_.held_up_more);
+  response.set_left_out(tasks->size() - listed + survey_.blocked_unlisted);
   return response;
 }
 
 std::optional<kv::v1::ExplainPartitionResponse> TaskMonitor::Explain(
     const std::shared_ptr<const ClusterView>& view, uint64_t group_id) {
-  const std::shared_ptr<const ReconcileReport> look = parts_.membership->NewestLook();
-  if (look == nullptr) {
+  const std::shared_ptr<const ReconcileReport> report = parts_.membership->NewestLook();
+  if (report == nullptr) {
     return std::nullopt;
   }
-  if (plan_.view != view || plan_.look != look) {
-    plan_ = {.view = view, .look = look, .mendings = MendingsOf(view->state(), look->sights)};
+  if (plan_.view != view || plan_.report != report) {
+    plan_ = {
+        .view = view, .report = report, .replacements = MendingsOf(view->state(), report->sights)};
   }
-  return ExplainPlacement(view->state(), look->sights, plan_.mendings, *look->held_up,
+  return ExplainPlacement(view->state(), report->sights, plan_.replacements, *report->held_up,
                           view->group(group_id));
 }
 
-std::optional<std::vector<kv::v1::Task>> TaskMonitor::Look() {
-  const std::shared_ptr<const ReconcileReport> look = parts_.membership->NewestLook();
-  if (look == nullptr) {
+std::optional<std::vector<kv::v1::Task>> TaskMonitor::Poll() {
+  const std::shared_ptr<const ReconcileReport> report = parts_.membership->NewestLook();
+  if (report == nullptr) {
     survey_ = {};
     surveyed_ = nullptr;
-    ledger_ = {};
-    Tell({});
+    history_ = {};
+    UpdateGauges({});
     return std::nullopt;
   }
-  const ClusterView& view = *look->view;
-  if (surveyed_ == nullptr || surveyed_->view != look->view ||
-      surveyed_->held_up != look->held_up) {
-    survey_ = SurveyTasks(view, look->sights, *look->held_up);
-    surveyed_ = look;
+  const ClusterView& view = *report->view;
+  if (surveyed_ == nullptr || surveyed_->view != report->view ||
+      surveyed_->held_up != report->held_up) {
+    survey_ = SurveyTasks(view, report->sights, *report->held_up);
+    surveyed_ = report;
   }
   const auto awaited = [this, &view](const kv::v1::Keyspace& keyspace) {
     return parts_.policies->Waiting(view, keyspace);
   };
   std::vector<kv::v1::Task> tasks =
-      ledger_.Note(OpenTasks(view, look->sights, survey_, awaited), parts_.clock->Now());
-  Tell(tasks);
+      history_.Note(OpenTasks(view, report->sights, survey_, awaited), parts_.clock->Now());
+  UpdateGauges(tasks);
   return tasks;
 }
 
-void TaskMonitor::Tell(const std::vector<kv::v1::Task>& tasks) {
-  for (const Figures& figures : figures_) {
-    auto open =
-        static_cast<int64_t>(figures.kind == kv::v1::TASK_KIND_HELD_UP ? survey_.held_up_more : 0);
+void TaskMonitor::UpdateGauges(const std::vector<kv::v1::Task>& tasks) {
+  for (const Gauges& gauges : gauges_) {
+    auto open = static_cast<int64_t>(
+        gauges.kind == kv::v1::TASK_KIND_HELD_UP ? survey_.blocked_unlisted : 0);
     int64_t stuck = open;
     for (const kv::v1::Task& task : tasks) {
-      open += task.kind() == figures.kind ? 1 : 0;
-      stuck += task.kind() == figures.kind && task.stuck() ? 1 : 0;
+      open += task.kind() == gauges.kind ? 1 : 0;
+      stuck += task.kind() == gauges.kind && task.stuck() ? 1 : 0;
     }
-    figures.open->Set(open);
-    figures.stuck->Set(stuck);
+    gauges.open->Set(open);
+    gauges.stuck->Set(stuck);
   }
 }
 

@@ -44,7 +44,7 @@ class TaskMonitor {
       const std::shared_ptr<const ClusterView>& view, uint64_t group_id);
 
  private:
-  struct Figures {
+  struct Gauges {
     kv::v1::TaskKind kind;
     Gauge* open;
     Gauge* stuck;
@@ -52,20 +52,20 @@ class TaskMonitor {
 
   struct Plan {
     std::shared_ptr<const ClusterView> view{};  // `replacements` point into it
-    std::shared_ptr<const ReconcileReport> look{};
-    std::vector<Replacement> mendings{};
+    std::shared_ptr<const ReconcileReport> report{};
+    std::vector<Replacement> replacements{};
   };
 
   // Updates the metrics and returns the tasks, or nullopt when List would.
-  std::optional<std::vector<kv::v1::Task>> Look();
-  void Tell(const std::vector<kv::v1::Task>& tasks);
+  std::optional<std::vector<kv::v1::Task>> Poll();
+  void UpdateGauges(const std::vector<kv::v1::Task>& tasks);
 
   const Parts parts_;
-  std::vector<Figures> figures_;
+  std::vector<Gauges> gauges_;
   // The report that `survey_` was computed from and points into.
   std::shared_ptr<const ReconcileReport> surveyed_;
   TaskSurvey survey_;
-  TaskHistory ledger_;
+  TaskHistory history_;
   Plan plan_;
 };
 

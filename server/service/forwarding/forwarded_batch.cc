@@ -14,7 +14,7 @@ namespace quorate {
 namespace {
 
 // Returns true if the partition evaluated the operation, so that the next one may run.
-bool WasJudged(const kv::v1::BatchResult& result) {
+bool WasEvaluated(const kv::v1::BatchResult& result) {
   switch (result.error().reason()) {
     case kv::v1::REASON_KEY_NOT_FOUND:
     case kv::v1::REASON_CONDITION_FALSE:
@@ -71,7 +71,7 @@ void ForwardedBatch::FindShares() {
   for (int i = 0; i < request_.operations_size(); ++i) {
     const kv::v1::BatchResult& result = response_.results(i);
     value_bytes_ += result.value().size();
-    if (WasJudged(result)) {
+    if (WasEvaluated(result)) {
       continue;
     }
     const kv::v1::BatchOperation& operation = request_.operations(i);
@@ -106,7 +106,7 @@ void ForwardedBatch::Step(const Shares& shares) {
     const auto destination = context_->Find(request_.header().keyspace(),
                                             KeyOf(request_.operations(share->open.front())));
     if (!destination || (call_.given_up && call_.given_up->load())) {
-      Refuse(*share, context_->BrokenOff());
+      Refuse(*share, context_->Aborted());
       continue;
     }
     const LeaderSearch::Step step = context_->Next(*destination, &share->search);
@@ -131,8 +131,8 @@ void ForwardedBatch::Step(const Shares& shares) {
 }
 
 void ForwardedBatch::Ask(NodeId node_id, Shares shares) {
-  internal::v1::PassedRequest passed = PassedFor(call_);
-  kv::v1::BatchRequest& part = *passed.mutable_batch();
+  internal::v1::PassedRequest forwarded = NewForwardedRequest(call_);
+  kv::v1::BatchRequest& part = *forwarded.mutable_batch();
   *part.mutable_header() = request_.header();
   for (const Share* share : shares) {
     for (const int position : share->open) {
@@ -144,11 +144,11 @@ void ForwardedBatch::Ask(NodeId node_id, Shares shares) {
       }
     }
   }
-  context_->parts().line->Ask(node_id, std::move(passed), call_.deadline,
-                              [self = shared_from_this(), node_id, shares = std::move(shares)](
-                                  absl::StatusOr<internal::v1::PassedAnswer> answer) {
-                                self->OnAnswer(node_id, shares, std::move(answer));
-                              });
+  context_->parts().client->Ask(node_id, std::move(forwarded), call_.deadline,
+                                [self = shared_from_this(), node_id, shares = std::move(shares)](
+                                    absl::StatusOr<internal::v1::PassedAnswer> answer) {
+                                  self->OnAnswer(node_id, shares, std::move(answer));
+                                });
 }
 
 void ForwardedBatch::OnAnswer(NodeId node_id, const Shares& shares,
@@ -184,14 +184,14 @@ bool ForwardedBatch::Take(NodeId node_id, Share& share, std::vector<kv::v1::Batc
     kv::v1::BatchResult& result = results[i];
     const int position = share.open[i];
     // A read can be taken back, a write cannot.
-    if (WasJudged(result) &&
+    if (WasEvaluated(result) &&
         (IsWrite(request_.operations(position)) || (refusal.ok() && Fits(result.value().size())))) {
       *response_.mutable_results(position) = std::move(result);
       continue;
     }
     left.push_back(position);
     if (refusal.ok() || result.error().outcome() == kv::v1::OUTCOME_UNKNOWN) {
-      refusal = WasJudged(result) ? AnswerTooLarge() : StatusIn(result);
+      refusal = WasEvaluated(result) ? AnswerTooLarge() : StatusIn(result);
     }
   }
   share.open = std::move(left);

@@ -57,20 +57,20 @@ void ForwardedCall::Start(ForwardingContext* context, CallContext call,
     return;
   }
   // Where this node has no replica, it was not counted for the partition yet.
-  if (absl::Status room = WaitForPartition(call.ticket, destination->group()); !room.ok()) {
-    done(std::move(room));
+  if (absl::Status reserved = WaitForPartition(call.ticket, destination->group()); !reserved.ok()) {
+    done(std::move(reserved));
     return;
   }
-  const std::shared_ptr<ForwardedCall> passed(
+  const std::shared_ptr<ForwardedCall> forwarded(
       new ForwardedCall(context, std::move(call), std::move(request), std::move(done)));
-  passed->search_.Refused(destination->view->self(), std::move(refusal));
-  passed->Step();
+  forwarded->search_.Refused(destination->view->self(), std::move(refusal));
+  forwarded->Step();
 }
 
 void ForwardedCall::Step() {
   const auto destination = DestinationOf(*context_, request_);
   if (!destination || (call_.given_up && call_.given_up->load())) {
-    done_(context_->BrokenOff());
+    done_(context_->Aborted());
     return;
   }
   const LeaderSearch::Step step = context_->Next(*destination, &search_);
@@ -86,7 +86,7 @@ void ForwardedCall::Step() {
 }
 
 void ForwardedCall::Ask(NodeId node_id) {
-  context_->parts().line->Ask(
+  context_->parts().client->Ask(
       node_id, request_, call_.deadline,
       [self = shared_from_this(), node_id](absl::StatusOr<internal::v1::PassedAnswer> answer) {
         if (!IsForAnotherNode(answer.status())) {

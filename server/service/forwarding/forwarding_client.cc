@@ -15,7 +15,7 @@ bool Writes(const internal::v1::PassedRequest& request) {
                              : !request.has_get();
 }
 
-internal::v1::PassedRequest PassedFor(const CallContext& call) {
+internal::v1::PassedRequest NewForwardedRequest(const CallContext& call) {
   internal::v1::PassedRequest request;
   if (call.caller != nullptr) {
     *request.mutable_caller() = *call.caller;

@@ -25,7 +25,7 @@ class ForwardingClient {
 [[nodiscard]] bool Writes(const internal::v1::PassedRequest& request);
 
 // Returns a request with only the caller's details filled in.
-[[nodiscard]] internal::v1::PassedRequest PassedFor(const CallContext& call);
+[[nodiscard]] internal::v1::PassedRequest NewForwardedRequest(const CallContext& call);
 
 // Dispatches a forwarded request to `service` on behalf of its original caller.
 void ServePassed(KeyValueService* service, CallContext call,

@@ -47,7 +47,7 @@ std::optional<Destination> ForwardingContext::Find(std::string_view keyspace,
 }
 
 LeaderSearch::Step ForwardingContext::Next(const Destination& destination, LeaderSearch* search) {
-  std::atomic<uint64_t>& named = named_[destination.group().value() % kNamedLeaders];
+  std::atomic<uint64_t>& named = leader_hints_[destination.group().value() % kLeaderHints];
   if (const NodeId leader = LeaderNamedIn(search->refusal()); !leader.IsZero()) {
     named.store(leader.value(), std::memory_order_relaxed);
   }
@@ -56,14 +56,14 @@ LeaderSearch::Step ForwardingContext::Next(const Destination& destination, Leade
       std::find(nodes.begin(), nodes.end(), NodeId(named.load(std::memory_order_relaxed)));
   std::rotate(nodes.begin(), first, nodes.end());
   return search->Next(
-      nodes, [this](NodeId node) { return parts_.line->Reaches(node); }, parts_.clock->Now());
+      nodes, [this](NodeId node) { return parts_.client->Reaches(node); }, parts_.clock->Now());
 }
 
 absl::Status ForwardingContext::NotFound(const Destination& destination,
                                          const LeaderSearch& search) const {
   std::string silent;
   for (const NodeId node : NodesThatMayLead(*destination.placement)) {
-    if (!parts_.line->Reaches(node)) {
+    if (!parts_.client->Reaches(node)) {
       silent += fmt::format("; node {} is out of reach", node.value());
     }
   }
@@ -81,7 +81,7 @@ absl::Status ForwardingContext::NotFound(const Destination& destination,
                                std::string(search.refusal().message())));
 }
 
-absl::Status ForwardingContext::BrokenOff() const {
+absl::Status ForwardingContext::Aborted() const {
   const auto view = parts_.view->Served();
   return view.ok()
              ? MakeError(kv::v1::REASON_NO_LEADER, kv::v1::OUTCOME_NOT_DONE,

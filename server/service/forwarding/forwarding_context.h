@@ -36,7 +36,7 @@ class ForwardingContext {
     Clock* clock;
     Executor* control;
     const PublishedView* view;
-    ForwardingClient* line;
+    ForwardingClient* client;
   };
 
   explicit ForwardingContext(const Parts& parts) : parts_(parts) {}
@@ -51,15 +51,16 @@ class ForwardingContext {
   [[nodiscard]] absl::Status NotFound(const Destination& destination,
                                       const LeaderSearch& search) const;
   // Returns the "not done" error for when Find fails during a search or the caller has gone.
-  [[nodiscard]] absl::Status BrokenOff() const;
+  [[nodiscard]] absl::Status Aborted() const;
 
  private:
   // Groups whose ids are equal modulo this number share one leader hint.
-  static constexpr size_t kNamedLeaders = 8192;
+  static constexpr size_t kLeaderHints = 8192;
 
   const Parts parts_;
   // The last leader hint for each group. A node without a replica has no other source.
-  std::vector<std::atomic<uint64_t>> named_ = std::vector<std::atomic<uint64_t>>(kNamedLeaders);
+  std::vector<std::atomic<uint64_t>> leader_hints_ =
+      std::vector<std::atomic<uint64_t>>(kLeaderHints);
 };
 
 }  // namespace quorate

@@ -34,9 +34,9 @@ Reply<Response> ForwardingService::OrForwarded(const CallContext& call, const Re
       reply(std::move(own));
       return;
     }
-    PassedRequest passed = PassedFor(timed);
-    *FieldFor<Request>(&passed) = std::move(kept);
-    ForwardedCall::Start(&context_, std::move(timed), std::move(passed), own.status(),
+    PassedRequest forwarded = NewForwardedRequest(timed);
+    *FieldFor<Request>(&forwarded) = std::move(kept);
+    ForwardedCall::Start(&context_, std::move(timed), std::move(forwarded), own.status(),
                          [reply = std::move(reply)](absl::StatusOr<PassedAnswer> answer) mutable {
                            answer.ok() ? reply(std::move(*FieldFor<Request>(&*answer)))
                                        : reply(answer.status());

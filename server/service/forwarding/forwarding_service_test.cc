@@ -146,7 +146,7 @@ class AnyNodeServiceTest : public testing::Test, public ForwardingClient {
   ServiceContext context_;
   NodeKeyValueService here_{&context_};
   ForwardingService service_{&here_,
-                             {.clock = &clock_, .control = &loop_, .view = &view_, .line = this}};
+                             {.clock = &clock_, .control = &loop_, .view = &view_, .client = this}};
   std::set<NodeId> silent_;
   std::deque<Asked> asked_;
   kv::v1::PutRequest put_;

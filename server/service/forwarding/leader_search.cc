@@ -9,7 +9,7 @@ namespace quorate {
 namespace {
 
 // Returns true if a retry may soon succeed, even at the same node.
-bool MayPass(kv::v1::Reason reason) {
+bool IsTransient(kv::v1::Reason reason) {
   switch (reason) {
     case kv::v1::REASON_NOT_LEADER:
     case kv::v1::REASON_NO_LEADER:
@@ -31,7 +31,7 @@ bool IsForAnotherNode(const absl::Status& refusal) {
     return false;
   }
   const kv::v1::Reason reason = detail->reason();
-  return MayPass(reason) || reason == kv::v1::REASON_TOO_STALE ||
+  return IsTransient(reason) || reason == kv::v1::REASON_TOO_STALE ||
          reason == kv::v1::REASON_STORE_POISONED || reason == kv::v1::REASON_CORRUPT;
 }
 
@@ -44,12 +44,12 @@ NodeId LeaderNamedIn(const absl::Status& refusal) {
 }
 
 LeaderSearch::LeaderSearch(MonotonicTime now, MonotonicTime deadline, NodeId first)
-    : until_(now + std::min(kTimeMax, (deadline - now) / 2)), named_(first) {}
+    : until_(now + std::min(kTimeMax, (deadline - now) / 2)), leader_hint_(first) {}
 
 void LeaderSearch::Refused(NodeId by, absl::Status refusal) {
   asked_.push_back(by);
-  named_ = LeaderNamedIn(refusal);
-  may_pass_ = may_pass_ || MayPass(ReasonOf(refusal));
+  leader_hint_ = LeaderNamedIn(refusal);
+  saw_transient_ = saw_transient_ || IsTransient(ReasonOf(refusal));
   refusal_ = std::move(refusal);
 }
 
@@ -60,17 +60,17 @@ LeaderSearch::Step LeaderSearch::Next(const std::vector<NodeId>& replicas,
       return false;
     }
     const bool reached = reaches(node);
-    may_pass_ = may_pass_ || !reached;
+    saw_transient_ = saw_transient_ || !reached;
     return reached;
   };
-  if (is_left(named_)) {
-    return {.ask = named_};
+  if (is_left(leader_hint_)) {
+    return {.ask = leader_hint_};
   }
   if (const auto next = std::find_if(replicas.begin(), replicas.end(), is_left);
       next != replicas.end()) {
     return {.ask = *next};
   }
-  if (!std::exchange(may_pass_, false) || now + pause_ > until_) {
+  if (!std::exchange(saw_transient_, false) || now + pause_ > until_) {
     return {};
   }
   asked_.clear();

@@ -46,11 +46,11 @@ class LeaderSearch {
  private:
   MonotonicTime until_;
   Duration pause_ = kPauseFirst;
-  NodeId named_;
+  NodeId leader_hint_;
   absl::Status refusal_;
   // The nodes tried in this round.
   std::vector<NodeId> asked_;
-  bool may_pass_ = false;  // this round met a transient failure
+  bool saw_transient_ = false;  // this round met a transient failure
 };
 
 }  // namespace quorate

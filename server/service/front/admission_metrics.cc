@@ -8,13 +8,13 @@ namespace {
 
 // One sample for each kind of request.
 std::function<std::vector<Sample>()> ByKind(const Admission* admission,
-                                            double (*figure)(const Admission&, RequestKind)) {
-  return [admission, figure] {
+                                            double (*value_of)(const Admission&, RequestKind)) {
+  return [admission, value_of] {
     std::vector<Sample> samples;
     for (size_t i = 0; i < kRequestKinds; ++i) {
       const auto kind = static_cast<RequestKind>(i);
       samples.push_back({.label_values = {std::string(RequestKindName(kind))},
-                         .value = figure(*admission, kind)});
+                         .value = value_of(*admission, kind)});
     }
     return samples;
   };
@@ -39,9 +39,9 @@ std::vector<std::shared_ptr<void>> AddAdmissionMetrics(MetricsRegistry& registry
                                                        const Admission* admission) {
   std::vector<std::shared_ptr<void>> handles;
   const auto by_kind = [&](const char* name, const char* help,
-                           double (*figure)(const Admission&, RequestKind)) {
+                           double (*value_of)(const Admission&, RequestKind)) {
     handles.push_back(registry.AddCollector({.name = name, .help = help, .labels = {"kind"}},
-                                            "gauge", ByKind(admission, figure)));
+                                            "gauge", ByKind(admission, value_of)));
   };
   by_kind("quorate_requests_inflight", "Requests being served or answered.",
           [](const Admission& from, RequestKind kind) {
@@ -64,10 +64,10 @@ std::vector<std::shared_ptr<void>> AddAdmissionMetrics(MetricsRegistry& registry
        .help = "Requests refused because the node is full or short of memory.",
        .labels = {"kind", "reason"}},
       "counter", [admission] { return Refusals(*admission); }));
-  const auto gauge = [&](const char* name, const char* help, double (*figure)(const Admission&)) {
+  const auto gauge = [&](const char* name, const char* help, double (*value_of)(const Admission&)) {
     handles.push_back(
-        registry.AddCollector({.name = name, .help = help}, "gauge", [admission, figure] {
-          return std::vector<Sample>{{.label_values = {}, .value = figure(*admission)}};
+        registry.AddCollector({.name = name, .help = help}, "gauge", [admission, value_of] {
+          return std::vector<Sample>{{.label_values = {}, .value = value_of(*admission)}};
         }));
   };
   gauge("quorate_memory_bytes", "Memory that the process holds.",

@@ -9,15 +9,15 @@
 
 namespace quorate {
 
-std::shared_ptr<const internal::v1::Caller> CallerOf(Credentials shown) {
+std::shared_ptr<const internal::v1::Caller> CallerOf(Credentials credentials) {
   constexpr std::string_view kScheme = "Bearer ";
   constexpr size_t kNameBytesMax = 256;
   auto caller = std::make_shared<internal::v1::Caller>();
-  caller->set_address(std::move(shown.address));
-  caller->set_plaintext(!shown.has_tls);
-  caller->set_certificate_name(shown.certificate_name.substr(0, kNameBytesMax));
-  caller->set_has_token(shown.authorization.has_value());
-  const std::string_view header = shown.authorization.value_or("");
+  caller->set_address(std::move(credentials.address));
+  caller->set_plaintext(!credentials.has_tls);
+  caller->set_certificate_name(credentials.certificate_name.substr(0, kNameBytesMax));
+  caller->set_has_token(credentials.authorization.has_value());
+  const std::string_view header = credentials.authorization.value_or("");
   if (header.size() > kScheme.size() &&
       strncasecmp(header.data(), kScheme.data(), kScheme.size()) == 0) {
     const std::string_view token = header.substr(kScheme.size());

@@ -19,7 +19,7 @@ struct Credentials {
 };
 
 // The Caller keeps only a token's hash and user name, never the token.
-[[nodiscard]] std::shared_ptr<const internal::v1::Caller> CallerOf(Credentials shown);
+[[nodiscard]] std::shared_ptr<const internal::v1::Caller> CallerOf(Credentials credentials);
 
 }  // namespace quorate
 

@@ -42,11 +42,11 @@ class FakeWatches : public WatchService {
   // Waits for a question. Whoever lets go of it drops it.
   Reply<kv::v1::WatchResponse> TakeQuestion() {
     MutexLock lock(&mutex_);
-    while (questions_.empty()) {
+    while (requests_.empty()) {
       changed_.Wait(&mutex_);
     }
-    Reply<kv::v1::WatchResponse> reply = std::move(questions_.front());
-    questions_.pop_front();
+    Reply<kv::v1::WatchResponse> reply = std::move(requests_.front());
+    requests_.pop_front();
     return reply;
   }
   void Answer(Message message) { TakeQuestion()(std::move(message)); }
@@ -94,7 +94,7 @@ class FakeWatches : public WatchService {
       MutexLock lock(&mutex_);
       message = at_once_;
       if (message == nullptr) {
-        questions_.push_back(std::move(reply));
+        requests_.push_back(std::move(reply));
         changed_.NotifyAll();
         return;
       }
@@ -108,7 +108,7 @@ class FakeWatches : public WatchService {
   size_t streams_ ABSL_GUARDED_BY(mutex_) = 0;
   kv::v1::WatchRequest last_request_ ABSL_GUARDED_BY(mutex_);
   std::shared_ptr<const kv::v1::WatchResponse> at_once_ ABSL_GUARDED_BY(mutex_);
-  std::deque<Reply<kv::v1::WatchResponse>> questions_ ABSL_GUARDED_BY(mutex_);
+  std::deque<Reply<kv::v1::WatchResponse>> requests_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace quorate

@@ -90,7 +90,7 @@ class GrpcUnaryCall final : public GrpcIncomingCall, public PendingWrites::Write
     stream_.Finish(*answer, grpc::Status::OK, this);
   }
 
-  void CutOff() override { BreakOffUnread(server_context_); }
+  void CutOff() override { CancelUnread(server_context_); }
 
   [[nodiscard]] bool writes() const { return method_->writes; }
 

@@ -51,17 +51,17 @@ std::shared_ptr<const internal::v1::Caller> CallerOf(const grpc::ServerContext& 
     const std::vector<grpc::string_ref> values = auth->FindPropertyValues(name);
     return values.size() == 1 ? std::string(values[0].begin(), values[0].end()) : "";
   };
-  Credentials shown{.address = server_context.peer(),
-                    .has_tls = property(GRPC_TRANSPORT_SECURITY_TYPE_PROPERTY_NAME) ==
-                               GRPC_SSL_TRANSPORT_SECURITY_TYPE};
-  if (shown.has_tls) {
-    shown.certificate_name = CertificateNameOf(server_context);
+  Credentials credentials{.address = server_context.peer(),
+                          .has_tls = property(GRPC_TRANSPORT_SECURITY_TYPE_PROPERTY_NAME) ==
+                                     GRPC_SSL_TRANSPORT_SECURITY_TYPE};
+  if (credentials.has_tls) {
+    credentials.certificate_name = CertificateNameOf(server_context);
   }
   const auto& metadata = server_context.client_metadata();
   if (const auto found = metadata.find("authorization"); found != metadata.end()) {
-    shown.authorization.emplace(found->second.data(), found->second.size());
+    credentials.authorization.emplace(found->second.data(), found->second.size());
   }
-  return CallerOf(std::move(shown));
+  return CallerOf(std::move(credentials));
 }
 
 CallContext MakeCallContext(const grpc::ServerContext& server_context,
@@ -82,7 +82,7 @@ absl::Status DroppedReplyError(bool writes) {
                    "the node is stopping and did not finish this request");
 }
 
-void BreakOffUnread(grpc::ServerContext& server_context) {
+void CancelUnread(grpc::ServerContext& server_context) {
   grpc_call_cancel_with_status(server_context.c_call(), GRPC_STATUS_RESOURCE_EXHAUSTED,
                                "the answer was not read for too long and was dropped; read faster, "
                                "or ask for less at a time",

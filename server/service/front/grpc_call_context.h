@@ -52,7 +52,7 @@ absl::Status DroppedReplyError(bool writes);
 
 // Cancels a call whose client is not reading with RESOURCE_EXHAUSTED, and drops the unsent data.
 // The status bypasses flow control, but carries no ErrorDetail.
-void BreakOffUnread(grpc::ServerContext& server_context);
+void CancelUnread(grpc::ServerContext& server_context);
 
 }  // namespace quorate
 

@@ -177,7 +177,7 @@ TEST_F(GrpcLoopTest, QuestionsToReflectionAreBounded) {
   context.set_deadline(std::chrono::system_clock::now() + kPatience);
   const auto stream = stub->ServerReflectionInfo(&context);
   GrpcReflection::Request question;
-  question.set_file_containing_symbol(std::string(GrpcReflection::kQuestionBytesMax, 'x'));
+  question.set_file_containing_symbol(std::string(GrpcReflection::kRequestBytesMax, 'x'));
   stream->Write(question);
   GrpcReflection::Response answer;
   EXPECT_FALSE(stream->Read(&answer));

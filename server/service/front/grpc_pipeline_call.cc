@@ -226,7 +226,7 @@ void GrpcPipelineCall::OnRead(bool ok) {
   if (!ok || !valid.ok()) {
     // If !ok, the client has half-closed or is gone.
     End(ok ? valid : absl::OkStatus());
-    LetGoIfOver();  // it may have ended while this was read
+    ReleaseIfFinished();  // it may have ended while this was read
     return;
   }
   last_used_.store(environment_.clock->Now());
@@ -240,7 +240,7 @@ void GrpcPipelineCall::OnRead(bool ok) {
   // Read after the turns that this message caused, since starting a read sends a packet.
   LentThread::Afterwards([self = shared_from_this()] {
     self->ReadNext();
-    self->LetGoIfOver();  // as above
+    self->ReleaseIfFinished();  // as above
   });
 }
 
@@ -387,10 +387,10 @@ void GrpcPipelineCall::OnFinished(bool /*ok*/) {
     MutexLock lock(&mutex_);
     over_ = true;
   }
-  LetGoIfOver();
+  ReleaseIfFinished();
 }
 
-void GrpcPipelineCall::LetGoIfOver() {
+void GrpcPipelineCall::ReleaseIfFinished() {
   MutexLock lock(&mutex_);
   if (over_ && !reading_) {
     self_.reset();  // the event's handler holds it still

@@ -71,7 +71,7 @@ class GrpcPipelineCall final : public std::enable_shared_from_this<GrpcPipelineC
   // Asks the client to end the stream.
   void AskToClose() ABSL_LOCKS_EXCLUDED(mutex_);
   [[nodiscard]] MonotonicTime last_used() const { return last_used_.load(); }
-  void CutOff() override { BreakOffUnread(server_context_); }
+  void CutOff() override { CancelUnread(server_context_); }
 
  private:
   struct Event final : GrpcTag {
@@ -111,7 +111,7 @@ class GrpcPipelineCall final : public std::enable_shared_from_this<GrpcPipelineC
   // Stops serving new operations. The stream ends with `status` once none is open.
   void End(const absl::Status& status) ABSL_LOCKS_EXCLUDED(mutex_);
   void FinishIfDone() ABSL_LOCKS_EXCLUDED(mutex_);
-  void LetGoIfOver() ABSL_LOCKS_EXCLUDED(mutex_);
+  void ReleaseIfFinished() ABSL_LOCKS_EXCLUDED(mutex_);
 
   GrpcPipelines* const pipelines_;
   const GrpcCallEnvironment environment_;

@@ -64,7 +64,7 @@ class GrpcReflection::Stream final : public GrpcTag {
           Finish(grpc::Status::OK);
           return;
         }
-        if (request_.ByteSizeLong() > kQuestionBytesMax || ++questions_ > kQuestionsMax) {
+        if (request_.ByteSizeLong() > kRequestBytesMax || ++requests_ > kRequestsMax) {
           Finish(
               {grpc::StatusCode::RESOURCE_EXHAUSTED, "reflection requests too large or too many"});
           return;
@@ -112,7 +112,7 @@ class GrpcReflection::Stream final : public GrpcTag {
   grpc::ServerContext context_;
   grpc::ServerAsyncReaderWriter<Response, Request> stream_;
   Request request_;
-  int questions_ = 0;
+  int requests_ = 0;
   Phase phase_ = Phase::kAccepting;
 };
 

@@ -20,8 +20,8 @@ class GrpcReflection {
   // Further concurrent streams are rejected.
   static constexpr size_t kStreamsMax = 64;
   // A stream ends when it exceeds either limit.
-  static constexpr size_t kQuestionBytesMax = 4096;
-  static constexpr int kQuestionsMax = 1000;
+  static constexpr size_t kRequestBytesMax = 4096;
+  static constexpr int kRequestsMax = 1000;
 
   // `services` are the full names to list.
   explicit GrpcReflection(std::vector<std::string> services) : services_(std::move(services)) {}

@@ -32,7 +32,7 @@ class GrpcScanCall final : public GrpcIncomingCall, public PendingWrites::Write 
  public:
   static void Accept(const GrpcScanMethod* method, const GrpcCallEnvironment& environment);
 
-  void CutOff() override { BreakOffUnread(server_context_); }
+  void CutOff() override { CancelUnread(server_context_); }
 
   // GrpcReplyOnce calls this, on any thread.
   void Reply(absl::StatusOr<kv::v1::ScanResponse> page);

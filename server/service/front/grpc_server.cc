@@ -170,7 +170,7 @@ class GrpcServerImpl final : public GrpcServer {
   PendingWrites writes_;
   PendingWrites watch_writes_;
   MonotonicTime memory_returned_{};
-  MonotonicTime pipelines_looked_at_{};
+  MonotonicTime pipelines_checked_at_{};
   uint64_t requests_seen_ = 0;
   std::atomic<uint64_t> unread_answers_{0};
   RequestMetrics metrics_;
@@ -276,8 +276,8 @@ Duration GrpcServerImpl::Tick() {
     memory_returned_ = now;
     options_.return_memory();
   }
-  if (now - pipelines_looked_at_ >= kPipelinesInterval) {
-    pipelines_looked_at_ = now;
+  if (now - pipelines_checked_at_ >= kPipelinesInterval) {
+    pipelines_checked_at_ = now;
     // gRPC ends no idle connection while a stream is open on it.
     pipelines_.CloseUnused(now - std::chrono::milliseconds(kConnectionIdleMs));
   }

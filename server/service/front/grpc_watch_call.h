@@ -25,7 +25,7 @@ class GrpcWatchCall final : public GrpcIncomingCall, public PendingWrites::Write
  public:
   static void Accept(const GrpcWatchMethod* method, const GrpcCallEnvironment& environment);
 
-  void CutOff() override { BreakOffUnread(server_context_); }
+  void CutOff() override { CancelUnread(server_context_); }
 
  private:
   // Completes when an accepted call ends. Another thread may see it before the accept event.

@@ -40,10 +40,10 @@ std::string PeerOfDescriptor(int descriptor) {
 }  // namespace
 
 HttpConnection::HttpConnection(int descriptor, const Clock* clock,
-                               std::function<HttpTimeouts()> patience, HttpPort port)
+                               std::function<HttpTimeouts()> timeouts, HttpPort port)
     : descriptor_(descriptor),
       clock_(clock),
-      patience_(std::move(patience)),
+      timeouts_(std::move(timeouts)),
       peer_(PeerOfDescriptor(descriptor)),
       port_(port),
       knows_kind_(ModeOf(port.tls) == TlsMode::kOff) {
@@ -132,7 +132,7 @@ size_t HttpConnection::Read(char* into, size_t bytes_max) {
   while (taken_ == received_.size()) {
     received_.clear();
     taken_ = 0;
-    const bool is_over = patience_().behind_max == Duration::zero();
+    const bool is_over = timeouts_().behind_max == Duration::zero();
     if (is_over || !Fill() || (received_.empty() && !Await(POLLIN))) {
       return 0;
     }
@@ -173,21 +173,21 @@ bool HttpConnection::Send(std::string_view bytes) {
 // Returns after one interval at the latest, ready or not: the kernel calls a connection writable
 // only when a third of its buffer is free, which for a slow reader is late.
 bool HttpConnection::Await(int16_t events) {
-  if (behind_ >= patience_().behind_max) {
+  if (behind_ >= timeouts_().behind_max) {
     return false;
   }
   const MonotonicTime begun = clock_->Now();
   pollfd wait{.fd = descriptor_, .events = events, .revents = 0};
-  poll(&wait, 1, static_cast<int>(kHttpLookInterval / std::chrono::milliseconds(1)));
+  poll(&wait, 1, static_cast<int>(kHttpPollInterval / std::chrono::milliseconds(1)));
   // Oversleeping is this machine's fault, and does not count against the client.
-  behind_ += std::min<Duration>(clock_->Now() - begun, kHttpLookInterval);
+  behind_ += std::min<Duration>(clock_->Now() - begun, kHttpPollInterval);
   return true;
 }
 
 void HttpConnection::Credit(size_t bytes) {
   if (behind_ > Duration::zero()) {
     const std::chrono::microseconds earned(
-        static_cast<int64_t>(uint64_t{1'000'000} * bytes / patience_().bytes_per_second));
+        static_cast<int64_t>(uint64_t{1'000'000} * bytes / timeouts_().bytes_per_second));
     behind_ -= std::min<Duration>(earned, behind_);
   }
 }
@@ -197,13 +197,13 @@ bool HttpConnection::LacksTls() const {
 }
 
 std::shared_ptr<const internal::v1::Caller> HttpConnection::CallerWith(const HttpHead& head) const {
-  Credentials shown{.address = peer_,
-                    .has_tls = tls_ != nullptr,
-                    .certificate_name = tls_ == nullptr ? "" : tls_->ClientName()};
+  Credentials credentials{.address = peer_,
+                          .has_tls = tls_ != nullptr,
+                          .certificate_name = tls_ == nullptr ? "" : tls_->ClientName()};
   if (const std::string* const header = head.Header("authorization")) {
-    shown.authorization = *header;
+    credentials.authorization = *header;
   }
-  return CallerOf(std::move(shown));
+  return CallerOf(std::move(credentials));
 }
 
 bool HttpConnection::ClientIsGone() const {

@@ -24,7 +24,7 @@ class TlsSocket;
 struct HttpHead;
 
 // How often a blocked thread checks whether it should keep waiting.
-inline constexpr Duration kHttpLookInterval = std::chrono::milliseconds(100);
+inline constexpr Duration kHttpPollInterval = std::chrono::milliseconds(100);
 
 // A client may lag `behind_max` behind the rate `bytes_per_second`. With a timeout per wait, a
 // client that trickles bytes could hold its thread for ever.
@@ -45,7 +45,7 @@ struct HttpPort {
 class HttpConnection {
  public:
   // `descriptor` must be non-blocking. `timeouts` is called repeatedly during a wait.
-  HttpConnection(int descriptor, const Clock* clock, std::function<HttpTimeouts()> patience,
+  HttpConnection(int descriptor, const Clock* clock, std::function<HttpTimeouts()> timeouts,
                  HttpPort port = {});
   ~HttpConnection();
   HttpConnection(const HttpConnection&) = delete;
@@ -91,7 +91,7 @@ class HttpConnection {
 
   const int descriptor_;
   const Clock* const clock_;
-  const std::function<HttpTimeouts()> patience_;
+  const std::function<HttpTimeouts()> timeouts_;
   const std::string peer_;
   const HttpPort port_;
   bool knows_kind_;                 // TLS or plaintext has been detected

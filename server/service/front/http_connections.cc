@@ -13,7 +13,7 @@ namespace quorate {
 namespace {
 
 constexpr size_t kSlowBytesPerSecond = size_t{16} << 10;
-constexpr HttpTimeouts kCrowdedPatience{.behind_max = std::chrono::seconds(2),
+constexpr HttpTimeouts kCrowdedTimeouts{.behind_max = std::chrono::seconds(2),
                                         .bytes_per_second = size_t{1} << 20};
 // The acceptor learns late which connections have ended, and short ones come by thousands. This
 // bounds its list; what bounds connections is in Take.
@@ -55,9 +55,9 @@ HttpConnections::~HttpConnections() {
   }
 }
 
-void HttpConnections::Start(Serve serve, std::function<bool()> short_of_room) {
+void HttpConnections::Start(Serve serve, std::function<bool()> under_pressure) {
   serve_ = std::move(serve);
-  short_of_room_ = std::move(short_of_room);
+  under_pressure_ = std::move(under_pressure);
   pool_ = std::make_unique<httplib::ThreadPool>(limits_.threads + 1);
   pool_->enqueue([this] { Watch(); });
   acceptor_->Start([this](int /*listener*/, int descriptor) { Take(descriptor); });
@@ -80,22 +80,22 @@ void HttpConnections::Drain(Duration grace) {
   }
 }
 
-HttpTimeouts HttpConnections::AttemptTimeouts() const {
-  HttpTimeouts patience{.behind_max = limits_.client_timeout,
+HttpTimeouts HttpConnections::CurrentTimeouts() const {
+  HttpTimeouts timeouts{.behind_max = limits_.client_timeout,
                         .bytes_per_second = kSlowBytesPerSecond};
-  if (busy_.load() > limits_.threads || short_of_room_()) {
-    patience = {.behind_max = std::min(patience.behind_max, kCrowdedPatience.behind_max),
-                .bytes_per_second = kCrowdedPatience.bytes_per_second};
+  if (busy_.load() > limits_.threads || under_pressure_()) {
+    timeouts = {.behind_max = std::min(timeouts.behind_max, kCrowdedTimeouts.behind_max),
+                .bytes_per_second = kCrowdedTimeouts.bytes_per_second};
   }
   if (IsOver()) {
-    patience.behind_max = Duration::zero();
+    timeouts.behind_max = Duration::zero();
   }
-  return patience;
+  return timeouts;
 }
 
 void HttpConnections::Take(int descriptor) {
   auto connection = std::make_shared<HttpConnection>(
-      descriptor, clock_, [this] { return AttemptTimeouts(); }, port_);
+      descriptor, clock_, [this] { return CurrentTimeouts(); }, port_);
   const HttpConnection::Arrival arrival = connection->Receive();
   MutexLock lock(&mutex_);
   if (idle_.size() + busy_.load() >= limits_.connections_max) {
@@ -178,7 +178,7 @@ void HttpConnections::Place(Connection connection, HttpConnection::Arrival arriv
   }
 }
 
-HttpConnections::Connection HttpConnections::Remove(IdleOnes::iterator idle) {
+HttpConnections::Connection HttpConnections::Remove(IdleMap::iterator idle) {
   Connection connection = std::move(idle->second.connection);
   idle_.erase(idle);
   epoll_ctl(epoll_, EPOLL_CTL_DEL, connection->descriptor(), nullptr);

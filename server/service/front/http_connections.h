@@ -48,7 +48,7 @@ class HttpConnections {
 
   [[nodiscard]] int port() const { return acceptor_->port(); }
   // Call it once. Timeouts shrink while `under_pressure` is true or requests wait for a thread.
-  void Start(Serve serve, std::function<bool()> short_of_room);
+  void Start(Serve serve, std::function<bool()> under_pressure);
   // Closes the port and waits for all requests, giving clients at most `grace`. It is idempotent.
   void Drain(Duration grace) ABSL_LOCKS_EXCLUDED(mutex_);
 
@@ -63,10 +63,10 @@ class HttpConnections {
     MonotonicTime until;
   };
   // The keys increase, so the oldest connection comes first.
-  using IdleOnes = std::map<uint64_t, Idle>;
+  using IdleMap = std::map<uint64_t, Idle>;
 
   HttpConnections(const HttpConnectionLimits& limits, const Clock* clock, HttpPort port);
-  [[nodiscard]] HttpTimeouts AttemptTimeouts() const;
+  [[nodiscard]] HttpTimeouts CurrentTimeouts() const;
   void Take(int descriptor) ABSL_LOCKS_EXCLUDED(mutex_);
   void Watch() ABSL_LOCKS_EXCLUDED(mutex_);
   void ReceiveOf(uint64_t number) ABSL_LOCKS_EXCLUDED(mutex_);
@@ -74,7 +74,7 @@ class HttpConnections {
   // Hands the connection to a worker, marks it idle, or closes it.
   void Place(Connection connection, HttpConnection::Arrival arrival)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  Connection Remove(IdleOnes::iterator idle) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  Connection Remove(IdleMap::iterator idle) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const HttpConnectionLimits limits_;
   const Clock* const clock_;
@@ -83,14 +83,14 @@ class HttpConnections {
   const int wake_;  // an eventfd that Drain signals
   std::unique_ptr<GrpcAcceptor> acceptor_;
   Serve serve_;
-  std::function<bool()> short_of_room_;
+  std::function<bool()> under_pressure_;
   std::unique_ptr<httplib::ThreadPool> pool_;
   MonotonicTime over_at_{};  // set before draining_
   std::atomic<bool> draining_{false};
   std::atomic<size_t> busy_{0};  // connections that have or await a worker
 
   Mutex mutex_;
-  IdleOnes idle_ ABSL_GUARDED_BY(mutex_);
+  IdleMap idle_ ABSL_GUARDED_BY(mutex_);
   uint64_t last_number_ ABSL_GUARDED_BY(mutex_) = 0;
 };
 

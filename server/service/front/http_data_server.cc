@@ -44,7 +44,7 @@ absl::Status ClientLeft(bool maybe_done) {
 }
 
 // Applies the rule of GrpcScanCall::Charge to a scan whose `own` bytes are already counted.
-absl::Status CheckRoomForPage(Admission* admission, size_t own) {
+absl::Status CheckPageFits(Admission* admission, size_t own) {
   const size_t most = admission->BoundOf(RequestKind::kScan).bytes_max;
   const size_t all = admission->UsageOf(RequestKind::kScan).bytes;
   if (all <= most || all < own + most / kPageAlonePart) {
@@ -71,31 +71,31 @@ struct DataPort {
   std::unique_ptr<HttpWatches> watches;
 
   Mutex mutex;
-  CondVar flight_ended;
-  size_t flights ABSL_GUARDED_BY(mutex) = 0;
+  CondVar call_ended;
+  size_t pending_calls ABSL_GUARDED_BY(mutex) = 0;
 };
 
 // One call of the service. Shared by the thread that asks and the service's reply, for either may
 // leave first; what the CallContext points to lives until both have.
 template <class Request, class Response>
-class Flight {
+class ServiceCall {
  public:
   static constexpr bool kScans = std::is_same_v<Request, kv::v1::ScanRequest>;
   static constexpr bool kWrites = kMethodOf<Request>.writes();
 
-  Flight(DataPort* port, RequestMethodMetrics* metrics, Request request, std::string peer)
+  ServiceCall(DataPort* port, RequestMethodMetrics* metrics, Request request, std::string peer)
       : port_(port), metrics_(metrics), request_(std::move(request)), peer_(std::move(peer)) {
     MutexLock lock(&port_->mutex);
-    ++port_->flights;
+    ++port_->pending_calls;
   }
-  ~Flight() {
+  ~ServiceCall() {
     ticket_.reset();  // while the server, and so the admission, is still there
     MutexLock lock(&port_->mutex);
-    --port_->flights;
-    port_->flight_ended.NotifyAll();
+    --port_->pending_calls;
+    port_->call_ended.NotifyAll();
   }
-  Flight(const Flight&) = delete;
-  Flight& operator=(const Flight&) = delete;
+  ServiceCall(const ServiceCall&) = delete;
+  ServiceCall& operator=(const ServiceCall&) = delete;
 
   Request& request() { return request_; }
 
@@ -135,7 +135,7 @@ class Flight {
       {
         MutexLock lock(&mutex_);
         if (!ended_) {
-          has_ended_.WaitFor(&mutex_, kHttpLookInterval);
+          has_ended_.WaitFor(&mutex_, kHttpPollInterval);
         }
         if (ended_) {
           return std::move(answer_);
@@ -165,23 +165,23 @@ class Flight {
 
 // Ends a ServiceCall exactly once, even if the service drops the reply.
 template <class Request, class Response>
-class FlightReply {
+class ServiceCallReply {
  public:
-  using Own = Flight<Request, Response>;
-  explicit FlightReply(std::shared_ptr<Own> flight) : flight_(std::move(flight)) {}
-  FlightReply(FlightReply&&) noexcept = default;
-  FlightReply& operator=(FlightReply&&) = delete;
-  ~FlightReply() {
-    if (flight_ != nullptr) {
-      flight_->End(NodeStops(Own::kWrites));
+  using Own = ServiceCall<Request, Response>;
+  explicit ServiceCallReply(std::shared_ptr<Own> pending) : pending_(std::move(pending)) {}
+  ServiceCallReply(ServiceCallReply&&) noexcept = default;
+  ServiceCallReply& operator=(ServiceCallReply&&) = delete;
+  ~ServiceCallReply() {
+    if (pending_ != nullptr) {
+      pending_->End(NodeStops(Own::kWrites));
     }
   }
   void operator()(absl::StatusOr<Response> answer) {
-    std::exchange(flight_, nullptr)->End(std::move(answer));
+    std::exchange(pending_, nullptr)->End(std::move(answer));
   }
 
  private:
-  std::shared_ptr<Own> flight_;
+  std::shared_ptr<Own> pending_;
 };
 
 // One request on its thread, from its head until its answer has left.
@@ -245,68 +245,69 @@ class DataCall {
   }
 
   template <class Response, class Request>
-  std::shared_ptr<Flight<Request, Response>> NewFlight(RequestMethodMetrics* metrics,
-                                                       const Request& request) {
-    auto flight =
-        std::make_shared<Flight<Request, Response>>(port_, metrics, request, connection_->peer());
-    held_ = flight;
-    return flight;
+  std::shared_ptr<ServiceCall<Request, Response>> NewServiceCall(RequestMethodMetrics* metrics,
+                                                                 const Request& request) {
+    auto pending = std::make_shared<ServiceCall<Request, Response>>(port_, metrics, request,
+                                                                    connection_->peer());
+    held_ = pending;
+    return pending;
   }
 
   // With an error in `allowed` the service is not asked, and the request is counted as refused.
   template <class Request, class Response>
-  absl::StatusOr<Response> Ask(const std::shared_ptr<Flight<Request, Response>>& flight,
+  absl::StatusOr<Response> Ask(const std::shared_ptr<ServiceCall<Request, Response>>& pending,
                                absl::Status allowed) {
     const MonotonicTime now = port_->clock->Now();
     if (port_->connections->draining()) {
       allowed.Update(NodeStops(/*maybe_done=*/false));
-    } else if (now - begun_ >= kHttpLookInterval && connection_->ClientIsGone()) {
+    } else if (now - begun_ >= kHttpPollInterval && connection_->ClientIsGone()) {
       allowed.Update(ClientLeft(/*maybe_done=*/false));
     }
     // Without a timeout a scan may take any time, and each of its pages as long as a get.
     const MonotonicTime from = is_scanning_ && !request_.timeout ? now : begun_;
-    CallContext context = flight->Begin(from + request_.timeout.value_or(kTimeoutDefault));
+    CallContext context = pending->Begin(from + request_.timeout.value_or(kTimeoutDefault));
     context.caller = connection_->CallerWith(*head_);
     if (context.deadline <= now) {
       allowed.Update(EndedEarly(kv::v1::REASON_DEADLINE, /*maybe_done=*/false,
                                 "the timeout passed while the request was queued"));
     }
     if (allowed.ok()) {
-      port_->service->Call(context, flight->request(), FlightReply<Request, Response>(flight));
+      port_->service->Call(context, pending->request(),
+                           ServiceCallReply<Request, Response>(pending));
     } else {
-      flight->End(std::move(allowed));
+      pending->End(std::move(allowed));
     }
-    return flight->Await(*connection_);
+    return pending->Await(*connection_);
   }
 
   HttpAnswer Get(const kv::v1::GetRequest& get) {
-    const auto flight = NewFlight<kv::v1::GetResponse>(port_->gets, get);
-    auto response = Ask(flight, flight->Admit(get.ByteSizeLong()));
+    const auto pending = NewServiceCall<kv::v1::GetResponse>(port_->gets, get);
+    auto response = Ask(pending, pending->Admit(get.ByteSizeLong()));
     if (!response.ok()) {
       return HttpErrorAnswer(response.status(), /*writes=*/false);
     }
     HttpAnswer answer = HttpGetAnswer(request_.conditions, *std::move(response));
-    flight->Answered(answer.body.size());
+    pending->Answered(answer.body.size());
     return answer;
   }
 
   absl::Status ReadValue(const HttpBodyReader& body,
-                         Flight<kv::v1::PutRequest, kv::v1::PutResponse>* flight) {
-    const size_t other_bytes = flight->request().ByteSizeLong();
+                         ServiceCall<kv::v1::PutRequest, kv::v1::PutResponse>* pending) {
+    const size_t other_bytes = pending->request().ByteSizeLong();
     const size_t most = head_->chunked ? SIZE_MAX : head_->content_length;
     size_t admitted = std::min(kFirstBodyBytes, most);
-    absl::Status status = flight->Admit(other_bytes + admitted);
+    absl::Status status = pending->Admit(other_bytes + admitted);
     if (!status.ok() || !head_->has_body()) {
       return status;
     }
-    std::string& value = *flight->request().mutable_value();
+    std::string& value = *pending->request().mutable_value();
     const MonotonicTime reading_from = port_->clock->Now();
     const bool whole = body([&](std::string_view piece) {
       const size_t bytes = value.size() + piece.size();
       status = CheckHttpBodyBytes(bytes);
       if (status.ok() && bytes > admitted) {
         admitted = std::min(std::max(bytes, 2 * admitted), most);
-        status = flight->Admit(other_bytes + admitted);
+        status = pending->Admit(other_bytes + admitted);
       }
       if (status.ok()) {
         value += piece;
@@ -325,29 +326,29 @@ class DataCall {
   }
 
   HttpAnswer Put(const kv::v1::PutRequest& put, const HttpBodyReader& body) {
-    const auto flight = NewFlight<kv::v1::PutResponse>(port_->puts, put);
+    const auto pending = NewServiceCall<kv::v1::PutResponse>(port_->puts, put);
     // Check the caller first, or an unauthorized body would take capacity from other writes.
     CallContext caller;
     caller.caller = connection_->CallerWith(*head_);
     absl::Status allowed = port_->service->CheckPutCaller(caller, put);
     if (allowed.ok()) {
-      allowed = ReadValue(body, flight.get());
+      allowed = ReadValue(body, pending.get());
     }
-    const auto response = Ask(flight, std::move(allowed));
+    const auto response = Ask(pending, std::move(allowed));
     return response.ok() ? HttpPutAnswer(request_.conditions, *response)
                          : HttpErrorAnswer(response.status(), /*writes=*/true);
   }
 
   HttpAnswer Delete(const kv::v1::DeleteRequest& remove) {
-    const auto flight = NewFlight<kv::v1::DeleteResponse>(port_->deletes, remove);
-    const auto response = Ask(flight, flight->Admit(remove.ByteSizeLong()));
+    const auto pending = NewServiceCall<kv::v1::DeleteResponse>(port_->deletes, remove);
+    const auto response = Ask(pending, pending->Admit(remove.ByteSizeLong()));
     return response.ok() ? HttpDeleteAnswer(*response)
                          : HttpErrorAnswer(response.status(), /*writes=*/true);
   }
 
   HttpAnswer Touch(const kv::v1::TouchRequest& touch) {
-    const auto flight = NewFlight<kv::v1::TouchResponse>(port_->touches, touch);
-    const auto response = Ask(flight, flight->Admit(touch.ByteSizeLong()));
+    const auto pending = NewServiceCall<kv::v1::TouchResponse>(port_->touches, touch);
+    const auto response = Ask(pending, pending->Admit(touch.ByteSizeLong()));
     const auto detail = DetailOf(response.status());
     if (!touch.has_ttl_ms() && detail && detail->field() == "ttl_ms") {  // in this port's words
       return HttpErrorAnswer(
@@ -378,19 +379,19 @@ class DataCall {
 
   absl::StatusOr<HttpPiece> NextPage() {
     auto& scan = std::get<kv::v1::ScanRequest>(request_.call);
-    const auto flight = NewFlight<kv::v1::ScanResponse>(port_->pages, scan);
+    const auto pending = NewServiceCall<kv::v1::ScanResponse>(port_->pages, scan);
     absl::Status allowed = TakeScanThread();
     if (allowed.ok()) {
-      allowed = flight->Admit(scan.ByteSizeLong());
+      allowed = pending->Admit(scan.ByteSizeLong());
     }
-    const auto page = Ask(flight, std::move(allowed));
+    const auto page = Ask(pending, std::move(allowed));
     if (!page.ok()) {
       return page.status();
     }
     HttpPiece piece{.bytes = HttpScanLines(*page, scan.keys_only())};
-    flight->Answered(piece.bytes.size());
+    pending->Answered(piece.bytes.size());
     const size_t own = scan.ByteSizeLong() + piece.bytes.size();
-    if (absl::Status room = CheckRoomForPage(port_->admission, own); !room.ok()) {
+    if (absl::Status room = CheckPageFits(port_->admission, own); !room.ok()) {
       held_.reset();
       return room;
     }
@@ -419,7 +420,7 @@ class DataCall {
     }
     auto page = NextPage();
     if (!page.ok()) {
-      return {.bytes = HttpScanErrorLine(page.status()), .then = HttpPiece::Then::kBrokeOff};
+      return {.bytes = HttpScanErrorLine(page.status()), .then = HttpPiece::Then::kAborted};
     }
     return *std::move(page);
   }
@@ -448,8 +449,8 @@ class HttpDataServerImpl final : public HttpDataServer {
   ~HttpDataServerImpl() override {
     Drain(Duration::zero());
     MutexLock lock(&port_.mutex);
-    while (port_.flights != 0) {
-      port_.flight_ended.Wait(&port_.mutex);
+    while (port_.pending_calls != 0) {
+      port_.call_ended.Wait(&port_.mutex);
     }
   }
 

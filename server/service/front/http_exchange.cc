@@ -79,7 +79,7 @@ bool WritePieces(HttpConnection* connection, const std::function<HttpPiece()>& n
     if (piece.then == HttpPiece::Then::kEnded) {
       return connection->Write("0\r\n\r\n");
     }
-    if (!connection->Flush() || piece.then == HttpPiece::Then::kBrokeOff) {
+    if (!connection->Flush() || piece.then == HttpPiece::Then::kAborted) {
       return false;
     }
   }

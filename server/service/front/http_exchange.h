@@ -19,7 +19,7 @@ using HttpBodyReader = std::function<bool(const std::function<bool(std::string_v
 // One piece of a streamed response.
 struct HttpPiece {
   // kAborted omits the final chunk, which tells the client that the response is incomplete.
-  enum class Then : uint8_t { kMore, kEnded, kBrokeOff };
+  enum class Then : uint8_t { kMore, kEnded, kAborted };
   std::string bytes;
   Then then = Then::kEnded;
 };

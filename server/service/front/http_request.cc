@@ -338,7 +338,7 @@ void TakeHeaderParameters(bool reads, QueryParameters* query, kv::v1::RequestHea
 }
 
 // Returns the first byte string after all with this prefix, or an empty one if there is none.
-std::string BehindAllWith(std::string prefix) {
+std::string PrefixSuccessor(std::string prefix) {
   prefix.erase(prefix.find_last_not_of('\xff') + 1);
   if (!prefix.empty()) {
     ++prefix.back();
@@ -348,17 +348,17 @@ std::string BehindAllWith(std::string prefix) {
 
 // A key instead of a page token: it is what a reader has in hand wherever its stream broke off.
 // A hash tag in the prefix cannot become the routing key here: a keyspace may route by whole keys.
-void GoOnAfter(const std::string& key, kv::v1::ScanRequest* scan) {
+void ResumeAfter(const std::string& key, kv::v1::ScanRequest* scan) {
   if (!scan->prefix().empty()) {
     scan->set_begin(scan->prefix());
-    scan->set_end(BehindAllWith(scan->prefix()));
+    scan->set_end(PrefixSuccessor(scan->prefix()));
     scan->clear_prefix();
   }
   if (scan->reverse()) {
     scan->set_end(std::max(scan->begin(), scan->end().empty() ? key : std::min(key, scan->end())));
     return;
   }
-  const std::string next = key.size() < kKeyBytesMax ? key + '\0' : BehindAllWith(key);
+  const std::string next = key.size() < kKeyBytesMax ? key + '\0' : PrefixSuccessor(key);
   if (next.empty()) {  // it is the last key that there can be
     scan->set_end(key);
     scan->set_begin(key);
@@ -384,7 +384,7 @@ absl::Status TakeScanParameters(QueryParameters* query, kv::v1::ScanRequest* sca
   // Validate the bounds as given, before they are adjusted.
   absl::Status status = CheckScan(*scan);
   if (status.ok() && !after.empty()) {
-    GoOnAfter(after, scan);
+    ResumeAfter(after, scan);
   }
   return status;
 }

@@ -43,7 +43,7 @@ HttpAnswer PageFor(const HttpHead& head, const HttpConnection& connection,
     return TextPage(403, std::string(TlsIsRequired().message()) + "\n");
   }
   const absl::Status may =
-      sources.judge ? sources.judge(connection.CallerWith(head)) : absl::OkStatus();
+      sources.authorize ? sources.authorize(connection.CallerWith(head)) : absl::OkStatus();
   if (!may.ok()) {
     return HttpErrorAnswer(may, /*writes=*/false);
   }

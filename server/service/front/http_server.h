@@ -26,7 +26,7 @@ struct HttpSources {
   // In Prometheus' text format.
   std::function<std::string()> metrics;
   // Checks that the caller may read the metrics. If it is unset, anybody may.
-  std::function<absl::Status(std::shared_ptr<const internal::v1::Caller>)> judge{};
+  std::function<absl::Status(std::shared_ptr<const internal::v1::Caller>)> authorize{};
 };
 
 // GET /healthz  200 while the process runs; 503 with the cause if it needs a restart.

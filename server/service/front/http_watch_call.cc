@@ -68,7 +68,7 @@ absl::Status HttpWatchCall::AwaitMessage() {
     {
       MutexLock lock(&mutex_);
       if (!come_) {
-        has_come_.WaitFor(&mutex_, kHttpLookInterval);
+        has_come_.WaitFor(&mutex_, kHttpPollInterval);
       }
       if (come_) {
         absl::StatusOr<kv::v1::WatchResponse> message = *std::exchange(come_, std::nullopt);
@@ -89,7 +89,7 @@ absl::Status HttpWatchCall::AwaitMessage() {
 HttpPiece HttpWatchCall::NextPiece() {
   if (events_sent_ == HttpWatchEventCount(message_)) {
     if (const absl::Status next = AwaitMessage(); !next.ok()) {
-      return {.bytes = HttpWatchErrorEvent(next), .then = HttpPiece::Then::kBrokeOff};
+      return {.bytes = HttpWatchErrorEvent(next), .then = HttpPiece::Then::kAborted};
     }
   }
   HttpPiece piece{.bytes = {}, .then = HttpPiece::Then::kMore};

@@ -92,7 +92,7 @@ RequestLog::RequestLog(MetricsRegistry& registry, Duration slow)
       slow_suppressed_(&suppressed_->With({"request/slow"})),
       refused_suppressed_(&suppressed_->With({"request/refused"})) {}
 
-bool RequestLog::IsTrouble(kv::v1::Reason reason) {
+bool RequestLog::IsWorthLogging(kv::v1::Reason reason) {
   switch (reason) {
     case kv::v1::REASON_INVALID_FIELD:
     case kv::v1::REASON_KEY_NOT_FOUND:
@@ -114,7 +114,7 @@ bool RequestLog::IsTrouble(kv::v1::Reason reason) {
   }
 }
 
-void RequestLog::Tell(const Line& line) {
+void RequestLog::Write(const Line& line) {
   const bool slow = IsSlow(line.ended - line.begun);
   if (slow) {
     slow_requests_->Add();

@@ -48,7 +48,7 @@ class RequestLog {
     return slow_ > Duration::zero() && total >= slow_;
   }
   // Returns true if an error is worth logging. Ordinary results and redirects are not.
-  [[nodiscard]] static bool IsTrouble(kv::v1::Reason reason);
+  [[nodiscard]] static bool IsWorthLogging(kv::v1::Reason reason);
 
   struct Line {
     const std::string& method;
@@ -60,7 +60,7 @@ class RequestLog {
     MonotonicTime ended;
   };
   // Logs request/slow if the request was slow, and request/refused otherwise.
-  void Tell(const Line& line);
+  void Write(const Line& line);
 
  private:
   const Duration slow_;

@@ -21,15 +21,14 @@ std::string ReasonLabel(const absl::Status& status, kv::v1::Reason reason) {
 RequestMethodMetrics::RequestMethodMetrics(std::string method, RequestMetrics* shared)
     : method_(std::move(method)), shared_(shared), none_(Make("")), other_(Make("other")) {}
 
-std::unique_ptr<RequestMethodMetrics::Figures> RequestMethodMetrics::Make(
+std::unique_ptr<RequestMethodMetrics::Series> RequestMethodMetrics::Make(
     const std::string& keyspace) const {
-  return std::make_unique<Figures>(
-      Figures{.keyspace = keyspace,
-              .requests = &shared_->requests_.With({method_, keyspace}),
-              .latency = &shared_->latency_.With({method_, keyspace})});
+  return std::make_unique<Series>(Series{.keyspace = keyspace,
+                                         .requests = &shared_->requests_.With({method_, keyspace}),
+                                         .latency = &shared_->latency_.With({method_, keyspace})});
 }
 
-const RequestMethodMetrics::Figures& RequestMethodMetrics::For(const std::string& keyspace) {
+const RequestMethodMetrics::Series& RequestMethodMetrics::For(const std::string& keyspace) {
   if (keyspace.empty()) {
     return *none_;
   }
@@ -49,11 +48,11 @@ const RequestMethodMetrics::Figures& RequestMethodMetrics::For(const std::string
   if (keyspaces_.size() >= kKeyspacesMax) {
     return *other_;
   }
-  auto& figures = keyspaces_[keyspace];
-  if (figures == nullptr) {
-    figures = Make(keyspace);
+  auto& series = keyspaces_[keyspace];
+  if (series == nullptr) {
+    series = Make(keyspace);
   }
-  return *figures;
+  return *series;
 }
 
 void RequestMethodMetrics::CountError(const absl::Status& status, kv::v1::Reason reason) {
@@ -110,22 +109,22 @@ void RequestObservation::Begin(RequestMethodMetrics* method, const kv::v1::Reque
   if (method == nullptr) {
     return;
   }
-  figures_ = &method->For(header == nullptr ? no_keyspace : header->keyspace());
-  figures_->requests->Add();
+  series_ = &method->For(header == nullptr ? no_keyspace : header->keyspace());
+  series_->requests->Add();
   begun_ = now;
 }
 
 bool RequestObservation::Count(const absl::Status& status, MonotonicTime now) {
   const Duration took = std::max(now - begun_, Duration::zero());
-  figures_->latency->Record(
+  series_->latency->Record(
       static_cast<uint64_t>(std::chrono::duration_cast<std::chrono::microseconds>(took).count()));
-  bool tell = method_->shared().log().IsSlow(took);
+  bool should_log = method_->shared().log().IsSlow(took);
   if (!status.ok()) {
     const kv::v1::Reason reason = ReasonOf(status);
     method_->CountError(status, reason);
-    tell = tell || RequestLog::IsTrouble(reason);
+    should_log = should_log || RequestLog::IsWorthLogging(reason);
   }
-  return tell;
+  return should_log;
 }
 
 }  // namespace quorate

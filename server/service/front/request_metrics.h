@@ -33,7 +33,7 @@ class RequestMetrics;
 // One method's metrics. It is thread-safe, and lives as long as its RequestMetrics.
 class RequestMethodMetrics {
  public:
-  struct Figures {
+  struct Series {
     std::string keyspace;
     Counter* requests;
     Histogram* latency;
@@ -42,7 +42,7 @@ class RequestMethodMetrics {
   RequestMethodMetrics(std::string method, RequestMetrics* shared);
 
   // Takes a short lock, for which only the polling threads compete.
-  const Figures& For(const std::string& keyspace) ABSL_LOCKS_EXCLUDED(mutex_);
+  const Series& For(const std::string& keyspace) ABSL_LOCKS_EXCLUDED(mutex_);
   void CountError(const absl::Status& status, kv::v1::Reason reason);
   [[nodiscard]] const std::string& method() const { return method_; }
   [[nodiscard]] RequestMetrics& shared() const { return *shared_; }
@@ -51,16 +51,16 @@ class RequestMethodMetrics {
   // This many keyspaces get their own label until the process exits. Later ones share "other".
   static constexpr size_t kKeyspacesMax = 64;
 
-  [[nodiscard]] std::unique_ptr<Figures> Make(const std::string& keyspace) const;
+  [[nodiscard]] std::unique_ptr<Series> Make(const std::string& keyspace) const;
 
   const std::string method_;
   RequestMetrics* const shared_;
-  const std::unique_ptr<Figures> none_;
-  const std::unique_ptr<Figures> other_;
+  const std::unique_ptr<Series> none_;
+  const std::unique_ptr<Series> other_;
   // Made when first needed.
   std::array<std::atomic<Counter*>, kv::v1::Reason_ARRAYSIZE> errors_{};
   Mutex mutex_;
-  absl::flat_hash_map<std::string, std::unique_ptr<Figures>> keyspaces_ ABSL_GUARDED_BY(mutex_);
+  absl::flat_hash_map<std::string, std::unique_ptr<Series>> keyspaces_ ABSL_GUARDED_BY(mutex_);
 };
 
 // Request metrics by method and keyspace. The gRPC server owns it, and it outlives all requests.
@@ -101,13 +101,13 @@ class RequestObservation {
       return;
     }
     const RequestDescription request = describe();
-    method_->shared().log().Tell({.method = method_->method(),
-                                  .keyspace = figures_->keyspace,
-                                  .request = request,
-                                  .trace = trace_,
-                                  .status = status,
-                                  .begun = begun_,
-                                  .ended = now});
+    method_->shared().log().Write({.method = method_->method(),
+                                   .keyspace = series_->keyspace,
+                                   .request = request,
+                                   .trace = trace_,
+                                   .status = status,
+                                   .begun = begun_,
+                                   .ended = now});
   }
 
  private:
@@ -115,7 +115,7 @@ class RequestObservation {
   bool Count(const absl::Status& status, MonotonicTime now);
 
   RequestMethodMetrics* method_ = nullptr;
-  const RequestMethodMetrics::Figures* figures_ = nullptr;
+  const RequestMethodMetrics::Series* series_ = nullptr;
   MonotonicTime begun_;
   RequestTrace trace_;
 };

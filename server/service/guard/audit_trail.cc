@@ -177,7 +177,7 @@ bool AuditTrail::TakeRefusal(const Entry& entry, uint64_t* left_out) {
   if (refusals_ >= (by_quota ? kQuotaRefusalsPerSecond : kRefusalsPerSecond)) {
     node_ = NodeOfEntry(entry);
     if (++left_out_ == 1 && timers_ != nullptr) {
-      timers_->PostAt(second_ends_ + std::chrono::seconds(1), [this] { WriteLeftOut(); });
+      timers_->PostAt(second_ends_ + std::chrono::seconds(1), [this] { WriteSuppressedCount(); });
     }
     return false;
   }
@@ -193,7 +193,7 @@ std::string AuditTrail::BeginLine(NodeId node) const {
                      node.value());
 }
 
-void AuditTrail::WriteLeftOut() {
+void AuditTrail::WriteSuppressedCount() {
   const MutexLock lock(&mutex_);
   if (const uint64_t count = std::exchange(left_out_, 0); count != 0) {
     log_->Append(AuditKind::kRefused, BeginLine(node_) + fmt::format(R"(,"left_out":{}}})", count));

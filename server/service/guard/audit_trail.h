@@ -44,7 +44,7 @@ class AuditTrail {
 
   void Write(AuditKind kind, const Entry& entry) ABSL_LOCKS_EXCLUDED(mutex_);
   // Writes the count of suppressed rejections, unless it is zero.
-  void WriteLeftOut() ABSL_LOCKS_EXCLUDED(mutex_);
+  void WriteSuppressedCount() ABSL_LOCKS_EXCLUDED(mutex_);
 
  private:
   // Returns false if the rate limit suppresses this rejection.

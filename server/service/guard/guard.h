@@ -63,7 +63,7 @@ class Guard {
     const ComesFrom from_;
     const CallDescription call_;
     std::shared_ptr<const ClusterView> view_;  // used for the last check; streams release it
-    std::optional<AuthorizedWrites::Place> place_;
+    std::optional<AuthorizedWrites::Place> registration_;
     std::optional<AuditKind> audited_;
     std::string details_;
     bool counts_bytes_ = false;
@@ -76,34 +76,34 @@ class Guard {
   [[nodiscard]] bool IsIdle() const;
 
   // Authorizes the call and charges its quotas. An error means "not done". `request` may be null.
-  [[nodiscard]] absl::Status Enter(Passage* passage, const google::protobuf::Message* request);
+  [[nodiscard]] absl::Status Enter(Passage* state, const google::protobuf::Message* request);
   // Checks only the caller, before the request's body is read. It logs a rejection and charges no
   // quota. `state` must not be reused.
-  [[nodiscard]] absl::Status JudgeEarly(Passage* passage, const google::protobuf::Message* request);
+  [[nodiscard]] absl::Status Precheck(Passage* state, const google::protobuf::Message* request);
   // Call it once with the call's result; `answer` may be null. If it fails, for example because the
   // caller has lost read access, send that error instead of the result.
-  [[nodiscard]] absl::Status Leave(Passage* passage, const absl::Status& end,
+  [[nodiscard]] absl::Status Leave(Passage* state, const absl::Status& end,
                                    const google::protobuf::Message* answer);
   // Checks the caller again between the messages of a stream. Treat an error like one from Leave.
-  [[nodiscard]] absl::Status JudgeAgain(Passage* passage);
+  [[nodiscard]] absl::Status Recheck(Passage* state);
 
   // Call it when the node stops.
-  void FlushAuditLog() { trail_.WriteLeftOut(); }
+  void FlushAuditLog() { trail_.WriteSuppressedCount(); }
 
   // Authorizes the caller as Enter would, against `view`, which may be null.
-  [[nodiscard]] absl::Status Judge(const ClusterView* view, const internal::v1::Caller& caller,
-                                   const Need& need) const;
+  [[nodiscard]] absl::Status CheckAccess(const ClusterView* view,
+                                         const internal::v1::Caller& caller,
+                                         const Need& need) const;
 
  private:
-  [[nodiscard]] bool IsEnforced(const Passage& passage) const;
+  [[nodiscard]] bool IsEnforced(const Passage& state) const;
   // Authorizes against the call's view, and logs a rejection.
-  [[nodiscard]] absl::Status JudgeCaller(Passage* passage,
-                                         const google::protobuf::Message* request);
-  [[nodiscard]] absl::Status JudgeByNewest(Passage* passage);
-  [[nodiscard]] absl::Status TakeQuotas(Passage* passage, const kv::v1::KeyspaceRule& rule,
+  [[nodiscard]] absl::Status CheckCaller(Passage* state, const google::protobuf::Message* request);
+  [[nodiscard]] absl::Status CheckAgainstLatest(Passage* state);
+  [[nodiscard]] absl::Status TakeQuotas(Passage* state, const kv::v1::KeyspaceRule& rule,
                                         const google::protobuf::Message& request);
-  [[nodiscard]] absl::Status CountAnswer(Passage* passage, const google::protobuf::Message& answer);
-  void Log(AuditKind kind, const Passage& passage, const absl::Status& status,
+  [[nodiscard]] absl::Status CountAnswer(Passage* state, const google::protobuf::Message& answer);
+  void Log(AuditKind kind, const Passage& state, const absl::Status& status,
            const google::protobuf::Message* answer = nullptr);
 
   const Parts parts_;

@@ -65,17 +65,17 @@ class GuardTest : public testing::Test, public AuditLog {
   }
   template <class Request>
   std::unique_ptr<Guard::Passage> Open(const std::string& name, const Request& request) {
-    auto passage =
+    auto state =
         std::make_unique<Guard::Passage>(fakes::WithCertificate(name), from_, Describe(request));
-    entered_ = guard_->Enter(passage.get(), &request);
-    return passage;
+    entered_ = guard_->Enter(state.get(), &request);
+    return state;
   }
   // From its beginning to its end.
   template <class Request>
   kv::v1::Reason Ask(const std::string& name, const Request& request,
                      const absl::Status& end = {}) {
-    const auto passage = Open(name, request);
-    return ReasonOf(entered_.ok() ? guard_->Leave(passage.get(), end, nullptr) : entered_);
+    const auto state = Open(name, request);
+    return ReasonOf(entered_.ok() ? guard_->Leave(state.get(), end, nullptr) : entered_);
   }
 
   static constexpr kv::v1::Reason kServed = kv::v1::REASON_UNSPECIFIED;
@@ -137,8 +137,8 @@ TEST_F(GuardTest, AStreamKeepsNoViewAndStaysRefused) {
   const std::weak_ptr<const ClusterView> before = view_.Get();
   Make(fakes::Revoking("anna", "k"));
   EXPECT_TRUE(before.expired());
-  EXPECT_FALSE(guard_->JudgeAgain(watch.get()).ok());
-  EXPECT_FALSE(guard_->JudgeAgain(watch.get()).ok());
+  EXPECT_FALSE(guard_->Recheck(watch.get()).ok());
+  EXPECT_FALSE(guard_->Recheck(watch.get()).ok());
 }
 
 TEST_F(GuardTest, WhileNamesAreWaivedRefusalsAreOnlyToldButUsersAreGuarded) {

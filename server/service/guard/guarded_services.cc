@@ -17,32 +17,33 @@ class GuardedService : public Service {
       inner_->Dispatch(call, rpc);
       return;
     }
-    VisitRpc(rpc,
-             [&](const auto& request, auto reply) { this->Pass(call, request, std::move(reply)); });
+    VisitRpc(rpc, [&](const auto& request, auto reply) {
+      this->Intercept(call, request, std::move(reply));
+    });
   }
 
  protected:
   template <class Request, class Response>
-  void Pass(const CallContext& call, const Request& request, Reply<Response> reply) {
-    auto passage = std::make_unique<Guard::Passage>(call.caller, from_, Describe(request));
-    if (absl::Status refused = guard_->Enter(passage.get(), &request); !refused.ok()) {
+  void Intercept(const CallContext& call, const Request& request, Reply<Response> reply) {
+    auto state = std::make_unique<Guard::Passage>(call.caller, from_, Describe(request));
+    if (absl::Status refused = guard_->Enter(state.get(), &request); !refused.ok()) {
       reply(std::move(refused));
       return;
     }
     inner_->Call(call, request,
-                 [guard = guard_, passage = std::move(passage),
+                 [guard = guard_, state = std::move(state),
                   reply = std::move(reply)](absl::StatusOr<Response> answer) mutable {
-                   absl::Status refused = guard->Leave(passage.get(), answer.status(),
-                                                       answer.ok() ? &*answer : nullptr);
+                   absl::Status refused =
+                       guard->Leave(state.get(), answer.status(), answer.ok() ? &*answer : nullptr);
                    refused.ok() ? reply(std::move(answer)) : reply(std::move(refused));
                  });
   }
 
-  [[nodiscard]] absl::Status JudgeEarly(std::shared_ptr<const internal::v1::Caller> caller,
-                                        CallDescription asked,
-                                        const google::protobuf::Message* request) {
-    Guard::Passage passage(std::move(caller), from_, std::move(asked));
-    return guard_->JudgeEarly(&passage, request);
+  [[nodiscard]] absl::Status Precheck(std::shared_ptr<const internal::v1::Caller> caller,
+                                      CallDescription asked,
+                                      const google::protobuf::Message* request) {
+    Guard::Passage state(std::move(caller), from_, std::move(asked));
+    return guard_->Precheck(&state, request);
   }
 
  private:
@@ -56,11 +57,11 @@ class GuardedKeyValue final : public GuardedService<KeyValueService, KeyValueRpc
   using GuardedService::GuardedService;
 
   absl::Status CheckPutCaller(const CallContext& call, const kv::v1::PutRequest& request) override {
-    return JudgeEarly(call.caller, Describe(request), &request);
+    return Precheck(call.caller, Describe(request), &request);
   }
   absl::Status Authenticate(const std::shared_ptr<const internal::v1::Caller>& caller,
                             std::string_view method) override {
-    return JudgeEarly(caller, {method, Permission::kAnyUser}, nullptr);
+    return Precheck(caller, {method, Permission::kAnyUser}, nullptr);
   }
 };
 
@@ -71,9 +72,9 @@ class GuardedStream final : public WatchStream {
   GuardedStream(Guard* guard, WatchService* service, const CallContext& call,
                 const kv::v1::WatchRequest& request)
       : guard_(guard),
-        passage_(
+        state_(
             std::make_shared<Guard::Passage>(call.caller, ComesFrom::kClient, Describe(request))),
-        refused_(guard->Enter(passage_.get(), &request)),
+        refused_(guard->Enter(state_.get(), &request)),
         inner_(refused_.ok() ? service->Watch(call, request) : nullptr) {}
 
   void Next(Reply<kv::v1::WatchResponse> reply) override {
@@ -81,17 +82,17 @@ class GuardedStream final : public WatchStream {
       reply(refused_);
       return;
     }
-    inner_->Next([guard = guard_, passage = passage_, is_first = !std::exchange(asked_, true),
+    inner_->Next([guard = guard_, state = state_, is_first = !std::exchange(asked_, true),
                   reply = std::move(reply)](absl::StatusOr<kv::v1::WatchResponse> message) mutable {
-      absl::Status refused = is_first ? guard->Leave(passage.get(), message.status(), nullptr)
-                                      : guard->JudgeAgain(passage.get());
+      absl::Status refused = is_first ? guard->Leave(state.get(), message.status(), nullptr)
+                                      : guard->Recheck(state.get());
       refused.ok() ? reply(std::move(message)) : reply(std::move(refused));
     });
   }
 
  private:
   Guard* const guard_;
-  const std::shared_ptr<Guard::Passage> passage_;  // a reply may come when the stream is gone
+  const std::shared_ptr<Guard::Passage> state_;  // a reply may come when the stream is gone
   const absl::Status refused_;
   const std::unique_ptr<WatchStream> inner_;
   bool asked_ = false;

@@ -25,7 +25,7 @@ absl::Status QuotaExceeded(const std::string& quota, Duration delay, const std::
   return MakeError(detail, message);
 }
 
-void RateQuotas::Debt::GoBy(uint64_t quota) {
+void RateQuotas::Debt::SetQuota(uint64_t quota) {
   if (quota != per_second) {
     *this = {.per_second = quota};
   }
@@ -60,10 +60,10 @@ absl::Status RateQuotas::Take(const std::string& keyspace, const kv::v1::Keyspac
     sweep_at_ = 2 * keyspaces_.size() + 64;
   }
   Debts& debts = keyspaces_[keyspace];
-  debts.operations.GoBy(rule.operations_per_second());
-  debts.bytes.GoBy(rule.bytes_per_second());
+  debts.operations.SetQuota(rule.operations_per_second());
+  debts.bytes.SetQuota(rule.bytes_per_second());
   const bool by_bytes = debts.bytes.paid_at > debts.operations.paid_at;
-  debts.answer_bytes.GoBy(rule.bytes_per_second());
+  debts.answer_bytes.SetQuota(rule.bytes_per_second());
   if (absl::Status status = by_bytes ? debts.bytes.Check(keyspace, "bytes", now)
                                      : debts.operations.Check(keyspace, "operations", now);
       !status.ok()) {

@@ -42,7 +42,7 @@ class RateQuotas {
     MonotonicTime paid_at{};
 
     // Changing the quota clears the debt.
-    void GoBy(uint64_t quota);
+    void SetQuota(uint64_t quota);
     void Add(uint64_t amount, MonotonicTime now);
     // `unit`: "bytes" or "operations".
     [[nodiscard]] absl::Status Check(const std::string& keyspace, const char* unit,
