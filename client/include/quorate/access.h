@@ -1,7 +1,7 @@
-// Users, their grants, and the quotas and audit of keyspaces: Client::GetAccess and ChangeAccess.
+// Users, grants, quotas and audit rules, for Client::GetAccess and Client::ChangeAccess.
 //
-// A pattern is the name of a keyspace, or a beginning of names and "*". "*" alone stands for the
-// cluster too. Plain values; any thread.
+// A pattern is a keyspace name, or a name prefix followed by "*". A lone "*" also covers the
+// cluster itself. All types are plain values, usable on any thread.
 #ifndef QUORATE_ACCESS_H_
 #define QUORATE_ACCESS_H_
 
@@ -16,7 +16,7 @@
 
 namespace quorate::client {
 
-// Each includes those before it.
+// Each right includes the ones above it.
 enum class Right : uint8_t {
   kNone,
   kRead,
@@ -38,80 +38,80 @@ struct UserInfo {
 // Which requests for keys go to the audit log.
 enum class Audit : uint8_t { kNone, kWrites, kAll };
 
-// For each keyspace that the pattern matches. Of each quota that of the longest pattern which has
-// one holds, of `audit` the highest. In a change what is unset stays as it is, and 0 takes it away.
+// Applies to each keyspace that matches the pattern. For each quota, the longest pattern that sets
+// it wins; for `audit`, the highest level. In a change, unset keeps a value and 0 removes it.
 struct KeyspaceRule {
   std::string keyspaces;
-  // At each node that clients ask. Beyond them calls wait, and end as kOverloaded at their
-  // time-out.
+  // Rate limits, enforced by each node that clients call. Calls over a limit wait, and fail with
+  // kOverloaded at their timeout.
   std::optional<uint64_t> operations_per_second{};
   std::optional<uint64_t> bytes_per_second{};
-  // Keys and values of one copy. Beyond it puts and increments end as kRefused at once.
+  // Limits one copy's keys and values. Over it, puts and increments fail at once with kRefused.
   std::optional<uint64_t> stored_bytes{};
   std::optional<Audit> audit{};
 };
 
-// A secret that proves a user's name (Credentials::token_file). Nodes keep its hash alone, so it
-// cannot be shown again: store it before CreateUser or AddToken makes it count.
+// Generates a secret that authenticates `user` (Credentials::token_file). Nodes store only its hash
+// and cannot show it again, so save it before CreateUser or AddToken activates it.
 [[nodiscard]] std::string NewToken(std::string_view user);
-// 8 hexadecimal digits; no secret.
+// Returns 8 hexadecimal digits, which are not secret.
 [[nodiscard]] std::string IdOfToken(std::string_view token);
 
 struct CreateUser {
   std::string name;
-  std::string token{};  // NewToken(name); empty: it comes with certificates alone
+  std::string token{};  // from NewToken(name); empty if the user has only certificates
 };
-// Its certificates are refused from then on, too.
+// Dropping a user also makes nodes reject the user's certificates.
 struct DropUser {
   std::string name;
 };
 struct AddToken {
-  std::string token;  // says whose it is
+  std::string token;  // the token identifies its user
 };
 struct DropToken {
   std::string user;
   std::string token_id;
 };
-// In the place of the user's grant with that pattern; Right::kNone revokes that.
+// Replaces the user's grant for the same pattern. Right::kNone revokes it.
 struct SetGrant {
   std::string user;
   Grant grant;
 };
-// True is refused until all nodes run with --tls require.
+// Turns authentication on (`kvctl auth enable`) or off. On needs --tls require on all nodes.
 struct RequireNames {
   bool required = true;
 };
-// All but a rule need a caller with admin on "*" even while names are not required.
+// Every change except a KeyspaceRule needs admin on "*", even while authentication is off.
 using AccessChange =
     std::variant<CreateUser, DropUser, AddToken, DropToken, SetGrant, RequireNames, KeyspaceRule>;
 
-// The nodes at which the newest change does not hold yet.
+// The nodes that do not enforce the latest change yet.
 struct NodesBehind {
-  // Not heard lately. If they run, they go by what they knew.
+  // Nodes not heard from recently. If they are running, they use the rules that they last saw.
   std::vector<uint64_t> unreached{};
-  // Alive. They have not learnt of it, or are still at a write that they would refuse now.
+  // Live nodes that have not received the change, or are finishing a write that it forbids.
   std::vector<uint64_t> busy{};
 };
 
 struct ChangeAccessResult : Result {
   bool changed = false;
-  // Whom it is about, as it is now; unset: there is no such user.
+  // The affected user after the change; unset if no such user exists.
   std::optional<UserInfo> user{};
   // `busy` is empty unless the time-out came first.
   NodesBehind behind{};
 };
 
 struct KeyspaceLimits {
-  // What all rules say together, under the keyspace's name.
+  // The combined effect of all matching rules. `rule.keyspaces` is the keyspace's name.
   KeyspaceRule rule;
-  // As last counted; unset: it has no quota for that, or is not counted yet.
+  // The last measured size; unset if there is no storage quota or no measurement yet.
   std::optional<uint64_t> stored_bytes{};
   bool full = false;
 };
 
-// Who has not admin on "*" is told no rules, no other user, and the limits of what it may read.
+// A caller without admin on "*" sees no rules, no other users, and only readable keyspaces' limits.
 struct AccessResult : Result {
-  std::string caller;  // the name that this client has proven; empty: none
+  std::string caller;  // this client's authenticated user; empty if anonymous
   bool names_required = false;
   std::vector<UserInfo> users{};
   std::vector<KeyspaceRule> rules{};

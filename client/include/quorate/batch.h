@@ -20,9 +20,8 @@
 
 namespace quorate::client {
 
-// A request, and so an atomic batch, holds at most so many operations, with together at most so
-// many bytes of keys and values, those of conditions included. Other batches may be of any size;
-// none may be empty.
+// The limits of one request, and thus of an atomic batch. Bytes count keys and values, including
+// those in conditions. A non-atomic batch may have any size. No batch may be empty.
 inline constexpr size_t kBatchOperationsMax = 1024;
 inline constexpr size_t kBatchBytesMax = size_t{4} << 20;
 
@@ -44,7 +43,7 @@ struct BatchOperation {
 };
 std::string PrintedText(BatchOperation::Kind kind);
 
-// What to do, in order. A plain value.
+// An ordered list of operations. It is a plain value.
 class BatchOperations {
  public:
   BatchOperations& Get(std::string key) {
@@ -71,7 +70,7 @@ class BatchOperations {
   BatchOperations& Increment(std::string key, int64_t delta = 1) {
     return Add({.kind = BatchOperation::Kind::kIncrement, .key = std::move(key), .delta = delta});
   }
-  // As Keyspace::Touch; without a ttl the keyspace's.
+  // Like Keyspace::Touch. An unset `ttl` means the keyspace's ttl.
   BatchOperations& Touch(std::string key, std::optional<std::chrono::milliseconds> ttl,
                          const Condition& condition = {}) {
     return Add({.kind = BatchOperation::Kind::kTouch,
@@ -79,9 +78,9 @@ class BatchOperations {
                 .condition = condition,
                 .ttl = ttl});
   }
-  // Atomic batches only: nothing is applied unless `condition` holds for `key`, which is not
-  // written by this. The batch then has a request id and ends as a write does, whatever else it
-  // holds. Needs feature level 12 on all nodes.
+  // For atomic batches only: nothing is applied unless `condition` holds for `key`. A check writes
+  // nothing, but gives its batch a request id and the possible outcomes of a write. It needs
+  // feature level 12 on all nodes.
   BatchOperations& Check(std::string key, const Condition& condition) {
     return Add(
         {.kind = BatchOperation::Kind::kCheck, .key = std::move(key), .condition = condition});
@@ -93,7 +92,7 @@ class BatchOperations {
   }
 
   [[nodiscard]] const std::vector<BatchOperation>& all() const { return all_; }
-  // Of keys and values, those of conditions included.
+  // Returns the size of all keys and values, including those in conditions.
   [[nodiscard]] size_t bytes() const { return bytes_; }
 
  private:
@@ -104,36 +103,35 @@ class BatchOperations {
 struct BatchOptions {
   // As ReadOptions::timeout, for the whole batch.
   std::chrono::nanoseconds timeout = kDefaultTimeout;
-  // All or nothing. All keys share a routing key (a {hash tag}) and none is written twice. Every
-  // condition is judged, every get reads and every increment adds on the state before the batch;
-  // one false condition, one increment that cannot be done or one touch of an absent key, and
-  // nothing is applied. All new values get one version. A batch of gets alone reads one consistent
-  // state. Values read are at most 1 MiB in all when the batch also writes or checks, else 4 MiB;
-  // values touched at most 16 MiB.
+  // Applies all operations or none. All keys must share a routing key (a {hash tag}), and no key
+  // may be written twice. Conditions, gets and increments see the state before the batch. A false
+  // condition, a failed increment or a touch of an absent key aborts it. All new values get the
+  // same version. A batch of only gets reads one consistent state. A batch may read 4 MiB of values
+  // (1 MiB if it also writes or checks) and touch 16 MiB.
   bool atomic = false;
-  // Atomic only: repeats an earlier batch of unknown outcome, with the same operations.
+  // Retries an atomic batch whose outcome was unknown. The operations must be the same.
   std::optional<RequestId> request_id{};
 };
 
-// How one operation ended; what is said of GetResult and WriteResult holds for it. `attempts`
-// counts requests that carried it.
+// The result of one operation. The contracts of GetResult and WriteResult apply. `attempts` counts
+// the requests that carried the operation.
 struct BatchOperationResult : Result {
   // Gets.
   std::string value;
   std::vector<std::string> siblings;
   std::string context;
-  // Done: read, touched or checked, or of the new value or the deletion.
+  // On success, the version that was read, touched or checked, or that the write created.
   Version version;
   // Delete: whether there was a value.
   bool existed = false;
   // Increment: the sum.
   int64_t number = 0;
   Receipt receipt;
-  // Not atomic, writes: its name. After an unknown outcome a single Put, Delete, Increment or
-  // Touch with it, of the same key, value, ttl and condition or delta, is a safe repeat.
+  // Set for the writes of a non-atomic batch. After an unknown outcome, it is safe to retry with a
+  // single Put, Delete, Increment or Touch with this id and the same arguments.
   std::optional<RequestId> request_id;
-  // kConditionFalse and the refusals of increments: the version that is there; unset when the key
-  // is absent, and when another operation of the atomic batch could not be done.
+  // The key's current version, after kConditionFalse or a refused increment. Unset if the key is
+  // absent, or if a different operation aborted the atomic batch.
   std::optional<Version> current_version;
   // As WriteResult::current_value.
   std::optional<std::string> current_value{};
@@ -146,12 +144,12 @@ struct BatchOperationResult : Result {
   }
 };
 
-// As a whole: kUnknown when any operation is; else kNotDone when any is, other than a get of an
-// absent key; else kDone. Status and reason are of the first such operation.
+// The overall outcome is kUnknown if any operation's is, else kNotDone if any operation's is (not
+// counting gets of absent keys), else kDone. Status and reason come from the first such operation.
 struct BatchResult : Result {
   // One for each operation, in their order.
   std::vector<BatchOperationResult> operations;
-  // Atomic, with writes or checks: its name; with an unknown outcome it makes a repeat safe.
+  // Set for an atomic batch with writes or checks. Use it to retry after an unknown outcome.
   std::optional<RequestId> request_id;
 };
 

@@ -1,4 +1,3 @@
-// When a store breaks its promise, and the client library notices.
 #ifndef QUORATE_BREACH_H_
 #define QUORATE_BREACH_H_
 
@@ -9,20 +8,20 @@
 
 namespace quorate::client {
 
-// Two answers of one partition that contradict each other: `later` says that it is linearizable,
-// was asked for when `earlier` had ended, and rests on less of the partition's log. So something
-// that was shown, or acknowledged, was missing in it. Neither is withheld from its caller.
+// A linearizability violation that the client detected in one partition. `later` claims to be
+// linearizable and was requested after `earlier` completed, yet reflects less of the log. It thus
+// missed data that had been read or acknowledged. Both responses still reach their callers.
 struct Breach {
   std::string keyspace;
   uint32_t partition = 0;
-  // Of `earlier` only who served it, how, and its position are known.
+  // In `earlier`, only node_id, served_by and position are set.
   Receipt earlier;
   Receipt later;
-  // Breaches found since the last one was told, this one included.
+  // The number of violations since the last report, including this one.
   uint64_t count = 1;
 };
 
-// One line that names both answers.
+// Describes both responses in one line.
 [[nodiscard]] std::string BreachText(const Breach& breach);
 
 }  // namespace quorate::client

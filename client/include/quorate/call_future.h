@@ -19,22 +19,22 @@ namespace quorate::client {
 class ClientCore;
 class Keyspace;
 
-// Made by Keyspace. The call goes on whether or not anybody keeps this, and ends within its timeout
-// or with its Client. Copies are the same future. Any thread.
+// Created by Keyspace. The call continues even if the future is destroyed, and ends by its timeout
+// or when its Client is destroyed. Copies share one result. Thread-safe.
 template <class R>
 class CallFuture {
  public:
-  // Waits for the end of the call, and gives a copy of its result. A handler cannot wait: there a
-  // result that has not come yet is kRefused, kUnknown for what may write and else kNotDone, and
-  // can still be had later. Do not repeat the call upon that: it goes on, and this kUnknown has no
-  // request_id, so a write would be applied twice.
+  // Blocks until the call completes, and returns a copy of its result. Inside a handler it cannot
+  // block: a pending call yields kRefused (kUnknown if it may write, else kNotDone), and the real
+  // result is available later. Do not retry then: the call is still running, and this kUnknown has
+  // no request_id, so a write would be applied twice.
   [[nodiscard]] R get() const;
   [[nodiscard]] bool ready() const;
-  // As ready(), after at most so long; in a handler at once.
+  // Waits up to `time`, then returns ready(). Inside a handler it does not wait.
   [[nodiscard]] bool wait_for(std::chrono::nanoseconds time) const;
 
-  // For co_await, in coroutines of any type. One that had to wait goes on as the call's handler,
-  // under the rules of Handler, and must not be destroyed until then.
+  // Any coroutine type can co_await a future. A suspended coroutine resumes as the call's handler,
+  // under the rules of Handler, and must not be destroyed before that.
   [[nodiscard]] bool await_ready() const { return ready(); }
   [[nodiscard]] bool await_suspend(std::coroutine_handle<> coroutine) const;
   [[nodiscard]] R await_resume() const { return get(); }
@@ -43,7 +43,7 @@ class CallFuture {
   friend class Keyspace;
   struct State;
 
-  // `too_early`: what get() gives where it cannot wait; of a batch, for so many `operations`.
+  // `too_early` is get()'s outcome when it cannot block. `operations` is the size of a batch.
   CallFuture(std::shared_ptr<ClientCore> core, Outcome too_early, size_t operations = 0);
   [[nodiscard]] Handler<R> handler() const;
 

@@ -1,5 +1,4 @@
-// The cluster as clients see it: nodes, keyspaces with their policies and placements, replicas.
-// Plain values.
+// Plain values that describe the cluster: nodes, keyspaces, policies, placements and replicas.
 #ifndef QUORATE_CLUSTER_H_
 #define QUORATE_CLUSTER_H_
 
@@ -22,56 +21,56 @@ struct Node {
   std::string http_address;    // host:port of metrics and health
   std::string zone;            // a path such as "region/zone"; may be empty
   uint32_t weight = 1;         // share of the data relative to other nodes
-  bool drained = false;        // its replicas are moved away, and it gets no others
-  bool removed = false;        // lost for good, and given up
-  uint32_t feature_level = 0;  // what its version knows; what some node does not know yet waits
+  bool drained = false;        // its replicas are moved away, and it gets no new ones
+  bool removed = false;        // declared permanently lost
+  uint32_t feature_level = 0;  // a feature is available once all nodes have its level
 };
 
 enum class Replication : uint8_t { kDefault, kRaft, kQuorum };
 enum class Routing : uint8_t { kDefault, kTag, kWhole };
-// kBuffered: acknowledged from the page caches of a majority; power loss of a majority loses recent
-// writes, and the partition then stays down until it is recovered without them.
+// kBuffered acknowledges a write once it is in a majority's page caches. If a majority loses power,
+// recent writes are lost, and the partition stays down until it is recovered without them.
 enum class Durability : uint8_t { kDefault, kFsync, kBuffered };
 enum class LeaseUse : uint8_t { kDefault, kOn, kOff };
-// Quorum keyspaces, when too few owners can be reached. kStrict: refuses. kSloppy: other nodes
-// stand in for them; reads may then miss acknowledged writes.
+// What a quorum keyspace does when too few owners are reachable. kStrict refuses the request.
+// kSloppy lets other nodes stand in (hinted handoff), so reads may miss acknowledged writes.
 enum class OnPartition : uint8_t { kDefault, kStrict, kSloppy };
-// Quorum keyspaces: what becomes of writes to one key of which neither knew of the other. kLww: the
-// later one stays, by the clocks of the nodes that took them. kSiblings: both do, until a write
-// replaces them that has read them (WriteOptions::context).
+// How a quorum keyspace resolves concurrent writes to one key. kLww keeps the later one, by the
+// clocks of the nodes that accepted them. kSiblings keeps both, until a writer that has read them
+// replaces them (WriteOptions::context).
 enum class Conflict : uint8_t { kDefault, kLww, kSiblings };
 
-// A keyspace's place on CAP/PACELC. Zero values mean the server's default.
+// A keyspace's settings, which place it on CAP/PACELC. Zero values mean the server's default.
 struct Policy {
-  Replication replication = Replication::kDefault;  // raft
+  Replication replication = Replication::kDefault;  // default raft
   uint32_t replicas = 0;    // copies of each partition: 1, 3, 5 or 7; with quorum any up to 7
   uint32_t partitions = 0;  // a power of two, 1..4096; default 16; fixed
-  Routing routing = Routing::kDefault;           // tag: "{…}" in a key decides; fixed
-  ReadMode read = ReadMode::kDefault;            // linearizable
-  Durability durability = Durability::kDefault;  // fsync
+  Routing routing = Routing::kDefault;           // default tag ("{…}" in a key); fixed
+  ReadMode read = ReadMode::kDefault;            // default linearizable
+  Durability durability = Durability::kDefault;  // default fsync
   uint32_t value_bytes_max = 0;                  // default 1 MiB, at most 16 MiB
-  LeaseUse lease = LeaseUse::kDefault;           // on
-  // Quorum keyspaces: the fewest owners that answer a read, and that store a write.
+  LeaseUse lease = LeaseUse::kDefault;           // default on
+  // For quorum keyspaces: how many owners must answer a read (R) and store a write (W).
   QuorumSize read_quorum = QuorumSize::kDefault;
   QuorumSize write_quorum = QuorumSize::kDefault;
   bool atomic = false;              // quorum keyspaces: each key is a linearizable register
-  uint32_t staleness_bound_ms = 0;  // with read = kBounded: how old an answer may be; 5000
-  OnPartition on_partition = OnPartition::kDefault;  // quorum keyspaces: strict
-  Conflict conflict = Conflict::kDefault;            // quorum keyspaces: lww; fixed
-  // Writes that name no ttl get this one; at most kTtlMax. A change concerns later writes only. Not
-  // with `atomic` or kSiblings; needs feature level 12 on all nodes. Unset: none, and in
-  // Client::AlterKeyspace as it is; there kNeverExpires removes it. Servers tell none as unset.
+  uint32_t staleness_bound_ms = 0;  // maximum staleness with read = kBounded; default 5000
+  OnPartition on_partition = OnPartition::kDefault;  // quorum keyspaces: default strict
+  Conflict conflict = Conflict::kDefault;            // quorum keyspaces: default lww; fixed
+  // The ttl of writes that set none; at most kTtlMax. A change affects only later writes. It
+  // excludes `atomic` and kSiblings, and needs feature level 12 on all nodes. Unset means no ttl,
+  // except in Client::AlterKeyspace, where unset keeps the current one and kNeverExpires removes
+  // it.
   std::optional<std::chrono::milliseconds> ttl{};
-  // Raft keyspaces: every replica keeps every change for so long, 1 s to kTtlMax, so that a watch
-  // can go on from a token as old. Each write is stored twice for that time. Needs feature level 13
-  // on all nodes. Unset: off, and in Client::AlterKeyspace as it is; there zero turns it off.
+  // How long each replica of a raft keyspace retains changes for resuming watches: 1 s to kTtlMax.
+  // Each write is stored twice for that time. Needs feature level 13 on all nodes. Unset means off,
+  // except in Client::AlterKeyspace, where unset keeps the current value and zero turns it off.
   std::optional<std::chrono::milliseconds> changes{};
 
   friend bool operator==(const Policy&, const Policy&) = default;
 };
 
-// What of a policy shall be otherwise: one member for each of Policy's. What is not set stays as it
-// is.
+// A partial update of a Policy. Unset members keep their current values.
 struct PolicyKnobs {
   std::optional<Replication> replication{};
   std::optional<uint32_t> replicas{};
@@ -91,24 +90,23 @@ struct PolicyKnobs {
   std::optional<std::chrono::milliseconds> changes{};  // zero turns it off
 };
 
-// `policy` with these knobs. Where `read` becomes another mode than kBounded, a bound that is not
-// named goes with it. A ttl or `changes` that is removed becomes zero, as AlterKeyspace needs it.
+// Applies `knobs` to `policy`. Setting `read` to a mode other than kBounded clears the bound,
+// unless `knobs` sets one. A removed ttl or `changes` becomes zero, as AlterKeyspace expects.
 [[nodiscard]] Policy Altered(const Policy& policy, const PolicyKnobs& knobs);
 
-// A change of a keyspace's policy that is under way. Until it is through, the policy in force is
-// knob by knob the stricter of both, and what is promised the weaker.
+// A policy change in progress. Until it completes, nodes enforce the stricter value of each
+// setting, and clients may rely only on the weaker one.
 struct PolicyChange {
   Policy from;
   Policy to;
-  // Nobody goes by `from` any more; what was written under it is being brought up to what `to`
-  // promises.
+  // No node uses `from` any more, and older data is being brought up to the guarantees of `to`.
   bool catching_up = false;
   std::vector<uint64_t> waits_for{};  // nodes; only in answers to AlterKeyspace
 };
 
 struct ReplicaRef {
   uint64_t node_id = 0;
-  uint64_t incarnation = 0;  // this life of the replica; never reused
+  uint64_t incarnation = 0;  // identifies this instance of the replica; never reused
 };
 
 struct Partition {
@@ -116,7 +114,7 @@ struct Partition {
   uint64_t group_id = 0;  // the Raft group
   uint64_t epoch = 0;     // grows whenever the owners change
   std::vector<ReplicaRef> replicas;
-  // While a move is under way: all of them as they shall be. Empty: no move.
+  // During a move, the full target set of replicas; otherwise empty.
   std::vector<ReplicaRef> coming;
 };
 
@@ -144,11 +142,11 @@ struct PeerView {
   bool alive = false;          // heard from lately
   uint64_t last_heard_ms = 0;  // how long ago; 0: never
   uint64_t epoch = 0;          // of the cluster state it last announced
-  // Its cluster state is of another history, so neither node takes the other's; it is not `alive`.
+  // The two nodes' cluster states have diverged, so neither accepts the other's. `alive` is false.
   bool other_history = false;
 };
 
-// A replica of a raft partition whose data is not what the others have as of one log entry.
+// A replica of a raft partition whose data differs from its peers' at the same log entry.
 struct DifferingReplica {
   std::string keyspace;
   uint32_t partition = 0;
@@ -167,7 +165,7 @@ struct NodeStatus {
   std::string cluster_id;  // empty before it joined a cluster
   uint64_t node_id = 0;    // 0 before it joined a cluster
   std::string version;
-  uint64_t boot = 0;  // counted up at each start
+  uint64_t boot = 0;  // incremented at each start
   bool ready = false;
   std::string not_ready_reason;
   uint64_t epoch = 0;
@@ -176,19 +174,19 @@ struct NodeStatus {
   uint32_t replicas = 0;
   uint32_t leaders = 0;
   uint64_t meta_leader = 0;  // 0: unknown
-  // Since it started; 0: unknown.
+  // Requests since the node started; 0 if unknown.
   uint64_t requests_total = 0;
-  uint64_t errors_total = 0;     // of them, answered with an error
+  uint64_t errors_total = 0;     // requests that returned an error
   uint64_t memory_bytes = 0;     // in RAM now
   uint64_t disk_bytes = 0;       // of the files in its data directory
   uint64_t hints = 0;            // writes that it keeps for owners that could not be reached
-  bool hints_uncounted = false;  // it has not looked through them yet since its start
+  bool hints_uncounted = false;  // `hints` has not been counted since the node started
   std::vector<DifferingReplica> differing;  // found in partitions that it leads
   uint64_t line = 0;        // how often its cluster state was recovered (Client::RecoverCluster)
-  bool leads_meta = false;  // it leads the meta group, and that can make changes
-  // How far its clock is ahead of the median of all nodes that it hears; nothing: it hears none.
+  bool leads_meta = false;  // it leads the meta group, and the group can commit
+  // How far its clock is ahead of the median of the nodes that it hears; unset if it hears none.
   std::optional<std::chrono::milliseconds> clock_offset{};
-  // Client::NodeSettingsAsync; none from a node of a version that does not tell.
+  // Filled by Client::NodeSettingsAsync. Empty if the node's version does not report settings.
   std::vector<NodeSetting> settings{};
   // errors_total without absent keys and false conditions; nodes up to 0.2.0 include them.
   uint64_t failures_total = 0;
@@ -197,7 +195,7 @@ struct NodeStatus {
   bool store_failed = false;  // all its replicas have stopped
 };
 
-// kOwner: of a quorum keyspace, where nobody leads.
+// kOwner is a replica of a quorum keyspace, which has no leaders.
 enum class ReplicaRole : uint8_t { kUnspecified, kFollower, kCandidate, kLeader, kOwner };
 
 struct ReplicaSize {
@@ -221,24 +219,23 @@ struct ReplicaStatus {
   uint64_t checksum = 0;      // when asked for: over all keys, versions and values
   uint64_t records = 0;       // when asked for
   uint64_t checksum_index = 0;
-  std::string fault;  // not empty: quarantined, and why
+  std::string fault;  // why the replica is quarantined; empty if it is not
   uint64_t log_bytes = 0;
-  // Incarnations, in the newest configuration that the replica knows; `voters_outgoing` is empty
-  // but while voters change.
+  // The incarnations in the replica's latest Raft configuration. `voters_outgoing` is empty except
+  // during a membership change.
   std::vector<uint64_t> voters;
   std::vector<uint64_t> voters_outgoing;
   std::vector<uint64_t> learners;
-  // Its machine lost power in a keyspace without fsync: until it has again all that it may have
-  // acknowledged, it neither votes nor counts.
+  // The replica lost power in a keyspace without fsync. It does not vote or count towards a
+  // majority until it has recovered everything that it may have acknowledged.
   bool returning = false;
-  // Of the entry at last_index. Of two logs the one that ends in the later term holds more of what
-  // was committed; of equal terms the longer one.
+  // The term of the entry at last_index. The log with the higher last term is more up to date; with
+  // equal terms, the longer one is.
   uint64_t last_term = 0;
-  // Client::ReplicaSizesAsync; nothing: it cannot be read, or the node's version does not tell.
+  // Filled by Client::ReplicaSizesAsync. Unset if unreadable, or if the node is too old to say.
   std::optional<ReplicaSize> size{};
 };
 
-// Which replica goes where.
 struct PartitionMove {
   std::string keyspace;  // empty in DrainNodeResult: the meta group
   uint32_t partition = 0;
@@ -246,13 +243,13 @@ struct PartitionMove {
   uint64_t to_node = 0;  // 0 in DrainNodeResult: nowhere, the group gets smaller
 };
 
-// A partition that goes on from one replica alone.
+// Names the single replica from which a partition is recovered.
 struct PartitionRecovery {
   std::string keyspace;
   uint32_t partition = 0;
   uint64_t from_node = 0;
   uint64_t incarnation = 0;  // of the replica there
-  bool accept_loss = false;  // what only the others have is lost; must be true but in a dry run
+  bool accept_loss = false;  // accepts losing what only others have; required unless a dry run
 };
 
 struct ClusterStateResult : Result {
@@ -261,7 +258,7 @@ struct ClusterStateResult : Result {
 
 struct InitResult : Result {
   std::string cluster_id;
-  bool created = false;  // false: the node belonged to this cluster before
+  bool created = false;  // false if the node already belonged to this cluster
   uint64_t node_id = 0;
 };
 
@@ -276,8 +273,8 @@ struct CreateKeyspaceResult : Result {
 
 struct AlterKeyspaceResult : Result {
   KeyspaceInfo keyspace;
-  bool changed = false;  // false: it was, or was becoming, so already
-  Policy from{};         // Client::AlterKnobs: what it was changed from
+  bool changed = false;  // false if this was already the current or target policy
+  Policy from{};         // the previous policy; set by Client::AlterKnobs
 };
 
 struct DropKeyspaceResult : Result {
@@ -285,8 +282,8 @@ struct DropKeyspaceResult : Result {
 };
 
 struct MovePartitionResult : Result {
-  Partition partition;   // its `coming` is empty once the move is through
-  bool changed = false;  // false: it was under way, or through, already
+  Partition partition;   // its `coming` is empty once the move is complete
+  bool changed = false;  // false if the move was already running or complete
 };
 
 struct RecoverPartitionResult : Result {
@@ -305,25 +302,25 @@ struct PartitionName {
 
 struct DrainNodeResult : Result {
   Node node;
-  bool changed = false;              // false: it was so already
+  bool changed = false;              // false if the node was already in that state
   std::vector<PartitionMove> moves;  // replicas that wait to be moved away
-  // RemoveNode: partitions of which no other node that is left has a replica; the first 1,000, and
-  // how many there are. A meta leader of an earlier version names none.
+  // Set by RemoveNode: the first 1,000 partitions that have no replica on any remaining node, and
+  // their total number. A meta leader of an older version reports none.
   std::vector<PartitionName> last_copies{};
   uint64_t last_copies_total = 0;
 };
 
-// One owned partition of a quorum keyspace beside another owner's copy of it.
+// The state of repair between this node and one other owner of a quorum partition.
 struct RepairProgress {
   std::string keyspace;
   uint32_t partition = 0;
-  uint64_t peer_node = 0;  // the other owner's
+  uint64_t peer_node = 0;  // the other owner
   bool running = false;
   bool due = false;  // waits for its turn, or for the other node
-  // Since both were last equal; nothing: not since the node's start.
+  // The time since both copies were last equal; unset if they have not been since the node started.
   std::optional<std::chrono::milliseconds> equal_since;
-  uint64_t keys_mended = 0;  // since the node's start
-  uint64_t bytes = 0;        // that comparing and mending took, since then
+  uint64_t keys_mended = 0;  // keys repaired since the node started
+  uint64_t bytes = 0;        // used for comparing and repairing since the node started
   uint32_t percent = 0;      // running: how far through the keys
   std::string failure;       // of the last attempt; empty: it did not fail
 };
@@ -336,19 +333,19 @@ struct RepairStatusResult : Result {
   std::vector<RepairProgress> progress;
 };
 
-// A write that is gone, since one stayed that did not know of it, nor it of that.
+// A write that lost to a concurrent write.
 struct LostValue {
   std::string key;
   Version version;
   std::string value;
-  bool deleted = false;  // it removed the key
+  bool deleted = false;  // the lost write was a delete
   Version kept_version;
   std::chrono::milliseconds age{0};  // since the node saw it
 };
 
 struct ListConflictsResult : Result {
   std::vector<LostValue> lost;  // the oldest first
-  uint64_t dropped = 0;         // so many more were remembered once, of all keyspaces
+  uint64_t dropped = 0;         // entries that the node no longer keeps, over all keyspaces
 };
 
 struct ListReplicasResult : Result {
@@ -363,61 +360,60 @@ enum class ClusterTaskKind : uint8_t {
   kDrain,         // a node is emptied
   kPolicyChange,  // a keyspace's policy changes
   kPurge,         // tombstones in a quorum keyspace are removed
-  kHeldUp,        // a partition has to be mended, and no move can begin
+  kHeldUp,        // a partition needs a move, but none can start
 };
 
-// One long change of the cluster. Times count from when the node that leads the meta group now
-// first saw it.
+// A long-running change to the cluster. Times count from when the current meta leader first saw it.
 struct ClusterTask {
   ClusterTaskKind kind = ClusterTaskKind::kUnspecified;
-  std::string keyspace{};               // empty: of none, or of the meta group
-  std::optional<uint32_t> partition{};  // nothing: it is not about one partition
-  std::vector<uint64_t> from_nodes{};   // that lose replicas by it
-  std::vector<uint64_t> to_nodes{};     // that get some
+  std::string keyspace{};               // empty for the meta group, or if no keyspace is involved
+  std::optional<uint32_t> partition{};  // unset unless the task concerns one partition
+  std::vector<uint64_t> from_nodes{};   // nodes that lose replicas
+  std::vector<uint64_t> to_nodes{};     // nodes that gain replicas
   uint64_t done = 0;                    // in `unit`
   uint64_t left = 0;                    // in `unit`
-  std::string unit{};  // "bytes", "replicas" or "nodes"; empty: how far it is cannot be told
+  std::string unit{};  // "bytes", "replicas" or "nodes"; empty if progress is unknown
   std::chrono::milliseconds age{0};
-  std::chrono::milliseconds idle{0};  // since it last got further
-  std::string waits_for{};            // for people, with what helps
-  // It will not end unless a node returns or an operator acts, or has not got further for long.
+  std::chrono::milliseconds idle{0};  // time since the last progress
+  std::string waits_for{};            // human-readable, with advice
+  // The task needs a node to return or an operator to act, or has long made no progress.
   bool stuck = false;
 };
 
 struct ListTasksResult : Result {
   std::vector<ClusterTask> tasks;  // those that are stuck first; at most 1,000
-  uint64_t left_out = 0;           // so many more there are
+  uint64_t left_out = 0;           // the number of tasks omitted
 };
 
-// What one node is to a partition.
+// One node's role in a partition.
 struct NodeExplanation {
   uint64_t node_id = 0;
   std::string zone;
   std::string role;  // "holds", "comes", "leaves" or "none"
-  std::string why;   // for people
+  std::string why;   // human-readable
 };
 
 struct ExplainPartitionResult : Result {
   Partition partition;
   std::vector<NodeExplanation> nodes;  // those with a replica first
-  std::string outlook;                 // for people: what happens next, or what it waits for
+  std::string outlook;                 // human-readable: the next step, or what blocks it
 };
 
-// A cluster whose state goes on from what one node holds.
+// Names the node from whose copy the cluster state is recovered.
 struct ClusterRecovery {
-  uint64_t node_id = 0;      // the node that is asked; another one refuses
-  uint64_t line = 0;         // NodeStatus::line as found there: by it a repeat is told
-  bool accept_loss = false;  // changes that it has not seen are lost; true but in a dry run
+  uint64_t node_id = 0;      // must be the node that receives the request
+  uint64_t line = 0;         // that node's NodeStatus::line, used to detect a retry
+  bool accept_loss = false;  // accepts losing changes that it missed; required unless a dry run
 };
 
 struct RecoverClusterResult : Result {
-  uint64_t line = 0;     // that it is on now, or would be
+  uint64_t line = 0;     // the new NodeStatus::line, or what it would be
   bool changed = false;  // false: it was recovered at this node already
-  // Not removed, and either not heard by that node or with a state of another history.
+  // Nodes that are not removed, and that this node cannot hear or whose state has diverged.
   std::vector<uint64_t> missing_nodes;
 };
 
-// What `<<` prints: the words of kvctl, and "default".
+// These return what `<<` prints: kvctl's name for the value, or "default".
 std::string PrintedText(Replication replication);
 std::string PrintedText(Routing routing);
 std::string PrintedText(Durability durability);

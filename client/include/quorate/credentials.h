@@ -1,4 +1,3 @@
-// With what a Client tells nodes from others, and proves who it is.
 #ifndef QUORATE_CREDENTIALS_H_
 #define QUORATE_CREDENTIALS_H_
 
@@ -6,18 +5,18 @@
 
 namespace quorate::client {
 
-// Names of files, the first three in PEM. What they hold a second before a connection is made
-// counts for it, so they can be replaced under a running program. None is named: plaintext.
+// Paths of the files with which a Client verifies nodes and authenticates itself. The first three
+// are PEM. They can be replaced while the program runs: connections made at least a second later
+// use the new contents. If no path is set, connections are plaintext.
 struct Credentials {
-  // The authorities that are trusted. With it every connection is TLS, and only to who shows a
-  // node's certificate from one of them, at whichever address.
+  // The trusted certificate authorities. If set, every connection uses TLS, and the server must
+  // present a node certificate from one of them. Its address is not checked.
   std::string ca_file{};
-  // The client's own certificate and its key: both or neither. Nodes refuse one that they do not
-  // trust.
+  // The client's certificate and key; set both or neither. Nodes reject an untrusted certificate.
   std::string cert_file{};
   std::string key_file{};
-  // Holds a user's token (quorate/access.h), which then says who the client is. Needs ca_file. What
-  // it holds counts for requests from a second later on.
+  // Holds a user's token (quorate/access.h), which then determines the client's identity. It needs
+  // ca_file. Requests use a replaced token within a second.
   std::string token_file{};
 };
 

@@ -1,4 +1,3 @@
-// What a keyspace's policy means for the people who use it.
 #ifndef QUORATE_EXPLAIN_H_
 #define QUORATE_EXPLAIN_H_
 
@@ -9,7 +8,7 @@
 
 namespace quorate::client {
 
-// Sentences for people; wording may change.
+// Human-readable sentences about what a policy means. The wording may change.
 struct PolicyExplanation {
   // Its class after Abadi, "Consistency Tradeoffs in Modern Distributed Database System Design"
   // (2012): "PC/EC", "PC/EL", "PA/EC" or "PA/EL".
@@ -20,9 +19,9 @@ struct PolicyExplanation {
   std::string write_cost;
   // What an acknowledged write survives.
   std::string survives;
-  // When records go by themselves; empty where the keyspace has no ttl.
+  // When records expire; empty if the keyspace has no ttl.
   std::string expiry{};
-  // How far back a watch can go on, and the price; empty where the keyspace keeps no changes.
+  // How far back a watch can resume, and at what cost; empty if no changes are retained.
   std::string changes{};
 };
 

@@ -1,4 +1,3 @@
-// A door to one keyspace: reads, writes, scans and watches.
 #ifndef QUORATE_KEYSPACE_H_
 #define QUORATE_KEYSPACE_H_
 
@@ -18,24 +17,23 @@ namespace quorate::client {
 
 class ClientCore;
 
-// Cheap to copy; made by Client; see also KeyspaceHandle. Any number of threads may use one at
-// once. One that outlives its Client answers every call with kCancelled.
+// Reads, writes, scans and watches one keyspace; see also KeyspaceHandle. It is created by Client,
+// cheap to copy and thread-safe. If it outlives its Client, every call fails with kCancelled.
 //
-// Every call ends within its timeout. Inside it, what is safe to repeat is repeated with backoff
-// and jitter, at the partition's leader as soon as one is known: reads always; writes only after a
-// definite refusal, or under the same request id, so that a write is applied at most once.
+// Every call ends within its timeout. Until then the library retries with backoff and jitter, at
+// the partition's leader once that is known. Reads are always retried. Writes are retried only
+// after a definite refusal or under the same request id, so each is applied at most once.
 //
-// Each call comes in three forms: Get blocks the calling thread, and is refused in a handler;
-// GetAsync returns at once, see Handler for the rules; so does GetFuture, see CallFuture. Keys
-// outside 1..kKeyBytesMax and values above kValueBytesMax are refused (kInvalidArgument) without a
-// request.
+// Each call has three forms. Get blocks, and is refused inside a handler. GetAsync (see Handler)
+// and GetFuture (see CallFuture) return immediately. Keys outside 1..kKeyBytesMax and values above
+// kValueBytesMax fail with kInvalidArgument before anything is sent.
 class Keyspace {
  public:
   Keyspace(std::shared_ptr<ClientCore> core, std::string name);
 
   [[nodiscard]] const std::string& name() const { return name_; }
 
-  // The value and its version; kNotDone with kKeyNotFound when the key is absent.
+  // Returns the value and its version, or kNotDone with kKeyNotFound if the key is absent.
   [[nodiscard]] GetResult Get(const std::string& key, const ReadOptions& options = {}) const;
   void GetAsync(const std::string& key, const ReadOptions& options,
                 Handler<GetResult> handler) const;
@@ -51,17 +49,16 @@ class Keyspace {
   [[nodiscard]] CallFuture<WriteResult> PutFuture(std::string_view key, std::string_view value,
                                                   const WriteOptions& options = {}) const;
 
-  // Removes the key. Removing an absent key is done, with existed = false.
+  // Removes the key. Removing an absent key succeeds, with existed = false.
   [[nodiscard]] WriteResult Delete(const std::string& key, const WriteOptions& options = {}) const;
   void DeleteAsync(const std::string& key, const WriteOptions& options,
                    Handler<WriteResult> handler) const;
   [[nodiscard]] CallFuture<WriteResult> DeleteFuture(std::string_view key,
                                                      const WriteOptions& options = {}) const;
 
-  // Adds `delta` to the number that the key holds; an absent key counts as 0. The value is the
-  // number's decimal text, as Get reads it and Put may write it; another value is kNotANumber, a
-  // sum out of the range of int64_t is kNumberOverflow, and neither changes anything. Retries add
-  // once.
+  // Adds `delta` to the key's number, which is stored as decimal text that Get and Put can use. An
+  // absent key counts as 0. Other text fails with kNotANumber, and a sum outside int64_t with
+  // kNumberOverflow; neither changes anything. Retries add only once.
   [[nodiscard]] IncrementResult Increment(const std::string& key, int64_t delta = 1,
                                           const IncrementOptions& options = {}) const;
   void IncrementAsync(const std::string& key, int64_t delta, const IncrementOptions& options,
@@ -69,25 +66,24 @@ class Keyspace {
   [[nodiscard]] CallFuture<IncrementResult> IncrementFuture(
       std::string_view key, int64_t delta = 1, const IncrementOptions& options = {}) const;
 
-  // Sets when the key expires: options.ttl from now, be that sooner or later than before;
-  // kNeverExpires: never; unset: the keyspace's ttl, kInvalidArgument where it has none. Value and
-  // version stay as they are. An absent key is kNotDone: kKeyNotFound, or with a condition
-  // kConditionFalse; if_absent is refused. Raft keyspaces; kNotAvailableYet until all nodes have
-  // feature level 12.
+  // Makes the key expire options.ttl from now, sooner or later than before, and keeps its value and
+  // version. kNeverExpires removes the expiry. An unset ttl means the keyspace's (kInvalidArgument
+  // if it has none). An absent key is kNotDone with kKeyNotFound, or with kConditionFalse if there
+  // is a condition; if_absent is refused. Needs a raft keyspace, and fails with kNotAvailableYet
+  // until all nodes have feature level 12.
   [[nodiscard]] WriteResult Touch(std::string_view key, const WriteOptions& options) const;
   void TouchAsync(std::string_view key, const WriteOptions& options,
                   Handler<WriteResult> handler) const;
   [[nodiscard]] CallFuture<WriteResult> TouchFuture(std::string_view key,
                                                     const WriteOptions& options) const;
 
-  // Many operations in one call: one request to each node that leads one of their partitions, and
-  // one log entry for the writes of a partition. Not atomic: each has its own outcome, and is
-  // retried by itself; those on one key take effect in their order, so that a get sees the writes
-  // before it. Atomic: one operation, see BatchOptions::atomic. `operations` is copied.
+  // Runs many operations, with one request per leader node and one log entry per partition written.
+  // Unless BatchOptions::atomic is set, each operation has its own outcome and retries. Operations
+  // on one key apply in order, so a get sees the writes before it. `operations` is copied.
   //
-  // What is not atomic and too much for one request goes in parts, all within the one timeout.
-  // Where an operation fails, other than by what its key holds (absent, a false condition, no
-  // number), those on its key in later parts are not tried, and are kNotDone.
+  // A non-atomic batch that exceeds one request is sent in parts, which share the timeout. If an
+  // operation fails, those on its key in later parts are skipped as kNotDone, unless the cause was
+  // the key's contents (absent, a false condition, not a number).
   [[nodiscard]] BatchResult Batch(const BatchOperations& operations,
                                   const BatchOptions& options = {}) const;
   void BatchAsync(const BatchOperations& operations, const BatchOptions& options,
@@ -95,21 +91,20 @@ class Keyspace {
   [[nodiscard]] CallFuture<BatchResult> BatchFuture(const BatchOperations& operations,
                                                     const BatchOptions& options = {}) const;
 
-  // One page, in key order. Each partition is read linearizably; several partitions together are
-  // not one snapshot. A page may be empty and still name a next one.
+  // Reads one page, in key order. Each partition is read linearizably, but several partitions do
+  // not form one snapshot. An empty page may still have a next_page_token.
   [[nodiscard]] ScanPage Scan(const ScanRange& range, const ScanOptions& options = {}) const;
   void ScanAsync(const ScanRange& range, const ScanOptions& options,
                  Handler<ScanPage> handler) const;
   [[nodiscard]] CallFuture<ScanPage> ScanFuture(const ScanRange& range,
                                                 const ScanOptions& options = {}) const;
-  // All pages, one after the other, as their entries are asked for. `options` hold for each page,
-  // timeout and limit too.
+  // Fetches pages as the caller iterates. `options`, including timeout and limit, apply per page.
   [[nodiscard]] ScannedEntries ScanAll(const ScanRange& range = {},
                                        const ScanOptions& options = {}) const;
 
-  // The present state of these keys, then their changes: only what is committed, each once, in the
-  // order of its partition, and never with a gap that is not told. It has no timeout, and does not
-  // count as in flight. Raft keyspaces; kNotAvailableYet until all nodes have feature level 13.
+  // Streams the current state of these keys, then each committed change once, in its partition's
+  // order. Any gap is reported. A watch has no timeout and does not count as in flight. It needs a
+  // raft keyspace, and fails with kNotAvailableYet until all nodes have feature level 13.
   [[nodiscard]] client::Watch Watch(const WatchRange& range,
                                     const WatchOptions& options = {}) const;
   [[nodiscard]] Subscription WatchAsync(const WatchRange& range, const WatchOptions& options,
@@ -133,7 +128,7 @@ class KeyspaceHandle : public Keyspace {
  public:
   explicit(false) KeyspaceHandle(Keyspace keyspace) : Keyspace(std::move(keyspace)) {}
 
-  // As those of Keyspace. Keys and values are copied before the call returns.
+  // These behave like Keyspace's. Keys and values are copied before the call returns.
   [[nodiscard]] GetResult Get(std::string_view key, const ReadOptions& options = {}) const;
   void GetAsync(std::string_view key, const ReadOptions& options, Handler<GetResult> handler) const;
   [[nodiscard]] WriteResult Put(std::string_view key, std::string_view value,

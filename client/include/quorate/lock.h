@@ -31,80 +31,78 @@ inline constexpr std::chrono::milliseconds kLockTtlMax{86'400'000};
 inline constexpr size_t kLockNameBytesMax = 1024;
 
 struct LockOptions {
-  // What the lock's key holds: who has it, for others to read.
+  // The value of the lock's key, which identifies the holder to others.
   std::string value{};
-  // How long to wait for others, and for a cluster that does not serve. Unset: for ever; zero: one
-  // try, whose requests may each take ClientOptions::default_timeout. Otherwise requests end with
-  // the wait, but each gets a second at least.
+  // How long to wait for other holders or an unavailable cluster. Unset waits forever. Zero makes
+  // one attempt, whose requests may each take ClientOptions::default_timeout. Otherwise requests
+  // time out when the wait ends, but each gets at least a second.
   std::optional<std::chrono::nanoseconds> wait_max{};
-  // Called once, as soon as a lock that was acquired is not held any more, unless Release came
-  // first; perhaps before Acquire has returned. The rules of a Handler hold: it must not block.
+  // Called once when an acquired lock is lost before Release, possibly before Acquire returns. The
+  // rules of Handler apply: it must not block.
   std::function<void()> on_lost{};
-  // Ends the waiting from another thread, as wait_max does, but with kCancelled.
+  // Lets another thread end the wait, like wait_max but with kCancelled.
   std::stop_token stop{};
-  // Called once, before Acquire first waits. `cause` is kConditionFalse where others are in the
-  // way, and `holder` is then as LockResult::holder. The rules of a Handler hold.
+  // Called once, before Acquire first waits. If the lock is contended, `cause` is kConditionFalse
+  // and `holder` is as in LockResult. The rules of Handler apply.
   std::function<void(const Result& cause, const std::string& holder)> on_wait{};
 };
 
 struct LockResult;
 
-// One key with a ttl, which the library renews. Any number of threads may call one at once, except
-// to move or destroy it. One that was not acquired, or was moved from, holds nothing.
+// A lock is one key with a ttl, which the library renews. It is thread-safe, except for moves and
+// destruction. A Lock that was never acquired, or was moved from, holds nothing.
 class Lock {
  public:
-  // Blocks until the lock is this caller's; waiters get it in the order in which they came. `name`
-  // is its key: 1 to kLockNameBytesMax bytes, with a "}" only if it has a {tag}. `ttl`, kLockTtlMin
-  // to kLockTtlMax, is how long it outlasts a holder that has died. Not reentrant. Unless ok():
+  // Blocks until the caller holds the lock. Waiters get it in arrival order. `name` is its key: 1
+  // to kLockNameBytesMax bytes, with a "}" only if it has a {tag}. `ttl` (kLockTtlMin to
+  // kLockTtlMax) is how long it outlasts a dead holder. It is not reentrant. Errors:
   //
-  //   kConditionFalse    wait_max is over, and another has the lock or is before in the queue
-  //   kCancelled         LockOptions::stop, or the Client was closed
+  //   kConditionFalse    wait_max passed while another client held the lock or was queued ahead
+  //   kCancelled         LockOptions::stop was requested, or the Client was closed
   //   kRefused           a quorum keyspace (ExactReason::kNeedsRaft), or called in a handler
-  //   as other calls     wait_max is over and the cluster does not serve; or, whatever wait_max,
-  //                      the Client has not used the keyspace yet and cannot look it up
+  //   as other calls     wait_max passed while the cluster was unavailable; or, regardless of
+  //                      wait_max, the Client's first lookup of the keyspace failed
   //
-  // kUnknown: the caller has no lock, but the key may have been written. The library removes it if
-  // it can; else it expires.
+  // After kUnknown the caller has no lock, but the key may have been written. The library removes
+  // it if it can; otherwise it expires.
   [[nodiscard]] static LockResult Acquire(const Keyspace& keyspace, std::string_view name,
                                           std::chrono::milliseconds ttl,
                                           const LockOptions& options = {});
 
   Lock() = default;
   Lock(Lock&& other) noexcept = default;
-  // These two release, and block as Release does.
+  // Assignment and destruction release the lock, and block as Release does.
   Lock& operator=(Lock&& other) noexcept;
   ~Lock();
 
-  // Nobody else has the lock at this moment. Goes by the clock, so it is right after a pause too;
-  // once false it stays so. A process may be paused just after asking: see Commit.
+  // Returns whether the lock is still exclusively held. It reads the clock, so it is correct after
+  // a process pause, and once false it stays false. A pause may follow the check: see Commit.
   [[nodiscard]] bool held() const;
-  // How long held() will be true without another renewal, unless the key is removed by hand; zero
-  // when it is false.
+  // Returns how long held() stays true without a renewal, unless someone deletes the key; or zero.
   [[nodiscard]] std::chrono::nanoseconds held_for() const;
-  // The version of the key. Each holder's is above those of all before it.
+  // Returns the fencing token: the key's version, which is higher than every earlier holder's.
   [[nodiscard]] Version token() const;
-  // The name.
+  // Returns the lock's name.
   [[nodiscard]] const std::string& key() const;
   // A key under the lock's routing key: "{NAME}/SUFFIX", or "NAME/SUFFIX" if the name has a tag.
   [[nodiscard]] std::string KeyBeside(std::string_view suffix) const;
 
-  // An atomic batch, whatever `options` say, that is applied only if the lock's key still has this
-  // token; no clock has a say. Else it is kConditionFalse, and held() is false. All keys have the
-  // lock's routing key, which rules out Routing::kWhole. One result for each of `operations`.
+  // Runs a batch, always atomically, only if the lock's key still has this token; no clock is
+  // involved. Otherwise it fails with kConditionFalse, and held() turns false. All keys need the
+  // lock's routing key, which rules out Routing::kWhole. Returns one result per operation.
   [[nodiscard]] BatchResult Commit(const BatchOperations& operations,
                                    const BatchOptions& options = {}) const;
 
-  // Blocks until held() is false, then true; or for `wait_max`, then false. In a handler it only
-  // looks.
+  // Returns true once held() is false, or false after `wait_max`. In a handler it does not wait.
   bool WaitUntilLost(std::chrono::nanoseconds wait_max) const;
 
-  // Ends held() at once, and removes the key if it still has this token. Done: it has not any more,
-  // also if the lock had been lost, or nothing was held. Otherwise the key expires by itself.
-  // on_lost does not run after it has returned. In a handler it waits neither for that nor for the
-  // answer, and is kUnknown.
+  // Makes held() false at once, and deletes the key if it still has this token. Success means that
+  // it no longer has, even if the lock was lost or never held. On failure the key expires by
+  // itself. on_lost never runs after Release returns, except that inside a handler Release waits
+  // for neither on_lost nor the response, and returns kUnknown.
   Result Release();
-  // Whether another may have had the lock before Release was called: held() had turned false, or
-  // Release found that the key no longer had this token. Ask after Release to judge the whole hold.
+  // Returns whether another client may have held the lock before Release: held() had turned false,
+  // or Release found the token gone. Call it after Release to check the whole critical section.
   [[nodiscard]] bool lost() const;
 
  private:
@@ -116,11 +114,11 @@ class Lock {
 struct LockResult : Result {
   // Holds nothing unless ok().
   Lock lock;
-  // kConditionFalse: the value of who has the lock; empty if nobody has, or it could not be read.
+  // After kConditionFalse, the holder's value; empty if there is no holder or the read failed.
   std::string holder;
 };
 
-// A lock whose value tells who leads. Cheap to copy; any thread.
+// A lock whose value identifies the leader. It is cheap to copy and thread-safe.
 class Election {
  public:
   // As for Lock::Acquire.
@@ -129,11 +127,11 @@ class Election {
   // Lock::Acquire with `value` in the place of options.value. The caller leads while the lock is
   // held, and resigns by releasing it.
   [[nodiscard]] LockResult Campaign(std::string_view value, const LockOptions& options = {}) const;
-  // The leader's value, with its token as version; absent() when there is none. Linearizable,
-  // whatever the keyspace's default. A leader that has died is told until its ttl is over.
+  // Returns the leader's value, with its token as the version, or absent() if there is none. The
+  // read is always linearizable. A dead leader is still returned until its ttl expires.
   [[nodiscard]] GetResult Leader() const;
-  // kPresent and kPut tell a leader; kDelete, kExpire and kReset that it is none any more. At a
-  // kReady without a leader before it there is none.
+  // kPresent and kPut announce a leader; kDelete, kExpire and kReset withdraw it. A kReady with no
+  // leader before it means that there is none.
   [[nodiscard]] Watch Observe(const WatchOptions& options = {}) const;
 
  private:

@@ -1,4 +1,4 @@
-// What callers can choose: for a whole Client, and for each call.
+// Options for a whole Client and for each call.
 #ifndef QUORATE_OPTIONS_H_
 #define QUORATE_OPTIONS_H_
 
@@ -26,52 +26,52 @@ inline constexpr std::chrono::milliseconds kNeverExpires{0};
 // The longest ttl: 100 years.
 inline constexpr std::chrono::milliseconds kTtlMax{3'155'760'000'000};
 
-// In the options of a call, this very value stands for ClientOptions::default_timeout.
+// In a call's options, exactly this value means ClientOptions::default_timeout.
 inline constexpr std::chrono::nanoseconds kDefaultTimeout = std::chrono::seconds(5);
 
-// A call that no node could serve so far, and that pauses before it tries again.
+// Describes a call that no node has served yet, and that is about to back off and retry.
 struct Retry {
-  absl::Status cause;              // the most telling failure so far
+  absl::Status cause;              // the most informative failure so far
   std::chrono::nanoseconds spent;  // since the call began
   std::chrono::nanoseconds left;   // until its timeout
 };
 
 struct ClientOptions {
-  // host:port of the client ports of one or more nodes; each may be a list, as KVCTL_ENDPOINTS is,
-  // and http:// before one is ignored. One that answers is enough: the others are learned from it.
-  // More help when that one is down at the start. All are of one cluster: calls are kRefused where
-  // two answer. The client stays with it, also when another one is founded there.
+  // The client addresses (host:port) of one or more nodes. Each may be a list, like
+  // KVCTL_ENDPOINTS, and a leading http:// is ignored. One reachable node is enough to discover the
+  // rest. Calls fail with kRefused if endpoints of two clusters respond. The client stays bound to
+  // its first cluster, even if a new one is created at the same addresses.
   std::vector<std::string> endpoints{};
-  // Operations begun and not ended, over all threads, and the bytes of keys and values that they
-  // carry. More are refused at once as kOverloaded and not done, and cost no memory; waiting for
-  // one to end is up to the caller. One operation is always begun.
+  // Limits on the operations in flight over all threads, and on their key and value bytes. Further
+  // calls fail at once (kOverloaded, not done) and use no memory; the caller decides whether to
+  // wait. A single operation is always admitted.
   size_t inflight_max = 16'384;
   size_t inflight_bytes_max = size_t{256} << 20;
-  // Is told when the store has broken a promise, on a thread of the library; must not block, nor
-  // destroy the Client. Client::breaches counts them, whether or not this is set.
+  // Called on a library thread when a linearizability violation is detected. It must not block or
+  // destroy the Client. Client::breaches counts violations even if this is unset.
   std::function<void(const Breach& breach)> on_breach{};
-  // For programs that read a key or two and end. A get of a keyspace that the client has not used
-  // yet goes to the endpoint that has answered, which passes it on: that may cost a hop, and saves
-  // loading where up to 4096 partitions are. Where it does not help, the client routes as ever.
-  // Gets that are passed on are not checked for breaches.
+  // For programs that read a few keys and exit. A get in a keyspace that the client has not used
+  // yet goes to the endpoint that last responded, which forwards it. That may cost a hop, but
+  // avoids loading the placement of up to 4096 partitions. If it fails, the client routes as usual.
+  // Forwarded gets are not checked for linearizability violations.
   bool short_lived = false;
-  // Of calls whose options leave `timeout` at kDefaultTimeout; more than zero. A call that names
-  // exactly 5 s cannot be told from those: where this is set, write 5001 ms there.
+  // The timeout of calls that leave theirs at kDefaultTimeout; must be positive. An explicit
+  // timeout of exactly 5 s looks the same as the default, so use 5001 ms to override this one.
   std::chrono::nanoseconds default_timeout = kDefaultTimeout;
-  // For logs and progress lines: runs before each such pause, on any thread and on several at once.
-  // Must not block, nor use or destroy the Client.
+  // Called before each backoff, for logs and progress output. It may run on several threads at
+  // once, and must not block, or use or destroy the Client.
   std::function<void(const Retry& retry)> on_retry{};
 };
 
-// Whose copy may answer a read, and how old it may be.
+// Which replicas may serve a read, and how stale it may be.
 enum class ReadMode : uint8_t {
-  kDefault,       // the keyspace's
+  kDefault,       // the keyspace's read mode
   kLinearizable,  // sees every write acknowledged before the read began
-  kBounded,       // any replica that is shown to be at most so old
+  kBounded,       // any replica known to be within the staleness bound
   kSession,       // any replica that has all that the session has seen
   kAny,           // any replica, however old
 };
-// How many owners of a partition: a number, or a word that goes by `replicas`.
+// A number of a partition's owners, either fixed or relative to `replicas`.
 enum class QuorumSize : uint8_t {
   kDefault,  // quorum
   kOne,
@@ -88,29 +88,29 @@ std::string PrintedText(ReadMode mode);
 std::string PrintedText(QuorumSize size);
 
 struct ReadOptions {
-  // The call ends within it, retries included. At most one day. It ends sooner, as kCannotServe and
-  // not done, where no node that answers has heard for seconds from as many owners of a quorum
-  // keyspace as are needed: whether to wait for them, and call again, is up to the caller.
+  // Bounds the whole call, including retries; at most one day. In a quorum keyspace, a call fails
+  // sooner (kCannotServe, not done) if every responding node has been unable to reach enough owners
+  // for seconds. The caller decides whether to wait and call again.
   std::chrono::nanoseconds timeout = kDefaultTimeout;
-  // Keyspaces with replication = raft. All but kLinearizable ask the nearest replica first. Unset,
-  // with a session: kSession.
+  // For raft keyspaces. Modes other than kLinearizable try the nearest replica first. With a
+  // session, the default is kSession.
   ReadMode read = ReadMode::kDefault;
-  // kBounded: 1 ms to an hour; zero: the keyspace's, or 5 s.
+  // For kBounded: 1 ms to an hour. Zero means the keyspace's bound, or else 5 s.
   std::chrono::milliseconds staleness_bound{0};
-  // Is told what the read sees, whatever the mode.
+  // The session records what the read sees, in every mode.
   std::optional<Session> session{};
-  // Quorum keyspaces: more owners than the keyspace's read_quorum; fewer change nothing.
+  // In a quorum keyspace, raises read_quorum for this call. A lower value has no effect.
   QuorumSize quorum = QuorumSize::kDefault;
 };
 
-// What must hold for a write to happen. At most one is set; none: unconditional. Raft keyspaces.
+// A write's precondition, for raft keyspaces. Set at most one field; none means unconditional.
 struct Condition {
   bool if_absent = false;
   std::optional<Version> if_version{};
   // These two need feature level 12 on all nodes; below it the write is kNotAvailableYet.
   bool if_present = false;
-  // The key holds exactly this, which may be empty. Counts as a value where bytes are bounded;
-  // with the value that is written at most kValueBytesMax.
+  // The key must hold exactly this value, which may be empty. It counts towards byte limits, and
+  // together with the written value must not exceed kValueBytesMax.
   std::optional<std::string> if_value{};
 
   static Condition IfAbsent() { return {.if_absent = true}; }
@@ -120,23 +120,23 @@ struct Condition {
 };
 
 struct WriteOptions {
-  // As ReadOptions::timeout. A write still on its way when it passes has an unknown outcome.
+  // Like ReadOptions::timeout. A write that is in flight when it expires has an unknown outcome.
   std::chrono::nanoseconds timeout = kDefaultTimeout;
   Condition condition{};
-  // Repeats an earlier write of unknown outcome: same key, value, condition and ttl. Unset: a new
-  // write, which the library names by itself.
+  // Retries a write whose outcome was unknown; key, value, condition and ttl must be the same. If
+  // unset, this is a new write, and the library assigns its id.
   std::optional<RequestId> request_id{};
   // Later reads of the session see this write.
   std::optional<Session> session{};
-  // Quorum keyspaces: more owners than the keyspace's write_quorum; fewer change nothing.
+  // In a quorum keyspace, raises write_quorum for this call. A lower value has no effect.
   QuorumSize quorum = QuorumSize::kDefault;
-  // Quorum keyspaces: GetResult::context of the read that this write follows from. With
-  // Conflict::kSiblings it replaces the values that were read and no others; without a context a
-  // Put replaces none, and a Delete all that there are.
+  // In a quorum keyspace, the GetResult::context of the read that this write is based on. With
+  // Conflict::kSiblings, the write replaces exactly the values that were read. Without a context, a
+  // Put replaces none, and a Delete removes all.
   std::string context{};
-  // Put and Touch: the key expires so long after this write; at most kTtlMax. Unset: the keyspace's
-  // Policy::ttl. Either replaces the expiry that the key had. Above kNeverExpires it needs feature
-  // level 12 on all nodes; below that the write is kNotAvailableYet, and never stored without it.
+  // For Put and Touch: the time until the key expires, at most kTtlMax. Unset means Policy::ttl.
+  // Either replaces the key's previous expiry. A positive ttl needs feature level 12 on all nodes;
+  // below that, the write fails with kNotAvailableYet and is never stored without its ttl.
   std::optional<std::chrono::milliseconds> ttl{};
 };
 
@@ -147,40 +147,38 @@ struct IncrementOptions {
   std::optional<RequestId> request_id{};
   // As WriteOptions::session.
   std::optional<Session> session{};
-  // As WriteOptions::ttl, where the increment creates the key. One that is there keeps its expiry.
+  // Like WriteOptions::ttl if the increment creates the key. An existing key keeps its expiry.
   std::optional<std::chrono::milliseconds> ttl{};
 };
 
-// Which keys. Everything empty: the whole keyspace.
+// The keys to scan. If all fields are empty, that is the whole keyspace.
 struct ScanRange {
   // Only keys with this prefix. Not together with begin and end.
   std::string prefix{};
-  // First key.
+  // The inclusive start of the range.
   std::string begin{};
-  // First key no longer wanted; empty: to the end.
+  // The exclusive end of the range; empty means unbounded.
   std::string end{};
-  // Only the partition of this routing key ("hash tag"), with its other keys too. Empty: all.
+  // If set, scans only this routing key's (hash tag's) partition, including its other keys.
   std::string routing_key{};
 };
 
 struct ScanOptions {
   // For one page; as ReadOptions::timeout.
   std::chrono::nanoseconds timeout = kDefaultTimeout;
-  // Most entries of this page; 0: as many as page_bytes allows.
+  // The maximum number of entries in the page; 0 means as many as page_bytes allows.
   uint64_t limit = 0;
-  // Most bytes of keys and values in a page; 0: 1 MiB; at most 4 MiB. One entry always fits.
+  // Limits a page's key and value bytes: at most 4 MiB, and 0 means 1 MiB. One entry always fits.
   uint32_t page_bytes = 0;
-  // Leave values out.
   bool keys_only = false;
-  // From the page before; empty: the first page.
+  // The previous page's next_page_token; empty for the first page.
   std::string page_token{};
   // As ReadOptions::read, for each page by itself. kSession is refused; where it is the keyspace's
   // default, a scan is linearizable.
   ReadMode read = ReadMode::kDefault;
   // As ReadOptions::staleness_bound.
   std::chrono::milliseconds staleness_bound{0};
-  // From the last key of the range to the first. kNotAvailableYet until all nodes have feature
-  // level 15.
+  // Scans in descending order. Fails with kNotAvailableYet until all nodes have feature level 15.
   bool reverse = false;
 };
 

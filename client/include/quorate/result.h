@@ -1,7 +1,5 @@
-// What every call of the client library comes back with.
-//
-// An answer is one of three: done, definitely not done, or unknown. Plain values, free of ownership
-// rules; any thread.
+// The results of client calls. Every call has one of three outcomes: done, definitely not done, or
+// unknown. Results are plain values, usable on any thread.
 #ifndef QUORATE_RESULT_H_
 #define QUORATE_RESULT_H_
 
@@ -21,24 +19,24 @@
 
 namespace quorate::client {
 
-// Takes one result. Called exactly once, on a thread of the library or on the caller's own before
-// the call returns. It must not block and must not destroy the Client; it may start new calls. A
-// blocking call on a thread of its own Client could never be answered: it ends at once, kNotDone
-// with kRefused, and sends nothing.
+// Receives a call's result. It runs exactly once, on a library thread, or on the caller's before
+// the call returns. It may start new calls, but must not block or destroy the Client. A blocking
+// call on one of its Client's own threads would deadlock, so it sends nothing and fails at once
+// (kNotDone with kRefused).
 template <class R>
 using Handler = absl::AnyInvocable<void(R)>;
 
 enum class Outcome : uint8_t {
   // It took effect between the call and the answer.
   kDone,
-  // It had no effect and never will have. All failed reads are this.
+  // It had no effect and never will. Every failed read has this outcome.
   kNotDone,
   // Writes only: it may have been applied, or may be applied at any later time. Repeat it with
   // WriteOptions::request_id set to the result's request_id, or read the key.
   kUnknown,
 };
 
-// Why a call is not done, for programs. Result::status says it for people.
+// The machine-readable cause of a failure. Result::status has the human-readable one.
 enum class Reason : uint8_t {
   kNone,              // done
   kInvalidArgument,   // a field is malformed or out of bounds; the status names it
@@ -50,24 +48,23 @@ enum class Reason : uint8_t {
   kNumberOverflow,    // the sum of an increment is out of range
   kNotInitialised,    // the node belongs to no cluster yet
   kNotAvailableYet,   // in the API, but not in the server's version
-  kRefused,           // another definite refusal (foreign cluster, token of an older era)
+  kRefused,           // another definite refusal (wrong cluster, token of an older era)
   kUnreachable,       // no node answered before the deadline
-  kDeadline,          // nodes were at work on it when the deadline passed
-  kCannotServe,       // nodes answered, but none could keep the keyspace's promise: no leader, too
-                      // few replicas reachable (in quorum keyspaces told before the time-out)
+  kDeadline,          // the deadline passed while nodes were processing the call
+  kCannotServe,       // no leader, or too few reachable replicas (quorum keyspaces fail early)
   kOverloaded,        // a bounded queue or log is full, or a quota used up
   kRequestIdExpired,  // the request id is older than what the servers remember
   kCorrupt,           // stored data failed its checksum
-  kNotAuthorised,     // not allowed, or not known who asks
+  kNotAuthorised,     // the caller is unauthenticated or lacks permission
   kInternal,          // a defect; report it
   kCancelled,         // the Client was closed, or a watch was cancelled
 };
 
-// Why exactly, as the node said it: one value for each of kv.v1.Reason, under the same number, and
-// explained there (kv/v1/errors.proto). Reason joins several of these, and stays as it is. This one
-// grows, and later nodes may send numbers that have no name here: give a switch a default.
+// The reason that the node reported. Values and numbers match kv.v1.Reason, and kv/v1/errors.proto
+// explains them. Reason groups these and is frozen. This enum grows, and newer nodes may send
+// numbers that it lacks, so give every switch a default.
 enum class ExactReason : int32_t {
-  kNone = 0,  // done, or nobody gave one: no answer, the time was up, the Client was closed
+  kNone = 0,  // success, or no node gave a reason (no response, timeout, Client closed)
   kInvalidField = 1,
   kKeyNotFound = 2,
   kKeyspaceNotFound = 3,
@@ -121,8 +118,8 @@ struct Version {
   friend auto operator<=>(const Version&, const Version&) = default;
 };
 
-// Names one write, so that it can be repeated safely: the servers remember it for a while (about
-// ten minutes) and answer a repeat with the first answer.
+// Identifies a write so that it can be retried safely. Servers remember it for about ten minutes,
+// and answer a retry with the original response.
 struct RequestId {
   std::array<uint8_t, 16> client_id{};
   uint64_t sequence = 0;
@@ -141,7 +138,7 @@ enum class ServedBy : uint8_t {
   kLeaderLease,      // the leader alone, under its lease
   kLeaderReadIndex,  // the leader, confirmed by a majority
   kCommit,           // a write, durable on a majority and applied on the leader
-  kRequestMemory,    // a repeated write: the first answer, remembered
+  kRequestMemory,    // a retried write, answered from the deduplication table
   kPartitionMerge,   // several partitions, each linearizable, together not one snapshot
   kQuorumRead,       // quorum keyspaces: the newest of what its owners answered
   kQuorumWrite,      // quorum keyspaces: a write, durable on as many owners as it needs
@@ -149,10 +146,10 @@ enum class ServedBy : uint8_t {
 };
 std::string_view ServedByName(ServedBy served_by);
 
-// How much of one partition's log an answer rests on.
+// How much of one partition's log a response reflects.
 struct LogPosition {
   uint64_t group_id = 0;
-  // The history that the log belongs to. Positions of different eras say nothing about each other.
+  // The history that the log belongs to. Positions of different eras are not comparable.
   uint32_t era = 0;
   // At least this much had been applied when the answer was made.
   uint64_t applied_index = 0;
@@ -160,29 +157,27 @@ struct LogPosition {
   friend bool operator==(const LogPosition&, const LogPosition&) = default;
 };
 
-// Of what was done, and of refusals that tell what is there: kKeyNotFound, kConditionFalse,
-// kNotANumber, kNumberOverflow. Others have none, and kUnspecified in it.
+// Says how a call was served. It is set on success and for failures that depend on stored data
+// (kKeyNotFound, kConditionFalse, kNotANumber, kNumberOverflow); else served_by is kUnspecified.
 struct Receipt {
   ServedBy served_by = ServedBy::kUnspecified;
   // The node that answered; 0: unknown.
   uint64_t node_id = 0;
-  // The answer reflects everything acknowledged before the request began, and no later one is
-  // behind it.
+  // The response reflects all writes acknowledged before the request, and no later one is older.
   bool linearizable = false;
-  // Quorum keyspaces: nodes of the owners that the answer rests on, sorted; of a scan all that had
-  // a part in the page.
+  // In a quorum keyspace, the sorted node ids of the owners behind the response or scan page.
   std::vector<uint64_t> owners{};
-  // Quorum keyspaces: the write was given a second, later version, since owners held something
-  // newer than its coordinator's clock; the value may have been seen for a moment under the first.
+  // In a quorum keyspace, the write got a second, higher version because owners held data newer
+  // than its coordinator's clock. Readers may briefly have seen the value under the first version.
   bool restamped = false;
-  // The answer reflects everything acknowledged this long before the request arrived; 0 when
-  // linearizable, and for others that are known to miss nothing. Unset: nothing shows how old it
-  // is, or it is a write that looked at nothing.
+  // The response reflects all writes acknowledged this long before the request arrived. It is 0 if
+  // the response is linearizable or otherwise known to be current, and unset if the staleness is
+  // unknown or the call was a blind write.
   std::optional<uint64_t> age_max_ms{};
   // Sloppy keyspaces: nodes that stood in for owners that could not be reached, sorted.
   std::vector<uint64_t> stand_ins{};
-  // Raft keyspaces, answers about one partition. No linearizable answer of the same group and era
-  // is behind one that ended before it began. Unset: not told.
+  // Set if the node reports it, for a response from one raft partition. Within a group and era, a
+  // linearizable response is never behind one that completed before it began.
   std::optional<LogPosition> position{};
 };
 
@@ -196,7 +191,7 @@ struct Result {
   int attempts = 0;
 
   [[nodiscard]] bool ok() const { return outcome == Outcome::kDone; }
-  // As ok(). False is not "nothing happened": see kUnknown.
+  // Returns ok(). False does not mean that nothing happened: see kUnknown.
   explicit operator bool() const { return ok(); }
   // A get was answered, and there is no such key.
   [[nodiscard]] bool absent() const { return reason == Reason::kKeyNotFound; }
@@ -206,18 +201,17 @@ struct Result {
 // A missing key is kNotDone with kKeyNotFound.
 struct GetResult : Result {
   std::string value;
-  // Keyspaces with Conflict::kSiblings: values of writes that did not know of the one above, nor of
-  // each other; the latest first.
+  // With Conflict::kSiblings, the values concurrent with `value` and each other, newest first.
   std::vector<std::string> siblings;
-  // Quorum keyspaces: what this read has shown. Opaque bytes, of this key alone; give them to the
-  // write that follows from it (WriteOptions::context).
+  // In a quorum keyspace, the opaque causal context of this read, valid only for this key. Pass it
+  // to the write that is based on the read (WriteOptions::context).
   std::string context;
   Version version;
   Receipt receipt;
   // The time until the key expires, at least 1 ms; an estimate. Unset: it does not expire.
   std::optional<std::chrono::milliseconds> ttl{};
 
-  // `otherwise` when the key is absent, and also when the read failed: absent() tells which.
+  // Returns `otherwise` if the key is absent or the read failed; absent() distinguishes the two.
   [[nodiscard]] std::string value_or(std::string_view otherwise) const {
     return ok() ? value : std::string(otherwise);
   }
@@ -226,23 +220,22 @@ struct GetResult : Result {
 };
 
 struct WriteResult : Result {
-  // Done: of the new value or the deletion; after a Touch the one that the value had and keeps.
+  // On success, the version of the new value or the deletion. Touch returns the unchanged version.
   Version version;
   // Delete: whether there was a value.
   bool existed = false;
   Receipt receipt;
-  // The write's name; with an unknown outcome it makes a repeat safe. Unset when nothing was sent.
+  // Use it to retry safely after an unknown outcome. Unset if nothing was sent.
   std::optional<RequestId> request_id;
-  // kConditionFalse, kNotANumber, kNumberOverflow: the version that is there; unset when the key is
-  // absent.
+  // The key's version after kConditionFalse, kNotANumber or kNumberOverflow; unset if it is absent.
   std::optional<Version> current_version;
-  // kConditionFalse: the value that is there. Unset when the key is absent, when the value has more
-  // than 2048 bytes, and in the answer to a repeat, also one that the library sent by itself.
+  // The key's value after kConditionFalse. Unset if the key is absent, if the value exceeds 2048
+  // bytes, or if this is the response to a retry, including the library's own.
   std::optional<std::string> current_value{};
 };
 
 struct IncrementResult : WriteResult {
-  // Done: the sum. A repeat gets that of the first time.
+  // On success, the sum. A retry returns the original sum.
   int64_t value = 0;
 
   [[nodiscard]] int64_t value_or(int64_t otherwise) const { return ok() ? value : otherwise; }
@@ -259,13 +252,13 @@ struct ScanEntry {
 // One page of a scan, in key order.
 struct ScanPage : Result {
   std::vector<ScanEntry> entries;
-  // Hand it to the next Scan with the same range; empty: this was the last page.
+  // Pass it to the next Scan of the same range. It is empty on the last page.
   std::string next_page_token;
   Receipt receipt;
 };
 
-// What `<<` prints: the names and texts above; of a result "done", or its outcome, reason and
-// message. The other headers have the same for their enums.
+// These return what `<<` prints: the names and texts above. A result prints as "done", or as its
+// outcome, reason and message. The other headers have overloads for their enums.
 std::string PrintedText(Outcome outcome);
 std::string PrintedText(Reason reason);
 std::string PrintedText(ExactReason reason);
@@ -274,8 +267,8 @@ std::string PrintedText(const Version& version);
 std::string PrintedText(const RequestId& id);
 std::string PrintedText(const Result& result);
 
-// `<<` takes its argument by a conversion, so that an operator which a program has written for one
-// of these types, or for all enums, is the better match and no ambiguity.
+// `<<` takes its argument through this conversion, so that a program's own operator for one of
+// these types, or for all enums, wins overload resolution instead of being ambiguous.
 struct PrintedValue {
   template <class T>
     requires requires(const T& value) { PrintedText(value); }

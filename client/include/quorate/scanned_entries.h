@@ -20,12 +20,12 @@ namespace quorate::client {
 
 class Keyspace;
 
-// An input range in key order that holds one page at a time, and blocks for the next. A page that
-// fails is one more element, the last, with the error in place of an entry; who uses that as an
-// entry ends the program with its message. So a scan that broke off never looks like a short one.
+// An input range in key order that holds one page at a time and blocks to fetch the next. If a page
+// fails, the error is the last element, and using it as an entry aborts the program with its
+// message. A failed scan thus never looks like a short one.
 //
-// Another loop over the same object goes on behind the last element that was looked at, after an
-// error with the page that failed. Made by Keyspace::ScanAll; one thread at a time.
+// A second loop over the same object resumes after the last element that was dereferenced, or
+// retries the page that failed. It is created by Keyspace::ScanAll, and is not thread-safe.
 class ScannedEntries {
  public:
   // The base gives it the difference type of pointers.
@@ -56,7 +56,7 @@ class ScannedEntries {
   [[nodiscard]] Iterator begin();
   [[nodiscard]] std::default_sentinel_t end() const { return {}; }
 
-  // Of the page that was asked for last: after an error, its reason.
+  // Returns the result of the latest page request, which has the reason after an error.
   [[nodiscard]] const Result& result() const { return page_; }
 
  private:
@@ -65,17 +65,17 @@ class ScannedEntries {
 
   ScannedEntries(ReadPage read, std::string page_token);
   void Advance();
-  // Until there is one with entries, or the last, or an error.
+  // Reads until a page has entries, is the last one, or fails.
   void ReadPages();
 
   ReadPage read_;
-  std::string page_token_;  // of the page behind `page_`
+  std::string page_token_;  // for the page after `page_`
   bool is_last_page_ = false;
   ScanPage page_;
-  size_t next_ = 0;  // of its entries
+  size_t next_ = 0;  // an index into page_.entries
   bool failed_ = false;
-  std::optional<absl::StatusOr<ScanEntry>> element_;  // nothing: the end
-  bool is_given_ = false;                             // somebody has looked at `element_`
+  std::optional<absl::StatusOr<ScanEntry>> element_;  // unset at the end
+  bool is_given_ = false;                             // `element_` was dereferenced
 };
 
 }  // namespace quorate::client

@@ -17,24 +17,22 @@ namespace quorate::client {
 
 class SessionTokens;
 
-// Handed to reads and writes of keyspaces with replication = raft, of any keyspace and Client of
-// one cluster. Each read sees all writes of the session, and at least what its reads have seen.
-// That holds for calls that begin after the others have ended; of calls under way at once, as of
-// any others, nothing is said. Scans and batches know no sessions, nor do quorum keyspaces: there
-// reads see all acknowledged writes where read_quorum + write_quorum > replicas.
+// Gives read-your-writes and monotonic reads, across all raft keyspaces and Clients of one cluster.
+// The guarantees cover calls that start after earlier ones complete, not concurrent calls. Scans,
+// batches and quorum keyspaces do not support sessions; quorum reads see all acknowledged writes if
+// read_quorum + write_quorum > replicas.
 //
-// Copies are the same session. Any thread.
+// Copies share one session. Thread-safe.
 class Session {
  public:
-  // Has seen nothing yet.
   Session();
-  // Goes on where Export was called. INVALID_ARGUMENT when it is not as Export gave it.
+  // Resumes an exported session. Returns INVALID_ARGUMENT if `text` did not come from Export.
   static absl::StatusOr<Session> Restore(const std::string& text);
 
   // Letters, digits, "-", "_" and "."; about 80 bytes for each partition that the session has used.
   [[nodiscard]] std::string Export() const;
 
-  // For the library.
+  // For the library's internal use.
   [[nodiscard]] const std::shared_ptr<SessionTokens>& tokens() const { return tokens_; }
 
  private:

@@ -26,47 +26,45 @@ class ClientCore;
 class Keyspace;
 class WatchCall;
 
-// Which keys. All empty: the whole keyspace.
+// The keys to watch. If all fields are empty, that is the whole keyspace.
 struct WatchRange {
-  std::string key{};          // only this one; excludes the others
+  std::string key{};          // a single key; excludes the other fields
   std::string prefix{};       // excludes begin and end
   std::string begin{};        // inclusive
   std::string end{};          // exclusive; empty: to the end
-  std::string routing_key{};  // only keys with this one, which are of one partition
+  std::string routing_key{};  // only keys with this routing key, which share a partition
 };
 
 struct WatchOptions {
-  // Begins with kReady, without the present state. Writes that begin behind that event are told.
+  // Skips the current state and starts with kReady. Writes that begin after it are reported.
   bool from_now = false;
-  // Goes on behind the update that brought it, in a watch of the same keys; of any client.
+  // Resumes after the update that carried this token, from any client's watch of the same keys.
   std::string resume_token{};
-  // Where changes are not kept any more, the watch ends with ExactReason::kChangesGone instead of
-  // telling kReset.
+  // If changes are no longer retained, fails with ExactReason::kChangesGone instead of a kReset.
   bool fail_on_gap = false;
   // Events carry no values.
   bool keys_only = false;
-  // The watch ends with an error when no node has served it for so long, counted from its start or
-  // from when the loss of its node was noticed. Unset: it is tried for ever.
+  // The watch fails if no node serves it for this long, counted from its start or from when it
+  // noticed the loss of its node. If unset, it retries forever.
   std::optional<std::chrono::nanoseconds> give_up_after{};
 };
 
-// A copy of the watched keys is right if it is emptied at kReset, takes kPresent and kPut, and
-// drops kDelete and kExpire; it is whole from kReady on. Kinds that only later nodes know are left
-// out.
+// To mirror the watched keys, clear the copy on kReset, store on kPresent and kPut, and erase on
+// kDelete and kExpire. It is complete from kReady on. Unknown kinds from newer nodes are skipped.
 struct WatchEvent {
   enum class Kind : uint8_t {
-    kPut,      // by a put or an increment; touches are not told
-    kDelete,   // of a key that was there
-    kExpire,   // its time was up
+    kPut,      // a put or an increment; touches are not reported
+    kDelete,   // an existing key was deleted
+    kExpire,   // the key's ttl ran out
     kPresent,  // part of the present state; later changes of it may come before kReady
     kReady,    // the present state is complete, or a watch from now has begun
-    kReset,    // changes are missing: forget all. The present state follows, then kReady
+    kReset,    // changes were missed: discard all keys. The current state follows, then kReady
   };
 
-  Kind kind = Kind::kPut;  // kReady and kReset have nothing else
+  Kind kind = Kind::kPut;  // kReady and kReset set no other field
   std::string key{};
   std::string value{};  // kPut and kPresent
-  // Of the value or its removal. The changes of one partition come in this order.
+  // The version of the value or its removal. One partition's changes arrive in version order.
   Version version{};
   uint32_t partition = 0;
   // kPresent: the partition's last version when it was read. Later changes have higher ones.
@@ -75,26 +73,26 @@ struct WatchEvent {
   friend bool operator==(const WatchEvent&, const WatchEvent&) = default;
 };
 
-// Some events, or none: one comes at least every 5 s while a node serves the watch. The writes of
-// an atomic batch come in one. Not ok(): the watch has ended.
+// Zero or more events. An update arrives at least every 5 s while a node serves the watch. The
+// writes of an atomic batch arrive in one update. If it is not ok(), the watch has ended.
 struct WatchUpdate : Result {
   std::vector<WatchEvent> events{};
-  // Stands for all events so far, these included; at the end too. Opaque bytes.
+  // An opaque token that covers all events up to and including these. The last update has one too.
   std::string resume_token{};
   // Partitions that cannot be served at the moment. Their changes come later.
   std::vector<uint32_t> stalled_partitions{};
 };
 
-// A watch that is read by blocking calls; made by Keyspace::Watch. It begins when it is first read,
-// and is read no further than it is asked for. Where a node fails, it goes on at another one; no
-// event is lost untold or comes twice by that. Destroying it cancels it.
+// A blocking watch, created by Keyspace::Watch. It starts at the first read and does not read
+// ahead. If its node fails, it resumes at another, with no duplicates and no silent loss.
+// Destroying it cancels it.
 //
-// One thread at a time, but for Cancel. It may outlive its Client, and ends with kCancelled then.
+// Only Cancel is thread-safe. If it outlives its Client, it ends with kCancelled.
 class Watch {
  public:
-  // Goes through the events. The error that ends the watch is one more element, the last; who uses
-  // that as an event ends the program with its message. It is looking at an element that blocks.
-  // The base gives it the difference type of pointers.
+  // Iterates over the events, and blocks when dereferenced. The error that ends the watch is the
+  // last element, and using it as an event aborts the program with its message. The base class
+  // supplies the difference type.
   class Iterator : public std::incrementable_traits<char*> {
    public:
     using value_type = absl::StatusOr<WatchEvent>;
@@ -118,28 +116,28 @@ class Watch {
     Watch* watch_;
   };
 
-  // Of nothing, as one that was moved from: it is cancelled.
+  // A default-constructed or moved-from watch behaves as cancelled.
   Watch() = default;
   ~Watch() { Cancel(); }
   Watch(Watch&& other) noexcept = default;
   Watch& operator=(Watch&& other) noexcept;
 
-  // Waits for the next update; behind the end, that comes again. In a handler of its own Client it
-  // is refused (kRefused), which does not end the watch.
+  // Waits for the next update. After the watch ends, it returns the last one again. Inside a
+  // handler of its own Client it fails with kRefused, which does not end the watch.
   [[nodiscard]] WatchUpdate Next();
-  // The same for so long at most. Nothing: none has come; it is kept for the next call if it does.
+  // Like Next, but returns nullopt after `timeout`. A later update is kept for the next call.
   [[nodiscard]] std::optional<WatchUpdate> NextFor(std::chrono::nanoseconds timeout);
-  // Ends the watch, and a call that waits, with kCancelled. Any thread; idempotent.
+  // Ends the watch and any blocked call with kCancelled. It is thread-safe and idempotent.
   void Cancel();
 
-  // Another loop, or Next, goes on behind the last event that was looked at.
+  // A second loop, or Next, resumes after the last event that was dereferenced.
   [[nodiscard]] Iterator begin();
   [[nodiscard]] std::default_sentinel_t end() const { return {}; }
 
-  // Of the last update that was handed out whole, else that of the options. Who resumes here must
-  // forget kPresent events seen since: were such a key deleted meanwhile, that would not be told.
+  // Returns the token of the last fully consumed update, or else the one in the options. To resume
+  // from it, discard the kPresent events seen since: a deletion of those keys could go unreported.
   [[nodiscard]] const std::string& resume_token() const { return resume_token_; }
-  // Of the update that a loop has read last: behind an error, its reason.
+  // Returns the result of the last update that a loop read, which has the reason after an error.
   [[nodiscard]] const Result& result() const { return update_; }
 
  private:
@@ -153,27 +151,27 @@ class Watch {
 
   std::shared_ptr<Inbox> inbox_;
   std::string resume_token_;
-  // What a loop is in. Its events from `next_` on were not handed out.
+  // The update being iterated. Its events from `next_` on have not been returned yet.
   WatchUpdate update_;
   size_t next_ = 0;
-  std::optional<absl::StatusOr<WatchEvent>> element_;  // nothing: not looked at yet
+  std::optional<absl::StatusOr<WatchEvent>> element_;  // unset until dereferenced
   bool failed_ = false;                                // the loop was given an error
 };
 
-// A watch whose updates go to a callback; made by Keyspace::WatchAsync. The callback runs as a
-// Handler does, but once for each update, one at a time; one that is not ok() is the last. The next
-// update is read when it has returned. Destroying the subscription cancels it.
+// A watch that delivers to a callback, created by Keyspace::WatchAsync. The callback follows the
+// rules of Handler, but runs once per update, and the next update is read only after it returns. An
+// update that is not ok() is the last. Destroying the subscription cancels it.
 class Subscription {
  public:
-  // Of nothing, as one that was moved from.
+  // Creates an empty subscription, like a moved-from one.
   Subscription() = default;
   ~Subscription() { Cancel(); }
   Subscription(Subscription&& other) noexcept = default;
   Subscription& operator=(Subscription&& other) noexcept;
 
-  // When it returns the callback does not run, and never will again; it is not told of this. So it
-  // waits for a call under way, unless that is the caller: hold no lock that the callback takes,
-  // and let no two callbacks cancel each other. Any thread; idempotent.
+  // After this returns, the callback is not running and never runs again, not even to report the
+  // cancellation. Unless called from the callback, it waits for a running one: hold no lock that
+  // the callback takes, and do not let two callbacks cancel each other. Thread-safe and idempotent.
   void Cancel();
 
  private:

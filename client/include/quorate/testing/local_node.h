@@ -25,59 +25,55 @@
 namespace quorate::testing {
 
 struct LocalNodeOptions {
-  // Empty: files are kept in memory, from Start to the destructor. Otherwise the node's folder,
-  // made when missing (its parent must exist); it stays, and one node at a time uses it.
+  // The node's data directory. It is created if missing (its parent must exist), is kept
+  // afterwards, and serves one node at a time. If empty, files live in memory until the destructor
+  // runs.
   std::string data_dir{};
 };
 
-// What goes wrong, for reads and writes of data by any client. Creating keyspaces and the like is
-// not touched.
+// Faults to inject into every client's reads and writes. Admin calls are not affected.
 struct Faults {
-  // Every answer comes this much later. What was asked for is done without delay.
+  // Delays every response. The request itself is executed without delay.
   std::chrono::nanoseconds answer_delay{0};
   // Writes are refused at once, as by a node whose log is full: kNotDone with kOverloaded.
   bool refuse_writes = false;
-  // Writes are done and their answers lost: kUnknown, once the call's timeout has passed. Give such
-  // calls a short one. After SetFaults({}) a repeat under the same request id learns the answer.
+  // Applies writes but drops their responses, so calls return kUnknown at their timeout; use a
+  // short one. After SetFaults({}), a retry with the same request id gets the response.
   bool lose_write_answers = false;
 };
 
-// The founder and only node of a cluster of its own. Owns a client, the server's threads and one
-// loopback port, which stays the same for life. Any number may live in one process. Errors of the
-// server, and nothing else, go to standard error.
+// A single-node cluster. It owns a client, the server's threads and one loopback port, which never
+// changes. A process may have any number. Only server errors are logged, to standard error.
 //
-// Threads: SetFaults from any; the rest from one at a time, and not from a client's handler. Apart
-// from that, clients may be busy with the node whatever happens to it.
+// SetFaults is thread-safe. Call the other methods from one thread at a time, and not from a
+// client's handler. Clients may have calls in flight during any of them.
 class LocalNode {
  public:
-  // Returns when the node serves. The first one in a folder founds a cluster; a further one goes on
-  // with what is there. Errors name the cause: the folder cannot be used, no port is free.
+  // Returns once the node is serving. It creates a cluster, or reopens the one in the data
+  // directory. Errors name the cause, such as an unusable directory or no free port.
   static absl::StatusOr<std::unique_ptr<LocalNode>> Start(const LocalNodeOptions& options = {});
-  // Calls under way end, writes among them as kUnknown. Keyspaces of client() answer kCancelled
-  // from then on.
+  // Ends calls in flight, writes as kUnknown. Keyspaces of client() then return kCancelled.
   ~LocalNode();
   LocalNode(const LocalNode&) = delete;
   LocalNode& operator=(const LocalNode&) = delete;
 
   // "127.0.0.1:PORT", for clients made by the application.
   [[nodiscard]] const std::string& endpoint() const;
-  // Connected to the node; lives as long as this.
+  // Returns a connected client that lives as long as this object.
   [[nodiscard]] client::Client& client();
 
-  // A keyspace of client(). With policy.replicas unset there is one replica, the most that one node
-  // can hold; all else unset is the server's default.
+  // Creates a keyspace through client(). policy.replicas defaults to 1, the most that one node can
+  // hold. Other settings have the server's defaults.
   [[nodiscard]] absl::StatusOr<client::Keyspace> CreateKeyspace(const std::string& name,
                                                                 client::Policy policy = {});
 
-  // Replaces the faults of before; {} ends them. Holds for requests that arrive from now on, over
-  // restarts too.
+  // Replaces the faults for requests that arrive from now on, across restarts too. {} clears them.
   void SetFaults(const Faults& faults);
 
-  // The node ends as kvd does on SIGTERM, and nobody is there to answer any more. Of answers that a
-  // fault holds back nothing is heard. Does nothing when stopped already.
+  // Shuts the node down as SIGTERM does kvd, and drops responses that a fault delays. Idempotent.
   void Stop();
-  // Stop, if it runs, and a new start with the data and the port of before. After an error the node
-  // is stopped and Restart may be tried again.
+  // Stops the node if it is running, and starts it with the same data and port. After an error the
+  // node is stopped, and Restart may be called again.
   absl::Status Restart();
 
  private:
