@@ -21,7 +21,7 @@ void FaultyKeyValueService::Forward(const CallContext& context, const Request& r
     node_->Call(context, request,
                 [holder = holder_, until = context.deadline,
                  reply = std::move(reply)](const absl::StatusOr<Response>&) mutable {
-                  // Let go unanswered, at a time when nobody waits any more.
+                  // Drop the reply unanswered, once the caller has stopped waiting.
                   holder->PostAt(until, [reply = std::move(reply)] {});
                 });
     return;

@@ -1,4 +1,3 @@
-// The node's service for data, with faults that a test asks for.
 #ifndef TESTING_FAULTY_KEY_VALUE_SERVICE_H_
 #define TESTING_FAULTY_KEY_VALUE_SERVICE_H_
 
@@ -9,7 +8,7 @@
 
 namespace quorate::testing {
 
-// What is wrong now. Outlives the node's lives, so that a fault holds over a restart. Any thread.
+// Holds the active faults, across restarts of the node. Thread-safe.
 class FaultSwitch {
  public:
   void Set(const Faults& faults) {
@@ -26,11 +25,11 @@ class FaultSwitch {
   Faults faults_ ABSL_GUARDED_BY(mutex_);
 };
 
-// Hands requests on, and spoils the answers on their way back. Owned by one life of a LocalNode.
-// Any thread. Answers held back wait on `holder`, and are dropped when that stops.
+// Wraps the node's key-value service and injects faults. One run of a LocalNode owns it. It is
+// thread-safe. Delayed responses wait on `holder`, and are dropped when that stops.
 class FaultyKeyValueService final : public KeyValueService {
  public:
-  // What it is given outlives it.
+  // The arguments must outlive this object.
   FaultyKeyValueService(KeyValueService* node, const FaultSwitch* faults, const Clock* clock,
                         Executor* holder)
       : node_(node), faults_(faults), clock_(clock), holder_(holder) {}

@@ -19,7 +19,7 @@
 namespace quorate::testing {
 namespace {
 
-// Of the file system in memory.
+// The data directory in the in-memory file system.
 constexpr char kFolderInMemory[] = "/local-node";
 // A test's data is small, and a process may hold many nodes.
 constexpr size_t kCacheBytes = size_t{8} << 20;
@@ -37,7 +37,7 @@ class NoNetwork final : public PeerNetwork {
   void SetReceiver(Receiver /*receiver*/) override {}
 };
 
-// From one start to its stop, in the order of need.
+// One run of the node, from start to stop. Members are in dependency order.
 struct Life {
   explicit Life(rocksdb::Env* env) : runtime({.workers = 1}), seams(runtime.runtime()) {
     seams.network = &network;
@@ -92,7 +92,7 @@ absl::Status Life::Found() {
   if (!node->identity().cluster_id.empty()) {
     return absl::OkStatus();
   }
-  // Not by the client: it sends an init once only, which a slow connection would make the end of.
+  // Bypass the client, which sends Init only once and could fail on a slow connection.
   CallContext context;
   context.deadline = seams.clock->Now() + kStartTime;
   return client::Wait<absl::Status>([&](client::Handler<absl::Status> done) {
@@ -124,7 +124,7 @@ struct LocalNode::Parts {
   absl::Status StartOnFreePort();
   absl::Status BecomeReady();
 
-  // Null: the process's files. Outlives what works on it.
+  // Null if the real file system is used. It must outlive the node.
   std::unique_ptr<rocksdb::Env> memory;
   std::string data_dir;
   std::string endpoint;
@@ -151,8 +151,8 @@ absl::Status LocalNode::Parts::StartOnFreePort() {
     }
     endpoint = fmt::format("127.0.0.1:{}", *port);
     status = StartLife();
-    // A port that is taken is the only thing that another try can mend; the folder's troubles have
-    // other codes (server/storage/store_options.h).
+    // A retry can only help if the port was taken. Errors of the data directory have other codes
+    // (server/storage/store_options.h).
     if (status.ok() || status.code() != absl::StatusCode::kAlreadyExists) {
       return status;
     }
@@ -164,7 +164,7 @@ absl::Status LocalNode::Parts::BecomeReady() {
   if (absl::Status status = life->Found(); !status.ok()) {
     return status;
   }
-  // Nobody tells when it is, and it takes few of these.
+  // There is no notification of readiness, and a few polls are enough.
   Mutex mutex;
   CondVar never;
   const MutexLock lock(&mutex);

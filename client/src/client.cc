@@ -35,7 +35,7 @@ bool EndsInPort(std::string_view text) {
          text[colon] == ':';
 }
 
-// One that can be used is enough, beside such as "host:0" for a node that has no port yet.
+// One usable endpoint is enough. Others may be like "host:0", for a node without a port yet.
 absl::StatusOr<std::vector<std::string>> AddressesOf(const std::vector<std::string>& endpoints,
                                                      bool has_tls) {
   std::vector<std::string> addresses;
@@ -43,7 +43,7 @@ absl::StatusOr<std::vector<std::string>> AddressesOf(const std::vector<std::stri
   for (const std::string& list : endpoints) {
     for (std::string& text : SplitList(list)) {
       auto typed = ParseAddress(text);
-      // gRPC's own ways to name a target are its to judge.
+      // Leave gRPC's own target syntax for gRPC to validate.
       if (!typed.ok() &&
           (text.starts_with("dns:") || text.starts_with("ipv4:") || text.starts_with("ipv6:"))) {
         addresses.push_back(std::move(text));
@@ -90,7 +90,7 @@ R Blocking(Client& client, Function function, const Arguments&... arguments) {
 
 }  // namespace
 
-// In the order of their making; the destructor of Client takes them down in its own order.
+// Members are in construction order. ~Client shuts them down in its own order.
 struct Client::Parts {
   Parts(const TlsPaths& tls, const std::string& token_file)
       : transport(GrpcTransport::Create(&clock, &poller, tls, token_file)) {}
@@ -170,7 +170,7 @@ absl::StatusOr<Keyspace> Client::OpenKeyspace(const std::string& name, const Rea
 }
 
 Keyspace Client::UncheckedKeyspace(const std::string& name) {
-  // Owns all parts, shows one.
+  // This aliasing pointer keeps all parts alive.
   return {std::shared_ptr<ClientCore>(parts_, parts_->core.get()), name};
 }
 

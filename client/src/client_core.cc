@@ -21,7 +21,7 @@ namespace quorate::client {
 namespace {
 
 constexpr Duration kTimeoutMax = std::chrono::hours(24);
-// A get that is passed on in vain costs a second; those with less time than this do not risk it.
+// A failed forwarded get costs a second, so calls with less time than this do not try it.
 constexpr Duration kUnroutedTimeoutMin = std::chrono::seconds(3);
 
 std::array<uint8_t, 16> ClientIdFrom(uint64_t seed) {
@@ -225,7 +225,7 @@ void StartLargeBatch(const std::shared_ptr<CoreParts>& parts, const std::string&
   spec.inflight_bytes_max = parts->inflight_bytes_max;
   spec.group_of = [parts, keyspace](std::string_view key) {
     Route route;
-    (void)parts->router->FindKey(keyspace, key, &route);  // an unknown one is told by the parts
+    (void)parts->router->FindKey(keyspace, key, &route);  // the parts report an unknown keyspace
     return route.group;
   };
   spec.send = [parts, keyspace, deadline](BatchOperations part, Handler<BatchResult> done) {
@@ -263,7 +263,7 @@ uint64_t ClientCore::breaches() const { return parts_->witness->breaches(); }
 
 void ClientCore::Close() {
   closing_thread_.store(std::this_thread::get_id());
-  // First: whoever is woken by the other two looks at it, and ends instead of sending.
+  // Set this first, so that operations woken below end instead of sending.
   parts_->closed.store(true, std::memory_order_release);
   parts_->refresher->Close();
   parts_->parking->Close();
@@ -291,7 +291,7 @@ void ClientCore::Get(const std::string& keyspace, std::string_view key, const Re
     handler(Refused<GetResult>(status));
     return;
   }
-  // Who asks for an answer that may be old wants it from the nearest replica.
+  // A read that allows stale data should go to the nearest replica.
   spec.unrouted = parts_->short_lived && IsKeyspaceName(keyspace) &&
                   (spec.read == ReadMode::kDefault || spec.read == ReadMode::kLinearizable) &&
                   spec.deadline - parts_->clock->Now() >= kUnroutedTimeoutMin;
@@ -438,7 +438,7 @@ void ClientCore::Batch(const std::string& keyspace, const BatchOperations& opera
     StartAtomicBatch(parts_, keyspace, operations, options, deadline, std::move(handler));
     return;
   }
-  // Only who knows the partitions can split.
+  // Splitting needs the keyspace's partitions.
   FindKeyspace(
       keyspace, {.timeout = options.timeout},
       [parts = parts_, keyspace, operations = operations, deadline,

@@ -30,16 +30,15 @@ class Client;
 struct CoreParts;
 
 struct ClientCoreOptions {
-  // Where to begin, host:port.
+  // The nodes to contact first, as host:port.
   std::vector<std::string> endpoints;
   // These three outlive the core's Close and every answer of the transport.
   Transport* transport = nullptr;
   const Clock* clock = nullptr;
   // Runs timers (retries, waits); the happy path does not touch it.
   Executor* executor = nullptr;
-  // Jitter and spreading. Also the client id, unless one is given.
+  // Seeds jitter and node selection, and the client id if that is unset.
   uint64_t seed = 0;
-  // Unset: from the seed.
   std::optional<std::array<uint8_t, 16>> client_id;
   // As ClientOptions.
   size_t inflight_max = ClientOptions().inflight_max;
@@ -47,7 +46,7 @@ struct ClientCoreOptions {
   std::function<void(const Breach& breach)> on_breach{};
   bool short_lived = false;
   std::chrono::nanoseconds default_timeout = kDefaultTimeout;
-  // Where the transport answers, unless that is `executor`. Outlives the core.
+  // The executor that runs the transport's responses, if not `executor`. It must outlive the core.
   const Executor* transport_loop = nullptr;
   std::function<void(const Retry& retry)> on_retry{};
 };
@@ -64,15 +63,15 @@ class ClientCore {
 
   [[nodiscard]] static ClientCore& Of(Client& client);
 
-  // Ends what waits for a timer or the cluster state, and lets nothing new be sent. Attempts under
-  // way end when the transport ends them. Idempotent.
+  // Cancels operations that wait for a timer or the cluster state, and blocks new sends. Attempts
+  // in flight end when the transport ends them. Idempotent.
   void Close();
 
   [[nodiscard]] uint64_t breaches() const;
-  // Answers or timers need the calling thread, so it cannot wait for a call.
+  // Returns whether this thread runs responses or timers, and so must not block on a call.
   [[nodiscard]] bool IsOwnThread() const;
-  // The calling thread has called Close. It ends the calls under way one after the other, so the
-  // handler of one cannot wait for another. New calls end at once, and can be waited for.
+  // Returns whether this thread called Close. Close cancels calls one by one, so one call's handler
+  // cannot wait for another. New calls end immediately, so waiting for them is safe.
   [[nodiscard]] bool IsClosingThread() const;
   [[nodiscard]] MonotonicTime Now() const;
 
@@ -95,7 +94,7 @@ class ClientCore {
                                                  const WatchRange& range,
                                                  const WatchOptions& options);
 
-  // Done when the keyspace is known to exist.
+  // Succeeds once the keyspace is known to exist.
   void FindKeyspace(const std::string& keyspace, const ReadOptions& options,
                     Handler<Result> handler);
 
@@ -128,7 +127,7 @@ class ClientCore {
   void ChangeAccess(const AccessChange& change, const AdminOptions& options,
                     Handler<ChangeAccessResult> handler);
 
-  // At one node; see DirectCall.
+  // These calls go to one named node; see DirectCall.
   void TransferLeader(const std::string& address, const PartitionMove& to,
                       const AdminOptions& options, Handler<TransferLeaderResult> handler);
   void Init(const std::string& address, bool force, const AdminOptions& options,

@@ -1,4 +1,4 @@
-// Between the wire's messages and the public plain types. Pure.
+// Pure conversions between protobuf messages and the public types.
 #ifndef CLIENT_SRC_CONVERT_H_
 #define CLIENT_SRC_CONVERT_H_
 
@@ -20,9 +20,9 @@
 
 namespace quorate::client {
 
-// Unset when it is not 16 bytes.
+// Returns nullopt unless there are exactly 16 bytes.
 std::optional<Version> VersionOf(std::string_view bytes);
-// Unset for 0: it does not expire.
+// Returns nullopt for 0, which means no expiry.
 std::optional<std::chrono::milliseconds> TtlOf(uint64_t ttl_ms);
 std::optional<std::string> CurrentValueOf(const kv::v1::ErrorDetail& detail);
 Receipt ReceiptOf(const kv::v1::ConsistencyReceipt& receipt);
@@ -41,7 +41,7 @@ void ToWire(const RequestId& id, kv::v1::RequestId* wire);
 void ToWire(const Condition& condition, kv::v1::Condition* wire);
 void ToWire(const BatchOperation& operation, kv::v1::BatchOperation* wire);
 
-// Into any message that has such a field; what is unset stays so. `ttl` is checked.
+// These set the field of any message that has it, if there is a value. `ttl` must be validated.
 template <class Wire>
 void SetCondition(const Condition& condition, Wire* wire) {
   if (IsConditional(condition)) {

@@ -11,7 +11,7 @@
 namespace quorate::client {
 namespace {
 
-// Of this form of the text; another one would begin otherwise.
+// Identifies this version of the exported format.
 constexpr std::string_view kHead = "s1.";
 constexpr size_t kVersionBytes = 16;
 

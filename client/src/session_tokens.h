@@ -1,4 +1,3 @@
-// The token of a Session, as it grows.
 #ifndef CLIENT_SRC_SESSION_TOKENS_H_
 #define CLIENT_SRC_SESSION_TOKENS_H_
 
@@ -9,15 +8,15 @@
 
 namespace quorate::client {
 
-// Shared by all copies of a session and the calls that carry it. Any thread.
+// A session's token, shared by all copies of the Session and by its calls. Thread-safe.
 class SessionTokens {
  public:
   SessionTokens() = default;
   explicit SessionTokens(kv::v1::SessionToken token) : token_(std::move(token)) {}
 
-  // What an answer told that the session has seen now.
+  // Merges the token of a response.
   void Add(const kv::v1::SessionToken& seen);
-  // The part that a request about a routing key of this hash has to carry.
+  // Returns the part of the token to send for a routing key with this hash.
   [[nodiscard]] kv::v1::SessionToken PartOf(uint64_t hash) const;
   [[nodiscard]] kv::v1::SessionToken All() const;
 

@@ -1,4 +1,4 @@
-// A synchronous call made of an asynchronous one.
+// Turns an asynchronous call into a blocking one.
 #ifndef CLIENT_SRC_WAIT_H_
 #define CLIENT_SRC_WAIT_H_
 
@@ -13,7 +13,7 @@
 
 namespace quorate::client {
 
-// What a handler gets that would wait for the thread that it holds up itself.
+// Builds the error for a handler that tries to block on its own thread.
 template <class R>
 R CannotWait(Outcome outcome, std::string_view what) {
   R result;
@@ -44,7 +44,7 @@ R Wait(StartFunction start) {
   return *std::move(result);
 }
 
-// The same for a call of `core`, which is not begun where it could never end.
+// Like the above, but refuses to start the call if waiting for it would deadlock `core`.
 template <class R, class StartFunction>
 R Wait(const ClientCore& core, StartFunction start) {
   return core.IsOwnThread() ? CannotWait<R>(Outcome::kNotDone, "nothing was sent")

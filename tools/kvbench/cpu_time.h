@@ -7,7 +7,7 @@
 
 namespace quorate::kvbench {
 
-// Of all their threads since they began, from /proc; a process that is not there counts as 0.
+// Sums the CPU time of all threads since process start, from /proc. A missing process counts as 0.
 double CpuSecondsOf(const std::vector<int64_t>& pids);
 double OwnCpuSeconds();
 int64_t ResidentBytesOf(const std::vector<int64_t>& pids);

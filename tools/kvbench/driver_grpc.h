@@ -1,4 +1,4 @@
-// The load: so many requests in flight, each answer followed by the next, or so many a second.
+// Generates load: a closed loop with fixed concurrency, or an open loop with a fixed rate.
 #ifndef TOOLS_KVBENCH_DRIVER_GRPC_H_
 #define TOOLS_KVBENCH_DRIVER_GRPC_H_
 
@@ -9,8 +9,8 @@
 
 namespace quorate::kvbench {
 
-// Random keys for Options.duration after Options.warm_up. One thread and one completion queue.
-// `watchers` may be null.
+// Reads or writes random keys for Options.duration after Options.warm_up, on one thread and one
+// completion queue. `watchers` may be null.
 Figures Run(const Options& options, Target* target, Watchers* watchers);
 // Puts each key once.
 Figures Load(const Options& options, Target* target);

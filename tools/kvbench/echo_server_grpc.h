@@ -1,4 +1,3 @@
-// The server of target echo.
 #ifndef TOOLS_KVBENCH_ECHO_SERVER_GRPC_H_
 #define TOOLS_KVBENCH_ECHO_SERVER_GRPC_H_
 
@@ -9,8 +8,8 @@
 
 namespace quorate::kvbench {
 
-// Answers calls with what they carry, by the same means as kvd's: calls of the completion-queue
-// API, each in memory of its own, on one polling thread. Serves until destroyed.
+// The server for `--target echo`. It echoes each request, using gRPC as kvd does: a completion
+// queue, separate memory for each call, and one polling thread. It serves until destroyed.
 class EchoServer {
  public:
   // "127.0.0.1:0" takes a free port.

@@ -1,4 +1,4 @@
-// How long after the acknowledgement of a write its watchers hear of it.
+// Measures the delay from a write's acknowledgement to its watch events.
 #ifndef TOOLS_KVBENCH_EVENT_TIMES_H_
 #define TOOLS_KVBENCH_EVENT_TIMES_H_
 
@@ -12,16 +12,14 @@
 
 namespace quorate::kvbench {
 
-// Pairs the events of one partition with the writes by their versions. An event may be there before
-// the writer has its answer: it counts as 0, and as early.
-//
-// Not for several threads at a time.
+// Matches one partition's events to writes by version. An event that arrives before the
+// acknowledgement counts as early, with a delay of 0. It is not thread-safe.
 class EventTimes {
  public:
   using Version = std::array<uint8_t, 16>;
   using TimePoint = std::chrono::steady_clock::time_point;
 
-  // So many writes are remembered. An event of an older one counts as if it were of the oldest.
+  // Remembers `writes_max` writes. An event for an older write is timed from the oldest one kept.
   explicit EventTimes(size_t writes_max) : writes_max_(writes_max) {}
 
   void Acknowledged(const Version& version, TimePoint at);

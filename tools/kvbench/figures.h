@@ -1,4 +1,4 @@
-// What a run found.
+// The measurements of a run.
 #ifndef TOOLS_KVBENCH_FIGURES_H_
 #define TOOLS_KVBENCH_FIGURES_H_
 
@@ -9,24 +9,24 @@
 
 namespace quorate::kvbench {
 
-// Of all watchers together.
+// Totals over all watchers.
 struct WatchFigures {
-  LatencyHistogram delays;    // of each event, from the acknowledgement of its write on
-  uint64_t events_early = 0;  // that came before it, and count as 0
-  uint64_t resets = 0;        // those of the warm-up too
+  LatencyHistogram delays;    // from a write's acknowledgement to each event
+  uint64_t events_early = 0;  // events before the acknowledgement; their delay is 0
+  uint64_t resets = 0;        // including the warm-up
   uint64_t ended = 0;         // watches that failed
   std::string first_error;
   int64_t server_memory_growth_bytes = 0;  // while the watches began
 };
 
 struct Figures {
-  double seconds = 0;           // that were counted
-  uint64_t attempts_again = 0;  // requests repeated because a server could not take them then
+  double seconds = 0;           // the measured duration
+  uint64_t attempts_again = 0;  // retries after transient errors
   uint64_t failures = 0;
-  std::string first_error;          // of a failure or of an attempt that was repeated; empty: none
+  std::string first_error;          // from a failure or a retried attempt; may be empty
   double client_cpu_seconds = 0;    // of this process
   double server_cpu_seconds = 0;    // of all Options.server_pids
-  LatencyHistogram latencies;       // of operations that were done, from their first attempt on
+  LatencyHistogram latencies;       // of successful operations, including their retries
   int64_t server_memory_bytes = 0;  // resident, of all Options.server_pids at the end
   WatchFigures watched;
 };

@@ -1,4 +1,4 @@
-// How long many operations took, in little memory: a log-linear histogram (as in HDR Histogram).
+// A compact log-linear histogram of latencies, as in HDR Histogram.
 #ifndef TOOLS_KVBENCH_LATENCY_HISTOGRAM_H_
 #define TOOLS_KVBENCH_LATENCY_HISTOGRAM_H_
 
@@ -8,11 +8,8 @@
 
 namespace quorate::kvbench {
 
-// Counts nanoseconds in buckets whose width doubles with each power of two, 128 buckets to each: a
-// percentile is too high by less than 1/128 of itself, whatever its size. Exact below 256 ns; all
-// beyond kHighest counts as kHighest.
-//
-// Not for several threads at a time.
+// Counts nanoseconds in 128 buckets per power of two, so a percentile is too high by less than
+// 1/128. Values below 256 ns are exact, and those above kHighest are clamped. Not thread-safe.
 class LatencyHistogram {
  public:
   static constexpr std::chrono::nanoseconds kHighest{(int64_t{1} << 40) - 1};  // 18 minutes
@@ -24,9 +21,9 @@ class LatencyHistogram {
   void Merge(const LatencyHistogram& other);
 
   [[nodiscard]] uint64_t count() const { return count_; }
-  // So long or less took this percentage of operations, 0 < percent <= 100; 0 when there are none.
+  // Requires 0 < percent <= 100. Returns 0 if the histogram is empty.
   [[nodiscard]] std::chrono::nanoseconds Percentile(double percent) const;
-  // Exact, except for the bound above.
+  // These are exact, apart from clamping to kHighest.
   [[nodiscard]] std::chrono::nanoseconds max() const { return std::chrono::nanoseconds(max_); }
   [[nodiscard]] std::chrono::nanoseconds mean() const;
 

@@ -1,4 +1,4 @@
-// What kvbench was asked to do.
+// The command line of kvbench.
 #ifndef TOOLS_KVBENCH_OPTIONS_H_
 #define TOOLS_KVBENCH_OPTIONS_H_
 
@@ -21,14 +21,14 @@ struct Options {
   // load and run
   TargetKind target = TargetKind::kQuorate;
   std::vector<std::string> endpoints;
-  std::string keyspace = "bench";  // of Quorate; others have none
-  std::string cacert;              // the authorities of servers with TLS; empty: plaintext
-  std::string cert;                // of the user that it is to them; empty: none
+  std::string keyspace = "bench";  // Quorate only
+  std::string cacert;              // the CA file for TLS; empty means plaintext
+  std::string cert;                // the client certificate, if any
   std::string key;
   size_t clients = 64;     // requests in flight
   size_t connections = 1;  // to each server
   bool pipeline = false;   // Quorate: operations share a stream, as the client library does it
-  bool passed = false;     // Quorate: to a node that has to pass them on
+  bool passed = false;     // Quorate: send to a node that must forward the requests
   size_t keys = 10'000;
   size_t value_bytes = 100;
   bool random_values = false;                    // Quorate; else one letter over and over
@@ -40,17 +40,16 @@ struct Options {
   OperationKind operation = OperationKind::kGet;
   std::chrono::nanoseconds warm_up = std::chrono::seconds(1);
   std::chrono::nanoseconds duration = std::chrono::seconds(5);
-  double rate = 0;  // operations that fall due in a second; 0: each answer makes the next one due
+  double rate = 0;  // operations per second in an open loop; 0 means a closed loop
   std::vector<int64_t> server_pids;
-  size_t watchers = 0;         // Quorate: of the puts
+  size_t watchers = 0;         // Quorate: how many watches observe the puts
   bool watch_own_key = false;  // each watches one key, instead of all
 
   // echo-server
   std::string listen = "127.0.0.1:0";
 };
 
-// Nothing: the program ends with *exit_code (help was asked for, or the line is wrong), and what
-// there was to say has been printed.
+// Returns nullopt after printing help or a usage error. The program then exits with *exit_code.
 std::optional<Options> ParseCommandLine(int argc, const char* const* argv, int* exit_code);
 
 }  // namespace quorate::kvbench

@@ -1,4 +1,4 @@
-// The figures of a run, for people and for programs.
+// Formats the measurements of a run.
 #ifndef TOOLS_KVBENCH_REPORT_H_
 #define TOOLS_KVBENCH_REPORT_H_
 
@@ -9,7 +9,7 @@
 
 namespace quorate::kvbench {
 
-// One line of JSON. Times in microseconds: latencies, and processor time for each operation.
+// Returns one line of JSON. Latencies and CPU time per operation are in microseconds.
 std::string ToJson(const Options& options, const Figures& figures);
 std::string ToText(const Options& options, const Figures& figures);
 

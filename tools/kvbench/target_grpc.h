@@ -1,4 +1,4 @@
-// What kvbench measures: servers of one kind, and how one operation is asked of them.
+// The interface between the load generator and each kind of server.
 #ifndef TOOLS_KVBENCH_TARGET_GRPC_H_
 #define TOOLS_KVBENCH_TARGET_GRPC_H_
 
@@ -20,7 +20,7 @@ namespace quorate::kvbench {
 
 using client::GrpcEvent;
 
-// For as long as the queue has events for a moment to come, or until the condition holds.
+// Runs the queue's events until the condition holds or `until` passes.
 template <class Condition>
 void Poll(grpc::CompletionQueue* queue, std::chrono::system_clock::time_point until,
           const Condition& condition) {
@@ -34,14 +34,14 @@ void Poll(grpc::CompletionQueue* queue, std::chrono::system_clock::time_point un
   }
 }
 
-// Of one attempt.
+// The outcome of one attempt.
 enum class Outcome : uint8_t {
   kDone,
-  kTryAgain,  // not now, or not this server: the next attempt may go elsewhere
+  kTryAgain,  // a transient error; the retry may go to another server
   kFailed,
 };
 
-// One request at a time, again and again. Its memory is reused, as a program would that cares.
+// Sends one request at a time, and reuses its memory as an efficient application would.
 class Operation {
  public:
   Operation() = default;
@@ -49,19 +49,19 @@ class Operation {
   Operation(const Operation&) = delete;
   Operation& operator=(const Operation&) = delete;
 
-  // Sends the request for this key; `answered` happens when the answer is there, on the thread that
-  // polls the queue. A repeated one is the same write again and not a new one.
+  // Sends the request for this key. `answered` runs on the polling thread when the response
+  // arrives. With `repeated`, it retries the same write instead of making a new one.
   virtual void Start(size_t key, bool repeated, grpc::CompletionQueue* queue,
                      GrpcEvent* answered) = 0;
-  // After that: how it ended.
+  // Returns the outcome, once `answered` has run.
   virtual Outcome End() = 0;
   // Why the last attempt was not done.
   [[nodiscard]] virtual std::string error() const = 0;
-  // Of what was written, after one that was done. Empty: the target has none.
+  // Returns the version of a successful write; empty if the target has no versions.
   [[nodiscard]] virtual std::string_view version() const { return {}; }
 };
 
-// Outlives its operations. Not for several threads.
+// The servers under test. It must outlive its operations, and is not thread-safe.
 class Target {
  public:
   Target() = default;
@@ -69,10 +69,10 @@ class Target {
   Target(const Target&) = delete;
   Target& operator=(const Target&) = delete;
 
-  // Before the first operation, and after the last: for what a target keeps open at the queue.
+  // These run before the first operation and after the last, to manage long-lived streams.
   virtual void Open(grpc::CompletionQueue* /*queue*/) {}
   virtual void Close(grpc::CompletionQueue* /*queue*/) {}
-  // `client` is the number of the one of Options.clients that will use it.
+  // `client` is the index, below Options.clients, of the client that will use the operation.
   virtual std::unique_ptr<Operation> NewOperation(OperationKind kind, size_t client) = 0;
 };
 
@@ -84,19 +84,18 @@ absl::StatusOr<std::unique_ptr<Target>> Connect(const Options& options);
 
 // ---- For the targets.
 
-// 16 bytes each.
+// Returns a key of 16 bytes.
 [[nodiscard]] std::string KeyName(size_t number);
 // The connections to one server.
 [[nodiscard]] std::vector<std::shared_ptr<grpc::Channel>> OpenChannels(const Options& options,
                                                                        const std::string& address,
                                                                        size_t count);
-// For questions asked before the measurement.
 void SetDeadline(grpc::ClientContext* context, std::chrono::seconds timeout);
-// Servers say these when they cannot take a request now, or took too long: the same request may be
-// sent again, since writes carry an id or the same value.
+// Returns whether the server was temporarily unavailable or too slow. A retry is safe, since a
+// write carries a request id or the same value.
 [[nodiscard]] bool IsTransient(const grpc::Status& status);
 
-// The same for all targets, so that what differs is the server.
+// All targets share this client code, so that only the server differs.
 template <class Stub, class Request, class Response>
 class UnaryOperation : public Operation {
  public:
@@ -117,7 +116,7 @@ class UnaryOperation : public Operation {
     reader_ = (stub->*method_)(&*context_, request, queue);
     reader_->Finish(&response_, &status_, answered);
   }
-  // An answer that came another way.
+  // Stores a response that did not come from Send.
   void Receive(grpc::Status status, Response response) {
     status_ = std::move(status);
     response_ = std::move(response);

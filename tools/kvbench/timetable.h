@@ -1,4 +1,3 @@
-// When the operations of an open loop are due.
 #ifndef TOOLS_KVBENCH_TIMETABLE_H_
 #define TOOLS_KVBENCH_TIMETABLE_H_
 
@@ -8,8 +7,8 @@
 
 namespace quorate::kvbench {
 
-// Evenly spaced, whatever the servers do. A closed loop sends nothing while they stand still, and
-// so leaves out the very requests that would have waited ("coordinated omission").
+// Schedules the operations of an open loop evenly, whatever the servers do. A closed loop sends
+// nothing during a stall, and so omits the requests that would have waited (coordinated omission).
 class Timetable {
  public:
   using TimePoint = std::chrono::steady_clock::time_point;
@@ -20,7 +19,7 @@ class Timetable {
     return first_ + std::chrono::round<TimePoint::duration>(
                         std::chrono::duration<double>(static_cast<double>(taken_) / rate_));
   }
-  // When the next operation was due, however long ago. Nothing: it is not due yet.
+  // Consumes the next operation and returns when it was due, or nullopt if it is not due yet.
   std::optional<TimePoint> TakeDue(TimePoint now) {
     const TimePoint due = next();
     if (due > now) {
@@ -32,7 +31,7 @@ class Timetable {
 
  private:
   TimePoint first_;
-  double rate_;  // a second
+  double rate_;  // per second
   uint64_t taken_ = 0;
 };
 

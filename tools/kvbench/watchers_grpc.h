@@ -1,4 +1,3 @@
-// The watchers of a run, by the client library.
 #ifndef TOOLS_KVBENCH_WATCHERS_GRPC_H_
 #define TOOLS_KVBENCH_WATCHERS_GRPC_H_
 
@@ -12,8 +11,8 @@
 
 namespace quorate::kvbench {
 
-// Options.watchers watches from now on, all of one client. Events come on the library's threads;
-// the methods are for the driver's.
+// Runs Options.watchers watches with from_now, through one Client. Events arrive on the library's
+// threads. Call the methods from the driver's thread.
 class Watchers {
  public:
   // Returns when all have begun.
@@ -23,7 +22,7 @@ class Watchers {
   Watchers& operator=(const Watchers&) = delete;
 
   void Acknowledged(std::string_view version, EventTimes::TimePoint at);
-  // Forgets the events that were counted. Resets and watches that ended stay.
+  // Clears the event counts, but keeps the counts of resets and failed watches.
   void BeginCounting();
   [[nodiscard]] WatchFigures figures() const;
 

@@ -20,7 +20,7 @@ std::string IdOfTokenHash(std::string_view hash) {
   return id;
 }
 
-// Here too: what is no UTF-8 could not even be sent.
+// The client validates this too, because invalid UTF-8 could not be sent.
 absl::Status SetUser(std::string_view name, std::string* wire) {
   *wire = name;
   return IsUserName(name) ? absl::OkStatus() : InvalidField("user", kUserNameRule);

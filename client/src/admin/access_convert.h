@@ -1,4 +1,4 @@
-// Between quorate/access.h and kv/v1/admin.proto. Pure.
+// Pure conversions between quorate/access.h and kv/v1/admin.proto.
 #ifndef CLIENT_SRC_ADMIN_ACCESS_CONVERT_H_
 #define CLIENT_SRC_ADMIN_ACCESS_CONVERT_H_
 
@@ -8,7 +8,7 @@
 
 namespace quorate::client {
 
-// Of a token only the hash. INVALID_FIELD for one that is none, or not that user's.
+// Sends only a token's hash. Returns INVALID_FIELD for a malformed token or another user's.
 [[nodiscard]] absl::StatusOr<kv::v1::AccessChange> WireChangeOf(const AccessChange& change);
 
 void FillAccess(const kv::v1::GetAccessResponse& response, AccessResult* result);

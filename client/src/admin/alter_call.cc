@@ -17,7 +17,7 @@ namespace {
 
 // Nodes that lag behind do not know of a keyspace that was just created.
 constexpr int kLookupsMax = 3;
-// Of nodes that went to another cluster, before it is believed that all did.
+// Give up after this many WRONG_CLUSTER replies.
 constexpr int kStrangersMax = 3;
 
 // Reads the cluster state from one node after another until one is still of this cluster.
@@ -83,8 +83,8 @@ class StateCall final : public std::enable_shared_from_this<StateCall> {
   int strangers_ = 0;
 };
 
-// Nodes that do not know the knob refuse a policy that names it, so it is left out where it is off
-// and shall be off. Else it is named, since to a node an unset one is whichever there is.
+// Older nodes refuse a policy that names this setting, so omit it if it is off and stays off.
+// Otherwise send it, since a node keeps the current value of an unset setting.
 template <class T>
 std::optional<T> WhereNeeded(std::optional<T> wanted, std::optional<T> Policy::* knob,
                              const KeyspaceInfo& keyspace) {
@@ -163,8 +163,8 @@ void AlterCall::OnState(const ClusterStateResult& read) {
       knobs.*knob = WhereNeeded(knobs.*knob, member, *found);
     }
   });
-  // Turned on what the keyspace is becoming: on what it was, a knob that changes nothing there
-  // would take the change under way back.
+  // Apply the settings to the target of a running change. Applied to the old policy, they could
+  // revert that change.
   SendAlteration(parts_,
                  {.name = spec_.name,
                   .policy = Altered(found->change ? found->change->to : found->policy, knobs),
@@ -189,7 +189,7 @@ void AlterCall::OnAltered(AlterKeyspaceResult result) {
 void AlterCall::ReadLater(AlterKeyspaceResult otherwise) {
   const MonotonicTime again = parts_->clock->Now() + parts_->JitteredBackoff(++round_);
   const auto read = [self = shared_from_this()](const absl::Status&) {
-    self->Read();  // which says so, where the client was closed
+    self->Read();  // this reports a closed client
   };
   if (again >= spec_.deadline || parts_->parking->Park(again, read) == 0) {
     handler_(std::move(otherwise));

@@ -1,4 +1,4 @@
-// Changes of a keyspace's policy on their way.
+// The calls that change a keyspace's policy.
 #ifndef CLIENT_SRC_ADMIN_ALTER_CALL_H_
 #define CLIENT_SRC_ADMIN_ALTER_CALL_H_
 
@@ -11,23 +11,23 @@
 
 namespace quorate::client {
 
-// `keyspace`: of the keyspaces only this one is needed; empty: all.
+// Fetches the cluster state with only `keyspace`, or with all keyspaces if that is empty.
 void ReadClusterState(std::shared_ptr<CoreParts> parts, const std::string& keyspace,
                       MonotonicTime deadline, Handler<ClusterStateResult> handler);
 
-// A whole policy, as it shall be.
+// A request to replace a keyspace's whole policy.
 struct Alteration {
   std::string name;
   Policy policy;
-  uint64_t policy_epoch = 0;  // of the one that it was made from; 0: whatever it is
+  uint64_t policy_epoch = 0;  // the epoch that `policy` was derived from; 0 skips the check
   bool dry_run = false;
   MonotonicTime deadline;
 };
 void SendAlteration(std::shared_ptr<CoreParts> parts, const Alteration& alteration,
                     Handler<AlterKeyspaceResult> handler);
 
-// Single knobs: reads the policy, sends it with them, and begins again where somebody else altered
-// it in between. Owned by the call or the ticket that carries it on. Threads: as Operation.
+// Changes single settings by read-modify-write, and starts over after a concurrent change. It is
+// owned by its pending call or wait-list entry. The threading rules of Operation apply.
 class AlterCall final : public std::enable_shared_from_this<AlterCall> {
  public:
   struct Spec {
@@ -39,14 +39,14 @@ class AlterCall final : public std::enable_shared_from_this<AlterCall> {
   AlterCall(std::shared_ptr<CoreParts> parts, Spec spec, Handler<AlterKeyspaceResult> handler)
       : parts_(std::move(parts)), spec_(std::move(spec)), handler_(std::move(handler)) {}
 
-  // Once.
+  // Call this once.
   void Start() { Read(); }
 
  private:
   void Read();
   void OnState(const ClusterStateResult& read);
   void OnAltered(AlterKeyspaceResult result);
-  // Reads again after a pause, or ends with `otherwise` where there is no time for it.
+  // Reads again after a backoff, or ends with `otherwise` if the deadline is too close.
   void ReadLater(AlterKeyspaceResult otherwise);
 
   const std::shared_ptr<CoreParts> parts_;

@@ -1,4 +1,4 @@
-// ClientCore: what looks after clusters, keyspaces and nodes.
+// The admin calls of ClientCore.
 #include <string_view>
 #include <utility>
 

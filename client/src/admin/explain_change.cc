@@ -28,8 +28,7 @@ std::pair<uint64_t, std::string> PromiseToKeep(const Policy& policy) {
           fmt::format("a write that names no ttl stays for {}", TtlInWords(ttl))};
 }
 
-// How well each promise is kept, the more the better and 0 not at all, and what it says; in one
-// order for all policies.
+// Each guarantee's strength (0 means none) and description, in the same order for all policies.
 std::vector<std::pair<uint64_t, std::string>> PromisesOf(const Policy& policy) {
   const uint32_t replicas = policy.replicas == 0 ? kReplicasDefault : policy.replicas;
   const uint32_t majority = replicas / 2 + 1;

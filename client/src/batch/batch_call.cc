@@ -14,14 +14,14 @@
 namespace quorate::client {
 namespace {
 
-// A check counts: it is judged in the log, and its answer remembered.
+// A check counts as a write: it is evaluated in the log, and its response is deduplicated.
 bool Writes(const BatchOperations& operations) {
   return std::any_of(operations.all().begin(), operations.all().end(), [](const auto& operation) {
     return operation.kind != BatchOperation::Kind::kGet;
   });
 }
 
-// It could not be done, whatever the others of its atomic batch.
+// Whether the operation itself failed, as opposed to being aborted with its atomic batch.
 bool IsCulprit(BatchOperation::Kind kind, const BatchOperationResult& result) {
   const kv::v1::Reason reason = ReasonOf(result.status);
   return reason == kv::v1::REASON_CONDITION_FALSE || reason == kv::v1::REASON_NOT_A_NUMBER ||
@@ -59,7 +59,7 @@ BatchResult AtomicResultOf(const Ended& ended, const std::vector<BatchOperation:
     Fill(std::move(from), &to);
   }
   Summarise(kinds, &result);
-  // Of all that were not applied, the one that could not be says why.
+  // Report the error of the operation that aborted the batch.
   for (size_t i = 0; i < count; ++i) {
     const BatchOperationResult& each = result.operations[i];
     if (IsCulprit(kinds[i], each)) {
@@ -202,7 +202,7 @@ void BatchCall::Start() {
   std::map<uint64_t, std::vector<size_t>> positions;
   for (size_t i = 0; i < operations_.all().size(); ++i) {
     Route route;
-    // An unknown keyspace is told by the share.
+    // The share reports an unknown keyspace.
     (void)parts_->router->FindKey(keyspace_, operation(i).key, &route);
     positions[route.group].push_back(i);
   }

@@ -1,4 +1,4 @@
-// A batch on its way: split by partition, sent together to each node, tried again by partition.
+// Validates and sends batches.
 #ifndef CLIENT_SRC_BATCH_BATCH_CALL_H_
 #define CLIENT_SRC_BATCH_BATCH_CALL_H_
 
@@ -17,47 +17,47 @@ namespace quorate::client {
 
 class PartitionBatch;
 
-// OK, or why no server would take it.
+// Rejects a batch that no server would accept.
 absl::Status CheckBatch(const BatchOperations& operations, const BatchOptions& options);
 
 [[nodiscard]] bool FitsOneRequest(const BatchOperations& operations);
 
 [[nodiscard]] std::vector<BatchOperation::Kind> KindsOf(const BatchOperations& operations);
 
-// The whole's outcome from the operations', which are of these kinds.
+// Derives the batch's overall outcome from the results of its operations.
 void Summarise(const std::vector<BatchOperation::Kind>& kinds, BatchResult* result);
 
-// A result in which every operation ended like this, without any request.
+// Builds a result in which every operation failed with `why` before being sent.
 BatchResult RefusedBatch(size_t operations, const Result& why);
 
-// The keyspace is known to the router. `operations` are checked and not empty.
+// The router must know the keyspace. `operations` must be validated and not empty.
 void StartAtomicBatch(std::shared_ptr<CoreParts> parts, const std::string& keyspace,
                       const BatchOperations& operations, const BatchOptions& options,
                       MonotonicTime deadline, Handler<BatchResult> handler);
 
-// Independent operations. Each partition's share is an Operation of its own, with its own retries;
-// what several of them send at the same moment to the same node goes as one request. A share sends
-// what it has left in the order of the batch, and servers try nothing behind a refusal, so that the
-// operations on one key take effect in their order.
+// Runs a non-atomic batch. Each partition's share is a PartitionBatch with its own retries. Shares
+// that go to one node at the same time are merged into one request. A share sends its remaining
+// operations in batch order, and servers stop at a refusal, so each key's operations apply in
+// order.
 //
-// Owned by its shares. Any thread; each operation's state belongs to its share.
+// It is owned by its shares, and is thread-safe: only an operation's own share touches its state.
 class BatchCall : public std::enable_shared_from_this<BatchCall> {
  public:
   BatchCall(std::shared_ptr<CoreParts> parts, std::string keyspace, BatchOperations operations,
             MonotonicTime deadline, Handler<BatchResult> handler);
 
-  // Once. The keyspace is known to the router.
+  // Call this once, when the router knows the keyspace.
   void Start();
 
   // ---- For the shares.
 
-  // One share's part of a request to come.
+  // One share's part of the next request.
   struct Part {
     std::shared_ptr<PartitionBatch> share;
     Target target;
     Stamp stamp;
     MonotonicTime deadline;
-    size_t operations = 0;  // that it has in the request
+    size_t operations = 0;  // how many it contributes to the request
   };
   void Enqueue(Part part) ABSL_LOCKS_EXCLUDED(mutex_);
   [[nodiscard]] const BatchOperation& operation(size_t position) const {

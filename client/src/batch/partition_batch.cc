@@ -119,7 +119,8 @@ bool PartitionBatch::Take(Item& item, kv::v1::BatchResult& result, absl::Status*
 }
 
 void PartitionBatch::EndBehindUnsure(const Item& item, const absl::Status& status) {
-  // By another node it could be done first: the write before it would undo it, and a get miss that.
+  // At another node it could overtake the earlier write, which would undo it, or be missed by a
+  // get.
   BatchOperationResult& to = call_->result(item.position);
   to.reason = PublicReason(status);
   to.outcome = item.maybe_applied ? Outcome::kUnknown : Outcome::kNotDone;
@@ -131,7 +132,7 @@ void PartitionBatch::OnResults(const Target& target,
                                int* next) {
   absl::Status failure;
   std::vector<Item> left;
-  std::set<std::string_view> unsure;  // keys with a write that may come up at any time
+  std::set<std::string_view> unsure;  // keys with a write that may still be applied
   for (Item& item : left_) {
     kv::v1::BatchResult& result = *results->Mutable((*next)++);
     NoteReceipt(target, result.receipt());

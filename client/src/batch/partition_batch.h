@@ -1,4 +1,3 @@
-// The part of a batch that belongs to one partition.
 #ifndef CLIENT_SRC_BATCH_PARTITION_BATCH_H_
 #define CLIENT_SRC_BATCH_PARTITION_BATCH_H_
 
@@ -11,23 +10,24 @@
 
 namespace quorate::client {
 
-// An operation of several operations: those that have ended drop out, the others go into the next
-// attempt. Each keeps account of whether it may have been applied. Threads: as Operation.
+// The operations of a batch that belong to one partition. Finished ones drop out, and the rest go
+// into the next attempt. Each tracks whether it may have been applied. The threading rules of
+// Operation apply.
 class PartitionBatch final : public Operation {
  public:
-  // `positions` in the order of the batch.
+  // `positions` are indexes into the batch, in ascending order.
   PartitionBatch(std::shared_ptr<CoreParts> parts, OperationSpec spec,
                  std::shared_ptr<BatchCall> call, const std::vector<size_t>& positions);
 
-  // Adds what is left to the request; once for each part that was enqueued.
+  // Adds the remaining operations to the request. Call it once per enqueued part.
   void AddTo(const Stamp& stamp, kv::v1::BatchRequest* request);
-  // False: the attempt was cut off, and neither of the next two may be called.
+  // Returns false if the attempt was abandoned. Do not call OnFailed or OnResults then.
   [[nodiscard]] bool Claim(const Stamp& stamp, const absl::Status& status) {
     return ClaimAnswer(stamp.mark, status, /*late_counts=*/false);
   }
   // The attempt failed as a whole.
   void OnFailed(const Target& target, const absl::Status& status);
-  // Takes its results, `left()` of them, from *next on, and moves it behind them.
+  // Consumes left() results starting at *next, and advances *next past them.
   void OnResults(const Target& target,
                  google::protobuf::RepeatedPtrField<kv::v1::BatchResult>* results, int* next);
   [[nodiscard]] size_t left() const { return left_.size(); }
@@ -45,19 +45,19 @@ class PartitionBatch final : public Operation {
   void OnCutOff(const Target& target, const absl::Status& status) override {
     OnFailed(target, status);
   }
-  // A read sees no write that comes after it in the batch. Where such a write may have been
-  // applied, the read cannot be repeated.
+  // Fails each read that is followed by a possibly applied write of its key, since a retry could
+  // see that later write.
   void EndOvertakenReads(const absl::Status& status);
-  // Refused behind a write of its key whose outcome stays unknown.
+  // Ends an operation that was refused after a write of its key whose outcome stays unknown.
   void EndBehindUnsure(const Item& item, const absl::Status& status);
-  // True: it has ended. Else `refusal` says why it is to be sent again.
+  // Returns true if the item is finished. Otherwise `refusal` says why it needs a retry.
   bool Take(Item& item, kv::v1::BatchResult& result, absl::Status* refusal);
 
   const std::shared_ptr<BatchCall> call_;
   std::vector<Item> left_;
 };
 
-// What one result says, apart from outcome and attempts.
+// Copies a result's fields, except for outcome and attempts.
 void Fill(kv::v1::BatchResult&& from, BatchOperationResult* to);
 
 }  // namespace quorate::client

@@ -15,7 +15,7 @@ namespace {
 
 constexpr size_t kLanesAtOnceMax = 16;
 
-// It had its turn at its key, whatever it found there.
+// Whether the operation was evaluated against its key, whatever the key held.
 bool HadItsTurn(const Result& result) {
   return result.ok() ||
          (result.outcome == Outcome::kNotDone &&
@@ -26,7 +26,7 @@ bool HadItsTurn(const Result& result) {
 Result NotTriedBehind(const Result& failed, size_t position) {
   const std::string message = fmt::format("not tried, since operations[{}] on this key failed: {}",
                                           position, std::string(failed.status.message()));
-  // Its reason only: its outcome and receipt are not this one's.
+  // Copy only the reason: the outcome and receipt belong to the failed operation.
   kv::v1::ErrorDetail detail;
   detail.set_reason(ReasonOf(failed.status));
   detail.set_outcome(kv::v1::OUTCOME_NOT_DONE);
@@ -106,8 +106,8 @@ void SplitBatch::Work(Lane* lane) {
       lane = TakeLane();
       continue;
     }
-    // Of this loop and the answer, the second to get here goes on: answers that come at once do not
-    // nest. Not by StepPump, under which the user's handler could not wait for another client.
+    // Whichever of this loop and the response gets here second continues, so inline responses do
+    // not nest. With StepPump, the user's handler could not wait for another client.
     const auto one_was_here = std::make_shared<std::atomic<bool>>(false);
     spec_.send(std::move(part),
                [self = shared_from_this(), lane, one_was_here](BatchResult result) {

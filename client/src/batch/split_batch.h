@@ -1,4 +1,4 @@
-// A batch that is not atomic and too much for one request.
+// Sends a non-atomic batch that is too large for one request.
 #ifndef CLIENT_SRC_BATCH_SPLIT_BATCH_H_
 #define CLIENT_SRC_BATCH_SPLIT_BATCH_H_
 
@@ -15,38 +15,38 @@
 
 namespace quorate::client {
 
-// The operations are dealt into lanes: one partition that fills a request or more, or several that
-// share one. Some lanes go on at once, so that a partition without a leader holds up no other. In a
-// lane each part is sent when the one before it has ended, as a batch of its own with request ids
-// of its own; that keeps the order on each key. Behind an operation that failed, nothing on its key
-// is sent any more: it could be done before one of unknown outcome, or before a repeat.
+// Divides the operations into lanes: one partition that fills at least a request, or several that
+// share one. Lanes run concurrently, so a leaderless partition does not block the others. A lane
+// sends its parts one at a time, each as a batch with its own request ids, which keeps each key's
+// order. After an operation fails, no more are sent for its key: they could overtake a write of
+// unknown outcome, or a retry.
 //
-// Owned by the parts under way. Any thread; a lane, and the results of its operations, belong to
-// the one part of it that is under way.
+// It is owned by the parts in flight. Thread-safe: only a lane's current part touches that lane and
+// its results.
 class SplitBatch : public std::enable_shared_from_this<SplitBatch> {
  public:
   struct Spec {
-    // Of the key's partition.
+    // Returns the group of the key's partition.
     std::function<uint64_t(std::string_view key)> group_of;
-    // A part fits one request, or is a single write. May answer at once.
+    // Sends a part, which fits one request or is a single write. It may call `done` inline.
     std::function<void(BatchOperations part, Handler<BatchResult> done)> send;
-    // The client's, which the parts under way must not exceed by themselves.
+    // The client's limits, which this batch's parts alone must not exceed.
     size_t inflight_max = SIZE_MAX;
     size_t inflight_bytes_max = SIZE_MAX;
   };
 
-  // `operations` are checked.
+  // `operations` must be validated.
   SplitBatch(Spec spec, BatchOperations operations, Handler<BatchResult> handler);
 
-  // Once.
+  // Call this once.
   void Start();
 
  private:
   struct Lane {
-    // In the batch; those of one partition in their order.
+    // Indexes into the batch, in order within each partition.
     std::vector<size_t> positions;
     size_t bytes = 0;
-    size_t next = 0;           // of `positions`
+    size_t next = 0;           // an index into `positions`
     std::vector<size_t> sent;  // the part under way
     // Keys on which an operation has failed, and the position of the first that did.
     std::map<std::string_view, size_t> failed;
@@ -55,11 +55,11 @@ class SplitBatch : public std::enable_shared_from_this<SplitBatch> {
   [[nodiscard]] size_t BytesAt(size_t position) const;
   void Deal();
   [[nodiscard]] size_t LanesAtOnce() const;
-  // Null: all are taken.
+  // Returns null if all lanes are taken.
   [[nodiscard]] Lane* TakeLane();
   // Works through this lane and then others, and returns where it would have to wait.
   void Work(Lane* lane);
-  // Empty: the lane has ended.
+  // Returns an empty batch when the lane is finished.
   [[nodiscard]] BatchOperations NextPart(Lane* lane);
   void TakeResults(Lane* lane, BatchResult part);
 

@@ -12,10 +12,10 @@
 namespace quorate::client {
 namespace {
 
-// No attempt waits longer for its next look, so one timer does for all.
+// Every attempt is checked within this interval, so one timer serves them all.
 constexpr Duration kLookInterval = std::chrono::milliseconds(500);
-// Since a node was asked what it answered. Two looks: a node that dies is left as soon as one that
-// was dead from the start.
+// A node counts as alive for this long after an answered request was sent. With two intervals, a
+// node that dies is abandoned as quickly as one that was dead from the start.
 constexpr Duration kSilenceMax = 2 * kLookInterval;
 constexpr Duration kLifeSignTimeout = std::chrono::seconds(2);
 
@@ -81,7 +81,7 @@ void AttemptTimeouts::Look() {
       first_ = attempt->behind;
       (first_ == nullptr ? last_ : first_->before) = nullptr;
       attempt->slow = true;
-      // Names nothing in slow_, for what is never cut off and so not looked at again.
+      // This key is not in slow_, for an attempt that never times out and needs no more checks.
       attempt->look = {};
       if (attempt->terms.silent_until < MonotonicTime::max()) {
         LookAgainAt(attempt, attempt->sent + kLookInterval);
@@ -92,7 +92,7 @@ void AttemptTimeouts::Look() {
       Node& node = nodes_[attempt->target.address];
       const bool lives = node.heard + kSilenceMax > now;
       const MonotonicTime end = lives ? attempt->terms.busy_until : attempt->terms.silent_until;
-      // The thread that sends it may have been held up all the time.
+      // The sending thread may have been stalled all this time.
       const bool is_over = end <= now;
       if (is_over && !attempt->operation->IsSending()) {
         silent.emplace_back(attempt->operation->shared_from_this(), lives);

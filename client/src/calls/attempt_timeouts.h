@@ -1,4 +1,3 @@
-// Which attempts are waited for, and for how long.
 #ifndef CLIENT_SRC_CALLS_ATTEMPT_TIMEOUTS_H_
 #define CLIENT_SRC_CALLS_ATTEMPT_TIMEOUTS_H_
 
@@ -19,50 +18,49 @@ namespace quorate::client {
 
 class Operation;
 
-// An operation's attempt under way. Part of the operation, and guarded by AttemptTimeouts while it
-// is open.
+// An attempt in flight. Its operation owns it, and AttemptTimeouts' mutex guards it while open.
 struct OpenAttempt {
   Operation* operation = nullptr;
   Target target;
   MonotonicTime sent;
   AttemptTerms terms;
 
-  // Patience's own.
+  // Only AttemptTimeouts uses the fields below.
   int number = 0;                 // among the operation's attempts; 0: none is open
-  OpenAttempt* before = nullptr;  // among the young ones
+  OpenAttempt* before = nullptr;  // links in the list of recently sent attempts
   OpenAttempt* behind = nullptr;
-  std::pair<MonotonicTime, uint64_t> look{};  // its place among the slow ones
+  std::pair<MonotonicTime, uint64_t> look{};  // its key in the map of slow attempts
   bool slow = false;
 };
 
-// Slow is not dead. An attempt without an answer is cut off when nothing is heard of its node
-// either; at one that lives it is waited for, longer. Who is slow is asked something small twice a
-// second, and all other answers of it count as well.
+// Decides when to abandon an unanswered attempt. It gives up early on a silent node, and waits
+// longer for one that is slow but alive. Slow nodes are probed twice a second, and any other
+// response from them also counts as a sign of life.
 //
-// An attempt is carried on by whichever comes first, its answer or OnSilence. Late answers of
-// earlier ones may end an operation, so that nothing is asked again for nothing.
+// The response or OnSilence, whichever comes first, continues the operation. A late response to an
+// earlier attempt may still complete it, which saves a retry.
 //
-// What is answered soon costs two short locks, and the client a timer twice a second at most. One
-// per client, held by its timers and questions; any thread.
+// A fast response costs two short locks, and the timer fires at most twice a second. Each client
+// has one, kept alive by its timers and probes. Thread-safe.
 class AttemptTimeouts : public std::enable_shared_from_this<AttemptTimeouts> {
  public:
-  // All outlive the last answer of the transport and the last timer.
+  // The arguments must outlive the transport's last response and the last timer.
   AttemptTimeouts(Transport* transport, const Clock* clock, Executor* executor)
       : transport_(transport), clock_(clock), executor_(executor) {}
 
-  // Attempt `number` is about to be sent; none of its operation is open. The operation lives until
-  // the transport has answered.
+  // Registers attempt `number` before it is sent. Its operation must have no other open attempt,
+  // and must live until the transport responds.
   void Begin(OpenAttempt* attempt, int number) ABSL_LOCKS_EXCLUDED(mutex_);
-  // The answer to the operation's attempt `number`, now open or an earlier one. True: the caller
-  // carries the operation on. `is_answer`: the node gave it; `late_counts`: of an earlier attempt,
-  // too.
+  // Reports the end of attempt `number`, and returns whether the caller should continue the
+  // operation. `is_answer` means that the node itself responded. With `late_counts`, the response
+  // to an abandoned attempt is accepted too.
   [[nodiscard]] bool End(OpenAttempt* attempt, int number, bool is_answer, bool late_counts)
       ABSL_LOCKS_EXCLUDED(mutex_);
 
  private:
   struct Node {
-    MonotonicTime heard = MonotonicTime::min();  // it answered what was asked then
-    bool asked = false;                          // and has not answered
+    MonotonicTime heard = MonotonicTime::min();  // when the last answered request was sent
+    bool asked = false;                          // a probe is in flight
   };
 
   void Look() ABSL_LOCKS_EXCLUDED(mutex_);
@@ -75,13 +73,13 @@ class AttemptTimeouts : public std::enable_shared_from_this<AttemptTimeouts> {
   Executor* const executor_;
 
   Mutex mutex_;
-  // In the order in which they were sent.
+  // The recent attempts, in the order sent.
   OpenAttempt* first_ ABSL_GUARDED_BY(mutex_) = nullptr;
   OpenAttempt* last_ ABSL_GUARDED_BY(mutex_) = nullptr;
-  // By the time of the next look.
+  // The slow attempts, ordered by the time of their next check.
   std::map<std::pair<MonotonicTime, uint64_t>, OpenAttempt*> slow_ ABSL_GUARDED_BY(mutex_);
   uint64_t last_look_ ABSL_GUARDED_BY(mutex_) = 0;
-  // Those that are slow with something.
+  // The nodes that have a slow attempt.
   std::map<std::string, Node> nodes_ ABSL_GUARDED_BY(mutex_);
   bool timer_set_ ABSL_GUARDED_BY(mutex_) = false;
 };

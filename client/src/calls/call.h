@@ -70,7 +70,7 @@ class Call final : public Operation {
   }
 
   void Finish(Ended ended) override {
-    // One that was cut off may hold this for a while; one that is being sent reads it.
+    // Free the request, since an abandoned attempt may keep this alive; but not during a send.
     if (ended.attempts > 1 && !IsSending()) {
       Request().Swap(&request_);
     }

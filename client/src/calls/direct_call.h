@@ -14,13 +14,13 @@
 
 namespace quorate::client {
 
-// As quick as this only a refusal is (nobody listens there, say): a transport gives a connection
-// more time, and what failed later may come through on a machine or network that is slow just now.
+// A failure this fast is a refused connection. A slower one is a connect timeout, after which a
+// retry may succeed if the machine or network is only slow for now.
 constexpr Duration kRefusalMax = std::chrono::milliseconds(250);
 constexpr Duration kReconnectPause = std::chrono::milliseconds(200);
 
-// Sent once at most. Only what certainly never left, for want of a connection in time, is tried
-// again, for half of the time-out. Threads: as ClientCore.
+// Sends the request at most once. It retries only after a connect timeout, when nothing can have
+// been sent, and for half of the call's timeout. The threading rules of ClientCore apply.
 template <class Request>
 class DirectCall final : public std::enable_shared_from_this<DirectCall<Request>> {
  public:
@@ -57,7 +57,7 @@ class DirectCall final : public std::enable_shared_from_this<DirectCall<Request>
            (result_.attempts > 1 || passed > kRefusalMax);
   }
 
-  // False: the client was closed.
+  // Returns false if the client is closed.
   [[nodiscard]] bool SendLater(const absl::Status& failure) {
     return parts_->parking->Park(
                parts_->clock->Now() + kReconnectPause,

@@ -1,7 +1,7 @@
-// Requests that nodes of earlier versions must refuse, and what their refusals mean. Pure.
+// Pure functions that make older nodes refuse requests with newer features.
 //
-// Those nodes pass over fields that they do not know: they would store a lock without its ttl, and
-// write whatever a key holds. But they refuse every RequestHeader.fence, which so serves as a mark.
+// Older nodes ignore unknown fields: they would store a lock without its ttl, or skip a condition.
+// But they refuse any request with RequestHeader.fence, so that field serves as a marker.
 #ifndef CLIENT_SRC_CALLS_FEATURE_GATE_H_
 #define CLIENT_SRC_CALLS_FEATURE_GATE_H_
 
@@ -13,13 +13,13 @@
 
 namespace quorate::client {
 
-// What of a request an earlier version lacks; each is refused in other words.
+// The feature of a request that older nodes lack. They refuse each with a different error.
 enum class RequiredFeature : uint8_t {
   kNone,
   kMarked,       // a ttl, a condition, or a kind of operation in a batch
   kTouchCall,    // the call itself; marked too
-  kTtlKnob,      // a setting of a policy, where nodes refuse what they do not know without a mark
-  kChangesKnob,  // the same, of feature level 13
+  kTtlKnob,      // a policy's ttl; nodes refuse unknown settings without a marker
+  kChangesKnob,  // a policy's `changes`, likewise; feature level 13
   kReverse,      // the order of a scan; marked with feature level 15
 };
 
@@ -38,8 +38,8 @@ template <class Request>
   return RequiredFeature::kNone;
 }
 
-// NOT_AVAILABLE_YET, not done, with the advice to upgrade, where `error` is the refusal of that
-// novelty; else `error`.
+// If `error` is an older node's refusal of this feature, returns NOT_AVAILABLE_YET (not done) with
+// advice to upgrade. Otherwise returns `error`.
 [[nodiscard]] absl::Status WithUpgradeAdvice(RequiredFeature novelty, const absl::Status& error);
 
 }  // namespace quorate::client

@@ -12,7 +12,7 @@
 namespace quorate::client {
 namespace {
 
-// Asked of different nodes before "no such keyspace" is believed.
+// Report "no such keyspace" after this many lookups at different nodes.
 constexpr int kKeyspaceLookupsMax = 3;
 constexpr int kRenewalsMax = 3;
 // A server that gets at least this long can answer in time that it ran out.
@@ -20,7 +20,7 @@ constexpr Duration kAnswerMargin = std::chrono::milliseconds(20);
 // Servers refuse to be given more (timeout_ms, proto/kv/v1/key_value.proto).
 constexpr Duration kServerTimeMax = std::chrono::hours(1);
 
-// Which of two failures says more about why a call did not come through.
+// Ranks failures by how well they explain why a call failed.
 int Weight(Reason reason) {
   switch (reason) {
     case Reason::kUnreachable:
@@ -34,7 +34,7 @@ int Weight(Reason reason) {
   }
 }
 
-// Of an error that no server of ours gave.
+// Maps an error that did not come from a Quorate node.
 Reason ReasonOfCode(absl::StatusCode code) {
   switch (code) {
     case absl::StatusCode::kUnauthenticated:
@@ -52,8 +52,8 @@ Reason ReasonOfCode(absl::StatusCode code) {
   }
 }
 
-// Of a node's error whose reason this version does not know. Never one that tells what a key holds,
-// as kKeyNotFound would: programs act on those.
+// Maps a node's error whose reason this version does not know. It never returns a reason that
+// describes a key's contents, such as kKeyNotFound, because programs act on those.
 Reason ReasonOfUnknown(absl::StatusCode code) {
   switch (code) {
     case absl::StatusCode::kUnavailable:
@@ -202,7 +202,7 @@ void Operation::Step() {
   switch (FindRoute()) {
     case Router::Lookup::kFound:
       spec_.unrouted = false;
-      // Also where the keyspace was created anew since an attempt that may have applied.
+      // This also covers a keyspace that was recreated after a possibly applied attempt.
       if (route_.quorum && spec_.write && maybe_applied_) {
         EndRefused(MakeError(kv::v1::REASON_NEEDS_RAFT, kv::v1::OUTCOME_NOT_DONE,
                              "no request id makes a repeat safe in a keyspace with replication = "
@@ -223,7 +223,7 @@ void Operation::Step() {
       }
       return;
   }
-  // Who said that too few can be reached has counted those that could stand in.
+  // A node that reported too few owners has already counted the possible stand-ins.
   route_.sloppy = route_.sloppy && too_few_owners_.ok();
   const auto target = spec_.scope == Scope::kAnyNode
                           ? parts_->router->PickAny(tried_, now, turn_)
@@ -252,7 +252,7 @@ void Operation::SendTo(const Target& target, MonotonicTime now) {
   open_.operation = this;
   open_.target = target;
   open_.sent = now;
-  // What cannot be tried a second time is never cut off.
+  // An attempt that cannot be retried is never abandoned.
   open_.terms =
       spec_.repeatable
           ? TermsOf({.timeouts = timeouts_,
@@ -265,7 +265,7 @@ void Operation::SendTo(const Target& target, MonotonicTime now) {
   stamp.placement_epoch = route_.placement_epoch;
   stamp.policy_epoch = route_.policy_epoch;
   stamp.cluster = route_.cluster;
-  // Patience may cut the attempt off long before.
+  // AttemptTimeouts may abandon the attempt much earlier.
   const MonotonicTime deadline = std::min(spec_.deadline, open_.terms.over_at);
   const Duration left = deadline - now;
   const Duration server_time =
@@ -277,7 +277,7 @@ void Operation::SendTo(const Target& target, MonotonicTime now) {
   stamp.hash = route_.hash;
   stamp.mark.number = ++attempts_;
   if (spec_.scope == Scope::kPartition && !route_.quorum) {
-    // Now, not when the answer comes: only what has ended by now must not be ahead of it.
+    // Take the floor now: the response need only reflect what completed before the request.
     stamp.mark.floor = parts_->witness->FloorOf(route_.group);
   }
   BeginSending();  // before a late answer can end the operation
@@ -346,7 +346,7 @@ void Operation::OnFailure(const Target& target, const absl::Status& status) {
   const Decision decision = Decide(end);
   maybe_applied_ = maybe_applied_ || end.maybe_applied;
   LearnFrom(target, status, decision);
-  // What a node says that only passed it on is not the last word, unless it tells of the key.
+  // A forwarding node's error is not final, unless it describes the key.
   if (std::exchange(spec_.unrouted, false) && !decision.settles_earlier_attempts &&
       (decision.action == Action::kElsewhere || decision.action == Action::kGiveUp)) {
     Step();  // as if for the first time: that node may be the very one to ask
@@ -364,7 +364,7 @@ void Operation::OnFailure(const Target& target, const absl::Status& status) {
   if (end.code == absl::StatusCode::kDeadlineExceeded) {
     ++timeouts_;
   }
-  // That the leader of the meta group knows no such keyspace is the last word.
+  // The meta leader's "no such keyspace" is final.
   if ((spec_.planned && end.reason == kv::v1::REASON_STALE_EPOCH) ||
       (spec_.scope == Scope::kMeta && end.reason == kv::v1::REASON_KEYSPACE_NOT_FOUND)) {
     EndRefused(status, false);
@@ -387,7 +387,7 @@ void Operation::OnFailure(const Target& target, const absl::Status& status) {
         EndRefused(status, false);
         return;
       }
-      // Who answers with the state also tells the cluster's time, which the next id needs.
+      // The refresh also fetches the cluster time, which the next request id needs.
       spec_.request_id.reset();
       tried_.clear();
       AwaitRefresh();
@@ -455,7 +455,7 @@ void Operation::AwaitRefresh() {
         if (self->attempts_ == 0) {
           self->told_status_ = status;
         }
-        self->keyspace_lookups_ = 0;  // nobody has said that there is none
+        self->keyspace_lookups_ = 0;  // no node has reported the keyspace absent
         const kv::v1::Reason reason = ReasonOf(status);
         if (reason == kv::v1::REASON_WRONG_CLUSTER || reason == kv::v1::REASON_NO_NAME ||
             (reason == kv::v1::REASON_NOT_INITIALISED && !self->KnowsCluster())) {
@@ -494,7 +494,7 @@ void Operation::OnKeyspaceUnknown() {
              false);
 }
 
-// Then a node that belongs to none has lost its folder, say, and the others may serve soon.
+// An uninitialised node may then have lost its data directory, and others may serve soon.
 bool Operation::KnowsCluster() const { return parts_->router->epoch() != 0; }
 
 void Operation::NextRound() {
@@ -560,7 +560,7 @@ void Operation::EndCancelled() {
 }
 
 void Operation::End(absl::Status status, Reason reason, Outcome outcome) {
-  // Before Finish: the user's handler may begin the next operation, which needs the room.
+  // Leave before Finish, since the handler may start an operation that needs the slot.
   if (std::exchange(entered_, false)) {
     parts_->Leave(spec_.bytes);
   }

@@ -1,5 +1,4 @@
-// One call of a user on its way: chooses a node, sends, judges the answer, tries again inside the
-// deadline, and ends with one of the three outcomes.
+// The retry loop of one call: picks a node, sends, and retries until an outcome or the deadline.
 #ifndef CLIENT_SRC_CALLS_OPERATION_H_
 #define CLIENT_SRC_CALLS_OPERATION_H_
 
@@ -53,7 +52,7 @@ struct CoreParts {
     return PauseAsAdvised(advice, round, random);
   }
 
-  // Whether one more operation that holds `bytes` fits; Leave must follow then.
+  // Admits an operation of `bytes` if it is within the limits. If so, the caller must call Leave.
   [[nodiscard]] bool Enter(size_t bytes) {
     const size_t before = inflight.fetch_add(1, std::memory_order_relaxed);
     const size_t bytes_before = inflight_bytes.fetch_add(bytes, std::memory_order_relaxed);
@@ -73,7 +72,7 @@ struct CoreParts {
   std::atomic<size_t> inflight{0};
   std::atomic<size_t> inflight_bytes{0};
 
-  // Spreads requests that any node serves.
+  // Returns a random starting point, to spread requests that any node can serve.
   uint64_t Turn() ABSL_LOCKS_EXCLUDED(random_mutex) {
     MutexLock lock(&random_mutex);
     return random.Next();
@@ -99,39 +98,38 @@ struct OperationSpec {
   MonotonicTime deadline;
   bool write = false;
   bool repeatable = true;
-  // Writes of keys: gets a request id when first sent.
+  // The operation writes keys, and gets a request id when first sent.
   bool named = false;
-  // The request names the state that it was planned on: that this is out of date is an answer, and
-  // to be told.
+  // The request names the epoch that it is based on, so a stale epoch is returned, not retried.
   bool planned = false;
-  // How many sequences a request id takes, from its own on: one for each write of a batch.
+  // How many consecutive sequence numbers to reserve: one for each write of a batch.
   uint64_t names = 1;
-  // Keys and values, for the client's own bound.
+  // The key and value bytes, which count towards the client's in-flight limit.
   size_t bytes = 0;
-  // Of all that are sent together with it, its own included. 0: it goes alone.
+  // The bytes of all operations that share its request, including itself; 0 if it is sent alone.
   size_t bytes_together = 0;
-  // Given by the caller.
+  // Set if the caller supplied the id.
   std::optional<RequestId> request_id;
   // The user repeats an earlier write: its outcome so far is unknown.
   bool repeats = false;
-  // Single reads: what they asked for. Where an old answer will do, any replica is asked.
+  // The mode of a single read. If it allows stale data, any replica may be asked.
   std::optional<ReadMode> read{};
-  // Null: of no session.
+  // Null without a session.
   std::shared_ptr<SessionTokens> session{};
-  // Where any node serves it: another one is asked first for each. Unset: drawn.
+  // Selects the first node to try when any node can serve. If unset, it is random.
   std::optional<uint64_t> turn{};
-  // Reads of one partition: where the keyspace is not known, the first attempt goes to an endpoint
-  // that passes it on. Cleared as soon as it is routed.
+  // For reads of one partition: if the keyspace is not cached, the first attempt goes to an
+  // endpoint that forwards it. Cleared once the operation is routed.
   bool unrouted = false;
 };
 
-// Goes along with an attempt, and comes back with its answer.
+// Identifies an attempt when its response arrives.
 struct AttemptMark {
   int number = 0;
   ObservedAnswer floor;
 };
 
-// What the driver puts into the request's header before each send.
+// The values that go into the request's header before each send.
 struct Stamp {
   uint64_t placement_epoch = 0;
   uint64_t policy_epoch = 0;
@@ -142,20 +140,19 @@ struct Stamp {
   AttemptMark mark;
 };
 
-// How an operation ended.
 struct Ended {
   absl::Status status;
   Outcome outcome = Outcome::kDone;
   Reason reason = Reason::kNone;
   int attempts = 0;
   std::optional<RequestId> request_id;
-  // Of a refusal that tells what is there.
+  // These are set by a refusal that reports the key's current state.
   std::optional<Version> current_version;
   std::optional<std::string> current_value;
   Receipt receipt;
 };
 
-// What every result has of how its operation ended.
+// Fills the fields that all public results share.
 template <class R>
 [[nodiscard]] R ResultOf(const Ended& ended) {
   R result;
@@ -169,18 +166,18 @@ template <class R>
   return result;
 }
 
-// At any time exactly one thing carries an operation on: the attempt under way (its answer, or
-// Patience that cuts it off) or the ticket it is parked with; so its state needs no lock, but what
-// is sent must stay as it is until it has been (IsSending). Owned by whichever of them it is. Runs
-// on the thread that calls Start, the transport's and the executor's.
+// Exactly one thing owns and drives an operation at a time: the attempt in flight (its response, or
+// its timeout in AttemptTimeouts) or a wait-list entry. Its state thus needs no lock, but the
+// request must not change while IsSending(). It runs on the thread that calls Start, the
+// transport's and the executor's.
 //
-// Rounds: every replica of the group is tried at most once a round, following leader hints, without
-// pauses between; then the operation backs off and refreshes the cluster state. Where all that
-// answered know of too few owners of a quorum keyspace's partition, one round is all: they have not
-// been heard from for seconds, so that no short fault ends a call that has time.
+// A round tries each replica at most once, following leader hints, without pauses. Then the
+// operation backs off and refreshes the cluster state. It ends after one round if every responding
+// node reports too few owners of a quorum partition. Those owners have been silent for seconds, so
+// a brief fault cannot end a call early.
 //
-// Outcomes: once any attempt of a write may have been applied, a later refusal of the repeat says
-// nothing about it, except an answer out of the replicated state under the same request id.
+// Once an attempt of a write may have been applied, a refused retry leaves the outcome unknown,
+// unless the refusal comes from the replicated state under the same request id.
 class Operation : public std::enable_shared_from_this<Operation> {
  public:
   Operation(std::shared_ptr<CoreParts> parts, OperationSpec spec);
@@ -188,34 +185,33 @@ class Operation : public std::enable_shared_from_this<Operation> {
   Operation(const Operation&) = delete;
   Operation& operator=(const Operation&) = delete;
 
-  // Once. Refused as overloaded when the client has too much in flight.
+  // Call this once. It fails as overloaded if the client has too much in flight.
   void Start();
 
-  // For AttemptTimeouts: the attempt under way has no answer, and none is waited for any more. Not
-  // while an attempt is being sent.
+  // Called by AttemptTimeouts to abandon the current attempt, but never while IsSending().
   void OnSilence(bool node_lives);
-  // Some thread may be reading what is to be sent.
+  // Returns whether some thread may be reading the request.
   [[nodiscard]] bool IsSending() const { return sending_.load(std::memory_order_acquire) > 0; }
 
  protected:
   // Sends one attempt and arranges for OnAttemptEnd with the same target, once its answer is
   // claimed. An earlier attempt's late answer may end the operation meanwhile.
   virtual void Send(const Target& target, const Stamp& stamp, MonotonicTime deadline) = 0;
-  // The end; called exactly once.
+  // Delivers the result. It is called exactly once.
   virtual void Finish(Ended ended) = 0;
-  // The attempt was cut off.
+  // Called when an attempt is abandoned without a response.
   virtual void OnCutOff(const Target& target, const absl::Status& status) {
     OnAttemptEnd(target, status);
   }
 
-  // False: this attempt's answer comes too late, and is not to be looked at. `late_counts`: an
-  // answer that settles the operation does not, as long as that is under way.
+  // Returns false if the response is too late and must be ignored. With `late_counts`, a late
+  // response that settles the operation is accepted while the operation is still running.
   [[nodiscard]] bool ClaimAnswer(const AttemptMark& mark, const absl::Status& status,
                                  bool late_counts);
-  // What the claimed answer says of itself; once for each part of it. Errors tell it by themselves.
+  // Records a receipt of the claimed response, once per part. Errors need no such call.
   void NoteReceipt(const Target& target, const kv::v1::ConsistencyReceipt& receipt);
 
-  // Around what reads the request, where Send leaves that for later.
+  // These bracket any reading of the request that happens after Send returns.
   void BeginSending() { sending_.fetch_add(1, std::memory_order_relaxed); }
   void EndSending() { sending_.fetch_sub(1, std::memory_order_release); }
 
@@ -223,16 +219,16 @@ class Operation : public std::enable_shared_from_this<Operation> {
   // In place of OnAttemptEnd: a part was served, and the rest is to be sent at once.
   void OnPartlyServed(const Target& target);
   [[nodiscard]] CoreParts& parts() { return *parts_; }
-  // Null: it is of none.
+  // Returns null without a session.
   [[nodiscard]] SessionTokens* session() const { return spec_.session.get(); }
-  // Known once a first attempt is sent: in quorum keyspaces no write is.
+  // Valid once the first attempt is sent. Writes to quorum keyspaces are never repeatable.
   [[nodiscard]] bool repeatable() const { return spec_.repeatable; }
 
  private:
   void Step();
   [[nodiscard]] Router::Lookup FindRoute();
   [[nodiscard]] bool MayBeOld() const;
-  // False: it has to be routed after all.
+  // Returns false if the operation has to be routed after all.
   [[nodiscard]] bool SendUnrouted(MonotonicTime now);
   void SendTo(const Target& target, MonotonicTime now);
   void OnFailure(const Target& target, const absl::Status& status);
@@ -241,7 +237,7 @@ class Operation : public std::enable_shared_from_this<Operation> {
 
   // Waits for the cluster state, at most until the deadline, and goes on.
   void AwaitRefresh();
-  // Absent is what several nodes say, one of them as of the newest epoch that is known here.
+  // Reports an absent keyspace once several nodes agree, one of them at the newest known epoch.
   void OnKeyspaceUnknown();
   [[nodiscard]] bool KnowsCluster() const;
   // Every node was tried: waits, and begins again.
@@ -272,12 +268,12 @@ class Operation : public std::enable_shared_from_this<Operation> {
   int renewals_ = 0;
   // This round's only answers were NOT_INITIALISED.
   bool uninitialised_only_ = true;
-  // What a node said in this round that knows of too few owners; and another answer than that.
+  // This round's "too few owners" error, and whether any node responded differently.
   absl::Status too_few_owners_;
   bool may_be_served_ = false;
   // Some attempt of this write, or the user's earlier call that it repeats, may have been applied.
   bool maybe_applied_ = false;
-  // The most telling failure so far, for the deadline's answer.
+  // The most informative failure so far, which is reported at the deadline.
   Reason told_reason_ = Reason::kUnreachable;
   absl::Status told_status_;
 };
@@ -285,7 +281,7 @@ class Operation : public std::enable_shared_from_this<Operation> {
 // The public reason of a server's or transport's error.
 Reason PublicReason(const absl::Status& status);
 
-// Of what is refused before it is sent.
+// Builds the result of a call that is refused before it is sent.
 template <class R>
 [[nodiscard]] R Refused(const absl::Status& status) {
   R result;

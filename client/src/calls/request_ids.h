@@ -1,4 +1,3 @@
-// Gives each write its name.
 #ifndef CLIENT_SRC_CALLS_REQUEST_IDS_H_
 #define CLIENT_SRC_CALLS_REQUEST_IDS_H_
 
@@ -11,14 +10,14 @@
 
 namespace quorate::client {
 
-// Client id, a sequence from 1, and the cluster's time: the highest that servers have told, moved
-// on by this process's own monotonic clock. The time never goes back, so that ids of one client are
-// forgotten in the order they were given. One per client; any thread.
+// Generates request ids from the client id, a sequence that starts at 1, and the cluster time. That
+// time is the highest that servers reported, advanced by the local monotonic clock. It never
+// decreases, so servers forget a client's ids in the order issued. One per client; thread-safe.
 class RequestIds {
  public:
   explicit RequestIds(const std::array<uint8_t, 16>& client_id) : client_id_(client_id) {}
 
-  // The id with the first of so many sequences of one's own.
+  // Reserves `count` sequence numbers, and returns the id of the first.
   RequestId Next(MonotonicTime now, uint64_t count = 1);
   // A server answered with the cluster's time (microseconds).
   void NoteClusterTime(uint64_t cluster_time_us, MonotonicTime now);
@@ -29,7 +28,7 @@ class RequestIds {
   const std::array<uint8_t, 16> client_id_;
   Mutex mutex_;
   uint64_t sequence_ ABSL_GUARDED_BY(mutex_) = 0;
-  // The cluster's time told at a moment of our clock; 0: none told yet.
+  // The reported cluster time (0 if none yet), and the local time of that report.
   uint64_t told_us_ ABSL_GUARDED_BY(mutex_) = 0;
   MonotonicTime told_at_ ABSL_GUARDED_BY(mutex_);
 };

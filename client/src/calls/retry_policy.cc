@@ -15,9 +15,9 @@ constexpr int kBackoffDoublings = 3;
 constexpr Duration kPatienceFirst = std::chrono::seconds(1);
 constexpr int kPatienceDoublings = 4;
 constexpr int kPatienceWithOnlyOne = 3;
-// Of a link over which a live node can be heard in time.
+// The rate of a link over which a live node can be heard in time.
 constexpr size_t kBytesPerSecondLeast = size_t{8} << 20;
-// Of one that is worth waiting for.
+// The rate of the slowest link that is worth waiting for.
 constexpr size_t kBytesPerSecondSlow = size_t{1} << 20;
 constexpr size_t kLargeBytes = size_t{256} << 10;
 
@@ -74,7 +74,7 @@ Decision DecideTyped(const AttemptEnd& end) {
     case kv::v1::REASON_DEADLINE:
     case kv::v1::REASON_CORRUPT:
       return {.action = Action::kElsewhere, .forget_leader = true};
-    case kv::v1::REASON_WRONG_CLUSTER:  // this one is, others may still be of ours
+    case kv::v1::REASON_WRONG_CLUSTER:  // other nodes may still be in our cluster
       return {.action = Action::kElsewhere,
               .suspect_node = true,
               .forget_leader = true,

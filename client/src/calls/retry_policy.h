@@ -13,7 +13,7 @@
 
 namespace quorate::client {
 
-// How one attempt ended, short of success.
+// Describes a failed attempt.
 struct AttemptEnd {
   absl::StatusCode code = absl::StatusCode::kUnknown;
   // REASON_UNSPECIFIED: the status carried no detail; it comes from the transport.
@@ -30,15 +30,15 @@ struct AttemptEnd {
   bool known_beforehand = false;
 };
 
-// Reads an attempt's status; `write` decides how the lack of a detail is taken.
+// Classifies an attempt's status. `write` decides what a missing error detail means.
 AttemptEnd EndOf(const absl::Status& status, bool write, bool repeatable, bool repeat);
 
 enum class Action : uint8_t {
-  kGiveUp,          // the answer, as it stands
+  kGiveUp,          // return the error to the caller
   kElsewhere,       // at once, at a node not yet tried in this round
   kLater,           // after backoff, the same node included
   kElsewhereLater,  // after backoff, at a node not yet tried in this round
-  kRenewRequestId,  // it never happened under this id: once more under a new one
+  kRenewRequestId,  // never applied under this id, so retry with a new one
 };
 
 struct Decision {
@@ -48,7 +48,7 @@ struct Decision {
   bool settles_earlier_attempts = false;
   // The node did not answer: prefer others for a while.
   bool suspect_node = false;
-  // What is known about the group's leader led astray.
+  // The cached leader of the group was wrong.
   bool forget_leader = false;
   // Read the cluster state again before the next attempt.
   bool refresh = false;
@@ -60,33 +60,33 @@ Decision Decide(const AttemptEnd& end);
 // jitter (AWS, "Exponential Backoff and Jitter", equal jitter).
 Duration Backoff(int round, Random& random);
 
-// The pause before round `round` when a node asked to wait for `advice`: never less, and spread
-// over half as much again, so that those refused together do not come back together.
+// Returns the pause when a node asked the client to wait for `advice`. It is never shorter, and has
+// up to 50% of jitter, so that clients that were refused together do not return together.
 Duration PauseAsAdvised(Duration advice, int round, Random& random);
 
-// Until when an attempt without an answer is waited for. max(): as long as its call has time.
+// When to abandon an unanswered attempt. max() means at the call's deadline.
 struct AttemptTerms {
-  MonotonicTime silent_until = MonotonicTime::max();  // while nothing is heard of the node
-  MonotonicTime busy_until = MonotonicTime::max();    // while it lives
-  // When its node gives it up, too; until then a late answer counts.
+  MonotonicTime silent_until = MonotonicTime::max();  // if the node is silent
+  MonotonicTime busy_until = MonotonicTime::max();    // if the node is alive
+  // When the node abandons the attempt too. Until then, a late response is accepted.
   MonotonicTime over_at = MonotonicTime::max();
 };
 
 struct AttemptNeeds {
-  int timeouts = 0;        // attempts of this call that were cut off before
-  size_t bytes = 0;        // that the request carries, those of others included
-  size_t before = 0;       // that this client has on its way, perhaps in front of it
+  int timeouts = 0;        // earlier attempts of this call that timed out
+  size_t bytes = 0;        // the request's size, including other operations in it
+  size_t before = 0;       // bytes that this client has in flight, possibly ahead of it
   bool only_here = false;  // no other node can do it, as far as is known
 };
 
-// A node that is silent has one second, doubled for each attempt that was cut off before, and what
-// the bytes need to reach it: so a dead node does not eat the deadline, and a slow one gets its
-// time. One that lives has no less; where no other node could do it three times as long, in case
-// that has changed meanwhile, and what all before it needs on a slow link; and for something large
-// as long as it takes, since sent again that would only be in its own way.
+// A silent node gets one second, doubled per earlier timeout, plus the transfer time. A dead node
+// thus cannot use up the deadline, and a slow one gets enough time. A live node gets at least that.
+// If no other node can serve the request, it gets three times as long (not forever, as that may
+// change), plus the time for the bytes ahead on a slow link. A large request to a live node never
+// times out, since a resend would only queue behind it.
 //
-// The first attempt may go on at its node for all the time that its call has. Later ones are over
-// after twice the time that a live node has, or a node that is stuck would hold them all.
+// The node may work on the first attempt until the call's deadline. Later attempts expire after
+// twice a live node's time, or a stuck node would accumulate them.
 AttemptTerms TermsOf(const AttemptNeeds& needs, MonotonicTime now);
 
 // Whether the error suggests that the connection to `address` leads to another node than the one

@@ -25,7 +25,7 @@ ScanPage PageOf(const Ended& ended, kv::v1::ScanResponse response) {
   return page;
 }
 
-// What is true of both pages together.
+// Keeps only the guarantees that hold for both pages.
 void Join(const Receipt& passed, Receipt* receipt) {
   const auto unite = [](const std::vector<uint64_t>& nodes, std::vector<uint64_t>* all) {
     std::vector<uint64_t> both;

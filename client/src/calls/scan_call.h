@@ -1,4 +1,3 @@
-// A page of a scan, asked for until there is something in it.
 #ifndef CLIENT_SRC_CALLS_SCAN_CALL_H_
 #define CLIENT_SRC_CALLS_SCAN_CALL_H_
 
@@ -9,13 +8,13 @@
 
 namespace quorate::client {
 
-// A node's page may be empty and name a next one, where the node has only got past deleted keys so
-// far. Of a quorum keyspace that one is asked for at once, by an operation of its own, which has
-// all the time that an attempt has; the call's time is for all of them. What was got past is not
-// lost when that ends, or the next one fails: then the page is empty, and a later call goes on from
-// there. Pages of raft keyspaces are each of one moment, so an empty one is the caller's.
+// Reads one page of a scan. A node that has only skipped tombstones may return an empty page with a
+// next-page token. In a quorum keyspace, the next page is then requested at once, as a new
+// operation under the same deadline. If that fails or time runs out, the caller gets an empty page
+// whose token keeps the progress. In a raft keyspace each page reflects one moment, so an empty
+// page goes straight to the caller.
 //
-// `request` and `spec` as for a single page; the scope is not one of writes.
+// `request` and `spec` describe the read of a single page.
 void StartScan(std::shared_ptr<CoreParts> parts, OperationSpec spec, kv::v1::ScanRequest request,
                Handler<ScanPage> handler);
 

@@ -9,8 +9,7 @@
 namespace quorate::client {
 namespace {
 
-// Of groups that are remembered. Beyond it the one with the lowest number goes, and a breach there
-// may stay unnoticed.
+// Beyond this many groups, the lowest id is evicted, and a violation there may go unnoticed.
 constexpr size_t kGroupsMax = size_t{1} << 16;
 constexpr Duration kClusterIdTimeout = std::chrono::seconds(2);
 
@@ -89,7 +88,7 @@ void StaleReadDetector::Suspect(Breach breach, const std::string& address) {
       ++suspected_->count;
       return;
     }
-    // In place of one that nobody could confirm.
+    // Replaces a violation that could not be confirmed.
     suspected_ = std::move(breach);
     suspect_ = address;
     ask_again_at_ = MonotonicTime::min();

@@ -1,4 +1,4 @@
-// Where operations wait for a moment, or for a refresh of the cluster state.
+// Holds operations that wait for a backoff or for a refresh of the cluster state.
 #ifndef CLIENT_SRC_CALLS_WAIT_LIST_H_
 #define CLIENT_SRC_CALLS_WAIT_LIST_H_
 
@@ -13,19 +13,19 @@
 
 namespace quorate::client {
 
-// Each parked continuation runs exactly once: by the first Wake with its ticket, by its time or by
-// Close. So closing the client loses no operation, and what is woken leaves no timer until a time
-// that may be an hour away. One per client, held by its timers too. Any thread; continuations run
-// on the waking one, the executor's when it is time.
+// Each parked continuation runs exactly once: on the first Wake with its ticket, on its timer, or
+// on Close. Closing the client thus loses no operation. Waking cancels the timer, which may be an
+// hour away. Each client has one, also kept alive by its timers. It is thread-safe; continuations
+// run on the waking thread, or on the executor for a timer.
 class WaitList : public std::enable_shared_from_this<WaitList> {
  public:
   using Continuation = absl::AnyInvocable<void(absl::Status)>;
 
-  // Outlives the last Wake and the last timer.
+  // `executor` must outlive the last Wake and the last timer.
   explicit WaitList(Executor* executor) : executor_(executor) {}
 
-  // Wakes it at `when` with `late`. 0: closed; the continuation was dropped and the caller goes on
-  // by itself.
+  // Schedules `continuation(late)` for `when`, and returns its ticket. After Close it drops the
+  // continuation and returns 0, and the caller must finish by itself.
   [[nodiscard]] uint64_t Park(MonotonicTime when, Continuation continuation,
                               absl::Status late = absl::OkStatus());
   // Does nothing when it has run already.

@@ -13,7 +13,7 @@ namespace {
 constexpr std::pair<int64_t, std::string_view> kUnitsOfTtls[] = {
     {86'400'000, "d"}, {3'600'000, "h"}, {60'000, "min"}, {1000, "s"}};
 
-// Empty: nothing is.
+// Returns an empty string if the condition is valid.
 std::string WrongWithCondition(BatchOperation::Kind kind, const Condition& condition) {
   const std::pair<bool, std::string_view> tests[] = {
       {condition.if_absent, "if_absent"},

@@ -1,4 +1,4 @@
-// Which conditions and which ttl an operation can have. Pure.
+// Pure checks of an operation's condition, value size and ttl.
 #ifndef CLIENT_SRC_CALLS_WRITE_VALIDATION_H_
 #define CLIENT_SRC_CALLS_WRITE_VALIDATION_H_
 
@@ -14,7 +14,7 @@
 
 namespace quorate::client {
 
-// Of a single call, or of one operation of a batch.
+// Describes a single call, or one operation of a batch.
 struct OperationTerms {
   BatchOperation::Kind kind = BatchOperation::Kind::kPut;
   size_t value_bytes = 0;
@@ -22,18 +22,18 @@ struct OperationTerms {
   std::optional<size_t> position{};  // in its batch
 };
 
-// OK, or INVALID_FIELD: it makes no sense, or no request could carry it.
+// Returns INVALID_FIELD if the combination is meaningless or too large for any request.
 [[nodiscard]] absl::Status CheckTerms(const OperationTerms& terms, const Condition& condition);
 [[nodiscard]] absl::Status CheckTtlBounds(const std::string& field,
                                           std::optional<std::chrono::milliseconds> ttl);
-// Of the knobs of a policy that are times.
+// Checks the policy's `ttl` and `changes`.
 [[nodiscard]] absl::Status CheckPolicyTimes(const Policy& policy);
 
 [[nodiscard]] bool IsConditional(const Condition& condition);
-// Of the value that it names.
+// Returns the size of if_value, or 0.
 [[nodiscard]] size_t ConditionBytes(const Condition& condition);
 
-// "90 s", "30 min", "7 d": in the largest unit that says it exactly.
+// Formats `ttl` in the largest unit that is exact: "90 s", "30 min", "7 d".
 [[nodiscard]] std::string TtlInWords(std::chrono::milliseconds ttl);
 
 }  // namespace quorate::client

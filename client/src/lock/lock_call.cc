@@ -11,11 +11,11 @@
 namespace quorate::client {
 namespace {
 
-// A place has the lock's ttl within these: a waiter that has died holds the others up so long, and
-// one that lives keeps its place over a change of leader.
+// A queue entry has the lock's ttl, clamped to this range. A dead waiter blocks others for that
+// long, and a live one must keep its place across a leader change.
 constexpr std::chrono::milliseconds kPlaceTtlMin{2'000};
 constexpr std::chrono::milliseconds kPlaceTtlMax{10'000};
-// Nodes may have no room for a watch. A waiter that only tried on would keep a free lock from all.
+// Nodes may be at their watch limit. A waiter that retried forever would block a free lock.
 constexpr Duration kUnwatchedMax = std::chrono::seconds(2);
 
 bool LockNameHasTag(std::string_view name) {
@@ -85,7 +85,7 @@ void LockCall::Begin() {
 
 void LockCall::OnKeyspace(const Result& found) {
   if (!found.ok()) {
-    // Not waited out: it is how a wrong address shows.
+    // Do not retry this failure, since it is how a wrong address shows.
     outcome_ = found;
     GiveUp();
     return;
@@ -108,8 +108,8 @@ void LockCall::OnKeyspace(const Result& found) {
   Look();
 }
 
-// Also before the first try: who releases and asks again at once would else beat the waiter that
-// was woken, every time.
+// Read the queue before the first try too. Otherwise a client that releases and reacquires would
+// always beat the woken waiter.
 void LockCall::Look() { queue_prefix_.empty() ? Try() : ReadQueue("", Queue()); }
 
 void LockCall::ReadQueue(const std::string& page_token, Queue queue) {
@@ -243,7 +243,7 @@ void LockCall::ReadWatch(bool present) {
 
 void LockCall::OnWatch(const WatchUpdate& update, bool present) {
   if (!update.ok()) {
-    // Where nodes have no watches yet this polls. What is wrong for good shows at the next look.
+    // This polls if nodes do not support watches yet. The next read reports a permanent error.
     EndWatch();
     Pause();
     return;
@@ -311,7 +311,7 @@ void LockCall::GiveUp() {
     outcome_.reason = Reason::kCancelled;
     outcome_.outcome = outcome_.ok() ? Outcome::kNotDone : outcome_.outcome;
   }
-  // Waited for: a program that ends now would leave its place in the way of others.
+  // Wait for the removal, or a program that exits now would leave an entry that blocks others.
   if (const auto place = std::exchange(place_, nullptr)) {
     place->Release([self = shared_from_this()](const Result& left) {
       left.ok() ? self->TellHolder() : self->Finish(nullptr, "");

@@ -40,25 +40,25 @@ struct TakenLock : Result {
 // As Lock::KeyBeside.
 [[nodiscard]] std::string KeyBesideLock(std::string_view name, std::string_view suffix);
 
-// Goes round: reads the queue; with nobody before it tries the key; else, or if that is another's,
-// takes a place and watches the one key that is in its way. The queue says only who tries next, so
-// whatever goes wrong with it costs time or order, and never gives a lock to two.
+// Loops until it has the lock. It reads the queue, and tries the lock's key if no waiter is ahead.
+// Otherwise, or if the key is taken, it joins the queue and watches the key that blocks it. The
+// queue only decides who tries next, so its faults cost time or fairness, never mutual exclusion.
 //
-// One request, watch or pause is under way at a time, and owns it. Any thread.
+// One request, watch or pause is pending at a time, and owns this object. Thread-safe.
 class LockCall : public std::enable_shared_from_this<LockCall> {
  public:
   LockCall(ClientCore* core, LockSpec spec);
 
-  // Once. `done` runs exactly once, as a step of the lock's loop.
+  // Call this once. `done` runs exactly once, as a step of the lock's loop.
   void Start(Handler<TakenLock> done);
-  // As LockOptions::stop; also before Start, or after the end.
+  // Implements LockOptions::stop. It is safe before Start and after completion.
   void Stop();
 
  private:
   // What the pages of the queue have shown so far.
   struct Queue {
     bool has_place = false;
-    std::optional<ScanEntry> before{};  // the last one that is before this caller
+    std::optional<ScanEntry> before{};  // the waiter directly ahead of this caller
   };
 
   void Begin();
@@ -80,7 +80,7 @@ class LockCall : public std::enable_shared_from_this<LockCall> {
   void EndWatch();
 
   [[nodiscard]] bool Wanted() const;
-  // Wanted, and if so tells LockOptions::on_wait.
+  // Returns Wanted(), and notifies LockOptions::on_wait if that is true.
   [[nodiscard]] bool WaitsOut(const Result& failed);
   void ReadHolder(std::function<void(const std::string& holder)> done);
   void GiveUp();
@@ -91,17 +91,17 @@ class LockCall : public std::enable_shared_from_this<LockCall> {
   const LockSpec spec_;
   std::atomic<bool> stopped_{false};
 
-  // The loop's.
+  // Only steps of the loop use the fields below.
   Handler<TakenLock> done_;
   std::optional<MonotonicTime> deadline_;
   std::string queue_prefix_;  // empty: there is no queue
   std::shared_ptr<LockKey> place_;
   std::shared_ptr<WatchCall> watch_;
-  // What is told if it ends now.
+  // The result to report if the call ends now.
   Result outcome_;
   int failures_ = 0;
   bool told_wait_ = false;
-  // For a watch or a pause, not for a request. What comes of an earlier wait is dropped.
+  // True while a watch or a pause is pending. Events of an earlier wait are dropped.
   bool waiting_ = false;
   uint64_t waits_ended_ = 0;
   uint64_t pause_timer_ = 0;

@@ -7,10 +7,10 @@
 namespace quorate::client {
 namespace {
 
-// Of the ttl: twice the 1 % by which the rates of two steady clocks may differ.
+// The ttl's safety margin is twice the 1% by which the rates of two steady clocks may differ.
 constexpr int kLockDriftShare = 50;
-// Of a put that nobody waits for any more, to learn whether there is a key to remove. They outlast
-// an outage of ten minutes.
+// How often an abandoned put is retried, to learn whether there is a key to remove. The retries
+// outlast an outage of ten minutes.
 constexpr int kUnwantedRepeatsMax = 120;
 constexpr int kConfirmationsMax = 3;
 // Well within the time for which servers remember a request.
@@ -66,7 +66,7 @@ void LockKey::OnPut(const WriteResult& put) {
   if (taker_.done && (!repeats || !taker_.wanted(put))) {
     Tell(put);
   }
-  // Under the same name: a new put would take the first one's key for another's.
+  // Reuse the request id, or a new put would mistake the first one's key for another client's.
   if (repeats && (taker_.done || ++unwanted_repeats_ <= kUnwantedRepeatsMax)) {
     loop_->At(loop_->Now() + loop_->parts().JitteredBackoff(++failures_),
               [self = shared_from_this(), id = put.request_id] { self->Put(id); });

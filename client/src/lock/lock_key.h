@@ -1,4 +1,4 @@
-// A key with a ttl that one client takes, keeps and gives back: a lock, or a place in its queue.
+// A key with a ttl that one client acquires, renews and releases: a lock, or a place in its queue.
 #ifndef CLIENT_SRC_LOCK_LOCK_KEY_H_
 #define CLIENT_SRC_LOCK_LOCK_KEY_H_
 
@@ -18,23 +18,23 @@
 
 namespace quorate::client {
 
-// The same call may succeed later.
+// Returns whether the failure is transient.
 [[nodiscard]] bool LockFailureMayPass(const Result& failed);
 
-// Taken by a put if absent, kept by touches and removed by a delete, both if it has that put's
-// version. It is held until its ttl, less drift, from when the last call that succeeded was
-// *begun*: the server counts from some attempt of that call, and nobody knows from which.
+// A put-if-absent acquires the key. Touches renew it and a delete releases it, both conditional on
+// that put's version. It counts as held for its ttl, minus clock drift, from the *start* of the
+// last successful call, because the server may count from any attempt of that call.
 //
-// Keeps itself alive, and the key, until it is lost or released. Take on the loop; the rest from
-// any thread, once Take has succeeded.
+// It keeps itself and the key alive until it is lost or released. Call Take on the loop. Once that
+// has succeeded, the other methods are thread-safe.
 class LockKey : public std::enable_shared_from_this<LockKey> {
  public:
   struct Taker {
     std::string value{};
-    // Whether a put of unknown outcome is still worth waiting for. If not, that is told, and what
-    // the put may have written is removed in the background.
+    // Returns whether to keep waiting for a put of unknown outcome. If not, `done` gets that
+    // outcome, and any key that the put wrote is removed in the background.
     std::function<bool(const Result& failed)> wanted{};
-    // On the loop. kConditionFalse: the key is another's. Unless ok() nothing is held.
+    // Runs on the loop. kConditionFalse means that the key is taken. Nothing is held unless ok().
     Handler<Result> done{};
     // As LockOptions::on_lost; on the loop. May be null.
     std::function<void()> on_lost{};
@@ -43,10 +43,10 @@ class LockKey : public std::enable_shared_from_this<LockKey> {
   LockKey(std::shared_ptr<LockLoop> loop, std::string key, std::chrono::milliseconds ttl)
       : loop_(std::move(loop)), key_(std::move(key)), ttl_(ttl) {}
 
-  // Once.
+  // Call this once.
   void Take(Taker taker);
 
-  // As those of Lock.
+  // These implement the methods of Lock.
   [[nodiscard]] bool held() const { return held_for() > Duration::zero(); }
   [[nodiscard]] Duration held_for() const;
   [[nodiscard]] bool lost() const;
@@ -62,7 +62,7 @@ class LockKey : public std::enable_shared_from_this<LockKey> {
  private:
   void Put(const std::optional<RequestId>& repeats);
   void OnPut(const WriteResult& put);
-  // The key was this one's at some moment after `sent`.
+  // Called when this client is known to have held the key at some time after `sent`.
   void OnTaken(MonotonicTime sent);
   void Confirm();
   void Tell(const Result& result);
@@ -81,25 +81,25 @@ class LockKey : public std::enable_shared_from_this<LockKey> {
   const std::shared_ptr<LockLoop> loop_;
   const std::string key_;
   const std::chrono::milliseconds ttl_;
-  Version token_;  // set before it is told
+  Version token_;  // set before `done` runs
 
-  // The loop's.
-  Taker taker_;  // `done` is null once it is told
+  // Only steps of the loop use the fields in this block.
+  Taker taker_;  // `done` is null once it has run
   MonotonicTime put_sent_;
   int failures_ = 0;
   int unwanted_repeats_ = 0;
   int confirmations_ = 0;
   uint64_t renewal_timer_ = 0;
   uint64_t end_timer_ = 0;
-  bool gone_ = false;         // the server has said so
-  bool has_removed_ = false;  // or tried to
+  bool gone_ = false;         // the server reported the key gone
+  bool has_removed_ = false;  // a delete was attempted
 
   mutable Mutex mutex_;
   mutable CondVar ended_;
-  // Unset: not taken yet, or ended. Never moved on once it has passed.
+  // Unset before acquisition and after the hold ends. It is never extended once it has passed.
   std::optional<MonotonicTime> held_until_ ABSL_GUARDED_BY(mutex_);
   bool released_ ABSL_GUARDED_BY(mutex_) = false;
-  // Once it is released: it had ended before, or the key was found gone.
+  // Valid after the release: the hold had already ended, or the key was found gone.
   bool was_lost_ ABSL_GUARDED_BY(mutex_) = false;
   MonotonicTime kept_until_ ABSL_GUARDED_BY(mutex_);  // held_until_, as of the release
 };

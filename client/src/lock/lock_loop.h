@@ -1,4 +1,3 @@
-// Where the steps of one lock run.
 #ifndef CLIENT_SRC_LOCK_LOCK_LOOP_H_
 #define CLIENT_SRC_LOCK_LOCK_LOOP_H_
 
@@ -19,9 +18,9 @@
 
 namespace quorate::client {
 
-// Runs steps one at a time, and none inside another, so that their state needs no mutex: on the
-// client's executor, or once the client is closed on whichever thread brings them. Held by the
-// steps that wait, and by the lock. Any thread.
+// Runs the steps of one lock serially and without nesting, so that their state needs no mutex. They
+// run on the client's executor or, once the client is closed, on the posting thread. The lock and
+// the pending steps keep it alive. Thread-safe.
 class LockLoop : public std::enable_shared_from_this<LockLoop> {
  public:
   // `core` outlives its own Close, its answers, and the last call from outside.
@@ -33,12 +32,12 @@ class LockLoop : public std::enable_shared_from_this<LockLoop> {
   [[nodiscard]] const std::string& keyspace() const { return keyspace_; }
   [[nodiscard]] MonotonicTime Now() const { return parts_->clock->Now(); }
 
-  // At `when`, or as soon as the client is closed. Returns a ticket for Cancel.
+  // Runs `step` at `when`, or as soon as the client is closed. Returns a ticket for Cancel.
   uint64_t At(MonotonicTime when, Task step);
   void Post(Task step) { At(Now(), std::move(step)); }
-  // While the client is being closed the step may run all the same. 0 is no ticket.
+  // The step may still run if the client is closing. Ticket 0 is ignored.
   void Cancel(uint64_t ticket);
-  // A handler that makes a step of `step(result)`.
+  // Returns a handler that posts `step(result)` to this loop.
   template <class R, class Step>
   [[nodiscard]] Handler<R> Then(Step step) {
     return [self = shared_from_this(), step = std::move(step)](R result) mutable {
@@ -46,8 +45,8 @@ class LockLoop : public std::enable_shared_from_this<LockLoop> {
     };
   }
 
-  // On the loop. While the caller waits until `end`, requests time out then, but not within a
-  // second. Unset: they take the client's default.
+  // Makes requests time out at `end`, though each gets at least a second. If it is unset, they use
+  // the client's default. Call this on the loop.
   void SetWaitEnd(std::optional<MonotonicTime> end) { wait_end_ = end; }
   [[nodiscard]] Duration RequestTimeout() const {
     const Duration left = wait_end_
@@ -61,7 +60,7 @@ class LockLoop : public std::enable_shared_from_this<LockLoop> {
 
  private:
   void Run(Task step);
-  // Null: there is none, and the calling thread is through.
+  // Returns null if the queue is empty, and the calling thread then stops being the runner.
   Task NextStep();
 
   ClientCore* const core_;

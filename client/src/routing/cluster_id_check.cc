@@ -19,7 +19,7 @@ struct Roll {
   size_t left ABSL_GUARDED_BY(mutex) = 0;
   absl::AnyInvocable<void(absl::Status)> done ABSL_GUARDED_BY(mutex);
 
-  // The last answer ends it, and so does the first stranger.
+  // The check ends at the last response, or at the first from another cluster.
   void Note(absl::Status status) ABSL_LOCKS_EXCLUDED(mutex) {
     absl::AnyInvocable<void(absl::Status)> end;
     {

@@ -1,4 +1,4 @@
-// Whether a client's endpoints belong to one cluster.
+// Checks that a client's endpoints belong to one cluster.
 #ifndef CLIENT_SRC_ROUTING_CLUSTER_ID_CHECK_H_
 #define CLIENT_SRC_ROUTING_CLUSTER_ID_CHECK_H_
 
@@ -12,19 +12,19 @@
 
 namespace quorate::client {
 
-// Of endpoints of two clusters each client would choose one by chance, and half of all writes would
-// go to either. So before a client begins, all endpoints that the first answer does not name as
-// nodes are asked which cluster they belong to: they may be other names of its nodes, or strangers.
+// Given endpoints of two clusters, each client would pick one at random, splitting the writes
+// between them. So a new client requests the cluster id of every endpoint that the first response
+// does not list as a node. Such an endpoint is either an alias or part of another cluster.
 struct ClusterIdCheck {
-  // Of the first answer.
+  // The cluster id in the first response.
   std::string cluster_id{};
   std::vector<std::string> endpoints{};
-  // Who has not answered by then is not waited for: it may be down.
+  // Endpoints that have not responded by then are skipped, since they may be down.
   MonotonicTime until{};
 };
 
-// `done` runs once, on any thread; WRONG_CLUSTER names the first endpoint that belongs to another
-// cluster, and both.
+// `done` runs once, on any thread. A WRONG_CLUSTER error names the first mismatched endpoint and
+// both clusters.
 void AskForOneCluster(Transport* transport, const ClusterIdCheck& question,
                       absl::AnyInvocable<void(absl::Status)> done);
 

@@ -79,7 +79,7 @@ void KnownKeyspaces::Take(const kv::v1::GetClusterStateResponse& state,
   }
   if (state.named_only()) {
     for (const std::string& name : asked) {
-      // Those in the answer are as of it by now.
+      // The keyspaces in the response already have this epoch.
       if (epoch > AsOf(name)) {
         Remove(name, epoch);
       }

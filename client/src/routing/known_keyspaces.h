@@ -1,4 +1,3 @@
-// What a client knows of the keyspaces that it uses.
 #ifndef CLIENT_SRC_ROUTING_KNOWN_KEYSPACES_H_
 #define CLIENT_SRC_ROUTING_KNOWN_KEYSPACES_H_
 
@@ -20,17 +19,15 @@ namespace quorate::client {
 
 using KeyspaceNames = std::set<std::string>;
 
-// Whether a keyspace can have this name (Keyspace.name in proto/kv/v1/placement.proto). No node is
-// asked for another one: where it is not UTF-8 the question cannot be parsed, and all who wait for
-// its answer would go without.
+// Returns whether the name is valid (Keyspace.name in proto/kv/v1/placement.proto). Invalid names
+// are never sent: one that is not UTF-8 would make the request unparsable for all who share it.
 [[nodiscard]] bool IsKeyspaceName(std::string_view name);
 
-// Answers about different keyspaces are of different epochs, so each entry says as of which it is
-// true, that there is no such keyspace too: a node that is behind brings back nothing that was
-// dropped. Only keyspaces that somebody asked for cost memory, unless a node of an earlier version
-// told of all.
+// Caches the keyspaces that a client uses. They are fetched at different epochs, so each entry,
+// even a negative one, records its epoch. A lagging node thus cannot resurrect a dropped keyspace.
+// Only requested keyspaces use memory, unless a node of an older version sent all of them.
 //
-// A value; the router's.
+// It is a plain value, owned by the router.
 class KnownKeyspaces {
  public:
   struct Partition {
@@ -39,50 +36,50 @@ class KnownKeyspaces {
     absl::InlinedVector<uint64_t, 8> nodes;
   };
   struct Entry {
-    // Epoch of the cluster state that said so.
+    // The epoch of the cluster state that this entry came from.
     uint64_t as_of = 0;
     RoutingRule rule = RoutingRule::kTag;
     bool quorum = false;
     bool sloppy = false;
     ReadMode read = ReadMode::kDefault;
     uint64_t policy_epoch = 0;
-    // None: there was no such keyspace.
+    // Empty if the keyspace did not exist.
     std::vector<Partition> partitions{};
-    // The cluster's epoch that was known when it was last asked for again.
+    // The cluster epoch at which a refresh was last requested.
     uint64_t renewal = 0;
 
     [[nodiscard]] bool IsOutdated(uint64_t epoch) const { return as_of < epoch && renewal < epoch; }
   };
 
-  // Null: there is none, or nobody has asked for it.
+  // Returns null if the keyspace does not exist or is not cached.
   [[nodiscard]] const Entry* Find(const std::string& name) const;
-  // The epoch as of which something is known of it, if only that there is none; 0: nothing is.
+  // Returns the epoch at which the keyspace was known to exist or be absent; 0 if neither.
   [[nodiscard]] uint64_t AsOf(const std::string& name) const;
 
-  // Whether it is outdated; not any more for this epoch, since the caller asks for it.
+  // Returns true, once per epoch, if the entry is outdated. The caller must then refresh it.
   [[nodiscard]] bool TakeRenewal(const std::string& name, uint64_t epoch);
 
-  // An answer with a state, to a question about `asked`.
+  // Stores the response to a request for the keyspaces in `asked`.
   void Take(const kv::v1::GetClusterStateResponse& state, const KeyspaceNames& asked);
-  // Created or dropped later than the state of this epoch.
+  // These record a keyspace that was created or dropped after epoch `as_of`.
   void Add(const kv::v1::Keyspace& keyspace, uint64_t as_of);
   void Remove(const std::string& name, uint64_t as_of);
-  // Taken where it is newer.
+  // Stores the placement if it is newer than the cached one.
   void NotePlacement(const std::string& keyspace, const kv::v1::PartitionPlacement& placement);
 
  private:
-  // Nobody tells that a keyspace was dropped that is not asked for any more.
+  // Eviction starts at this size. The client never learns that an unused keyspace was dropped.
   static constexpr size_t kKeptLeast = 4000;
 
-  // With many entries: only those stay that are as of this epoch. Who uses another one asks for it.
+  // If the cache is large, evicts entries older than `epoch`. They are fetched again on use.
   void ForgetOlder(uint64_t epoch);
 
   std::map<std::string, Entry> entries_;
-  // As of this epoch there were no others than those in `entries_`.
+  // At this epoch, `entries_` held every keyspace.
   uint64_t complete_as_of_ = 0;
-  // Absent ones that were noted since they were forgotten last.
+  // The number of negative entries added since they were last evicted.
   size_t absent_ = 0;
-  // With so many entries the older ones are forgotten.
+  // The size that triggers the next eviction.
   size_t forget_at_ = kKeptLeast;
 };
 

@@ -14,13 +14,13 @@ namespace quorate::client {
 namespace {
 
 constexpr Duration kAskTimeout = std::chrono::seconds(1);
-// How long other endpoints are waited for at the start, against what the first answer took.
+// At startup, how long to wait for other endpoints, relative to the first response's latency.
 constexpr Duration kOthersTimeoutMin = std::chrono::milliseconds(250);
 constexpr int kOthersFactor = 4;
 
 }  // namespace
 
-// One question: whom it was put to, and what they said.
+// The state of one refresh: the nodes tried, and their errors.
 struct Refresher::Progress {
   uint64_t turn = 0;
   KeyspaceNames keyspaces;
@@ -45,7 +45,7 @@ void Refresher::Refresh(const std::string& keyspace, MonotonicTime deadline, Wai
     return;
   }
   {
-    // One that slips in while Close is called is answered by the end of the asking below.
+    // A waiter that races with Close is completed when the request below ends.
     MutexLock lock(&mutex_);
     waiting_.push_back({.keyspace = IsKeyspaceName(keyspace) ? keyspace : std::string(),
                         .deadline = deadline,
@@ -66,7 +66,7 @@ void Refresher::Close() {
     closed_ = true;
     waiting.swap(waiting_);
   }
-  // They hold what holds this: an answer that never comes must not keep all of it alive.
+  // Waiters hold references to this object, which a lost response must not keep alive.
   for (Waiting& each : waiting) {
     each.waiter(absl::CancelledError("the client was closed"));
   }
@@ -139,7 +139,7 @@ void Refresher::Take(kv::v1::GetClusterStateResponse answer, Question question, 
   const MonotonicTime now = clock_->Now();
   const Duration patience =
       std::clamp(kOthersFactor * question.took, kOthersTimeoutMin, kAskTimeout);
-  // Half of the callers' time at most: the rest is for what they want to know it for.
+  // Use at most half of the callers' time, and leave the rest for their own requests.
   ClusterIdCheck others{.cluster_id = answer.cluster_id(),
                         .until = now + std::min(patience, (question.deadline - now) / 2)};
   if (router_->epoch() == 0) {
@@ -168,7 +168,7 @@ void Refresher::OnFailure(std::shared_ptr<Progress> progress, const Target& targ
   if (MayBeWrongNode(status, target.address)) {
     transport_->Reconnect(target.address);
   }
-  // One of another cluster is of no more use than one that is silent.
+  // Treat a node of another cluster like a silent one.
   if (reason != kv::v1::REASON_UNSPECIFIED && reason != kv::v1::REASON_WRONG_CLUSTER) {
     router_->NoteAnswer(target.address);
   } else {

@@ -17,20 +17,19 @@
 
 namespace quorate::client {
 
-// Asks nodes in turn for the cluster state until one answers. Each question names the keyspaces
-// that are waited for, and no others: of a large cluster a client uses few. One question at a time:
-// who comes while one is under way gets its result if it is about the same keyspace, else that of
-// the next one. Each begins at another node, so that repeated ones get past a node that is behind
-// the others.
+// Asks nodes in turn for the cluster state until one responds. A request names only the keyspaces
+// that callers wait for, since a client uses few of a large cluster's. One request runs at a time:
+// a new caller shares it if it covers the caller's keyspace, or else waits for the next. Each
+// request starts at a different node, so that retries get past a lagging one.
 //
-// The first state decides which cluster it is, once all endpoints agree (cluster_id_check.h).
+// The first state binds the client to its cluster, once all endpoints agree (cluster_id_check.h).
 //
-// One per client, shared with the answers it waits for; any thread.
+// Each client has one, kept alive by its requests. Thread-safe.
 class Refresher : public std::enable_shared_from_this<Refresher> {
  public:
   using Waiter = absl::AnyInvocable<void(absl::Status)>;
 
-  // All outlive the last answer of the transport.
+  // The pointers must outlive the transport's last response.
   Refresher(Transport* transport, const Clock* clock, std::shared_ptr<Router> router,
             std::shared_ptr<RequestIds> ids, uint64_t first_turn)
       : transport_(transport),
@@ -39,22 +38,23 @@ class Refresher : public std::enable_shared_from_this<Refresher> {
         ids_(std::move(ids)),
         turn_(first_turn) {}
 
-  // OK: a node answered, and the router has what it said of `keyspace`; empty, or a name that none
-  // can have: of the nodes. NOT_INITIALISED: every node answered that. WRONG_CLUSTER: the endpoints
-  // are of two clusters, or every node is of another one by now. Any other error: no node answered
-  // with a state. `waiter` may run before this returns, and is of no use behind `deadline`.
+  // Refreshes `keyspace`, or only the nodes if the name is empty or invalid. `waiter` gets OK once
+  // the router is updated, NOT_INITIALISED if every node said so, and WRONG_CLUSTER if the
+  // endpoints span two clusters or all nodes now belong to another. Any other error means that no
+  // node sent a state. `waiter` may run inline. The caller does not need the result after
+  // `deadline`.
   void Refresh(const std::string& keyspace, MonotonicTime deadline, Waiter waiter);
 
   struct Question {
     KeyspaceNames keyspaces{};
-    // How long its answer took.
+    // The request's round-trip time.
     Duration took{};
-    // Of who waits for it.
+    // The caller's deadline.
     MonotonicTime deadline = MonotonicTime::max();
-    // The endpoint that answered; empty: one of them.
+    // The endpoint that responded; empty if unknown.
     std::string answered_by{};
   };
-  // The answer to it. Errors: WRONG_CLUSTER.
+  // Installs a response in the router. It can fail with WRONG_CLUSTER.
   void Take(kv::v1::GetClusterStateResponse answer, Question question, Waiter done);
   // Refuses later refreshes, and ends waiting for the one under way (kCancelled).
   void Close();
@@ -72,12 +72,11 @@ class Refresher : public std::enable_shared_from_this<Refresher> {
                 absl::StatusOr<kv::v1::GetClusterStateResponse> answer);
   void OnFailure(std::shared_ptr<Progress> progress, const Target& target,
                  const absl::Status& status);
-  // The earliest of those who still wait.
+  // Returns the earliest deadline among the callers that still wait.
   [[nodiscard]] MonotonicTime DeadlineAfter(MonotonicTime now) ABSL_LOCKS_EXCLUDED(mutex_);
-  // What the nodes said together, after none gave a state.
+  // Combines the nodes' errors after none returned a state.
   [[nodiscard]] static absl::Status Verdict(const Progress& progress);
-  // Ends those who waited for what was asked, all of them after an error, and goes on with the
-  // rest.
+  // Completes the waiters that the request covered (all, after an error), and serves the rest next.
   void Complete(const Progress& progress, const absl::Status& status);
 
   Transport* const transport_;

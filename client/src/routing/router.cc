@@ -17,13 +17,13 @@ constexpr Duration kSuspicionFirst = std::chrono::seconds(1);
 constexpr Duration kDoubt = std::chrono::seconds(5);
 constexpr Duration kSuspicionOfTheCareful = std::chrono::seconds(30);
 constexpr int kSuspicionFactorMax = 2;
-// Nodes that a round asks beside as many as a sloppy partition has owners.
+// In a sloppy keyspace, a round tries this many nodes beyond the number of owners.
 constexpr size_t kOthersMax = 3;
-// Of so many reads that may go anywhere one goes to the next nearest.
+// One in this many replica reads goes to the second nearest node.
 constexpr uint64_t kReadsPerLookAround = 32;
 // What a new round trip weighs against the earlier ones.
 constexpr int kRoundTripsSmoothed = 8;
-// From this feature level on, nodes pass on what they cannot serve, unless it was routed.
+// From this feature level on, nodes forward unrouted requests that they cannot serve.
 constexpr uint32_t kLevelThatPassesOn = 11;
 
 bool AnyNodeServes(const kv::v1::GetClusterStateResponse& state) {
@@ -37,7 +37,7 @@ bool Contains(const Tried& tried, const std::string& address) {
   return std::find(tried.begin(), tried.end(), address) != tried.end();
 }
 
-// 0: not an id as clusters have them.
+// Returns 0 for a malformed cluster id.
 uint64_t ClusterNumber(std::string_view cluster_id) {
   constexpr size_t kIdDigits = 32;
   constexpr size_t kDigits = 16;
@@ -189,7 +189,7 @@ std::optional<Target> Router::Pick(const Route& route, const Tried& tried, Monot
 std::optional<Target> Router::PickOther(const Route& route, const Tried& tried, MonotonicTime now,
                                         bool once) const {
   for (size_t i = 0; i < undrained_.size() && tried.size() < route.nodes.size() + kOthersMax; ++i) {
-    // Each partition begins at another one, so that no node gets all that lost owners had.
+    // Each partition starts at a different node, to spread the load of lost owners.
     const uint64_t node_id = undrained_[(i + route.group) % undrained_.size()];
     const std::string& address = addresses_.at(node_id);
     if (std::find(route.nodes.begin(), route.nodes.end(), node_id) == route.nodes.end() &&
@@ -341,8 +341,8 @@ void Router::PreferNearest(Route* route, bool looks_around) {
   route->leader_only = false;
   route->nearest = true;
   MutexLock lock(&mutex_);
-  // Those not yet measured come first, as the user named them: the nearest is often the first. What
-  // teaches nothing leaves them for last, in the order of the placement, which spreads clients.
+  // Unmeasured nodes come first, in endpoint order, since users often list the nearest first.
+  // Untimed requests try them last, in placement order, which spreads clients.
   const Duration unmeasured = looks_around ? Duration::zero() : Duration::max();
   std::vector<std::tuple<Duration, size_t, size_t, uint64_t>> order;
   for (const uint64_t node_id : route->nodes) {

@@ -1,4 +1,4 @@
-// Which node to ask for a key: the cached cluster state and what answers taught since.
+// Chooses the node for a request, from the cached cluster state and hints in later responses.
 #ifndef CLIENT_SRC_ROUTING_ROUTER_H_
 #define CLIENT_SRC_ROUTING_ROUTER_H_
 
@@ -20,11 +20,10 @@
 
 namespace quorate::client {
 
-// The meta group's number.
 inline constexpr uint64_t kMetaGroup = 0;
 
 struct Target {
-  // 0: an endpoint of which no more is known than its address.
+  // 0 for an endpoint that is known only by its address.
   uint64_t node_id = 0;
   std::string address;
 };
@@ -36,108 +35,103 @@ struct Route {
   uint64_t policy_epoch = 0;
   // RequestHeader.cluster
   uint64_t cluster = 0;
-  // Nodes that hold a replica, the wanted leader first; of a whole keyspace: all nodes.
+  // The nodes with a replica, preferred leader first. For a whole keyspace, all nodes.
   absl::InlinedVector<uint64_t, 8> nodes;
-  // The leader serves it; false: any of the nodes does.
+  // If false, any of the nodes can serve the request.
   bool leader_only = true;
-  // A quorum keyspace's: its writes are not remembered, so none can be repeated safely.
+  // Quorum keyspaces do not deduplicate writes, so none can be retried safely.
   bool quorum = false;
-  // A sloppy keyspace's: where none of `nodes` is left to ask, any other node serves it.
+  // In a sloppy keyspace, any other node can serve the request once `nodes` are exhausted.
   bool sloppy = false;
   // The keyspace's default.
   ReadMode read = ReadMode::kDefault;
-  // Of the routing key.
+  // The routing key's hash.
   uint64_t hash = 0;
-  // Its partition's number.
   uint32_t partition = 0;
-  // Of a whole keyspace: how many it has.
+  // The number of partitions, in a route to a whole keyspace.
   size_t partitions = 0;
-  // In order of their distance.
+  // `nodes` is sorted by round-trip time.
   bool nearest = false;
-  // What is known of the keyspace is older than the cluster state, and is to be asked for again;
-  // until then it does. See TakeRenewal.
+  // The cached keyspace is usable, but older than the cluster state. See TakeRenewal.
   bool outdated = false;
 };
 
 // Addresses tried in the present round of one operation.
 using Tried = absl::InlinedVector<std::string, 4>;
 
-// Nodes are replaced as a whole by those of a newer state (higher epoch), keyspaces each by itself,
-// since only those in use are asked for; leaders are hints, learned from refusals and successes,
-// and from the state only where nothing is known. The first state says which cluster it is, for
-// good. A node that did not answer is suspect for one to two seconds: it is asked only when all
-// others were, so that each of many operations does not pay for finding out again. Who can ask only
-// once keeps away for longer, until others have heard from it.
+// A state with a higher epoch replaces the whole node list. Keyspaces are updated one by one, since
+// only those in use are fetched. Leaders are hints, learned from responses, and from the state only
+// if none is known. The first state fixes the cluster id. A node that did not respond is suspect
+// for one to two seconds and is tried last, so that not every operation pays for a timeout.
+// Requests that cannot be retried avoid it for longer, until it has responded to another.
 //
-// One per client; any thread.
+// Each client has one. Thread-safe.
 class Router {
  public:
   explicit Router(std::vector<std::string> endpoints) : endpoints_(std::move(endpoints)) {}
 
   enum class Lookup : uint8_t { kFound, kNoState, kNoKeyspace };
 
-  // The partition of a routing key or key. kNoKeyspace: not known of, perhaps not asked for yet.
+  // Routes to the partition of a key or routing key. kNoKeyspace may only mean "not cached yet".
   [[nodiscard]] Lookup FindKey(const std::string& keyspace, std::string_view key,
                                Route* route) const;
-  // Any node, for what concerns a whole keyspace; starts at another one for each `turn`.
+  // Routes a keyspace-wide request to any node. `turn` selects the first one.
   [[nodiscard]] Lookup FindKeyspace(const std::string& keyspace, uint64_t turn, Route* route) const;
-  // The meta group, asked at any node.
+  // Routes to the meta group, through any node.
   [[nodiscard]] Lookup FindMeta(Route* route) const;
 
-  // The best node not yet tried: the known leader, then replicas in order, in sloppy keyspaces then
-  // other nodes; those that were silent only when there are no others. Nothing: the round is over.
-  // `once`: there is no second attempt.
+  // Returns the best untried node, or nullopt when the round is over. The order is the known
+  // leader, the replicas, other nodes if the keyspace is sloppy, and last the silent nodes. `once`
+  // means that the request cannot be retried.
   [[nodiscard]] std::optional<Target> Pick(const Route& route, const Tried& tried,
                                            MonotonicTime now, bool once = false) const;
-  // The same for requests that any node answers, before anything is known too. Starts at another
-  // node for each `turn`.
+  // Like Pick, for requests that any node serves, even with no state. `turn` selects the first.
   [[nodiscard]] std::optional<Target> PickAny(const Tried& tried, MonotonicTime now,
                                               uint64_t turn) const;
-  // For a request that is not routed: who told the state last, and so is known to live. Nothing: it
-  // has been silent since, or the cluster has nodes that would refuse instead of passing it on.
+  // Returns a node to forward an unrouted request: the one that last sent the state, and so is
+  // alive. Returns nullopt if it has been silent since, or if some nodes are too old to forward.
   [[nodiscard]] std::optional<Target> PickToPassOn(MonotonicTime now, Route* route) const;
   void NoteStateFrom(const std::string& address);
 
-  // Takes what is newer than the cached state of the answer to a question about `asked`, and its
-  // leader hints either way. WRONG_CLUSTER when it is another cluster's.
+  // Merges the response to a request for `asked`: whatever is newer than the cache, and always its
+  // leader hints. Returns WRONG_CLUSTER if it comes from another cluster.
   absl::Status Install(const kv::v1::GetClusterStateResponse& state,
                        const KeyspaceNames& asked = {});
   [[nodiscard]] uint64_t epoch() const;
-  // GetClusterStateRequest.known_epoch of a question about these.
+  // Returns the GetClusterStateRequest.known_epoch to send for these keyspaces.
   [[nodiscard]] uint64_t KnownEpoch(const KeyspaceNames& keyspaces) const;
-  // Endpoints that are no node's address there, where several are given; without those that were
-  // silent a moment ago.
+  // If there are several endpoints, returns those that match no node in `state`, except for
+  // recently silent ones.
   [[nodiscard]] std::vector<std::string> EndpointsOutside(
       const kv::v1::GetClusterStateResponse& state, MonotonicTime now) const;
   [[nodiscard]] std::string cluster_id() const;
   // A keyspace created or dropped by this client, before the state that says so arrives.
   void AddKeyspace(const kv::v1::Keyspace& keyspace);
-  // `asked_at`: epoch() when the drop was asked for. A newer state may have another keyspace of
-  // this name, which stays.
+  // `asked_at` is epoch() when the drop was requested. A newer keyspace of that name is kept.
   void RemoveKeyspace(const kv::v1::Keyspace& dropped, uint64_t asked_at);
-  // True: the caller asks for the keyspace again; once for each epoch that is learnt. Nobody tells
-  // who uses a keyspace that it was altered, or made anew with other partitions.
+  // Returns true, once per new epoch, if the caller should fetch the keyspace again. Clients are
+  // not notified when a keyspace is altered, or recreated with other partitions.
   [[nodiscard]] bool TakeRenewal(const std::string& keyspace);
-  // Newer owners of a partition, told by a refusal.
+  // Records a partition's newer owners, as reported in a refusal.
   void NotePlacement(const std::string& keyspace, const kv::v1::PartitionPlacement& placement);
 
-  // Any replica serves it: the one first that has answered soonest of late. `looks_around`: its
-  // round trip will be noted, so those come first that were not measured yet, and now and then the
-  // next nearest, since distances change. What teaches nothing stays with the nearest known.
+  // Orders the replicas by recent round-trip time. Set `explores` if this request will be timed:
+  // unmeasured nodes then come first, and occasionally the second nearest, since distances change.
+  // Other requests go to the nearest known node.
   void PreferNearest(Route* route, bool looks_around);
   void NoteRoundTrip(uint64_t node_id, Duration took);
 
-  // A refusal by the node at `by` named the leader. If that node had known of none since the leader
-  // was asked in vain, it has heard from it later, and the leader is not suspect any more: after a
-  // network has healed, those who were cut off are served as soon as the node beside them is.
+  // Records a leader hint from the node at `by`. If that node had reported no leader since the
+  // leader last timed out, it has heard from it more recently, so the leader is no longer suspect.
+  // After a network partition heals, clients thus recover as soon as their nearby node does.
   void NoteLeader(uint64_t group, const kv::v1::NodeRef& leader, const std::string& by);
-  // The target answered the request, and thereby leads the route's group where that is needed.
+  // Records that the target served the request, and so is the leader if the route needs one.
   void NoteServed(const Route& route, const Target& target);
   // Forgets the leader if it is this node, or whoever it is when node_id is 0.
   void ForgetLeader(uint64_t group, uint64_t node_id);
-  // A refusal said that nobody leads: one that was silent does not, whoever said so before.
+  // Records a "no leader" refusal, which overrides earlier hints that name a silent node.
   void NoteNoLeader(uint64_t group, const std::string& by, MonotonicTime now);
-  // `asked`: when.
+  // `asked` is when the request was sent.
   void NoteNoAnswer(const std::string& address, MonotonicTime asked, MonotonicTime now);
   void NoteAnswer(const std::string& address);
 
@@ -150,7 +144,7 @@ class Router {
 
   [[nodiscard]] bool Suspect(const std::string& address, MonotonicTime now, bool once = false) const
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  // It was silent when it was asked last, not long ago.
+  // Returns whether the node recently left its last request unanswered.
   [[nodiscard]] bool Doubtful(const std::string& address, MonotonicTime now) const
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   [[nodiscard]] const std::string* AddressOf(uint64_t node_id) const
@@ -169,15 +163,15 @@ class Router {
   uint64_t epoch_ ABSL_GUARDED_BY(mutex_) = 0;
   std::map<uint64_t, std::string> addresses_ ABSL_GUARDED_BY(mutex_);
   std::vector<uint64_t> undrained_ ABSL_GUARDED_BY(mutex_);
-  bool passes_on_ ABSL_GUARDED_BY(mutex_) = false;  // any node serves what is not routed
+  bool passes_on_ ABSL_GUARDED_BY(mutex_) = false;  // all nodes forward unrouted requests
   std::string state_from_ ABSL_GUARDED_BY(mutex_);
   KnownKeyspaces keyspaces_ ABSL_GUARDED_BY(mutex_);
   std::map<uint64_t, uint64_t> leaders_ ABSL_GUARDED_BY(mutex_);
   std::map<std::string, Suspicion> suspicions_ ABSL_GUARDED_BY(mutex_);
-  // Which nodes said last that nobody leads the group, and when; until one of them names a leader
-  // or the group serves.
+  // Per group, the nodes that reported no leader, and when. Cleared when one of them names a leader
+  // or the group serves a request.
   std::map<uint64_t, std::map<std::string, MonotonicTime>> leaderless_ ABSL_GUARDED_BY(mutex_);
-  // Of reads that any replica serves, smoothed, by node.
+  // Each node's smoothed round-trip time, from reads that any replica can serve.
   std::map<uint64_t, Duration> round_trips_ ABSL_GUARDED_BY(mutex_);
   uint64_t near_reads_ ABSL_GUARDED_BY(mutex_) = 0;
 };

@@ -13,9 +13,9 @@ gpr_timespec FromNow(Duration left) {
   return gpr_time_from_nanos(std::max<int64_t>(left.count(), 0), GPR_TIMESPAN);
 }
 
-// A call that waits for its channel looks this often whether it was cancelled.
+// A call that waits for its channel checks for cancellation this often.
 constexpr Duration kConnectWait = std::chrono::milliseconds(100);
-// Sooner than AttemptTimeouts loses it: that a request never left is worth knowing.
+// Shorter than the attempt's timeout, so that the caller learns that nothing was sent.
 constexpr Duration kConnectTimeMax = std::chrono::milliseconds(900);
 // The same for one that waits to hear why it cannot connect.
 constexpr Duration kFindingWait = std::chrono::milliseconds(2);

@@ -29,27 +29,27 @@ namespace quorate::client {
 struct GrpcNode {
   std::string address;
   MonotonicTime created_at;
-  ConnectionProbes* probes = nullptr;  // the transport's
+  ConnectionProbes* probes = nullptr;  // owned by the transport
   TokenFile* token = nullptr;          // likewise
   std::shared_ptr<grpc::Channel> channel;
   std::unique_ptr<kv::v1::KeyValue::Stub> key_value;
   std::shared_ptr<GrpcPipeline> pipeline;
-  std::atomic<size_t> watches{0};  // that are open on this channel
+  std::atomic<size_t> watches{0};  // the number open on this channel
 };
 
 class GrpcCall;
 
-// The requests under way that have calls of their own. Any thread.
+// Tracks the requests in flight that do not use a pipeline. Thread-safe.
 class GrpcCalls {
  public:
-  // Both outlive it.
+  // Both arguments must outlive this object.
   GrpcCalls(const Clock* clock, grpc::CompletionQueue* queue) : clock_(clock), queue_(queue) {}
 
   // Begins the call and keeps it until its answer was handed over.
   void Run(std::unique_ptr<GrpcCall> call) ABSL_LOCKS_EXCLUDED(mutex_);
-  // An event of it has arrived.
+  // Handles a completion-queue event of `call`.
   void Advance(GrpcCall* call, bool ok);
-  // Cancels all; returns when each was answered. What comes later is refused.
+  // Cancels all calls, waits for their handlers, and refuses later ones.
   void Close() ABSL_LOCKS_EXCLUDED(mutex_);
 
  private:
@@ -76,30 +76,30 @@ class GrpcCall : public GrpcEvent {
   void Happened(bool ok) final { owner_->Advance(this, ok); }
   void set_owner(GrpcCalls* owner) { owner_ = owner; }
 
-  // Sends when the channel is connected, waits for it while it connects. True: an event is pending.
-  // False: it never left, and why is in *failure.
+  // Sends the request, or waits for the channel to connect. Returns true if an event is pending.
+  // Otherwise nothing was sent, and *failure says why.
   bool Begin(grpc::CompletionQueue* queue, MonotonicTime now, absl::Status* failure);
-  // An event arrived. True: another one is pending. False: the answer is there, or *failure is set
-  // because it never left.
+  // Handles an event, and returns true if another is pending. Otherwise the response has arrived,
+  // or nothing was sent and *failure is set.
   bool Advance(grpc::CompletionQueue* queue, bool ok, MonotonicTime now, absl::Status* failure);
   // Any thread, while the call exists.
   void Cancel() {
     cancelled_.store(true);
     context_.TryCancel();
   }
-  // The same, and sees to it that an event follows.
+  // Cancels the call, and ensures that an event follows.
   virtual void BreakOff() { Cancel(); }
 
-  // Hands the answer over, once: `failure` if it never left.
+  // Runs the handler once, with the response, or with `failure` if nothing was sent.
   virtual void Deliver(const absl::Status& failure) = 0;
 
  protected:
   // Starts the request; an event follows.
   virtual void Start(grpc::CompletionQueue* queue) = 0;
-  // An event of the started request. True: another follows, after BreakOff at the latest.
+  // Handles an event after Start. Returns true if another follows, after BreakOff at the latest.
   virtual bool Proceed(bool ok) = 0;
-  // Where it cannot connect, it waits to hear why. Others go to the next node at once, and a later
-  // attempt of theirs has the cause.
+  // Returns whether a call that cannot connect waits for the cause to be diagnosed. Other calls
+  // move to the next node at once, and get the cause on a later attempt.
   [[nodiscard]] virtual bool AwaitsCause() const { return false; }
 
   [[nodiscard]] void* tag() { return static_cast<GrpcEvent*>(this); }
@@ -112,7 +112,7 @@ class GrpcCall : public GrpcEvent {
  private:
   const std::shared_ptr<GrpcNode> node_;
   const MonotonicTime deadline_;
-  MonotonicTime connect_until_{};  // none: it has not begun
+  MonotonicTime connect_until_{};  // zero before Begin
   GrpcCalls* owner_ = nullptr;
   std::atomic<bool> cancelled_{false};
   bool started_ = false;
@@ -148,7 +148,7 @@ class GrpcUnaryCall final : public GrpcCall {
     reader_->Finish(&response_, &status_, tag());
   }
   bool Proceed(bool /*ok*/) override { return false; }
-  // An init is tried once, and is the first that meets a mistake in the files.
+  // Init is tried only once, and is the first call to hit a mistake in the TLS files.
   [[nodiscard]] bool AwaitsCause() const override {
     return std::is_same_v<Response, kv::v1::InitResponse>;
   }

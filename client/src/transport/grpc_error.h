@@ -1,4 +1,4 @@
-// How a gRPC request or stream has ended.
+// Converts the final status of a gRPC call or stream.
 #ifndef CLIENT_SRC_TRANSPORT_GRPC_ERROR_H_
 #define CLIENT_SRC_TRANSPORT_GRPC_ERROR_H_
 
@@ -12,7 +12,7 @@
 
 namespace quorate::client {
 
-// As FromGrpc, which drops the detail of a reason that this version does not know.
+// Like FromGrpc, but keeps the detail of a reason that this version does not know.
 [[nodiscard]] inline absl::Status StatusOfCall(const grpc::Status& status) {
   kv::v1::RpcStatus wire;
   kv::v1::ErrorDetail detail;

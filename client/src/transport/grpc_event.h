@@ -1,11 +1,10 @@
-// What arrives at the client's completion queue.
 #ifndef CLIENT_SRC_TRANSPORT_GRPC_EVENT_H_
 #define CLIENT_SRC_TRANSPORT_GRPC_EVENT_H_
 
 namespace quorate::client {
 
-// Its address is the tag of one operation given to gRPC. Called once when that has ended, on the
-// thread that polls; may delete itself there.
+// An event on the client's completion queue; its address is the tag of one gRPC operation. The
+// polling thread calls it once when that completes, and it may then delete itself.
 class GrpcEvent {
  public:
   virtual void Happened(bool ok) = 0;

@@ -10,7 +10,7 @@
 namespace quorate::client {
 namespace {
 
-// Of one message, as the API has it.
+// The API's limit for one message.
 constexpr size_t kOperationsMax = 1024;
 constexpr size_t kMessageBytes = size_t{1} << 20;
 constexpr Duration kOpenAgain = std::chrono::milliseconds(100);
@@ -153,7 +153,7 @@ void GrpcPipeline::OnRead(bool ok) {
     }
     answers.reserve(static_cast<size_t>(stream_->incoming.answers_size()));
     for (kv::v1::PipelineAnswer& answer : *stream_->incoming.mutable_answers()) {
-      // Nobody: its deadline has passed.
+      // The operation is gone if its deadline has passed.
       if (auto open = TakeOpen(answer.id())) {
         answers.emplace_back(std::move(open->done), std::move(answer));
       }
@@ -308,7 +308,7 @@ void GrpcPipeline::SetAlarm() {
   const MonotonicTime first = deadlines_.begin()->first;
   if (alarm_at_) {
     if (first + kAlarmSlack < *alarm_at_) {
-      alarm_.Cancel();  // set anew when that has happened
+      alarm_.Cancel();  // the cancellation event sets it again
     }
     return;
   }

@@ -1,4 +1,4 @@
-// Single operations to one node over one stream, kv.v1.KeyValue.Pipeline.
+// Multiplexes single operations to one node over a kv.v1.KeyValue.Pipeline stream.
 #ifndef CLIENT_SRC_TRANSPORT_GRPC_PIPELINE_H_
 #define CLIENT_SRC_TRANSPORT_GRPC_PIPELINE_H_
 
@@ -24,35 +24,35 @@
 
 namespace quorate::client {
 
-// Sends in one message all operations that gathered while the one before was on its way, and those
-// that a Burst gives (the answers of one message, each followed by the next operation, say).
+// One message carries all operations that were queued while the previous one was being written, or
+// during one Burst (for example, by the handlers of one response message).
 //
-// A stream is opened when somebody asks whether there is one and the channel is connected, and
-// counts once the node has said its first word. So a node that knows no pipelines, or cannot be
-// reached, costs nobody an operation: there is just never a stream, and calls take their own way.
+// IsOpen starts a stream if the channel is connected, but the stream is used only after the node's
+// first message. If a node is unreachable or lacks pipelines, no operation is lost: the stream
+// never opens, and operations use unary calls.
 //
-// Threads: any, but events arrive on those of the completion queue. Held by its events under way.
+// Thread-safe. Events run on the completion queue's threads, and pending ones keep it alive.
 class GrpcPipeline final : public std::enable_shared_from_this<GrpcPipeline> {
  public:
   using Done = absl::AnyInvocable<void(absl::StatusOr<kv::v1::PipelineAnswer>)>;
 
-  // All outlive its events. Made by std::make_shared. Without a `token` none is shown.
+  // Create it with std::make_shared. The pointers must outlive its events; `token` may be null.
   GrpcPipeline(const Clock* clock, grpc::CompletionQueue* queue,
                std::shared_ptr<grpc::Channel> channel, TokenFile* token = nullptr);
   ~GrpcPipeline();
   GrpcPipeline(const GrpcPipeline&) = delete;
   GrpcPipeline& operator=(const GrpcPipeline&) = delete;
 
-  // Whether it takes operations; if not, it may soon.
+  // Returns whether the stream accepts operations. If not, it may start opening one.
   [[nodiscard]] bool IsOpen() ABSL_LOCKS_EXCLUDED(mutex_);
-  // `done` is called once: with the answer, its status still to be looked at, or with an error of
-  // the transport (see Transport). The operation's id is given here.
+  // Assigns the operation's id and sends it. `done` runs once, with a transport error (see
+  // Transport) or with the response, whose own status the caller must check.
   void Send(kv::v1::PipelineOperation operation, MonotonicTime deadline, Done done)
       ABSL_LOCKS_EXCLUDED(mutex_);
 
-  // Ends the stream once its operations are answered; none is opened any more.
+  // Closes the stream once its operations are answered, and opens no new one.
   void Retire() ABSL_LOCKS_EXCLUDED(mutex_);
-  // Breaks the stream off; none is opened any more.
+  // Aborts the stream, and opens no new one.
   void Cancel() ABSL_LOCKS_EXCLUDED(mutex_);
   // After Cancel: no event is under way, and the completion queue may be shut down.
   [[nodiscard]] bool IsIdle() ABSL_LOCKS_EXCLUDED(mutex_);
@@ -70,11 +70,11 @@ class GrpcPipeline final : public std::enable_shared_from_this<GrpcPipeline> {
   struct Open {
     Done done;
     MonotonicTime deadline;
-    bool written = false;  // it may have been taken
+    bool written = false;  // the node may have received it
   };
   struct Stream {
     grpc::ClientContext context;
-    TokenFile::Header token;  // counts for all its operations
+    TokenFile::Header token;  // authenticates all its operations
     std::unique_ptr<
         grpc::ClientAsyncReaderWriter<kv::v1::PipelineRequest, kv::v1::PipelineResponse>>
         calls;
@@ -91,7 +91,7 @@ class GrpcPipeline final : public std::enable_shared_from_this<GrpcPipeline> {
   void OnFinished(bool ok);
   void OnAlarm(bool ok);
 
-  // An event is about to be asked of gRPC.
+  // Counts a pending event. Call it before starting a gRPC operation.
   void Expect() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void OpenStream(TokenFile::Header token) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void WriteGathered() ABSL_LOCKS_EXCLUDED(mutex_);
@@ -114,13 +114,13 @@ class GrpcPipeline final : public std::enable_shared_from_this<GrpcPipeline> {
   Mutex mutex_;
   CondVar idle_;
   size_t events_ ABSL_GUARDED_BY(mutex_) = 0;
-  std::shared_ptr<GrpcPipeline> self_ ABSL_GUARDED_BY(mutex_);  // while there are any
+  std::shared_ptr<GrpcPipeline> self_ ABSL_GUARDED_BY(mutex_);  // set while events are pending
   bool cancelled_ ABSL_GUARDED_BY(mutex_) = false;
   bool retired_ ABSL_GUARDED_BY(mutex_) = false;
 
   State state_ ABSL_GUARDED_BY(mutex_) = State::kNone;
-  MonotonicTime open_again_ ABSL_GUARDED_BY(mutex_){};  // not before
-  // Between the opening of a stream and its end; what is in it belongs to the events, one each.
+  MonotonicTime open_again_ ABSL_GUARDED_BY(mutex_){};  // the earliest time to reopen
+  // Set while a stream exists. Each of its members is used by only one event.
   std::unique_ptr<Stream> stream_;
   bool reading_ ABSL_GUARDED_BY(mutex_) = false;
   bool writing_ ABSL_GUARDED_BY(mutex_) = false;

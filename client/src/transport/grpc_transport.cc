@@ -21,7 +21,7 @@ namespace quorate::client {
 namespace {
 
 constexpr int kMessageBytesMax = 20 << 20;
-// What is larger has a call of its own: in a pipeline all others would wait behind it.
+// Larger requests use a unary call, since they would block the pipeline.
 constexpr size_t kPipelinedBytesMax = size_t{256} << 10;
 // Servers bound the streams of a connection; those beyond would wait, and look like silence.
 constexpr size_t kWatchesPerConnectionMax = 512;
@@ -45,7 +45,7 @@ grpc::ChannelArguments ChannelArgs(const GrpcDial& dial, const std::string& addr
   // seconds instead of after TCP's own retransmission back-off.
   args.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, 5000);
   args.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, 3000);
-  // However long an answer takes: that the node lives is asked all the time.
+  // Keep pinging the node, however long a response takes.
   args.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
   // A proxy's loopback is not ours.
   args.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, IsLoopback(address) ? 0 : 1);
@@ -86,7 +86,7 @@ class Impl final : public GrpcTransport {
 
   std::unique_ptr<WatchChannel> Watch(const std::string& address,
                                       const kv::v1::WatchRequest& request) override {
-    // Over connections of their own, as many as it takes: they keep their streams for good.
+    // Watches hold their streams indefinitely, so they get as many separate connections as needed.
     for (size_t i = 0;; ++i) {
       auto node = NodeAt(address, "watches " + std::to_string(i) + " of " + address);
       if (node->watches.fetch_add(1) < kWatchesPerConnectionMax) {

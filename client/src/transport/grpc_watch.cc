@@ -11,7 +11,7 @@ namespace {
 
 class GrpcWatchCall;
 
-// What a line and its call know of each other; either may go first.
+// State shared by a WatchChannel and its call. Either may be destroyed first.
 struct GrpcWatchLink {
   // gRPC is called with it held, and does not call back.
   Mutex mutex;
@@ -131,7 +131,7 @@ class GrpcWatchLine final : public WatchChannel {
   GrpcWatchLine& operator=(const GrpcWatchLine&) = delete;
 
   void Next(Done<kv::v1::WatchResponse> done) override {
-    const std::shared_ptr<GrpcWatchLink> link = link_;  // the answer may destroy the line
+    const std::shared_ptr<GrpcWatchLink> link = link_;  // the handler may destroy the channel
     absl::Status end;
     {
       MutexLock lock(&link->mutex);

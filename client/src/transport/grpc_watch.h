@@ -9,8 +9,8 @@
 
 namespace quorate::client {
 
-// Begins a stream as one of `calls`, so that closing those ends it; the line may outlive them. The
-// caller has counted it in node->watches, and it is taken off there when gRPC is through with it.
+// Starts a stream as one of `calls`, so closing them ends it; the WatchChannel may outlive them.
+// The caller must have incremented node->watches, which is decremented when the stream ends.
 [[nodiscard]] std::unique_ptr<WatchChannel> OpenGrpcWatch(GrpcCalls* calls,
                                                           std::shared_ptr<GrpcNode> node,
                                                           const kv::v1::WatchRequest& request);

@@ -1,4 +1,4 @@
-// Errors as nodes send them, those of later versions too.
+// Interprets the errors that nodes send, including nodes of newer versions.
 #ifndef CLIENT_SRC_TRANSPORT_NODE_ERROR_H_
 #define CLIENT_SRC_TRANSPORT_NODE_ERROR_H_
 
@@ -10,12 +10,12 @@
 
 namespace quorate::client {
 
-// Of a reason that this version does not know, no code can be derived: it keeps the one that it
-// came with, and its detail, which has the outcome and the delay.
+// Builds the status for a reason that this version does not know. It keeps the received code, which
+// cannot be derived, and the detail, which holds the outcome and the retry delay.
 [[nodiscard]] absl::Status ErrorOfUnknownReason(int code, const kv::v1::ErrorDetail& detail,
                                                 const std::string& message);
 
-// Of one operation of a batch or a pipeline.
+// Returns the status of one operation of a batch or a pipeline.
 template <class Answer>
 [[nodiscard]] absl::Status StatusOfAnswer(const Answer& answer) {
   if (answer.code() != 0 && !kv::v1::Reason_IsValid(answer.error().reason())) {
@@ -24,7 +24,7 @@ template <class Answer>
   return StatusIn(answer);
 }
 
-// A write that ended in this error may have been applied: so with any outcome but NOT_DONE.
+// Returns whether a write with this error may have been applied: any outcome but NOT_DONE.
 [[nodiscard]] bool MayBeApplied(const absl::Status& error);
 
 }  // namespace quorate::client

@@ -22,7 +22,7 @@ TokenFile::Header TokenFile::Current() {
   const MutexLock lock(&mutex_);
   read_again_ =
       now + std::chrono::seconds(1);  // not before: others would take the old one meanwhile
-  // Never none: the caller would then be who its certificate says.
+  // Never drop the token, or the caller would take on its certificate's identity.
   if (header_ == nullptr || (token.ok() && *header_ != header)) {
     header_ = std::make_shared<const std::string>(header);
   }

@@ -1,4 +1,3 @@
-// The token that a client shows, as its file holds it now.
 #ifndef CLIENT_SRC_TRANSPORT_TOKEN_FILE_H_
 #define CLIENT_SRC_TRANSPORT_TOKEN_FILE_H_
 
@@ -11,17 +10,17 @@
 
 namespace quorate::client {
 
-// Owned by the transport; outlives its calls. Any thread.
+// Reads the client's token from a file. The transport owns it, beyond its last call. Thread-safe.
 class TokenFile {
  public:
-  // The value of the metadata "authorization". The same object until the token is another.
+  // The "authorization" metadata value. The pointer changes only when the token does.
   using Header = std::shared_ptr<const std::string>;
 
-  // `clock` outlives it. An empty `path`: there is no token.
+  // `clock` must outlive this object. An empty `path` means no token.
   TokenFile(const Clock* clock, std::string path) : clock_(clock), path_(std::move(path)) {}
 
-  // Null: there is none. The file is read again after a second; while it holds no token, as when
-  // it is being written, the last one counts.
+  // Returns null if there is no token. It rereads the file after a second, and keeps the last token
+  // while the file holds none, as during a rewrite.
   [[nodiscard]] Header Current() ABSL_LOCKS_EXCLUDED(mutex_);
 
  private:

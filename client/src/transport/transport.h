@@ -22,13 +22,13 @@ using Done = absl::AnyInvocable<void(absl::StatusOr<T>)>;
 
 using ClientRpc = decltype(AnyRpcOf(std::tuple_cat(kKeyValueMethods, kAdminMethods)));
 
-// One call of KeyValue.Watch. Destroying it breaks the call off, from within `done` too; a `done`
-// that is open then may still be called, or be dropped. Any thread, one call at a time.
+// One KeyValue.Watch stream. Destroying it cancels the stream, even from within `done`; a pending
+// `done` may then run or be dropped. Use it from one thread at a time.
 class WatchChannel {
  public:
   virtual ~WatchChannel() = default;
-  // The next message, however long that takes; one at a time. Nothing is read ahead but what the
-  // network holds. An error is the last one.
+  // Reads the next message, with no timeout. Only one read may be pending, and only the network
+  // buffers ahead. An error ends the stream.
   virtual void Next(Done<kv::v1::WatchResponse> done) = 0;
 };
 
@@ -49,7 +49,7 @@ class Transport {
             Done<ResponseOf<Request>> done) {
     Dispatch(address, deadline, Rpc<Request>{request, done});
   }
-  // Never null: a failure is the first answer.
+  // Never returns null. The first Next reports a failure to connect.
   [[nodiscard]] virtual std::unique_ptr<WatchChannel> Watch(
       const std::string& address, const kv::v1::WatchRequest& request) = 0;
 

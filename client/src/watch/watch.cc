@@ -23,7 +23,7 @@ WatchUpdate CancelledUpdate() {
 
 }  // namespace
 
-// Where an update waits for the thread that asked for it. Of a Watch and of its open Next.
+// Holds an update for the reading thread. A Watch and its pending Next share it.
 class Watch::Inbox : public std::enable_shared_from_this<Inbox> {
  public:
   Inbox(std::shared_ptr<ClientCore> core, std::shared_ptr<WatchCall> call)
@@ -31,7 +31,7 @@ class Watch::Inbox : public std::enable_shared_from_this<Inbox> {
 
   std::optional<WatchUpdate> Take(Duration timeout) {
     if (core_->IsClosingThread()) {
-      Cancel();  // which Close would do only behind the handler that waits here
+      Cancel();  // Close would do this only after the handler that waits here
     } else if (timeout > Duration::zero() && core_->IsOwnThread()) {
       return CannotWait<WatchUpdate>(Outcome::kNotDone, "the watch was not read");
     }
@@ -157,11 +157,11 @@ absl::StatusOr<WatchEvent>& Watch::Element() {
 }
 
 void Watch::Advance() {
-  (void)Element();  // one that nobody has looked at is passed over too
+  (void)Element();  // skips an element that was never dereferenced, too
   element_.reset();
 }
 
-// Hands one update after the other to the callback. Of a Subscription and of its open Next.
+// Delivers updates to the callback in order. A Subscription and its pending Next share it.
 class Subscription::Feed : public std::enable_shared_from_this<Feed> {
  public:
   using Callback = absl::AnyInvocable<void(WatchUpdate)>;

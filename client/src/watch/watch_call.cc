@@ -20,14 +20,14 @@ namespace {
 constexpr Duration kWatchSilenceMax = std::chrono::seconds(12);
 // Then it may be the node that is cut off, not the partition that is down.
 constexpr Duration kWatchStallMax = std::chrono::seconds(10);
-// A line that held so long ends the round. Longer than it takes to find one stalled, or two nodes
-// that are cut off together would be asked in turn, and never a third.
+// A stream that lasted this long ends the round. This exceeds the time to detect a stall, or the
+// watch would alternate between two isolated nodes and never try a third.
 constexpr Duration kWatchRoundMemory = std::chrono::seconds(60);
 // Watches do not give up, and there may be thousands: from this round on their pauses grow beyond
 // those of other calls, up to so many times.
 constexpr int kWatchQuickRounds = 4;
 constexpr int kWatchBackoffFactorMax = 4;
-// Asked of different nodes before "no such keyspace" is believed.
+// Report "no such keyspace" after this many lookups at different nodes.
 constexpr int kWatchLookupsMax = 3;
 
 kv::v1::WatchRequest WatchRequestOf(const std::string& keyspace, const WatchRange& range,
@@ -84,7 +84,7 @@ WatchUpdate UpdateOf(kv::v1::WatchResponse* response) {
   return update;
 }
 
-// Something that is routed as all watched keys are; empty: they may be of any partition.
+// Returns a key that routes like all watched keys; empty if they may be in any partition.
 std::string_view RoutedAs(const kv::v1::WatchRequest& request) {
   if (!request.key().empty()) {
     return request.key();
@@ -159,7 +159,7 @@ void WatchCall::Run(Task step) {
 
 template <class Argument>
 auto WatchCall::InThisWait(void (WatchCall::*step)(Argument)) {
-  // Weak: the line holds what it is to call, and the watch holds the line.
+  // A weak pointer avoids a cycle: the watch owns the stream, which owns this callback.
   return [weak = weak_from_this(), wait = wait_, step](std::decay_t<Argument> outcome) {
     if (const auto self = weak.lock()) {
       self->Run([call = self.get(), wait, step, outcome = std::move(outcome)]() mutable {
@@ -303,12 +303,12 @@ void WatchCall::OnRefreshed(const absl::Status& status) {
     return;
   }
   told_ = status;
-  keyspace_lookups_ = 0;  // nobody has said that there is none
+  keyspace_lookups_ = 0;  // no node has reported the keyspace absent
   NextRound();
 }
 
 void WatchCall::NextRound() {
-  // Behind a first answer it is known that the cluster has the level.
+  // After a first response, the cluster is known to have the feature level.
   if (met_older_node_ && !was_served_) {
     EndRefused(MakeError(kv::v1::REASON_NOT_AVAILABLE_YET, kv::v1::OUTCOME_NOT_DONE,
                          "a watch needs feature level 13, which not all nodes have yet: upgrade "
@@ -410,7 +410,7 @@ void WatchCall::LeaveLine(const absl::Status& why) {
     tried_.clear();
     round_ = 0;
   }
-  // What a node says tells more than that another one says nothing.
+  // A node's error is more informative than another node's silence.
   if (line_.answered || told_reason_ == Reason::kUnreachable ||
       PublicReason(why) != Reason::kUnreachable) {
     told_reason_ = PublicReason(why);

@@ -1,4 +1,3 @@
-// One watch of a user on its way, over as many nodes as it takes.
 #ifndef CLIENT_SRC_WATCH_WATCH_CALL_H_
 #define CLIENT_SRC_WATCH_WATCH_CALL_H_
 
@@ -21,52 +20,52 @@ namespace quorate::client {
 
 struct CoreParts;
 
-// Reads one node's line as far as it is asked to. Where that fails in a way that may pass, is
-// silent for 12 s, or has had stalled partitions for 10 s, it goes on at another node with the last
-// token that was handed over: so nothing is lost or repeated. Each node is asked once a round, with
-// a pause between rounds. It does nothing while no Next is open, and does not count as in flight.
+// Runs one watch, reading a node's stream on demand. After a transient failure, 12 s of silence or
+// 10 s of stalled partitions, it resumes at another node from the last delivered token, so no event
+// is lost or repeated. It tries each node once per round, and pauses between rounds. It is idle
+// unless a Next is pending, and does not count as in flight.
 //
-// Made by ClientCore::Watch; owned by its user, and by an open Next. Any thread. All that happens
-// to it is a step; steps run one at a time and never inside each other, on the thread that brought
-// the first of them. So its state needs no lock, and answers that come at once do not nest.
+// ClientCore::Watch creates it, and its user and a pending Next own it. It is thread-safe: every
+// event is a step, and steps run serially on the thread that queued the first. Its state thus needs
+// no lock, and inline responses do not nest.
 class WatchCall final : public std::enable_shared_from_this<WatchCall> {
  public:
   WatchCall(std::shared_ptr<CoreParts> parts, const std::string& keyspace, const WatchRange& range,
             const WatchOptions& options);
 
-  // Before the first Next: a watch of one partition asks its leader first.
+  // Makes a watch of one partition try its leader first. Call it before the first Next.
   void PreferLeader() { prefers_leader_ = true; }
-  // The next update, as Handler says; the first call begins the watch. One at a time, from within
-  // the handler too. Behind the end, that is told again.
+  // Requests the next update; the first call starts the watch. Only one may be pending, and the
+  // handler may call Next again. After the watch ends, each call repeats the final result.
   void Next(Handler<WatchUpdate> handler);
-  // An open Next ends with kCancelled, on another thread perhaps after this has returned, and so do
-  // later ones. Closing the client does the same. Idempotent.
+  // Fails the pending Next and all later ones with kCancelled, as closing the client does. The
+  // handler may run on another thread after this returns. Idempotent.
   void Cancel();
 
  private:
-  // Of the node that is asked now.
+  // The stream to the current node.
   struct Line {
-    std::unique_ptr<WatchChannel> stream{};  // null: none is
+    std::unique_ptr<WatchChannel> stream{};  // null if there is no current node
     std::string address{};
     MonotonicTime opened{};
     bool answered = false;
-    // It has said more than that it has begun, which a node does that can serve nothing, too.
+    // The node sent more than the opening message, which even a node that cannot serve sends.
     bool proven = false;
     std::optional<MonotonicTime> stalled_since{};
   };
 
   void Run(Task step) ABSL_LOCKS_EXCLUDED(mutex_);
-  // What makes `step` of the end of the present wait, and nothing once that is over.
+  // Returns a callback that runs `step`, unless the current wait has ended by then.
   template <class Argument>
   [[nodiscard]] auto InThisWait(void (WatchCall::*step)(Argument));
-  // Begins a wait, which `step` ends at `when` unless something else does. False: the watch ended.
+  // Starts a wait that times out at `when` by running `step`. Returns false if the watch ended.
   bool WaitUntil(MonotonicTime when, void (WatchCall::*step)(const absl::Status&));
   void EndWait();
 
   void OnNext(Handler<WatchUpdate> handler);
-  // With an open Next: reads on, at another node if need be.
+  // Serves the pending Next, at another node if necessary.
   void GoOn();
-  // When it is given up, as things stand.
+  // Returns when the watch fails if no node serves it.
   [[nodiscard]] MonotonicTime GiveUpAt() const;
   [[nodiscard]] Router::Lookup FindRoute(Route* route) const;
   void Connect();
@@ -100,8 +99,8 @@ class WatchCall final : public std::enable_shared_from_this<WatchCall> {
   Handler<WatchUpdate> handler_;  // of the open Next
   std::optional<Result> end_;
   Line line_;
-  uint64_t wait_ = 0;    // counts those that are over
-  uint64_t ticket_ = 0;  // of the present one; an open Next always has one, so Close finds it
+  uint64_t wait_ = 0;    // the number of finished waits
+  uint64_t ticket_ = 0;  // the current wait; a pending Next always has one, for Close to find
   int attempts_ = 0;
   bool was_served_ = false;
 
@@ -109,10 +108,10 @@ class WatchCall final : public std::enable_shared_from_this<WatchCall> {
   int round_ = 0;
   int keyspace_lookups_ = 0;
   bool met_older_node_ = false;  // in this round
-  MonotonicTime left_at_{};      // the last line
-  absl::Status told_;            // why; OK: nothing has failed yet
+  MonotonicTime left_at_{};      // when the last stream was abandoned
+  absl::Status told_;            // OK if nothing has failed yet
   Reason told_reason_ = Reason::kUnreachable;
-  // Moved on by the time in which no Next was open.
+  // Advanced to exclude the time during which no Next was pending.
   MonotonicTime unserved_since_;
   MonotonicTime idle_since_;
 };
