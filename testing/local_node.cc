@@ -20,7 +20,7 @@ namespace quorate::testing {
 namespace {
 
 // The data directory in the in-memory file system.
-constexpr char kFolderInMemory[] = "/local-node";
+constexpr char kInMemoryDataDir[] = "/local-node";
 // A test's data is small, and a process may hold many nodes.
 constexpr size_t kCacheBytes = size_t{8} << 20;
 // Requests under way have this long to end when the node stops.
@@ -38,21 +38,21 @@ class NoNetwork final : public PeerNetwork {
 };
 
 // One run of the node, from start to stop. Members are in dependency order.
-struct Life {
-  explicit Life(rocksdb::Env* env) : runtime({.workers = 1}), seams(runtime.runtime()) {
+struct RunningNode {
+  explicit RunningNode(rocksdb::Env* env) : runtime({.workers = 1}), seams(runtime.runtime()) {
     seams.network = &network;
     if (env != nullptr) {
       seams.env = env;
     }
   }
-  ~Life();
-  Life(const Life&) = delete;
-  Life& operator=(const Life&) = delete;
+  ~RunningNode();
+  RunningNode(const RunningNode&) = delete;
+  RunningNode& operator=(const RunningNode&) = delete;
 
   absl::Status Start(const std::string& data_dir, const std::string& endpoint,
                      const FaultSwitch* faults);
   // Makes it the first node of a cluster, unless it belongs to one.
-  absl::Status Found();
+  absl::Status InitCluster();
 
   NoNetwork network;
   ProductionRuntime runtime;
@@ -63,8 +63,8 @@ struct Life {
   std::unique_ptr<GrpcServer> server;
 };
 
-absl::Status Life::Start(const std::string& data_dir, const std::string& endpoint,
-                         const FaultSwitch* faults) {
+absl::Status RunningNode::Start(const std::string& data_dir, const std::string& endpoint,
+                                const FaultSwitch* faults) {
   NodeOptions options;
   options.data_dir = data_dir;
   options.client_address = endpoint;
@@ -88,7 +88,7 @@ absl::Status Life::Start(const std::string& data_dir, const std::string& endpoin
   return absl::OkStatus();
 }
 
-absl::Status Life::Found() {
+absl::Status RunningNode::InitCluster() {
   if (!node->identity().cluster_id.empty()) {
     return absl::OkStatus();
   }
@@ -104,7 +104,7 @@ absl::Status Life::Found() {
   });
 }
 
-Life::~Life() {
+RunningNode::~RunningNode() {
   // What a fault holds back would keep the server waiting for its answers.
   holder.Stop();
   if (server != nullptr) {
@@ -120,7 +120,7 @@ Life::~Life() {
 }  // namespace
 
 struct LocalNode::Parts {
-  absl::Status StartLife();
+  absl::Status StartNode();
   absl::Status StartOnFreePort();
   absl::Status BecomeReady();
 
@@ -129,15 +129,15 @@ struct LocalNode::Parts {
   std::string data_dir;
   std::string endpoint;
   FaultSwitch faults;
-  std::unique_ptr<Life> life;
+  std::unique_ptr<RunningNode> running;
   std::unique_ptr<client::Client> client;
 };
 
-absl::Status LocalNode::Parts::StartLife() {
-  life = std::make_unique<Life>(memory.get());
-  absl::Status status = life->Start(data_dir, endpoint, &faults);
+absl::Status LocalNode::Parts::StartNode() {
+  running = std::make_unique<RunningNode>(memory.get());
+  absl::Status status = running->Start(data_dir, endpoint, &faults);
   if (!status.ok()) {
-    life.reset();
+    running.reset();
   }
   return status;
 }
@@ -150,7 +150,7 @@ absl::Status LocalNode::Parts::StartOnFreePort() {
       return port.status();
     }
     endpoint = fmt::format("127.0.0.1:{}", *port);
-    status = StartLife();
+    status = StartNode();
     // A retry can only help if the port was taken. Errors of the data directory have other codes
     // (server/storage/store_options.h).
     if (status.ok() || status.code() != absl::StatusCode::kAlreadyExists) {
@@ -161,22 +161,23 @@ absl::Status LocalNode::Parts::StartOnFreePort() {
 }
 
 absl::Status LocalNode::Parts::BecomeReady() {
-  if (absl::Status status = life->Found(); !status.ok()) {
+  if (absl::Status status = running->InitCluster(); !status.ok()) {
     return status;
   }
   // There is no notification of readiness, and a few polls are enough.
   Mutex mutex;
   CondVar never;
   const MutexLock lock(&mutex);
-  const MonotonicTime until = life->seams.clock->Now() + kStartTime;
-  for (NodeReadiness now = life->node->readiness(); !now.ready(); now = life->node->readiness()) {
-    if (life->seams.clock->Now() > until) {
+  const MonotonicTime until = running->seams.clock->Now() + kStartTime;
+  for (NodeReadiness now = running->node->readiness(); !now.ready();
+       now = running->node->readiness()) {
+    if (running->seams.clock->Now() > until) {
       return absl::DeadlineExceededError(
           fmt::format("the node did not get ready: {}", now.Reason()));
     }
     never.WaitFor(&mutex, kReadinessInterval);
   }
-  life->server->SetServing(true);
+  running->server->SetServing(true);
   return absl::OkStatus();
 }
 
@@ -184,7 +185,7 @@ LocalNode::LocalNode(std::unique_ptr<Parts> parts) : parts_(std::move(parts)) {}
 
 LocalNode::~LocalNode() {
   parts_->client.reset();
-  parts_->life.reset();
+  parts_->running.reset();
 }
 
 absl::StatusOr<std::unique_ptr<LocalNode>> LocalNode::Start(const LocalNodeOptions& options) {
@@ -194,7 +195,7 @@ absl::StatusOr<std::unique_ptr<LocalNode>> LocalNode::Start(const LocalNodeOptio
   parts->data_dir = options.data_dir;
   if (options.data_dir.empty()) {
     parts->memory.reset(rocksdb::NewMemEnv(rocksdb::Env::Default()));
-    parts->data_dir = kFolderInMemory;
+    parts->data_dir = kInMemoryDataDir;
   }
   if (absl::Status status = parts->StartOnFreePort(); !status.ok()) {
     return status;
@@ -231,11 +232,11 @@ absl::StatusOr<client::Keyspace> LocalNode::CreateKeyspace(const std::string& na
 
 void LocalNode::SetFaults(const Faults& faults) { parts_->faults.Set(faults); }
 
-void LocalNode::Stop() { parts_->life.reset(); }
+void LocalNode::Stop() { parts_->running.reset(); }
 
 absl::Status LocalNode::Restart() {
   Stop();
-  if (absl::Status status = parts_->StartLife(); !status.ok()) {
+  if (absl::Status status = parts_->StartNode(); !status.ok()) {
     return status;
   }
   absl::Status status = parts_->BecomeReady();

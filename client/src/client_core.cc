@@ -50,10 +50,10 @@ std::shared_ptr<CoreParts> MakeParts(const ClientCoreOptions& options) {
   parts->ids = std::make_shared<RequestIds>(options.client_id.value_or(ClientIdFrom(options.seed)));
   parts->refresher = std::make_shared<Refresher>(parts->transport, parts->clock, parts->router,
                                                  parts->ids, parts->Turn() >> 1);
-  parts->witness = std::make_shared<StaleReadDetector>(parts->transport, parts->clock,
-                                                       parts->router, options.on_breach);
-  parts->parking = std::make_shared<WaitList>(parts->executor);
-  parts->patience =
+  parts->stale_read_detector = std::make_shared<StaleReadDetector>(
+      parts->transport, parts->clock, parts->router, options.on_breach);
+  parts->wait_list = std::make_shared<WaitList>(parts->executor);
+  parts->attempt_timeouts =
       std::make_shared<AttemptTimeouts>(parts->transport, parts->clock, parts->executor);
   return parts;
 }
@@ -71,8 +71,8 @@ absl::Status CheckWrite(BatchOperation::Kind kind, std::string_view key, size_t 
   if (auto status = CheckKey(key); !status.ok()) {
     return status;
   }
-  return CheckTerms({.kind = kind, .value_bytes = value_bytes, .ttl = options.ttl},
-                    options.condition);
+  return CheckOperationFields({.kind = kind, .value_bytes = value_bytes, .ttl = options.ttl},
+                              options.condition);
 }
 
 absl::Status SetReadMode(const ReadOptions& options, kv::v1::RequestHeader* header,
@@ -118,7 +118,7 @@ OperationSpec WriteSpec(const std::string& keyspace, std::string_view key, Monot
 }
 
 template <class R = WriteResult, class Response>
-R WriteResultOf(const Ended& ended, const Response& response) {
+R WriteResultOf(const OperationResult& ended, const Response& response) {
   auto result = ResultOf<R>(ended);
   result.request_id = ended.request_id;
   result.current_version = ended.current_version;
@@ -149,7 +149,7 @@ void StartPut(std::shared_ptr<CoreParts> parts, OperationSpec spec, std::string_
   SetTtl(options.ttl, &request);
   spec.bytes += value.size();
   StartCall(std::move(parts), std::move(spec), std::move(request),
-            [handler = std::move(handler)](const Ended& ended,
+            [handler = std::move(handler)](const OperationResult& ended,
                                            const kv::v1::PutResponse& response) mutable {
               handler(WriteResultOf(ended, response));
             });
@@ -160,7 +160,7 @@ void StartDelete(std::shared_ptr<CoreParts> parts, OperationSpec spec, const Wri
   auto request = WriteRequestOf<kv::v1::DeleteRequest>(spec, options);
   request.set_context(options.context);
   StartCall(std::move(parts), std::move(spec), std::move(request),
-            [handler = std::move(handler)](const Ended& ended,
+            [handler = std::move(handler)](const OperationResult& ended,
                                            const kv::v1::DeleteResponse& response) mutable {
               auto result = WriteResultOf(ended, response);
               result.existed = response.existed();
@@ -173,7 +173,7 @@ void StartTouch(std::shared_ptr<CoreParts> parts, OperationSpec spec, const Writ
   auto request = WriteRequestOf<kv::v1::TouchRequest>(spec, options);
   SetTtl(options.ttl, &request);
   StartCall(std::move(parts), std::move(spec), std::move(request),
-            [handler = std::move(handler)](const Ended& ended,
+            [handler = std::move(handler)](const OperationResult& ended,
                                            const kv::v1::TouchResponse& response) mutable {
               handler(WriteResultOf(ended, response));
             });
@@ -259,14 +259,14 @@ bool ClientCore::IsClosingThread() const {
 
 MonotonicTime ClientCore::Now() const { return parts_->clock->Now(); }
 
-uint64_t ClientCore::breaches() const { return parts_->witness->breaches(); }
+uint64_t ClientCore::breaches() const { return parts_->stale_read_detector->breaches(); }
 
 void ClientCore::Close() {
   closing_thread_.store(std::this_thread::get_id());
   // Set this first, so that operations woken below end instead of sending.
   parts_->closed.store(true, std::memory_order_release);
   parts_->refresher->Close();
-  parts_->parking->Close();
+  parts_->wait_list->Close();
 }
 
 MonotonicTime ClientCore::DeadlineAfter(std::chrono::nanoseconds timeout) const {
@@ -296,21 +296,22 @@ void ClientCore::Get(const std::string& keyspace, std::string_view key, const Re
                   (spec.read == ReadMode::kDefault || spec.read == ReadMode::kLinearizable) &&
                   spec.deadline - parts_->clock->Now() >= kUnroutedTimeoutMin;
   request.mutable_header()->set_keyspace(keyspace);
-  StartCall(
-      parts_, std::move(spec), std::move(request),
-      [handler = std::move(handler)](const Ended& ended, kv::v1::GetResponse response) mutable {
-        auto result = ResultOf<GetResult>(ended);
-        if (result.ok()) {
-          result.value = std::move(*response.mutable_value());
-          result.siblings.assign(std::make_move_iterator(response.mutable_siblings()->begin()),
-                                 std::make_move_iterator(response.mutable_siblings()->end()));
-          result.context = std::move(*response.mutable_context());
-          result.version = VersionOf(response.header().version()).value_or(Version{});
-          result.receipt = ReceiptOf(response.header().receipt());
-          result.ttl = TtlOf(response.ttl_ms());
-        }
-        handler(std::move(result));
-      });
+  StartCall(parts_, std::move(spec), std::move(request),
+            [handler = std::move(handler)](const OperationResult& ended,
+                                           kv::v1::GetResponse response) mutable {
+              auto result = ResultOf<GetResult>(ended);
+              if (result.ok()) {
+                result.value = std::move(*response.mutable_value());
+                result.siblings.assign(
+                    std::make_move_iterator(response.mutable_siblings()->begin()),
+                    std::make_move_iterator(response.mutable_siblings()->end()));
+                result.context = std::move(*response.mutable_context());
+                result.version = VersionOf(response.header().version()).value_or(Version{});
+                result.receipt = ReceiptOf(response.header().receipt());
+                result.ttl = TtlOf(response.ttl_ms());
+              }
+              handler(std::move(result));
+            });
 }
 
 void ClientCore::Put(const std::string& keyspace, std::string_view key, std::string_view value,
@@ -361,7 +362,7 @@ void ClientCore::Increment(const std::string& keyspace, std::string_view key, in
   SetTtl(options.ttl, &request);
   StartCall(parts_, WriteSpec(keyspace, key, DeadlineAfter(options.timeout), write),
             std::move(request),
-            [handler = std::move(handler)](const Ended& ended,
+            [handler = std::move(handler)](const OperationResult& ended,
                                            const kv::v1::IncrementResponse& response) mutable {
               auto result = WriteResultOf<IncrementResult>(ended, response);
               result.value = response.value();
@@ -405,12 +406,13 @@ class FindOperation final : public Operation {
       : Operation(std::move(parts), std::move(spec)), handler_(std::move(handler)) {}
 
  private:
-  void Send(const Target& target, const Stamp& stamp, MonotonicTime /*deadline*/) override {
-    if (ClaimAnswer(stamp.mark, absl::OkStatus(), /*late_counts=*/false)) {
+  void Send(const Target& target, const AttemptHeader& attempt,
+            MonotonicTime /*deadline*/) override {
+    if (ClaimAnswer(attempt.mark, absl::OkStatus(), /*late_counts=*/false)) {
       OnAttemptEnd(target, absl::OkStatus());
     }
   }
-  void Finish(Ended ended) override { handler_(ResultOf<Result>(ended)); }
+  void Finish(OperationResult ended) override { handler_(ResultOf<Result>(ended)); }
 
   Handler<Result> handler_;
 };

@@ -96,8 +96,8 @@ class RequestLoop {
   // They are told of every write that is done. Null: nobody is.
   void SetWatchers(Watchers* watchers) { watchers_ = watchers; }
   // Forgets what was counted.
-  void Reset() { figures_ = Figures(); }
-  [[nodiscard]] Figures& figures() { return figures_; }
+  void Reset() { measured_ = Measurements(); }
+  [[nodiscard]] Measurements& measured() { return measured_; }
 
  private:
   struct Slot final : GrpcEvent {
@@ -124,7 +124,7 @@ class RequestLoop {
   bool ended_ = false;      // no more requests come
   std::optional<Timetable> timetable_;
   Metronome metronome_{&queue_, [this] { StartDue(Clock::now()); }};
-  Figures figures_;
+  Measurements measured_;
 };
 
 void RequestLoop::StartDue(TimePoint now) {
@@ -141,8 +141,8 @@ void RequestLoop::StartDue(TimePoint now) {
     }
     if (now - *due > kAttemptsEnd) {
       ended_ = true;
-      ++figures_.failures;
-      figures_.first_error = "the servers are a minute behind --rate";
+      ++measured_.failures;
+      measured_.first_error = "the servers are a minute behind --rate";
       return;
     }
     Slot* const slot = idle_.front();
@@ -155,23 +155,23 @@ void RequestLoop::StartDue(TimePoint now) {
 
 void RequestLoop::OnAnswer(Slot* slot, TimePoint now) {
   Outcome outcome = slot->operation->End();
-  if (outcome != Outcome::kDone && figures_.first_error.empty()) {
-    figures_.first_error = slot->operation->error();
+  if (outcome != Outcome::kDone && measured_.first_error.empty()) {
+    measured_.first_error = slot->operation->error();
   }
   if (outcome == Outcome::kTryAgain && now - slot->begin < kAttemptsEnd) {
-    ++figures_.attempts_again;
+    ++measured_.attempts_again;
     slot->pausing = true;
     slot->pause.Set(&queue_, std::chrono::system_clock::now() + kPauseBeforeNextAttempt,
                     static_cast<GrpcEvent*>(slot));
     return;
   }
   if (outcome == Outcome::kDone) {
-    figures_.latencies.Record(now - slot->begin);
+    measured_.latencies.Record(now - slot->begin);
     if (watchers_ != nullptr) {
       watchers_->Acknowledged(slot->operation->version(), now);
     }
   } else {
-    ++figures_.failures;
+    ++measured_.failures;
   }
   idle_.push_back(slot);
   StartDue(now);
@@ -209,11 +209,11 @@ struct Meter {
         client(OwnCpuSeconds()),
         servers(CpuSecondsOf(options.server_pids)),
         memory(ResidentBytesOf(options.server_pids)) {}
-  void FillDifference(const Meter& begin, Figures* figures) const {
-    figures->seconds = SecondsOf(at - begin.at);
-    figures->client_cpu_seconds = client - begin.client;
-    figures->server_cpu_seconds = servers - begin.servers;
-    figures->server_memory_bytes = memory;
+  void FillDifference(const Meter& begin, Measurements* measured) const {
+    measured->seconds = SecondsOf(at - begin.at);
+    measured->client_cpu_seconds = client - begin.client;
+    measured->server_cpu_seconds = servers - begin.servers;
+    measured->server_memory_bytes = memory;
   }
   TimePoint at;
   double client;
@@ -223,7 +223,7 @@ struct Meter {
 
 }  // namespace
 
-Figures Run(const Options& options, Target* target, Watchers* watchers) {
+Measurements Run(const Options& options, Target* target, Watchers* watchers) {
   std::mt19937_64 random(options.seed);
   std::uniform_int_distribution<size_t> keys(0, options.keys - 1);
   const TimePoint counted_from = Clock::now() + options.warm_up;
@@ -237,13 +237,13 @@ Figures Run(const Options& options, Target* target, Watchers* watchers) {
     loop.SetRate(options.rate);
   }
   std::optional<Meter> begin;
-  std::optional<Figures> counted;
+  std::optional<Measurements> counted;
   const auto finish = [&] {
-    Meter(options).FillDifference(*begin, &loop.figures());
+    Meter(options).FillDifference(*begin, &loop.measured());
     if (watchers != nullptr) {
-      loop.figures().watched = watchers->figures();
+      loop.measured().watched = watchers->measured();
     }
-    counted = loop.figures();
+    counted = loop.measured();
   };
   loop.Work([&](TimePoint now) {
     if (!begin && now >= counted_from) {
@@ -268,7 +268,7 @@ Figures Run(const Options& options, Target* target, Watchers* watchers) {
   return *counted;
 }
 
-Figures Load(const Options& options, Target* target) {
+Measurements Load(const Options& options, Target* target) {
   size_t next = 0;
   RequestLoop loop(target, OperationKind::kPut, options.clients,
                    [&](TimePoint) -> std::optional<size_t> {
@@ -276,8 +276,8 @@ Figures Load(const Options& options, Target* target) {
                    });
   const Meter begin(options);
   loop.Work([](TimePoint) {});
-  Meter(options).FillDifference(begin, &loop.figures());
-  return loop.figures();
+  Meter(options).FillDifference(begin, &loop.measured());
+  return loop.measured();
 }
 
 }  // namespace quorate::kvbench

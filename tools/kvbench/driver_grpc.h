@@ -2,7 +2,7 @@
 #ifndef TOOLS_KVBENCH_DRIVER_GRPC_H_
 #define TOOLS_KVBENCH_DRIVER_GRPC_H_
 
-#include "tools/kvbench/figures.h"
+#include "tools/kvbench/measurements.h"
 #include "tools/kvbench/options.h"
 #include "tools/kvbench/target_grpc.h"
 #include "tools/kvbench/watchers_grpc.h"
@@ -11,9 +11,9 @@ namespace quorate::kvbench {
 
 // Reads or writes random keys for Options.duration after Options.warm_up, on one thread and one
 // completion queue. `watchers` may be null.
-Figures Run(const Options& options, Target* target, Watchers* watchers);
+Measurements Run(const Options& options, Target* target, Watchers* watchers);
 // Puts each key once.
-Figures Load(const Options& options, Target* target);
+Measurements Load(const Options& options, Target* target);
 
 }  // namespace quorate::kvbench
 

@@ -10,13 +10,13 @@ void EventTimes::Acknowledged(const Version& version, TimePoint at) {
   }
 }
 
-void EventTimes::Count(const Version& version, TimePoint at, WatchFigures* figures) const {
+void EventTimes::Count(const Version& version, TimePoint at, WatchMeasurements* measured) const {
   const auto write = writes_.lower_bound(version);
   const bool known = write != writes_.end() &&
                      (write->first == version || (has_forgotten_ && write == writes_.begin()));
   const bool early = !known || at < write->second;
-  figures->events_early += early ? 1 : 0;
-  figures->delays.Record(early ? TimePoint::duration::zero() : at - write->second);
+  measured->events_early += early ? 1 : 0;
+  measured->delays.Record(early ? TimePoint::duration::zero() : at - write->second);
 }
 
 }  // namespace quorate::kvbench

@@ -8,7 +8,7 @@
 #include <cstdint>
 #include <map>
 
-#include "tools/kvbench/figures.h"
+#include "tools/kvbench/measurements.h"
 
 namespace quorate::kvbench {
 
@@ -23,7 +23,7 @@ class EventTimes {
   explicit EventTimes(size_t writes_max) : writes_max_(writes_max) {}
 
   void Acknowledged(const Version& version, TimePoint at);
-  void Count(const Version& version, TimePoint at, WatchFigures* figures) const;
+  void Count(const Version& version, TimePoint at, WatchMeasurements* measured) const;
 
  private:
   const size_t writes_max_;

@@ -50,18 +50,18 @@ int Measure(const Options& options) {
   if (!watchers.ok()) {
     return Fail(watchers.status());
   }
-  const Figures figures = options.command == Command::kLoad
-                              ? Load(options, target->get())
-                              : Run(options, target->get(), watchers->get());
-  fmt::print("{}", options.json ? ToJson(options, figures) : ToText(options, figures));
-  if (figures.failures != 0 || figures.latencies.count() == 0) {
+  const Measurements measured = options.command == Command::kLoad
+                                    ? Load(options, target->get())
+                                    : Run(options, target->get(), watchers->get());
+  fmt::print("{}", options.json ? ToJson(options, measured) : ToText(options, measured));
+  if (measured.failures != 0 || measured.latencies.count() == 0) {
     fmt::print(stderr, "kvbench: {} operations failed, {} done; first error: {}\n",
-               figures.failures, figures.latencies.count(), figures.first_error);
+               measured.failures, measured.latencies.count(), measured.first_error);
     return kExitFailed;
   }
-  if (figures.watched.ended != 0) {
-    fmt::print(stderr, "kvbench: {} watches failed; first error: {}\n", figures.watched.ended,
-               figures.watched.first_error);
+  if (measured.watched.ended != 0) {
+    fmt::print(stderr, "kvbench: {} watches failed; first error: {}\n", measured.watched.ended,
+               measured.watched.first_error);
     return kExitFailed;
   }
   return 0;

@@ -4,14 +4,14 @@
 
 #include <string>
 
-#include "tools/kvbench/figures.h"
+#include "tools/kvbench/measurements.h"
 #include "tools/kvbench/options.h"
 
 namespace quorate::kvbench {
 
 // Returns one line of JSON. Latencies and CPU time per operation are in microseconds.
-std::string ToJson(const Options& options, const Figures& figures);
-std::string ToText(const Options& options, const Figures& figures);
+std::string ToJson(const Options& options, const Measurements& measured);
+std::string ToText(const Options& options, const Measurements& measured);
 
 }  // namespace quorate::kvbench
 

@@ -12,15 +12,15 @@ namespace {
 using ::testing::HasSubstr;
 using ::testing::Not;
 
-Figures TwoHundredOperations() {
-  Figures figures;
-  figures.seconds = 2;
+Measurements TwoHundredOperations() {
+  Measurements measured;
+  measured.seconds = 2;
   for (int i = 1; i <= 200; ++i) {
-    figures.latencies.Record(std::chrono::microseconds(i));
+    measured.latencies.Record(std::chrono::microseconds(i));
   }
-  figures.client_cpu_seconds = 0.002;
-  figures.server_cpu_seconds = 0.005;
-  return figures;
+  measured.client_cpu_seconds = 0.002;
+  measured.server_cpu_seconds = 0.005;
+  return measured;
 }
 
 TEST(KvbenchReportTest, JsonHoldsRatesTimesAndProcessorTimeOfEach) {
@@ -28,10 +28,10 @@ TEST(KvbenchReportTest, JsonHoldsRatesTimesAndProcessorTimeOfEach) {
   options.target = TargetKind::kEtcd;
   options.operation = OperationKind::kPut;
   options.clients = 16;
-  Figures figures = TwoHundredOperations();
-  figures.attempts_again = 3;
-  figures.first_error = "not \"now\" \xff";
-  const auto json = nlohmann::json::parse(ToJson(options, figures));
+  Measurements measured = TwoHundredOperations();
+  measured.attempts_again = 3;
+  measured.first_error = "not \"now\" \xff";
+  const auto json = nlohmann::json::parse(ToJson(options, measured));
   EXPECT_EQ(json["target"], "etcd");
   EXPECT_EQ(json["operation"], "put");
   EXPECT_EQ(json["clients"], 16);
@@ -46,7 +46,7 @@ TEST(KvbenchReportTest, JsonHoldsRatesTimesAndProcessorTimeOfEach) {
 }
 
 TEST(KvbenchReportTest, NothingDoneIsNoDivisionByZero) {
-  const auto json = nlohmann::json::parse(ToJson(Options(), Figures()));
+  const auto json = nlohmann::json::parse(ToJson(Options(), Measurements()));
   EXPECT_EQ(json["rate"], 0);
   EXPECT_EQ(json["server_cpu_us"], 0);
 }

@@ -25,16 +25,16 @@ struct Watchers::Tally {
     const EventTimes::TimePoint now = std::chrono::steady_clock::now();
     MutexLock lock(&mutex);
     if (!update.ok()) {
-      if (figures.ended++ == 0) {
-        figures.first_error = std::string(update.status.message());
+      if (measured.ended++ == 0) {
+        measured.first_error = std::string(update.status.message());
       }
       changed.NotifyAll();
     }
     for (const client::WatchEvent& event : update.events) {
       if (event.kind == Kind::kPut) {
-        times.Count(event.version.bytes, now, &figures);
+        times.Count(event.version.bytes, now, &measured);
       } else if (event.kind == Kind::kReset) {
-        ++figures.resets;
+        ++measured.resets;
       } else if (event.kind == Kind::kReady) {
         ++ready;
         changed.NotifyAll();
@@ -45,7 +45,7 @@ struct Watchers::Tally {
   absl::Status AwaitReady(size_t count) {
     const auto until = std::chrono::steady_clock::now() + kWatchersBeginWithin;
     MutexLock lock(&mutex);
-    while (ready < count && figures.ended == 0 && std::chrono::steady_clock::now() < until) {
+    while (ready < count && measured.ended == 0 && std::chrono::steady_clock::now() < until) {
       changed.WaitFor(&mutex, std::chrono::seconds(1));
     }
     if (ready >= count) {
@@ -53,14 +53,14 @@ struct Watchers::Tally {
     }
     return absl::UnavailableError(
         fmt::format("{} of {} watchers have begun: {}", ready, count,
-                    figures.ended == 0 ? "the others not in time" : figures.first_error));
+                    measured.ended == 0 ? "the others not in time" : measured.first_error));
   }
 
   Mutex mutex;
   CondVar changed;
   size_t ready ABSL_GUARDED_BY(mutex) = 0;
   EventTimes times ABSL_GUARDED_BY(mutex){kWritesRemembered};
-  WatchFigures figures ABSL_GUARDED_BY(mutex);
+  WatchMeasurements measured ABSL_GUARDED_BY(mutex);
 };
 
 struct Watchers::Parts {
@@ -114,13 +114,13 @@ void Watchers::Acknowledged(std::string_view version, EventTimes::TimePoint at) 
 
 void Watchers::BeginCounting() {
   MutexLock lock(&tally_->mutex);
-  tally_->figures.delays = LatencyHistogram();
-  tally_->figures.events_early = 0;
+  tally_->measured.delays = LatencyHistogram();
+  tally_->measured.events_early = 0;
 }
 
-WatchFigures Watchers::figures() const {
+WatchMeasurements Watchers::measured() const {
   MutexLock lock(&tally_->mutex);
-  WatchFigures counted = tally_->figures;
+  WatchMeasurements counted = tally_->measured;
   counted.server_memory_growth_bytes = parts_->server_memory_growth_bytes;
   return counted;
 }

@@ -6,7 +6,7 @@
 
 #include "absl/status/statusor.h"
 #include "tools/kvbench/event_times.h"
-#include "tools/kvbench/figures.h"
+#include "tools/kvbench/measurements.h"
 #include "tools/kvbench/options.h"
 
 namespace quorate::kvbench {
@@ -24,7 +24,7 @@ class Watchers {
   void Acknowledged(std::string_view version, EventTimes::TimePoint at);
   // Clears the event counts, but keeps the counts of resets and failed watches.
   void BeginCounting();
-  [[nodiscard]] WatchFigures figures() const;
+  [[nodiscard]] WatchMeasurements measured() const;
 
  private:
   struct Tally;

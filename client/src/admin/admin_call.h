@@ -55,11 +55,11 @@ void ClientCore::CallAdmin(const std::string& address, Request request, const Ad
     spec.deadline = deadline;
     spec.write = write;
     spec.repeatable = row.repeatable || options.dry_run;
-    StartCall(
-        parts_, std::move(spec), std::move(request),
-        [finish = std::move(finish)](const Ended& ended, ResponseOf<Request> response) mutable {
-          finish(ResultOf<Result>(ended), std::move(response));
-        });
+    StartCall(parts_, std::move(spec), std::move(request),
+              [finish = std::move(finish)](const OperationResult& ended,
+                                           ResponseOf<Request> response) mutable {
+                finish(ResultOf<Result>(ended), std::move(response));
+              });
   }
 }
 

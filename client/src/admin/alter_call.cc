@@ -18,7 +18,7 @@ namespace {
 // Nodes that lag behind do not know of a keyspace that was just created.
 constexpr int kLookupsMax = 3;
 // Give up after this many WRONG_CLUSTER replies.
-constexpr int kStrangersMax = 3;
+constexpr int kWrongClusterRepliesMax = 3;
 
 // Reads the cluster state from one node after another until one is still of this cluster.
 class StateCall final : public std::enable_shared_from_this<StateCall> {
@@ -42,25 +42,26 @@ class StateCall final : public std::enable_shared_from_this<StateCall> {
     spec.turn = turn_++;
     StartCall(parts_, std::move(spec), std::move(request),
               [self = shared_from_this(), began = parts_->clock->Now()](
-                  const Ended& ended, kv::v1::GetClusterStateResponse response) {
+                  const OperationResult& ended, kv::v1::GetClusterStateResponse response) {
                 self->OnAnswer(ended, std::move(response), self->parts_->clock->Now() - began);
               });
   }
 
  private:
-  void OnAnswer(const Ended& ended, kv::v1::GetClusterStateResponse response, Duration took) {
+  void OnAnswer(const OperationResult& ended, kv::v1::GetClusterStateResponse response,
+                Duration took) {
     auto result = ResultOf<ClusterStateResult>(ended);
     if (!result.ok()) {
       handler_(std::move(result));
       return;
     }
     result.state = StateOf(response);
-    Refresher::Question question{.took = took, .deadline = deadline_};
+    Refresher::Query query{.took = took, .deadline = deadline_};
     if (IsKeyspaceName(keyspace_)) {
-      question.keyspaces.insert(keyspace_);
+      query.keyspaces.insert(keyspace_);
     }
     parts_->refresher->Take(
-        std::move(response), std::move(question),
+        std::move(response), std::move(query),
         [self = shared_from_this(), result = std::move(result)](
             const absl::Status& status) mutable { self->OnTaken(std::move(result), status); });
   }
@@ -68,7 +69,7 @@ class StateCall final : public std::enable_shared_from_this<StateCall> {
   void OnTaken(ClusterStateResult result, const absl::Status& status) {
     // Before there is a first state, it is the endpoints that do not agree.
     if (ReasonOf(status) == kv::v1::REASON_WRONG_CLUSTER && parts_->router->epoch() != 0 &&
-        ++strangers_ < kStrangersMax) {
+        ++wrong_cluster_replies_ < kWrongClusterRepliesMax) {
       Ask();
       return;
     }
@@ -80,7 +81,7 @@ class StateCall final : public std::enable_shared_from_this<StateCall> {
   const MonotonicTime deadline_;
   Handler<ClusterStateResult> handler_;
   uint64_t turn_;
-  int strangers_ = 0;
+  int wrong_cluster_replies_ = 0;
 };
 
 // Older nodes refuse a policy that names this setting, so omit it if it is off and stays off.
@@ -120,7 +121,7 @@ void SendAlteration(std::shared_ptr<CoreParts> parts, const Alteration& alterati
   spec.write = !alteration.dry_run;
   spec.planned = alteration.policy_epoch != 0;
   StartCall(std::move(parts), std::move(spec), std::move(request),
-            [handler = std::move(handler)](const Ended& ended,
+            [handler = std::move(handler)](const OperationResult& ended,
                                            const kv::v1::AlterKeyspaceResponse& response) mutable {
               auto result = ResultOf<AlterKeyspaceResult>(ended);
               result.keyspace = KeyspaceOf(response.keyspace());
@@ -191,7 +192,7 @@ void AlterCall::ReadLater(AlterKeyspaceResult otherwise) {
   const auto read = [self = shared_from_this()](const absl::Status&) {
     self->Read();  // this reports a closed client
   };
-  if (again >= spec_.deadline || parts_->parking->Park(again, read) == 0) {
+  if (again >= spec_.deadline || parts_->wait_list->Park(again, read) == 0) {
     handler_(std::move(otherwise));
   }
 }

@@ -29,7 +29,8 @@ bool IsCulprit(BatchOperation::Kind kind, const BatchOperationResult& result) {
          (reason == kv::v1::REASON_KEY_NOT_FOUND && kind != BatchOperation::Kind::kGet);
 }
 
-BatchResult AtomicResultOf(const Ended& ended, const std::vector<BatchOperation::Kind>& kinds,
+BatchResult AtomicResultOf(const OperationResult& ended,
+                           const std::vector<BatchOperation::Kind>& kinds,
                            kv::v1::BatchResponse response) {
   const size_t count = kinds.size();
   Result whole;
@@ -139,11 +140,11 @@ absl::Status CheckBatch(const BatchOperations& operations, const BatchOptions& o
     if (operation.kind == BatchOperation::Kind::kCheck && !options.atomic) {
       return InvalidField(field("kind"), "a check is for atomic batches");
     }
-    const OperationTerms terms{.kind = operation.kind,
-                               .value_bytes = operation.value.size(),
-                               .ttl = operation.ttl,
-                               .position = i};
-    if (auto status = CheckTerms(terms, operation.condition); !status.ok()) {
+    const OperationFields fields{.kind = operation.kind,
+                                 .value_bytes = operation.value.size(),
+                                 .ttl = operation.ttl,
+                                 .position = i};
+    if (auto status = CheckOperationFields(fields, operation.condition); !status.ok()) {
       return status;
     }
   }
@@ -182,7 +183,7 @@ void StartAtomicBatch(std::shared_ptr<CoreParts> parts, const std::string& keysp
   }
   StartCall(std::move(parts), std::move(spec), std::move(request),
             [kinds = KindsOf(operations), handler = std::move(handler)](
-                const Ended& ended, kv::v1::BatchResponse response) mutable {
+                const OperationResult& ended, kv::v1::BatchResponse response) mutable {
               handler(AtomicResultOf(ended, kinds, std::move(response)));
             });
 }
@@ -267,7 +268,7 @@ void BatchCall::CloseScope() {
   }
   std::map<std::pair<std::string, uint64_t>, std::vector<Part>> requests;
   for (Part& part : gathered) {
-    const uint64_t name = part.stamp.request_id ? part.stamp.request_id->sequence : 0;
+    const uint64_t name = part.attempt.request_id ? part.attempt.request_id->sequence : 0;
     requests[{part.target.address, name}].push_back(std::move(part));
   }
   for (auto& [to, parts] : requests) {
@@ -279,16 +280,16 @@ void BatchCall::Send(std::vector<Part> parts) {
   kv::v1::BatchRequest request;
   auto* const header = request.mutable_header();
   header->set_keyspace(keyspace_);
-  Stamp common = parts.front().stamp;
+  AttemptHeader common = parts.front().attempt;
   MonotonicTime deadline = parts.front().deadline;
   for (Part& part : parts) {
     part.operations = part.share->left();
     // Newer than all that the router knew; a partition that has moved since is newer still.
-    common.placement_epoch = std::max(common.placement_epoch, part.stamp.placement_epoch);
+    common.placement_epoch = std::max(common.placement_epoch, part.attempt.placement_epoch);
     // Some may have been cut off before, and have less time than others.
-    common.timeout_ms = std::max(common.timeout_ms, part.stamp.timeout_ms);
+    common.timeout_ms = std::max(common.timeout_ms, part.attempt.timeout_ms);
     deadline = std::max(deadline, part.deadline);
-    part.share->AddTo(part.stamp, &request);
+    part.share->AddTo(part.attempt, &request);
   }
   header->set_placement_epoch(common.placement_epoch);
   header->set_policy_epoch(common.policy_epoch);
@@ -297,13 +298,13 @@ void BatchCall::Send(std::vector<Part> parts) {
   if (common.request_id) {
     ToWire(*common.request_id, header->mutable_request_id());
   }
-  const RequiredFeature novelty = MarkNovelty(&request);
+  const RequiredFeature feature = MarkRequiredFeature(&request);
   const std::string address = parts.front().target.address;
   parts_->transport->Call(address, request, deadline,
                           [self = shared_from_this(), parts = std::move(parts),
-                           novelty](absl::StatusOr<kv::v1::BatchResponse> answer) {
+                           feature](absl::StatusOr<kv::v1::BatchResponse> answer) {
                             if (!answer.ok()) {
-                              answer = WithUpgradeAdvice(novelty, answer.status());
+                              answer = WithUpgradeAdvice(feature, answer.status());
                             }
                             self->OnAnswer(parts, std::move(answer));
                           });
@@ -324,7 +325,7 @@ void BatchCall::OnAnswer(const std::vector<Part>& parts,
   }
   int next = 0;
   for (const Part& part : parts) {
-    if (!part.share->Claim(part.stamp, answer.status())) {
+    if (!part.share->Claim(part.attempt, answer.status())) {
       next += static_cast<int>(part.operations);  // it was cut off meanwhile
     } else if (answer.ok()) {
       part.share->OnResults(part.target, answer->mutable_results(), &next);

@@ -55,7 +55,7 @@ class BatchCall : public std::enable_shared_from_this<BatchCall> {
   struct Part {
     std::shared_ptr<PartitionBatch> share;
     Target target;
-    Stamp stamp;
+    AttemptHeader attempt;
     MonotonicTime deadline;
     size_t operations = 0;  // how many it contributes to the request
   };

@@ -39,22 +39,23 @@ PartitionBatch::PartitionBatch(std::shared_ptr<CoreParts> parts, OperationSpec s
   }
 }
 
-void PartitionBatch::Send(const Target& target, const Stamp& stamp, MonotonicTime deadline) {
+void PartitionBatch::Send(const Target& target, const AttemptHeader& attempt,
+                          MonotonicTime deadline) {
   BeginSending();  // until AddTo
   call_->Enqueue({.share = std::static_pointer_cast<PartitionBatch>(shared_from_this()),
                   .target = target,
-                  .stamp = stamp,
+                  .attempt = attempt,
                   .deadline = deadline});
 }
 
-void PartitionBatch::AddTo(const Stamp& stamp, kv::v1::BatchRequest* request) {
+void PartitionBatch::AddTo(const AttemptHeader& attempt, kv::v1::BatchRequest* request) {
   for (const Item& item : left_) {
     kv::v1::BatchOperation* const operation = request->add_operations();
     ToWire(call_->operation(item.position), operation);
     BatchOperationResult& result = call_->result(item.position);
     ++result.attempts;
-    if (item.write && stamp.request_id) {
-      result.request_id = stamp.request_id;
+    if (item.write && attempt.request_id) {
+      result.request_id = attempt.request_id;
       // By its place in the whole batch, which stays the same when others drop out.
       result.request_id->sequence += item.position;
       operation->set_sequence(result.request_id->sequence);
@@ -118,7 +119,7 @@ bool PartitionBatch::Take(Item& item, kv::v1::BatchResult& result, absl::Status*
   return true;
 }
 
-void PartitionBatch::EndBehindUnsure(const Item& item, const absl::Status& status) {
+void PartitionBatch::EndAfterUnknownWrite(const Item& item, const absl::Status& status) {
   // At another node it could overtake the earlier write, which would undo it, or be missed by a
   // get.
   BatchOperationResult& to = call_->result(item.position);
@@ -143,7 +144,7 @@ void PartitionBatch::OnResults(const Target& target,
         unsure.insert(key);
       }
     } else if (unsure.contains(key)) {
-      EndBehindUnsure(item, refusal);
+      EndAfterUnknownWrite(item, refusal);
     } else {
       left.push_back(item);
       failure.Update(refusal);
@@ -158,7 +159,7 @@ void PartitionBatch::OnResults(const Target& target,
   }
 }
 
-void PartitionBatch::Finish(Ended ended) {
+void PartitionBatch::Finish(OperationResult ended) {
   for (const Item& item : left_) {
     BatchOperationResult& to = call_->result(item.position);
     to.reason = ended.reason;

@@ -20,10 +20,10 @@ class PartitionBatch final : public Operation {
                  std::shared_ptr<BatchCall> call, const std::vector<size_t>& positions);
 
   // Adds the remaining operations to the request. Call it once per enqueued part.
-  void AddTo(const Stamp& stamp, kv::v1::BatchRequest* request);
+  void AddTo(const AttemptHeader& attempt, kv::v1::BatchRequest* request);
   // Returns false if the attempt was abandoned. Do not call OnFailed or OnResults then.
-  [[nodiscard]] bool Claim(const Stamp& stamp, const absl::Status& status) {
-    return ClaimAnswer(stamp.mark, status, /*late_counts=*/false);
+  [[nodiscard]] bool Claim(const AttemptHeader& attempt, const absl::Status& status) {
+    return ClaimAnswer(attempt.mark, status, /*late_counts=*/false);
   }
   // The attempt failed as a whole.
   void OnFailed(const Target& target, const absl::Status& status);
@@ -40,8 +40,8 @@ class PartitionBatch final : public Operation {
     bool maybe_applied = false;
   };
 
-  void Send(const Target& target, const Stamp& stamp, MonotonicTime deadline) override;
-  void Finish(Ended ended) override;
+  void Send(const Target& target, const AttemptHeader& attempt, MonotonicTime deadline) override;
+  void Finish(OperationResult ended) override;
   void OnCutOff(const Target& target, const absl::Status& status) override {
     OnFailed(target, status);
   }
@@ -49,7 +49,7 @@ class PartitionBatch final : public Operation {
   // see that later write.
   void EndOvertakenReads(const absl::Status& status);
   // Ends an operation that was refused after a write of its key whose outcome stays unknown.
-  void EndBehindUnsure(const Item& item, const absl::Status& status);
+  void EndAfterUnknownWrite(const Item& item, const absl::Status& status);
   // Returns true if the item is finished. Otherwise `refusal` says why it needs a retry.
   bool Take(Item& item, kv::v1::BatchResult& result, absl::Status* refusal);
 

@@ -13,11 +13,11 @@ namespace quorate::client {
 namespace {
 
 // Every attempt is checked within this interval, so one timer serves them all.
-constexpr Duration kLookInterval = std::chrono::milliseconds(500);
+constexpr Duration kAttemptCheckInterval = std::chrono::milliseconds(500);
 // A node counts as alive for this long after an answered request was sent. With two intervals, a
 // node that dies is abandoned as quickly as one that was dead from the start.
-constexpr Duration kSilenceMax = 2 * kLookInterval;
-constexpr Duration kLifeSignTimeout = std::chrono::seconds(2);
+constexpr Duration kSilenceMax = 2 * kAttemptCheckInterval;
+constexpr Duration kLivenessProbeTimeout = std::chrono::seconds(2);
 
 }  // namespace
 
@@ -34,7 +34,8 @@ void AttemptTimeouts::Begin(OpenAttempt* attempt, int number) {
       return;
     }
   }
-  executor_->PostAt(attempt->sent + kLookInterval, [self = shared_from_this()] { self->Look(); });
+  executor_->PostAt(attempt->sent + kAttemptCheckInterval,
+                    [self = shared_from_this()] { self->CheckAttempts(); });
 }
 
 bool AttemptTimeouts::End(OpenAttempt* attempt, int number, bool is_answer, bool late_counts) {
@@ -57,41 +58,42 @@ bool AttemptTimeouts::End(OpenAttempt* attempt, int number, bool is_answer, bool
 void AttemptTimeouts::Unlink(OpenAttempt* attempt) {
   attempt->number = 0;
   if (attempt->slow) {
-    slow_.erase(attempt->look);
+    slow_.erase(attempt->next_check);
     return;
   }
   (attempt->before == nullptr ? first_ : attempt->before->behind) = attempt->behind;
   (attempt->behind == nullptr ? last_ : attempt->behind->before) = attempt->before;
 }
 
-void AttemptTimeouts::LookAgainAt(OpenAttempt* attempt, MonotonicTime when) {
-  attempt->look = {when, ++last_look_};
-  slow_.emplace(attempt->look, attempt);
+void AttemptTimeouts::ScheduleCheck(OpenAttempt* attempt, MonotonicTime when) {
+  attempt->next_check = {when, ++last_check_id_};
+  slow_.emplace(attempt->next_check, attempt);
 }
 
-void AttemptTimeouts::Look() {
+void AttemptTimeouts::CheckAttempts() {
   std::vector<std::pair<std::shared_ptr<Operation>, bool>> silent;
   std::vector<std::string> unheard;
   std::optional<MonotonicTime> next;
   {
     MutexLock lock(&mutex_);
     const MonotonicTime now = clock_->Now();
-    while (first_ != nullptr && first_->sent + kLookInterval <= now) {
+    while (first_ != nullptr && first_->sent + kAttemptCheckInterval <= now) {
       OpenAttempt* const attempt = first_;
       first_ = attempt->behind;
       (first_ == nullptr ? last_ : first_->before) = nullptr;
       attempt->slow = true;
       // This key is not in slow_, for an attempt that never times out and needs no more checks.
-      attempt->look = {};
-      if (attempt->terms.silent_until < MonotonicTime::max()) {
-        LookAgainAt(attempt, attempt->sent + kLookInterval);
+      attempt->next_check = {};
+      if (attempt->deadlines.silent_until < MonotonicTime::max()) {
+        ScheduleCheck(attempt, attempt->sent + kAttemptCheckInterval);
       }
     }
     while (!slow_.empty() && slow_.begin()->first.first <= now) {
       OpenAttempt* const attempt = slow_.begin()->second;
       Node& node = nodes_[attempt->target.address];
       const bool lives = node.heard + kSilenceMax > now;
-      const MonotonicTime end = lives ? attempt->terms.busy_until : attempt->terms.silent_until;
+      const MonotonicTime end =
+          lives ? attempt->deadlines.busy_until : attempt->deadlines.silent_until;
       // The sending thread may have been stalled all this time.
       const bool is_over = end <= now;
       if (is_over && !attempt->operation->IsSending()) {
@@ -103,13 +105,14 @@ void AttemptTimeouts::Look() {
         unheard.push_back(attempt->target.address);
       }
       slow_.erase(slow_.begin());
-      LookAgainAt(attempt, is_over ? now + kLookInterval : std::min(end, now + kLookInterval));
+      ScheduleCheck(attempt, is_over ? now + kAttemptCheckInterval
+                                     : std::min(end, now + kAttemptCheckInterval));
     }
     if (slow_.empty()) {
       nodes_.clear();
     }
     if (first_ != nullptr) {
-      next = first_->sent + kLookInterval;
+      next = first_->sent + kAttemptCheckInterval;
     }
     if (!slow_.empty()) {
       next = std::min(next.value_or(MonotonicTime::max()), slow_.begin()->first.first);
@@ -117,10 +120,10 @@ void AttemptTimeouts::Look() {
     timer_set_ = next.has_value();
   }
   if (next) {
-    executor_->PostAt(*next, [self = shared_from_this()] { self->Look(); });
+    executor_->PostAt(*next, [self = shared_from_this()] { self->CheckAttempts(); });
   }
   for (const std::string& address : unheard) {
-    AskWhetherItLives(address);
+    ProbeLiveness(address);
   }
   // What they send next to one node leaves in one message.
   const Burst burst;
@@ -129,9 +132,9 @@ void AttemptTimeouts::Look() {
   }
 }
 
-void AttemptTimeouts::AskWhetherItLives(const std::string& address) {
+void AttemptTimeouts::ProbeLiveness(const std::string& address) {
   const MonotonicTime asked = clock_->Now();
-  transport_->Call(address, {}, asked + kLifeSignTimeout,
+  transport_->Call(address, {}, asked + kLivenessProbeTimeout,
                    [self = shared_from_this(), address,
                     asked](const absl::StatusOr<kv::v1::GetNodeStatusResponse>& answer) {
                      MutexLock lock(&self->mutex_);

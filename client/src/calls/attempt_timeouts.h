@@ -23,13 +23,13 @@ struct OpenAttempt {
   Operation* operation = nullptr;
   Target target;
   MonotonicTime sent;
-  AttemptTerms terms;
+  AttemptDeadlines deadlines;
 
   // Only AttemptTimeouts uses the fields below.
   int number = 0;                 // among the operation's attempts; 0: none is open
   OpenAttempt* before = nullptr;  // links in the list of recently sent attempts
   OpenAttempt* behind = nullptr;
-  std::pair<MonotonicTime, uint64_t> look{};  // its key in the map of slow attempts
+  std::pair<MonotonicTime, uint64_t> next_check{};  // its key in the map of slow attempts
   bool slow = false;
 };
 
@@ -63,10 +63,11 @@ class AttemptTimeouts : public std::enable_shared_from_this<AttemptTimeouts> {
     bool asked = false;                          // a probe is in flight
   };
 
-  void Look() ABSL_LOCKS_EXCLUDED(mutex_);
-  void AskWhetherItLives(const std::string& address) ABSL_LOCKS_EXCLUDED(mutex_);
+  void CheckAttempts() ABSL_LOCKS_EXCLUDED(mutex_);
+  void ProbeLiveness(const std::string& address) ABSL_LOCKS_EXCLUDED(mutex_);
   void Unlink(OpenAttempt* attempt) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void LookAgainAt(OpenAttempt* attempt, MonotonicTime when) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void ScheduleCheck(OpenAttempt* attempt, MonotonicTime when)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   Transport* const transport_;
   const Clock* const clock_;
@@ -78,7 +79,7 @@ class AttemptTimeouts : public std::enable_shared_from_this<AttemptTimeouts> {
   OpenAttempt* last_ ABSL_GUARDED_BY(mutex_) = nullptr;
   // The slow attempts, ordered by the time of their next check.
   std::map<std::pair<MonotonicTime, uint64_t>, OpenAttempt*> slow_ ABSL_GUARDED_BY(mutex_);
-  uint64_t last_look_ ABSL_GUARDED_BY(mutex_) = 0;
+  uint64_t last_check_id_ ABSL_GUARDED_BY(mutex_) = 0;
   // The nodes that have a slow attempt.
   std::map<std::string, Node> nodes_ ABSL_GUARDED_BY(mutex_);
   bool timer_set_ ABSL_GUARDED_BY(mutex_) = false;

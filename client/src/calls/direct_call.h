@@ -59,7 +59,7 @@ class DirectCall final : public std::enable_shared_from_this<DirectCall<Request>
 
   // Returns false if the client is closed.
   [[nodiscard]] bool SendLater(const absl::Status& failure) {
-    return parts_->parking->Park(
+    return parts_->wait_list->Park(
                parts_->clock->Now() + kReconnectPause,
                [self = this->shared_from_this(), failure](const absl::Status& status) {
                  status.ok() ? self->Send() : self->Finish(failure);

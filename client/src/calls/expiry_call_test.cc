@@ -258,7 +258,7 @@ TEST_F(ExpiryCallTest, WhatMakesNoSenseIsNotSent) {
                 "operations[1].condition");
   ExpectInvalid(atomic({.kind = Kind::kGet, .key = "k", .condition = Condition::IfPresent()}),
                 "operations[1].condition");
-  EXPECT_EQ(CheckTerms({.kind = Kind::kGet}, Condition::IfAbsent()), absl::OkStatus());
+  EXPECT_EQ(CheckOperationFields({.kind = Kind::kGet}, Condition::IfAbsent()), absl::OkStatus());
   ExpectInvalid(atomic({.kind = Kind::kDelete, .key = "k", .ttl = seconds(1)}),
                 "operations[1].ttl");
   ExpectInvalid(atomic({.kind = Kind::kCheck,

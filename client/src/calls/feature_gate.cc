@@ -31,57 +31,57 @@ RequiredFeature MarkIf(bool is_novel, kv::v1::RequestHeader* header) {
   return RequiredFeature::kMarked;
 }
 
-RequiredFeature NoveltyOf(const kv::v1::KeyspacePolicy& policy) {
+RequiredFeature RequiredFeatureOf(const kv::v1::KeyspacePolicy& policy) {
   if (policy.has_changes_ms()) {
     return RequiredFeature::kChangesKnob;
   }
   return policy.has_ttl_ms() ? RequiredFeature::kTtlKnob : RequiredFeature::kNone;
 }
 
-bool RefusesNovelty(RequiredFeature novelty, const absl::Status& error) {
+bool RefusesFeature(RequiredFeature feature, const absl::Status& error) {
   const auto detail = DetailOf(error);
   if (!detail) {
     // gRPC's own answer to a call that the node does not have: nothing of the node has seen it.
-    return novelty == RequiredFeature::kTouchCall && absl::IsUnimplemented(error);
+    return feature == RequiredFeature::kTouchCall && absl::IsUnimplemented(error);
   }
   if (detail->outcome() != kv::v1::OUTCOME_NOT_DONE) {
     return false;
   }
   if (detail->reason() == kv::v1::REASON_INVALID_FIELD) {  // of a pipeline, about the kind
-    return novelty == RequiredFeature::kTouchCall && detail->field() == "operations.request";
+    return feature == RequiredFeature::kTouchCall && detail->field() == "operations.request";
   }
   const bool is_knob =
-      novelty == RequiredFeature::kTtlKnob || novelty == RequiredFeature::kChangesKnob;
+      feature == RequiredFeature::kTtlKnob || feature == RequiredFeature::kChangesKnob;
   return detail->reason() == kv::v1::REASON_NOT_AVAILABLE_YET &&
          detail->field() == (is_knob ? "policy" : "header.fence");
 }
 
 }  // namespace
 
-RequiredFeature MarkNovelty(kv::v1::PutRequest* request) {
+RequiredFeature MarkRequiredFeature(kv::v1::PutRequest* request) {
   return MarkIf(request->ttl_ms() > 0 || IsNovel(request->condition()), request->mutable_header());
 }
 
-RequiredFeature MarkNovelty(kv::v1::DeleteRequest* request) {
+RequiredFeature MarkRequiredFeature(kv::v1::DeleteRequest* request) {
   return MarkIf(IsNovel(request->condition()), request->mutable_header());
 }
 
-RequiredFeature MarkNovelty(kv::v1::IncrementRequest* request) {
+RequiredFeature MarkRequiredFeature(kv::v1::IncrementRequest* request) {
   return MarkIf(request->ttl_ms() > 0, request->mutable_header());
 }
 
-RequiredFeature MarkNovelty(kv::v1::TouchRequest* request) {
+RequiredFeature MarkRequiredFeature(kv::v1::TouchRequest* request) {
   MarkIf(true, request->mutable_header());
   return RequiredFeature::kTouchCall;
 }
 
-RequiredFeature MarkNovelty(kv::v1::BatchRequest* request) {
+RequiredFeature MarkRequiredFeature(kv::v1::BatchRequest* request) {
   const auto& operations = request->operations();
   return MarkIf(std::any_of(operations.begin(), operations.end(), IsNovelStep),
                 request->mutable_header());
 }
 
-RequiredFeature MarkNovelty(kv::v1::ScanRequest* request) {
+RequiredFeature MarkRequiredFeature(kv::v1::ScanRequest* request) {
   if (!request->reverse()) {
     return RequiredFeature::kNone;
   }
@@ -89,16 +89,16 @@ RequiredFeature MarkNovelty(kv::v1::ScanRequest* request) {
   return RequiredFeature::kReverse;
 }
 
-RequiredFeature MarkNovelty(kv::v1::CreateKeyspaceRequest* request) {
-  return NoveltyOf(request->policy());
+RequiredFeature MarkRequiredFeature(kv::v1::CreateKeyspaceRequest* request) {
+  return RequiredFeatureOf(request->policy());
 }
 
-RequiredFeature MarkNovelty(kv::v1::AlterKeyspaceRequest* request) {
-  return NoveltyOf(request->policy());
+RequiredFeature MarkRequiredFeature(kv::v1::AlterKeyspaceRequest* request) {
+  return RequiredFeatureOf(request->policy());
 }
 
-absl::Status WithUpgradeAdvice(RequiredFeature novelty, const absl::Status& error) {
-  if (novelty == RequiredFeature::kNone || !RefusesNovelty(novelty, error)) {
+absl::Status WithUpgradeAdvice(RequiredFeature feature, const absl::Status& error) {
+  if (feature == RequiredFeature::kNone || !RefusesFeature(feature, error)) {
     return error;
   }
   kv::v1::ErrorDetail detail;
@@ -107,16 +107,16 @@ absl::Status WithUpgradeAdvice(RequiredFeature novelty, const absl::Status& erro
   detail.set_field("header.fence");
   const char* what = "a request with a ttl, a touch, a check, if_present or if_value";
   uint64_t level = kLevelThatExpires;
-  if (novelty == RequiredFeature::kTouchCall) {
+  if (feature == RequiredFeature::kTouchCall) {
     what = "a touch";
-  } else if (novelty == RequiredFeature::kTtlKnob) {
+  } else if (feature == RequiredFeature::kTtlKnob) {
     detail.set_field("policy.ttl_ms");
     what = "a keyspace's ttl";
-  } else if (novelty == RequiredFeature::kChangesKnob) {
+  } else if (feature == RequiredFeature::kChangesKnob) {
     detail.set_field("policy.changes_ms");
     what = "keeping a keyspace's changes";
     level = kLevelThatWatches;
-  } else if (novelty == RequiredFeature::kReverse) {
+  } else if (feature == RequiredFeature::kReverse) {
     what = "a scan in reverse";
     level = kLevelThatReverses;
   }

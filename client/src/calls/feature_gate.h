@@ -25,22 +25,22 @@ enum class RequiredFeature : uint8_t {
 
 // Marks the request if it needs feature level 12 or more. A ttl of 0 does not: nothing expires
 // below it.
-[[nodiscard]] RequiredFeature MarkNovelty(kv::v1::PutRequest* request);
-[[nodiscard]] RequiredFeature MarkNovelty(kv::v1::DeleteRequest* request);
-[[nodiscard]] RequiredFeature MarkNovelty(kv::v1::IncrementRequest* request);
-[[nodiscard]] RequiredFeature MarkNovelty(kv::v1::TouchRequest* request);
-[[nodiscard]] RequiredFeature MarkNovelty(kv::v1::BatchRequest* request);
-[[nodiscard]] RequiredFeature MarkNovelty(kv::v1::ScanRequest* request);
-[[nodiscard]] RequiredFeature MarkNovelty(kv::v1::CreateKeyspaceRequest* request);
-[[nodiscard]] RequiredFeature MarkNovelty(kv::v1::AlterKeyspaceRequest* request);
+[[nodiscard]] RequiredFeature MarkRequiredFeature(kv::v1::PutRequest* request);
+[[nodiscard]] RequiredFeature MarkRequiredFeature(kv::v1::DeleteRequest* request);
+[[nodiscard]] RequiredFeature MarkRequiredFeature(kv::v1::IncrementRequest* request);
+[[nodiscard]] RequiredFeature MarkRequiredFeature(kv::v1::TouchRequest* request);
+[[nodiscard]] RequiredFeature MarkRequiredFeature(kv::v1::BatchRequest* request);
+[[nodiscard]] RequiredFeature MarkRequiredFeature(kv::v1::ScanRequest* request);
+[[nodiscard]] RequiredFeature MarkRequiredFeature(kv::v1::CreateKeyspaceRequest* request);
+[[nodiscard]] RequiredFeature MarkRequiredFeature(kv::v1::AlterKeyspaceRequest* request);
 template <class Request>
-[[nodiscard]] RequiredFeature MarkNovelty(Request* /*request*/) {
+[[nodiscard]] RequiredFeature MarkRequiredFeature(Request* /*request*/) {
   return RequiredFeature::kNone;
 }
 
 // If `error` is an older node's refusal of this feature, returns NOT_AVAILABLE_YET (not done) with
 // advice to upgrade. Otherwise returns `error`.
-[[nodiscard]] absl::Status WithUpgradeAdvice(RequiredFeature novelty, const absl::Status& error);
+[[nodiscard]] absl::Status WithUpgradeAdvice(RequiredFeature feature, const absl::Status& error);
 
 }  // namespace quorate::client
 

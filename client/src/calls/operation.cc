@@ -165,7 +165,7 @@ Router::Lookup Operation::FindRoute() {
         spec_.request_id.reset();
       }
       if (route_.quorum || MayBeOld()) {
-        parts_->router->PreferNearest(&route_, /*looks_around=*/spec_.read.has_value());
+        parts_->router->PreferNearest(&route_, /*explores=*/spec_.read.has_value());
       }
       return found;
     }
@@ -236,7 +236,7 @@ void Operation::Step() {
 }
 
 bool Operation::SendUnrouted(MonotonicTime now) {
-  const std::optional<Target> endpoint = parts_->router->PickToPassOn(now, &route_);
+  const std::optional<Target> endpoint = parts_->router->PickForwarder(now, &route_);
   if (!endpoint) {
     spec_.unrouted = false;
     return false;
@@ -253,36 +253,37 @@ void Operation::SendTo(const Target& target, MonotonicTime now) {
   open_.target = target;
   open_.sent = now;
   // An attempt that cannot be retried is never abandoned.
-  open_.terms =
+  open_.deadlines =
       spec_.repeatable
-          ? TermsOf({.timeouts = timeouts_,
-                     .bytes = std::max(spec_.bytes, spec_.bytes_together),
-                     .before = parts_->inflight_bytes.load(std::memory_order_relaxed) - spec_.bytes,
-                     .only_here = route_.leader_only},
-                    now)
-          : AttemptTerms();
-  Stamp stamp;
-  stamp.placement_epoch = route_.placement_epoch;
-  stamp.policy_epoch = route_.policy_epoch;
-  stamp.cluster = route_.cluster;
+          ? DeadlinesFor(
+                {.timeouts = timeouts_,
+                 .bytes = std::max(spec_.bytes, spec_.bytes_together),
+                 .before = parts_->inflight_bytes.load(std::memory_order_relaxed) - spec_.bytes,
+                 .only_here = route_.leader_only},
+                now)
+          : AttemptDeadlines();
+  AttemptHeader attempt;
+  attempt.placement_epoch = route_.placement_epoch;
+  attempt.policy_epoch = route_.policy_epoch;
+  attempt.cluster = route_.cluster;
   // AttemptTimeouts may abandon the attempt much earlier.
-  const MonotonicTime deadline = std::min(spec_.deadline, open_.terms.over_at);
+  const MonotonicTime deadline = std::min(spec_.deadline, open_.deadlines.over_at);
   const Duration left = deadline - now;
   const Duration server_time =
       std::min(left > 2 * kAnswerMargin ? left - kAnswerMargin : left, kServerTimeMax);
   const auto milliseconds =
       std::chrono::duration_cast<std::chrono::milliseconds>(server_time).count();
-  stamp.timeout_ms = static_cast<uint32_t>(std::max<int64_t>(milliseconds, 1));
-  stamp.request_id = spec_.request_id;
-  stamp.hash = route_.hash;
-  stamp.mark.number = ++attempts_;
+  attempt.timeout_ms = static_cast<uint32_t>(std::max<int64_t>(milliseconds, 1));
+  attempt.request_id = spec_.request_id;
+  attempt.hash = route_.hash;
+  attempt.mark.number = ++attempts_;
   if (spec_.scope == Scope::kPartition && !route_.quorum) {
     // Take the floor now: the response need only reflect what completed before the request.
-    stamp.mark.floor = parts_->witness->FloorOf(route_.group);
+    attempt.mark.floor = parts_->stale_read_detector->FloorOf(route_.group);
   }
   BeginSending();  // before a late answer can end the operation
-  parts_->patience->Begin(&open_, attempts_);
-  Send(target, stamp, deadline);
+  parts_->attempt_timeouts->Begin(&open_, attempts_);
+  Send(target, attempt, deadline);
   EndSending();
 }
 
@@ -294,7 +295,7 @@ bool Operation::ClaimAnswer(const AttemptMark& mark, const absl::Status& status,
     is_answer = reason != kv::v1::REASON_UNSPECIFIED;
     settles = Decide({.code = status.code(), .reason = reason}).settles_earlier_attempts;
   }
-  if (!parts_->patience->End(&open_, mark.number, is_answer, late_counts && settles)) {
+  if (!parts_->attempt_timeouts->End(&open_, mark.number, is_answer, late_counts && settles)) {
     return false;
   }
   if (mark.number != attempts_) {
@@ -305,7 +306,7 @@ bool Operation::ClaimAnswer(const AttemptMark& mark, const absl::Status& status,
 }
 
 void Operation::NoteReceipt(const Target& target, const kv::v1::ConsistencyReceipt& receipt) {
-  parts_->witness->Note(
+  parts_->stale_read_detector->Note(
       floor_, receipt,
       {.keyspace = &spec_.keyspace, .partition = route_.partition, .address = &target.address});
 }
@@ -402,11 +403,13 @@ void Operation::LearnFrom(const Target& target, const absl::Status& status,
                           const Decision& decision) {
   const Reason reason = PublicReason(status);
   // That one node went to another cluster says nothing of the others.
-  if (ReasonOf(status) != kv::v1::REASON_WRONG_CLUSTER && Weight(reason) >= Weight(told_reason_)) {
-    told_reason_ = reason;
+  if (ReasonOf(status) != kv::v1::REASON_WRONG_CLUSTER &&
+      Weight(reason) >= Weight(failure_reason_)) {
+    failure_reason_ = reason;
     const std::string message =
         fmt::format("node {}: {}", target.address, std::string(status.message()));
-    told_status_ = IsNeverSent(status) ? NeverSent(message) : absl::Status(status.code(), message);
+    failure_status_ =
+        IsNeverSent(status) ? NeverSent(message) : absl::Status(status.code(), message);
   }
   if (!decision.settles_earlier_attempts &&
       MayBeWrongNode(status, target.address, target.node_id)) {
@@ -445,7 +448,7 @@ void Operation::LearnFrom(const Target& target, const absl::Status& status,
 
 void Operation::AwaitRefresh() {
   // Parked before the refresh is asked for, which may answer at once.
-  const uint64_t ticket = parts_->parking->Park(
+  const uint64_t ticket = parts_->wait_list->Park(
       spec_.deadline,
       [self = shared_from_this()](const absl::Status& status) {
         if (status.ok()) {
@@ -453,7 +456,7 @@ void Operation::AwaitRefresh() {
           return;
         }
         if (self->attempts_ == 0) {
-          self->told_status_ = status;
+          self->failure_status_ = status;
         }
         self->keyspace_lookups_ = 0;  // no node has reported the keyspace absent
         const kv::v1::Reason reason = ReasonOf(status);
@@ -471,7 +474,7 @@ void Operation::AwaitRefresh() {
   }
   parts_->refresher->Refresh(spec_.unrouted ? std::string() : spec_.keyspace, spec_.deadline,
                              [parts = parts_, ticket](absl::Status status) {
-                               parts->parking->Wake(ticket, std::move(status));
+                               parts->wait_list->Wake(ticket, std::move(status));
                              });
 }
 
@@ -482,8 +485,8 @@ void Operation::OnKeyspaceUnknown() {
     return;
   }
   if (can_exist && parts_->router->KnownEpoch({spec_.keyspace}) < parts_->router->epoch()) {
-    told_reason_ = Reason::kCannotServe;
-    told_status_ = absl::UnavailableError(
+    failure_reason_ = Reason::kCannotServe;
+    failure_status_ = absl::UnavailableError(
         fmt::format("only nodes answer that are behind the others; they know of no keyspace {}",
                     spec_.keyspace));
     NextRound();
@@ -500,7 +503,7 @@ bool Operation::KnowsCluster() const { return parts_->router->epoch() != 0; }
 void Operation::NextRound() {
   if (uninitialised_only_ && !tried_.empty() && !KnowsCluster()) {
     EndRefused(MakeError(kv::v1::REASON_NOT_INITIALISED, kv::v1::OUTCOME_NOT_DONE,
-                         std::string(told_status_.message())),
+                         std::string(failure_status_.message())),
                false);
     return;
   }
@@ -522,13 +525,13 @@ void Operation::Pause(Duration delay) {
   const MonotonicTime now = parts_->clock->Now();
   const MonotonicTime wake_at = std::min(now + delay, spec_.deadline);
   if (parts_->on_retry && wake_at < spec_.deadline) {
-    parts_->on_retry(
-        {.cause = told_status_.ok() ? absl::UnavailableError("no node answers") : told_status_,
-         .spent = now - began_.value_or(now),
-         .left = spec_.deadline - now});
+    parts_->on_retry({.cause = failure_status_.ok() ? absl::UnavailableError("no node answers")
+                                                    : failure_status_,
+                      .spent = now - began_.value_or(now),
+                      .left = spec_.deadline - now});
   }
   const auto step = [self = shared_from_this()](const absl::Status&) { self->Step(); };
-  if (parts_->parking->Park(wake_at, step) == 0) {
+  if (parts_->wait_list->Park(wake_at, step) == 0) {
     EndCancelled();
   }
 }
@@ -542,15 +545,15 @@ void Operation::EndRefused(const absl::Status& status, bool settles_earlier_atte
 
 void Operation::EndAtDeadline() {
   const char* what = maybe_applied_ ? "it may or may not have been applied" : "nothing was applied";
-  std::string message = told_reason_ == Reason::kUnreachable
+  std::string message = failure_reason_ == Reason::kUnreachable
                             ? std::string("no node answered before the deadline")
                             : fmt::format("the deadline passed after {} attempt{}", attempts_,
                                           attempts_ == 1 ? "" : "s");
   message += fmt::format("; {}", spec_.write ? what : "nothing was read");
-  if (!told_status_.ok()) {
-    message += fmt::format("; {}", std::string(told_status_.message()));
+  if (!failure_status_.ok()) {
+    message += fmt::format("; {}", std::string(failure_status_.message()));
   }
-  End(absl::DeadlineExceededError(message), told_reason_,
+  End(absl::DeadlineExceededError(message), failure_reason_,
       maybe_applied_ ? Outcome::kUnknown : Outcome::kNotDone);
 }
 
@@ -564,7 +567,7 @@ void Operation::End(absl::Status status, Reason reason, Outcome outcome) {
   if (std::exchange(entered_, false)) {
     parts_->Leave(spec_.bytes);
   }
-  Ended ended;
+  OperationResult ended;
   if (const auto detail = DetailOf(status)) {
     ended.current_version = VersionOf(detail->current_version());
     ended.current_value = CurrentValueOf(*detail);

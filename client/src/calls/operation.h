@@ -36,9 +36,9 @@ struct CoreParts {
   std::shared_ptr<Router> router;
   std::shared_ptr<RequestIds> ids;
   std::shared_ptr<Refresher> refresher;
-  std::shared_ptr<AttemptTimeouts> patience;
-  std::shared_ptr<StaleReadDetector> witness;
-  std::shared_ptr<WaitList> parking;
+  std::shared_ptr<AttemptTimeouts> attempt_timeouts;
+  std::shared_ptr<StaleReadDetector> stale_read_detector;
+  std::shared_ptr<WaitList> wait_list;
   std::atomic<bool> closed{false};
   bool short_lived = false;
   std::function<void(const Retry& retry)> on_retry;
@@ -130,7 +130,7 @@ struct AttemptMark {
 };
 
 // The values that go into the request's header before each send.
-struct Stamp {
+struct AttemptHeader {
   uint64_t placement_epoch = 0;
   uint64_t policy_epoch = 0;
   uint64_t cluster = 0;
@@ -140,7 +140,7 @@ struct Stamp {
   AttemptMark mark;
 };
 
-struct Ended {
+struct OperationResult {
   absl::Status status;
   Outcome outcome = Outcome::kDone;
   Reason reason = Reason::kNone;
@@ -154,7 +154,7 @@ struct Ended {
 
 // Fills the fields that all public results share.
 template <class R>
-[[nodiscard]] R ResultOf(const Ended& ended) {
+[[nodiscard]] R ResultOf(const OperationResult& ended) {
   R result;
   result.status = ended.status;
   result.outcome = ended.outcome;
@@ -196,9 +196,9 @@ class Operation : public std::enable_shared_from_this<Operation> {
  protected:
   // Sends one attempt and arranges for OnAttemptEnd with the same target, once its answer is
   // claimed. An earlier attempt's late answer may end the operation meanwhile.
-  virtual void Send(const Target& target, const Stamp& stamp, MonotonicTime deadline) = 0;
+  virtual void Send(const Target& target, const AttemptHeader& attempt, MonotonicTime deadline) = 0;
   // Delivers the result. It is called exactly once.
-  virtual void Finish(Ended ended) = 0;
+  virtual void Finish(OperationResult ended) = 0;
   // Called when an attempt is abandoned without a response.
   virtual void OnCutOff(const Target& target, const absl::Status& status) {
     OnAttemptEnd(target, status);
@@ -274,8 +274,8 @@ class Operation : public std::enable_shared_from_this<Operation> {
   // Some attempt of this write, or the user's earlier call that it repeats, may have been applied.
   bool maybe_applied_ = false;
   // The most informative failure so far, which is reported at the deadline.
-  Reason told_reason_ = Reason::kUnreachable;
-  absl::Status told_status_;
+  Reason failure_reason_ = Reason::kUnreachable;
+  absl::Status failure_status_;
 };
 
 // The public reason of a server's or transport's error.

@@ -5,11 +5,12 @@
 namespace quorate::client {
 
 uint64_t RequestIds::Estimate(MonotonicTime now) const {
-  if (told_us_ == 0) {
+  if (reported_us_ == 0) {
     return 0;
   }
-  const auto passed = std::chrono::duration_cast<std::chrono::microseconds>(now - told_at_).count();
-  return told_us_ + static_cast<uint64_t>(passed > 0 ? passed : 0);
+  const auto passed =
+      std::chrono::duration_cast<std::chrono::microseconds>(now - reported_at_).count();
+  return reported_us_ + static_cast<uint64_t>(passed > 0 ? passed : 0);
 }
 
 RequestId RequestIds::Next(MonotonicTime now, uint64_t count) {
@@ -22,8 +23,8 @@ RequestId RequestIds::Next(MonotonicTime now, uint64_t count) {
 void RequestIds::NoteClusterTime(uint64_t cluster_time_us, MonotonicTime now) {
   MutexLock lock(&mutex_);
   if (cluster_time_us > Estimate(now)) {
-    told_us_ = cluster_time_us;
-    told_at_ = now;
+    reported_us_ = cluster_time_us;
+    reported_at_ = now;
   }
 }
 

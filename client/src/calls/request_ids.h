@@ -29,8 +29,8 @@ class RequestIds {
   Mutex mutex_;
   uint64_t sequence_ ABSL_GUARDED_BY(mutex_) = 0;
   // The reported cluster time (0 if none yet), and the local time of that report.
-  uint64_t told_us_ ABSL_GUARDED_BY(mutex_) = 0;
-  MonotonicTime told_at_ ABSL_GUARDED_BY(mutex_);
+  uint64_t reported_us_ ABSL_GUARDED_BY(mutex_) = 0;
+  MonotonicTime reported_at_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace quorate::client

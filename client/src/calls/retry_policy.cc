@@ -12,9 +12,9 @@ namespace {
 
 constexpr Duration kBackoffFirst = std::chrono::milliseconds(20);
 constexpr int kBackoffDoublings = 3;
-constexpr Duration kPatienceFirst = std::chrono::seconds(1);
-constexpr int kPatienceDoublings = 4;
-constexpr int kPatienceWithOnlyOne = 3;
+constexpr Duration kFirstAttemptTimeout = std::chrono::seconds(1);
+constexpr int kTimeoutDoublingsMax = 4;
+constexpr int kOnlyNodeTimeoutFactor = 3;
 // The rate of a link over which a live node can be heard in time.
 constexpr size_t kBytesPerSecondLeast = size_t{8} << 20;
 // The rate of the slowest link that is worth waiting for.
@@ -158,20 +158,22 @@ Duration PauseAsAdvised(Duration advice, int round, Random& random) {
   return std::max(UniformDuration(random, advice, advice + advice / 2), Backoff(round, random));
 }
 
-AttemptTerms TermsOf(const AttemptNeeds& needs, MonotonicTime now) {
-  const int doublings = std::clamp(needs.timeouts, 0, kPatienceDoublings);
-  const Duration patience =
-      kPatienceFirst * (1 << doublings) + TimeFor(needs.bytes, kBytesPerSecondLeast);
-  AttemptTerms terms{.silent_until = now + patience, .busy_until = now + patience};
+AttemptDeadlines DeadlinesFor(const AttemptNeeds& needs, MonotonicTime now) {
+  const int doublings = std::clamp(needs.timeouts, 0, kTimeoutDoublingsMax);
+  const Duration attempt_timeouts =
+      kFirstAttemptTimeout * (1 << doublings) + TimeFor(needs.bytes, kBytesPerSecondLeast);
+  AttemptDeadlines deadlines{.silent_until = now + attempt_timeouts,
+                             .busy_until = now + attempt_timeouts};
   if (needs.only_here) {
-    terms.busy_until = needs.bytes >= kLargeBytes ? MonotonicTime::max()
-                                                  : now + kPatienceWithOnlyOne * patience +
-                                                        TimeFor(needs.before, kBytesPerSecondSlow);
+    deadlines.busy_until = needs.bytes >= kLargeBytes
+                               ? MonotonicTime::max()
+                               : now + kOnlyNodeTimeoutFactor * attempt_timeouts +
+                                     TimeFor(needs.before, kBytesPerSecondSlow);
   }
-  if (needs.timeouts > 0 && terms.busy_until < MonotonicTime::max()) {
-    terms.over_at = now + 2 * (terms.busy_until - now);
+  if (needs.timeouts > 0 && deadlines.busy_until < MonotonicTime::max()) {
+    deadlines.over_at = now + 2 * (deadlines.busy_until - now);
   }
-  return terms;
+  return deadlines;
 }
 
 }  // namespace quorate::client

@@ -65,7 +65,7 @@ Duration Backoff(int round, Random& random);
 Duration PauseAsAdvised(Duration advice, int round, Random& random);
 
 // When to abandon an unanswered attempt. max() means at the call's deadline.
-struct AttemptTerms {
+struct AttemptDeadlines {
   MonotonicTime silent_until = MonotonicTime::max();  // if the node is silent
   MonotonicTime busy_until = MonotonicTime::max();    // if the node is alive
   // When the node abandons the attempt too. Until then, a late response is accepted.
@@ -87,7 +87,7 @@ struct AttemptNeeds {
 //
 // The node may work on the first attempt until the call's deadline. Later attempts expire after
 // twice a live node's time, or a stuck node would accumulate them.
-AttemptTerms TermsOf(const AttemptNeeds& needs, MonotonicTime now);
+AttemptDeadlines DeadlinesFor(const AttemptNeeds& needs, MonotonicTime now);
 
 // Whether the error suggests that the connection to `address` leads to another node than the one
 // that has this address in the cluster state. `node_id` is that node, where the request was routed

@@ -152,25 +152,26 @@ TEST(RetryPolicyTest, AdvisedPausesAreSpreadAndNeverShorter) {
 TEST(RetryPolicyTest, ASilentNodeHasASecondAndThenTwice) {
   const MonotonicTime now{std::chrono::hours(1)};
   for (const bool only_here : {false, true}) {
-    EXPECT_EQ(TermsOf({.only_here = only_here}, now).silent_until, now + milliseconds(1000));
-    EXPECT_EQ(TermsOf({.timeouts = 1, .only_here = only_here}, now).silent_until,
+    EXPECT_EQ(DeadlinesFor({.only_here = only_here}, now).silent_until, now + milliseconds(1000));
+    EXPECT_EQ(DeadlinesFor({.timeouts = 1, .only_here = only_here}, now).silent_until,
               now + milliseconds(2000));
   }
-  EXPECT_EQ(TermsOf({.bytes = size_t{16} << 20}, now).silent_until, now + milliseconds(3000));
-  EXPECT_EQ(TermsOf({.bytes = size_t{4} << 20}, now).silent_until, now + milliseconds(1500));
-  EXPECT_EQ(TermsOf({.before = size_t{16} << 20, .only_here = true}, now).silent_until,
+  EXPECT_EQ(DeadlinesFor({.bytes = size_t{16} << 20}, now).silent_until, now + milliseconds(3000));
+  EXPECT_EQ(DeadlinesFor({.bytes = size_t{4} << 20}, now).silent_until, now + milliseconds(1500));
+  EXPECT_EQ(DeadlinesFor({.before = size_t{16} << 20, .only_here = true}, now).silent_until,
             now + milliseconds(1000));
 }
 
 TEST(RetryPolicyTest, ANodeThatLivesIsWaitedForWhereNoOtherCouldServe) {
   const MonotonicTime now{std::chrono::hours(1)};
-  EXPECT_EQ(TermsOf({}, now).busy_until, now + milliseconds(1000));
-  EXPECT_EQ(TermsOf({.only_here = true}, now).busy_until, now + milliseconds(3000));
-  EXPECT_EQ(TermsOf({.before = size_t{16} << 20, .only_here = true}, now).busy_until,
+  EXPECT_EQ(DeadlinesFor({}, now).busy_until, now + milliseconds(1000));
+  EXPECT_EQ(DeadlinesFor({.only_here = true}, now).busy_until, now + milliseconds(3000));
+  EXPECT_EQ(DeadlinesFor({.before = size_t{16} << 20, .only_here = true}, now).busy_until,
             now + milliseconds(3000 + 16'000));
-  EXPECT_EQ(TermsOf({.only_here = true}, now).over_at, MonotonicTime::max());
-  EXPECT_EQ(TermsOf({.timeouts = 1, .only_here = true}, now).over_at, now + milliseconds(12'000));
-  EXPECT_EQ(TermsOf({.bytes = size_t{1} << 20, .only_here = true}, now).busy_until,
+  EXPECT_EQ(DeadlinesFor({.only_here = true}, now).over_at, MonotonicTime::max());
+  EXPECT_EQ(DeadlinesFor({.timeouts = 1, .only_here = true}, now).over_at,
+            now + milliseconds(12'000));
+  EXPECT_EQ(DeadlinesFor({.bytes = size_t{1} << 20, .only_here = true}, now).busy_until,
             MonotonicTime::max());
 }
 

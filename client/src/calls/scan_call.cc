@@ -12,7 +12,7 @@
 namespace quorate::client {
 namespace {
 
-ScanPage PageOf(const Ended& ended, kv::v1::ScanResponse response) {
+ScanPage PageOf(const OperationResult& ended, kv::v1::ScanResponse response) {
   auto page = ResultOf<ScanPage>(ended);
   if (page.ok()) {
     page.entries.reserve(static_cast<size_t>(response.entries_size()));
@@ -50,10 +50,11 @@ class ScanCall : public std::enable_shared_from_this<ScanCall> {
         handler_(std::move(handler)) {}
 
   void Next() {
-    StartCall(parts_, spec_, request_,
-              [self = shared_from_this()](const Ended& ended, kv::v1::ScanResponse response) {
-                self->OnPage(PageOf(ended, std::move(response)));
-              });
+    StartCall(
+        parts_, spec_, request_,
+        [self = shared_from_this()](const OperationResult& ended, kv::v1::ScanResponse response) {
+          self->OnPage(PageOf(ended, std::move(response)));
+        });
   }
 
  private:

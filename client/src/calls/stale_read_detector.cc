@@ -43,8 +43,8 @@ std::string BreachText(const Breach& breach) {
 
 ObservedAnswer StaleReadDetector::FloorOf(uint64_t group) const {
   MutexLock lock(&mutex_);
-  const auto found = shown_.find(group);
-  return found == shown_.end() ? ObservedAnswer() : found->second;
+  const auto found = observed_.find(group);
+  return found == observed_.end() ? ObservedAnswer() : found->second;
 }
 
 void StaleReadDetector::Note(const ObservedAnswer& floor, const kv::v1::ConsistencyReceipt& receipt,
@@ -61,12 +61,12 @@ void StaleReadDetector::Note(const ObservedAnswer& floor, const kv::v1::Consiste
   {
     MutexLock lock(&mutex_);
     is_unsure = suspected_.has_value();
-    const auto [known, is_new] = shown_.try_emplace(now.group, now);
+    const auto [known, is_new] = observed_.try_emplace(now.group, now);
     if (!is_new && IsNewer(now, known->second)) {
       known->second = now;
     }
-    if (shown_.size() > kGroupsMax) {
-      shown_.erase(shown_.begin());
+    if (observed_.size() > kGroupsMax) {
+      observed_.erase(observed_.begin());
     }
   }
   if (receipt.linearizable() && floor.group == now.group && floor.era == now.era &&
@@ -77,7 +77,7 @@ void StaleReadDetector::Note(const ObservedAnswer& floor, const kv::v1::Consiste
              .later = ReceiptOf(receipt)},
             *place.address);
   } else if (is_unsure) {
-    AskWhichClusterItIs();
+    RequestClusterId();
   }
 }
 
@@ -93,10 +93,10 @@ void StaleReadDetector::Suspect(Breach breach, const std::string& address) {
     suspect_ = address;
     ask_again_at_ = MonotonicTime::min();
   }
-  AskWhichClusterItIs();
+  RequestClusterId();
 }
 
-void StaleReadDetector::AskWhichClusterItIs() {
+void StaleReadDetector::RequestClusterId() {
   const MonotonicTime now = clock_->Now();
   std::string address;
   {
@@ -124,15 +124,15 @@ void StaleReadDetector::OnClusterKnown(const std::string& cluster_id) {
     MutexLock lock(&mutex_);
     breach = std::exchange(suspected_, std::nullopt);
     if (is_another) {
-      shown_.clear();
+      observed_.clear();
     }
   }
   if (is_another || !breach) {
     return;
   }
   breaches_.fetch_add(breach->count, std::memory_order_relaxed);
-  if (tell_) {
-    tell_(*breach);
+  if (on_breach_) {
+    on_breach_(*breach);
   }
 }
 

@@ -38,12 +38,15 @@ struct ObservedAnswer {
 // Each client has one, kept alive by its requests. Thread-safe.
 class StaleReadDetector : public std::enable_shared_from_this<StaleReadDetector> {
  public:
-  using Tell = std::function<void(const Breach& breach)>;
+  using BreachHandler = std::function<void(const Breach& breach)>;
 
   // The pointers must outlive the transport's last response. The callback may be empty.
   StaleReadDetector(Transport* transport, const Clock* clock, std::shared_ptr<Router> router,
-                    Tell tell)
-      : transport_(transport), clock_(clock), router_(std::move(router)), tell_(std::move(tell)) {}
+                    BreachHandler on_breach)
+      : transport_(transport),
+        clock_(clock),
+        router_(std::move(router)),
+        on_breach_(std::move(on_breach)) {}
 
   // Returns the position that the response to a request sent now must reach.
   [[nodiscard]] ObservedAnswer FloorOf(uint64_t group) const ABSL_LOCKS_EXCLUDED(mutex_);
@@ -62,17 +65,17 @@ class StaleReadDetector : public std::enable_shared_from_this<StaleReadDetector>
 
  private:
   void Suspect(Breach breach, const std::string& address) ABSL_LOCKS_EXCLUDED(mutex_);
-  void AskWhichClusterItIs() ABSL_LOCKS_EXCLUDED(mutex_);
+  void RequestClusterId() ABSL_LOCKS_EXCLUDED(mutex_);
   // `cluster_id` is empty if the node did not report one.
   void OnClusterKnown(const std::string& cluster_id) ABSL_LOCKS_EXCLUDED(mutex_);
 
   Transport* const transport_;
   const Clock* const clock_;
   const std::shared_ptr<Router> router_;
-  const Tell tell_;
+  const BreachHandler on_breach_;
 
   mutable Mutex mutex_;
-  std::map<uint64_t /*group*/, ObservedAnswer> shown_ ABSL_GUARDED_BY(mutex_);
+  std::map<uint64_t /*group*/, ObservedAnswer> observed_ ABSL_GUARDED_BY(mutex_);
   // The first unreported violation, and the address of the node that must confirm its cluster.
   std::optional<Breach> suspected_ ABSL_GUARDED_BY(mutex_);
   std::string suspect_ ABSL_GUARDED_BY(mutex_);

@@ -49,33 +49,34 @@ std::string WrongWithCondition(BatchOperation::Kind kind, const Condition& condi
 
 }  // namespace
 
-absl::Status CheckTerms(const OperationTerms& terms, const Condition& condition) {
-  const auto field = [&terms](const char* name) {
-    return terms.position ? fmt::format("operations[{}].{}", *terms.position, name)
-                          : std::string(name);
+absl::Status CheckOperationFields(const OperationFields& fields, const Condition& condition) {
+  const auto field = [&fields](const char* name) {
+    return fields.position ? fmt::format("operations[{}].{}", *fields.position, name)
+                           : std::string(name);
   };
-  if (terms.value_bytes > kValueBytesMax) {
+  if (fields.value_bytes > kValueBytesMax) {
     return InvalidField(field("value"), fmt::format("has {} bytes; no keyspace takes more than {}",
-                                                    terms.value_bytes, kValueBytesMax));
+                                                    fields.value_bytes, kValueBytesMax));
   }
   // Else gRPC might not carry it, and says so in a way that leaves the outcome open.
-  if (const size_t bytes = terms.value_bytes + ConditionBytes(condition); bytes > kValueBytesMax) {
+  if (const size_t bytes = fields.value_bytes + ConditionBytes(condition); bytes > kValueBytesMax) {
     return InvalidField(field("condition.if_value"),
                         fmt::format("has, together with the value written, {} bytes; at most {} "
                                     "fit: use if_version",
                                     bytes, kValueBytesMax));
   }
-  if (const std::string wrong = WrongWithCondition(terms.kind, condition); !wrong.empty()) {
+  if (const std::string wrong = WrongWithCondition(fields.kind, condition); !wrong.empty()) {
     return InvalidField(field("condition"), wrong);
   }
-  if (!terms.ttl) {
+  if (!fields.ttl) {
     return absl::OkStatus();
   }
-  if (terms.kind != BatchOperation::Kind::kPut && terms.kind != BatchOperation::Kind::kIncrement &&
-      terms.kind != BatchOperation::Kind::kTouch) {
+  if (fields.kind != BatchOperation::Kind::kPut &&
+      fields.kind != BatchOperation::Kind::kIncrement &&
+      fields.kind != BatchOperation::Kind::kTouch) {
     return InvalidField(field("ttl"), "is for puts, increments and touches");
   }
-  return CheckTtlBounds(field("ttl"), terms.ttl);
+  return CheckTtlBounds(field("ttl"), fields.ttl);
 }
 
 absl::Status CheckTtlBounds(const std::string& field,

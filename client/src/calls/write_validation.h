@@ -15,7 +15,7 @@
 namespace quorate::client {
 
 // Describes a single call, or one operation of a batch.
-struct OperationTerms {
+struct OperationFields {
   BatchOperation::Kind kind = BatchOperation::Kind::kPut;
   size_t value_bytes = 0;
   std::optional<std::chrono::milliseconds> ttl{};
@@ -23,7 +23,8 @@ struct OperationTerms {
 };
 
 // Returns INVALID_FIELD if the combination is meaningless or too large for any request.
-[[nodiscard]] absl::Status CheckTerms(const OperationTerms& terms, const Condition& condition);
+[[nodiscard]] absl::Status CheckOperationFields(const OperationFields& fields,
+                                                const Condition& condition);
 [[nodiscard]] absl::Status CheckTtlBounds(const std::string& field,
                                           std::optional<std::chrono::milliseconds> ttl);
 // Checks the policy's `ttl` and `changes`.

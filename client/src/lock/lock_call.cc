@@ -105,12 +105,12 @@ void LockCall::OnKeyspace(const Result& found) {
         fmt::format("locks need replication = raft, and keyspace {} has quorum", spec_.keyspace))));
     return;
   }
-  Look();
+  CheckQueue();
 }
 
 // Read the queue before the first try too. Otherwise a client that releases and reacquires would
 // always beat the woken waiter.
-void LockCall::Look() { queue_prefix_.empty() ? Try() : ReadQueue("", Queue()); }
+void LockCall::CheckQueue() { queue_prefix_.empty() ? Try() : ReadQueue("", Queue()); }
 
 void LockCall::ReadQueue(const std::string& page_token, Queue queue) {
   loop_->core().Scan(
@@ -141,7 +141,7 @@ void LockCall::OnQueue(const ScanPage& page, Queue queue) {
     ReadQueue(page.next_page_token, std::move(queue));
   } else if (place_ != nullptr && !queue.has_place) {
     LeavePlace();
-    Look();
+    CheckQueue();
   } else if (queue.before) {
     OnBlocked(queue.before->key);
   } else {
@@ -179,7 +179,7 @@ void LockCall::OnBlocked(const std::string& key) {
                 key == spec_.name ? "another holds the lock" : "others wait for the lock"));
   if (!Wanted()) {
     GiveUp();
-  } else if (spec_.on_wait && !std::exchange(told_wait_, true)) {
+  } else if (spec_.on_wait && !std::exchange(reported_wait_, true)) {
     ReadHolder([self = shared_from_this(), key](const std::string& holder) {
       self->spec_.on_wait(self->outcome_, holder);
       self->OnBlocked(key);
@@ -207,7 +207,7 @@ void LockCall::TakePlace() {
                    [self, weak = std::weak_ptr(place)](Result taken) {
                      if (taken.ok()) {
                        self->place_ = weak.lock();
-                       self->Look();
+                       self->CheckQueue();
                      } else {
                        taken.outcome = Outcome::kNotDone;  // as to the lock
                        self->OnFailure(taken);
@@ -229,7 +229,7 @@ void LockCall::LeavePlace() {
 
 void LockCall::OnFailure(const Result& failed) {
   outcome_ = failed;
-  LockFailureMayPass(failed) && WaitsOut(failed) ? Pause() : GiveUp();
+  IsTransientLockFailure(failed) && WaitsOut(failed) ? Pause() : GiveUp();
 }
 
 void LockCall::ReadWatch(bool present) {
@@ -274,7 +274,7 @@ void LockCall::Wake() {
   ++waits_ended_;
   loop_->Cancel(pause_timer_);
   EndWatch();
-  Wanted() ? Look() : GiveUp();
+  Wanted() ? CheckQueue() : GiveUp();
 }
 
 void LockCall::EndWatch() {
@@ -289,7 +289,7 @@ bool LockCall::Wanted() const {
 
 bool LockCall::WaitsOut(const Result& failed) {
   const bool wanted = Wanted();
-  if (wanted && spec_.on_wait && !std::exchange(told_wait_, true)) {
+  if (wanted && spec_.on_wait && !std::exchange(reported_wait_, true)) {
     spec_.on_wait(failed, "");
   }
   return wanted;
@@ -314,14 +314,14 @@ void LockCall::GiveUp() {
   // Wait for the removal, or a program that exits now would leave an entry that blocks others.
   if (const auto place = std::exchange(place_, nullptr)) {
     place->Release([self = shared_from_this()](const Result& left) {
-      left.ok() ? self->TellHolder() : self->Finish(nullptr, "");
+      left.ok() ? self->ReportHolder() : self->Finish(nullptr, "");
     });
   } else {
-    TellHolder();
+    ReportHolder();
   }
 }
 
-void LockCall::TellHolder() {
+void LockCall::ReportHolder() {
   if (outcome_.reason != Reason::kConditionFalse) {
     Finish(nullptr, "");
     return;

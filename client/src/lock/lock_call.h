@@ -63,7 +63,7 @@ class LockCall : public std::enable_shared_from_this<LockCall> {
 
   void Begin();
   void OnKeyspace(const Result& found);
-  void Look();
+  void CheckQueue();
   void ReadQueue(const std::string& page_token, Queue queue);
   void OnQueue(const ScanPage& page, Queue queue);
   void Try();
@@ -84,7 +84,7 @@ class LockCall : public std::enable_shared_from_this<LockCall> {
   [[nodiscard]] bool WaitsOut(const Result& failed);
   void ReadHolder(std::function<void(const std::string& holder)> done);
   void GiveUp();
-  void TellHolder();
+  void ReportHolder();
   void Finish(std::shared_ptr<LockKey> key, std::string holder);
 
   const std::shared_ptr<LockLoop> loop_;
@@ -100,7 +100,7 @@ class LockCall : public std::enable_shared_from_this<LockCall> {
   // The result to report if the call ends now.
   Result outcome_;
   int failures_ = 0;
-  bool told_wait_ = false;
+  bool reported_wait_ = false;
   // True while a watch or a pause is pending. Events of an earlier wait are dropped.
   bool waiting_ = false;
   uint64_t waits_ended_ = 0;

@@ -26,7 +26,7 @@ Result TakenTooLate(Outcome outcome) {
 
 }  // namespace
 
-bool LockFailureMayPass(const Result& failed) {
+bool IsTransientLockFailure(const Result& failed) {
   switch (failed.reason) {
     case Reason::kUnreachable:
     case Reason::kDeadline:
@@ -61,10 +61,10 @@ void LockKey::OnPut(const WriteResult& put) {
     taker_.done ? OnTaken(put_sent_) : Remove(nullptr);
     return;
   }
-  const bool repeats = put.outcome == Outcome::kUnknown && LockFailureMayPass(put) &&
+  const bool repeats = put.outcome == Outcome::kUnknown && IsTransientLockFailure(put) &&
                        put.reason != Reason::kRequestIdExpired;
   if (taker_.done && (!repeats || !taker_.wanted(put))) {
-    Tell(put);
+    Report(put);
   }
   // Reuse the request id, or a new put would mistake the first one's key for another client's.
   if (repeats && (taker_.done || ++unwanted_repeats_ <= kUnwantedRepeatsMax)) {
@@ -85,14 +85,14 @@ void LockKey::OnTaken(MonotonicTime sent) {
   }
   failures_ = 0;
   SetTimers(sent);
-  Tell({});
+  Report({});
 }
 
 void LockKey::Confirm() {
   const auto self = shared_from_this();
   if (++confirmations_ > kConfirmationsMax) {
     Remove([self](const Result& removed) {
-      self->Tell(TakenTooLate(removed.ok() ? Outcome::kNotDone : Outcome::kUnknown));
+      self->Report(TakenTooLate(removed.ok() ? Outcome::kNotDone : Outcome::kUnknown));
     });
     return;
   }
@@ -102,14 +102,14 @@ void LockKey::Confirm() {
       return;
     }
     self->gone_ = touched.reason == Reason::kConditionFalse;
-    if (self->gone_ || !LockFailureMayPass(touched) || !self->taker_.wanted(touched)) {
+    if (self->gone_ || !IsTransientLockFailure(touched) || !self->taker_.wanted(touched)) {
       self->confirmations_ = kConfirmationsMax;
     }
     self->Confirm();
   });
 }
 
-void LockKey::Tell(const Result& result) {
+void LockKey::Report(const Result& result) {
   taker_.wanted = nullptr;
   if (!result.ok()) {
     taker_.on_lost = nullptr;

@@ -19,7 +19,7 @@
 namespace quorate::client {
 
 // Returns whether the failure is transient.
-[[nodiscard]] bool LockFailureMayPass(const Result& failed);
+[[nodiscard]] bool IsTransientLockFailure(const Result& failed);
 
 // A put-if-absent acquires the key. Touches renew it and a delete releases it, both conditional on
 // that put's version. It counts as held for its ttl, minus clock drift, from the *start* of the
@@ -65,7 +65,7 @@ class LockKey : public std::enable_shared_from_this<LockKey> {
   // Called when this client is known to have held the key at some time after `sent`.
   void OnTaken(MonotonicTime sent);
   void Confirm();
-  void Tell(const Result& result);
+  void Report(const Result& result);
 
   void Touch(Duration timeout, Handler<WriteResult> done);
   [[nodiscard]] MonotonicTime EndFor(MonotonicTime sent) const;

@@ -6,7 +6,7 @@ uint64_t LockLoop::At(MonotonicTime when, Task step) {
   // Shared, since what cannot be parked is dropped.
   const auto shared = std::make_shared<Task>(std::move(step));
   const uint64_t ticket =
-      parts_->parking->Park(when, [self = shared_from_this(), shared](const absl::Status& woken) {
+      parts_->wait_list->Park(when, [self = shared_from_this(), shared](const absl::Status& woken) {
         if (!absl::IsAborted(woken)) {
           self->Run(std::move(*shared));
         }
@@ -17,7 +17,7 @@ uint64_t LockLoop::At(MonotonicTime when, Task step) {
   return ticket;
 }
 
-void LockLoop::Cancel(uint64_t ticket) { parts_->parking->Wake(ticket, absl::AbortedError("")); }
+void LockLoop::Cancel(uint64_t ticket) { parts_->wait_list->Wake(ticket, absl::AbortedError("")); }
 
 bool LockLoop::IsCurrent() const {
   MutexLock lock(&mutex_);

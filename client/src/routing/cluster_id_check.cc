@@ -36,25 +36,25 @@ struct Roll {
 
 }  // namespace
 
-void AskForOneCluster(Transport* transport, const ClusterIdCheck& question,
+void CheckSameCluster(Transport* transport, const ClusterIdCheck& query,
                       absl::AnyInvocable<void(absl::Status)> done) {
-  if (question.endpoints.empty()) {
+  if (query.endpoints.empty()) {
     done(absl::OkStatus());
     return;
   }
   auto roll = std::make_shared<Roll>();
   {
     MutexLock lock(&roll->mutex);
-    roll->left = question.endpoints.size();
+    roll->left = query.endpoints.size();
     roll->done = std::move(done);
   }
   kv::v1::GetClusterStateRequest request;
   request.set_known_epoch(std::numeric_limits<uint64_t>::max());  // the id is enough
   request.set_named_only(true);
-  for (const std::string& endpoint : question.endpoints) {
+  for (const std::string& endpoint : query.endpoints) {
     transport->Call(
-        endpoint, request, question.until,
-        [roll, endpoint, cluster_id = question.cluster_id](
+        endpoint, request, query.until,
+        [roll, endpoint, cluster_id = query.cluster_id](
             const absl::StatusOr<kv::v1::GetClusterStateResponse>& answer) {
           roll->Note(!answer.ok() || answer->cluster_id() == cluster_id
                          ? absl::OkStatus()

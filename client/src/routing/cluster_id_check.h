@@ -25,7 +25,7 @@ struct ClusterIdCheck {
 
 // `done` runs once, on any thread. A WRONG_CLUSTER error names the first mismatched endpoint and
 // both clusters.
-void AskForOneCluster(Transport* transport, const ClusterIdCheck& question,
+void CheckSameCluster(Transport* transport, const ClusterIdCheck& query,
                       absl::AnyInvocable<void(absl::Status)> done);
 
 }  // namespace quorate::client

@@ -97,7 +97,7 @@ void KnownKeyspaces::Add(const kv::v1::Keyspace& keyspace, uint64_t as_of) {
 void KnownKeyspaces::ForgetOlder(uint64_t epoch) {
   std::erase_if(entries_, [epoch](const auto& entry) { return entry.second.as_of < epoch; });
   complete_as_of_ = 0;  // forgotten is not absent
-  forget_at_ = std::max(kKeptLeast, 2 * entries_.size());
+  forget_at_ = std::max(kEvictionSizeMin, 2 * entries_.size());
 }
 
 void KnownKeyspaces::Remove(const std::string& name, uint64_t as_of) {

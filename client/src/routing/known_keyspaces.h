@@ -69,7 +69,7 @@ class KnownKeyspaces {
 
  private:
   // Eviction starts at this size. The client never learns that an unused keyspace was dropped.
-  static constexpr size_t kKeptLeast = 4000;
+  static constexpr size_t kEvictionSizeMin = 4000;
 
   // If the cache is large, evicts entries older than `epoch`. They are fetched again on use.
   void ForgetOlder(uint64_t epoch);
@@ -80,7 +80,7 @@ class KnownKeyspaces {
   // The number of negative entries added since they were last evicted.
   size_t absent_ = 0;
   // The size that triggers the next eviction.
-  size_t forget_at_ = kKeptLeast;
+  size_t forget_at_ = kEvictionSizeMin;
 };
 
 }  // namespace quorate::client

@@ -135,31 +135,30 @@ MonotonicTime Refresher::DeadlineAfter(MonotonicTime now) {
   return earliest;
 }
 
-void Refresher::Take(kv::v1::GetClusterStateResponse answer, Question question, Waiter done) {
+void Refresher::Take(kv::v1::GetClusterStateResponse answer, Query query, Waiter done) {
   const MonotonicTime now = clock_->Now();
-  const Duration patience =
-      std::clamp(kOthersFactor * question.took, kOthersTimeoutMin, kAskTimeout);
+  const Duration attempt_timeouts =
+      std::clamp(kOthersFactor * query.took, kOthersTimeoutMin, kAskTimeout);
   // Use at most half of the callers' time, and leave the rest for their own requests.
   ClusterIdCheck others{.cluster_id = answer.cluster_id(),
-                        .until = now + std::min(patience, (question.deadline - now) / 2)};
+                        .until = now + std::min(attempt_timeouts, (query.deadline - now) / 2)};
   if (router_->epoch() == 0) {
     others.endpoints = router_->EndpointsOutside(answer, now);
-    std::erase(others.endpoints, question.answered_by);
+    std::erase(others.endpoints, query.answered_by);
   }
-  AskForOneCluster(
-      transport_, others,
-      [self = shared_from_this(), answer = std::move(answer),
-       keyspaces = std::move(question.keyspaces), from = std::move(question.answered_by), now,
-       done = std::move(done)](absl::Status status) mutable {
-        if (status.ok()) {
-          status = self->router_->Install(answer, keyspaces);
-        }
-        if (status.ok()) {
-          self->router_->NoteStateFrom(from);
-          self->ids_->NoteClusterTime(answer.cluster_time_us(), now);
-        }
-        done(std::move(status));
-      });
+  CheckSameCluster(transport_, others,
+                   [self = shared_from_this(), answer = std::move(answer),
+                    keyspaces = std::move(query.keyspaces), from = std::move(query.answered_by),
+                    now, done = std::move(done)](absl::Status status) mutable {
+                     if (status.ok()) {
+                       status = self->router_->Install(answer, keyspaces);
+                     }
+                     if (status.ok()) {
+                       self->router_->NoteStateFrom(from);
+                       self->ids_->NoteClusterTime(answer.cluster_time_us(), now);
+                     }
+                     done(std::move(status));
+                   });
 }
 
 void Refresher::OnFailure(std::shared_ptr<Progress> progress, const Target& target,

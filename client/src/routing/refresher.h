@@ -45,7 +45,7 @@ class Refresher : public std::enable_shared_from_this<Refresher> {
   // `deadline`.
   void Refresh(const std::string& keyspace, MonotonicTime deadline, Waiter waiter);
 
-  struct Question {
+  struct Query {
     KeyspaceNames keyspaces{};
     // The request's round-trip time.
     Duration took{};
@@ -55,7 +55,7 @@ class Refresher : public std::enable_shared_from_this<Refresher> {
     std::string answered_by{};
   };
   // Installs a response in the router. It can fail with WRONG_CLUSTER.
-  void Take(kv::v1::GetClusterStateResponse answer, Question question, Waiter done);
+  void Take(kv::v1::GetClusterStateResponse answer, Query query, Waiter done);
   // Refuses later refreshes, and ends waiting for the one under way (kCancelled).
   void Close();
 

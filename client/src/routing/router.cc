@@ -20,7 +20,7 @@ constexpr int kSuspicionFactorMax = 2;
 // In a sloppy keyspace, a round tries this many nodes beyond the number of owners.
 constexpr size_t kOthersMax = 3;
 // One in this many replica reads goes to the second nearest node.
-constexpr uint64_t kReadsPerLookAround = 32;
+constexpr uint64_t kReadsPerExploration = 32;
 // What a new round trip weighs against the earlier ones.
 constexpr int kRoundTripsSmoothed = 8;
 // From this feature level on, nodes forward unrouted requests that they cannot serve.
@@ -229,9 +229,9 @@ std::optional<Target> Router::PickAny(const Tried& tried, MonotonicTime now, uin
   return suspect;
 }
 
-std::optional<Target> Router::PickToPassOn(MonotonicTime now, Route* route) const {
+std::optional<Target> Router::PickForwarder(MonotonicTime now, Route* route) const {
   MutexLock lock(&mutex_);
-  if (!passes_on_ || state_from_.empty() || Doubtful(state_from_, now)) {
+  if (!nodes_forward_ || state_from_.empty() || Doubtful(state_from_, now)) {
     return std::nullopt;
   }
   route->cluster = cluster_;
@@ -259,7 +259,7 @@ absl::Status Router::Install(const kv::v1::GetClusterStateResponse& state,
     cluster_id_ = state.cluster_id();
     cluster_ = ClusterNumber(cluster_id_);
     epoch_ = state.epoch();
-    passes_on_ = AnyNodeServes(state);
+    nodes_forward_ = AnyNodeServes(state);
     addresses_.clear();
     undrained_.clear();
     for (const auto& node : state.nodes()) {
@@ -337,13 +337,13 @@ void Router::NotePlacement(const std::string& keyspace,
   keyspaces_.NotePlacement(keyspace, placement);
 }
 
-void Router::PreferNearest(Route* route, bool looks_around) {
+void Router::PreferNearest(Route* route, bool explores) {
   route->leader_only = false;
   route->nearest = true;
   MutexLock lock(&mutex_);
   // Unmeasured nodes come first, in endpoint order, since users often list the nearest first.
   // Untimed requests try them last, in placement order, which spreads clients.
-  const Duration unmeasured = looks_around ? Duration::zero() : Duration::max();
+  const Duration unmeasured = explores ? Duration::zero() : Duration::max();
   std::vector<std::tuple<Duration, size_t, size_t, uint64_t>> order;
   for (const uint64_t node_id : route->nodes) {
     const auto measured = round_trips_.find(node_id);
@@ -352,16 +352,16 @@ void Router::PreferNearest(Route* route, bool looks_around) {
                            ? endpoints_.end()
                            : std::find(endpoints_.begin(), endpoints_.end(), *address);
     order.emplace_back(measured == round_trips_.end() ? unmeasured : measured->second,
-                       looks_around ? named - endpoints_.begin() : 0, order.size(), node_id);
+                       explores ? named - endpoints_.begin() : 0, order.size(), node_id);
   }
   std::sort(order.begin(), order.end());
   for (size_t i = 0; i < order.size(); ++i) {
     route->nodes[i] = std::get<3>(order[i]);
   }
-  if (looks_around && ++near_reads_ % kReadsPerLookAround == 0 && route->nodes.size() > 1) {
+  if (explores && ++near_reads_ % kReadsPerExploration == 0 && route->nodes.size() > 1) {
     std::rotate(
         route->nodes.begin(),
-        route->nodes.begin() + static_cast<ptrdiff_t>(1 + near_reads_ / kReadsPerLookAround %
+        route->nodes.begin() + static_cast<ptrdiff_t>(1 + near_reads_ / kReadsPerExploration %
                                                               (route->nodes.size() - 1)),
         route->nodes.end());
   }

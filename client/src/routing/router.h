@@ -90,7 +90,7 @@ class Router {
                                               uint64_t turn) const;
   // Returns a node to forward an unrouted request: the one that last sent the state, and so is
   // alive. Returns nullopt if it has been silent since, or if some nodes are too old to forward.
-  [[nodiscard]] std::optional<Target> PickToPassOn(MonotonicTime now, Route* route) const;
+  [[nodiscard]] std::optional<Target> PickForwarder(MonotonicTime now, Route* route) const;
   void NoteStateFrom(const std::string& address);
 
   // Merges the response to a request for `asked`: whatever is newer than the cache, and always its
@@ -118,7 +118,7 @@ class Router {
   // Orders the replicas by recent round-trip time. Set `explores` if this request will be timed:
   // unmeasured nodes then come first, and occasionally the second nearest, since distances change.
   // Other requests go to the nearest known node.
-  void PreferNearest(Route* route, bool looks_around);
+  void PreferNearest(Route* route, bool explores);
   void NoteRoundTrip(uint64_t node_id, Duration took);
 
   // Records a leader hint from the node at `by`. If that node had reported no leader since the
@@ -163,7 +163,7 @@ class Router {
   uint64_t epoch_ ABSL_GUARDED_BY(mutex_) = 0;
   std::map<uint64_t, std::string> addresses_ ABSL_GUARDED_BY(mutex_);
   std::vector<uint64_t> undrained_ ABSL_GUARDED_BY(mutex_);
-  bool passes_on_ ABSL_GUARDED_BY(mutex_) = false;  // all nodes forward unrouted requests
+  bool nodes_forward_ ABSL_GUARDED_BY(mutex_) = false;  // all nodes forward unrouted requests
   std::string state_from_ ABSL_GUARDED_BY(mutex_);
   KnownKeyspaces keyspaces_ ABSL_GUARDED_BY(mutex_);
   std::map<uint64_t, uint64_t> leaders_ ABSL_GUARDED_BY(mutex_);

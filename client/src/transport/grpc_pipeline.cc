@@ -112,7 +112,7 @@ bool GrpcPipeline::IsOpen() {
 
 void GrpcPipeline::OpenStream(TokenFile::Header token) {
   state_ = State::kOpening;
-  said_all_given_ = false;
+  writes_done_sent_ = false;
   stream_ = std::make_unique<Stream>();
   if (token != nullptr) {
     stream_->context.AddMetadata("authorization", *token);
@@ -245,7 +245,7 @@ std::optional<GrpcPipeline::Open> GrpcPipeline::TakeOpen(uint64_t id) {
 void GrpcPipeline::WriteGathered() {
   MutexLock lock(&mutex_);
   write_planned_ = false;
-  if (writing_ || !reading_ || state_ == State::kOpening || said_all_given_) {
+  if (writing_ || !reading_ || state_ == State::kOpening || writes_done_sent_) {
     return;
   }
   kv::v1::PipelineRequest& message = stream_->outgoing;
@@ -265,9 +265,9 @@ void GrpcPipeline::WriteGathered() {
     Expect();
     stream_->calls->Write(message, &written_);
   } else if (state_ == State::kEnding) {
-    said_all_given_ = writing_ = true;
+    writes_done_sent_ = writing_ = true;
     Expect();
-    stream_->calls->WritesDone(&said_all_);
+    stream_->calls->WritesDone(&writes_done_);
   }
 }
 
@@ -291,7 +291,7 @@ void GrpcPipeline::OnWritten(bool ok) {
   WriteGathered();
 }
 
-void GrpcPipeline::OnSaidAll(bool /*ok*/) {
+void GrpcPipeline::OnWritesDone(bool /*ok*/) {
   MutexLock lock(&mutex_);
   writing_ = false;
   if (!reading_) {

@@ -87,7 +87,7 @@ class GrpcPipeline final : public std::enable_shared_from_this<GrpcPipeline> {
   void OnStarted(bool ok);
   void OnRead(bool ok);
   void OnWritten(bool ok);
-  void OnSaidAll(bool ok);
+  void OnWritesDone(bool ok);
   void OnFinished(bool ok);
   void OnAlarm(bool ok);
 
@@ -107,7 +107,7 @@ class GrpcPipeline final : public std::enable_shared_from_this<GrpcPipeline> {
   Event started_{this, &GrpcPipeline::OnStarted};
   Event read_{this, &GrpcPipeline::OnRead};
   Event written_{this, &GrpcPipeline::OnWritten};
-  Event said_all_{this, &GrpcPipeline::OnSaidAll};
+  Event writes_done_{this, &GrpcPipeline::OnWritesDone};
   Event finished_{this, &GrpcPipeline::OnFinished};
   Event alarm_event_{this, &GrpcPipeline::OnAlarm};
 
@@ -125,7 +125,7 @@ class GrpcPipeline final : public std::enable_shared_from_this<GrpcPipeline> {
   bool reading_ ABSL_GUARDED_BY(mutex_) = false;
   bool writing_ ABSL_GUARDED_BY(mutex_) = false;
   bool write_planned_ ABSL_GUARDED_BY(mutex_) = false;  // at the end of a burst
-  bool said_all_given_ ABSL_GUARDED_BY(mutex_) = false;
+  bool writes_done_sent_ ABSL_GUARDED_BY(mutex_) = false;
 
   uint64_t last_id_ ABSL_GUARDED_BY(mutex_) = 0;
   std::deque<kv::v1::PipelineOperation> waiting_ ABSL_GUARDED_BY(mutex_);

@@ -173,9 +173,9 @@ auto WatchCall::InThisWait(void (WatchCall::*step)(Argument)) {
 }
 
 bool WatchCall::WaitUntil(MonotonicTime when, void (WatchCall::*step)(const absl::Status&)) {
-  ticket_ = parts_->parking->Park(std::min(when, GiveUpAt()),
-                                  [owner = shared_from_this(), wake = InThisWait(step)](
-                                      absl::Status status) { wake(std::move(status)); });
+  ticket_ = parts_->wait_list->Park(std::min(when, GiveUpAt()),
+                                    [owner = shared_from_this(), wake = InThisWait(step)](
+                                        absl::Status status) { wake(std::move(status)); });
   if (ticket_ == 0) {
     End(absl::CancelledError("the client was closed"), Reason::kCancelled);
     return false;
@@ -186,7 +186,7 @@ bool WatchCall::WaitUntil(MonotonicTime when, void (WatchCall::*step)(const absl
 void WatchCall::EndWait() {
   ++wait_;
   if (ticket_ != 0) {
-    parts_->parking->Wake(std::exchange(ticket_, 0), absl::OkStatus());
+    parts_->wait_list->Wake(std::exchange(ticket_, 0), absl::OkStatus());
   }
 }
 
@@ -201,25 +201,25 @@ void WatchCall::OnNext(Handler<WatchUpdate> handler) {
     return;
   }
   unserved_since_ += parts_->clock->Now() - idle_since_;
-  GoOn();
+  Continue();
 }
 
 MonotonicTime WatchCall::GiveUpAt() const {
-  if (!give_up_after_ || line_.answered) {
+  if (!give_up_after_ || current_.answered) {
     return MonotonicTime::max();
   }
   return unserved_since_ + std::clamp<Duration>(*give_up_after_, Duration::zero(), kTtlMax);
 }
 
-void WatchCall::GoOn() {
+void WatchCall::Continue() {
   if (parts_->closed.load(std::memory_order_acquire)) {
     End(absl::CancelledError("the client was closed"), Reason::kCancelled);
   } else if (parts_->clock->Now() >= GiveUpAt()) {
     End(absl::DeadlineExceededError(fmt::format("no node has served the watch in time{}{}",
-                                                told_.ok() ? "" : "; ",
-                                                std::string(told_.message()))),
-        told_reason_);
-  } else if (line_.stream != nullptr) {
+                                                failure_status_.ok() ? "" : "; ",
+                                                std::string(failure_status_.message()))),
+        failure_reason_);
+  } else if (current_.stream != nullptr) {
     Read();
   } else {
     Connect();
@@ -262,9 +262,9 @@ void WatchCall::Connect() {
   }
   ++attempts_;
   request_.mutable_header()->set_cluster(route.cluster);
-  line_ = {.stream = parts_->transport->Watch(target->address, request_),
-           .address = target->address,
-           .opened = now};
+  current_ = {.stream = parts_->transport->Watch(target->address, request_),
+              .address = target->address,
+              .opened = now};
   Read();
 }
 
@@ -274,8 +274,8 @@ void WatchCall::OnKeyspaceUnknown() {
   if (can_exist && ++keyspace_lookups_ <= kWatchLookupsMax) {
     Refresh();
   } else if (can_exist && parts_->router->KnownEpoch({keyspace}) < parts_->router->epoch()) {
-    told_ = absl::UnavailableError("only nodes answer that are behind the others");
-    told_reason_ = Reason::kCannotServe;
+    failure_status_ = absl::UnavailableError("only nodes answer that are behind the others");
+    failure_reason_ = Reason::kCannotServe;
     NextRound();
   } else {
     EndRefused(MakeError(kv::v1::REASON_KEYSPACE_NOT_FOUND, kv::v1::OUTCOME_NOT_DONE,
@@ -293,7 +293,7 @@ void WatchCall::Refresh() {
 
 void WatchCall::OnRefreshed(const absl::Status& status) {
   if (status.ok() || parts_->closed.load(std::memory_order_acquire)) {
-    GoOn();
+    Continue();
     return;
   }
   const kv::v1::Reason reason = ReasonOf(status);
@@ -302,7 +302,7 @@ void WatchCall::OnRefreshed(const absl::Status& status) {
     EndRefused(status);
     return;
   }
-  told_ = status;
+  failure_status_ = status;
   keyspace_lookups_ = 0;  // no node has reported the keyspace absent
   NextRound();
 }
@@ -326,11 +326,11 @@ void WatchCall::Pause(Duration delay) {
   WaitUntil(parts_->clock->Now() + delay, &WatchCall::OnTime);
 }
 
-void WatchCall::OnTime(const absl::Status& /*status*/) { GoOn(); }
+void WatchCall::OnTime(const absl::Status& /*status*/) { Continue(); }
 
 void WatchCall::Read() {
   if (WaitUntil(parts_->clock->Now() + kWatchSilenceMax, &WatchCall::OnSilence)) {
-    line_.stream->Next(InThisWait(&WatchCall::OnAnswer));
+    current_.stream->Next(InThisWait(&WatchCall::OnAnswer));
   }
 }
 
@@ -345,24 +345,24 @@ void WatchCall::OnAnswer(absl::StatusOr<kv::v1::WatchResponse> answer) {
     request_.set_resume_token(answer->resume_token());
   }
   const bool stalled = !update.stalled_partitions.empty();
-  line_.proven = line_.proven || !update.events.empty() || (line_.answered && !stalled);
-  if (!std::exchange(line_.answered, true)) {
-    parts_->router->NoteAnswer(line_.address);
+  current_.proven = current_.proven || !update.events.empty() || (current_.answered && !stalled);
+  if (!std::exchange(current_.answered, true)) {
+    parts_->router->NoteAnswer(current_.address);
     was_served_ = true;
   }
   if (!stalled) {
-    line_.stalled_since.reset();
-  } else if (!line_.stalled_since) {
-    line_.stalled_since = now;
-  } else if (now - *line_.stalled_since >= kWatchStallMax) {
-    LeaveLine(absl::UnavailableError("partitions are stalled there"));
+    current_.stalled_since.reset();
+  } else if (!current_.stalled_since) {
+    current_.stalled_since = now;
+  } else if (now - *current_.stalled_since >= kWatchStallMax) {
+    AbandonStream(absl::UnavailableError("partitions are stalled there"));
   }
   Deliver(std::move(update));
 }
 
 void WatchCall::OnSilence(const absl::Status& status) {
   if (!status.ok() || parts_->clock->Now() >= GiveUpAt()) {
-    GoOn();  // to its end
+    Continue();  // to its end
     return;
   }
   OnFailure(absl::DeadlineExceededError("no answer in time"));
@@ -370,40 +370,40 @@ void WatchCall::OnSilence(const absl::Status& status) {
 
 void WatchCall::OnFailure(const absl::Status& status) {
   if (parts_->closed.load(std::memory_order_acquire)) {
-    GoOn();
+    Continue();
     return;
   }
   const AttemptEnd end = EndOf(status, /*write=*/false, /*repeatable=*/true, /*repeat=*/false);
   const Decision decision = DecideForWatch(end, status);
   // A node that has not served the keyspace yet may only be behind.
-  const bool dropped = end.reason == kv::v1::REASON_KEYSPACE_NOT_FOUND && line_.answered;
+  const bool dropped = end.reason == kv::v1::REASON_KEYSPACE_NOT_FOUND && current_.answered;
   if (decision.action == Action::kGiveUp || dropped) {
     EndRefused(status);
     return;
   }
   if (decision.suspect_node) {
-    parts_->router->NoteNoAnswer(line_.address, line_.opened, parts_->clock->Now());
+    parts_->router->NoteNoAnswer(current_.address, current_.opened, parts_->clock->Now());
   }
-  if (MayBeWrongNode(status, line_.address)) {
-    parts_->transport->Reconnect(line_.address);
+  if (MayBeWrongNode(status, current_.address)) {
+    parts_->transport->Reconnect(current_.address);
   }
   met_older_node_ = met_older_node_ || absl::IsUnimplemented(status);
-  LeaveLine(status);
+  AbandonStream(status);
   if (decision.refresh) {
     Refresh();
   } else if (decision.action == Action::kElsewhere) {
-    GoOn();
+    Continue();
   } else {
     Pause(parts_->AdvisedPause(std::chrono::milliseconds(end.retry_delay_ms), round_ + 1));
   }
 }
 
-void WatchCall::LeaveLine(const absl::Status& why) {
+void WatchCall::AbandonStream(const absl::Status& why) {
   const MonotonicTime now = parts_->clock->Now();
   const kv::v1::Reason reason = ReasonOf(why);
   const bool served_nothing =
       reason == kv::v1::REASON_TOO_STALE || reason == kv::v1::REASON_NO_LEADER;
-  if (line_.proven || (line_.answered && !served_nothing)) {
+  if (current_.proven || (current_.answered && !served_nothing)) {
     unserved_since_ = now;
   }
   if (now - std::exchange(left_at_, now) >= kWatchRoundMemory) {
@@ -411,14 +411,14 @@ void WatchCall::LeaveLine(const absl::Status& why) {
     round_ = 0;
   }
   // A node's error is more informative than another node's silence.
-  if (line_.answered || told_reason_ == Reason::kUnreachable ||
+  if (current_.answered || failure_reason_ == Reason::kUnreachable ||
       PublicReason(why) != Reason::kUnreachable) {
-    told_reason_ = PublicReason(why);
-    told_ = absl::Status(why.code(),
-                         fmt::format("node {}: {}", line_.address, std::string(why.message())));
+    failure_reason_ = PublicReason(why);
+    failure_status_ = absl::Status(
+        why.code(), fmt::format("node {}: {}", current_.address, std::string(why.message())));
   }
-  tried_.push_back(line_.address);
-  line_ = Line();
+  tried_.push_back(current_.address);
+  current_ = NodeStream();
 }
 
 void WatchCall::EndRefused(const absl::Status& status) { End(status, PublicReason(status)); }
@@ -429,7 +429,7 @@ void WatchCall::End(absl::Status status, Reason reason) {
   }
   end_ = Result{.status = std::move(status), .outcome = Outcome::kNotDone, .reason = reason};
   EndWait();
-  line_ = Line();
+  current_ = NodeStream();
   if (handler_) {
     Deliver({});
   }

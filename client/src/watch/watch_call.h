@@ -44,7 +44,7 @@ class WatchCall final : public std::enable_shared_from_this<WatchCall> {
 
  private:
   // The stream to the current node.
-  struct Line {
+  struct NodeStream {
     std::unique_ptr<WatchChannel> stream{};  // null if there is no current node
     std::string address{};
     MonotonicTime opened{};
@@ -64,7 +64,7 @@ class WatchCall final : public std::enable_shared_from_this<WatchCall> {
 
   void OnNext(Handler<WatchUpdate> handler);
   // Serves the pending Next, at another node if necessary.
-  void GoOn();
+  void Continue();
   // Returns when the watch fails if no node serves it.
   [[nodiscard]] MonotonicTime GiveUpAt() const;
   [[nodiscard]] Router::Lookup FindRoute(Route* route) const;
@@ -80,7 +80,7 @@ class WatchCall final : public std::enable_shared_from_this<WatchCall> {
   void OnAnswer(absl::StatusOr<kv::v1::WatchResponse> answer);
   void OnSilence(const absl::Status& status);
   void OnFailure(const absl::Status& status);
-  void LeaveLine(const absl::Status& why);
+  void AbandonStream(const absl::Status& why);
 
   void End(absl::Status status, Reason reason);
   void EndRefused(const absl::Status& status);
@@ -98,7 +98,7 @@ class WatchCall final : public std::enable_shared_from_this<WatchCall> {
   kv::v1::WatchRequest request_;  // with the last token that was handed over
   Handler<WatchUpdate> handler_;  // of the open Next
   std::optional<Result> end_;
-  Line line_;
+  NodeStream current_;
   uint64_t wait_ = 0;    // the number of finished waits
   uint64_t ticket_ = 0;  // the current wait; a pending Next always has one, for Close to find
   int attempts_ = 0;
@@ -109,8 +109,8 @@ class WatchCall final : public std::enable_shared_from_this<WatchCall> {
   int keyspace_lookups_ = 0;
   bool met_older_node_ = false;  // in this round
   MonotonicTime left_at_{};      // when the last stream was abandoned
-  absl::Status told_;            // OK if nothing has failed yet
-  Reason told_reason_ = Reason::kUnreachable;
+  absl::Status failure_status_;  // OK if nothing has failed yet
+  Reason failure_reason_ = Reason::kUnreachable;
   // Advanced to exclude the time during which no Next was pending.
   MonotonicTime unserved_since_;
   MonotonicTime idle_since_;

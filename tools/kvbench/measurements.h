@@ -1,6 +1,6 @@
 // The measurements of a run.
-#ifndef TOOLS_KVBENCH_FIGURES_H_
-#define TOOLS_KVBENCH_FIGURES_H_
+#ifndef TOOLS_KVBENCH_MEASUREMENTS_H_
+#define TOOLS_KVBENCH_MEASUREMENTS_H_
 
 #include <cstdint>
 #include <string>
@@ -10,7 +10,7 @@
 namespace quorate::kvbench {
 
 // Totals over all watchers.
-struct WatchFigures {
+struct WatchMeasurements {
   LatencyHistogram delays;    // from a write's acknowledgement to each event
   uint64_t events_early = 0;  // events before the acknowledgement; their delay is 0
   uint64_t resets = 0;        // including the warm-up
@@ -19,7 +19,7 @@ struct WatchFigures {
   int64_t server_memory_growth_bytes = 0;  // while the watches began
 };
 
-struct Figures {
+struct Measurements {
   double seconds = 0;           // the measured duration
   uint64_t attempts_again = 0;  // retries after transient errors
   uint64_t failures = 0;
@@ -28,9 +28,9 @@ struct Figures {
   double server_cpu_seconds = 0;    // of all Options.server_pids
   LatencyHistogram latencies;       // of successful operations, including their retries
   int64_t server_memory_bytes = 0;  // resident, of all Options.server_pids at the end
-  WatchFigures watched;
+  WatchMeasurements watched;
 };
 
 }  // namespace quorate::kvbench
 
-#endif  // TOOLS_KVBENCH_FIGURES_H_
+#endif  // TOOLS_KVBENCH_MEASUREMENTS_H_
