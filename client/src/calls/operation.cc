@@ -6,6 +6,7 @@
 
 #include "client/src/convert.h"
 #include "client/src/session_tokens.h"
+#include "client/src/transport/node_error.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 
@@ -408,8 +409,7 @@ void Operation::LearnFrom(const Target& target, const absl::Status& status,
     failure_reason_ = reason;
     const std::string message =
         fmt::format("node {}: {}", target.address, std::string(status.message()));
-    failure_status_ =
-        IsNeverSent(status) ? NeverSent(message) : absl::Status(status.code(), message);
+    failure_status_ = RewordedError(status, message);
   }
   if (!decision.settles_earlier_attempts &&
       MayBeWrongNode(status, target.address, target.node_id)) {

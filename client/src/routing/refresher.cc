@@ -6,6 +6,7 @@
 
 #include "client/src/calls/retry_policy.h"
 #include "client/src/routing/cluster_id_check.h"
+#include "client/src/transport/node_error.h"
 #include "common/step_pump.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
@@ -188,8 +189,7 @@ void Refresher::OnFailure(std::shared_ptr<Progress> progress, const Target& targ
                       ", of which no node answers any more: it was created again, or its "
                       "addresses were given away. If that is meant, begin a new client");
   }
-  progress->last_status =
-      IsNeverSent(status) ? NeverSent(message) : absl::Status(status.code(), message);
+  progress->last_status = RewordedError(status, message);
   AskNext(std::move(progress));
 }
 

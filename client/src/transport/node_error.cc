@@ -18,4 +18,8 @@ bool MayBeApplied(const absl::Status& error) {
   return OutcomeOf(error) != kv::v1::OUTCOME_NOT_DONE;
 }
 
+absl::Status RewordedError(const absl::Status& error, const std::string& message) {
+  return IsNeverSent(error) ? NeverSent(message) : absl::Status(error.code(), message);
+}
+
 }  // namespace quorate::client

@@ -27,6 +27,9 @@ template <class Answer>
 // Returns whether a write with this error may have been applied: any outcome but NOT_DONE.
 [[nodiscard]] bool MayBeApplied(const absl::Status& error);
 
+// Returns `error` with a new message. It keeps the code and IsNeverSent, but no other detail.
+[[nodiscard]] absl::Status RewordedError(const absl::Status& error, const std::string& message);
+
 }  // namespace quorate::client
 
 #endif  // CLIENT_SRC_TRANSPORT_NODE_ERROR_H_
