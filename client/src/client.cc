@@ -57,9 +57,8 @@ absl::StatusOr<std::vector<std::string>> AddressesOf(const std::vector<std::stri
         continue;
       }
       if (typed->wants_tls && !has_tls) {
-        return absl::InvalidArgumentError(fmt::format(
-            "endpoint '{}' asks for TLS: name the file of the authorities too (kvctl: --cacert)",
-            text));
+        return absl::InvalidArgumentError(
+            fmt::format("endpoint '{}' asks for TLS: give a CA file too (kvctl: --cacert)", text));
       }
       addresses.push_back(std::move(typed->address));
     }
@@ -75,8 +74,7 @@ absl::Status CheckTokenFile(const Credentials& credentials) {
     return absl::OkStatus();
   }
   return credentials.ca_file.empty()
-             ? absl::InvalidArgumentError(
-                   "a token is never sent without TLS: name the file of the authorities too")
+             ? absl::InvalidArgumentError("a token is never sent without TLS: give a CA file too")
              : ReadTokenFile(credentials.token_file).status();
 }
 

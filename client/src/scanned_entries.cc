@@ -53,7 +53,7 @@ void ScannedEntries::ReadPages() {
       return;
     }
   }
-  page_.status = absl::UnavailableError("the scan gets no further: its pages stay empty");
+  page_.status = absl::UnavailableError("the scan makes no progress: its pages stay empty");
   page_.outcome = Outcome::kNotDone;
   page_.reason = Reason::kCannotServe;
 }

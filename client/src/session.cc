@@ -56,7 +56,7 @@ absl::StatusOr<Session> Session::Restore(const std::string& text) {
   kv::v1::SessionToken token;
   if (!text.starts_with(kHead) || !absl::WebSafeBase64Unescape(text.substr(kHead.size()), &bytes) ||
       !token.ParseFromString(bytes) || !IsSound(token)) {
-    return absl::InvalidArgumentError("not a session as Session::Export gives it");
+    return absl::InvalidArgumentError("not a session from Session::Export");
   }
   Session session;
   session.tokens_ = std::make_shared<SessionTokens>(std::move(token));

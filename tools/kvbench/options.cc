@@ -33,7 +33,7 @@ std::chrono::nanoseconds ToDuration(double seconds) {
 }
 
 void AddCommon(CLI::App* app, Options* options) {
-  app->add_option("--target", options->target, "what kind of servers these are")
+  app->add_option("--target", options->target, "the kind of server to measure")
       ->transform(CLI::Transformer(kTargets))
       ->option_text("quorate|echo|etcd")
       ->required();
@@ -41,10 +41,10 @@ void AddCommon(CLI::App* app, Options* options) {
       ->delimiter(',')
       ->required();
   app->add_option("--keyspace", options->keyspace, "Quorate's keyspace")->capture_default_str();
-  app->add_option("--cert", options->cert, "with --cacert: a user's certificate")
+  app->add_option("--cert", options->cert, "client certificate; needs --cacert")
       ->check(CLI::ExistingFile);
-  app->add_option("--key", options->key, "the key of that certificate")->check(CLI::ExistingFile);
-  app->add_option("--cacert", options->cacert, "with TLS, trusting nodes of these authorities")
+  app->add_option("--key", options->key, "private key for --cert")->check(CLI::ExistingFile);
+  app->add_option("--cacert", options->cacert, "use TLS, and trust the CAs in this file")
       ->check(CLI::ExistingFile);
   app->add_option("--clients", options->clients, "requests in flight")
       ->check(CLI::Range(size_t{1}, kClientsMax))
@@ -55,10 +55,10 @@ void AddCommon(CLI::App* app, Options* options) {
   app->add_flag("--pipeline", options->pipeline,
                 "Quorate: operations share a stream, as the client library sends them");
   app->add_flag("--passed", options->passed,
-                "Quorate: ask another node than the leader, which passes the requests on");
+                "Quorate: send requests to a non-leader, which forwards them");
   app->add_flag("--random-values", options->random_values,
-                "Quorate: random hexadecimal digits, which compress to a half; else one letter");
-  app->add_option("--keys", options->keys, "different keys, of 16 bytes each")
+                "Quorate: write random hex digits (2:1 compressible), not one repeated letter");
+  app->add_option("--keys", options->keys, "number of distinct keys, 16 bytes each")
       ->check(CLI::Range(size_t{1}, kKeysMax))
       ->capture_default_str();
   app->add_option("--value-bytes", options->value_bytes, "length of each value")
@@ -66,11 +66,11 @@ void AddCommon(CLI::App* app, Options* options) {
       ->capture_default_str();
   app->add_option_function<int64_t>(
          "--ttl", [options](int64_t ttl_ms) { options->ttl = std::chrono::milliseconds(ttl_ms); },
-         "Quorate: what is put expires after this time, such as 500ms, 1s, 12h, 7d")
+         "Quorate: each written key expires after this time, such as 500ms, 1s, 12h, 7d")
       ->transform(CLI::AsNumberWithUnit(kMillisecondsOfUnit, CLI::AsNumberWithUnit::UNIT_REQUIRED))
       ->check(CLI::Range(int64_t{1}, kTtlMillisecondsMax))
       ->option_text("DURATION");
-  app->add_option("--seed", options->seed, "decides the order of keys")->capture_default_str();
+  app->add_option("--seed", options->seed, "seed for the key order")->capture_default_str();
   app->add_option("--output", options->json, "one line of JSON, or text (the default)")
       ->transform(CLI::Transformer(kOutputs))
       ->option_text("text|json");
@@ -78,26 +78,26 @@ void AddCommon(CLI::App* app, Options* options) {
 
 void AddRun(CLI::App* app, Options* options, Seconds* seconds) {
   AddCommon(app, options);
-  app->add_option("--operation", options->operation, "what is asked of them")
+  app->add_option("--operation", options->operation, "the operation to measure")
       ->transform(CLI::Transformer(kOperations))
       ->option_text("get|put")
       ->required();
-  app->add_option("--warm-up", seconds->warm_up, "seconds that are not counted")
+  app->add_option("--warm-up", seconds->warm_up, "seconds to run before measuring")
       ->check(CLI::Range(0.0, 3600.0))
       ->capture_default_str();
-  app->add_option("--seconds", seconds->duration, "seconds that are counted")
+  app->add_option("--seconds", seconds->duration, "seconds to measure")
       ->check(CLI::Range(0.01, 86'400.0))
       ->capture_default_str();
   app->add_option("--rate", options->rate,
-                  "open loop: so many a second, at most --clients in flight; latency counts from "
-                  "when each was due")
+                  "open loop: requests per second, at most --clients in flight; latency counts "
+                  "from when each was due")
       ->check(CLI::Range(1.0, 1e8));
   app->add_option("--server-pids", options->server_pids,
-                  "processes of this machine whose processor time and memory are reported")
+                  "local processes whose CPU time and memory are reported")
       ->delimiter(',');
   CLI::Option* const watchers =
       app->add_option("--watchers", options->watchers,
-                      "Quorate: so many watch the puts, in a keyspace of one partition")
+                      "Quorate: number of watches on the puts; needs a one-partition keyspace")
           ->check(CLI::Range(size_t{1}, kClientsMax));
   app->add_option("--watch", options->watch_own_key,
                   "each watches all keys (the default), or one of its own")
@@ -111,14 +111,12 @@ void AddRun(CLI::App* app, Options* options, Seconds* seconds) {
 std::optional<Options> ParseCommandLine(int argc, const char* const* argv, int* exit_code) {
   Options options;
   Seconds seconds;
-  CLI::App app(
-      "Measures a key-value server: so many requests in flight, each followed by the next.",
-      "kvbench");
+  CLI::App app("Measures the throughput and latency of a key-value server.", "kvbench");
   app.require_subcommand(1);
   CLI::App* load = app.add_subcommand("load", "Writes every key once.");
-  CLI::App* run = app.add_subcommand("run", "Reads or writes random keys and reports how fast.");
+  CLI::App* run = app.add_subcommand("run", "Reads or writes random keys and reports the speed.");
   CLI::App* echo = app.add_subcommand(
-      "echo-server", "Answers calls of target echo with what they carry, until SIGTERM.");
+      "echo-server", "Runs the server for --target echo, which echoes requests, until SIGTERM.");
   AddCommon(load, &options);
   AddRun(run, &options, &seconds);
   echo->add_option("--listen", options.listen, "host:port; port 0 takes a free one")

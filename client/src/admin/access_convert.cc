@@ -30,14 +30,13 @@ absl::Status SetPattern(const std::string& pattern, std::string* wire) {
   *wire = pattern;
   return std::all_of(pattern.begin(), pattern.end(), [](char c) { return c > ' ' && c <= '~'; })
              ? absl::OkStatus()
-             : InvalidField(
-                   "keyspaces",
-                   "must be the name of a keyspace, or a beginning of names with one * behind");
+             : InvalidField("keyspaces",
+                            "must be a keyspace name, or a name prefix followed by one *");
 }
 
 absl::Status SetToken(const std::string& token, std::string_view user, kv::v1::UserToken* wire) {
   if (user.empty() || UserOfToken(token) != user) {
-    return InvalidField("token", "is not one that NewToken has made for this user");
+    return InvalidField("token", "was not created by NewToken for this user");
   }
   wire->set_user(std::string(user));
   wire->set_hash(HashOfToken(token));
@@ -63,7 +62,7 @@ absl::Status PutChange(const DropToken& change, kv::v1::AccessChange* wire) {
   uint32_t number = 0;
   const char* const end = id.data() + id.size();
   if (id.size() != 2 * kTokenIdBytes || std::from_chars(id.data(), end, number, 16).ptr != end) {
-    return InvalidField("token_id", "is 8 hexadecimal digits, as the list of users shows them");
+    return InvalidField("token_id", "must be 8 hexadecimal digits, as in the list of users");
   }
   for (int shift = 24; shift >= 0; shift -= 8) {
     wire->mutable_drop_token()->mutable_hash()->push_back(static_cast<char>(number >> shift));

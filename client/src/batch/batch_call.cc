@@ -44,7 +44,7 @@ BatchResult AtomicResultOf(const OperationResult& ended,
     return result;
   }
   if (static_cast<size_t>(response.results_size()) != count) {
-    whole.status = absl::InternalError("the node answered another number of operations");
+    whole.status = absl::InternalError("the node returned the wrong number of results");
     whole.outcome = Outcome::kUnknown;
     whole.reason = Reason::kInternal;
     return RefusedBatch(count, whole);
@@ -120,7 +120,7 @@ absl::Status CheckBatch(const BatchOperations& operations, const BatchOptions& o
                                     operations.bytes(), kBatchBytesMax));
   }
   if (options.request_id && !options.atomic) {
-    return InvalidField("request_id", "names atomic batches only");
+    return InvalidField("request_id", "is only for atomic batches");
   }
   for (size_t i = 0; i < count; ++i) {
     const BatchOperation& operation = operations.all()[i];
@@ -317,7 +317,7 @@ void BatchCall::OnAnswer(const std::vector<Part>& parts,
     expected += part.operations;
   }
   if (answer.ok() && static_cast<size_t>(answer->results_size()) != expected) {
-    answer = absl::InternalError("the node answered another number of operations");
+    answer = absl::InternalError("the node returned the wrong number of results");
   }
   OpenScope();
   if (answer.ok()) {

@@ -88,7 +88,7 @@ void PartitionBatch::EndOvertakenReads(const absl::Status& status) {
     to.reason = PublicReason(status);
     to.outcome = Outcome::kNotDone;
     to.status = absl::Status(status.code(),
-                             "the answer was lost, and asked again the key might show what a later "
+                             "the answer was lost, and a retry might read what a later "
                              "operation of this batch writes: " +
                                  std::string(status.message()));
   }

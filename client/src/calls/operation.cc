@@ -149,7 +149,7 @@ void Operation::Start() {
   }
   EndRefused(MakeError(kv::v1::REASON_QUEUE_FULL, kv::v1::OUTCOME_NOT_DONE,
                        fmt::format("this client has {} operations in flight, at most {} ({} bytes) "
-                                   "are begun; wait for some of them",
+                                   "are allowed; wait for some to finish",
                                    parts_->inflight.load(), parts_->inflight_max,
                                    parts_->inflight_bytes_max)),
              false);
@@ -315,7 +315,7 @@ void Operation::NoteReceipt(const Target& target, const kv::v1::ConsistencyRecei
 void Operation::OnSilence(bool node_lives) {
   const Target target = open_.target;
   OnCutOff(target, node_lives ? MakeError(kv::v1::REASON_DEADLINE, kv::v1::OUTCOME_UNKNOWN,
-                                          "it lives, but has not answered in time")
+                                          "it is alive, but did not answer in time")
                               : absl::DeadlineExceededError("no answer in time"));
 }
 
@@ -486,9 +486,8 @@ void Operation::OnKeyspaceUnknown() {
   }
   if (can_exist && parts_->router->KnownEpoch({spec_.keyspace}) < parts_->router->epoch()) {
     failure_reason_ = Reason::kCannotServe;
-    failure_status_ = absl::UnavailableError(
-        fmt::format("only nodes answer that are behind the others; they know of no keyspace {}",
-                    spec_.keyspace));
+    failure_status_ = absl::UnavailableError(fmt::format(
+        "only lagging nodes answered, and they know of no keyspace {}", spec_.keyspace));
     NextRound();
     return;
   }

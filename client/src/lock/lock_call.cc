@@ -28,7 +28,7 @@ absl::Status CheckLockSpec(const LockSpec& spec) {
                                             spec.name.size()));
   }
   if (!LockNameHasTag(spec.name) && spec.name.find('}') != std::string::npos) {
-    return InvalidField("name", "has a \"}\" but no {tag}, so no key could lie beside it");
+    return InvalidField("name", "has a \"}\" but no {tag}, so no key can share its routing key");
   }
   if (spec.ttl < kLockTtlMin || spec.ttl > kLockTtlMax) {
     return InvalidField(
@@ -176,7 +176,7 @@ void LockCall::Try() {
 void LockCall::OnBlocked(const std::string& key) {
   outcome_ = Refused<Result>(
       MakeError(kv::v1::REASON_CONDITION_FALSE, kv::v1::OUTCOME_NOT_DONE,
-                key == spec_.name ? "another holds the lock" : "others wait for the lock"));
+                key == spec_.name ? "the lock is already held" : "others wait for the lock"));
   if (!Wanted()) {
     GiveUp();
   } else if (spec_.on_wait && !std::exchange(reported_wait_, true)) {

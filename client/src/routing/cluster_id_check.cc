@@ -56,13 +56,14 @@ void CheckSameCluster(Transport* transport, const ClusterIdCheck& query,
         endpoint, request, query.until,
         [roll, endpoint, cluster_id = query.cluster_id](
             const absl::StatusOr<kv::v1::GetClusterStateResponse>& answer) {
-          roll->Note(!answer.ok() || answer->cluster_id() == cluster_id
-                         ? absl::OkStatus()
-                         : MakeError(kv::v1::REASON_WRONG_CLUSTER, kv::v1::OUTCOME_NOT_DONE,
-                                     fmt::format("the endpoints are of two clusters: {} belongs to "
-                                                 "cluster {}, others to cluster {}; give those of "
-                                                 "one only",
-                                                 endpoint, answer->cluster_id(), cluster_id)));
+          roll->Note(
+              !answer.ok() || answer->cluster_id() == cluster_id
+                  ? absl::OkStatus()
+                  : MakeError(kv::v1::REASON_WRONG_CLUSTER, kv::v1::OUTCOME_NOT_DONE,
+                              fmt::format("the endpoints span two clusters: {} belongs to "
+                                          "cluster {}, others to cluster {}; list the nodes of "
+                                          "only one",
+                                          endpoint, answer->cluster_id(), cluster_id)));
         });
   }
 }

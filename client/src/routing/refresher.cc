@@ -187,7 +187,7 @@ void Refresher::OnFailure(std::shared_ptr<Progress> progress, const Target& targ
         MakeError(reason, kv::v1::OUTCOME_NOT_DONE,
                   message +
                       ", of which no node answers any more: it was created again, or its "
-                      "addresses were given away. If that is meant, begin a new client");
+                      "addresses were reassigned. If that is intended, begin a new client");
   }
   progress->last_status = RewordedError(status, message);
   AskNext(std::move(progress));

@@ -54,7 +54,7 @@ class GrpcWatchCall final : public GrpcCall {
       status_ = grpc::Status::OK;  // it goes on with the new one
     }
     const absl::Status end = !failure.ok()  ? failure
-                             : status_.ok() ? absl::UnavailableError("the watch was ended there")
+                             : status_.ok() ? absl::UnavailableError("the node ended the watch")
                                             : StatusOfCall(status_);
     Done<kv::v1::WatchResponse> done;
     {

@@ -192,7 +192,7 @@ void WatchCall::EndWait() {
 
 void WatchCall::OnNext(Handler<WatchUpdate> handler) {
   if (handler_) {
-    handler(Refused<WatchUpdate>(InvalidField("handler", "comes while another one waits")));
+    handler(Refused<WatchUpdate>(InvalidField("handler", "another read is still pending")));
     return;
   }
   handler_ = std::move(handler);
@@ -274,7 +274,7 @@ void WatchCall::OnKeyspaceUnknown() {
   if (can_exist && ++keyspace_lookups_ <= kWatchLookupsMax) {
     Refresh();
   } else if (can_exist && parts_->router->KnownEpoch({keyspace}) < parts_->router->epoch()) {
-    failure_status_ = absl::UnavailableError("only nodes answer that are behind the others");
+    failure_status_ = absl::UnavailableError("only lagging nodes answered");
     failure_reason_ = Reason::kCannotServe;
     NextRound();
   } else {
