@@ -96,8 +96,8 @@ absl::Status RunningNode::InitCluster() {
   CallContext context;
   context.deadline = seams.clock->Now() + kStartTime;
   return client::Wait<absl::Status>([&](client::Handler<absl::Status> done) {
-    node->admin_service()->Init(
-        context, {},
+    node->admin_service()->Call(
+        context, kv::v1::InitRequest(),
         [done = std::move(done)](const absl::StatusOr<kv::v1::InitResponse>& answer) mutable {
           done(answer.status());
         });

@@ -134,7 +134,7 @@ void AttemptTimeouts::CheckAttempts() {
 
 void AttemptTimeouts::ProbeLiveness(const std::string& address) {
   const MonotonicTime asked = clock_->Now();
-  transport_->Call(address, {}, asked + kLivenessProbeTimeout,
+  transport_->Call(address, kv::v1::GetNodeStatusRequest(), asked + kLivenessProbeTimeout,
                    [self = shared_from_this(), address,
                     asked](const absl::StatusOr<kv::v1::GetNodeStatusResponse>& answer) {
                      MutexLock lock(&self->mutex_);

@@ -108,7 +108,7 @@ void StaleReadDetector::RequestClusterId() {
     address = suspect_;
   }
   transport_->Call(
-      address, {}, now + kClusterIdTimeout,
+      address, kv::v1::GetNodeStatusRequest(), now + kClusterIdTimeout,
       [self = shared_from_this()](const absl::StatusOr<kv::v1::GetNodeStatusResponse>& status) {
         self->OnClusterKnown(status.ok() ? status->cluster_id() : "");
       });

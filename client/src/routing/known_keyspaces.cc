@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "client/src/convert.h"
+#include "client/src/admin/policy_knobs.h"
 
 namespace quorate::client {
 namespace {
