@@ -13,10 +13,10 @@ namespace quorate::client {
 namespace {
 
 // Every attempt is checked within this interval, so one timer serves them all.
-constexpr Duration kAttemptCheckInterval = std::chrono::milliseconds(500);
+constexpr Duration kCheckInterval = std::chrono::milliseconds(500);
 // A node counts as alive for this long after an answered request was sent. With two intervals, a
 // node that dies is abandoned as quickly as one that was dead from the start.
-constexpr Duration kSilenceMax = 2 * kAttemptCheckInterval;
+constexpr Duration kSilenceMax = 2 * kCheckInterval;
 constexpr Duration kLivenessProbeTimeout = std::chrono::seconds(2);
 
 }  // namespace
@@ -34,7 +34,7 @@ void AttemptTimeouts::Begin(OpenAttempt* attempt, int number) {
       return;
     }
   }
-  executor_->PostAt(attempt->sent + kAttemptCheckInterval,
+  executor_->PostAt(attempt->sent + kCheckInterval,
                     [self = shared_from_this()] { self->CheckAttempts(); });
 }
 
@@ -77,7 +77,7 @@ void AttemptTimeouts::CheckAttempts() {
   {
     MutexLock lock(&mutex_);
     const MonotonicTime now = clock_->Now();
-    while (first_ != nullptr && first_->sent + kAttemptCheckInterval <= now) {
+    while (first_ != nullptr && first_->sent + kCheckInterval <= now) {
       OpenAttempt* const attempt = first_;
       first_ = attempt->behind;
       (first_ == nullptr ? last_ : first_->before) = nullptr;
@@ -85,7 +85,7 @@ void AttemptTimeouts::CheckAttempts() {
       // This key is not in slow_, for an attempt that never times out and needs no more checks.
       attempt->next_check = {};
       if (attempt->deadlines.silent_until < MonotonicTime::max()) {
-        ScheduleCheck(attempt, attempt->sent + kAttemptCheckInterval);
+        ScheduleCheck(attempt, attempt->sent + kCheckInterval);
       }
     }
     while (!slow_.empty() && slow_.begin()->first.first <= now) {
@@ -105,14 +105,13 @@ void AttemptTimeouts::CheckAttempts() {
         unheard.push_back(attempt->target.address);
       }
       slow_.erase(slow_.begin());
-      ScheduleCheck(attempt, is_over ? now + kAttemptCheckInterval
-                                     : std::min(end, now + kAttemptCheckInterval));
+      ScheduleCheck(attempt, is_over ? now + kCheckInterval : std::min(end, now + kCheckInterval));
     }
     if (slow_.empty()) {
       nodes_.clear();
     }
     if (first_ != nullptr) {
-      next = first_->sent + kAttemptCheckInterval;
+      next = first_->sent + kCheckInterval;
     }
     if (!slow_.empty()) {
       next = std::min(next.value_or(MonotonicTime::max()), slow_.begin()->first.first);

@@ -56,7 +56,7 @@ struct Decision {
 
 Decision Decide(const AttemptEnd& end);
 
-// Pause before round `round` (from 1): 20 ms doubling up to 320 ms, of which the random half is
+// Pause before round `round` (from 1): 20 ms doubling up to 160 ms, of which the random half is
 // jitter (AWS, "Exponential Backoff and Jitter", equal jitter).
 Duration Backoff(int round, Random& random);
 
