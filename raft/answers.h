@@ -1,5 +1,4 @@
-// What a replica tells its driver when asked: the values that RaftNode's calls return. What it
-// wants done is in ready.h.
+// The values that RaftNode's methods return. Work for the driver is in ready.h.
 #ifndef RAFT_ANSWERS_H_
 #define RAFT_ANSWERS_H_
 
@@ -13,15 +12,15 @@
 
 namespace quorate::raft {
 
-// Where an accepted proposal sits in the log. It was committed exactly if the entry applied at
-// `index` has this term.
+// The log position of an accepted proposal. The proposal was committed if and only if the entry
+// applied at `index` has this term.
 struct ProposalPosition {
   Term term;
   LogIndex index;
 };
 
-// While it holds, no other replica can have committed anything in a later term: reads of applied
-// state are linearizable if an entry of the leader's own term is applied (heartbeat_rounds.h).
+// While a leader holds a lease, no other replica can have committed in a later term. Local reads
+// are linearizable once an entry of the leader's own term is applied (heartbeat_rounds.h).
 struct Lease {
   Term term;
   MonotonicTime expires;  // exclusive
@@ -33,19 +32,19 @@ struct FollowerProgress {
   LogIndex next;
   bool recently_active = false;
   size_t inflight_bytes = 0;
-  // The entries it needs next are unreadable here: it gets nothing until that changes.
+  // The leader cannot read the entries that this follower needs next, so it sends none.
   bool log_unavailable = false;
-  // It needs compacted entries and waits for a snapshot.
+  // The follower needs compacted entries and is waiting for a snapshot.
   bool awaits_snapshot = false;
-  // Lost power, and perhaps entries with it: it does not vote, nor do its copies count yet.
+  // The follower may have lost entries in a power loss. It does not vote or count for commits.
   bool returning = false;
 };
 
 struct RaftStatus {
   Role role = Role::kFollower;
   HardState hard_state;
-  // This replica may have lost what it acknowledged: it neither votes nor leads until a leader has
-  // cured it. A group of which a majority is returning stays without a leader.
+  // This replica may have lost acknowledged entries, so it neither votes nor leads until a leader
+  // has caught it up (lives.h). A group whose majority is returning elects no leader.
   bool returning = false;
   ReplicaId leader;  // zero: unknown
   LogIndex compacted_index;
@@ -54,28 +53,27 @@ struct RaftStatus {
   LogIndex commit;
   LogIndex applied;
   bool committed_in_own_term = false;  // leaders only
-  // Not OK: committed entries could not be read back from LogStorage. Nothing more is handed out
-  // for applying; the replica is to be taken out of service.
+  // Set if committed entries could not be read from LogStorage. The core then hands out no more
+  // entries to apply, and the driver must take the replica out of service.
   absl::Status log_error;
-  // In force, committed or not; and the index of its entry, or where the log begins.
+  // The current configuration, committed or not, and the index of its entry or of the log's start.
   Configuration configuration;
   LogIndex configuration_index;
   ReplicaId transfer_target;                // leaders only; zero: no transfer under way
   std::vector<FollowerProgress> followers;  // leaders only
 };
 
-// Entries on their way to one follower.
 struct AppendsUnderWay {
   ReplicaId follower;
-  size_t bytes = 0;  // sent and neither acknowledged nor given up
-  // There was more to send, and RaftNode::AllowAppends was in the way.
+  size_t bytes = 0;  // sent, and neither acknowledged nor presumed lost
+  // The limit set by RaftNode::AllowAppends kept the leader from sending more.
   bool held_back = false;
 };
 
-// What became of a snapshot that was handed in.
+// The result of RaftNode::InstallSnapshot.
 enum class SnapshotOutcome : uint8_t {
-  kIgnored,   // older than what is committed here, unusable, or another is being installed
-  kLogHolds,  // the log has all of it: no data is needed, only the commit index moved
+  kIgnored,   // it is stale or invalid, or another snapshot is being installed
+  kLogHolds,  // the log already has its entries, so only the commit index advanced
   kInstalls,  // the next Ready says what to do with the data
 };
 

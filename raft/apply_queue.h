@@ -1,4 +1,3 @@
-// Which committed entries were handed out for applying, and how much of it is still unapplied.
 #ifndef RAFT_APPLY_QUEUE_H_
 #define RAFT_APPLY_QUEUE_H_
 
@@ -9,7 +8,8 @@
 
 namespace quorate::raft {
 
-// Hands out in order, each entry once, and stops while `unapplied_bytes_max` are unapplied.
+// Tracks the committed entries that were handed to the state machine. Each is handed out once, in
+// order, and none while `unapplied_bytes_max` bytes are waiting to be applied.
 // Invariant: applied <= handed_out. Owned by RaftCore; same thread.
 class ApplyQueue {
  public:
@@ -20,11 +20,11 @@ class ApplyQueue {
   [[nodiscard]] LogIndex applied() const { return applied_; }
   [[nodiscard]] bool Full() const { return unapplied_bytes_ >= unapplied_bytes_max_; }
 
-  // `entries` follow handed_out() without a gap.
+  // `entries` must follow handed_out() without a gap.
   void HandOut(const std::vector<Entry>& entries);
-  // Never lowers; never goes past what was handed out.
+  // Advances applied() to `index`, but not past handed_out().
   void Applied(LogIndex index);
-  // A snapshot takes the state to `index`, above handed_out(), which is reported like all else.
+  // Skips to a snapshot at `index`, above handed_out(). Applied reports its completion as usual.
   void Reset(LogIndex index);
 
  private:

@@ -1,8 +1,8 @@
 // Assertions that stay on in release builds.
 //
-// For our own broken invariants only; what the network, a disk or a user hands in is answered with
-// an absl::Status instead. A failure means that this process can no longer be trusted: it ends at
-// once, without running destructors that might write wrong state down.
+// Use them only for internal invariants; bad input from the network, a disk or a user gets an
+// absl::Status. A failed check aborts the process without running destructors, which might persist
+// corrupt state.
 #ifndef RAFT_CHECK_H_
 #define RAFT_CHECK_H_
 
@@ -12,7 +12,7 @@
 
 namespace quorate::check_internal {
 
-// Collects what is streamed behind QUORATE_CHECK; its destructor prints the message and aborts.
+// Collects the text streamed into QUORATE_CHECK. The destructor prints it and aborts.
 class Failure {
  public:
   Failure(const char* condition, const char* file, int line) {

@@ -1,4 +1,3 @@
-// The knobs of one Raft group's core, and its membership.
 #ifndef RAFT_CONFIG_H_
 #define RAFT_CONFIG_H_
 
@@ -9,23 +8,22 @@
 
 namespace quorate::raft {
 
-// Who votes. `outgoing` is non-empty only while a joint configuration is in force (Raft thesis,
-// section 4.3); learners receive the log and count for nothing. Rules and encoding:
-// raft/configuration.h.
+// A group's membership. `outgoing` holds the old voters of a joint configuration (Raft thesis,
+// section 4.3) and is empty otherwise. Learners receive the log but count towards no quorum.
+// configuration.h has the validation and the encoding.
 struct Configuration {
   std::vector<ReplicaId> voters;
   std::vector<ReplicaId> outgoing;
   std::vector<ReplicaId> learners;
-  // Which wish for this membership it serves, counted up by whoever wishes; means nothing here but
-  // that it never falls: a leader that knows an older wish only must not undo a newer one.
+  // The caller's version number for this membership. The core only checks that it never decreases,
+  // so that a leader with an outdated target cannot undo a newer change.
   uint64_t epoch = 0;
 
   friend bool operator==(const Configuration&, const Configuration&) = default;
 };
 
-// What a snapshot of a replica's state stands for: all that was applied up to `index`, whose entry
-// has this term, and the membership there. Only committed entries are applied, so it is true for
-// ever, whoever leads.
+// Describes a snapshot: the index and term of the last applied entry, and the membership at that
+// index. A snapshot covers only committed entries, so it stays valid across leader changes.
 struct SnapshotMeta {
   LogIndex index;
   Term term;
@@ -36,35 +34,34 @@ struct SnapshotMeta {
 
 struct RaftConfig {
   ReplicaId self;
-  // Seeds the core's own generator (election time-outs). Replicas of one group must differ.
+  // Seeds the random election timeouts. It must differ between the replicas of a group.
   uint64_t seed = 0;
 
-  // A follower campaigns after a silence drawn evenly from [minimum, maximum). Raising both makes
-  // fail-over slower and leases longer.
+  // A follower campaigns after a timeout drawn uniformly from [min, max). Raising both makes
+  // failover slower and leases longer.
   Duration election_timeout_min = std::chrono::milliseconds(600);
   Duration election_timeout_max = std::chrono::milliseconds(1200);
   // A leader's heartbeat interval; at most a third of election_timeout_min.
   Duration heartbeat_interval = std::chrono::milliseconds(100);
 
-  // The most that the time between two calls of this replica counts in its waits for others. What
-  // it slept through (a paused process, a starved processor, a machine that stood still) was no
-  // chance for anybody to be heard by it. Promises and leases go by the full time.
+  // The gap between two calls advances timeouts by at most this much, so that a paused or starved
+  // replica does not blame its peers for the silence. Leases use the full time (wait_clock.h).
   Duration wait_step_max = std::chrono::milliseconds(100);
 
   // The largest relative difference between two nodes' boot-time clock rates under which lease
   // reads are safe. 0.01 = one percent.
   double clock_drift_max = 0.01;
-  // A leader whose members all have everything, and who was not asked for anything for this long,
-  // goes quiet together with them: nothing is sent, nothing has to be ticked. Zero: never. Only for
-  // drivers that watch over the leaders of quiet followers; see RaftNode::quiet.
+  // An idle group whose members are all caught up quiesces after this long, and then needs no
+  // messages or ticks. Zero disables quiescence. A driver that enables it must detect failed
+  // leaders itself; see RaftNode::quiet.
   Duration quiet_after{0};
 
-  // true: what is newly committed is told with the next entries, at the latest with the next tick.
-  // Followers apply a little later and all at once; a busy leader saves a message to each of them,
-  // and its answer, for every batch. false: told at once.
+  // If true, a new commit index is sent with the next entries, or at the next tick, instead of
+  // immediately. Followers apply slightly later and in larger batches, and a busy leader saves one
+  // round trip per follower and batch.
   bool commit_rides_along = false;
 
-  // false: no lease is ever reported and every read is confirmed by a ReadIndex round.
+  // If false, the core reports no lease, and every read needs a ReadIndex round.
   bool lease_enabled = true;
 
   // Flow control towards one follower. A single larger entry is still sent, alone.
@@ -76,14 +73,14 @@ struct RaftConfig {
   size_t uncommitted_bytes_max = 64 << 20;
   // A learner may become a voter once it lacks at most this many entries.
   uint64_t promotion_lag_entries_max = 1000;
-  // Reads waiting for a round or for the first commit of the term; more are refused.
+  // The limit on reads that wait for a heartbeat round or for the term's first commit.
   size_t pending_reads_max = 4096;
-  // Committed entries handed out in one Ready (a single larger entry comes alone), and in all
-  // Readys that are not reported applied yet.
+  // The limits on committed entries in one Ready (a single larger entry comes alone), and in all
+  // Readys that are not yet reported as applied.
   size_t apply_bytes_max = 4 << 20;
   size_t unapplied_bytes_max = 32 << 20;
-  // Entries that are durable and wait to be handed out are kept in memory up to this; the rest is
-  // read back from LogStorage.
+  // Up to this many bytes of durable entries stay in memory until they are handed out to be
+  // applied. The rest are read back from LogStorage.
   size_t cached_bytes_max = 16 << 20;
 };
 

@@ -1,4 +1,3 @@
-// Configurations as log entries: their bytes, their rules, and which of them is in force.
 #ifndef RAFT_CONFIGURATION_H_
 #define RAFT_CONFIGURATION_H_
 
@@ -22,46 +21,43 @@ namespace quorate::raft {
 //
 // The configuration must be valid.
 std::string EncodeConfiguration(const Configuration& configuration);
-// kDataLoss, with the reason, for anything that EncodeConfiguration does not make.
+// Returns kDataLoss, with the reason, for bytes that EncodeConfiguration cannot have produced.
 absl::StatusOr<Configuration> DecodeConfiguration(std::string_view bytes);
 
-// kInvalidArgument unless: at least one voter; at most kMembersMax in a list; lists sorted, free of
-// duplicates and of zero; no learner among the voters. A learner may be in `outgoing`: it votes
-// until the joint configuration is left (a demotion).
+// Returns kInvalidArgument unless there is a voter, no learner is in `voters`, and each list is
+// sorted and has at most kMembersMax distinct, non-zero ids. A learner may be in `outgoing`: it is
+// being demoted, and votes until the group leaves the joint configuration.
 inline constexpr size_t kMembersMax = 64;
 absl::Status CheckConfiguration(const Configuration& configuration);
 
-// The entry that begins the change from `now` to `target` (neither of them joint): a joint
-// configuration where the voters differ, `target` itself where only learners do (Raft thesis,
-// section 4.3).
+// Returns the configuration that starts the change from `now` to `target`, neither of them joint.
+// It is joint if the voters differ, and `target` itself otherwise (Raft thesis, section 4.3).
 Configuration FirstStep(const Configuration& now, const Configuration& target);
-// What follows a joint configuration.
 Configuration LeaveJoint(Configuration joint);
 
-// The configurations that a replica's log holds. The last one is in force from the moment it is in
-// the log, committed or not (Raft thesis, section 4.1), so a cut of the log may bring an earlier
-// one back. Owned by RaftCore; same thread.
+// The configurations in a replica's log. The latest takes effect as soon as it is appended,
+// committed or not (Raft thesis, section 4.1), so truncating the log may restore an earlier one.
+// Owned by RaftCore; same thread.
 class ConfigurationHistory {
  public:
-  // `base` holds at `index`, where the log begins.
+  // `base` is the configuration at `index`, where the log starts.
   ConfigurationHistory(LogIndex index, Configuration base) {
     history_.emplace_back(index, std::move(base));
   }
 
   [[nodiscard]] const Configuration& latest() const { return history_.back().second; }
-  // Of its entry, or where the log begins.
+  // Returns the index of the latest configuration's entry, or of the log's start.
   [[nodiscard]] LogIndex latest_index() const { return history_.back().first; }
-  // May this replica lead, whose log is committed up to `commit`? A voter, or one that an entry
-  // removes which is not committed yet: its log may be the only one that is complete enough (Raft
-  // thesis, section 4.2.2).
+  // Returns true if `self` is a voter, or if the entry that removes it is not yet committed: its
+  // log may then be the only one that can win an election (Raft thesis, section 4.2.2).
   [[nodiscard]] bool MayLead(ReplicaId self, LogIndex commit) const;
-  // Above latest_index().
+  // `index` must be above latest_index().
   void Add(LogIndex index, Configuration configuration);
-  // The log was cut to end with `previous`. True if another configuration is in force now.
+  // Drops the configurations after `previous`. Returns true if there were any.
   bool CutAfter(LogIndex previous);
-  // Nothing up to `commit` will ever be cut: forgets what only a cut could bring back.
+  // Drops the configurations that a committed one has superseded.
   void CommittedTo(LogIndex commit);
-  // The log begins anew behind `index`.
+  // Restarts the history at a snapshot.
   void Reset(LogIndex index, Configuration base);
 
  private:

@@ -1,4 +1,3 @@
-// How long a leader's disk has been behind those of others who could decide without it.
 #ifndef RAFT_DISK_LAG_H_
 #define RAFT_DISK_LAG_H_
 
@@ -9,14 +8,14 @@
 
 namespace quorate::raft {
 
-// Deposing a leader helps only if others do better. Whether they do is seen from their answers, not
-// from this disk alone: where all disks are slow, or the votes of the others do not suffice, the
-// next leader would be no better off, and clients would only lose the answers they wait for.
+// Measures how long the leader's disk has lagged behind a quorum of its followers, so that a leader
+// with a slow disk can step down. The measure is relative: if all disks are slow, or the followers
+// alone are no quorum, a new leader would do no better and pending requests would fail for nothing.
 // Owned by RaftCore; same thread.
 class DiskLag {
  public:
-  // The log is durable up to `here` on this disk, and up to `elsewhere` on those of a majority
-  // without this replica; zero: there is none.
+  // The log is durable up to `here` on this disk, and up to `elsewhere` on a quorum that excludes
+  // this replica (zero if there is no such quorum).
   struct Durable {
     LogIndex here;
     LogIndex elsewhere;
@@ -35,9 +34,9 @@ class DiskLag {
   }
   void Forget() { behind_.reset(); }
 
-  // Writes wait for this disk. But those under way get no answer when the leader leaves office, and
-  // the next ones wait for an election, which takes about two time-outs. So a disk that has a few
-  // megabytes to write at once may take as long; what a stuck one costs is at most doubled.
+  // Returns true if the leader should step down. Doing so leaves pending writes unanswered and
+  // costs an election, about two timeouts. The disk gets the same time, which tolerates a burst of
+  // a few megabytes and at most doubles the outage that a stuck disk causes.
   [[nodiscard]] bool IsTooLong(const DiskLatency& pace, MonotonicTime now) const {
     return behind_ && now - behind_->since >= pace.AttemptTimeouts(2 * timeout_min_, now);
   }
@@ -49,7 +48,7 @@ class DiskLag {
   };
 
   const Duration timeout_min_;
-  std::optional<Behind> behind_;  // until the log is durable here up to this index
+  std::optional<Behind> behind_;  // set until the local log is durable up to its index
 };
 
 }  // namespace quorate::raft

@@ -1,4 +1,3 @@
-// How long a disk takes at present, so that waits for it fit a slow one.
 #ifndef RAFT_DISK_LATENCY_H_
 #define RAFT_DISK_LATENCY_H_
 
@@ -9,32 +8,30 @@
 
 namespace quorate::raft {
 
-// On a disk whose fsyncs take longer than an election time-out, fixed time-outs would depose every
-// leader and end every campaign before the votes can be durable: no group would ever be led. So a
-// wait is stretched to what writes took of late. On a quick disk it adds nothing worth mentioning.
-// One thread.
+// Estimates a disk's recent write latency, by which timeouts are extended. If fsync takes longer
+// than an election timeout, fixed timeouts would depose every leader and end every campaign before
+// its votes are durable. On a fast disk the extension is negligible. Not thread-safe.
 class DiskLatency {
  public:
-  // Twice the pace is waited for, and never longer than this more than on a quick disk: so a disk
-  // that was stuck for minutes does not make the group slow when it is well again.
+  // Caps the extension, so that a disk that was stuck for minutes does not slow the group down
+  // after it recovers.
   static constexpr Duration kWaitMax = std::chrono::milliseconds(4800);
 
-  // A write took this long.
+  // Records the latency of one write.
   void Took(Duration time, MonotonicTime now) {
     slowest_ = std::max(time, SlowestLately(now));
     at_ = now;
   }
 
-  // About the longest that a write takes: that of the slowest one, less a quarter of the time that
-  // went by since. Zero at first.
+  // Returns the latency of the slowest write minus a quarter of the time since then, or zero.
   [[nodiscard]] Duration SlowestLately(MonotonicTime now) const {
     return std::max(slowest_ - (now - at_) / 4, Duration(0));
   }
-  // What to wait for writes of this disk on top of everything else.
+  // Returns how much to add to a timeout that includes writes to this disk.
   [[nodiscard]] Duration Wait(MonotonicTime now) const {
     return std::min(2 * SlowestLately(now), kWaitMax);
   }
-  // After how long a write counts as stuck, if that is `usual` on a quick disk.
+  // Returns the time after which a write counts as stuck. `usual` is the value for a fast disk.
   [[nodiscard]] Duration AttemptTimeouts(Duration usual, MonotonicTime now) const {
     return std::max(usual, Wait(now));
   }

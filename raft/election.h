@@ -1,5 +1,3 @@
-// The parts of leader election that are no messages: the randomised timer, the promise not to vote,
-// and the tally of votes.
 #ifndef RAFT_ELECTION_H_
 #define RAFT_ELECTION_H_
 
@@ -16,34 +14,30 @@
 
 namespace quorate::raft {
 
-// When to campaign (Raft paper, section 5.2), and until when not to help others to (thesis, 4.2.3
-// and 6.4.1): who hears from a leader promises it election_timeout_min without a rival. Leases rest
-// on that promise, so it is kept by this replica's own clock, whatever terms go by meanwhile.
-// Promises go by the full time, the timer by that for waits.
-// Owned by RaftCore; same thread.
+// Holds the randomized election timer (Raft paper, section 5.2), the vote tally and the vote
+// promise: a replica that hears from a leader votes for no other for election_timeout_min (thesis,
+// 4.2.3 and 6.4.1). Leases depend on the promise, so it holds across term changes. The promise uses
+// WaitClock::now and the timer WaitClock::for_waits. Owned by RaftCore; same thread.
 class Election {
  public:
-  // `promised_before`: an earlier life may have made a promise that is forgotten now.
+  // `promised_before` says that the replica may have made a promise before it restarted.
   Election(const RaftConfig& config, bool promised_before, const WaitClock& clock);
 
-  // A message of the present leader arrived.
+  // Renews the promise and restarts the timer on a message from the current leader.
   void HeardLeader(const WaitClock& clock);
-  // The leader is asked to show itself, and helped until then like one that was heard. No lease
-  // rests on that: RestartShortly ends it.
+  // Withholds votes, as HeardLeader does, while a woken follower waits to hear from its leader. No
+  // lease depends on this, so RestartShortly may end it early.
   void AwaitLeader(const WaitClock& clock);
-  // It has not yet.
   [[nodiscard]] bool awaits_leader() const { return awaits_leader_; }
-  // Draws a new time-out, counted from now.
+  // Draws a new timeout, counted from now.
   void RestartTimer(const WaitClock& clock);
-  // The same where about a time-out of silence has passed already: in place of timeout_min a leader
-  // that lives after all gets `grace` to show itself. Rivals draw from `spread`.
+  // Sets the timer to `grace` plus a random part of `spread`, for when about a timeout has already
+  // passed. `grace` lets a live leader respond, and `spread` keeps candidates apart.
   void RestartShortly(const WaitClock& clock, Duration grace, Duration spread);
-  // As RestartTimer for a vote that was just given: its way over a disk of this pace is not held
-  // against the candidate.
+  // Restarts the timer after a vote, adding the time that the disk needs to persist votes.
   void AwaitVotes(const WaitClock& clock, const DiskLatency& pace);
-  // Another replica is about to campaign: it gets the time that its own vote needs on such a disk,
-  // during which nothing is heard of it. Once for each time-out of this replica's, so that one that
-  // only ever announces its campaigns holds nobody up.
+  // Delays the timer so that another candidate has time to persist its own vote. This works once
+  // per timeout, so a replica that only ever sends pre-votes cannot block elections.
   void GiveWay(const WaitClock& clock, const DiskLatency& pace);
 
   [[nodiscard]] bool TimedOut(const WaitClock& clock) const {
@@ -53,12 +47,11 @@ class Election {
     return clock.now() < promise_until_ || (awaits_leader_ && clock.now() < awaits_until_);
   }
 
-  // Starts a count without any votes in it.
   void StartTally() {
     votes_.clear();
     awaits_leader_ = false;
   }
-  // The first answer of a voter counts.
+  // Records a vote. Only a voter's first response counts.
   void Record(ReplicaId voter, bool granted);
   [[nodiscard]] VoteResult Result(const Configuration& configuration) const;
 

@@ -20,7 +20,7 @@ constexpr std::array<std::array<Handler, 4>, kKinds> kTable = {{
     {kIgnore, kIgnore, kIgnore, OnAppendResponse},
     {OnHeartbeatRequest, OnHeartbeatRequest, OnHeartbeatRequest, kIgnore},
     {kIgnore, kIgnore, kIgnore, OnHeartbeatResponse},
-    // Who campaigns already needs no asking.
+    // A replica that is already campaigning ignores TimeoutNow.
     {OnTimeoutNow, kIgnore, kIgnore, kIgnore},
 }};
 

@@ -1,4 +1,4 @@
-// What each kind of message does in each role: one function a message, one table over both.
+// The message handlers, and the table that selects one by role and message type.
 #ifndef RAFT_HANDLERS_H_
 #define RAFT_HANDLERS_H_
 
@@ -9,11 +9,11 @@ namespace quorate::raft {
 
 class RaftCore;
 
-// Called after the term rule: the message is of the core's present term, except for pre-votes,
-// which may speak of a later one.
+// A handler runs after the term check, so the message has the core's current term. Only pre-vote
+// messages may have a later one.
 using Handler = void (*)(RaftCore& core, const Message& message);
 
-// Null: a message of this kind is ignored in this role.
+// Returns null if this role ignores this type of message.
 [[nodiscard]] Handler FindHandler(Role role, const MessageBody& body);
 
 // handlers_election.cc

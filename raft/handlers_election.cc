@@ -6,7 +6,8 @@
 namespace quorate::raft {
 namespace {
 
-// In heartbeats, which are longer than a round trip: so one of two is mostly ahead by that.
+// In heartbeat intervals. Those exceed a round trip, so one candidate usually gets far enough
+// ahead.
 constexpr int kApartAfterSplitVote = 3;
 
 // Could this replica vote for `candidate` in `term`, logs aside?
@@ -25,7 +26,7 @@ void OnPreVoteRequest(RaftCore& core, const Message& message) {
   if (granted) {
     core.election().GiveWay(core.clock(), core.disk().pace());
   }
-  // A grant names the term it was asked for; a denial tells ours, which may be news.
+  // A grant echoes the requested term. A denial carries ours, which the sender may not know.
   core.Send(message.from, granted ? message.term : core.standing().term(),
             PreVoteResponse{granted});
 }
@@ -58,9 +59,9 @@ void OnVoteResponse(RaftCore& core, const Message& message) {
   const bool granted = std::get<VoteResponse>(message.body).granted;
   core.election().Record(message.from, granted);
   core.ActOnVotes();
-  // Of three voters one is down, and the two others campaigned at the same moment and voted for
-  // themselves: nobody can win any more, and nobody lives whom another campaign would disturb. So
-  // it is not put off by another time-out, only by as much as keeps the two apart.
+  // This may be a split vote: one of three voters is down, and the other two voted for themselves.
+  // Nobody can win this term and there is no leader to disturb, so retry after a short random delay
+  // instead of a full timeout.
   if (!granted && core.standing().role() == Role::kCandidate) {
     const Duration grace = core.disk().pace().Wait(core.clock().for_waits());
     core.election().RestartShortly(core.clock(), grace,

@@ -57,9 +57,9 @@ AppendResponse Rejection(const RaftLog& log, const AppendRequest& request) {
   return response;
 }
 
-// Appends what the log lacks. An entry that is here already is left alone, and so is everything
-// behind it: a late, short request must not cut off what later requests brought. Only a real
-// conflict cuts. False if the request contradicts what is committed here.
+// Appends the entries that the log lacks. Only a conflict truncates the log: a late, short request
+// must not remove what later requests appended. Returns false if the request conflicts with a
+// committed entry.
 bool TakeEntries(RaftCore& core, const AppendRequest& request) {
   RaftLog& log = core.log();
   size_t first_new = 0;
@@ -111,7 +111,7 @@ void OnAppendRequest(RaftCore& core, const Message& message) {
   if (!TakeEntries(core, request)) {
     return;
   }
-  // Not the last index: what lies behind the matched part may be another leader's.
+  // This is not the last index, because entries after the matched part may be another leader's.
   response.match_index = LogIndex(request.previous_index.value() + request.entries.size());
   log.CommitTo(std::min(request.commit, response.match_index));
   core.Send(message.from, response);
@@ -153,7 +153,7 @@ void OnHeartbeatRequest(RaftCore& core, const Message& message) {
   if (!FollowLeader(core, message.from)) {
     return;
   }
-  // First: the cure and the offer to go quiet speak of what is committed here.
+  // Commit first: the cure and the offer to go quiet both depend on the commit index.
   core.log().CommitTo(request.commit);
   core.TakeCure(request.cure);
   core.Send(message.from, HeartbeatResponse{request.round, core.FollowIntoQuiet(request)});
@@ -171,12 +171,12 @@ void OnHeartbeatResponse(RaftCore& core, const Message& message) {
   }
   progress->Heard(response.round, core.clock().for_waits());
   progress->SaidQuiet(response.quiet ? response.round : 0);
-  // A follower was woken after it had gone quiet: what others said before that is void.
+  // A quiet follower has woken, so the quiescence handshake must start again.
   if (response.round == 0) {
     core.Rouse();
   }
-  // The follower lives but lacks entries: what was sent, or its answers, may have got lost. One
-  // question past the window finds out; a rejection or an acknowledgement reopens it.
+  // The follower is alive but lacks entries, so appends or their responses may have been lost.
+  // Probe even if the window is full; any response reopens it.
   if (progress->match() < core.log().last_index() &&
       progress->state() != Progress::State::kSnapshot) {
     progress->ResumeProbing();
@@ -186,7 +186,7 @@ void OnHeartbeatResponse(RaftCore& core, const Message& message) {
   }
   core.OnRoundsAnswered();
   core.MaybeGoQuiet();
-  // If it is no more, its copies count. Last, since this may end the leadership.
+  // If the follower is now cured, its match index counts. This is last, as it may end leadership.
   if (was_returning) {
     core.MaybeCommit();
   }

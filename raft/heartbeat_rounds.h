@@ -1,4 +1,3 @@
-// A leader's rounds of heartbeats, and the lease that follows from them.
 #ifndef RAFT_HEARTBEAT_ROUNDS_H_
 #define RAFT_HEARTBEAT_ROUNDS_H_
 
@@ -11,40 +10,40 @@
 
 namespace quorate::raft {
 
-// Numbers the rounds and remembers when each was sent. A round that a majority answered proves that
-// this replica was the leader when it was *sent*; what the answers took on their way counts for
-// nothing (Raft thesis, section 6.4.1).
+// Numbers a leader's heartbeat rounds and derives its lease from them. A round that a majority
+// acknowledged proves that this replica was the leader when the round was *sent*, however late the
+// responses arrive (Raft thesis, section 6.4.1).
 //
-// Lease: every voter of that majority helps no rival for election_timeout_min by its own clock,
-// starting after the round was sent. Its clock may run faster than ours by clock_drift_max, so the
-// lease ends at sent + election_timeout_min / (1 + clock_drift_max).
+// Each voter of that majority then votes for no other replica for election_timeout_min by its own
+// clock. That clock may run faster than ours by clock_drift_max, so the lease ends at
+// sent + election_timeout_min / (1 + clock_drift_max).
 // Owned by RaftCore; same thread.
 class HeartbeatRounds {
  public:
   explicit HeartbeatRounds(const RaftConfig& config);
 
-  // A new leadership: no round confirmed yet. Numbers go on growing, so that a late answer from an
-  // earlier leadership can never be taken for a newer one.
+  // Discards all rounds when leadership changes. Round numbers keep increasing, so a late response
+  // from an earlier term cannot confirm a new round.
   void Reset();
   // Opens a round that is about to be sent.
   uint64_t Open(MonotonicTime now);
-  // A majority answered `round`. Never lowers what is confirmed.
+  // Records that a majority acknowledged `round`. confirmed() never decreases.
   void Confirm(uint64_t round);
 
   [[nodiscard]] uint64_t newest() const { return newest_; }
   [[nodiscard]] uint64_t confirmed() const { return confirmed_; }
   [[nodiscard]] MonotonicTime newest_sent() const { return newest_sent_; }
-  // End of the lease; empty until a round of this leadership is confirmed, and for the rest of the
-  // leadership once ForbidLease was called.
+  // Returns when the lease ends. It is empty until a round of this term is confirmed, and for the
+  // rest of the term after ForbidLease.
   [[nodiscard]] std::optional<MonotonicTime> LeaseEnd() const;
-  // No lease until another round is confirmed: other voters count.
+  // Drops the lease until another round is confirmed. Call it when the voters change.
   void ForgetLease() { confirmed_sent_.reset(); }
-  // The clock has missed time, or may from now on unseen, since the group goes quiet: how long ago
-  // a round was sent is not known. No lease until one is confirmed that is opened from now on.
+  // Drops the lease until a round opened after this call is confirmed. Call it when send times are
+  // unreliable: the clock has missed time, or may do so unnoticed while the group is quiet.
   void ForgetTimes();
-  // A TimeoutNow is about to leave: whoever gets it, however late, campaigns past every promise.
+  // Call this before sending TimeoutNow. However late that arrives, it overrides all vote promises.
   void ForbidLease() { lease_forbidden_ = true; }
-  // RaftConfig::lease_enabled, from now on.
+  // Overrides RaftConfig::lease_enabled.
   void EnableLease(bool enabled) { lease_enabled_ = enabled; }
 
  private:
@@ -60,8 +59,8 @@ class HeartbeatRounds {
   uint64_t confirmed_ = 0;
   std::optional<MonotonicTime> confirmed_sent_;
   bool lease_forbidden_ = false;
-  // Not confirmed yet. Bounded: a leader whose rounds stay unconfirmed steps down after
-  // election_timeout_min, and reads open a new round only when their last one is confirmed.
+  // The unconfirmed rounds. They are bounded, because a leader without confirmations steps down
+  // after election_timeout_min, and reads open a round only when their last one is confirmed.
   std::deque<Round> open_;
 };
 

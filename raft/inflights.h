@@ -1,4 +1,3 @@
-// Append messages sent to one follower and not yet acknowledged.
 #ifndef RAFT_INFLIGHTS_H_
 #define RAFT_INFLIGHTS_H_
 
@@ -9,18 +8,19 @@
 
 namespace quorate::raft {
 
-// A window bounded by messages and by bytes. Owned by a Progress; same thread.
+// The appends that were sent to one follower and are not yet acknowledged. The window is limited in
+// messages and in bytes. Owned by a Progress; same thread.
 class Inflights {
  public:
   Inflights(size_t messages_max, size_t bytes_max)
       : messages_max_(messages_max), bytes_max_(bytes_max) {}
 
-  // A message ending with `last_index` left. Indexes grow from call to call.
+  // Records a sent append. `last_index` must increase from call to call.
   void Add(LogIndex last_index, size_t bytes) {
     messages_.push_back({last_index, bytes});
     bytes_ += bytes;
   }
-  // Everything up to `match` has arrived.
+  // Releases the appends that `match` acknowledges.
   void FreeTo(LogIndex match) {
     while (!messages_.empty() && messages_.front().last_index <= match) {
       bytes_ -= messages_.front().bytes;

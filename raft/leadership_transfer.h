@@ -1,4 +1,3 @@
-// Who leads after a leader that leaves on purpose (Raft thesis, section 3.10).
 #ifndef RAFT_LEADERSHIP_TRANSFER_H_
 #define RAFT_LEADERSHIP_TRANSFER_H_
 
@@ -9,12 +8,12 @@
 
 namespace quorate::raft {
 
-// Leadership on its way to another voter. The leader takes no proposals until that one's log equals
-// its own, then asks it to campaign; at the deadline it gives up, and takes proposals again.
-// Owned by RaftCore, empty unless this replica leads; same thread.
+// Tracks a leadership transfer (Raft thesis, section 3.10). The leader refuses proposals, waits
+// until the target has caught up, and sends it TimeoutNow. At the deadline it gives up and accepts
+// proposals again. Owned by RaftCore, and empty unless this replica leads; same thread.
 class LeadershipTransfer {
  public:
-  // Not while one is under way.
+  // No other transfer may be in progress.
   void Begin(ReplicaId target, MonotonicTime deadline) {
     target_ = target;
     deadline_ = deadline;
@@ -30,7 +29,7 @@ class LeadershipTransfer {
 
   [[nodiscard]] bool IsUnderWay() const { return !target_.IsZero(); }
   [[nodiscard]] ReplicaId target() const { return target_; }  // zero: none
-  // Whose log has to become complete; zero: nobody's, or the target was asked already.
+  // Returns the target until TimeoutNow has been sent to it, and zero otherwise.
   [[nodiscard]] ReplicaId awaited() const { return asked_ ? ReplicaId() : target_; }
 
  private:
@@ -39,8 +38,8 @@ class LeadershipTransfer {
   bool asked_ = false;
 };
 
-// Who of these voters would take over soonest: of those that were heard of after `alive_since`, are
-// whole, and can be brought up to date by entries, the one that lacks the fewest. Zero: none.
+// Returns the best transfer target, or zero: the voter with the highest match index among those
+// that responded after `alive_since`, are not returning, and can catch up from the log.
 [[nodiscard]] ReplicaId FindSuccessor(const std::vector<ReplicaId>& voters,
                                       const Replication& replication, MonotonicTime alive_since);
 

@@ -1,5 +1,6 @@
-// Lives of replicas that do not fsync their entries: one that comes back from a loss of power may
-// lack what it acknowledged. lives.cc says what follows from that, and why it is safe.
+// Power-loss recovery for replicas that do not fsync their entries. Each power loss starts a new
+// *life* (HardState::life). The replica is then *returning*: it may lack entries that it
+// acknowledged. It is *cured* once a leader has caught it up. lives.cc has the safety argument.
 #ifndef RAFT_LIVES_H_
 #define RAFT_LIVES_H_
 
@@ -13,25 +14,25 @@ namespace quorate::raft {
 
 // ---- The returning replica.
 
-// May it lack what it acknowledged in an earlier life? Asked of what is durable: until its cure is,
-// it neither votes nor leads.
+// Returns true if the replica may neither vote nor lead. Pass the durable hard state, because a
+// cure counts only once it is on disk.
 [[nodiscard]] inline bool IsReturning(const HardState& durable) {
   return durable.life > durable.cured;
 }
-// Told by the leader of this term, to whom the log here is equal up to `commit`.
+// Applies a cure from the current leader, whose log the local one matches up to `commit`.
 void TakeCure(const Cure& cure, LogIndex commit, HardState* held);
 
-// ---- Its leader, which keeps what it knows of a follower's life in its Progress.
+// ---- The leader, which tracks each follower's life in its Progress.
 
 enum class LifeNews : uint8_t {
   kNone,
-  kPast,       // the message is of an earlier life, and means nothing any more
-  kWhole,      // a new life that lacks nothing; what was acknowledged before it does not count
-  kReturning,  // a new life that lacks what nobody knows: an entry has to be proposed at cure_index
+  kPast,       // the message predates a power loss and must be ignored
+  kWhole,      // a new life that is already cured; earlier acknowledgements no longer count
+  kReturning,  // a new life that may lack entries; the leader must append one at cure_index
 };
-// Notes what a message says of the life of its sender. `next`: where the leader's log goes on.
+// Updates `follower` from the life in its message. `next` is the leader's next log index.
 LifeNews NoteLife(const Message& message, LogIndex next, Progress* follower);
-// What a heartbeat tells the follower, once the entry that cures it is committed.
+// Returns the cure to put in a heartbeat. It is empty until the entry at cure_index is committed.
 [[nodiscard]] Cure CureFor(const Progress& follower, LogIndex commit);
 
 }  // namespace quorate::raft

@@ -1,4 +1,3 @@
-// The durable log as the core reads it. The core never writes: it lists in Ready what to append.
 #ifndef RAFT_LOG_STORAGE_H_
 #define RAFT_LOG_STORAGE_H_
 
@@ -10,21 +9,21 @@
 
 namespace quorate::raft {
 
-// Implemented by the server's log store and by a memory log for tests. Called on the group's worker
-// only. Sees exactly what has been reported durable through RaftNode::OnPersisted, and may see more
-// (appends that are on disk but not yet reported); the core only asks for indexes it knows to be
-// durable.
+// The core's read-only view of the durable log; writes go through Ready. The server's log store and
+// an in-memory log for tests implement it. It is called only on the group's worker. It must show
+// everything reported through RaftNode::OnPersisted, and may show later appends, which the core
+// does not ask for.
 class LogStorage {
  public:
   virtual ~LogStorage() = default;
 
-  // The state at start-up. A log without any is a new replica: all zero.
+  // Returns the hard state at startup, which is all zero for a new replica.
   [[nodiscard]] virtual HardState InitialHardState() const = 0;
-  // The index before the first stored entry, with its term: (0, 0), or what the snapshot covers.
+  // Return the index and term before the first stored entry: the snapshot's, or (0, 0).
   [[nodiscard]] virtual LogIndex CompactedIndex() const = 0;
   [[nodiscard]] virtual Term CompactedTerm() const = 0;
-  // The membership as of CompactedIndex(): the group's first one, what the snapshot says, or none
-  // (no voters) for a replica that joins and has not heard of a leader yet.
+  // Returns the membership at CompactedIndex(): the group's initial one or the snapshot's. It has
+  // no voters if the replica is joining and has not yet heard from a leader.
   [[nodiscard]] virtual Configuration CompactedConfiguration() const = 0;
   // Index of the last durable entry, CompactedIndex() when there is none. Read at start-up only.
   [[nodiscard]] virtual LogIndex LastIndex() const = 0;
@@ -32,9 +31,9 @@ class LogStorage {
   // All stored entries of kind kConfig, in order. Read at start-up only.
   [[nodiscard]] virtual std::vector<Entry> ConfigEntries() const = 0;
 
-  // The term of one entry. kOutOfRange: compacted or beyond the end; kDataLoss: unreadable.
+  // Returns kOutOfRange if the entry is compacted or past the end, and kDataLoss if unreadable.
   [[nodiscard]] virtual absl::StatusOr<Term> TermAt(LogIndex index) const = 0;
-  // Entries [first, last], cut after bytes_max but at least one. Errors as TermAt.
+  // Returns entries [first, last], limited to bytes_max but at least one. Fails like TermAt.
   [[nodiscard]] virtual absl::StatusOr<std::vector<Entry>> Entries(LogIndex first, LogIndex last,
                                                                    size_t bytes_max) const = 0;
 };

@@ -10,7 +10,7 @@
 namespace quorate::raft {
 namespace {
 
-// A majority of the target's voters must not be among those that `lacks` is true of.
+// Fails unless `lacks` is false for a majority of the target's voters.
 template <class Lacks>
 absl::Status WhyTooFew(const Configuration& target, const Replication& replication,
                        const Lacks& lacks, std::string_view what) {
@@ -33,9 +33,9 @@ absl::Status WhyTooFewWhole(const Configuration& target, const Replication& repl
       "lost power and are not whole yet");
 }
 
-// Nothing is committed without a majority of the target, from the change itself on. Were they away,
-// the group would stand still though most of its voters were there, and could not even turn back.
-// A new leader takes all for heard of, so they must have answered for its log as well.
+// Every commit from the change on needs a majority of the target. Without one the group would
+// stall, although most current voters are up, and could not even undo the change. A new leader
+// assumes that all followers are alive, so they must also have acknowledged an append.
 absl::Status WhyTooFewThere(const Configuration& target, const MembersSeen& seen) {
   return WhyTooFew(
       target, seen.replication,

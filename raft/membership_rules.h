@@ -1,5 +1,5 @@
-// Which changes of membership a leader refuses, and why: pure functions. Whether it may change
-// anything at this moment (it leads, no other change is under way) is for RaftCore to know.
+// Pure functions that validate a membership change. RaftCore itself checks that it is the leader
+// and that no other change is in progress.
 #ifndef RAFT_MEMBERSHIP_RULES_H_
 #define RAFT_MEMBERSHIP_RULES_H_
 
@@ -13,21 +13,21 @@
 namespace quorate::raft {
 
 struct MembershipChange {
-  const Configuration& from;  // in force and committed
-  const Configuration& to;    // CheckTarget is OK
+  const Configuration& from;  // the current configuration, which is committed
+  const Configuration& to;    // has passed CheckTarget
 };
 
-// What the leader knows of those who are members now.
+// The leader's view of the current members.
 struct MembersSeen {
   const Replication& replication;
-  LogIndex last_index;        // of its own log
-  MonotonicTime alive_since;  // who was heard of after that counts as alive
+  LogIndex last_index;        // of the leader's log
+  MonotonicTime alive_since;  // a member that responded after this time counts as alive
 };
 
-// kInvalidArgument: nobody could ever make this the membership.
+// Returns kInvalidArgument if `target` is malformed or joint.
 [[nodiscard]] absl::Status CheckTarget(const Configuration& target);
-// The refusals that RaftNode::ProposeConfiguration names, but for those above and those of the
-// moment. `lag_max`: RaftConfig::promotion_lag_entries_max.
+// Checks the epoch and the readiness of the voters; RaftNode::ProposeConfiguration lists the
+// errors. `lag_max` is RaftConfig::promotion_lag_entries_max.
 [[nodiscard]] absl::Status WhyNotChanged(const MembershipChange& change, const MembersSeen& seen,
                                          uint64_t lag_max);
 

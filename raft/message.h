@@ -1,5 +1,5 @@
-// What replicas of one group say to each other. One struct a message kind, held in a variant, so
-// that no field changes its meaning with the kind. Encoding is the transport's business.
+// The messages between the replicas of a group. Each type has its own struct, so that no field
+// changes its meaning with the type. The transport encodes them.
 #ifndef RAFT_MESSAGE_H_
 #define RAFT_MESSAGE_H_
 
@@ -25,56 +25,56 @@ struct PreVoteResponse {
 struct VoteRequest {
   LogIndex last_index;
   Term last_term;
-  // Set when the old leader handed over on purpose: voters then ignore their promise to it.
+  // Set in a leadership transfer. Voters then vote even if they recently heard from the leader.
   bool leadership_transfer = false;
 };
 struct VoteResponse {
   bool granted = false;
 };
 
-// Raft paper, section 5.3. An empty `entries` is a probe or carries only a new commit index, which
-// here as in heartbeats is never above what the leader has applied (replication.h).
+// Raft paper, section 5.3. Without entries, it is a probe or only carries a new commit index. Here
+// and in heartbeats, `commit` never exceeds the leader's applied index (replication.h).
 struct AppendRequest {
   LogIndex previous_index;
   Term previous_term;
   std::vector<Entry> entries;
   LogIndex commit;
-  // Names the newest heartbeat round that this message belongs to; see HeartbeatRequest.
+  // The leader's newest heartbeat round; see HeartbeatRequest.
   uint64_t round = 0;
 };
 struct AppendResponse {
   bool accepted = false;
-  // accepted: the follower's log equals the leader's up to here, durably.
+  // If accepted, the follower's durable log matches the leader's up to this index.
   LogIndex match_index;
-  // rejected: the previous_index of the request, and where the leader should try next: the term of
-  // the conflicting entry (zero: the log is too short) and that term's first index there.
+  // If rejected, these are the request's previous_index, the term of the follower's conflicting
+  // entry (zero if its log is too short), and its first index of that term.
   LogIndex rejected_index;
   Term conflict_term;
   LogIndex conflict_index;
   uint64_t round = 0;
 };
 
-// "Your log holds again all that you may have acknowledged in earlier lives, if you hold what is
-// committed up to `index`." Life zero: nothing is said.
+// Tells a returning follower that it has recovered from power loss number `life` once its commit
+// index reaches `index` (lives.h). A `life` of zero means that there is no cure.
 struct Cure {
   uint64_t life = 0;
   LogIndex index;
 };
 
-// Keeps followers quiet, confirms leadership (ReadIndex, lease, check-quorum) and carries commit.
-// `round` grows with every broadcast; a response confirms the leader as of the time that round was
-// sent. `commit` never exceeds what the receiver is known to match.
+// Suppresses elections and confirms leadership for ReadIndex, leases and check-quorum. `round`
+// increases with every broadcast, and a response confirms the leader as of the time that round was
+// sent. `commit` never exceeds the receiver's match index.
 struct HeartbeatRequest {
   LogIndex commit;
   uint64_t round = 0;
-  // "Nothing is going on: go quiet if you hold all up to `commit` and nothing behind it."
+  // Asks the follower to quiesce if its log ends exactly at `commit`.
   bool quiet = false;
   Cure cure = {};
 };
-// Round 0 answers nothing: it wakes the receiver, so that a leader shows itself.
+// A response with round 0 is unsolicited. It wakes the receiver, so that a leader sends heartbeats.
 struct HeartbeatResponse {
   uint64_t round = 0;
-  // The sender went quiet with this answer.
+  // The sender has quiesced.
   bool quiet = false;
 };
 
@@ -90,7 +90,7 @@ struct Message {
   ReplicaId to;
   Term term;
   MessageBody body;
-  // The sender's, as its disk has them (HardState).
+  // The sender's durable HardState::life and HardState::cured.
   uint64_t life = 0;
   uint64_t cured = 0;
 };

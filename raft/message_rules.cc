@@ -15,10 +15,10 @@ bool IsLeaderMessage(const MessageBody& body) {
 
 }  // namespace
 
-// The configuration here may be older than the sender's, so a stranger may be a newer member: its
-// appends are taken, and votes are asked for with a log at least as complete as this one, without
-// which a group could be left where those who know each other are no majority. A replica that was
-// removed lacks the entry that removed it, so to all who have that its campaigns are nothing.
+// The local configuration may be outdated, so a non-member may really be a new member. Accept its
+// appends, and its vote requests if its log is up to date; otherwise the replicas that know each
+// other might not form a majority. A removed replica lacks the entry that removed it, so every
+// replica with that entry ignores its campaigns.
 bool TakesFromSender(const Message& message, const Receiver& receiver) {
   if (IsMember(receiver.configuration, message.from) || receiver.configuration.voters.empty() ||
       IsLeaderMessage(message.body)) {

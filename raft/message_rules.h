@@ -1,5 +1,4 @@
-// Which messages count, by who sent them and in which term: pure functions. What a message that
-// counts does is in the handlers (handlers.h).
+// Pure functions that filter messages by sender and term before they reach handlers.h.
 #ifndef RAFT_MESSAGE_RULES_H_
 #define RAFT_MESSAGE_RULES_H_
 
@@ -14,30 +13,30 @@
 
 namespace quorate::raft {
 
-// What a message finds where it arrives.
+// The state of the replica that receives a message.
 struct Receiver {
   const RoleState& standing;
-  const Configuration& configuration;  // in force
+  const Configuration& configuration;  // the current one
   const RaftLog& log;
 };
 
-// Members are listened to, strangers only where they may be newer members.
+// Returns true if the sender is a member, or may be one in a newer configuration.
 [[nodiscard]] bool TakesFromSender(const Message& message, const Receiver& receiver);
 
-// What a message of a later term does to its receiver (Raft paper, section 5.1, with the exceptions
-// that pre-vote and leader protection make).
+// How a replica reacts to a message with a later term (Raft paper, section 5.1, with exceptions for
+// pre-vote and for the vote promise of election.h).
 enum class LaterTerm : uint8_t {
-  kRefused,  // nothing: the message ends here
-  kUnmoved,  // it speaks of a term that nobody has entered yet
+  kRefused,  // drops the message
+  kUnmoved,  // keeps its term, because the term of a pre-vote is hypothetical
   kEnters,   // enters that term, whose leader is unknown
   kFollows,  // enters that term as a follower of the sender
 };
-// `protects_leader`: no rival of a leader gets help now, unless the leader itself asked for it.
+// If `protects_leader` is true, vote requests are dropped, except in a leadership transfer.
 [[nodiscard]] LaterTerm JudgeLaterTerm(const MessageBody& body, bool protects_leader);
 
-// Tells a sender of an older term of the present one. Without this a replica that got ahead (it
-// campaigned in vain) would ignore the leader for ever and be ignored by it. Empty for answers.
-// `last_index`: of the receiver's log.
+// Returns the rejection that tells a sender with an older term about the current one, or nothing if
+// `body` is a response. Without it, a replica that raised its term in a failed campaign and the
+// leader would ignore each other forever. `last_index` is the end of the receiver's log.
 [[nodiscard]] std::optional<MessageBody> AnswerToOlderTerm(const MessageBody& body,
                                                            LogIndex last_index);
 

@@ -12,7 +12,7 @@ bool NextReady::MustWrite(const HardState& held) const {
          given_.cured != held.cured;
 }
 
-// A cut is always followed by what replaced the cut part.
+// A truncation is always followed by the entries that replace the removed ones.
 bool NextReady::MustSync(const std::vector<Entry>& entries) {
   if (!entries.empty() && std::exchange(log_was_cut_, false)) {
     return true;

@@ -1,4 +1,3 @@
-// What gathers for the next Ready, and what of it has to wait.
 #ifndef RAFT_NEXT_READY_H_
 #define RAFT_NEXT_READY_H_
 
@@ -16,32 +15,32 @@
 
 namespace quorate::raft {
 
-// RaftCore tells it what came up, and it knows what earlier Readys have carried. From the Ready
-// with a snapshot until that is durable, what goes to the disk stays here: so the driver has to
-// keep nothing in order around the change of state and log. Owned by RaftCore; same thread.
+// Accumulates RaftCore's output for the next Ready. After a Ready with a snapshot, it holds back
+// all disk writes until the snapshot is durable, so the driver need not order writes around the
+// installation. Owned by RaftCore; same thread.
 class NextReady {
  public:
-  // `stored`: what the disk held at the start.
+  // `stored` is the hard state on disk at startup.
   explicit NextReady(const HardState& stored) : given_(stored) {}
 
-  // ---- What came up; Ready says what each is for.
+  // ---- Pending output; ready.h describes each field.
   [[nodiscard]] Outbox& outbox() { return outbox_; }
   void SetRoleChanged() { role_changed_ = true; }
   [[nodiscard]] std::vector<ReadState>* reads() { return &reads_; }
   [[nodiscard]] std::vector<uint64_t>* reads_refused() { return &reads_refused_; }
   void WantSnapshot(ReplicaId follower) { snapshots_wanted_.push_back(follower); }
   void WantNoSnapshots() { snapshots_wanted_.clear(); }
-  // Entries that replace others must survive a loss of power like those did.
+  // Forces an fsync of the next entries, which must be as durable as those that they replace.
   void LogWasCut() { log_was_cut_ = true; }
-  // Not while IsInstalling().
+  // Must not be called while IsInstalling().
   void Install(SnapshotMeta snapshot) { snapshot_ = std::move(snapshot); }
   // A snapshot was accepted and is not durable yet.
   [[nodiscard]] bool IsInstalling() const { return snapshot_ || installing_token_; }
 
-  // ---- `held`: what this replica would have to remember now.
-  // Not because of its commit index: that is learned again after a crash.
+  // ---- Building the Ready. `held` is the replica's current hard state.
+  // A new commit index alone needs no Ready, because the replica relearns it after a crash.
   [[nodiscard]] bool HasAny(const HardState& held, const UnstableLog& log) const;
-  // All but the committed entries. `disk_idle`: no earlier Ready is under way.
+  // Fills in all but the committed entries. `disk_idle` says that all earlier Readys are durable.
   Ready Take(const HardState& held, UnstableLog* log, bool disk_idle);
   // All Readys up to this token are durable.
   void OnPersisted(uint64_t token);
@@ -60,7 +59,7 @@ class NextReady {
   bool log_was_cut_ = false;  // since the last Ready that carries entries
   uint64_t last_token_ = 0;
   std::optional<SnapshotMeta> snapshot_;
-  // Of the Ready that carries a snapshot, until it is durable.
+  // The token of the Ready that carries a snapshot, until that Ready is durable.
   std::optional<uint64_t> installing_token_;
 };
 

@@ -14,7 +14,7 @@ bool WaitsForDisk(const Message& message, Term durable_term) {
   if (const auto* append = std::get_if<AppendResponse>(&message.body)) {
     return append->accepted || message.term > durable_term;
   }
-  // Pre-vote speaks of a term that nobody has entered.
+  // A pre-vote's term is hypothetical, so it need not be durable.
   if (std::holds_alternative<PreVoteRequest>(message.body)) {
     return false;
   }

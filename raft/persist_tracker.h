@@ -1,4 +1,3 @@
-// What of this replica is durable, while several Readys are on their way to the disk.
 #ifndef RAFT_PERSIST_TRACKER_H_
 #define RAFT_PERSIST_TRACKER_H_
 
@@ -12,31 +11,29 @@
 
 namespace quorate::raft {
 
-// Knows the Readys under way by token, in order. When entries are overwritten, it lowers what the
-// earlier Readys will prove: their report says that bytes are on disk which a later Ready in the
-// same queue replaces. Comparing (index, term) on the report instead would be fooled when the same
-// entries come back after a second overwrite (the ABA race).
-// Owned by RaftCore; same thread.
+// Tracks how much of the log and hard state is durable while several Readys are being written. When
+// entries are overwritten, it lowers the last index of the pending Readys, because a later write
+// will replace their entries. Comparing (index, term) on completion instead would fail if a second
+// overwrite restored the same entries (the ABA race). Owned by RaftCore; same thread.
 class PersistTracker {
  public:
   PersistTracker(const HardState& durable, LogIndex persisted)
       : durable_(durable), persisted_(persisted) {}
 
-  // A Ready that needs the disk was handed out.
+  // Records a Ready that the driver must persist.
   void Add(const Ready& ready, MonotonicTime now);
-  // The log was cut to end with `previous`.
+  // Records that the entries after `previous` were removed.
   void CutAfter(LogIndex previous);
-  // Another log, of which nothing is durable yet, takes the place of the present one.
+  // Records that a snapshot has replaced the log, so that none of the log is durable.
   void Reset();
-  // Everything up to `token` is durable.
+  // Records that all Readys up to `token` are durable.
   void Complete(uint64_t token, MonotonicTime now);
 
-  // The log is durable, in its present form, up to here.
+  // Returns the index up to which the disk matches the current log.
   [[nodiscard]] LogIndex persisted() const { return persisted_; }
-  // Term and vote that a crash now would bring back.
   [[nodiscard]] const HardState& durable() const { return durable_; }
   [[nodiscard]] bool idle() const { return under_way_.empty(); }
-  // The oldest Ready under way takes longer than this disk does at present; `usual`: DiskLatency.
+  // Returns true if the oldest pending Ready has exceeded DiskLatency::StuckTimeout.
   [[nodiscard]] bool IsStuck(Duration usual, MonotonicTime now) const;
   [[nodiscard]] const DiskLatency& pace() const { return pace_; }
 
@@ -45,7 +42,7 @@ class PersistTracker {
     uint64_t token;
     MonotonicTime since;
     std::optional<HardState> hard_state;
-    LogIndex last_index;  // proves the log up to here; zero: no entries
+    LogIndex last_index;  // durable once this write completes; zero if it has no entries
   };
 
   HardState durable_;

@@ -12,7 +12,7 @@ void Progress::Sent(LogIndex last, size_t bytes, LogIndex commit) {
   allowance_ -= std::min(allowance_, bytes);
   if (state_ == State::kProbe) {
     waiting_ = true;
-    // A question without entries may follow those that are under way.
+    // An empty probe leaves the inflight appends counted.
     if (bytes > 0) {
       inflights_.Clear();
       inflights_.Add(last, bytes);
@@ -49,7 +49,7 @@ void Progress::Accepted(LogIndex match) {
   if (advanced) {
     log_unavailable_ = false;
   }
-  // By the snapshot awaited, an earlier one or from another leader; a late answer is no way out.
+  // Any snapshot that gets the follower this far ends the wait. A stale response does not.
   if (state_ == State::kSnapshot && match_.Next() >= wanted_first_) {
     state_ = State::kProbe;
   }
@@ -91,7 +91,7 @@ void Progress::AwaitSnapshot(LogIndex first) {
   inflights_.Clear();
 }
 
-// What it said of rounds stays true: that rests on its term. A snapshot under way ends by a report.
+// Acknowledged rounds stay valid, because the term is fsynced. kSnapshot ends with SnapshotEnded.
 void Progress::BeginLife(uint64_t life, LogIndex cure_index) {
   life_ = life;
   cure_index_ = cure_index;

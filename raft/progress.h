@@ -1,4 +1,3 @@
-// What the leader knows of one other replica.
 #ifndef RAFT_PROGRESS_H_
 #define RAFT_PROGRESS_H_
 
@@ -11,13 +10,12 @@
 
 namespace quorate::raft {
 
-// Ways of sending:
-//   kProbe      it is not known where the logs part; one append at a time, then wait for the answer
-//               (or for a heartbeat's answer, if it got lost).
-//   kReplicate  the follower takes all that comes; `next` runs ahead of the answers, bounded by the
-//               inflight window.
-//   kSnapshot   it needs entries that are compacted, so nothing is sent until the state as a whole
-//               has reached it, by the driver's hands.
+// The leader's view of one follower, which is in one of three states:
+//   kProbe      The leader does not know where the logs diverge. It sends one append and waits for
+//               the response, or for a heartbeat response in case that was lost.
+//   kReplicate  The leader pipelines appends: `next` runs ahead, up to the inflight window.
+//   kSnapshot   The follower needs compacted entries. It gets no appends until the driver has
+//               delivered a snapshot.
 // Invariant: match < next. Owned by Replication; same thread.
 class Progress {
  public:
@@ -29,24 +27,24 @@ class Progress {
         last_heard_(now) {}
 
   [[nodiscard]] State state() const { return state_; }
-  // Durable at the follower and equal to the leader's log.
+  // The follower's durable log matches the leader's up to this index.
   [[nodiscard]] LogIndex match() const { return match_; }
   // The next entry to send.
   [[nodiscard]] LogIndex next() const { return next_; }
   [[nodiscard]] const Inflights& inflights() const { return inflights_; }
   // The highest commit index that was sent; it may have got lost.
   [[nodiscard]] LogIndex commit_sent() const { return commit_sent_; }
-  // The newest heartbeat round that this replica has answered.
+  // The newest heartbeat round that the follower has acknowledged.
   [[nodiscard]] uint64_t confirmed_round() const { return confirmed_round_; }
   [[nodiscard]] MonotonicTime last_heard() const { return last_heard_; }
-  // The newest life that it has spoken from (HardState), and whether it is returning: then its
-  // match counts for nothing until it has what is committed up to cure_index.
+  // The follower's power-loss state (lives.h). While it is returning, its match index does not
+  // count towards commits. That ends when its commit index reaches cure_index.
   [[nodiscard]] uint64_t life() const { return life_; }
   [[nodiscard]] bool returning() const { return !cure_index_.IsZero(); }
   [[nodiscard]] LogIndex cure_index() const { return cure_index_; }
-  // The entries it needs next are unreadable here; nothing is sent until that changes.
+  // The leader cannot read the entries that the follower needs next, so it sends none.
   [[nodiscard]] bool log_unavailable() const { return log_unavailable_; }
-  // RaftNode::AllowAppends: what is left of it, and whether it was in the way last.
+  // The bytes left of RaftNode::AllowAppends, and whether that limit blocked the last append.
   [[nodiscard]] size_t allowance() const { return allowance_; }
   [[nodiscard]] bool held_back() const { return held_back_; }
   void Allow(size_t bytes) { allowance_ = bytes; }
@@ -58,36 +56,36 @@ class Progress {
     }
     return state_ == State::kProbe ? !waiting_ : !inflights_.Full();
   }
-  // An append left that ends with `last` (the previous index, if it was empty).
+  // Records a sent append. `last` is its last index, or its previous index if it was empty.
   void Sent(LogIndex last, size_t bytes, LogIndex commit);
   void MarkLogUnavailable();
 
-  // Any message of the present term arrived that names a round.
+  // Records a response of the current term.
   void Heard(uint64_t round, MonotonicTime now);
-  // The follower's log equals the leader's up to `match`. Late answers never lower anything.
+  // Records an accepted append. A late response never lowers match() or next().
   void Accepted(LogIndex match);
-  // True if the answer is about what was sent last, not a late one.
+  // Returns false if the rejection is a late response to an earlier append.
   [[nodiscard]] bool IsCurrentRejection(LogIndex rejected) const;
-  // Starts again at `next`, which is cut to lie above match.
+  // Starts probing at `next`, or just after match() if that is higher.
   void Rejected(LogIndex next);
-  // The newest round with which it went quiet; zero since it said otherwise.
+  // The newest round in which the follower quiesced, or zero if it has woken since.
   [[nodiscard]] uint64_t quiet_round() const { return quiet_round_; }
   void SaidQuiet(uint64_t round) { quiet_round_ = round; }
-  // The log begins with `first` now, above next(): asks whether it matches right before that.
+  // Probes at `first`, the start of the log, after compaction has passed next().
   void SkipTo(LogIndex first);
-  // It does not: the follower needs a snapshot to get to `first`.
+  // Enters kSnapshot after that probe was rejected.
   void AwaitSnapshot(LogIndex first);
-  // What the driver says of it: installed up to an index, or it came to nothing. Ignored when an
-  // answer has told better already.
+  // Records the driver's report: the index of the installed snapshot, or nothing on failure. It is
+  // ignored if a response from the follower has already ended kSnapshot.
   void SnapshotEnded(std::optional<LogIndex> installed);
-  // It speaks from a later life: what it acknowledged before may be gone. Zero: it is whole
-  // already.
+  // Discards what the follower acknowledged before a power loss. `cure_index` is zero if the
+  // follower is already cured.
   void BeginLife(uint64_t life, LogIndex cure_index);
   void Cured() { cure_index_ = LogIndex(); }
-  // Nothing has been heard of it for long: what is under way counts as lost, and no entries follow
-  // until a heartbeat is answered.
+  // Treats the inflight appends as lost after a long silence. The follower gets no more entries
+  // until it answers a heartbeat.
   void FellSilent();
-  // A heartbeat was answered while appends or their answers may have got lost.
+  // Allows another probe after a heartbeat response, in case the last one was lost.
   void ResumeProbing() { waiting_ = false; }
 
  private:

@@ -1,18 +1,16 @@
-// Quiescence: a group with nothing to do stops to beat, and wakes again.
+// Quiescence: an idle group stops sending heartbeats ("goes quiet") until it is needed again.
 //
-// Going quiet is agreed upon. A leader that is at rest says so in its heartbeats; a follower whose
-// log ends where the leader's does goes quiet and answers that; the leader goes quiet when all have
-// done so since it began to offer. A lost offer or answer is repaired by the next heartbeat, since
-// the leader beats until it has every answer.
+// An idle leader offers quiescence in its heartbeats. A follower whose log ends where the leader's
+// does goes quiet and says so in its response. The leader goes quiet once all followers have
+// accepted the current offer. It sends heartbeats until then, so lost messages are harmless.
 //
-// Nothing here bears on safety: a quiet replica is one whose time-outs do not run. What has to be
-// shown is that it wakes.
-//   - A quiet leader wakes by any message that does not agree. If it is deposed meanwhile, its
-//     successor sends to it until it answers, for it cannot go quiet itself before.
-//   - A follower that is awake by itself, for whatever reason, campaigns after the usual silence,
-//     and its pre-vote wakes leader and followers. So no single message must arrive.
-//   - A follower that is quiet while its leader is not: each heartbeat without an offer wakes it.
-//   - A follower that is quiet while nobody leads it in that term: the driver's SuspectLeader.
+// Safety is unaffected, because a quiet replica merely stops its timers. For liveness:
+//   - A quiet leader wakes on any message that is not part of this handshake. If it was deposed,
+//     the new leader keeps sending to it, because that leader cannot go quiet without its response.
+//   - A follower that is awake alone campaigns after the usual timeout, and its pre-vote wakes the
+//     others. So no single message has to arrive.
+//   - A quiet follower of an active leader wakes on any heartbeat without an offer.
+//   - A quiet follower whose leader is gone wakes when the driver calls SuspectLeader.
 #ifndef RAFT_QUIESCENCE_H_
 #define RAFT_QUIESCENCE_H_
 
@@ -23,33 +21,32 @@
 
 namespace quorate::raft {
 
-// Whether this replica is quiet, and how far a leader is on the way there. Owned by RaftCore, which
-// knows whether there is something to do; same thread.
+// One replica's state in that handshake. Owned by RaftCore, which decides whether the group is
+// idle; same thread.
 class Quiescence {
  public:
-  // `quiet_after`: RaftConfig's; zero: never.
   explicit Quiescence(Duration quiet_after) : quiet_after_(quiet_after) {}
 
   [[nodiscard]] bool quiet() const { return quiet_; }
-  // There is something to do. True: it was quiet until now.
+  // Records activity and wakes the replica. Returns true if it was quiet.
   bool Disturb(MonotonicTime now) {
     busy_at_ = now;
     offered_round_ = 0;
     return std::exchange(quiet_, false);
   }
 
-  // ---- Followers: the leader offers to go quiet, or does not. True: this one does.
+  // ---- Followers. Goes quiet or wakes on a heartbeat, and returns quiet().
   bool Follow(bool offered_and_at_rest) {
     quiet_ = offered_and_at_rest && quiet_after_ > Duration(0);
     return quiet_;
   }
 
   // ---- Leaders.
-  // There was nothing to do for long enough.
+  // Returns true if the group has been idle for `quiet_after`, unless that is zero.
   [[nodiscard]] bool IsDue(MonotonicTime now) const {
     return quiet_after_ > Duration(0) && now - busy_at_ >= quiet_after_;
   }
-  // `round` is about to be sent. True: it offers to go quiet.
+  // Returns true if `round`, which is about to be sent, should offer quiescence.
   bool Offer(bool at_rest, uint64_t round) {
     if (!at_rest) {
       offered_round_ = 0;
@@ -59,8 +56,8 @@ class Quiescence {
     return offered_round_ != 0;
   }
   [[nodiscard]] bool IsOffered() const { return !quiet_ && offered_round_ != 0; }
-  // All others have gone quiet, with this round or later ones. True: so does the leader, since none
-  // of that was before the offer.
+  // Records that all followers went quiet in `round` or later. If that round belongs to the current
+  // offer, the leader goes quiet too and the result is true.
   bool Agreed(uint64_t round) {
     if (!IsOffered() || round < offered_round_) {
       return false;
@@ -73,7 +70,7 @@ class Quiescence {
   const Duration quiet_after_;
   bool quiet_ = false;
   MonotonicTime busy_at_;
-  uint64_t offered_round_ = 0;  // the first one of the present offer; zero: none
+  uint64_t offered_round_ = 0;  // the first round of the current offer; zero if there is none
 };
 
 }  // namespace quorate::raft

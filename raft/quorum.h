@@ -14,11 +14,11 @@
 namespace quorate::raft {
 
 [[nodiscard]] bool IsVoter(const Configuration& configuration, ReplicaId replica);
-// Voter, outgoing voter or learner.
+// Returns true for a voter, an outgoing voter or a learner.
 [[nodiscard]] bool IsMember(const Configuration& configuration, ReplicaId replica);
-// All members, sorted, each once.
+// Returns all members, sorted and without duplicates.
 [[nodiscard]] std::vector<ReplicaId> Members(const Configuration& configuration);
-// No other replica's agreement is ever needed.
+// Returns true if `replica` is a quorum by itself.
 [[nodiscard]] bool IsSoleVoter(const Configuration& configuration, ReplicaId replica);
 
 namespace quorum_internal {

@@ -16,7 +16,7 @@ RaftCore::RaftCore(const RaftConfig& config, const LogStorage* storage, LogIndex
     : config_(config),
       clock_(config.wait_step_max, now),
       role_state_(config.self, storage->InitialHardState()),
-      // Who never had a term never answered a leader.
+      // A replica without a term has never responded to a leader.
       election_(config, !role_state_.term().IsZero(), clock_),
       quiescence_(config.quiet_after),
       configurations_(storage->CompactedIndex(), storage->CompactedConfiguration()),
@@ -31,7 +31,7 @@ RaftCore::RaftCore(const RaftConfig& config, const LogStorage* storage, LogIndex
       uncommitted_(config.uncommitted_bytes_max),
       disk_lag_(config.election_timeout_min) {
   LoadConfigurations();
-  // Entries are missing that nobody will hand out again.
+  // The log must continue from the applied index, or entries would be skipped.
   if (applied < log_.compacted_index() || applied > log_.last_index()) {
     log_error_ = absl::DataLossError(
         fmt::format("the state is that of entry {}, but the log holds what follows {} up to {}",
@@ -56,7 +56,7 @@ void RaftCore::Step(const Message& message, MonotonicTime now) {
   if (!TakesFromSender(message, {role_state_, configuration(), log_})) {
     return;
   }
-  // Before the term rule: one of another term wakes too, even if it is not followed.
+  // This precedes the term check, because a message with another term wakes the replica too.
   if (quiet()) {
     RouseFor(message);
   }
@@ -139,7 +139,7 @@ void RaftCore::Tick(MonotonicTime now) {
     return;
   }
   election_.RestartTimer(clock_);
-  // A leader that is quiet, or knows an older term only, has no other way to learn of this return.
+  // A leader that is quiet, or in an older term, has no other way to learn of the power loss.
   if (IsReturning()) {
     AskForLeader();
   }

@@ -1,13 +1,12 @@
-// The consensus state machine behind RaftNode: terms and roles, and what follows from them.
+// The consensus state machine behind RaftNode.
 //
-// What can be decided by itself is in small types that know nothing of this one; they are the
-// members below, and each header says what for. RaftCore asks them and acts on what they say; what
-// a message does is in the handlers (handlers.h), which act by its methods.
+// Small types that do not depend on RaftCore make the decisions. RaftCore holds them as members and
+// acts on their results. The message handlers (handlers.h) work through its public methods.
 //
-// It is one class because one event concerns nearly all parts, in an order that matters. A commit
-// makes room for proposals, lets reads begin, and may end a change of configuration and with it
-// this leadership; the end of a leadership takes followers, rounds, lease and reads away at once.
-// Only that order belongs here: a rule that can be asked by values belongs to a part.
+// It is one class because one event affects most parts, in an order that matters. A commit admits
+// more proposals, starts reads, and may complete a membership change that removes the leader.
+// Stepping down drops followers, rounds, lease and reads together. Only that ordering belongs here;
+// a rule that can be computed from values belongs in one of the parts.
 #ifndef RAFT_RAFT_CORE_H_
 #define RAFT_RAFT_CORE_H_
 
@@ -44,8 +43,8 @@
 
 namespace quorate::raft {
 
-// Owned by RaftNode, whose calls it mirrors; one thread at a time.
-// Invariant: followers are known only while this replica leads.
+// Owned by RaftNode, whose methods it mirrors. Only one thread may use it at a time.
+// Invariant: it tracks followers only while this replica leads.
 class RaftCore {
  public:
   RaftCore(const RaftConfig& config, const LogStorage* storage, LogIndex applied,
@@ -98,50 +97,50 @@ class RaftCore {
   [[nodiscard]] HeartbeatRounds& rounds() { return rounds_; }
   [[nodiscard]] const PersistTracker& disk() const { return disk_; }
   [[nodiscard]] const ApplyQueue& applies() const { return applies_; }
-  // What this leader tells followers now (replication.h).
+  // Returns the commit index and round to send to followers now (replication.h).
   [[nodiscard]] Replication::News NewsNow() const;
 
-  // ---- What handlers do.
+  // ---- Operations for the handlers.
   void Send(ReplicaId to, MessageBody body) { Send(to, role_state_.term(), std::move(body)); }
   void Send(ReplicaId to, Term term, MessageBody body);
   [[nodiscard]] bool IsEligible() const {
     return configurations_.MayLead(config_.self, log_.commit());
   }
-  // Does this replica owe a leader, known or forgotten, that no rival gets its help?
+  // Returns true if this replica must withhold votes: it leads, or has promised to (election.h).
   [[nodiscard]] bool MustProtectLeader() const;
-  // Enters `term` (not below the present one) as a follower of `leader` (zero: unknown).
+  // Follows `leader` (zero if unknown) in `term`, which must not be below the current term.
   void BecomeFollower(Term term, ReplicaId leader);
-  // `transfer`: the leader asked for it, voters need not protect it.
+  // `transfer` marks a leadership transfer, in which voters ignore their promise to the leader.
   void StartElection(bool transfer);
-  // A follower's log is cut to end with `previous`, or grows by an entry of the leader.
+  // These two change a follower's log and keep its configuration in step.
   void CutLogAfter(LogIndex previous, Term previous_term);
   void AppendFromLeader(const Entry& entry);
   // Acts on the tally: wins, loses or waits.
   void ActOnVotes();
   void Vote(ReplicaId candidate) { role_state_.Vote(candidate); }
   void WantFlush() { replication_.WantFlush(); }
-  // What this follower needs next is compacted: the driver has to bring it the state.
+  // Asks the driver to send a snapshot to a follower whose next entries are compacted.
   void WantSnapshot(ReplicaId follower, Progress* progress);
-  // Commits what a majority has, of the own term only (Raft paper, section 5.4.2).
+  // Commits up to the quorum's match index if that is in this term (Raft paper, section 5.4.2).
   void MaybeCommit();
   // Asks the target of a transfer to campaign once its log equals this one.
   void MaybeFinishTransfer();
-  // Acts on newly confirmed rounds: reads, lease.
+  // Extends the lease and releases reads if a quorum has acknowledged a new round.
   void OnRoundsAnswered();
-  // A follower goes quiet with its leader if it may, and is awake otherwise. True: it is quiet.
+  // Quiesces a follower if the heartbeat offers it and the log is idle. Returns quiet().
   bool FollowIntoQuiet(const HeartbeatRequest& request);
-  // A leader goes quiet once all members did.
+  // Quiesces the leader once all followers are quiet.
   void MaybeGoQuiet();
   [[nodiscard]] bool IsReturning() const { return raft::IsReturning(disk_.durable()); }
-  // Notes what a message says of the life of its sender, a follower, and sees to its cure. False:
-  // the message means nothing any more.
+  // Starts to cure a follower whose message reveals a power loss (lives.h). Returns false if the
+  // message predates a known power loss and must be ignored.
   bool KnowLife(const Message& message, Progress* progress);
   void TakeCure(const Cure& cure) { role_state_.TakeCure(cure, log_.commit()); }
-  // Not quiet any more, and not soon again.
+  // Wakes this replica only, and restarts its idle time.
   void Rouse();
 
  private:
-  // Of a later term. False: the message ends here.
+  // Handles the later term of `message`. Returns false if the message must be dropped.
   bool EnterTermOf(const Message& message);
   [[nodiscard]] bool MayCampaign() const;
   void StartPreVote();
@@ -152,8 +151,7 @@ class RaftCore {
   [[nodiscard]] bool CommittedInOwnTerm() const {
     return role_state_.leads() && log_.commit() >= term_start_;
   }
-  // Who was heard of after that counts as alive. While the group is quiet nobody has to say
-  // anything.
+  // A follower counts as alive if it responded after this time. In a quiet group, all do.
   [[nodiscard]] MonotonicTime AliveSince() const;
   void OpenRound();
   void BroadcastHeartbeat();
@@ -162,11 +160,11 @@ class RaftCore {
 
   // ---- raft_core_membership.cc
   void LoadConfigurations();
-  // `target` is the group as it was when its only voter, this replica, began to give its vote away.
+  // Returns true if `target` aborts this sole voter's unfinished change, and may (withdrawal.h).
   [[nodiscard]] bool TakesBackOwnVote(const Configuration& target) const;
   [[nodiscard]] absl::Status WhyNoChangeNow() const;
   ProposalPosition AppendConfiguration(Configuration configuration);
-  // A leader's commit index moved: goes on with a change of configuration.
+  // Continues a membership change after the leader's commit index has advanced.
   void OnCommitted();
   void ResignAsRemoved();
 
@@ -174,7 +172,7 @@ class RaftCore {
   [[nodiscard]] bool IsLogAtRest() const;
   [[nodiscard]] bool IsGroupAtRest() const;
   void RouseFor(const Message& message);
-  // Wakes all members, so that a leader shows itself.
+  // Wakes all members, so that the leader, if there is one, sends a heartbeat.
   void AskForLeader();
 
   // ---- raft_core_ready.cc
@@ -202,8 +200,8 @@ class RaftCore {
   absl::Status log_error_;
   NextReady next_;
 
-  // ---- Of the present leadership; means nothing in other roles.
-  LogIndex term_start_;  // of its first entry
+  // ---- Leader state, which is meaningless in other roles.
+  LogIndex term_start_;  // the index of this leader's first entry
   Replication replication_;
   HeartbeatRounds rounds_;
   ReadQueue reads_;

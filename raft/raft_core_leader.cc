@@ -1,5 +1,4 @@
-// What a leader does: rounds of heartbeats, entries and their commit, and the requests that only it
-// takes.
+// The leader's part of RaftCore: heartbeats, replication, commits and client requests.
 #include <algorithm>
 #include <utility>
 
@@ -15,11 +14,12 @@ void RaftCore::BecomeLeader() {
   term_start_ = log_.last_index().Next();
   disk_lag_.Forget();
   Rouse();
-  // Before the entry below is appended: followers are asked first what they hold in front of it.
+  // Start before appending the no-op, so that followers are probed at the entry before it.
   replication_.Start(configuration(), log_.last_index(), clock_.for_waits());
   uncommitted_.Reset();
   rounds_.Reset();
-  // Commits what earlier terms left, which may not be counted by itself (Raft paper, section 8).
+  // The no-op commits earlier terms' entries, which counting copies may not (Raft paper, section
+  // 8).
   log_.Append(Entry{role_state_.term(), term_start_, EntryKind::kNoop, nullptr});
   // The first round is the appends that carry this entry.
   OpenRound();
@@ -35,9 +35,9 @@ bool RaftCore::DiskLagsBehind() const {
 }
 
 void RaftCore::TickLeader() {
-  // Check-quorum (Raft thesis, section 6.2): a leader that hears no majority stops being one, so
-  // that clients go elsewhere and reads are not held for ever. One that cannot write is of no use
-  // either, though its heartbeats would keep it in office.
+  // Check-quorum (Raft thesis, section 6.2): a leader that hears from no majority steps down, so
+  // that clients go elsewhere and reads do not wait forever. So does a leader that cannot write,
+  // whose heartbeats would otherwise prevent an election.
   const MonotonicTime heard = replication_.QuorumHeard(configuration(), clock_.for_waits());
   disk_lag_.Measure({.here = disk_.persisted(),
                      .elsewhere = replication_.QuorumMatch(configuration(), LogIndex())},
@@ -46,7 +46,7 @@ void RaftCore::TickLeader() {
     BecomeFollower(role_state_.term(), ReplicaId());
     return;
   }
-  // What is slow answers heartbeats all the same, if late.
+  // A follower that is merely slow still answers heartbeats.
   const MonotonicTime silent_since = clock_.for_waits() - 4 * config_.election_timeout_min;
   for (auto& [replica, progress] : replication_.followers()) {
     if (progress.last_heard() <= silent_since) {
@@ -144,7 +144,7 @@ void RaftCore::MaybeFinishTransfer() {
     return;
   }
   transfer_.Asked();
-  // However late the request arrives, its receiver campaigns past every promise.
+  // However late TimeoutNow arrives, the election that it starts overrides all vote promises.
   rounds_.ForbidLease();
   next_.SetRoleChanged();  // the driver withdraws the lease before it sends anything
   Send(target, TimeoutNowRequest{});
@@ -161,7 +161,7 @@ void RaftCore::OpenRound() {
   if (CommittedInOwnTerm()) {
     reads_.AssignRound(round, log_.commit());
   }
-  OnRoundsAnswered();  // by this replica, where no other vote counts
+  OnRoundsAnswered();  // a sole voter confirms its own round
 }
 
 void RaftCore::BroadcastHeartbeat() {
@@ -205,7 +205,7 @@ std::optional<Lease> RaftCore::CurrentLease(MonotonicTime now) const {
   return Lease{role_state_.term(), *end};
 }
 
-// ---- Entries: to the followers, and committed by them.
+// ---- Replicating and committing entries.
 
 Replication::News RaftCore::NewsNow() const {
   return {.commit = std::min(log_.commit(), applies_.applied()), .round = rounds_.newest()};
@@ -245,7 +245,7 @@ bool RaftCore::KnowLife(const Message& message, Progress* progress) {
 
 void RaftCore::MaybeCommit() {
   const LogIndex match = replication_.QuorumMatch(configuration(), disk_.persisted());
-  // Counting copies decides only about the own term; what lies before it comes along.
+  // Only entries of this term commit by counting copies. Earlier ones commit with them.
   if (match < term_start_ || !log_.CommitTo(match)) {
     return;
   }

@@ -17,7 +17,7 @@ void RaftCore::LoadConfigurations() {
   for (const Entry& entry : log_.StoredConfigurations()) {
     absl::StatusOr<Configuration> configuration = DecodeConfiguration(*entry.payload);
     if (!configuration.ok()) {
-      // Who belongs to the group is not known: this replica must not help to decide anything.
+      // The membership is unknown, so this replica must not take part in any decision.
       log_error_ = configuration.status();
       return;
     }
@@ -52,7 +52,7 @@ absl::StatusOr<ProposalPosition> RaftCore::ProposeConfiguration(const Configurat
     return wrong;
   }
   if (TakesBackOwnVote(target)) {
-    // Ends what the old term allowed, if this replica still leads it.
+    // Drop the old term's lease and reads, if this replica still leads.
     BecomeFollower(role_state_.term(), ReplicaId());
     role_state_.Campaign();
     BecomeLeader();
@@ -61,7 +61,7 @@ absl::StatusOr<ProposalPosition> RaftCore::ProposeConfiguration(const Configurat
   if (absl::Status refused = WhyNoChangeNow(); !refused.ok()) {
     return refused;
   }
-  // Not AliveSince(): who is to vote was heard of just now, though the group were quiet.
+  // AliveSince() would not do: new voters must have responded recently, even in a quiet group.
   const MembersSeen seen{.replication = replication_,
                          .last_index = log_.last_index(),
                          .alive_since = clock_.for_waits() - config_.election_timeout_min};
@@ -110,7 +110,7 @@ ProposalPosition RaftCore::AppendConfiguration(Configuration configuration) {
                     std::make_shared<const std::string>(EncodeConfiguration(configuration))});
   configurations_.Add(index, std::move(configuration));
   replication_.SetMembers(this->configuration(), log_.last_index(), clock_.for_waits());
-  // Until a round is answered by the majorities that count from now on.
+  // The lease resumes when a quorum of the new configuration has acknowledged a round.
   rounds_.ForgetLease();
   next_.SetRoleChanged();
   WantFlush();

@@ -11,7 +11,7 @@ bool RaftCore::IsLogAtRest() const {
          applies_.applied() == last;
 }
 
-// Members that are not heard from are waited for: without heartbeats nobody would tell them more.
+// A silent member keeps the group awake, because it could not catch up without heartbeats.
 bool RaftCore::IsGroupAtRest() const {
   return quiescence_.IsDue(clock_.now()) && role_state_.leads() && CommittedInOwnTerm() &&
          IsLogAtRest() && !transfer_.IsUnderWay() && reads_.size() == 0 &&
@@ -26,10 +26,10 @@ void RaftCore::MaybeGoQuiet() {
   if (!quiescence_.Agreed(replication_.QuietRound())) {
     return;
   }
-  // Those of open rounds too: nobody looks at the clock for a quiet leader, and a late answer would
-  // give it a lease that began before a pause of the machine.
+  // This covers open rounds too. Nobody checks the clock for a quiet leader, so a late response
+  // could give it a lease that began before a pause of the machine.
   rounds_.ForgetTimes();
-  next_.SetRoleChanged();  // the driver withdraws it
+  next_.SetRoleChanged();  // the driver withdraws the lease
 }
 
 bool RaftCore::FollowIntoQuiet(const HeartbeatRequest& request) {
@@ -63,10 +63,10 @@ void RaftCore::RouseFor(const Message& message) {
   Wake(clock_.now());
 }
 
-// Until now the leader was taken for alive. So it is given an election time-out to show itself, in
-// which no rival gets help: the restart of one follower must not depose it. The other followers
-// are woken too. Should the leader be gone, all then count from now on, and the first to campaign
-// finds a majority; sooner where the driver finds out meanwhile that its node is silent.
+// A woken follower withholds votes for one election timeout while it waits for its leader, so that
+// one follower's restart cannot depose a leader. It wakes the other followers too. If the leader is
+// gone, their timers then all start now, and the first to campaign finds a majority. The driver can
+// shorten the wait with SuspectLeader.
 void RaftCore::Wake(MonotonicTime now) {
   clock_.Advance(now);
   const bool asks = quiet() && !role_state_.leads();
@@ -95,7 +95,7 @@ void RaftCore::SuspectLeader(MonotonicTime now) {
   // Three quarters of the usual spread: the silence that was waited for is longer than a time-out.
   election_.RestartShortly(clock_, config_.heartbeat_interval,
                            (config_.election_timeout_max - config_.election_timeout_min) * 3 / 4);
-  Send(role_state_.leader(), HeartbeatResponse{});  // should it live after all
+  Send(role_state_.leader(), HeartbeatResponse{});  // in case the leader is alive
 }
 
 }  // namespace quorate::raft

@@ -28,7 +28,7 @@ Ready RaftCore::TakeReady() {
   if (ready.NeedsPersist()) {
     disk_.Add(ready, clock_.for_waits());
   }
-  // Nothing while a snapshot is installed: until then nothing of the log behind it is durable.
+  // This hands out nothing while a snapshot is being installed, as none of the log is durable.
   TakeCommitted(&ready);
   return ready;
 }
@@ -80,7 +80,7 @@ void RaftCore::OnApplied(LogIndex index) {
   if (!CommittedInOwnTerm()) {
     return;
   }
-  // Followers may know of it from now on.
+  // Followers may now be told that these entries are committed.
   if (!config_.commit_rides_along && replication_.OwesCommit(NewsNow().commit)) {
     WantFlush();
   }

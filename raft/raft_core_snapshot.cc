@@ -1,5 +1,4 @@
-// Where the log does not reach: what of it may be forgotten, who needs the state as a whole, and
-// taking such a state (Raft paper, section 7). The state itself is the driver's.
+// Log compaction and snapshots (Raft paper, section 7). The driver handles the snapshot's data.
 #include <algorithm>
 
 #include "raft/check.h"
@@ -63,7 +62,7 @@ SnapshotOutcome RaftCore::InstallSnapshot(const SnapshotMeta& snapshot, ReplicaI
     AnswerSnapshot(leader, leader_term, snapshot.index);
     return SnapshotOutcome::kLogHolds;
   }
-  // It stands for committed entries, so what contradicts it here never can be committed.
+  // The snapshot covers committed entries, so conflicting local entries can never commit.
   BecomeFollower(role_state_.term(), role_state_.leader());
   log_.Reset(snapshot.index, snapshot.term);
   disk_.Reset();
@@ -75,7 +74,7 @@ SnapshotOutcome RaftCore::InstallSnapshot(const SnapshotMeta& snapshot, ReplicaI
   return SnapshotOutcome::kInstalls;
 }
 
-// To the leader of today, who need not be the one that sent it.
+// The response goes to the current leader, which need not be the snapshot's sender.
 void RaftCore::AnswerSnapshot(ReplicaId leader, Term leader_term, LogIndex match) {
   const ReplicaId to = role_state_.leader().IsZero() && leader_term == role_state_.term()
                            ? leader

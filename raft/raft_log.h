@@ -1,4 +1,3 @@
-// The replica's whole log: LogStorage for what is durable, UnstableLog for the end of it.
 #ifndef RAFT_RAFT_LOG_H_
 #define RAFT_RAFT_LOG_H_
 
@@ -12,14 +11,13 @@
 
 namespace quorate::raft {
 
-// Invariants: compacted_index() <= commit() <= last_index(); what is at or below commit() never
-// changes. Storage is asked only for indexes above compacted_index() and at or below
-// unstable().base(), so it may drop what is compacted whenever it likes.
-// Owned by RaftCore; same thread.
+// A replica's whole log: the durable part in LogStorage and the tail in UnstableLog.
+// Invariants: compacted_index() <= commit() <= last_index(), and committed entries never change.
+// Storage is read only in (compacted_index(), unstable().base()], so it may drop compacted entries
+// at any time. Owned by RaftCore; same thread.
 class RaftLog {
  public:
-  // `commit` is cut to what the log holds: after a crash the hard state may be ahead of the log's
-  // surviving end.
+  // `commit` is clamped to the log, because after a crash the hard state may be ahead of it.
   RaftLog(const LogStorage* storage, LogIndex commit);
 
   [[nodiscard]] LogIndex compacted_index() const { return compacted_index_; }
@@ -27,35 +25,35 @@ class RaftLog {
   [[nodiscard]] Term last_term() const { return unstable_.last_term(); }
   [[nodiscard]] LogIndex commit() const { return commit_; }
 
-  // As LogStorage::ConfigEntries; at start-up only.
+  // Returns LogStorage::ConfigEntries. Call it only at startup.
   [[nodiscard]] std::vector<Entry> StoredConfigurations() const {
     return storage_->ConfigEntries();
   }
-  // kOutOfRange: compacted or beyond the end. kDataLoss: unreadable.
+  // Returns kOutOfRange if the entry is compacted or past the end, and kDataLoss if unreadable.
   [[nodiscard]] absl::StatusOr<Term> TermAt(LogIndex index) const;
-  // False also when the term cannot be read.
+  // Returns false also if the term cannot be read.
   [[nodiscard]] bool Matches(LogIndex index, Term term) const;
   // Entries [first, last], at most bytes_max but at least one. `first` must be within the log.
   [[nodiscard]] absl::StatusOr<std::vector<Entry>> Entries(LogIndex first, LogIndex last,
                                                            size_t bytes_max) const;
-  // Is a log that ends so at least as complete as this one (Raft paper, section 5.4.1)?
+  // Returns true if the other log is at least as up to date as this one (Raft paper, 5.4.1).
   [[nodiscard]] bool IsUpToDate(LogIndex other_last, Term other_last_term) const;
 
-  // Terms never fall along a log, so both are binary searches.
-  // The first index in (commit, upper] whose term is `term` or later; TermAt(upper) == term.
+  // Terms never decrease along a log, so these two are binary searches.
+  // The first index in (commit, upper] whose term is at least `term`, which must be TermAt(upper).
   [[nodiscard]] LogIndex FirstIndexOfTerm(Term term, LogIndex upper) const;
   // The last index in [compacted_index, upper] whose term is at most `term`, or compacted_index.
   [[nodiscard]] LogIndex LastIndexUpToTerm(Term term, LogIndex upper) const;
 
   void Append(Entry entry) { unstable_.Append(std::move(entry)); }
-  // Cuts the log to end with `previous` (its term given), which is never below commit().
+  // Removes the entries after `previous`, which must not be below commit().
   void CutAfter(LogIndex previous, Term previous_term);
-  // Raises the commit index; never lowers it, never past the end. True if it moved.
+  // Advances the commit index, but not past the end of the log. Returns true if it moved.
   bool CommitTo(LogIndex index);
-  // Forgets what is at or below `index`, save its term. `index` must be committed and durable.
-  // False, and nothing is changed, if it is compacted already or its term cannot be read.
+  // Discards the entries up to `index`, which must be committed and durable, and keeps its term.
+  // Returns false and changes nothing if it is already compacted or its term cannot be read.
   bool CompactTo(LogIndex index);
-  // The log is empty now and begins behind an entry of a snapshot, above commit().
+  // Empties the log and restarts it after a snapshot's `index`, which must be above commit().
   void Reset(LogIndex index, Term term);
 
   [[nodiscard]] UnstableLog& unstable() { return unstable_; }

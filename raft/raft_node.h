@@ -1,12 +1,12 @@
-// The only door to the consensus core: one replica of one Raft group as a pure state machine.
+// The only entry point to the consensus core: one replica of a Raft group as a pure state machine.
 //
-// Values go in (messages, time, proposals), a Ready comes out. No thread, clock, file, socket or
-// hidden randomness is inside; the same calls with the same arguments give the same Readys. The
-// driving loop is shown complete in raft/README.md.
+// Messages, time and proposals go in, and a Ready comes out. The core has no threads, clocks, I/O
+// or hidden randomness, so the same calls always produce the same Readys. The code that calls it
+// and does the I/O is the *driver*; raft/README.md shows its loop.
 //
 // Source: Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm" (2014), and
-// Ongaro's thesis (2014): pre-vote 9.6, check-quorum and leases 6.4.1, ReadIndex 6.4,
-// transfer 3.10.
+// Ongaro's thesis (2014): pre-vote 9.6, check-quorum and leases 6.4.1, ReadIndex 6.4, transfer
+// 3.10.
 #ifndef RAFT_RAFT_NODE_H_
 #define RAFT_RAFT_NODE_H_
 
@@ -29,130 +29,129 @@ namespace quorate::raft {
 
 class RaftCore;
 
-// Threads: none of its own; all calls from one thread at a time (the group's worker).
-// Ownership: `storage` must outlive the node. On error no state has changed.
+// Only one thread at a time (the group's worker) may call a RaftNode. `storage` must outlive it. A
+// call that returns an error has changed nothing.
 class RaftNode {
  public:
-  // `applied` is what the state machine has already applied according to its own durable record; a
-  // log that does not reach from there on is a log_error (see RaftStatus).
-  // A restarted voter (its hard state has a term) grants no vote for election_timeout_min after
-  // `now`, since it may have promised that to a leader it no longer remembers.
+  // `applied` is the state machine's durable applied index. If the log does not continue from
+  // there, RaftStatus::log_error is set. A restarted voter (one whose hard state has a term) grants
+  // no vote for election_timeout_min after `now`, because a leader's lease may still depend on it.
   RaftNode(const RaftConfig& config, const LogStorage* storage, LogIndex applied,
            MonotonicTime now);
   ~RaftNode();
   RaftNode(const RaftNode&) = delete;
   RaftNode& operator=(const RaftNode&) = delete;
 
-  // Takes a message from another replica. Messages that do not fit (other receiver, older term, a
-  // vote or an answer from no member) are ignored, save that requests of an older term are told the
-  // present one; nothing that a peer sends can crash the node.
+  // Handles a message from a peer. It ignores messages for another replica, those with an older
+  // term, and responses from non-members, but answers a request with an older term with the current
+  // term. No message can crash the node.
   void Step(const Message& message, MonotonicTime now);
-  // Lets time pass: heartbeats, elections, check-quorum. Call it about every 20–50 ms.
+  // Drives heartbeats, elections and check-quorum. Call it about every 20–50 ms.
   void Tick(MonotonicTime now);
-  // Starts an election (with its pre-vote) at once instead of after a silence; for the designated
-  // first leader of a new group and for groups of one. Ignored by leaders, by replicas that may not
-  // vote, and while a leader was heard within election_timeout_min.
+  // Starts an election, with pre-vote, without waiting for a timeout. Use it for a new group's
+  // first leader and for groups of one. It has no effect on a leader, on a replica that may not
+  // vote, or within election_timeout_min of a leader's message.
   void Campaign(MonotonicTime now);
 
-  // Appends a command. kUnavailable: not the leader, or about to hand over; definitely not
-  // proposed. kResourceExhausted: uncommitted_bytes_max reached, definitely not proposed.
+  // Appends a command. Returns kUnavailable if this replica is not the leader or is transferring
+  // leadership, and kResourceExhausted at uncommitted_bytes_max. On error nothing was proposed.
   absl::StatusOr<ProposalPosition> Propose(std::shared_ptr<const std::string> payload,
                                            MonotonicTime now);
-  // Begins a change of membership to `target` (its `outgoing` empty), by joint consensus where the
-  // voters differ; the group then carries it through by itself. Done when a configuration equal to
-  // `target` is committed (RaftStatus). New voters must be learners that have caught up.
-  // kInvalidArgument: see CheckConfiguration. kUnavailable: not the leader, handing over, or
-  // nothing of this term committed yet. kFailedPrecondition: a change is under way, a new voter has
-  // not caught up or is returning, too many of the voters are, or target.epoch is below that of the
-  // configuration in force. kAlreadyExists: nothing to change.
-  // The group's only voter, when it is giving its vote to others that do not answer, takes it back
-  // by asking for itself alone, and leads again at once; also while it does not lead. Not after a
-  // restart (withdrawal.cc).
+  // Starts a membership change to `target`, whose `outgoing` must be empty, using joint consensus
+  // if the voters differ. The group completes it unaided; it is done when RaftStatus shows `target`
+  // as committed. New voters must be learners that have caught up.
+  //   kInvalidArgument     `target` fails CheckConfiguration.
+  //   kUnavailable         This replica is not the leader, is transferring leadership, or has not
+  //                        yet committed in its term.
+  //   kFailedPrecondition  A change is in progress, a new voter is lagging or returning, too many
+  //                        voters are returning or silent, or target.epoch is below the current
+  //                        one.
+  //   kAlreadyExists       `target` is the current membership.
+  // A sole voter can abort a change whose new voters do not respond by proposing itself alone, even
+  // after stepping down, but not after a restart. It then leads again at once (withdrawal.cc).
   absl::StatusOr<ProposalPosition> ProposeConfiguration(const Configuration& target,
                                                         MonotonicTime now);
   // Registers a linearizable read; `context` comes back in Ready::reads or Ready::reads_refused.
-  // kUnavailable: not the leader. kResourceExhausted: pending_reads_max reached.
+  // Returns kUnavailable if not the leader, and kResourceExhausted at pending_reads_max.
   absl::Status ReadIndex(uint64_t context, MonotonicTime now);
-  // Nothing has to be ticked until another call is made: the group has nothing to do, and all its
-  // members know that (RaftConfig::quiet_after). A quiet leader holds no lease. Every message, but
-  // for one that agrees, and every request wakes; a woken follower wakes the others.
+  // Returns true if the group has quiesced (RaftConfig::quiet_after) and needs no Tick until the
+  // next call. A quiet leader holds no lease. Any request wakes the replica, as does any message
+  // outside the quiescence handshake. A woken follower wakes the others.
   //
-  // A quiet follower does not notice by itself that its leader is gone. So the driver of a group
-  // that may go quiet watches over the leaders' nodes, and calls SuspectLeader on the followers as
-  // soon as such a node is silent, has begun a new life, or does not count this group and term
-  // among those that it leads.
+  // A quiet follower cannot notice that its leader is gone. The driver must monitor the leader's
+  // node, and call SuspectLeader as soon as that node is silent, has restarted, or no longer
+  // reports leading this group in this term.
   [[nodiscard]] bool quiet() const;
-  // A follower that was woken, and whose leader has not shown itself since: watched over like a
-  // quiet one, since it gives that leader an election time-out more than its node's silence may
-  // deserve.
+  // Returns true if this follower was woken and has not heard from its leader since. The driver
+  // must keep monitoring that leader, or a failover would take an extra election timeout.
   [[nodiscard]] bool awaits_leader() const;
-  // There is something to do, here or soon: not quiet, and not for quiet_after from now on.
+  // Wakes the replica and keeps it awake for at least RaftConfig::quiet_after.
   void Wake(MonotonicTime now);
-  // Wakes a quiet follower, or one that awaits its leader, which campaigns soon if that stays
-  // silent. Nothing to all others.
+  // Makes a follower campaign soon unless its leader responds. It has an effect only if quiet() or
+  // awaits_leader().
   void SuspectLeader(MonotonicTime now);
 
-  // Leaves leadership at once (its disk is stuck, say). No effect on others.
+  // Gives up leadership immediately, for example when the disk is stuck. Non-leaders ignore it.
   void StepDown(MonotonicTime now);
 
-  // Hands leadership to `target`, another voter (Raft thesis, section 3.10): takes no proposals
-  // until its log equals this one's, then asks it to campaign. Ends with this replica's leadership,
-  // or without success after election_timeout_min. Once the target was asked there is no lease for
-  // the rest of the term: Ready::role_changed tells the driver to look, before anything is sent.
-  // kUnavailable: not the leader. kInvalidArgument: no other voter. kFailedPrecondition: another
-  // transfer is under way, or the target is returning. Repeats for the same target are OK.
+  // Transfers leadership to `target` (Raft thesis, section 3.10): refuses proposals, waits until
+  // the target has caught up, and sends it TimeoutNow. The attempt fails after
+  // election_timeout_min. TimeoutNow ends the lease for the rest of the term; Ready::role_changed
+  // tells the driver to withdraw it before sending. Repeating the call for the same target is OK.
+  // Returns kUnavailable if not the leader, kInvalidArgument if `target` is not another voter, and
+  // kFailedPrecondition if another transfer is in progress or the target is returning.
   absl::Status TransferLeadership(ReplicaId target, MonotonicTime now);
-  // Who would take over soonest: the voter, heard of lately, with the most complete log. Zero:
-  // none, or not the leader.
+  // Returns the recently active voter with the most complete log, or zero if there is none or this
+  // replica is not the leader.
   [[nodiscard]] ReplicaId TransferCandidate() const;
 
-  // Leaders, for drivers that bound what several groups send to one node: Readys carry so many
-  // bytes of entries to `follower` until this is said anew; one larger entry goes alone, 0 is none.
-  // Unlimited until it is said. Everything else goes on.
+  // Lets the leader send `follower` only `bytes` more bytes of entries, until the next call. A
+  // driver uses it to limit what several groups send to one node. A single larger entry is sent
+  // alone, unless `bytes` is 0. The default is unlimited, and other messages are unaffected.
   void AllowAppends(ReplicaId follower, size_t bytes);
-  // Of all followers; nothing where this replica does not lead. It is what the core goes by, so it
-  // also tells what became of messages that were lost.
+  // Returns the inflight bytes of each follower, or nothing if this replica is not the leader. This
+  // is the core's own count, so it also drops when appends are presumed lost.
   [[nodiscard]] std::vector<AppendsUnderWay> UnderWay() const;
 
   [[nodiscard]] bool HasReady() const;
-  // Moves out all that has gathered. Calls may go on before the Ready is persisted or applied.
+  // Returns the pending work. Other calls may follow before the Ready is persisted or applied.
   Ready TakeReady();
-  // All Readys up to this token are durable.
+  // Reports that all Readys up to this token are durable.
   void OnPersisted(uint64_t persist_token, MonotonicTime now);
   void OnApplied(LogIndex index);
 
-  // Forgets the log up to `index`, which the state machine has applied durably. The driver may then
-  // drop these entries from the log, in its own time; they are never asked for again. False: there
-  // is nothing to drop, or the entry at `index` is unreadable.
+  // Compacts the log up to `index`, which the state machine must have applied durably. The core
+  // never reads these entries again, so the driver may delete them at any time. Returns false if
+  // there is nothing to compact, or the entry at `index` is unreadable.
   bool CompactTo(LogIndex index);
-  // The data of a snapshot is here, complete and checked, by a stream that `leader` offered in
-  // `leader_term`. It may come late or from a deposed leader: it is of committed entries all the
-  // same. An accepting answer goes to the leader when it is durable.
+  // Installs a snapshot whose data the driver has fully received and verified. `leader` sent it in
+  // `leader_term`. A late snapshot, or a deposed leader's, is valid too, because it covers only
+  // committed entries. The replica acknowledges it to the leader once it is durable.
   SnapshotOutcome InstallSnapshot(const SnapshotMeta& snapshot, ReplicaId leader, Term leader_term,
                                   MonotonicTime now);
-  // What became of a snapshot for a follower that Ready::snapshots_wanted named: it is installed
-  // there up to an index, or (nothing) it was not. Exactly one report an asking; reports after a
-  // role change are ignored. After a failure the follower is named again when it still needs one.
+  // Reports the index at which a follower installed its snapshot, or nothing on failure. Call it
+  // exactly once for each item of Ready::snapshots_wanted; it is ignored after a role change. After
+  // a failure, the core asks again if the follower still needs a snapshot.
   void ReportSnapshot(ReplicaId follower, std::optional<LogIndex> installed, MonotonicTime now);
 
-  // The clock behind `now` has missed time: no lease until a round is answered that is sent from
-  // now on. The driver withdraws what it has published.
+  // Drops the lease until a new heartbeat round is confirmed. Call it when the clock has missed
+  // time. The driver must also withdraw any lease that it has published.
   void ForgetTimes();
-  // RaftConfig::lease_enabled, from now on.
+  // Overrides RaftConfig::lease_enabled.
   void EnableLease(bool enabled);
-  // The lease as of now, leaders only; empty when leases are not enabled, no entry of the own term
-  // is applied yet, it has run out, or the leader is quiet.
+  // Returns the leader's lease. It is empty if leases are disabled, no entry of this term is
+  // applied yet, the lease has expired, or the leader is quiet.
   [[nodiscard]] std::optional<Lease> CurrentLease(MonotonicTime now) const;
   // Cheap accessors for the hot path.
   [[nodiscard]] Role role() const;
-  // Leads, or led last, with a log that becomes durable much later than that of others who could
-  // decide without it.
+  // Returns true if this replica's disk lags far behind a quorum of its followers, or did when it
+  // last led (disk_lag.h).
   [[nodiscard]] bool DiskLagsBehind() const;
   [[nodiscard]] Term term() const;
   [[nodiscard]] ReplicaId leader() const;
   [[nodiscard]] bool returning() const;  // RaftStatus::returning
   [[nodiscard]] RaftStatus Status() const;
-  // The newest one in the log, which is in force; of RaftStatus, without the rest.
+  // Returns RaftStatus::configuration without building the whole status.
   [[nodiscard]] const Configuration& configuration() const;
 
   // For invariant checkers and scenario tests only.

@@ -1,4 +1,3 @@
-// The core's own generator: small, seeded, the same on every platform.
 #ifndef RAFT_RANDOM_H_
 #define RAFT_RANDOM_H_
 
@@ -6,8 +5,8 @@
 
 namespace quorate::raft {
 
-// SplitMix64 (Steele, Lea and Flood, OOPSLA 2014). Good enough to spread time-outs; not for
-// secrets.
+// A seeded generator that gives the same numbers on every platform: SplitMix64 (Steele, Lea and
+// Flood, OOPSLA 2014). It is good enough to spread timeouts, but not for secrets.
 class Random {
  public:
   explicit Random(uint64_t seed) : state_(seed) {}
@@ -20,7 +19,7 @@ class Random {
     return z ^ (z >> 31);
   }
 
-  // Evenly from [0, bound); 0 for a bound of 0. The bias is below bound / 2^64.
+  // Returns a uniform number in [0, bound), or 0 if `bound` is 0. The bias is below bound / 2^64.
   uint64_t Below(uint64_t bound) { return bound == 0 ? 0 : Next() % bound; }
 
  private:

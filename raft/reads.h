@@ -1,4 +1,3 @@
-// Linearizable reads that wait for a round of heartbeats (ReadIndex; Raft thesis, section 6.4).
 #ifndef RAFT_READS_H_
 #define RAFT_READS_H_
 
@@ -12,24 +11,23 @@
 
 namespace quorate::raft {
 
-// A read may be served at the commit index of a moment after it arrived, once a round sent after
-// its arrival is confirmed. One round serves all reads that arrived before it was sent; reads that
-// arrive while it is under way wait for the next.
-// Owned by RaftCore; same thread.
+// Queues linearizable reads (ReadIndex; Raft thesis, section 6.4). A read is served at a commit
+// index taken after it arrived, once a heartbeat round sent after it arrived is confirmed. All
+// reads that arrive during one round share the next. Owned by RaftCore; same thread.
 class ReadQueue {
  public:
   explicit ReadQueue(size_t reads_max) : reads_max_(reads_max) {}
 
-  // kResourceExhausted: the queue is full, nothing was added.
+  // Returns kResourceExhausted, and adds nothing, if the queue is full.
   absl::Status Add(uint64_t context);
-  // Reads wait that no round serves yet, and no earlier batch is under way.
+  // Returns true if reads are waiting for a round and no earlier batch is in flight.
   [[nodiscard]] bool WantsRound() const { return !waiting_.empty() && batches_.empty(); }
-  // `round` is about to be sent: it serves all reads that wait, at `index`, which must be at least
-  // every index committed before they arrived.
+  // Assigns all waiting reads to `round`, which is about to be sent. They will read at `index`,
+  // which must cover everything that was committed before they arrived.
   void AssignRound(uint64_t round, LogIndex index);
-  // The round is confirmed: moves the reads it serves to `served`.
+  // Moves the reads of all rounds up to `round` to `served`.
   void Confirm(uint64_t round, std::vector<ReadState>* served);
-  // Leadership is lost: moves all contexts to `refused`.
+  // Moves all reads to `refused` when leadership is lost.
   void RefuseAll(std::vector<uint64_t>* refused);
 
   [[nodiscard]] size_t size() const { return size_; }

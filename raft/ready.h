@@ -1,9 +1,9 @@
-// What the core wants done, and in which order. The order is the contract:
+// The work that the core hands to its driver. The order is the contract:
 //
-//   1. `messages` may leave at once, before anything here is on disk.
+//   1. `messages` may be sent at once, before anything here is on disk.
 //   2. `entries` and `hard_state` are appended to the log in the order of the Readys.
 //   3. When they, and those of every earlier Ready, are durable, the driver calls
-//      RaftNode::OnPersisted(persist_token); only then may `messages_after_persist` leave.
+//      RaftNode::OnPersisted(persist_token); only then may `messages_after_persist` be sent.
 //   4. `committed_entries` are applied in order; they are durable here already (the core hands out
 //      nothing above its own persisted index). The driver reports RaftNode::OnApplied.
 //   5. `reads` may be served once the state machine has applied their index.
@@ -33,20 +33,19 @@ struct ReadState {
 struct Ready {
   std::vector<Message> messages;
 
-  // The state is to be replaced by this one, which InstallSnapshot brought. First that, durably,
-  // then the log is to be emptied so that it begins behind it; then `entries` and `hard_state` as
-  // usual. When all that is durable the driver reports OnApplied and OnPersisted; no Ready before
-  // then needs the disk or has committed entries.
+  // The snapshot that InstallSnapshot accepted. The driver must durably replace the state machine's
+  // data, then reset the log to start after the snapshot, then write `entries` and `hard_state`.
+  // When all that is durable, it calls OnApplied and OnPersisted. Until then, no other Ready has
+  // writes or committed entries.
   std::optional<SnapshotMeta> snapshot;
 
   std::optional<HardState> hard_state;
-  // Appends; the first one's index may lie at or below the end of the stored log, which is then cut
-  // from there first.
+  // The entries to append. If the stored log already has the first one's index, the driver first
+  // removes that entry and all after it.
   std::vector<Entry> entries;
-  // The write must survive a loss of power: term, vote, cure, snapshot, memberships, and whatever
-  // takes something out of the log. Plain entries that a driver leaves to the page cache instead
-  // count as durable too; it then owes HardState::life after a loss of power. A write with
-  // must_sync makes durable all that was written before it.
+  // Set if the write needs an fsync: it has a term, vote, cure, snapshot or configuration, or
+  // overwrites entries. The fsync must cover all earlier writes too. Otherwise the driver may
+  // report entries in the page cache as durable, if it raises HardState::life after a power loss.
   bool must_sync = false;
   std::vector<Message> messages_after_persist;
   // Grows with each Ready of one RaftNode; never reused, so a late report of an overwritten append
@@ -56,11 +55,11 @@ struct Ready {
   std::vector<Entry> committed_entries;
 
   std::vector<ReadState> reads;
-  // Leaders: followers that need a snapshot, each named once until ReportSnapshot. A role change
-  // ends all that are under way.
+  // The followers that need a snapshot. Each is listed once, until ReportSnapshot. A role change
+  // cancels all snapshot transfers.
   std::vector<ReplicaId> snapshots_wanted;
 
-  // Reads that will never be answered here (leadership lost, or no leader): contexts.
+  // The contexts of reads that failed because this replica is not, or is no longer, the leader.
   std::vector<uint64_t> reads_refused;
 
   // Set when role, term, known leader or membership changed since the last Ready, or when a lease

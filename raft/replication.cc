@@ -8,8 +8,8 @@
 namespace quorate::raft {
 namespace {
 
-// The follower may well hold more than is known of it, say by a snapshot whose news got lost. So it
-// is asked about the first entry that can still be named, before it is sent a snapshot.
+// The follower may have more than the leader knows, for example if a snapshot's acknowledgement was
+// lost. So probe at the start of the log before sending a snapshot.
 void SkipCompacted(Progress* follower, const RaftLog& log) {
   if (follower->next() <= log.compacted_index()) {
     follower->SkipTo(log.compacted_index().Next());
@@ -151,8 +151,8 @@ LogIndex Replication::NextAfterRejection(const AppendResponse& response, const R
   }
   const LogIndex last =
       log.LastIndexUpToTerm(response.conflict_term, LogIndex(response.rejected_index.value() - 1));
-  // Same term on both sides: they agree on at most what this log has of it. Else all of the
-  // follower's conflicting term goes, and so does what is newer than it here.
+  // If the leader has the conflicting term too, the logs agree at most up to its last entry of that
+  // term. Otherwise skip that whole term on the follower, and all later terms on the leader.
   if (log.Matches(last, response.conflict_term)) {
     return last.Next();
   }

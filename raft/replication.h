@@ -1,4 +1,3 @@
-// The leader's side of log replication: one Progress a member, and what to send to each next.
 #ifndef RAFT_REPLICATION_H_
 #define RAFT_REPLICATION_H_
 
@@ -16,17 +15,17 @@
 
 namespace quorate::raft {
 
-// Empty unless this replica leads. Owned by RaftCore; same thread.
+// The leader's side of log replication: it keeps a Progress for each follower and builds their
+// appends. It is empty unless this replica leads. Owned by RaftCore; same thread.
 //
-// Followers are told that the log is committed up to what the leader has *applied*, not up to what
-// is committed. A replica shows what it applies, to reads that any replica may serve and to those
-// that were confirmed while it led; and a lease read, which asks nobody, shows what the leader has
-// applied. Were a follower ahead of that, a read there would show a write, and the lease read after
-// it the state before. What earlier leaders told lies below the leader's first entry, without which
-// it has no lease; a snapshot is of what its sender has applied.
+// The commit index sent to followers is capped at the leader's *applied* index. A follower exposes
+// what it applies, to follower reads and to reads confirmed while it led, and a lease read returns
+// what the leader has applied. If a follower were ahead, a read there could see a write that a
+// later lease read misses. Commit indexes from earlier leaders are below this leader's first entry,
+// which it must apply to get a lease. A snapshot covers only what its sender has applied.
 class Replication {
  public:
-  // What every append tells besides its entries.
+  // The fields that every append carries besides its entries.
   struct News {
     LogIndex commit;  // at most what the leader has applied
     uint64_t round = 0;
@@ -34,67 +33,68 @@ class Replication {
 
   explicit Replication(const RaftConfig& config) : config_(config) {}
 
-  // Begins with every other member of the configuration, probing after `last`.
+  // Starts tracking all other members, and probes each after `last`.
   void Start(const Configuration& configuration, LogIndex last, MonotonicTime now);
-  // Another configuration is in force: newcomers are probed after `last`, the rest goes on.
+  // Switches to a new configuration. New members are probed after `last`; others keep their state.
   void SetMembers(const Configuration& configuration, LogIndex last, MonotonicTime now);
   void Stop() { followers_.clear(); }
 
-  // Null for who is no member.
+  // Returns null for a non-member.
   [[nodiscard]] Progress* Find(ReplicaId replica);
   [[nodiscard]] const Progress* Find(ReplicaId replica) const;
   [[nodiscard]] std::map<ReplicaId, Progress>& followers() { return followers_; }
   [[nodiscard]] const std::map<ReplicaId, Progress>& followers() const { return followers_; }
-  // RaftNode::AllowAppends, RaftNode::UnderWay, and the followers of a RaftStatus: who was heard of
-  // after `alive_since` was so recently.
+  // These implement RaftNode::AllowAppends, RaftNode::UnderWay and RaftStatus::followers. A
+  // follower is recently active if it responded after `alive_since`.
   void AllowAppends(ReplicaId follower, size_t bytes);
   [[nodiscard]] std::vector<AppendsUnderWay> UnderWay() const;
   [[nodiscard]] std::vector<FollowerProgress> Describe(MonotonicTime alive_since) const;
 
-  // Nobody was expected to say anything until now.
+  // Treats every follower as having responded at `now`. Call it when the group wakes.
   void ExcuseSilence(MonotonicTime now);
 
-  // Something to replicate, or room for it, came up. Messages are made when the next Ready is
-  // taken, so that all that gathered until then shares them.
+  // Notes that there may be appends to send. They are built when the next Ready is taken, which
+  // batches all entries proposed until then.
   void WantFlush() { flush_wanted_ = true; }
-  // The same, and that more is committed is worth an append without entries
+  // Like WantFlush, but sends a new commit index even if there are no entries to carry it
   // (RaftConfig::commit_rides_along).
   void WantCommitTold() { commit_due_ = flush_wanted_ = true; }
   [[nodiscard]] bool flush_wanted() const { return flush_wanted_; }
   void Flushed() { commit_due_ = flush_wanted_ = false; }
 
-  // The next append for `follower`, which counts as sent; empty when there is nothing to tell, the
-  // window is full, or the log cannot be read (the follower is marked then). Without an allowance
-  // it has no entries (the follower is marked, too).
+  // Returns the next append for `follower` and records it as sent. Returns nothing if there is
+  // nothing to send, the window is full, or the log is unreadable (Progress::log_unavailable). The
+  // append has no entries if the follower's allowance is used up (Progress::held_back).
   std::optional<AppendRequest> NextAppend(Progress* follower, const RaftLog& log, const News& news);
-  // Whether anybody could be told, and was not yet, that the log is committed up to here.
+  // Returns true if a follower that can take an append has not yet been sent `commit`.
   [[nodiscard]] bool OwesCommit(LogIndex commit) const;
-  // An append without entries that asks where the follower stands, whatever the window says. Not
-  // for one that waits for a snapshot.
+  // Returns an empty append that probes the follower's log, even if the window is full. The
+  // follower must not be waiting for a snapshot.
   std::optional<AppendRequest> Probe(Progress* follower, const RaftLog& log, const News& news);
 
-  // Where to go on after a rejection (Raft paper, section 5.3, end; one step a term).
+  // Returns the index to try next, skipping a term at a time (Raft paper, end of section 5.3).
   [[nodiscard]] static LogIndex NextAfterRejection(const AppendResponse& response,
                                                    const RaftLog& log);
 
-  // The highest index that a joint majority has on disk. `self` counts with `persisted`, and only
-  // as far as the configuration lets it vote; returning followers do not count.
+  // Returns the highest index that a quorum has on disk. The leader counts with `persisted` if it
+  // is a voter. Returning followers do not count.
   [[nodiscard]] LogIndex QuorumMatch(const Configuration& configuration, LogIndex persisted) const;
-  // The newest round that a joint majority has answered; `self` has answered `newest`.
+  // Returns the newest round that a quorum has acknowledged. The leader counts with `newest`.
   [[nodiscard]] uint64_t QuorumRound(const Configuration& configuration, uint64_t newest) const;
-  // The last moment at which a joint majority had been heard of since.
+  // Returns the latest time since which a quorum has responded.
   [[nodiscard]] MonotonicTime QuorumHeard(const Configuration& configuration,
                                           MonotonicTime now) const;
-  // Every follower holds the log up to `last`, is whole, and was heard of after `alive_since`.
+  // Returns true if all followers match `last`, responded after `alive_since`, and none is
+  // returning.
   [[nodiscard]] bool IsAtRest(LogIndex last, MonotonicTime alive_since) const;
-  // All followers have gone quiet, each with this round or a later one; zero: not all.
+  // Returns the lowest round in which a follower went quiet, or zero if one is awake.
   [[nodiscard]] uint64_t QuietRound() const;
 
  private:
   const RaftConfig& config_;
   std::map<ReplicaId, Progress> followers_;
   bool flush_wanted_ = false;
-  bool commit_due_ = false;  // the next flush tells it, even without entries
+  bool commit_due_ = false;  // the next flush sends the commit index, even without entries
 };
 
 }  // namespace quorate::raft

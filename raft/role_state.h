@@ -1,4 +1,3 @@
-// Where a replica stands: its term, whom it voted for in it, its role, and whom it follows.
 #ifndef RAFT_ROLE_STATE_H_
 #define RAFT_ROLE_STATE_H_
 
@@ -7,13 +6,13 @@
 
 namespace quorate::raft {
 
-// What elections are about (Raft paper, figure 2 and section 5.1), and the only ways to change it.
-// What else has to happen at a change is for RaftCore to know, which owns it; same thread.
-// Invariants: the term never falls; voted_for changes at most once a term; the role is kLeader
-// exactly while leader() is this replica; who campaigns follows nobody.
+// A replica's term, vote, role and leader, and their transitions (Raft paper, figure 2 and section
+// 5.1). RaftCore owns it and handles the side effects of a transition; same thread.
+// Invariants: the term never decreases; voted_for changes at most once per term; the role is
+// kLeader exactly while leader() is this replica; a candidate has no leader.
 class RoleState {
  public:
-  // `stored`: what the disk held at the start.
+  // `stored` is the hard state on disk at startup.
   RoleState(ReplicaId self, const HardState& stored) : self_(self), held_(stored) {}
 
   [[nodiscard]] Term term() const { return held_.term; }
@@ -21,27 +20,26 @@ class RoleState {
   [[nodiscard]] Role role() const { return role_; }
   [[nodiscard]] bool leads() const { return role_ == Role::kLeader; }
   [[nodiscard]] ReplicaId leader() const { return leader_; }  // zero: unknown
-  // As it would have to be written now, but for the commit index, which is the log's.
+  // Returns the current hard state. Its commit index is stale; RaftLog has the current one.
   [[nodiscard]] const HardState& held() const { return held_; }
 
-  // Could it vote for `candidate` in `term` (not below its own), logs aside? Not for another one
-  // than before, nor for anybody once it knows who won.
+  // Returns false if this replica has voted for another candidate in `term`, or has not voted and
+  // knows the winner. It does not compare logs. `term` must not be below the current term.
   [[nodiscard]] bool IsVoteFree(ReplicaId candidate, Term term) const;
 
-  // ---- Changes. True: term, role or leader differ from before, which the driver has to hear of.
-  // Enters `term` (not below the present one) as a follower of `leader` (zero: unknown).
+  // ---- These return true if term, role or leader changed, which the driver must be told.
+  // Follows `leader` (zero if unknown) in `term`, which must not be below the current term.
   bool Follow(Term term, ReplicaId leader);
-  // Asks who would vote for it, in the term that it has.
+  // Becomes a pre-candidate without raising the term.
   bool PreCampaign() { return Take(Role::kPreCandidate, ReplicaId()); }
 
-  // ---- Changes that always are some.
-  // Enters the next term with a vote for itself.
+  // ---- Other transitions.
+  // Enters the next term and votes for itself.
   void Campaign();
-  // Has won the present term.
   void Lead() { Take(Role::kLeader, self_); }
-  // In the present term, where IsVoteFree.
+  // Votes in the current term. IsVoteFree must be true.
   void Vote(ReplicaId candidate);
-  // lives.h
+  // See lives.h.
   void TakeCure(const Cure& cure, LogIndex commit);
 
  private:

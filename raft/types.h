@@ -1,8 +1,7 @@
-// The words that Raft is spoken in: strong ids, time, and log entries.
+// Raft's basic types: strong ids, time and log entries.
 //
-// Two ids of different kinds never convert into each other, so swapping a term and an index does
-// not compile. All types here are plain values: copyable, comparable, free of ownership rules
-// (an entry's payload is shared and immutable).
+// Ids of different kinds do not convert, so swapping a term and an index does not compile. All
+// types here are plain, copyable values. An entry's payload is shared and immutable.
 #ifndef RAFT_TYPES_H_
 #define RAFT_TYPES_H_
 
@@ -39,12 +38,12 @@ class StrongId {
   uint64_t value_ = 0;
 };
 
-// Names the Raft group of one partition, cluster-wide and for ever. Group 0 is the meta group.
+// Identifies a partition's Raft group, cluster-wide and permanently. Group 0 is the meta group.
 using GroupId = StrongId<struct GroupIdTag>;
-// One life of one replica (an incarnation). A wiped replica comes back under a new id, so that
-// messages to and from its earlier life are recognised and dropped. 0 means "none".
+// Identifies one incarnation of a replica. A wiped replica gets a new id, so that messages to and
+// from the old incarnation are recognised and dropped. 0 means "none".
 using ReplicaId = StrongId<struct ReplicaIdTag>;
-// A member of the cluster, from its first start for ever. Given by the cluster; 0 means "none".
+// Identifies a node permanently. The cluster assigns it at the node's first start. 0 means "none".
 using NodeId = StrongId<struct NodeIdTag>;
 
 namespace raft {
@@ -77,17 +76,17 @@ struct Entry {
   [[nodiscard]] size_t ByteSize() const { return 32 + (payload ? payload->size() : 0); }
 };
 
-// What a replica must never forget, besides its log (Raft paper, Figure 2).
+// The state that a replica must persist besides its log (Raft paper, Figure 2).
 struct HardState {
   Term term;
   ReplicaId voted_for;  // zero: no vote in this term
-  LogIndex commit;      // may lag behind the truth after a crash
-  // Counted up by the driver, durably and before the node is made, when this replica may have lost
-  // entries that it had acknowledged: one that writes them without fsync (Ready::must_sync), after
-  // its machine lost power. Zero wherever all is fsynced.
+  LogIndex commit;      // may be stale after a crash
+  // Counts the power losses in which this replica may have lost acknowledged entries that it had
+  // not fsynced (Ready::must_sync). The driver raises it durably before creating the RaftNode. It
+  // stays zero if every write is fsynced.
   uint64_t life = 0;
-  // The last life known to hold again all that may have been acknowledged in those before it. Below
-  // `life` the replica is returning (lives.cc).
+  // The last value of `life` from which the replica has fully recovered. While it is below `life`,
+  // the replica is returning (lives.h).
   uint64_t cured = 0;
 
   friend bool operator==(const HardState&, const HardState&) = default;

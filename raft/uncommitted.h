@@ -1,4 +1,3 @@
-// Bytes that a leader proposed in its own term and that are not committed yet.
 #ifndef RAFT_UNCOMMITTED_H_
 #define RAFT_UNCOMMITTED_H_
 
@@ -9,8 +8,8 @@
 
 namespace quorate::raft {
 
-// Bounds what clients can pile up behind a slow or missing majority. Starts at nothing with each
-// leadership: what earlier leaders left does not count. Owned by RaftCore; same thread.
+// Limits the bytes that a leader has proposed but not committed, so that proposals cannot pile up
+// behind a slow or missing quorum. Earlier terms do not count. Owned by RaftCore; same thread.
 class UncommittedBytes {
  public:
   explicit UncommittedBytes(size_t bytes_max) : bytes_max_(bytes_max) {}

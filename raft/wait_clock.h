@@ -1,4 +1,3 @@
-// The time as a replica's calls bring it, and what of it counts where others are waited for.
 #ifndef RAFT_WAIT_CLOCK_H_
 #define RAFT_WAIT_CLOCK_H_
 
@@ -8,17 +7,15 @@
 
 namespace quorate::raft {
 
-// What a replica slept through (a paused process, a machine that stood still) was no chance for
-// anybody to be heard by it. So waits for others go by a clock that steps by
-// RaftConfig::wait_step_max at most. Promises and leases are kept towards other clocks, which went
-// on meanwhile: they go by the full time.
-// Neither ever goes back. Owned by RaftCore; same thread.
+// Derives two monotonic clocks from the times that the driver passes in. for_waits() drives
+// timeouts. It advances by at most RaftConfig::wait_step_max per call, because a paused process or
+// machine had no chance to hear its peers. now() is the full time. Leases and vote promises use it,
+// because the peers' clocks kept running. Owned by RaftCore; same thread.
 class WaitClock {
  public:
   WaitClock(Duration step_max, MonotonicTime now)
       : step_max_(step_max), now_(now), for_waits_(now) {}
 
-  // A call brings the time; an earlier one than is known says nothing.
   void Advance(MonotonicTime now) {
     if (now <= now_) {
       return;

@@ -1,33 +1,31 @@
-// A group of one moves: its only voter A appends a joint configuration J, by which A and those who
-// come decide together, and once J is committed the entry L that leaves it, from which on they
-// decide without A. If they are lost before that, nobody ever decides anything again, though A has
-// all that there is.
+// To move a group of one, its sole voter A appends a joint configuration J, under which A and the
+// new voters decide together. Once J is committed, A appends the entry L that leaves J, after which
+// the new voters decide alone. If they fail before that, the group is stuck forever, although A has
+// all the data.
 //
-// So A may take J back while its log does not hold L. It enters the next term, leads at once, and
-// appends a configuration F of itself alone, which its own disk commits. Nothing is cut out of the
-// log: what was acknowledged under J is there, since J commits nothing without A.
+// So A may withdraw J as long as its log does not have L. It enters the next term, leads at once,
+// and appends a configuration F of itself alone, which its own disk commits. No entry is removed,
+// and A has everything acknowledged under J, because J commits nothing without A.
 //
-// Why that is safe: nobody else has led since J, and nobody can by what there is.
-//   - Only a leader of a group in which A alone elects appends J, so A did, as the leader of J's
-//     term. That is A's term still: who led in a later one would have needed A's vote, by J or by
-//     the membership before it, and A would have entered that term.
-//   - Only L frees the others from A's vote, and its author would be A, too. It is in no log unless
-//     it is in A's, as far as A remembers: L may leave before A's own disk has it. So this is for
-//     the life in which A led, and not for one after a crash.
-//   - Whoever campaigns by J from now on asks A, whose log ends in a later term than any other.
-//   - The new term, A's vote for itself and F are one write, and no message of a term leaves before
-//     the term is durable. A crash before that leaves all as it was, one behind it leaves F.
+// This is safe because no other replica has led since J, and none can be elected:
+//   - A was the sole voter, so A appended J, as the leader of J's term. That is still A's term. A
+//     later leader would have needed A's vote, under J or the configuration before it, and A would
+//     have entered that leader's term.
+//   - Only L lets the others do without A's vote, and only A can have appended L. But A may send L
+//     before its own disk has it, so after a crash its log proves nothing. A may therefore withdraw
+//     only if it has not restarted since it led.
+//   - Any later candidate under J needs A's vote, and A's log ends in a later term than any other.
+//   - The new term, A's own vote and F are one write, and no message of a term is sent before the
+//     term is durable. A crash before that write changes nothing, and one after it leaves F.
 //
-// That J's term must be the present one is more than caution. Had A led again later, elected by J,
-// another could have led in between, and given L to some of those who come while the rest elected
-// A.
+// J's term must be the current one. If A had been elected again under J, another replica could have
+// led in between and sent L to some new voters, while the rest elected A.
 //
-// Once L is in A's log it has no way back by itself: the others may go on by L at any moment.
+// Once L is in A's log, A cannot withdraw, because the others may continue under L at any time.
 //
-// Nor has it once A has entered a later term, by whomever that began: a campaign of its own in
-// vain, after one who comes had promised a vote and was lost, is enough. That is stricter than
-// safety asks for where only A voted in that term; the group then waits for who comes, or is
-// recovered by hand.
+// Nor can A withdraw after entering any later term, even through its own failed campaign, when a
+// new voter granted a pre-vote and then failed. If only A voted in that term, this is stricter than
+// safety requires. The group then waits for the new voters, or needs manual recovery.
 #include "raft/withdrawal.h"
 
 #include <vector>

@@ -1,4 +1,4 @@
-// When a group's only voter may take back a change of membership that it cannot carry through.
+// Decides whether a group's sole voter may abort a membership change that it cannot complete.
 #ifndef RAFT_WITHDRAWAL_H_
 #define RAFT_WITHDRAWAL_H_
 
@@ -7,16 +7,16 @@
 
 namespace quorate::raft {
 
-// What a replica knows of the last change of membership in its log, and of its own term.
+// The last membership change in a replica's log, and the replica's own state.
 struct ChangeSeen {
   const Configuration& configuration;
   Term appended_in;
-  Term term;             // the replica's
-  bool has_led = false;  // since it was started
+  Term term;             // the replica's current term
+  bool has_led = false;  // the replica has been leader since it started
 };
 
-// May `self` go on alone, as if the change had never begun? Not where others may have decided
-// something without it; withdrawal.cc says why nobody has otherwise.
+// Returns true if `self` may continue as the sole voter, as if the change had never begun. That
+// requires that nobody can have committed without it; withdrawal.cc has the safety argument.
 [[nodiscard]] bool MayWithdraw(ReplicaId self, const ChangeSeen& change);
 
 }  // namespace quorate::raft

@@ -1,4 +1,3 @@
-// Which nodes may get a replica of a certain size.
 #ifndef SERVER_PLACEMENT_ELIGIBLE_NODES_H_
 #define SERVER_PLACEMENT_ELIGIBLE_NODES_H_
 
@@ -12,30 +11,30 @@
 
 namespace quorate {
 
-// Both by node.
+// The nodes that may receive a replica of a given size. Both vectors are indexed by NodeIndex.
 struct EligibleNodes {
   std::vector<bool> with_room{};
-  std::vector<bool> at_all{};  // those, and the last resorts
-  // A last resort is taken also where it is better for the spread over zones than all with room.
+  std::vector<bool> at_all{};  // the nodes with space, plus the last resorts
+  // If true, a last resort beats the nodes with space when it gives a better zone spread.
   bool zones_first = false;
 };
 
-// There are many more partitions than nodes, and so most sizes have the same takers. Used by one
-// call of a planner; one thread.
+// Caches EligibleNodes by replica size. Partitions far outnumber nodes, so most sizes share a
+// result. It lives for one planner call and is not thread-safe.
 class EligibleNodesBySize {
  public:
-  // Both by node. `takes`: whether it may get replicas, were there room.
+  // Both vectors are indexed by node. `takes` says which nodes accept replicas, disk space aside.
   EligibleNodesBySize(std::vector<bool> takes, std::vector<NodeCapacity> rooms);
 
-  // Lives as long as this does.
+  // The result is valid as long as this object.
   [[nodiscard]] const EligibleNodes& Of(int64_t replica_bytes, bool in_need = false);
-  // Sizes with the same number have the same takers.
+  // Returns a size class. Sizes of one class have the same eligible nodes.
   [[nodiscard]] uint32_t ClassOf(int64_t replica_bytes) const;
 
  private:
   const std::vector<bool> takes_;
   const std::vector<NodeCapacity> rooms_;
-  std::vector<int64_t> limits_;  // of all rooms, ascending
+  std::vector<int64_t> limits_;  // the limits of all capacities, ascending
   std::map<std::pair<uint32_t, bool /*in need*/>, EligibleNodes> by_class_;
 };
 

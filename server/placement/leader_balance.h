@@ -1,4 +1,3 @@
-// Chooses each partition's leader among its owners.
 #ifndef SERVER_PLACEMENT_LEADER_BALANCE_H_
 #define SERVER_PLACEMENT_LEADER_BALANCE_H_
 
@@ -10,18 +9,18 @@
 
 namespace quorate {
 
-// Each node leads its share of `partitions`, rounded up or down, as far as their owners permit;
-// among such choices its share of all partitions. It ends when no chain of transfers leads nearer
-// to that. Used by one call of the planner; one thread.
+// Chooses each partition's leader among its owners. As far as the owners allow, each node leads its
+// share of this keyspace, rounded up or down, and secondarily its share of all keyspaces. Balancing
+// ends when no chain of transfers improves that. It lives for one planner call; not thread-safe.
 class LeaderBalance {
  public:
-  // `own`: bounds for `partitions` alone, by their owners, the first of which leads. `all`: for
-  // those of other keyspaces too, of which each node leads `leads`.
+  // `partitions` lists each partition's owners; Balance moves the leader to the front. `own` has
+  // the bounds for this keyspace and `all` for all. `leads` counts each node's existing leaders.
   LeaderBalance(const std::vector<LoadBounds>& own, const std::vector<LoadBounds>& all,
                 std::vector<uint64_t> leads, std::vector<std::vector<NodeIndex>>* partitions);
 
   void Balance();
-  // Of all partitions.
+  // Returns how many partitions of all keyspaces the node leads.
   [[nodiscard]] uint64_t leads(NodeIndex node) const { return leads_[node]; }
 
  private:
@@ -31,17 +30,17 @@ class LeaderBalance {
     NodeIndex to;
   };
 
-  // What the last one that a node leads adds to how uneven the leaders are. A transfer from one
-  // node to another helps where the next one of that node adds less.
+  // The imbalance that a node's last leadership adds. A transfer helps if one more leadership adds
+  // less on the receiving node.
   struct Level {
-    int64_t own;  // how far outside the node's share of the keyspace
-    double all;   // part of its share of all
+    int64_t own;  // the distance from the node's share of this keyspace
+    double all;   // the fraction of its share of all keyspaces
     [[nodiscard]] bool IsBelow(const Level& other) const;
   };
 
   [[nodiscard]] Level LevelOf(NodeIndex node, uint64_t more) const;
   void Choose(size_t partition, NodeIndex leader);
-  // The fullest node is at most as full as the least full one would be with one more.
+  // Returns the lowest level of any node with one more leadership. Only nodes above it can improve.
   [[nodiscard]] Level EvenLevel() const;
   [[nodiscard]] std::vector<Transfer> FindChain(NodeIndex start) const;
   void Apply(const std::vector<Transfer>& chain);

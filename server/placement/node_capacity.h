@@ -1,4 +1,3 @@
-// How large a replica a node's disk can take.
 #ifndef SERVER_PLACEMENT_NODE_CAPACITY_H_
 #define SERVER_PLACEMENT_NODE_CAPACITY_H_
 
@@ -7,22 +6,22 @@
 
 namespace quorate {
 
-// No replica goes where the disk would be fuller than this with it: the rest is for what replicas
-// grow by, for logs and for compactions.
+// A replica is not placed on a disk that it would fill beyond this. The rest is kept for growth,
+// logs and compactions.
 inline constexpr int64_t kDiskPercentMax = 80;
 
-// The best first.
+// How well a replica fits on a disk, best first.
 enum class DiskFit : uint8_t {
   kRoom,
-  kLastResort,  // only where no node with room is left for the partition
+  kLastResort,  // used only if no node with enough space is left for the partition
   kNone,
 };
 
-// Of the largest replica that fits so; negative: not even an empty one. Without bounds by default.
+// The largest replica that a node's disk can take. A negative size excludes even an empty replica.
 struct NodeCapacity {
   int64_t bytes = std::numeric_limits<int64_t>::max();
   int64_t last_resort_bytes = -1;
-  // The same as a last resort for a partition that is in need: it has fewer copies than it should.
+  // The last-resort limit for an under-replicated ("in need") partition.
   int64_t in_need_bytes = -1;
 
   [[nodiscard]] DiskFit FitOf(int64_t replica_bytes, bool in_need = false) const {

@@ -1,4 +1,3 @@
-// The nodes of one call of a planner, named by their places in the list sorted by id.
 #ifndef SERVER_PLACEMENT_NODE_LIST_H_
 #define SERVER_PLACEMENT_NODE_LIST_H_
 
@@ -13,7 +12,7 @@
 
 namespace quorate {
 
-// So the order in which nodes are given changes no plan. A constant value; any thread.
+// A planner's nodes, sorted by id so that the input order cannot affect a plan. It is immutable.
 class NodeList {
  public:
   explicit NodeList(std::vector<PlacementNode> nodes) : nodes_(std::move(nodes)) {
@@ -24,7 +23,6 @@ class NodeList {
   [[nodiscard]] const std::vector<PlacementNode>& nodes() const { return nodes_; }
   [[nodiscard]] uint32_t size() const { return static_cast<uint32_t>(nodes_.size()); }
   [[nodiscard]] NodeId IdOf(NodeIndex index) const { return nodes_[index].node_id; }
-  // Nothing: it is none of them.
   [[nodiscard]] std::optional<NodeIndex> IndexOf(NodeId node_id) const {
     const auto place =
         std::lower_bound(nodes_.begin(), nodes_.end(), node_id,

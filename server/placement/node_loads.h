@@ -1,4 +1,3 @@
-// What nodes hold while replicas are being placed, and how much another one would strain them.
 #ifndef SERVER_PLACEMENT_NODE_LOADS_H_
 #define SERVER_PLACEMENT_NODE_LOADS_H_
 
@@ -12,40 +11,40 @@
 
 namespace quorate {
 
-// Replicas by node, and the bounds that they should be in.
+// Each node's replica count and the bounds for it.
 struct HeldReplicas {
   std::vector<LoadBounds> bounds{};
   std::vector<uint64_t> replicas{};
 };
 
-// Two loads of each node: of the keyspace that is being placed, and of all keyspaces, that one
-// included. The first always goes before the second. Used by one call of a planner; one thread.
+// Tracks two replica counts per node: for the keyspace being placed, and for all keyspaces
+// including that one. The first has priority. It lives for one planner call; not thread-safe.
 class NodeLoads {
  public:
-  // Change of the sum of the squares by which nodes are outside their bounds: of the keyspace's
-  // replicas, then of all. Squares, so that what cannot be within is at least even.
+  // The change in the sum of the nodes' squared distances from their bounds: first for this
+  // keyspace, then for all. Squaring spreads an unavoidable excess evenly.
   using Strain = std::array<int64_t, 2>;
 
   explicit NodeLoads(HeldReplicas all) : of_all_(std::move(all)) {}
 
-  // Another keyspace is placed from now on. What it holds already is counted among all.
+  // Switches to another keyspace, whose existing replicas must already be in the overall counts.
   void BeginKeyspace(HeldReplicas own);
   void Add(NodeIndex node) { Change(node, 1); }
   void Remove(NodeIndex node) { Change(node, -1); }
 
-  // Of all keyspaces.
+  // These two cover all keyspaces.
   [[nodiscard]] uint64_t load(NodeIndex node) const { return of_all_.replicas[node]; }
   [[nodiscard]] const std::vector<LoadBounds>& bounds() const { return of_all_.bounds; }
 
   [[nodiscard]] Strain OfOneMore(NodeIndex node) const { return more_[node].strain; }
   [[nodiscard]] Strain OfOneLess(NodeIndex node) const;
-  // A replica here instead of there leaves less strain.
+  // Returns true if moving a replica lowers the strain.
   [[nodiscard]] bool Helps(NodeIndex from, NodeIndex to) const;
-  // Another replica should rather go to `a`: less strain, then the node that is less full.
+  // Returns true if `a` is the better node for another replica: by strain, then by fullness.
   [[nodiscard]] bool Prefers(NodeIndex a, NodeIndex b) const { return more_[a] < more_[b]; }
 
  private:
-  // A node with one replica more than it has.
+  // The cost of adding one replica to a node.
   struct WithOneMore {
     Strain strain{};
     double fullness = 0;  // of all keyspaces
@@ -59,7 +58,7 @@ class NodeLoads {
 
   HeldReplicas own_;
   HeldReplicas of_all_;
-  std::vector<WithOneMore> more_;  // by node: asked far more often than changed
+  std::vector<WithOneMore> more_;  // cached per node, as it is read far more often than changed
 };
 
 }  // namespace quorate

@@ -17,7 +17,7 @@ struct PlacementNode {
   uint32_t weight = 1;
 };
 
-// Inside one call of the planner a node is named by its place in the list sorted by id.
+// A node's position in the NodeList of one planner call.
 using NodeIndex = uint32_t;
 
 }  // namespace quorate

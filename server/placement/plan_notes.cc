@@ -16,8 +16,8 @@ struct ZoneSum {
   [[nodiscard]] double Ratio() const { return fair_share / share_by_weight; }
 };
 
-// Zones whose share the spread decides, rather than the weights; one inside another only where it
-// differs from that one.
+// Notes the zones whose share is set by the spread rather than by weight. A nested zone is noted
+// only if it differs from its parent.
 void ExplainZones(const std::vector<PlacementNode>& nodes, const std::vector<LoadBounds>& bounds,
                   const std::vector<PlannedLoad>& loads, std::vector<std::string>* notes) {
   const ZoneTree tree(nodes);

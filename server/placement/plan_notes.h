@@ -1,4 +1,3 @@
-// What people should know about a plan.
 #ifndef SERVER_PLACEMENT_PLAN_NOTES_H_
 #define SERVER_PLACEMENT_PLAN_NOTES_H_
 
@@ -11,7 +10,7 @@
 
 namespace quorate {
 
-// All three in the same order. See KeyspacePlan::notes.
+// Returns KeyspacePlan::notes. The three vectors must list the nodes in the same order.
 [[nodiscard]] std::vector<std::string> ExplainPlan(const std::vector<PlacementNode>& nodes,
                                                    const std::vector<LoadBounds>& bounds,
                                                    const std::vector<PlannedLoad>& loads);

@@ -1,4 +1,3 @@
-// What a plan gives a node to hold.
 #ifndef SERVER_PLACEMENT_PLANNED_LOAD_H_
 #define SERVER_PLACEMENT_PLANNED_LOAD_H_
 
@@ -8,7 +7,7 @@
 
 namespace quorate {
 
-// Over all keyspaces.
+// A node's load under a plan, summed over all keyspaces.
 struct PlannedLoad {
   NodeId node_id{};
   uint64_t replicas = 0;

@@ -49,7 +49,7 @@ absl::Status CheckKeyspace(size_t nodes, size_t partitions, uint32_t replicas) {
   return absl::OkStatus();
 }
 
-// What lies already.
+// The load of the keyspaces that are already placed.
 struct Existing {
   std::vector<uint64_t> replicas;  // by node, as `leads`
   std::vector<uint64_t> leads;
@@ -99,7 +99,7 @@ std::vector<std::vector<NodeIndex>> PlaceAll(const NodeList& nodes, const Keyspa
   return partitions;
 }
 
-// Where the full ones are not needed they have no share either.
+// Leaves out the full nodes if the others suffice, so that they get no share.
 std::vector<PlacementNode> Needed(const std::vector<PlacementNode>& nodes,
                                   const std::set<NodeId>& full, uint32_t replicas) {
   if (full.empty()) {

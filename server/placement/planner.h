@@ -14,7 +14,7 @@
 
 namespace quorate {
 
-// Node ids of one partition's replicas; the first is where leadership is wanted.
+// The nodes of one partition's replicas. The first is the preferred leader.
 using PartitionOwners = std::vector<NodeId>;
 
 struct KeyspaceToPlace {
@@ -26,41 +26,40 @@ struct KeyspaceToPlace {
 struct KeyspacePlan {
   std::vector<PartitionOwners> partitions;
   std::vector<PlannedLoad> loads;  // by node id
-  // For people: bounds that could not be kept, zones that hold far more or less than their nodes'
-  // weights say, and why. At most 20. Empty: nothing to say.
+  // Up to 20 warnings for the operator. They explain missed bounds, and zones that hold far more or
+  // less than their nodes' weights suggest.
   std::vector<std::string> notes;
 };
 
-// Places a keyspace that has no data yet. In this order of importance: distinct nodes (always),
-// the best spread of each partition over zones (spread_rule.h), every node within its bounds for
-// this keyspace alone (load_bounds.h), so that no node has more of it than of others; within its
-// bounds over all keyspaces; the least full node; the ring's preference. Leaders are then spread in
-// the same order: the keyspace's own first.
-// `existing` are the partitions of all other keyspaces, which stay where they are; owners that are
-// not in `nodes` are ignored. Those of `nodes` that are `full` get replicas only as far as the
-// others are too few, or would spread a partition less well over zones.
+// Places a new keyspace. The goals, by priority, are: distinct nodes (always); the best zone spread
+// for each partition (spread_rule.h); each node within its bounds for this keyspace
+// (load_bounds.h), then for all keyspaces; the least full node; the ring's preference. Leaders are
+// balanced likewise, within the keyspace first.
+// `existing` lists the partitions of all other keyspaces, which do not move; owners that are not in
+// `nodes` are ignored. `full` nodes get replicas only if the others are too few or would give a
+// worse zone spread.
 //
-// Pure and deterministic: the order of `nodes` and `existing` does not matter. Errors:
-//   kFailedPrecondition  fewer nodes than replicas; says how many are there and what to do
-//   kInvalidArgument     partitions is no power of two, replicas is zero, a node appears twice
+// The function is pure, and the order of `nodes` and `existing` does not matter. Errors:
+//   kFailedPrecondition  there are fewer nodes than replicas; the message says what to do
+//   kInvalidArgument     partitions is not a power of two, replicas is zero, or a node is repeated
 [[nodiscard]] absl::StatusOr<KeyspacePlan> PlanKeyspace(
     const std::vector<PlacementNode>& nodes, const std::vector<PartitionOwners>& existing,
     const KeyspaceToPlace& keyspace, const std::set<NodeId>& full = {});
 
-// A keyspace as it lies.
+// A keyspace's current placement.
 struct PlacedKeyspace {
   uint64_t keyspace_id = 0;
-  uint32_t replicas = 0;                    // wanted of each partition
-  std::vector<PartitionOwners> partitions;  // a power of two
-  std::vector<int64_t> bytes{};             // of one replica of each of them; none: all are empty
-  std::set<uint32_t> in_need{};             // partitions; see NodeCapacity
+  uint32_t replicas = 0;                    // the wanted count for each partition
+  std::vector<PartitionOwners> partitions;  // their number is a power of two
+  std::vector<int64_t> bytes{};             // each partition's replica size; empty if all are 0
+  std::set<uint32_t> in_need{};             // the under-replicated partitions; see NodeCapacity
 };
 
-// One replica has to be copied.
+// A replica to create on node `to`.
 struct ReplicaMove {
   uint64_t keyspace_id = 0;
   uint32_t partition = 0;
-  NodeId from{};  // gives its place up, alive or not; zero: the partition had too few replicas
+  NodeId from{};  // the node that it replaces, alive or not; zero if a replica was missing
   NodeId to{};
   friend bool operator==(const ReplicaMove&, const ReplicaMove&) = default;
 };

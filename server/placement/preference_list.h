@@ -1,4 +1,4 @@
-// The order in which a partition would have its nodes, before zones and loads have their say.
+// A partition's order of preference among the nodes, before zones and loads are considered.
 #ifndef SERVER_PLACEMENT_PREFERENCE_LIST_H_
 #define SERVER_PLACEMENT_PREFERENCE_LIST_H_
 
@@ -10,13 +10,12 @@
 
 namespace quorate {
 
-// Where a partition's walk along the ring begins. `partitions` is a power of two. Pure.
+// Returns the hash at which a partition's ring walk starts. `partitions` is a power of two.
 [[nodiscard]] uint64_t PreferenceStart(uint64_t keyspace_id, uint32_t partition,
                                        uint32_t partitions);
 
-// All nodes of the ring, clockwise from the partition's first hash, which is rotated by a hash of
-// the keyspace's id so that the partitions of two keyspaces do not all meet on the same nodes.
-// `partitions` is a power of two. Pure.
+// Returns all nodes, clockwise from the partition's first hash. That is offset by a hash of the
+// keyspace id, so that keyspaces do not all prefer the same nodes. `partitions` is a power of two.
 [[nodiscard]] std::vector<NodeId> PreferenceList(const Ring& ring, uint64_t keyspace_id,
                                                  uint32_t partition, uint32_t partitions);
 

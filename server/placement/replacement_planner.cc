@@ -57,12 +57,12 @@ int64_t BytesOf(const PlacedKeyspace& keyspace, uint32_t partition) {
   return keyspace.bytes.empty() ? 0 : keyspace.bytes[partition];
 }
 
-// Replicas of one partition that are to get a place.
+// A partition with replicas to place.
 struct OpenPartition {
   uint32_t partition = 0;
   std::vector<NodeIndex> staying{};
-  // Where each comes from; zero: from nowhere, the partition lacks it. These are the first, since
-  // there may be too few places for all.
+  // The node that each one replaces, or zero for a missing replica. Missing replicas come first,
+  // because there may be too few targets for all.
   std::vector<NodeId> from{};
 };
 
@@ -87,8 +87,7 @@ class MendDraft {
   }
 
  private:
-  // Those from which a replica is to be exchanged for a better spread are among them, with nothing
-  // in `from` yet.
+  // The result includes partitions whose spread a move would improve; their `from` is still empty.
   std::vector<OpenPartition> FindOpen(const PlacedKeyspace& keyspace) {
     std::vector<OpenPartition> open;
     std::vector<NodeIndex> staying;
@@ -194,7 +193,7 @@ class MendDraft {
 
   [[nodiscard]] std::string WhyUnplaced(const CompletedPartition& completed) const {
     const std::vector<NodeIndex>& owners = completed.owners;
-    // Any other one that takes replicas would have got it, had it room.
+    // Any other node that accepts replicas must have lacked the disk space.
     size_t full = 0;
     NodeId first;
     for (NodeIndex node = 0; node < takes_.size(); ++node) {
@@ -215,7 +214,7 @@ class MendDraft {
         owners.size(), nodes_.size(), std::count(takes_.begin(), takes_.end(), true));
   }
 
-  const NodeList nodes_;  // those that stay; what lies on others shall go
+  const NodeList nodes_;  // the nodes that stay; replicas on others must move
   const std::vector<bool> takes_;
   EligibleNodesBySize takers_;
   const ZoneTree tree_;

@@ -1,4 +1,4 @@
-// Where the replicas go that partitions lack or have to give up, while all others stay.
+// Places the replicas that are missing or must move, and leaves all others where they are.
 #ifndef SERVER_PLACEMENT_REPLACEMENT_PLANNER_H_
 #define SERVER_PLACEMENT_REPLACEMENT_PLANNER_H_
 
@@ -13,21 +13,21 @@
 namespace quorate {
 
 enum class NodeUse : uint8_t {
-  kTakes,   // keeps what it has, and may get replicas
-  kKeeps,   // keeps what it has, gets none (away for long, a store failed)
-  kLeaves,  // what it has shall go (drained, removed)
+  kTakes,   // keeps its replicas and accepts new ones
+  kKeeps,   // keeps its replicas but gets no new ones (long down, or a store failed)
+  kLeaves,  // must give up its replicas (drained or removed)
 };
 
 struct FleetNode {
   PlacementNode node{};
   NodeUse use = NodeUse::kTakes;
-  NodeCapacity room{};  // beside what it has, and what is on its way there
+  NodeCapacity room{};  // what is left after its current and incoming replicas
 };
 
 enum class MoveReason : uint8_t {
   kLacks,   // the partition has fewer replicas than its keyspace wants
-  kLeaves,  // the replica's node is one that kLeaves, or not in the list
-  kSpread,  // the partition is spread better over zones with it
+  kLeaves,  // the replica's node is leaving, or is not in the list
+  kSpread,  // the move improves the partition's zone spread
 };
 
 struct PlannedReplacement {
@@ -36,32 +36,30 @@ struct PlannedReplacement {
   friend bool operator==(const PlannedReplacement&, const PlannedReplacement&) = default;
 };
 
-// A partition of which some replica has no place; what there is room for is in the plan.
+// A partition with a replica that no node can take. Its other replicas are still planned.
 struct Unplaced {
   uint64_t keyspace_id = 0;
   uint32_t partition = 0;
-  std::string why{};  // for people
+  std::string why{};  // the explanation for the operator
 };
 
 struct ReplacementPlan {
-  std::vector<PlannedReplacement> mends;  // by keyspace and partition
+  std::vector<PlannedReplacement> mends;  // sorted by keyspace and partition
   std::vector<Unplaced> unplaced;
 };
 
-// `keyspaces` as they lie, open moves taken as done. One mend for each replica that a partition
-// lacks or that leaves. It goes where the partition, with the replicas that stay, is the least
-// uneven over zones (spread_rule.h says what that means), among those nodes to one that it brings
-// nearer to its bounds or leaves within them, among those to the least full one. A partition that
-// lacks and loses nothing, but would be less uneven with one of its replicas elsewhere, gets that
-// exchange; replicas on nodes that only keep theirs stay.
+// Plans one replacement for each missing or leaving replica. `keyspaces` must show unfinished moves
+// as done. The target is chosen by zone spread, given the replicas that stay (spread_rule.h), then
+// by load bounds, then by fullness. A complete partition gets one move if that improves its spread,
+// but replicas on NodeUse::kKeeps nodes never move.
 //
-// Only nodes with room for the replica count as places. Each mend is held against that room alone:
-// what is only planned takes none, or a move that cannot begin would keep it from one that can. So
-// whoever begins several to one node adds them up, and leaves the rest to the next plan.
+// A target must have disk space for the replica. Each replacement is checked alone and reserves
+// nothing, or a move that cannot start would block one that can. A caller that starts several moves
+// to one node must add up their sizes, and leave the excess to the next plan.
 //
-// So it may be carried out in any order, in parts, and planned anew at any time: while the nodes
-// and their rooms stay as they are no replica moves twice, and it ends with an empty plan. Pure,
-// and the order of `nodes` and `keyspaces` does not matter. Cheap where nothing is to be done.
+// The plan may be executed partly and in any order, and recomputed at any time. While nodes and
+// capacities do not change, no replica moves twice and the plan eventually becomes empty. The
+// function is pure, ignores the order of its inputs, and is cheap if there is nothing to do.
 [[nodiscard]] ReplacementPlan PlanMends(const std::vector<FleetNode>& nodes,
                                         const std::vector<PlacedKeyspace>& keyspaces);
 

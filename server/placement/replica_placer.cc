@@ -67,8 +67,7 @@ void ReplicaPlacer::Complete(std::vector<NodeIndex> staying, size_t count,
   }
 }
 
-// Without `from`, both places have to add the same: the partition is as good as it can be, so none
-// adds less.
+// An exchange must leave the spread equally good. It is already optimal, so it cannot improve.
 bool ReplicaPlacer::IsAllowed(const Exchange& exchange) const {
   const CompletedPartition& at = partitions_[exchange.partition];
   const std::vector<NodeIndex>& owners = at.owners;
@@ -158,7 +157,7 @@ bool ReplicaPlacer::ApplyChain(const std::vector<Exchange>& chain) {
       Apply(chain[i]);
       continue;
     }
-    // One that meets a partition twice may be allowed step by step and not as a whole.
+    // A chain that touches a partition twice may be valid step by step but not as a whole.
     for (; i > 0; --i) {
       const Exchange& done = chain[i - 1];
       Apply({.partition = done.partition, .from = done.to, .to = done.from});
@@ -174,7 +173,7 @@ bool ReplicaPlacer::Relieve(NodeIndex node) {
          ApplyChain(FindChain({node}, [&](NodeIndex goal) { return loads_.Helps(node, goal); }));
 }
 
-// Gives one to a node that lacks it.
+// Moves a replica to a node that is below its bounds.
 bool ReplicaPlacer::Supply(NodeIndex node) {
   if (!takes_[node] || loads_.OfOneMore(node) >= NodeLoads::Strain{}) {
     return false;

@@ -1,4 +1,3 @@
-// Chooses nodes for the replicas of a keyspace that have none, beside those that stay.
 #ifndef SERVER_PLACEMENT_REPLICA_PLACER_H_
 #define SERVER_PLACEMENT_REPLICA_PLACER_H_
 
@@ -20,22 +19,21 @@ struct CompletedPartition {
   const EligibleNodes* takers = nullptr;  // never null
 };
 
-// Both planners are made of it: a new keyspace is one that lacks all of its replicas. Each
-// partition is completed so that it is the least uneven over zones that it can be with what stays;
-// loads choose among such completions only.
+// Chooses nodes for a keyspace's missing replicas. Both planners use it, since a new keyspace lacks
+// all its replicas. Each partition gets the best zone spread possible with the replicas that stay;
+// load only breaks ties.
 //
-// The unevenness, a sum of convex functions over a tree of zones, is M-natural-convex (Murota,
-// "Discrete Convex Analysis", 2003, chapter 6), and still is with some replicas pinned and some
-// nodes left out. Two things follow. Taking the place that adds the least, again and again, ends in
-// a best completion, whichever of equal places is taken. And the best completions are the bases of
-// a matroid, so loads are as near to their bounds as they can be once no chain of exchanges, each
-// from one best completion to another, brings them nearer.
+// The unevenness of a spread, a sum of convex functions over the zone tree, is M-natural-convex
+// (Murota, "Discrete Convex Analysis", 2003, chapter 6), even with some replicas pinned and some
+// nodes excluded. So greedily taking the node that adds the least is optimal, however ties are
+// broken. The optimal completions are also the bases of a matroid, so loads are as close to their
+// bounds as possible once no chain of exchanges between optimal completions improves them.
 //
-// Used by one call of a planner; one thread.
+// It lives for one planner call and is not thread-safe.
 class ReplicaPlacer {
  public:
-  // `takes`, by node: whether it may get replicas. `work_left`: exchanges that searches for chains
-  // may still look at, all users of it together.
+  // `takes` says which nodes accept replicas. `work_left` is a shared budget: the number of
+  // exchanges that chain searches may still examine.
   ReplicaPlacer(const ZoneTree& tree, const std::vector<bool>& takes, NodeLoads* loads,
                 uint64_t* work_left)
       : tree_(tree),
@@ -45,10 +43,10 @@ class ReplicaPlacer {
         use_(tree),
         placed_on_(takes.size()) {}
 
-  // Each call names the node that would be taken among equally good ones.
+  // Each call returns the node that wins the next tie.
   using Preference = std::function<NodeIndex()>;
-  // Up to `count` more replicas of a partition, fewer if there are no nodes for them. `staying` are
-  // counted in the loads already. `takers` are among `takes`, and outlive this.
+  // Places `count` more replicas of a partition, or fewer if nodes run out. The loads must already
+  // include `staying`. `takers` must be a subset of `takes` and outlive this object.
   void Complete(std::vector<NodeIndex> staying, size_t count, const EligibleNodes& takers,
                 const Preference& preference);
   // Exchanges newly placed replicas until no node can be brought nearer to its bounds.
@@ -68,8 +66,7 @@ class ReplicaPlacer {
   void Apply(const Exchange& exchange);
   bool Relieve(NodeIndex node);
   bool Supply(NodeIndex node);
-  // The shortest chain of exchanges that starts at one of `starts` and ends where `is_goal`, the
-  // last one first.
+  // Returns the shortest chain of exchanges from one of `starts` to a goal, in reverse order.
   [[nodiscard]] std::vector<Exchange> FindChain(const std::vector<NodeIndex>& starts,
                                                 const std::function<bool(NodeIndex)>& is_goal);
   bool ApplyChain(const std::vector<Exchange>& chain);
@@ -83,9 +80,9 @@ class ReplicaPlacer {
   std::vector<std::vector<uint32_t>> placed_on_;  // by node: partitions with a new replica there
 };
 
-// The node that takes replicas, has none of the partition's, and on which another one leaves it the
-// least uneven; among those the one that the loads prefer (null: any), and among those the next one
-// from `preferred` on. fleet size: there is none.
+// Returns the node in `takes` that gives the best zone spread and has no replica of the partition
+// yet, or takes.size() if there is none. Ties are broken by `loads`, unless null, and then by the
+// first index from `preferred` on.
 [[nodiscard]] NodeIndex BestPlace(const ZoneUse& use, const std::vector<bool>& takes,
                                   const NodeLoads* loads, NodeIndex preferred);
 

@@ -1,4 +1,3 @@
-// The consistent-hash ring: which nodes come after a point of the hash space.
 #ifndef SERVER_PLACEMENT_RING_H_
 #define SERVER_PLACEMENT_RING_H_
 
@@ -10,9 +9,9 @@
 
 namespace quorate {
 
-// Each node owns 64 tokens for each unit of its weight, at places that depend on its id alone, so a
-// node that joins takes over places from all others alike and moves nothing between them (Karger et
-// al., STOC 1997; virtual nodes as in Dynamo, SOSP 2007). A constant value; any thread.
+// An immutable consistent-hash ring (Karger et al., STOC 1997; virtual nodes as in Dynamo, SOSP
+// 2007). A node has 64 tokens per unit of weight, at positions that depend only on its id. So a
+// joining node takes ranges evenly from all others, and nothing moves between them.
 class Ring {
  public:
   static constexpr uint32_t kTokensPerWeight = 64;
@@ -24,11 +23,11 @@ class Ring {
   // time. Starts at the first token at or after `hash`.
   [[nodiscard]] std::vector<NodeId> WalkFrom(uint64_t hash) const;
 
-  // The same walk token by token, for those who seldom go far. Refers to the ring.
+  // Iterates token by token, for callers that need only a few nodes. The ring must outlive it.
   class Walk {
    public:
     Walk(const Ring& ring, uint64_t hash);
-    // The node of the next token, which may have come before. The ring has a token.
+    // Returns the next token's node, which may repeat. The ring must not be empty.
     [[nodiscard]] NodeId Next();
 
    private:

@@ -1,4 +1,3 @@
-// Finds partitions that would be spread better over zones with one of their replicas elsewhere.
 #ifndef SERVER_PLACEMENT_SPREAD_CHECK_H_
 #define SERVER_PLACEMENT_SPREAD_CHECK_H_
 
@@ -15,30 +14,30 @@
 
 namespace quorate {
 
-// Asked about every partition of the cluster twice a second, and nearly all are as good as they can
-// be: that is found out without trying nodes. Used by one call of the planner; one thread.
+// Finds partitions whose zone spread would improve by moving one replica. It checks every partition
+// twice a second and nearly all are optimal, so it detects that case without trying nodes. It lives
+// for one planner call and is not thread-safe.
 class SpreadCheck {
  public:
-  // `tree` is that of `nodes`. `takes`, by node: whether it may get replicas. Those of the others
-  // stay. No replica goes to a last resort of `takers` for the sake of zones.
+  // `tree` must be built from `nodes`. `takes` says which nodes accept replicas; replicas on the
+  // others never move. A better spread never justifies a DiskFit::kLastResort node.
   SpreadCheck(const std::vector<PlacementNode>& nodes, const ZoneTree& tree,
               const std::vector<bool>& takes, EligibleNodesBySize* takers);
 
-  // Whether an exchange of one replica leaves the partition less uneven. Where none does it is as
-  // even as it can be at all with those that stay: the unevenness is M-natural-convex
-  // (replica_placer.h), and for such functions a local minimum is a global one.
+  // Returns true if moving one replica improves the spread. Otherwise the spread is optimal, given
+  // the pinned replicas: the unevenness is M-natural-convex (replica_placer.h), so a local minimum
+  // is global.
   [[nodiscard]] bool CanBeBetter(const std::vector<NodeIndex>& owners, int64_t replica_bytes);
 
-  // The replica to exchange so that the partition gets the best that one exchange can give; among
-  // equal ones that on the fullest node. Where each exchange is such a one, their number is the
-  // fewest that leads to a best spread (Minamikawa and Shioura, "Time bounds of basic steepest
-  // descent algorithms for M-convex function minimization and related problems", 2021). Nothing:
-  // no exchange betters it.
+  // Returns the replica whose move improves the spread most, or nothing if none does. Ties go to
+  // the fullest node. Repeating this reaches an optimal spread in the fewest moves (Minamikawa and
+  // Shioura, "Time bounds of basic steepest descent algorithms for M-convex function minimization
+  // and related problems", 2021).
   [[nodiscard]] std::optional<NodeIndex> ToExchange(const std::vector<NodeIndex>& owners,
                                                     int64_t replica_bytes, const NodeLoads* loads);
 
  private:
-  // The best spreads of so many replicas over the nodes of a tree.
+  // The optimal spreads for one replica count and tree.
   struct BestSpread {
     SpreadRule rule;
     PartialSpread part;
@@ -53,13 +52,13 @@ class SpreadCheck {
   const ZoneTree& tree_;
   const std::vector<bool>& takes_;
   EligibleNodesBySize& takers_;
-  // The nodes that take replicas, alone, and where each of all nodes is among them.
+  // Maps each node to its index in taking_tree_, which has only the nodes that accept replicas.
   std::vector<NodeIndex> place_among_taking_;
   const ZoneTree taking_tree_;
   ZoneUse use_;
   BestSpreads best_;
   BestSpreads best_of_taking_;
-  // Of what is no best spread. By the replicas' zones and size, which is all that it depends on.
+  // Caches CanBeBetter for imperfect spreads. It depends only on the replicas' zones and size.
   std::map<std::vector<uint32_t>, bool> can_be_better_;
 };
 

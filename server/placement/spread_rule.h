@@ -1,4 +1,3 @@
-// Which sets of nodes are the best spread over zones for one partition.
 #ifndef SERVER_PLACEMENT_SPREAD_RULE_H_
 #define SERVER_PLACEMENT_SPREAD_RULE_H_
 
@@ -9,28 +8,27 @@
 
 namespace quorate {
 
-// The best spread of `replicas` over a zone tree: as even as possible over the widest level, then,
-// among those, over the next, and so on, always on distinct nodes. Evenness of a level is the sum
-// of the squares of how many replicas each of its zones has.
+// Defines the optimal spreads of one partition's replicas over a zone tree. Replicas go on distinct
+// nodes, as evenly as possible over the top level, then over the next, and so on. A level's
+// *unevenness* is the sum of the squares of its zones' replica counts.
 //
-// The sum of convex functions over a laminar family is M-natural-convex (Murota, "Discrete Convex
-// Analysis", 2003, chapter 6), from which the two things follow that this class rests on: a greedy
-// choice finds the best spread, and all best spreads are exactly the sets of nodes that give every
-// vertex of the tree between Least and Most replicas, two numbers that differ by at most one. They
-// are the bases of a matroid, so a set that can be completed can be completed from any side.
+// A sum of convex functions over a laminar family is M-natural-convex (Murota, "Discrete Convex
+// Analysis", 2003, chapter 6). So a greedy choice is optimal, and the optimal spreads are exactly
+// the node sets that give every vertex between Least and Most replicas, which differ by at most
+// one. They are the bases of a matroid, so a partial spread can be completed in any order.
 //
-// A constant value that refers to the tree; any thread.
+// It is immutable. The tree must outlive it.
 class SpreadRule {
  public:
-  // At most as many replicas as the tree has nodes.
+  // `replicas` must not exceed the tree's number of nodes.
   SpreadRule(const ZoneTree& tree, uint32_t replicas);
 
   [[nodiscard]] uint32_t replicas() const { return replicas_; }
   [[nodiscard]] uint32_t Least(ZoneTree::VertexIndex vertex) const { return least_[vertex]; }
   [[nodiscard]] uint32_t Most(ZoneTree::VertexIndex vertex) const { return most_[vertex]; }
 
-  // How much of one partition each node should hold: by weight, as far as the spread permits. What
-  // a zone or node cannot take goes to the others by weight. Between 0 and 1; sums to replicas.
+  // Returns each node's share of one partition, between 0 and 1 and summing to replicas(). Shares
+  // follow weight as far as the spread allows; any excess goes to the other nodes by weight.
   [[nodiscard]] std::vector<double> FairShares() const;
 
  private:
@@ -44,7 +42,7 @@ class SpreadRule {
   uint32_t replicas_;
   std::vector<uint32_t> least_;  // by vertex
   std::vector<uint32_t> most_;
-  std::vector<uint32_t> base_;  // the children's least together
+  std::vector<uint32_t> base_;  // the sum of least_ over a vertex's children
 };
 
 // A partition's owners while they are being chosen: a subset of some best spread. One thread.
@@ -52,9 +50,9 @@ class PartialSpread {
  public:
   explicit PartialSpread(const SpreadRule& rule) : rule_(rule), used_(rule.base_) {}
 
-  // Whether the set with `node` is still part of a best spread; false for one that is in it.
+  // Returns true if `node` is new to the set, and the set with it is still part of a best spread.
   [[nodiscard]] bool CanAdd(NodeIndex node) const;
-  void Add(NodeIndex node);  // CanAdd(node)
+  void Add(NodeIndex node);  // requires CanAdd(node)
   void Clear();
   [[nodiscard]] const std::vector<NodeIndex>& owners() const { return owners_; }
   [[nodiscard]] bool complete() const { return owners_.size() == rule_.replicas(); }

@@ -1,4 +1,3 @@
-// The nodes' zone paths as a tree: the cluster, its regions, their zones, …, the nodes.
 #ifndef SERVER_PLACEMENT_ZONE_TREE_H_
 #define SERVER_PLACEMENT_ZONE_TREE_H_
 
@@ -10,9 +9,9 @@
 
 namespace quorate {
 
-// Every node is as deep as the longest path has levels: where a path is shorter, its missing levels
-// are one zone without a name, so nodes that do not say where they stand count as standing
-// together. A constant value; any thread.
+// The nodes' zone paths as an immutable tree: cluster, regions, zones and so on, with the nodes as
+// leaves. All leaves have the same depth. Shorter paths are padded with an unnamed zone, so nodes
+// that omit a level count as sharing a zone.
 class ZoneTree {
  public:
   using VertexIndex = uint32_t;
@@ -23,7 +22,7 @@ class ZoneTree {
     std::vector<VertexIndex> children{};
     double weight = 0;  // of all nodes below
     uint32_t nodes = 0;
-    std::string path{};  // of a zone; a node's vertex has its zone's
+    std::string path{};  // the zone's path; a leaf has its parent's
   };
 
   explicit ZoneTree(const std::vector<PlacementNode>& nodes);
@@ -31,9 +30,9 @@ class ZoneTree {
   // A parent comes before its children.
   [[nodiscard]] const std::vector<Vertex>& vertices() const { return vertices_; }
   [[nodiscard]] size_t node_count() const { return leaves_.size(); }
-  // Edges between the root and any node.
+  // Returns the number of edges between the root and any leaf.
   [[nodiscard]] size_t height() const { return height_; }
-  // A node's vertex (step 0) and those above it, without the root: step < height().
+  // Returns the vertex `step` levels above a node's leaf. `step` must be below height().
   [[nodiscard]] VertexIndex Above(NodeIndex node, size_t step) const {
     return above_[node * height_ + step];
   }

@@ -1,4 +1,3 @@
-// How evenly one partition uses the zones, and what another replica would do to that.
 #ifndef SERVER_PLACEMENT_ZONE_USE_H_
 #define SERVER_PLACEMENT_ZONE_USE_H_
 
@@ -10,8 +9,8 @@
 
 namespace quorate {
 
-// The replicas of a partition while they are being chosen, counted by zone. A constant time for
-// each level, without memory of its own for each partition. Refers to the tree; one thread.
+// Counts one partition's replicas per zone while they are being chosen. Operations take constant
+// time per level, and one object serves many partitions. The tree must outlive it; not thread-safe.
 class ZoneUse {
  public:
   explicit ZoneUse(const ZoneTree& tree) : tree_(tree), used_(tree.vertices().size()) {}
@@ -20,9 +19,9 @@ class ZoneUse {
   void Remove(NodeIndex node) { Change(node, -1); }
   [[nodiscard]] bool Has(NodeIndex node) const { return used_[tree_.leaf(node)] > 0; }
 
-  // Less: with another replica on `a` the partition is less uneven than with it on `b`, neither of
-  // which has one. The k-th replica of a zone adds 2k-1 to the sum of the squares, so the counts
-  // tell, the widest level first.
+  // Returns less if another replica on `a` gives a more even spread than on `b`. Neither may have
+  // one yet. A zone's k-th replica adds 2k-1 to the sum of squares, so it suffices to compare the
+  // counts, from the top level down.
   [[nodiscard]] std::strong_ordering Compare(NodeIndex a, NodeIndex b) const {
     for (size_t step = tree_.height() - 1; step > 0; --step) {
       const auto order = used_[tree_.Above(a, step)] <=> used_[tree_.Above(b, step)];
@@ -33,7 +32,7 @@ class ZoneUse {
     return std::strong_ordering::equal;
   }
 
-  // By how much more unevenness `to` adds than `from` does, by level, the widest first.
+  // Returns how many more replicas the zone of `to` has than that of `from`, per level, top first.
   [[nodiscard]] std::vector<int32_t> Difference(NodeIndex from, NodeIndex to) const {
     std::vector<int32_t> difference;
     for (size_t step = tree_.height() - 1; step > 0; --step) {

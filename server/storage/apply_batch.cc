@@ -15,12 +15,12 @@ namespace {
 
 constexpr size_t kRequestRecordBytes = size_t{16} << 10;
 
-// A RequestRows of this row, encoded; those of several rows behind each other are one of all.
+// Appends an encoded RequestRows with one row. Concatenated, these parse as a single RequestRows.
 void AppendRow(const internal::v1::RequestRow& row, std::string* to) {
   constexpr int kTag =
       (internal::v1::RequestRows::kRowsFieldNumber << 3) | 2;  // 2: a length comes first
   using Coded = google::protobuf::io::CodedOutputStream;
-  // Not by a stream over the string, which fills all its spare capacity with zeros for each row.
+  // A StringOutputStream would zero all the string's spare capacity for each row.
   const auto size = static_cast<uint32_t>(row.ByteSizeLong());
   const size_t begin = to->size();
   to->resize(begin + Coded::VarintSize32(kTag) + Coded::VarintSize32(size) + size);

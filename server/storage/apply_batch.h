@@ -1,4 +1,3 @@
-// What is written to the data store at once.
 #ifndef SERVER_STORAGE_APPLY_BATCH_H_
 #define SERVER_STORAGE_APPLY_BATCH_H_
 
@@ -31,12 +30,12 @@ struct NewValue {
   uint64_t key_hash = 0;
   uint64_t expiry_us = 0;
   bool deleted = false;  // Envelope::deleted
-  // The version that the writer had read (quorum keyspaces); none: it did not say.
+  // In quorum keyspaces, the version that the writer had read, if it passed one.
   Version follows{};
 };
 
-// Changes of one or more replicas that become visible, and later durable, together. Not for several
-// threads at once. Reusable after Clear().
+// An atomic write to the data store. Its changes, of one or more replicas, become visible together
+// and later durable together. It is not thread-safe, and can be reused after Clear().
 class ApplyBatch {
  public:
   ApplyBatch();
@@ -46,53 +45,54 @@ class ApplyBatch {
 
   void PutValue(ReplicaId replica, std::string_view key, const NewValue& value);
   void DeleteValue(ReplicaId replica, std::string_view key);
-  // Rows of the index of due times.
+  // These two maintain the expiry index.
   void PutDueRow(ReplicaId replica, uint64_t due_us, std::string_view key);
   void DeleteDueRow(ReplicaId replica, uint64_t due_us, std::string_view key);
   void PutChanges(ReplicaId replica, const internal::v1::ChangeRow& row);
   void DeleteChanges(ReplicaId replica, uint64_t through_stamp);
   void PutMeta(ReplicaId replica, const internal::v1::ReplicaMeta& meta);
-  // In the order of their indexes, which are unique within a replica. The rows of a batch lie
-  // together, since one record costs the store as much as all of them. Returns the row's record;
-  // one that is deleted never comes back.
+  // Adds a row to the deduplication table. A replica's rows must have strictly increasing indexes.
+  // Rows of a batch share a record, because the store's cost is per record. Returns the number of
+  // that record. A deleted record never reappears.
   uint64_t PutRequestRow(ReplicaId replica, const internal::v1::RequestRow& row);
   void DeleteRequestRecord(ReplicaId replica, uint64_t record);
-  // The cluster state as the meta group's replica has applied it: a text of state_row.h.
+  // Stores the meta group's applied cluster state, given as a text (state_row.h).
   void PutClusterState(ReplicaId replica, std::string_view state);
 
   void Clear();
   [[nodiscard]] bool IsEmpty() const;
-  // Encoded size, to bound a batch.
+  // Returns the encoded size, so that callers can limit a batch.
   [[nodiscard]] size_t ByteSize() const;
 
  private:
   friend class DataStore;
 
-  // Rows that are still to become a record.
+  // Deduplication rows that are not yet written to the batch as a record.
   struct OpenRecord {
     uint64_t number = 0;  // the first row's index
     std::string rows{};   // a RequestRows, encoded
   };
-  // Where an envelope lies in the encoded batch. Without size: the key is deleted.
+  // The location of an envelope in the encoded batch. A size of zero marks a deleted key.
   struct Place {
     size_t offset = 0;
     size_t size = 0;
   };
-  // Empty: the key is deleted here. Nothing: it is not changed here. Lives until the next change.
+  // Returns nothing if the batch does not change the key, and an empty view if it deletes it. The
+  // view is valid until the next change.
   [[nodiscard]] std::optional<std::string_view> EnvelopeOf(const std::string& record_key) const;
   void CloseRecord(ReplicaId replica, const OpenRecord& record);
   void CloseRecords();
 
   std::unique_ptr<rocksdb::WriteBatch> batch_;
   absl::btree_map<ReplicaId, OpenRecord> open_records_;
-  // Of each key this batch changes, by record key. Plain puts never look, so a change is indexed
-  // only once somebody does.
+  // Indexes the changed values by record key. It is built lazily, because plain puts never read.
   mutable absl::flat_hash_map<std::string, Place> values_;
-  mutable std::vector<std::pair<std::string, Place>> unindexed_;  // newer than those, in order
+  // changes not yet in values_, in order
+  mutable std::vector<std::pair<std::string, Place>> unindexed_;
   FlushMarks::Indexes applied_;
-  // Values that are deleted, or replaced by a tombstone.
+  // Counts the values that are deleted or replaced by a tombstone.
   absl::btree_map<ReplicaId, uint64_t> removed_;
-  // Keys of deleted request records. They follow all else, since one may still be open.
+  // The keys of deleted deduplication records. They are written last, as one may still be open.
   std::vector<std::string> deleted_records_;
 };
 

@@ -1,10 +1,10 @@
-// The few primitives that all our record formats are made of: big-endian integers, LEB128 lengths
-// and a 32-bit checksum. Reading is total: running off the end is an answer, not a crash.
+// The primitives of all record formats: big-endian integers, LEB128 lengths and a 32-bit checksum.
+// Reading is safe on any input: a read past the end returns false.
 #ifndef SERVER_STORAGE_BYTE_CODEC_H_
 #define SERVER_STORAGE_BYTE_CODEC_H_
 
 #include <xxhash.h>
-// The same sums by the widest registers that the processor has, where the library offers that.
+// Where xxHash offers it, use the processor's widest registers. The checksums are the same.
 #if defined(__x86_64__) && __has_include(<xxh_x86dispatch.h>)
 #include <xxh_x86dispatch.h>
 #endif
@@ -42,7 +42,7 @@ inline void AppendLengthPrefixed(std::string* out, std::string_view bytes) {
   out->append(bytes);
 }
 
-// XXH3. `seed` binds the bytes to where they belong.
+// Computes XXH3. `seed` ties the checksum to the record's location.
 inline uint64_t Checksum64(std::string_view bytes, uint64_t seed) {
   return XXH3_64bits_withSeed(bytes.data(), bytes.size(), seed);
 }
@@ -55,7 +55,7 @@ inline void AppendChecksum(std::string* out, uint64_t seed) {
   AppendBigEndian<4>(out, Checksum32(*out, seed));
 }
 
-// Walks over bytes it does not own. After a failed read nothing more can be read.
+// Parses bytes that it does not own. After a failed read, no bytes are left.
 class ByteReader {
  public:
   explicit ByteReader(std::string_view bytes) : rest_(bytes) {}
@@ -89,7 +89,7 @@ class ByteReader {
       if (!Read<1>(&byte)) {
         return false;
       }
-      // One length has one encoding: none ends in a byte that adds nothing.
+      // Reject a trailing zero byte, so that each length has only one encoding.
       if (byte == 0 && shift > 0) {
         return Fail();
       }

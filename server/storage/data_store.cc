@@ -20,12 +20,12 @@
 namespace quorate {
 namespace {
 
-// 2: a record of the request memory may hold several rows.
+// In format 2, a record of the deduplication table may hold several rows.
 constexpr int kDataStoreFormat = 2;
 constexpr std::string_view kDataStoreFormatName = "format";
 // Applied batches whose sizes sum up to a small part of a memtable share a mark.
 constexpr size_t kMarksInMemtable = 16;
-// Part of what a checksum is: the same for all nodes.
+// The checksum depends on this, so it must be the same on all nodes.
 constexpr size_t kChecksumPartBytes = size_t{1} << 20;
 
 // Keys are user's bytes: shown in hex, and not whole.
@@ -84,17 +84,16 @@ absl::StatusOr<std::optional<StoredValue>> StoredIn(std::string_view bytes, Repl
 // Collects the records of a page, and decides where it ends. It lives for one DataStore::ReadPage.
 class PageBuilder {
  public:
-  // Of a page without values.
+  // Limits the value bytes read for a keys-only page.
   static constexpr size_t kValuesReadMax = size_t{16} << 20;
-  // What a tombstone holds in memory beside its key and value, and how much all of a page
-  // may, however small the page is to be.
+  // A tombstone's memory overhead, and the budget for tombstones that even the smallest page gets.
   static constexpr size_t kTombstoneBytes = 128;
   static constexpr size_t kTombstonesBytesMin = size_t{16} << 10;
-  // Of pages that may end early: so many deleted keys of which RocksDB still has a trace are passed
-  // over without a look at the time, and so many by one page, which takes some 10 ms.
+  // A page that may end early checks the time after every kDeletedAtOnce RocksDB tombstones, and
+  // skips at most kDeletedMax of them, which takes about 10 ms.
   static constexpr size_t kDeletedAtOnce = 2048;
   static constexpr size_t kDeletedMax = 32 * kDeletedAtOnce;
-  // And so many entries are read without a look at the time.
+  // It also checks the time after this many entries.
   static constexpr size_t kEntriesAtOnce = 16;
 
   explicit PageBuilder(const DataPageRequest* request) : request_(*request) {}
@@ -125,7 +124,7 @@ class PageBuilder {
                     .deleted = envelope.deleted}});
     return true;
   }
-  // Each time that kDeletedAtOnce keys were passed over.
+  // Returns true if the page should end. Call it after every kDeletedAtOnce skipped keys.
   [[nodiscard]] bool EndsBehindDeleted() {
     return ++stops_ >= kDeletedMax / kDeletedAtOnce || request_.is_time_up();
   }
@@ -146,7 +145,7 @@ class PageBuilder {
     }
     return !page_.more;
   }
-  // The time of each entry would cost as much as some of them.
+  // Reading the clock for every entry would cost as much as reading some of the entries.
   [[nodiscard]] bool IsTimeUp() const {
     return request_.is_time_up && page_.entries.size() % kEntriesAtOnce == 0 &&
            request_.is_time_up();
@@ -212,7 +211,7 @@ absl::Status DataStore::CheckFormat(const std::string& path) {
       return known;
     }
     return WriteFormat(key, newest,
-                       path);  // what is written from now on earlier builds cannot read
+                       path);  // older builds cannot read what this one writes
   }
   // New, or its first start ended before this record was flushed: then nothing else is here.
   std::unique_ptr<rocksdb::Iterator> all(db_->NewIterator(rocksdb::ReadOptions()));
@@ -256,8 +255,8 @@ absl::StatusOr<std::optional<StoredValue>> DataStore::GetFromMemory(ReplicaId re
                                                                     std::string_view key) const {
   rocksdb::ReadOptions options;
   options.read_tier = rocksdb::kBlockCacheTier;
-  // RocksDB 7.8 forgets the tier for the pieces of an index. A deadline it keeps, and looks at it
-  // only before it reads a file.
+  // RocksDB 7.8 ignores the read tier for index partitions. It does honour a deadline, which it
+  // checks only before reading a file.
   options.deadline = std::chrono::microseconds(1);
   return GetBy(options, replica, key);
 }
@@ -458,7 +457,7 @@ absl::Status DataStore::AddToChecksum(const DataSnapshot& snapshot, ReplicaId re
     AppendBigEndian64(&head, envelope->value.size());
     head.append(key);
     head.append(envelope->version.view());
-    if (envelope->expiry_us != 0) {  // versions that know no expiry sum up the others alike
+    if (envelope->expiry_us != 0) {  // keeps other keys' sums equal to pre-expiry versions'
       AppendBigEndian64(&head, envelope->expiry_us);
     }
     XXH3_64bits_update(state, head.data(), head.size());
@@ -490,7 +489,7 @@ absl::StatusOr<std::optional<internal::v1::ReplicaMeta>> DataStore::LoadMeta(
   if (!meta.ok()) {
     return meta.status();
   }
-  // Else the log of a replica that nobody writes to could not be cut after a restart.
+  // Otherwise an idle replica's log could not be truncated after a restart.
   marks_->FoundStored(replica, meta->applied_index());
   return *std::move(meta);
 }

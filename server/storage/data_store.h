@@ -1,11 +1,10 @@
-// The node's data: all replicas' values, applied indexes and request memories in one RocksDB.
+// One RocksDB with the values, applied indexes and deduplication tables of all local replicas.
 //
-// No write-ahead log. What a command changes goes into one ApplyBatch together with the applied
-// index and the request row, hence into one memtable, and reaches the disk when that memtable is
-// flushed: by RocksDB's own choice, by Flush(), or at a clean close. After a crash the store is as
-// it was at some earlier batch boundary, the same one for all replicas; whoever applies must
-// then apply the log again from the stored applied index + 1, and the log must not be truncated
-// beyond what is flushed.
+// It has no write-ahead log. A command's changes, its applied index and its deduplication row go
+// into one ApplyBatch, and so into one memtable. They become durable when that is flushed: by
+// RocksDB itself, by Flush(), or at a clean close. A crash rolls all replicas back to the same
+// batch boundary. The caller must then replay the Raft log after the stored applied index, so the
+// log must never be truncated beyond what is flushed.
 #ifndef SERVER_STORAGE_DATA_STORE_H_
 #define SERVER_STORAGE_DATA_STORE_H_
 
@@ -49,26 +48,26 @@ struct StoredValue {
   uint64_t expiry_us = 0;  // 0: never
   bool deleted = false;    // Envelope::deleted
   Version follows{};       // NewValue::follows
-  size_t value_bytes = 0;  // of DataStore::GetBehind: also where the value is left out
+  size_t value_bytes = 0;  // the value's size, even if DataStore::GetBehind omits the value
 };
 
-// The first rows of a replica's index of due times.
+// The earliest rows of a replica's expiry index.
 struct DueRows {
   struct Row {
     uint64_t due_us = 0;
     std::string key{};
   };
   std::vector<Row> rows;
-  uint64_t next_due_us = 0;  // of the row behind them; 0: there is none
+  uint64_t next_due_us = 0;  // the time of the following row; 0 if there is none
 };
 
-// A row of the request memory as it lies in the store.
+// A stored row of the deduplication table.
 struct StoredRequestRow {
   internal::v1::RequestRow row;
-  uint64_t record = 0;  // which holds it, perhaps with others
+  uint64_t record = 0;  // the record that holds this row, and perhaps others
 };
 
-// The store at one moment. Movable; must be gone before the store is. Any thread.
+// A point-in-time view of the store. It must not outlive the store. Any thread may use it.
 class DataSnapshot {
  public:
   DataSnapshot(DataSnapshot&& other) noexcept;
@@ -88,12 +87,12 @@ class DataSnapshot {
 struct DataPageRequest {
   std::string_view begin{};  // inclusive
   std::string_view end{};    // exclusive; empty: to the end
-  uint64_t limit = 0;        // entries but tombstones; 0 is taken as 1
+  uint64_t limit = 0;        // the most entries, not counting tombstones; 0 is taken as 1
   size_t bytes_max = 0;      // of keys and values; one entry always fits
-  // The values are read all the same, so that such a page ends behind 16 MiB of them too.
+  // Values are still read from disk, so such a page also ends after 16 MiB of them.
   bool keys_only = false;
-  // Set: the page may end early (DataPage::through), behind very many deleted keys and as soon as
-  // this says so; it is asked now and then.
+  // If set, it is polled, and the page ends early (DataPage::through) when it returns true or after
+  // very many deleted keys.
   std::function<bool()> is_time_up{};
   KeyOrder order{};
   // Records that expire by then are skipped like deleted keys.
@@ -106,144 +105,143 @@ struct DataPage {
     StoredValue stored{};  // value empty with keys_only
   };
   std::vector<Entry> entries;
-  // There are further keys within the bounds, or may be.
+  // There may be more keys within the bounds.
   bool more = false;
-  // The page ended early: all keys up to this one were looked at. Empty: up to the last entry.
+  // The last key scanned, if the page ended early. If empty, that is the last entry's key.
   std::string through{};
 };
 
 struct ReplicaChecksum {
-  // XXH3 over key, version, expiry and value of all keys in order, in parts
-  // (docs/internals/formats.md): equal content, equal hash, on any node.
+  // XXH3 over each key, version, expiry and value, in order and in parts
+  // (docs/internals/formats.md). Equal content gives an equal hash on any node.
   uint64_t hash = 0;
   uint64_t keys = 0;
 
   friend bool operator==(const ReplicaChecksum&, const ReplicaChecksum&) = default;
 };
 
-// How far a checksum has got: it can be taken in parts, so that others get their turn between them.
+// The state of an incremental checksum, which lets other tasks run between its parts.
 struct ChecksumProgress {
   ReplicaChecksum sum;  // of what was read
-  std::string next;     // the key to go on from
+  std::string next;     // the key at which to resume
   bool complete = false;
 };
 
-// What a look at the first records of a replica has shown.
+// An estimate of a replica's size, from reading some of its records.
 struct ReplicaSample {
-  // Of the whole replica: its keys, and the bytes of these and their values.
+  // The whole replica's number of keys, and the bytes of its keys and values.
   uint64_t keys = 0;
   uint64_t bytes = 0;
-  // All were read. Else both are scaled by the share of its files that was.
+  // True if all records were read. Otherwise the numbers are extrapolated from file sizes.
   bool exact = false;
 };
 struct SampleBounds {
   uint64_t keys_max = UINT64_MAX;
   uint64_t bytes_max = UINT64_MAX;
-  // Deleted keys that may be passed over in a row; 0: any number.
+  // The limit on consecutive deleted keys to skip; 0 is unlimited.
   uint64_t deleted_max = 0;
-  // What expires by then does not count; 0: all does.
+  // Values that expire by this time are not counted; 0 counts all.
   uint64_t now_us = 0;
-  // Ends it early once set. Null: nothing does.
+  // Optional. Sampling stops when it becomes true.
   const std::atomic<bool>* cancelled = nullptr;
 };
 
-// Owned by the node, which closes it (destructor) after everything that uses it. Any thread may
-// call anything; writes to one replica come from one thread at a time (the apply loop).
+// Owned by the node, which destroys it after all its users. Any thread may call any method, but
+// only one at a time (the apply loop) may write to a given replica.
 //
-// Reads answer kDataLoss for a damaged record, naming replica and key: the replica is then not to
-// be served but rebuilt. Other errors: kUnavailable (the disk failed).
+// Reads return kUnavailable if the disk fails. For a damaged record they return kDataLoss, naming
+// replica and key; that replica must then stop serving and be rebuilt.
 class DataStore {
  public:
-  // Errors: store_options.h.
+  // store_options.h lists the errors.
   static absl::StatusOr<std::unique_ptr<DataStore>> Open(const StoreOptions& options);
   // Flushes what is in memory.
   ~DataStore();
   DataStore(const DataStore&) = delete;
   DataStore& operator=(const DataStore&) = delete;
 
-  // Nothing: no such key.
+  // Returns nothing if the key does not exist.
   [[nodiscard]] absl::StatusOr<std::optional<StoredValue>> Get(ReplicaId replica,
                                                                std::string_view key) const;
-  // The same for threads that must not wait: UNAVAILABLE where it would take the disk.
+  // Like Get, but returns kUnavailable rather than block on the disk.
   [[nodiscard]] absl::StatusOr<std::optional<StoredValue>> GetFromMemory(
       ReplicaId replica, std::string_view key) const;
-  // As it will be once `pending` is applied. A value of more than `value_bytes_max` is left out.
+  // Like Get, as if `pending` were applied. It omits a value larger than `value_bytes_max`.
   [[nodiscard]] absl::StatusOr<std::optional<StoredValue>> GetBehind(ReplicaId replica,
                                                                      std::string_view key,
                                                                      const ApplyBatch& pending,
                                                                      size_t value_bytes_max) const;
   struct DueQuery {
-    uint64_t from_us = 0;  // no row is earlier: traces of deleted ones need not be passed over
+    uint64_t from_us = 0;  // a lower bound on all rows, which avoids scanning deleted ones
     uint64_t through_us = 0;
     size_t rows_max = 0;
   };
   [[nodiscard]] absl::StatusOr<DueRows> ReadDueRows(ReplicaId replica, const DueQuery& query) const;
 
-  // All or nothing; visible on return, durable after the next flush. After an error nothing more
-  // may be applied until the process restarts: the caller stops applying, for all replicas.
+  // Writes the batch atomically. It is visible on return and durable after the next flush. After an
+  // error, the caller must stop applying for all replicas until the process restarts.
   absl::Status Apply(ApplyBatch& batch);
 
   [[nodiscard]] DataSnapshot Snapshot() const;
   [[nodiscard]] absl::StatusOr<DataPage> ReadPage(const DataSnapshot& snapshot, ReplicaId replica,
                                                   const DataPageRequest& request) const;
-  // Shows `take` the rows behind that stamp, in their order, until it returns false.
+  // Passes the change rows after `after_stamp` to `take`, in order, until it returns false.
   absl::Status ReadChanges(const DataSnapshot& snapshot, ReplicaId replica, uint64_t after_stamp,
                            const std::function<bool(const internal::v1::ChangeRow&)>& take) const;
-  // As LoadMeta; an empty one where there is none.
+  // Like LoadMeta, but returns an empty message if none is stored.
   [[nodiscard]] absl::StatusOr<internal::v1::ReplicaMeta> ReadMeta(const DataSnapshot& snapshot,
                                                                    ReplicaId replica) const;
-  // Reads the whole replica: background loop.
+  // Reads the whole replica, so call it on the background loop.
   [[nodiscard]] absl::StatusOr<ReplicaChecksum> Checksum(const DataSnapshot& snapshot,
                                                          ReplicaId replica) const;
-  // Reads the next part, of about a megabyte. The same sum as Checksum's once complete.
+  // Adds about the next megabyte to `progress`. The complete sum equals that of Checksum.
   absl::Status AddToChecksum(const DataSnapshot& snapshot, ReplicaId replica,
                              ChecksumProgress* progress) const;
 
-  // Nothing: the replica has never applied anything here (or not flushed it before a crash).
+  // Returns nothing if the replica has applied nothing, or lost it unflushed in a crash.
   [[nodiscard]] absl::StatusOr<std::optional<internal::v1::ReplicaMeta>> LoadMeta(
       ReplicaId replica) const;
-  // In the order of their log index; those before `from` (ReplicaMeta.requests_from) are forgotten.
+  // Returns the deduplication rows in log order, starting at `from` (ReplicaMeta.requests_from).
   [[nodiscard]] absl::StatusOr<std::vector<StoredRequestRow>> LoadRequestRows(
       ReplicaId replica, uint64_t from = 0) const;
-  // A text of state_row.h; empty: none stored. Not while the replica applies.
+  // Returns a text (state_row.h), empty if none is stored. The replica must not be applying.
   [[nodiscard]] absl::StatusOr<std::string> LoadClusterState(ReplicaId replica) const;
 
-  // Incarnations that have any record here, ascending; for removing those that no placement names.
+  // Returns the ids of all replicas with records, ascending, so that orphans can be removed.
   [[nodiscard]] absl::StatusOr<std::vector<ReplicaId>> ListReplicas() const;
-  // Removes all records of the replica, durably on return (it flushes: background loop).
-  // Idempotent.
+  // Durably removes a replica's records. It is idempotent, and flushes, so use the background loop.
   absl::Status DestroyReplica(ReplicaId replica);
 
   // ---- Snapshots for other replicas (replica_snapshot.h, staged_snapshot.h).
 
-  // Errors: NotFound, nothing was ever applied to it.
+  // Returns kNotFound if the replica has never applied anything.
   absl::StatusOr<std::unique_ptr<SnapshotReader>> ReadReplica(ReplicaId replica) const;
-  // Ready for its first chunk; blocks on the disk.
+  // Creates the file for an incoming snapshot, ready for its first chunk. Blocks on the disk.
   absl::StatusOr<std::unique_ptr<StagedSnapshot>> StageSnapshot(ReplicaId replica);
-  // The replica's records become those of the finished snapshot, all or nothing, and durable on
-  // return. As with Apply, after an error nothing more may be applied. Apply loop.
+  // Atomically and durably replaces the replica's records with a finished snapshot. Call it on the
+  // apply loop. As with Apply, nothing more may be applied after an error.
   absl::Status InstallSnapshot(StagedSnapshot& snapshot);
 
   // Everything applied before the call is durable on return. Blocks on the disk.
   absl::Status Flush();
-  // The replica's entries up to this index are in its durable data: a crash does not take them
-  // back, and the log is no longer needed for them. 0: none are known to be. Cheap.
+  // Returns the highest applied index known to be flushed, or 0. The log is no longer needed up to
+  // that index. The call is cheap.
   [[nodiscard]] raft::LogIndex FlushedIndex(ReplicaId replica) const {
     return raft::LogIndex(marks_->Get(replica));
   }
-  // What the replica takes in sorted files, to a block, or in a snapshot that is arriving. May read
-  // from the disk: background loop.
+  // Returns the replica's size in SST files, accurate to a block, or that of an incoming snapshot
+  // if larger. It may read the disk, so call it on the background loop.
   [[nodiscard]] uint64_t ApproximateBytes(ReplicaId replica) const;
-  // Reads up to the bounds: not on a loop that serves requests.
+  // Reads as much as `bounds` allows, so do not call it on a loop that serves requests.
   [[nodiscard]] absl::StatusOr<ReplicaSample> Sample(ReplicaId replica,
                                                      const SampleBounds& bounds) const;
-  // Since the last call: how many values each replica has lost. Of one that was destroyed:
-  // kAllRemoved.
+  // TakeRemovals returns how many values each replica has deleted since the last call, or
+  // kAllRemoved for a destroyed replica.
   static constexpr uint64_t kAllRemoved = uint64_t{1} << 48;
   [[nodiscard]] std::map<ReplicaId, uint64_t> TakeRemovals();
-  // For the SpaceReclaimer, which changes how the records lie and never what they are.
+  // For the SpaceReclaimer, which compacts records but never changes them.
   [[nodiscard]] rocksdb::DB* rocks() const { return db_.get(); }
-  // One of rocks_metrics.h's.
+  // Reads a property listed in rocks_metrics.h.
   [[nodiscard]] uint64_t RocksProperty(const std::string& property) const;
 
  private:
@@ -262,7 +260,7 @@ class DataStore {
   StoreOptions options_;
   std::shared_ptr<rocksdb::Cache> cache_;
   std::shared_ptr<FlushMarks> marks_;
-  std::atomic<uint64_t> staged_{0};  // files begun, for their names
+  std::atomic<uint64_t> staged_{0};  // counts staged snapshots, to name their files
   Mutex removals_mutex_;
   std::map<ReplicaId, uint64_t> removals_ ABSL_GUARDED_BY(removals_mutex_);
   std::unique_ptr<rocksdb::DB> db_;

@@ -1,4 +1,4 @@
-// DataStore: how much replicas hold, and how much they have lost.
+// DataStore's size estimates and deletion counts.
 #include <algorithm>
 #include <memory>
 #include <utility>
@@ -42,7 +42,7 @@ absl::StatusOr<ReplicaSample> SampleOfRange(rocksdb::DB* db, const std::string& 
       sample.bytes += it->key().size() - kRecordPrefixSize + envelope->value.size();
     }
   }
-  // Incomplete: amid deleted keys, behind which nothing says that there are others.
+  // Incomplete means that it stopped among deleted keys, with no evidence of live keys beyond.
   if (!it->Valid()) {
     sample.exact = it->status().ok();
     if (!sample.exact && !it->status().IsIncomplete()) {

@@ -15,8 +15,8 @@
 namespace quorate {
 namespace {
 
-// Beside the store's own folder, which is RocksDB's, and on the same file system: an install links
-// the file and copies nothing.
+// This is outside RocksDB's directory but on the same file system, so that an install links the
+// file instead of copying it.
 std::string StageFolder(const StoreOptions& options) { return options.path + "-incoming"; }
 
 rocksdb::Env* EnvOf(const StoreOptions& options) {
@@ -96,7 +96,7 @@ absl::StatusOr<std::unique_ptr<StagedSnapshot>> DataStore::StageSnapshot(Replica
   return staged;
 }
 
-// Not what is in memory: RocksDB guesses that from the heights of a skip list, which are drawn.
+// Memtables are left out, because RocksDB's estimate for its skip list is randomized.
 uint64_t DataStore::ApproximateBytes(ReplicaId replica) const {
   const std::string begin = ReplicaBegin(replica);
   const std::string end = ReplicaEnd(replica);
@@ -122,7 +122,7 @@ absl::Status DataStore::InstallSnapshot(StagedSnapshot& snapshot) {
   rocksdb::IngestExternalFileOptions options;
   options.move_files = true;
   options.failed_move_fall_back_to_copy = true;
-  // Its number in the order of writes stands in the manifest; the file stays as it was synced.
+  // The manifest records the sequence number, so the synced file need not be modified.
   options.write_global_seqno = false;
   options.verify_checksums_before_ingest = true;
   const rocksdb::Status status = db_->IngestExternalFile({snapshot.path()}, options);

@@ -7,7 +7,7 @@
 namespace quorate {
 namespace {
 
-// Tombstones are of the second, so that builds which know none refuse them by name.
+// Tombstones use format 2, so that builds without tombstones reject them with a clear error.
 constexpr uint64_t kEnvelopeFormat = 1;
 constexpr uint64_t kEnvelopeFormatOfDeletions = 2;
 constexpr uint64_t kDeletedFlag = 1;

@@ -1,5 +1,3 @@
-// What of each replica's applied entries is known to be on the disk, in a store without a
-// write-ahead log.
 #ifndef SERVER_STORAGE_FLUSH_MARKS_H_
 #define SERVER_STORAGE_FLUSH_MARKS_H_
 
@@ -14,11 +12,11 @@
 
 namespace quorate {
 
-// RocksDB flushes batches in the order of their sequence numbers, and says up to which it has. So a
-// batch is noted with its sequence number and the applied indexes in it; neighbours share one note,
-// which counts as flushed with the last of them: the answer is never too high.
-//
-// Owned by the data store and its RocksDB's listener. Any thread.
+// Tracks each replica's flushed applied index in a store without a write-ahead log. RocksDB flushes
+// in sequence number order and reports how far it got, so this class notes each batch's sequence
+// number and applied indexes. Consecutive batches share a note, which counts as flushed with the
+// last of them, so the result is never too high.
+// Shared by the data store and its RocksDB listener. Thread-safe.
 class FlushMarks {
  public:
   using Indexes = absl::btree_map<ReplicaId, uint64_t>;
@@ -26,17 +24,17 @@ class FlushMarks {
   // Batches of up to `note_bytes` share a note.
   explicit FlushMarks(size_t note_bytes) : note_bytes_(note_bytes) {}
 
-  // A batch of `bytes` is in memory; `sequence` is its last one, or a later one.
+  // Records a batch written to the memtable. `sequence` is at least its last sequence number.
   void Applied(uint64_t sequence, size_t bytes, const Indexes& indexes);
-  // Everything up to `sequence` is on the disk.
+  // Records that RocksDB has flushed everything up to `sequence`.
   void Flushed(uint64_t sequence);
-  // This index is on the disk.
+  // Records an applied index that is known to be on disk.
   void Durable(ReplicaId replica, uint64_t index);
-  // The same, of what a record says that was read: unless a batch has changed it since the start.
+  // Like Durable, for an index read from the store. It is ignored if a batch may have written it.
   void FoundStored(ReplicaId replica, uint64_t index);
   void Forget(ReplicaId replica);
 
-  // 0: nothing is known to be.
+  // Returns the replica's flushed index, or 0 if none is known.
   [[nodiscard]] uint64_t Get(ReplicaId replica) const;
 
  private:

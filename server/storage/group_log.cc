@@ -256,13 +256,13 @@ void GroupLog::LoadNew(uint64_t life, rocksdb::WriteBatch* batch) {
 }
 
 void GroupLog::BeginLife(uint64_t life, bool whole, rocksdb::WriteBatch* batch) {
-  // What an earlier loss took is still missing.
+  // Entries from an earlier power loss may still be missing.
   const bool was_cured = !raft::IsReturning(initial_hard_state_);
   initial_hard_state_.life = life;
   if (whole && was_cured) {
     initial_hard_state_.cured = life;
   }
-  // It was written behind the entries, but a torn log can have kept it without them.
+  // The commit index was written after the entries, but a torn log may have kept only the index.
   initial_hard_state_.commit = std::min(initial_hard_state_.commit, LastIndex());
   if (!head_stored_) {
     EncodeHead(Start(), batch);
@@ -387,8 +387,7 @@ void GroupLog::EncodeEntries(const std::vector<Entry>& entries, rocksdb::WriteBa
     batch->Put(rocksdb::SliceParts(&key_slice, 1), rocksdb::SliceParts(value.data(), 3));
     next = next.Next();
   }
-  // In the same write: a start would take what is left of the replaced end for entries that follow
-  // these.
+  // Delete the rest of the old suffix in the same write, or a restart would take it for valid.
   for (LogIndex cut = next; cut <= encoded_last_; cut = cut.Next()) {
     batch->Delete(LogEntryKey(group_, cut));
   }

@@ -1,4 +1,3 @@
-// One group's log as its worker reads it.
 #ifndef SERVER_STORAGE_GROUP_LOG_H_
 #define SERVER_STORAGE_GROUP_LOG_H_
 
@@ -21,16 +20,15 @@ class WriteBatch;
 
 namespace quorate {
 
-// Made by LogStore::OpenGroup; must not be read after the store is gone. Reads by the group's
-// worker, changed by the log writer after each durable write, hence a small lock; no disk is
-// touched under it. Recent entries come from memory, older ones from the disk.
+// One group's durable Raft log. LogStore::OpenGroup creates it, and it must not be read after the
+// store is destroyed. The group's worker reads it, and the log writer updates it after each write;
+// the lock between them is not held during I/O. Recent entries are cached in memory.
 //
-// What it shows: exactly the durable log. An overwritten suffix disappears when the entries that
-// replace it are durable, which is before the core hears of it; the core does not ask for these
-// indexes in between.
+// An overwritten suffix disappears once its replacement is durable, which is before the Raft core
+// is told. The core does not read those indexes in between.
 class GroupLog final : public raft::LogStorage {
  public:
-  // `founding`: the membership before the first entry, unless a stored one says otherwise.
+  // `founding` is the initial membership, used unless the log has a stored one.
   GroupLog(rocksdb::DB* db, GroupId group, ReplicaId replica, raft::Configuration founding)
       : db_(db), group_(group), replica_(replica) {
     MutexLock lock(&mutex_);
@@ -52,12 +50,11 @@ class GroupLog final : public raft::LogStorage {
 
   [[nodiscard]] GroupId group() const { return group_; }
   [[nodiscard]] ReplicaId replica() const { return replica_; }
-  // Any thread. Stored bytes of all entries, for the bound on a group's log. See LogSizes for how
-  // exact it is.
+  // Returns the stored size of all entries, as LogSizes estimates it. Any thread.
   [[nodiscard]] uint64_t ByteSize() const;
-  // Any thread. The last entry that can go if about the newest `bytes` are to stay; zero: none.
+  // Returns the index to truncate up to in order to keep about `bytes`, or zero. Any thread.
   [[nodiscard]] raft::LogIndex LastBefore(uint64_t bytes) const;
-  // Any thread. The membership at `index`, which is not below CompactedIndex().
+  // Returns the membership at `index`, which must not be below CompactedIndex(). Any thread.
   [[nodiscard]] raft::Configuration ConfigurationAt(raft::LogIndex index) const;
 
  private:
@@ -66,40 +63,40 @@ class GroupLog final : public raft::LogStorage {
   // How much one Entries() call may still return; the first entry always fits.
   struct EntryBudget;
 
-  // The first index of each term in the log: finds any entry's term without the disk.
+  // The first index of a term. These runs give any entry's term without a disk read.
   struct TermRun {
     raft::LogIndex first;
     raft::Term term;
   };
 
-  // At start-up: head, hard state, then every entry. What changes on the disk where `life` is a new
-  // one (LogStore::OpenGroup) goes into `batch`.
+  // Reads the head, the hard state and all entries at startup. If `life` shows a new power loss
+  // (LogStore::OpenGroup), it adds the necessary writes to `batch`.
   absl::Status Load(uint64_t life, bool all_synced, rocksdb::WriteBatch* batch);
-  // The same for a group of which nothing is stored.
+  // Like Load, for a group that has nothing stored.
   void LoadNew(uint64_t life, rocksdb::WriteBatch* batch);
-  // `whole`: nothing that was acknowledged in the last one is missing.
+  // Records a power loss. `whole` says that it cost this log no acknowledged entry.
   void BeginLife(uint64_t life, bool whole, rocksdb::WriteBatch* batch);
-  // True: there was a log.
+  // Returns false if no log is stored.
   absl::StatusOr<bool> LoadHead();
-  // With a batch: an entry that is missing ends the log, and what stands behind it is deleted.
+  // If `cut` is given, a gap ends the log, and the deletion of later entries is added to `cut`.
   absl::Status LoadEntries(rocksdb::WriteBatch* cut);
   [[nodiscard]] raft::SnapshotMeta Start() const;
-  // Writes the append down; the state in memory is unchanged until Show. Returns how many range
-  // deletions it takes.
+  // Adds the append to `batch` and returns the number of range deletions used. Readers see no
+  // change until Publish.
   size_t Encode(const LogAppend& append, rocksdb::WriteBatch* batch);
   void EncodeHead(const raft::SnapshotMeta& start, rocksdb::WriteBatch* batch);
   void EncodeReset(const raft::SnapshotMeta& start, rocksdb::WriteBatch* batch);
   size_t EncodeDrop(raft::LogIndex last, rocksdb::WriteBatch* batch);
   void EncodeEntries(const std::vector<raft::Entry>& entries, rocksdb::WriteBatch* batch);
-  // After the write is durable. Returns by how many bytes the cache grew or shrank.
+  // Makes a written append visible to readers. Returns the change in cached bytes.
   int64_t Show(const LogAppend& append);
   int64_t CutFrom(raft::LogIndex first) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   int64_t ShowReset(const raft::SnapshotMeta& start) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   int64_t ShowDrop(raft::LogIndex last) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  // Of a stored entry, or right before the first.
+  // `index` must be that of a stored entry, or CompactedIndex().
   [[nodiscard]] raft::Term StoredTermAt(raft::LogIndex index) const
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  // Past an entry that cannot be decoded: the core does not go on with such a log.
+  // Skips entries that cannot be decoded; the Raft core stops on such a log anyway.
   [[nodiscard]] raft::Configuration StoredConfigurationAt(raft::LogIndex index) const
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   size_t EvictCached(raft::LogIndex last) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
@@ -107,30 +104,29 @@ class GroupLog final : public raft::LogStorage {
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Forgets cached entries up to `last`; returns the bytes freed.
   size_t Evict(raft::LogIndex last);
-  // The group is gone or closed: shows an empty log from now on. Returns the bytes freed.
+  // Makes the log of a closed or destroyed group appear empty. Returns the bytes freed.
   size_t MarkClosed();
-  // Appends to *out what of [first, last] the budget allows.
+  // Appends as much of [first, last] to `out` as the budget allows.
   absl::Status ReadDisk(raft::LogIndex first, raft::LogIndex last, EntryBudget* budget,
                         std::vector<raft::Entry>* out) const;
 
   rocksdb::DB* const db_;
   const GroupId group_;
   const ReplicaId replica_;
-  // Constant after Load: as of then.
+  // Constant after Load.
   raft::HardState initial_hard_state_;
-  // The log store's, under its write lock. False also while the stored head lacks what this version
-  // puts there.
+  // Guarded by the log store's write lock. It is also false if the stored head has an older format.
   bool head_stored_ = false;
-  // The log as Encode has left it: ahead of the one shown while a write is in flight.
+  // The log's bounds after Encode. They are ahead of what readers see while a write is in flight.
   raft::LogIndex encoded_first_;
   raft::LogIndex encoded_last_;
 
   mutable Mutex mutex_;
-  // What is compacted away ends here, with this membership in force.
+  // The last compacted entry, and the membership at that index.
   raft::SnapshotMeta start_ ABSL_GUARDED_BY(mutex_);
   raft::LogIndex last_index_ ABSL_GUARDED_BY(mutex_);
   LogSizes sizes_ ABSL_GUARDED_BY(mutex_);
-  // The entries with later memberships.
+  // The configuration entries after start_.
   std::deque<raft::Entry> configurations_ ABSL_GUARDED_BY(mutex_);
   std::vector<TermRun> term_runs_ ABSL_GUARDED_BY(mutex_);
   // The newest entries, without gap up to last_index_.

@@ -1,4 +1,4 @@
-// Where records lie in the two RocksDB instances. docs/internals/formats.md draws the keys.
+// The key layout of the two RocksDB instances. docs/internals/formats.md has the details.
 //
 // Data store: everything of one replica lies under one prefix, its incarnation:
 //
@@ -29,7 +29,7 @@ enum class RecordKind : uint8_t {
   kMeta = 1,     // suffix: a name; applied index, cluster state
   kData = 2,     // suffix: the user's key; in key order
   kChanges = 3,  // suffix: stamp; what one log entry changed
-  kDedup = 4,    // suffix: log index; the request memory
+  kDedup = 4,    // suffix: log index; the deduplication table
   kLease = 5,    // reserved
   kHistory = 6,  // suffix: key, descending version; reserved
   kExpiry = 7,   // suffix: due time, the user's key; no content
@@ -50,16 +50,15 @@ inline constexpr std::string_view kReplicaMetaName = "replica";
 inline constexpr std::string_view kClusterStateName = "cluster";
 
 void AppendBigEndian64(std::string* out, uint64_t value);
-// `bytes` has at least 8.
+// `bytes` must have at least 8 bytes.
 [[nodiscard]] uint64_t LoadBigEndian64(std::string_view bytes);
 
 [[nodiscard]] std::string RecordKey(ReplicaId replica, RecordKind kind, std::string_view suffix);
-// Of a value.
 [[nodiscard]] std::string DataKey(ReplicaId replica, std::string_view key);
 [[nodiscard]] std::string DedupKey(ReplicaId replica, uint64_t log_index);
 [[nodiscard]] std::string ChangesKey(ReplicaId replica, uint64_t stamp);
 [[nodiscard]] std::string ExpiryKey(ReplicaId replica, uint64_t due_us, std::string_view key);
-// First key behind all records of that kind, or of the replica.
+// The End functions return the first key after all records of that kind or replica.
 [[nodiscard]] std::string RecordKindEnd(ReplicaId replica, RecordKind kind);
 [[nodiscard]] std::string ReplicaBegin(ReplicaId replica);
 [[nodiscard]] std::string ReplicaEnd(ReplicaId replica);
@@ -67,9 +66,9 @@ void AppendBigEndian64(std::string* out, uint64_t value);
 struct ParsedRecordKey {
   ReplicaId replica;
   RecordKind kind;
-  std::string_view suffix;  // into the parsed bytes
+  std::string_view suffix;  // points into the parsed key
 };
-// Nothing for bytes that are no key of ours.
+// Returns nothing for a malformed key.
 [[nodiscard]] std::optional<ParsedRecordKey> ParseRecordKey(std::string_view key);
 
 [[nodiscard]] std::string LogRecordKey(GroupId group, LogRecordKind kind);

@@ -1,4 +1,3 @@
-// The order in which a scan meets keys.
 #ifndef SERVER_STORAGE_KEY_ORDER_H_
 #define SERVER_STORAGE_KEY_ORDER_H_
 
@@ -8,17 +7,17 @@
 
 namespace quorate {
 
-// A comparison for sorted containers too. Bounds are the same either way: `begin` is the smallest
-// key that is wanted, `end` the smallest above those, and empty where there is none. Pure.
+// The direction of a scan, which also serves as a comparator. In both directions the bounds are
+// [begin, end), and an empty `end` means no upper bound.
 struct KeyOrder {
   bool reverse = false;
 
-  // Whether `left` is met before `right`.
+  // Returns true if the scan visits `left` before `right`.
   bool operator()(std::string_view left, std::string_view right) const {
     return reverse ? right < left : left < right;
   }
 
-  // Leaves of the bounds what is met behind `key`, which is not empty.
+  // Narrows `bounds` to the keys that the scan visits after `key`, which must not be empty.
   template <class Bounds>
   void GoOnBehind(const std::string& key, Bounds* bounds) const {
     if (reverse) {
@@ -27,7 +26,7 @@ struct KeyOrder {
       bounds->begin = std::max(bounds->begin, key + '\0');
     }
   }
-  // Leaves what is met up to and with it.
+  // Narrows `bounds` to the keys that the scan visits up to and including `key`.
   template <class Bounds>
   void EndWith(const std::string& key, Bounds* bounds) const {
     if (reverse) {

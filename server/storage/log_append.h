@@ -1,4 +1,3 @@
-// What a worker hands over to the log.
 #ifndef SERVER_STORAGE_LOG_APPEND_H_
 #define SERVER_STORAGE_LOG_APPEND_H_
 
@@ -10,20 +9,19 @@
 
 namespace quorate {
 
-// One group's share of a worker's turn, all or nothing of it on the disk.
+// One group's log changes from one worker turn. They are written atomically.
 struct LogAppend {
   GroupId group{};
   std::optional<raft::HardState> hard_state{};
-  // Consecutive indexes, behind `reset` if there is one. They may begin at or below the end of the
-  // stored log, which is then cut from there.
+  // Consecutive entries, written after `reset`. They overwrite the stored log from their first
+  // index to its end.
   std::vector<raft::Entry> entries{};
-  // The log is emptied and begins behind this snapshot.
+  // If set, the log is emptied and restarts after this snapshot.
   std::optional<raft::SnapshotMeta> reset{};
-  // Everything up to here is dropped; it was durable before. Zero, or dropped before: nothing is.
+  // Truncates the log up to this index, which must be durable. Zero or a repeat does nothing.
   raft::LogIndex drop_to{};
-  // Durable before anybody hears of it. False, for entries behind the log's end and the commit
-  // index: a crash of the process keeps them, a power loss of the machine may lose those of the
-  // last moments (LogWriter::kUnsyncedMax).
+  // Requests an fsync. It may be false only for new entries and the commit index, which then
+  // survive a process crash, but not a power loss within LogWriter::kUnsyncedMax.
   bool sync = true;
 };
 

@@ -13,9 +13,9 @@ namespace quorate {
 namespace {
 
 constexpr uint64_t kLogRecordFormat = 1;
-// With the configuration behind the numbers.
+// Format 2 adds the configuration after the numbers.
 constexpr uint64_t kLogHeadFormat = 2;
-// With life and cured behind the numbers; only where a life was ever counted.
+// Format 2 adds `life` and `cured`. It is used only if `life` is not zero.
 constexpr uint64_t kHardStateFormat = 2;
 constexpr size_t kEntryKeySize = 17;
 constexpr size_t kEntryHeadSize = sizeof(EntryFrame::head);

@@ -1,7 +1,7 @@
-// The values of the log store's records. docs/internals/formats.md draws the bytes.
+// The encoding of the log store's records. docs/internals/formats.md shows the layout.
 //
-// All decoders are total: any bytes give a record, kDataLoss or kUnimplemented (newer format). Each
-// checksum is seeded with the record's place, so a record that turns up elsewhere is noticed.
+// The decoders are safe on any input, and fail with kDataLoss or, for a newer format,
+// kUnimplemented. Each checksum is seeded with the record's location, to detect misplaced records.
 #ifndef SERVER_STORAGE_LOG_RECORD_H_
 #define SERVER_STORAGE_LOG_RECORD_H_
 
@@ -16,21 +16,21 @@
 
 namespace quorate {
 
-// What a group's log starts with.
+// The header record of a group's log.
 struct LogHead {
-  // Whose log it is.
+  // The replica that owns the log.
   ReplicaId replica;
-  // The last entry that is compacted away; (0, 0): none.
+  // The last compacted entry, or (0, 0) if there is none.
   raft::LogIndex compacted_index;
   raft::Term compacted_term;
-  // The membership there; no voters: a joining replica that has heard of none. Nothing: written by
-  // a version that did not store it, when nothing was ever compacted.
+  // The membership at that entry. It has no voters for a joining replica that knows none yet. It is
+  // absent in the older format, whose logs were never compacted.
   std::optional<raft::Configuration> configuration;
 
   friend bool operator==(const LogHead&, const LogHead&) = default;
 };
 
-// The head has a configuration, which is valid or has no voters.
+// `head` must have a configuration that is valid or has no voters.
 [[nodiscard]] std::string EncodeLogHead(GroupId group, const LogHead& head);
 [[nodiscard]] absl::StatusOr<LogHead> DecodeLogHead(GroupId group, std::string_view bytes);
 
@@ -38,12 +38,12 @@ struct LogHead {
 [[nodiscard]] absl::StatusOr<raft::HardState> DecodeHardState(GroupId group,
                                                               std::string_view bytes);
 
-// A record of the node's own, with the checksum that binds it to its name; nothing: damaged.
+// These add and verify a checksum seeded with the name. OpenNodeRecord returns nothing on damage.
 [[nodiscard]] std::string SealNodeRecord(std::string_view name, std::string_view bytes);
 [[nodiscard]] std::optional<std::string_view> OpenNodeRecord(std::string_view name,
                                                              std::string_view sealed);
 
-// What stands before and behind an entry's payload, so that the payload is not copied.
+// The bytes before and after an entry's payload, kept apart to avoid copying the payload.
 struct EntryFrame {
   std::array<char, 10> head;
   std::array<char, 4> checksum;

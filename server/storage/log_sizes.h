@@ -1,4 +1,3 @@
-// How many bytes a group's log takes, by index.
 #ifndef SERVER_STORAGE_LOG_SIZES_H_
 #define SERVER_STORAGE_LOG_SIZES_H_
 
@@ -9,9 +8,9 @@
 
 namespace quorate {
 
-// Remembers one number for a run of entries of 64 KiB together, not for each. A cut within a run
-// goes by that run's average; whole runs are exact, and so the sum never drifts away. A plain
-// value.
+// Tracks the size of a group's log by index. It keeps one number for each run of 64 KiB of entries.
+// Truncation within a run uses the run's average entry size. Whole runs are exact, so the error
+// does not accumulate.
 class LogSizes {
  public:
   // Indexes grow from call to call.
@@ -22,10 +21,10 @@ class LogSizes {
   void Clear();
 
   [[nodiscard]] uint64_t total() const { return total_; }
-  // The last entry that can go if about the newest `bytes` are to stay; zero: none can.
+  // Returns the index to truncate up to in order to keep about `bytes`, or zero.
   [[nodiscard]] raft::LogIndex LastBefore(uint64_t bytes) const;
-  // Where to end if entries from `first` on are wanted up to so many bytes: exact for large ones, a
-  // run too far at most for others. At least `first`, which must be known.
+  // Returns the last index of a read of `bytes` from `first`, which must be in the log. The result
+  // is at least `first`. It is exact for large entries, and at most one run too far otherwise.
   [[nodiscard]] raft::LogIndex LastThatFits(raft::LogIndex first, uint64_t bytes) const;
 
  private:
@@ -35,7 +34,7 @@ class LogSizes {
     uint64_t bytes = 0;
 
     [[nodiscard]] uint64_t count() const { return last.value() - first.value() + 1; }
-    // Of `entries` of them, by the average.
+    // Estimates the size of `entries` of the run's entries.
     [[nodiscard]] uint64_t Share(uint64_t entries) const;
   };
 

@@ -33,9 +33,8 @@ void PutBatchNumber(uint64_t number, rocksdb::WriteBatch* batch) {
   batch->Put(NodeRecordKey(kBatchName), SealNodeRecord(kBatchName, bytes));
 }
 
-// Whether it says that the file system had no room for the write itself: what was written before is
-// in its place. In doubt, false. The words are those of rocksdb's PosixWritableFile::Append; a full
-// disk that an fsync tells of has others.
+// Returns true only if the append itself ran out of space, which leaves earlier writes intact. The
+// text is that of RocksDB's PosixWritableFile::Append; a failed fsync has a different one.
 bool IsRefusedAppend(const rocksdb::Status& status) {
   return status.IsNoSpace() && status.ToString().find("While appending") != std::string::npos;
 }
@@ -144,7 +143,7 @@ absl::StatusOr<std::shared_ptr<GroupLog>> LogStore::OpenGroup(GroupId group, Rep
   }
   MutexLock lock(&write_mutex_);
   if (new_life.Count() > 0) {
-    // Where nothing can be lost the next start may as well find it out again.
+    // If no entry can have been lost, this needs no fsync: the next start would just repeat it.
     if (absl::Status status = Write(new_life, /*sync=*/!all_synced); !status.ok()) {
       return status;
     }
@@ -180,7 +179,7 @@ absl::Status LogStore::Write(rocksdb::WriteBatch& batch, bool sync) {
 
 void LogStore::Poison(const rocksdb::Status& why) {
   const absl::Status status = StatusFromRocks(why, "write the log");
-  // Before anybody hears of the failure: what helps against it is a restart.
+  // Set the mark before reporting the failure, because the reaction may be a restart.
   if (unsynced_ && !IsRefusedAppend(why)) {
     if (absl::Status marked = lost_writes_->Set(status.ToString()); !marked.ok()) {
       LogError("log_store/lost_writes_not_marked", {{"error", marked.ToString()}});
@@ -218,8 +217,8 @@ absl::Status LogStore::Append(absl::Span<const LogAppend> appends) {
   if (absl::Status status = Write(batch, sync); !status.ok()) {
     return status;
   }
-  // Behind the fsync: peers are told of this number, and if a crash could take it back they would
-  // hold that the disk has gone back in time.
+  // Publish the number only after the fsync. If a crash could undo it, peers would report a disk
+  // rollback.
   durable_batch_ = number;
   BoundRangeDeletions(range_deletions);
   ShowAppends(appends);
@@ -244,7 +243,7 @@ size_t LogStore::RangeDeletionsInMemory() const {
   return range_deletions_;
 }
 
-// In a file they are sorted once, when it is opened; in memory anew for each read behind a new one.
+// RocksDB sorts a file's range deletions once, but a memtable's again after each new one.
 void LogStore::BoundRangeDeletions(size_t added) {
   range_deletions_ += added;
   if (range_deletions_ < kRangeDeletionsMax) {

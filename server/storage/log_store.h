@@ -1,5 +1,5 @@
-// The node's durable raft log: entries and hard states of all groups, and the node's own records,
-// in one RocksDB. Every write is synced but for entries of groups that do without.
+// One RocksDB with the Raft logs and hard states of all groups, and the node's own records. Every
+// write is fsynced, except for the entries of groups that opt out.
 #ifndef SERVER_STORAGE_LOG_STORE_H_
 #define SERVER_STORAGE_LOG_STORE_H_
 
@@ -40,101 +40,97 @@ struct StateRecord;
 
 struct LogGroupInfo {
   GroupId group;
-  // Whose log it is; zero when nothing was ever appended.
+  // The replica that owns the log, or zero if nothing was ever appended.
   ReplicaId replica;
 };
 
-// Owned by the node; outlives the log writer and all GroupLogs. Threads: as each method says.
+// Owned by the node. It outlives the log writer and all GroupLogs. Any thread may call a method
+// unless its comment says otherwise.
 //
-// Poisoned by the first failed write: that write's error is the answer to every later one, until
-// the process restarts. What the disk holds is unknown then (Rebello et al., ATC 2020), so nothing
-// may be retried. Reads still work. If anything before that write was unsynced, the next process
-// finds a mark that it may be gone.
+// The first failed write poisons the store: all later writes return the same error until the
+// process restarts, because the disk's content is then unknown (Rebello et al., ATC 2020). Reads
+// still work. If earlier writes were unsynced, a LostWritesMark warns the next process.
 class LogStore {
  public:
-  // Errors: store_options.h. A torn tail of the write-ahead log (a write that was never
-  // acknowledged) is cut; damage before the tail is kDataLoss.
+  // store_options.h lists the errors. A torn tail of the write-ahead log was never acknowledged and
+  // is discarded. Damage before the tail gives kDataLoss.
   static absl::StatusOr<std::unique_ptr<LogStore>> Open(const StoreOptions& options);
   ~LogStore();
   LogStore(const LogStore&) = delete;
   LogStore& operator=(const LogStore&) = delete;
 
-  // Any thread. Reads and verifies the group's whole log once (checksums, no gap, terms in order);
-  // a group without any record is a new, empty log whose first membership is `founding` (without
-  // voters: the replica joins, others will tell). Once stored, that stands and `founding` is
-  // ignored. A group is opened once in the life of a store, or again after DestroyGroup. kDataLoss:
-  // damaged, quarantine the group. kFailedPrecondition: the log belongs to another incarnation;
-  // DestroyGroup it first.
+  // Reads and verifies a group's whole log (checksums, gaps, term order). A group without records
+  // gets an empty log with the membership `founding`, which has no voters for a joining replica. A
+  // stored membership overrides `founding`. The group must not be open already.
+  // On kDataLoss, quarantine the group. kFailedPrecondition means that the log belongs to another
+  // incarnation; call DestroyGroup first.
   //
-  // `life`: how often the machine has lost power. Where not all entries were synced a log that has
-  // not seen so many may have lost its last ones: it ends before the first one that is missing, and
-  // its raft::HardState::life is raised to that, durably. Others have lost nothing, and begin that
-  // life whole, as a new one does.
+  // `life` counts the machine's power losses. If the log's raft::HardState::life is lower, it is
+  // raised. Unless the log is new or `all_synced`, it may then have lost entries: it ends at its
+  // first gap, and the replica is durably marked as returning (raft/lives.h).
   absl::StatusOr<std::shared_ptr<GroupLog>> OpenGroup(GroupId group, ReplicaId replica,
                                                       const raft::Configuration& founding,
                                                       uint64_t life = 0, bool all_synced = false);
 
-  // Log writer's loop; another's for a group that is no worker's yet. All appends in order in one
-  // write, and if any of them asks for it synced, with the next batch number; that covers all
-  // earlier writes, too. The GroupLogs show them on return. Appends to groups that are not open
-  // (destroyed meanwhile) are dropped. A gap between a group's log and its append is our own bug
-  // and ends the process.
+  // Writes all appends, in order, as one batch, which the GroupLogs show on return. If any asks for
+  // an fsync, that covers all earlier writes too, and DurableBatch() advances. Appends to groups
+  // that are no longer open are dropped. An append that leaves a gap aborts the process.
+  // Call it on the log writer's loop, unless no worker owns the group yet.
   absl::Status Append(absl::Span<const LogAppend> appends);
 
-  // Log writer's loop. All that was appended before is durable on return; a batch of its own.
+  // Makes all earlier appends durable and advances DurableBatch(). Log writer's loop only.
   absl::Status Sync();
-  // Any thread. Whether unsynced writes of an earlier process may be lost though the machine went
-  // on. Stays so until it is cleared, which is durable on return.
+  // Returns true if an earlier process may have lost unsynced writes without a power loss. It stays
+  // true until ClearLostWrites, which is durable on return.
   [[nodiscard]] absl::StatusOr<bool> MayHaveLostWrites() const { return lost_writes_->IsSet(); }
   absl::Status ClearLostWrites() { return lost_writes_->Clear(); }
 
-  // Any thread. An append that asked for no sync has not been followed by anything that did.
+  // Returns true if the last write was not fsynced.
   [[nodiscard]] bool HasUnsynced() const { return unsynced_.load(); }
 
-  // Any thread; blocks on the disk. Durable on return; appends that come later are dropped, and the
-  // GroupLog shows an empty log. Idempotent.
+  // Closes the group and durably deletes its log. It is idempotent and blocks on the disk.
   absl::Status DestroyGroup(GroupId group);
 
-  // Any thread. Appends that come later are dropped, and the GroupLog shows an empty log; what is
-  // on the disk stays, and OpenGroup reads it anew. Nothing if the group is not open.
+  // Closes the group if it is open: later appends are dropped, and its GroupLog appears empty. The
+  // log stays on disk, and OpenGroup can read it again.
   void CloseGroup(GroupId group);
 
-  // Any thread; blocks on the disk. The log, something was appended to it, is `to`'s from now on,
-  // durably; the group is closed. kDataLoss: its head is damaged. kNotFound: there is no log.
+  // Closes the group and durably reassigns its log to `to`. Blocks on the disk. Returns kDataLoss
+  // if the log's head is damaged, and kNotFound if nothing was ever appended.
   absl::Status GiveGroup(GroupId group, ReplicaId to);
 
-  // Any thread; blocks on the disk. Whose log it is; zero: there is none, or nothing was ever
-  // appended. kDataLoss: its head is damaged.
+  // Returns the replica that owns the log, zero if nothing was ever appended, or kDataLoss if the
+  // log's head is damaged. Blocks on the disk.
   [[nodiscard]] absl::StatusOr<ReplicaId> OwnerOf(GroupId group) const;
 
-  // Any thread. Every group with a record on disk, by id.
+  // Returns every group that has a record on disk, sorted by id.
   [[nodiscard]] absl::StatusOr<std::vector<LogGroupInfo>> ListGroups() const;
 
-  // Any thread. The node's own small records, by name; synced. server/storage/node_records.h says
-  // what they are. With it the number of the last batch becomes no less than `batch_at_least`.
+  // Writes and fsyncs one of the node's own records (node_records.h). The same write raises
+  // DurableBatch() to at least `batch_at_least`.
   absl::Status PutNodeRecord(std::string_view name, std::string_view bytes,
                              uint64_t batch_at_least = 0);
-  // All of them or none.
+  // Writes the records atomically.
   absl::Status WriteNodeRecords(const std::vector<StateRecord>& records);
   [[nodiscard]] absl::StatusOr<std::optional<std::string>> GetNodeRecord(
       std::string_view name) const;
 
-  // Any thread. Number of the last durable batch in this life of the data folder; grows by one with
-  // each synced Append and each Sync, also over restarts. What peers hold against this node, so it
-  // must not count what a power loss may take.
+  // Returns the number of the last durable batch in this data directory. Each synced Append and
+  // each Sync adds one, across restarts. Peers use it to detect a disk rollback, so it must not
+  // count writes that a power loss could undo.
   [[nodiscard]] uint64_t DurableBatch() const { return durable_batch_.load(); }
-  // Any thread. OK, or the error that poisoned the store.
+  // Returns OK, or the error that poisoned the store.
   [[nodiscard]] absl::Status Health() const;
-  // Any thread. Runs of entries that the cache keeps account of: at most 65,536.
+  // Returns how many runs of entries the cache tracks, which is at most 65,536.
   [[nodiscard]] size_t CachedRuns() const;
-  // Any thread. Range deletions in RocksDB's memory, through which every read has to look: fewer
-  // than 256, but for those of one Append.
+  // Returns the number of range deletions in the memtable, which slow down every read. It stays
+  // below 256, apart from those of a single Append.
   [[nodiscard]] size_t RangeDeletionsInMemory() const;
-  // Any thread; waits for a write that is under way. Of the entries of all open groups.
+  // Returns the size of the entries of all open groups. It waits for a write in progress.
   [[nodiscard]] uint64_t EntryBytes() const;
-  // For the SpaceReclaimer, which changes how the records lie and never what they are.
+  // For the SpaceReclaimer, which compacts records but never changes them.
   [[nodiscard]] rocksdb::DB* rocks() const { return db_.get(); }
-  // Any thread. One of rocks_metrics.h's.
+  // Reads a property listed in rocks_metrics.h.
   [[nodiscard]] uint64_t RocksProperty(const std::string& property) const;
 
  private:
@@ -150,7 +146,7 @@ class LogStore {
   void Poison(const rocksdb::Status& why) ABSL_EXCLUSIVE_LOCKS_REQUIRED(write_mutex_);
   absl::Status Write(rocksdb::WriteBatch& batch, bool sync)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(write_mutex_);
-  // A write with so many of them has succeeded.
+  // Counts the range deletions of a successful write, and starts a flush at the limit.
   void BoundRangeDeletions(size_t added) ABSL_EXCLUSIVE_LOCKS_REQUIRED(write_mutex_);
   void ShowAppends(absl::Span<const LogAppend> appends) ABSL_EXCLUSIVE_LOCKS_REQUIRED(write_mutex_);
   void EvictCache() ABSL_EXCLUSIVE_LOCKS_REQUIRED(write_mutex_);
@@ -169,8 +165,8 @@ class LogStore {
   // Workers never take it after start-up.
   mutable Mutex write_mutex_;
   std::map<GroupId, std::shared_ptr<GroupLog>> groups_ ABSL_GUARDED_BY(write_mutex_);
-  // Since the start, and not opened again. Nothing of theirs is looked for on the disk, where a
-  // damaged block may lie in the way; it is why some of them were destroyed.
+  // The groups that this process destroyed and has not reopened. Reopening one skips the disk,
+  // which may still have the damaged block for which the group was destroyed.
   std::set<GroupId> destroyed_ ABSL_GUARDED_BY(write_mutex_);
   std::deque<CachedRun> cached_runs_ ABSL_GUARDED_BY(write_mutex_);
   size_t cached_bytes_ ABSL_GUARDED_BY(write_mutex_) = 0;

@@ -133,8 +133,8 @@ class TurnQueue : public std::enable_shared_from_this<TurnQueue> {
     {
       MutexLock lock(&mutex_);
       writing_since_.reset();
-      // In one step with the look: a turn that is submitted between the two would count on this
-      // task, which does not look again.
+      // Check and clear under one lock. A turn submitted in between would rely on this task, which
+      // does not check again.
       scheduled_ = !waiting_.empty();
       if (!scheduled_) {
         return;
@@ -169,9 +169,9 @@ class TurnQueue : public std::enable_shared_from_this<TurnQueue> {
     return status;
   }
 
-  // On the loop, after a write that was begun then. One timer at most, and none where nothing is
-  // unsynced: it is set for the oldest such write, and looks again when it fires, since others may
-  // have synced that one meanwhile.
+  // Runs on the loop after a write that began at `written`. It keeps at most one timer, for the
+  // oldest unsynced write. The timer checks again when it fires, because another write may have
+  // synced the log meanwhile.
   void BoundUnsynced(MonotonicTime written) {
     if (!store_->HasUnsynced()) {
       unsynced_since_.reset();

@@ -1,9 +1,8 @@
-// A file beside the log store that tells the next process what this one can no longer write down in
-// the store: a write to it failed, and others before it were not synced.
+// A marker file next to the log store. It tells the next process that a write failed while earlier
+// writes were unsynced, which the failed store cannot record itself.
 //
-// When an fsync fails the kernel may drop the pages that it could not write, and takes them for
-// clean. Until the machine stops they can mostly still be read, so a new process finds nothing
-// amiss, and loses them later without any loss of power.
+// After a failed fsync, the kernel may mark the unwritten pages clean. They usually stay readable
+// for a while, so a new process would see nothing wrong and lose them later, without a power loss.
 #ifndef SERVER_STORAGE_LOST_WRITES_MARK_H_
 #define SERVER_STORAGE_LOST_WRITES_MARK_H_
 
@@ -19,17 +18,16 @@ class Env;
 
 namespace quorate {
 
-// Any thread, one call at a time; blocks on the disk. Borrows the environment.
+// Any thread may call it, one at a time. Calls block on the disk. `env` must outlive it.
 class LostWritesMark {
  public:
-  // Of the store in this folder.
   LostWritesMark(rocksdb::Env* env, std::string store_path)
       : env_(env), path_(std::move(store_path) + ".lost-writes") {}
 
-  // True: an earlier process set it, and nobody has cleared it since.
+  // Returns true if an earlier process set the mark and it has not been cleared.
   [[nodiscard]] absl::StatusOr<bool> IsSet() const;
-  // `why` is for people. The disk has just failed, so this may fail, too. While the machine goes on
-  // it takes no fsync for the next process to see the file; after that nobody needs it.
+  // Writes the file, with `why` for operators. This may fail, as the disk just did. It needs no
+  // fsync: the next process sees the file unless the machine stops, which counts as a loss anyway.
   absl::Status Set(const std::string& why);
   // Durable on return.
   absl::Status Clear();

@@ -134,7 +134,7 @@ absl::Status ManifestMark::Verdict() const {
 }
 
 void ManifestMark::AddTo(rocksdb::DB* db, rocksdb::WriteBatch* batch) {
-  // Before the look at the MANIFEST: a file that is added from here on asks for another record.
+  // Clear the flag before reading the MANIFEST, so that a file added later triggers another record.
   if (!due_.exchange(false)) {
     return;
   }

@@ -1,4 +1,3 @@
-// Notices that the end of a store's MANIFEST is missing.
 #ifndef SERVER_STORAGE_MANIFEST_MARK_H_
 #define SERVER_STORAGE_MANIFEST_MARK_H_
 
@@ -16,23 +15,22 @@
 
 namespace quorate {
 
-// RocksDB takes a MANIFEST that was cut for one whose last record was torn, and opens the store
-// without the sorted files that were named there: with a hole, where what stood in them is gone and
-// what was written later is there. So the log says, whenever a sorted file was added, how long the
-// MANIFEST was; and while the log is replayed, before anything on the disk is changed, that is
-// compared with what was found.
+// Detects a truncated MANIFEST. RocksDB mistakes one for a torn last record and opens the store
+// without the SST files that the lost part listed, which silently leaves a hole in the data. So
+// after each new SST file, the MANIFEST's length is recorded in the write-ahead log. It is checked
+// during replay, before anything on disk changes.
 //
-// One store's, made before it is opened; outlives it. Threads: RocksDB's and the log writer's.
+// Create it before its store opens, and destroy it after. RocksDB's threads and the log writer use
+// it.
 class ManifestMark final : public rocksdb::WalFilter {
  public:
-  // `key`: of the record. `name`: what its checksum is seeded with.
+  // `key` is the record's key, and `name` seeds its checksum.
   ManifestMark(rocksdb::Env* env, const std::string& path, std::string key, std::string name);
 
-  // Sets the options that tell this object of what happens. Before the store is opened.
+  // Registers this object's callbacks in `options`. Call it before opening the store.
   void Watch(rocksdb::Options* options);
-  // Not OK: the disk did not say which MANIFEST there is, which is known before the store is
-  // opened; or the one found is shorter, or older, than the log says, which is known when opening
-  // ends.
+  // Call it before and after opening the store. Before, it fails if the MANIFEST could not be read.
+  // After, it also fails if the MANIFEST is shorter or older than the write-ahead log recorded.
   [[nodiscard]] absl::Status Verdict() const;
   // Adds the record to a batch that will be synced, if the MANIFEST has grown since the last time.
   void AddTo(rocksdb::DB* db, rocksdb::WriteBatch* batch);
@@ -57,7 +55,7 @@ class ManifestMark final : public rocksdb::WalFilter {
   const std::string name_;
   absl::Status unread_;
   Manifest found_;
-  Manifest promised_;  // the latest that the log tells
+  Manifest promised_;  // the latest one recorded in the write-ahead log
   std::atomic<bool> due_{true};
 };
 

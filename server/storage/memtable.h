@@ -1,4 +1,4 @@
-// How both stores keep what RocksDB has not yet written to a sorted file.
+// The memtable implementation of both stores.
 #ifndef SERVER_STORAGE_MEMTABLE_H_
 #define SERVER_STORAGE_MEMTABLE_H_
 
@@ -9,10 +9,10 @@ struct Options;
 namespace quorate {
 
 // Replaces RocksDB's skip list of all entries by a B-tree of the distinct keys, each with a list of
-// its entries (docs/decisions/0021-memtables-are-b-trees.md). Nothing on the disk changes.
+// its entries (docs/decisions/0021-memtables-are-b-trees.md). The disk format is unaffected.
 //
-// The store must order keys by their bytes, and have no prefix extractor. Its writers take turns
-// at the memtable, which this sets; readers run beside them.
+// The store must order keys bytewise and have no prefix extractor. This function disables
+// concurrent memtable writes; readers still run alongside the writer.
 void UseBTreeMemtables(rocksdb::Options* options);
 
 }  // namespace quorate

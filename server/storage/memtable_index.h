@@ -1,4 +1,3 @@
-// The order of a memtable's entries.
 #ifndef SERVER_STORAGE_MEMTABLE_INDEX_H_
 #define SERVER_STORAGE_MEMTABLE_INDEX_H_
 
@@ -15,18 +14,18 @@
 
 namespace quorate {
 
-// An entry's place: keys ascend, and within a key the tags descend.
+// An entry's sort key. Entries sort by ascending key, then by descending tag.
 struct MemtableKey {
-  // From RocksDB's internal key: the key, then the tag (8, little-endian).
+  // Parses RocksDB's internal key: the key, then the tag (8 bytes, little-endian).
   static MemtableKey Of(std::string_view internal_key);
-  // From the start of an entry, which is its internal key behind the length (LEB128).
+  // Parses an entry, which starts with a LEB128 length and the internal key.
   static MemtableKey OfEntry(const char* entry);
 
   std::string_view key;
   uint64_t tag = 0;  // sequence number and kind
 };
 
-// Stands right before the bytes of an entry, and links those of one key.
+// The header directly before an entry's bytes. It links the entries of one key.
 struct MemtableEntry {
   [[nodiscard]] const char* bytes() const { return reinterpret_cast<const char*>(this + 1); }
   [[nodiscard]] MemtableKey place() const { return MemtableKey::OfEntry(bytes()); }
@@ -35,48 +34,48 @@ struct MemtableEntry {
   std::atomic<MemtableEntry*> newer{nullptr};
 };
 
-// The entries of one key; at least one.
+// The non-empty list of one key's entries.
 struct KeyHistory {
   [[nodiscard]] std::string_view key() const { return oldest.load()->place().key; }
-  // The newest entry whose tag is at most this one; null: none. Takes a step for each newer one.
+  // Returns the newest entry with at most this tag, or null. It is linear in the newer entries.
   [[nodiscard]] MemtableEntry* AtMost(uint64_t tag) const;
 
   std::atomic<MemtableEntry*> newest;
   std::atomic<MemtableEntry*> oldest;
   std::atomic<uint64_t> entries;
-  // The writer's: spares it a look at the newest entry.
+  // Only the writer uses this, to avoid reading the newest entry.
   uint64_t tag_max;
 };
 
-// Owned by one memtable, whose memory holds all entries and histories for as long as this lives.
-// Nothing is ever removed. One thread at a time inserts, any number read.
+// The sorted index of a memtable, which owns it and the memory of all entries and histories.
+// Nothing is ever removed. It allows one writer and any number of readers.
 //
-// The lock covers the tree's shape only. Readers hold it for one search. The writer needs none to
-// search, nor to add to a known key, so a batch of writes does not keep readers out.
+// The lock guards only the tree's structure, and a reader holds it for one search. The writer takes
+// it only to add a new key, so a batch of writes does not block readers.
 class MemtableIndex {
  public:
-  // Keys that are taken from the tree at once.
+  // A reader fetches up to this many keys in one search.
   static constexpr size_t kKeysAtOnce = 16;
   using Keys = absl::InlinedVector<const KeyHistory*, kKeysAtOnce>;
 
-  // False: an entry of that key and tag is there, and stays. `allocate` gives memory for a history.
+  // Returns false if that key and tag already exist. `allocate` provides memory for a KeyHistory.
   bool Insert(MemtableEntry* entry, absl::FunctionRef<void*()> allocate);
 
-  // Null: the key has no entry.
+  // Returns null if the key has no entry.
   [[nodiscard]] const KeyHistory* Find(std::string_view key) const;
-  // The next keys from `key` on, with it if it is there; the nearest is last in the result.
+  // These return the next keys from `key`, inclusive. The nearest is last in the result.
   [[nodiscard]] Keys From(std::string_view key) const;
   [[nodiscard]] Keys BackFrom(std::string_view key) const;
   [[nodiscard]] Keys BackFromEnd() const;
 
-  // Of the keys from `begin` to before `end`. Takes a step for each of those keys.
+  // Counts the entries in [begin, end). It is linear in the number of keys there.
   [[nodiscard]] uint64_t EntriesBetween(std::string_view begin, std::string_view end) const;
-  // Of the tree, about.
+  // Estimates the tree's memory use.
   [[nodiscard]] size_t bytes() const { return keys_.load() * kBytesOfKey; }
 
  private:
-  // A key's first 31 bytes and its length up to 32, as numbers in the order of the keys. They
-  // decide most comparisons without a look at the entry, which is seldom in the processor's cache.
+  // A key's first 31 bytes and its length (capped at 32), as integers that sort like the key. They
+  // decide most comparisons without reading the entry, which is rarely in the CPU cache.
   using Head = std::array<uint64_t, 4>;
   struct Slot {
     [[nodiscard]] std::string_view key() const { return history->key(); }
@@ -97,14 +96,14 @@ class MemtableIndex {
     bool operator()(const Left& left, const Right& right) const;
   };
   using Tree = absl::btree_set<Slot, Less>;
-  // Keys that come in order leave nodes full, others two thirds.
+  // Sequential inserts leave tree nodes full, and random ones two thirds full.
   static constexpr size_t kBytesOfKey = sizeof(Slot) * 3 / 2;
 
   [[nodiscard]] Keys Before(Tree::const_iterator end) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   mutable Mutex mutex_;
   Tree tree_;
-  // Read before and written behind each insertion, so it also hands the tree to the next writer.
+  // Each insertion reads it first and writes it last, which also synchronizes successive writers.
   std::atomic<size_t> keys_{0};
 };
 

@@ -103,7 +103,7 @@ absl::Status NodeRecords::SaveRolledBack(const RolledBackDisk& disk) {
   AppendBigEndian<1>(&bytes, kRolledBackFormat);
   AppendBigEndian<8>(&bytes, disk.batch);
   AppendBigEndian<8>(&bytes, disk.first_sound.value());
-  // Later batches go by numbers that no peer has heard of, so that their loss would be noticed.
+  // Later batches get numbers that no peer has seen, so that their loss is detected too.
   return store_->PutNodeRecord(kRolledBackName, bytes, /*batch_at_least=*/disk.batch);
 }
 
@@ -137,7 +137,7 @@ absl::Status NodeRecords::SaveMachine(const MachineRecord& machine) {
 }
 
 absl::StatusOr<std::string> NodeRecords::LoadClusterCache() const {
-  bool advised = false;  // the store's own errors are
+  bool advised = false;  // the store's own errors already include the advice
   auto text = ReadStateText([&](const std::string& name) {
     auto record = store_->GetNodeRecord(name);
     advised = !record.ok();

@@ -1,4 +1,4 @@
-// What a node must remember about itself, besides logs and data. Kept in the log store, synced.
+// The node's durable records about itself. They are kept in the log store and always fsynced.
 #ifndef SERVER_STORAGE_NODE_RECORDS_H_
 #define SERVER_STORAGE_NODE_RECORDS_H_
 
@@ -20,11 +20,11 @@ struct NodeIdentity {
   std::string cluster_id{};
   // 0 until the cluster has given one.
   NodeId node_id{};
-  // 16 random bytes drawn when the folder was made; names this life of the disk.
+  // 16 random bytes, drawn when the data directory is created.
   std::string disk_id{};
   // Raised by each start before anything is sent.
   uint64_t boot = 0;
-  // Drawn anew with each boot: two starts from copies of one folder differ in it.
+  // Drawn at each start, to tell apart two starts from copies of one data directory.
   uint64_t nonce = 0;
   // Set as the last act of a clean stop, cleared by the next start.
   bool clean_stop = false;
@@ -32,8 +32,8 @@ struct NodeIdentity {
   friend bool operator==(const NodeIdentity&, const NodeIdentity&) = default;
 };
 
-// A loss that was found once: some peer had been told of this batch of the log, and the disk had
-// less. Replicas before `first_sound` lost what they promised. The log's batches go on above it.
+// A detected disk rollback: a peer knew of log batch `batch`, which the disk did not have. Replicas
+// with ids below `first_sound` lost acknowledged state. Batch numbers continue above `batch`.
 struct RolledBackDisk {
   uint64_t batch = 0;
   ReplicaId first_sound;
@@ -41,42 +41,42 @@ struct RolledBackDisk {
   friend bool operator==(const RolledBackDisk&, const RolledBackDisk&) = default;
 };
 
-// How the machine that the node runs on has fared.
+// The record by which a node detects and counts its machine's power losses.
 struct MachineRecord {
   // Runtime::boot_id of the node's last start; empty: unknown.
   std::string boot_id{};
-  // How often the machine stopped before the node had done so cleanly, or a write to the log failed
-  // under it. What was written and not synced may be gone each time.
+  // How often the machine stopped without a clean stop of the node, or a log write failed. Unsynced
+  // writes may have been lost each time.
   uint64_t power_losses = 0;
 
   friend bool operator==(const MachineRecord&, const MachineRecord&) = default;
 };
 
-// docs/internals/formats.md draws the bytes.
+// docs/internals/formats.md shows the layout.
 [[nodiscard]] std::string EncodeIdentity(const NodeIdentity& identity);
-// Total: any bytes give an identity, kDataLoss or kUnimplemented (newer format).
+// Is safe on any input. Fails with kDataLoss, or kUnimplemented for a newer format.
 [[nodiscard]] absl::StatusOr<NodeIdentity> DecodeIdentity(std::string_view bytes);
 
-// Any thread; blocks on the disk. Borrows the store. Reads: kDataLoss when damaged, kUnimplemented
-// for a newer format. Writes are durable on return; their errors poison the store.
+// Any thread may call it, and calls block on the disk. `store` must outlive it. Reads fail like
+// DecodeIdentity. Writes are durable on return, and a failed one poisons the store.
 class NodeRecords {
  public:
   explicit NodeRecords(LogStore* store) : store_(store) {}
 
-  // Nothing: a new folder.
+  // Returns nothing for a new data directory.
   [[nodiscard]] absl::StatusOr<std::optional<NodeIdentity>> LoadIdentity() const;
   absl::Status SaveIdentity(const NodeIdentity& identity);
 
-  // Zeros: the disk was never seen to go back.
+  // Returns zeros if no rollback was ever detected.
   [[nodiscard]] absl::StatusOr<RolledBackDisk> LoadRolledBack() const;
   absl::Status SaveRolledBack(const RolledBackDisk& disk);
 
-  // Nothing: a new folder, or one of a version that kept none.
+  // Returns nothing if the data directory is new, or from a version without this record.
   [[nodiscard]] absl::StatusOr<std::optional<MachineRecord>> LoadMachine() const;
   absl::Status SaveMachine(const MachineRecord& machine);
 
-  // The last cluster state this node has seen, encoded, so that a restarted node knows its peers.
-  // Texts of state_row.h; empty: none.
+  // The last cluster state that this node saw, kept so that it knows its peers after a restart. It
+  // is a text (state_row.h), which is empty if none is stored.
   [[nodiscard]] absl::StatusOr<std::string> LoadClusterCache() const;
   absl::Status SaveClusterCache(std::string_view state);
 

@@ -1,13 +1,11 @@
-// One replica's records at one moment, as a stream of bytes that means the same on every node.
-//
-// The stream is records in key order, each
+// A snapshot of one replica as a byte stream that any node can install. It is the replica's records
+// in key order, each as
 //
 //   kind (1) | suffix: length (LEB128), bytes | content: length (LEB128), bytes
 //
-// without what belongs to the replica that is read: its incarnation, and the checksums that bind
-// records to it. The reader verifies each record's checksum before it sends it, and the receiver
-// seals it anew. The replica's own record (applied index, term, configuration, clock) and its
-// request memory are in the stream like everything else, so they agree with the data.
+// The stream omits the sender's replica id and the checksums seeded with it: the sender verifies
+// those, and the receiver computes its own. It includes the ReplicaMeta (applied index, term,
+// configuration, clock) and the deduplication table, so they are consistent with the data.
 #ifndef SERVER_STORAGE_REPLICA_SNAPSHOT_H_
 #define SERVER_STORAGE_REPLICA_SNAPSHOT_H_
 
@@ -26,7 +24,7 @@
 
 namespace quorate {
 
-// XXH3 of bytes that come in pieces.
+// Computes XXH3 incrementally.
 class StreamChecksum {
  public:
   StreamChecksum();
@@ -42,8 +40,8 @@ class StreamChecksum {
 
 [[nodiscard]] uint64_t ChunkChecksum(std::string_view content);
 
-// Made by DataStore::ReadReplica. Holds the store's snapshot, hence must be gone before the store
-// is, and keeps RocksDB from dropping old versions: not to be held for long. One thread at a time;
+// Produces that stream; see DataStore::ReadReplica. It holds a RocksDB snapshot, which pins old
+// versions, so it should be short-lived and must not outlive the store. It is not thread-safe, and
 // blocks on the disk.
 class SnapshotReader {
  public:
@@ -52,15 +50,15 @@ class SnapshotReader {
   struct Chunk {
     std::string content{};
     bool last = false;
-    uint64_t stream_checksum = 0;  // of the last one
+    uint64_t stream_checksum = 0;  // set only in the last chunk
   };
 
   SnapshotReader(rocksdb::DB* db, DataSnapshot snapshot, ReplicaId replica);
 
-  // The next chunk; not to be called after the last one. kDataLoss: a record is damaged, the
-  // replica is to be quarantined. kUnavailable: the disk failed.
+  // Returns the next chunk, and must not be called after the last. Fails with kUnavailable on a
+  // disk error, and with kDataLoss on a damaged record; the replica must then be quarantined.
   absl::StatusOr<Chunk> Next();
-  // After the last chunk: what the data is as of.
+  // Returns the snapshot's applied index. It is valid after the last chunk.
   [[nodiscard]] raft::LogIndex applied_index() const { return applied_index_; }
 
  private:
@@ -72,7 +70,7 @@ class SnapshotReader {
   StreamChecksum checksum_;
   raft::LogIndex applied_index_;
   std::string buffer_;
-  size_t taken_ = 0;  // of buffer_
+  size_t taken_ = 0;  // the bytes of buffer_ already returned
 };
 
 }  // namespace quorate

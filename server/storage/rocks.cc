@@ -21,7 +21,7 @@
 namespace quorate {
 namespace {
 
-// After a full disk RocksDB would go on once there is room, whatever max_bgerror_resume_count says.
+// Stops RocksDB from resuming after a full disk, which it does despite max_bgerror_resume_count.
 class StayStopped final : public rocksdb::EventListener {
  public:
   void OnErrorRecoveryBegin(rocksdb::BackgroundErrorReason /*reason*/, rocksdb::Status /*error*/,
@@ -36,7 +36,7 @@ class IntoNodeLog final : public rocksdb::Logger {
  public:
   explicit IntoNodeLog(std::string path) : Logger(rocksdb::WARN_LEVEL), path_(std::move(path)) {}
 
-  // What has no level is its version and its options.
+  // Messages without a level only list RocksDB's version and options.
   void Logv(const char* /*format*/, va_list /*values*/) override {}
   [[gnu::format(printf, 3, 0)]] void Logv(rocksdb::InfoLogLevel level, const char* format,
                                           va_list values) override {
@@ -122,14 +122,14 @@ bool HasSuffix(std::string_view text, std::string_view suffix) {
   return text.size() >= suffix.size() && text.substr(text.size() - suffix.size()) == suffix;
 }
 
-// Without CURRENT, RocksDB would take the folder for new and delete the other files.
+// Without CURRENT, RocksDB would treat the directory as new and delete the other files.
 absl::Status CheckNotBeheaded(rocksdb::Env* env, const std::string& path) {
   if (env->FileExists(path + "/CURRENT").ok()) {
     return absl::OkStatus();
   }
   std::vector<std::string> files;
   if (!env->GetChildren(path, &files).ok()) {
-    return absl::OkStatus();  // no folder yet
+    return absl::OkStatus();  // the directory does not exist yet
   }
   for (const std::string& file : files) {
     if (HasSuffix(file, ".sst") || HasSuffix(file, ".log")) {
@@ -158,12 +158,12 @@ absl::Status OpenError(const rocksdb::Status& status, const std::string& path) {
   return AdviseIfDamaged(absl::DataLossError(fmt::format("{} is unreadable: {}", path, text)));
 }
 
-// RocksDB syncs its folder, but nobody above: without this a power loss may take the whole folder
-// with everything in it that was synced.
+// RocksDB syncs its own directory but not the parents. Without this, a power loss could remove the
+// whole directory, including its synced files.
 rocksdb::Status MakeDurableFolder(rocksdb::Env* env, const std::string& path) {
   rocksdb::Status status = env->CreateDirIfMissing(path);
   std::string folder = path;
-  // Two: the node's data folder, which holds this one, may be as new.
+  // Sync two levels, because the node's data directory may be just as new.
   for (int above = 0; status.ok() && above < 2; ++above) {
     folder.erase(folder.find_last_not_of('/') + 1);
     if (folder.empty()) {
@@ -176,7 +176,7 @@ rocksdb::Status MakeDurableFolder(rocksdb::Env* env, const std::string& path) {
     if (status.ok()) {
       status = directory->Fsync();
     } else if (above == 1 && status.ToString().ends_with("Permission denied")) {
-      // A parent that may only be passed through: somebody else made the data folder in it.
+      // This user may only traverse the parent, so someone else created the data directory.
       return rocksdb::Status::OK();
     }
   }
@@ -231,12 +231,12 @@ rocksdb::Options DataRocksOptions(const StoreOptions& options,
   table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
   table.cache_index_and_filter_blocks = true;
   table.pin_l0_filter_and_index_blocks_in_cache = true;
-  // In pieces of a block. Whole, they take a megabyte for each file: once they no longer all fit in
-  // the cache, a read would fetch and unpack that much for one record.
+  // Partition indexes and filters. Whole, they take a megabyte per file, and once they outgrow the
+  // cache, a read would fetch and unpack that much for one record.
   table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
   table.partition_filters = true;
   table.enable_index_compression = false;
-  // Long keys that begin alike make even the index of the pieces as large as the records.
+  // With long common key prefixes, even the top-level index would be as large as the records.
   table.index_block_restart_interval = 16;
   table.metadata_cache_options.top_level_index_pinning = rocksdb::PinningTier::kFlushedAndSimilar;
   rocks.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));

@@ -1,4 +1,4 @@
-// How this folder opens RocksDB and reads its errors.
+// The RocksDB options, error mapping and iterator that both stores share.
 #ifndef SERVER_STORAGE_ROCKS_H_
 #define SERVER_STORAGE_ROCKS_H_
 
@@ -23,19 +23,18 @@ inline std::string_view FromSlice(const rocksdb::Slice& slice) {
   return {slice.data(), slice.size()};
 }
 
-// RocksDB counts each comparison of keys for whoever reads its perf context, which nobody does
-// here; for a write that is a twentieth of its time in RocksDB. A thread says so for itself, and
-// again at no cost: requests come on threads that belong to others.
+// Disables RocksDB's unused perf context, whose counting of key comparisons takes 5% of a write's
+// time in RocksDB. The setting is per thread, and requests run on threads that we do not create, so
+// each operation repeats this cheap call.
 inline void StopPerfCounting() { rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable); }
 
-// Corruption is kDataLoss, a failing file system kUnavailable. `doing` is what was tried.
+// Maps corruption to kDataLoss and I/O errors to kUnavailable. `doing` prefixes the message.
 absl::Status StatusFromRocks(const rocksdb::Status& status, std::string_view doing);
 
-// What helps a node whose files are damaged.
 inline constexpr std::string_view kDamagedStoreAdvice =
     "The store is damaged: move the node's data directory away, start it empty, and let its peers "
     "replace what it held (kvctl node drain OLD-ID)";
-// kDataLoss: with that advice. Others as they are.
+// Appends kDamagedStoreAdvice to a kDataLoss status, and returns any other unchanged.
 absl::Status AdviseIfDamaged(const absl::Status& status);
 
 // StoreOptions::adjust is applied in both.
@@ -43,15 +42,15 @@ rocksdb::Options DataRocksOptions(const StoreOptions& options,
                                   std::shared_ptr<rocksdb::Cache> cache);
 rocksdb::Options LogRocksOptions(const StoreOptions& options);
 
-// Errors as in store_options.h.
+// store_options.h lists the errors.
 absl::StatusOr<std::unique_ptr<rocksdb::DB>> OpenRocks(const rocksdb::Options& options,
                                                        const std::string& path);
 
-// Judges a store's format record ("data 1"). Errors as in store_options.h.
+// Validates a store's format record, such as "data 1". store_options.h lists the errors.
 absl::Status CheckFormatText(std::string_view text, std::string_view kind, int newest,
                              const std::string& path);
 
-// Of files, to a block, and of memory, as RocksDB guesses it: runs of one seed may differ in that.
+// Estimates a range's size in files (to a block) and memtables. It may vary between runs of a seed.
 [[nodiscard]] uint64_t ApproximateBytesOf(rocksdb::DB* db, std::string_view begin,
                                           std::string_view end);
 
@@ -69,9 +68,8 @@ class RangeIterator {
   void Seek(std::string_view key) { iterator_->Seek(ToSlice(key)); }
   [[nodiscard]] std::string_view key() const { return FromSlice(iterator_->key()); }
   [[nodiscard]] std::string_view value() const { return FromSlice(iterator_->value()); }
-  // Where it stopped, neither at a key nor at the end, having passed over as many deleted keys as
-  // max_skippable_internal_keys allows: Seek goes on from there. No key between the last one and
-  // this is left; this one itself may be.
+  // Returns the key at which the iterator gave up after max_skippable_internal_keys deleted keys,
+  // if it did. Seek to it to resume. All skipped keys are deleted, but this one may be live.
   [[nodiscard]] std::optional<std::string> StoppedAt() const;
 
  private:

@@ -41,7 +41,7 @@ uint64_t ReadRocksProperty(rocksdb::DB* db, const std::string& property) {
   if (db->GetIntProperty(property, &value)) {
     return value;
   }
-  std::string text;  // some numbers are told as text only
+  std::string text;  // some numeric properties are available only as text
   return db->GetProperty(property, &text) ? std::strtoull(text.c_str(), nullptr, 10) : 0;
 }
 

@@ -1,4 +1,4 @@
-// What RocksDB tells of itself, as metrics: read when asked for, never on the way of a request.
+// RocksDB properties exported as metrics. They are read on a scrape, never on the request path.
 #ifndef SERVER_STORAGE_ROCKS_METRICS_H_
 #define SERVER_STORAGE_ROCKS_METRICS_H_
 
@@ -18,10 +18,10 @@ struct RocksMetric {
   std::string property;  // RocksDB's name
 };
 
-// All gauges.
+// Returns all these metrics, which are gauges.
 const std::vector<RocksMetric>& RocksFigures();
 
-// 0 when RocksDB does not know the property.
+// Returns 0 if RocksDB does not know the property.
 uint64_t ReadRocksProperty(rocksdb::DB* db, const std::string& property);
 
 }  // namespace quorate

@@ -17,13 +17,13 @@ namespace {
 
 constexpr int kRestPerWork = 9;
 constexpr int kLooksUnflushedMax = 4;
-// A log store that takes more records between two looks is soon compacted by RocksDB.
+// RocksDB soon compacts by itself a log store that gets more records between two full polls.
 constexpr uint64_t kCalmLogRecords = 60'000;
-// A replica is judged by reading no more than four keys for each that it has lost, or so many.
+// Estimating a replica's gain reads at most four keys per deletion, or this many if that is more.
 constexpr uint64_t kJudgedKeysMin = 1024;
 // Files reach beyond the records that are compacted, on each level.
 constexpr uint64_t kOverlapBytesMax = uint64_t{1} << 30;
-// Replicas are compacted together up to this, so that a large store needs little room for it.
+// Merged ranges stay below this size, so that compacting a large store needs little free space.
 constexpr uint64_t kJoinedBytesMax = uint64_t{1} << 30;
 // For the writes that go on meanwhile.
 constexpr uint64_t kSpareBytes = uint64_t{128} << 20;

@@ -1,4 +1,3 @@
-// Gives back the disk that deleted values and cut logs still take.
 #ifndef SERVER_STORAGE_SPACE_RECLAIMER_H_
 #define SERVER_STORAGE_SPACE_RECLAIMER_H_
 
@@ -21,18 +20,18 @@ namespace quorate {
 class DataStore;
 class LogStore;
 
-// RocksDB compacts when more is written; where nothing is, what was deleted stays for ever, and
-// what is in memory is never flushed, so no log can be cut. Once a minute this does what the writes
-// that do not come would have done:
+// Reclaims the disk space of deleted values and truncated logs. RocksDB flushes and compacts only
+// under writes, so an idle store would keep deleted data forever, and its unflushed memtables would
+// prevent log truncation. Once a minute, this class:
 //  - flushes data that has been in memory for minutes;
-//  - compacts replicas that have lost a fifth of their keys or half of their bytes;
-//  - compacts a log store that is little written to and is mostly entries that were cut.
-// A scan has to pass the tombstones of its range, and a queue leaves them by thousands. So it also
-// looks each second for replicas that have lost a fifth of their keys and kTombstonesMany at least.
-// It works a tenth of the time at most, otherwise never for less than kGainMin, and not where the
-// volume has no room for what would be written: a store that runs full stops.
+//  - compacts replicas that have deleted a fifth of their keys or half of their bytes;
+//  - compacts a log store that is nearly idle and consists mostly of truncated entries.
+// Tombstones slow down scans, and a queue leaves thousands. So every second it also compacts
+// replicas that have deleted a fifth of their keys and at least kTombstonesMany. Other compactions
+// must gain kGainMin. It works at most a tenth of the time, and only if the volume has space for
+// the output, because a full disk stops the store.
 //
-// Owned by the node, and outlives its loop, which it blocks for as long as a compaction takes.
+// Owned by the node. It must outlive its loop, which it blocks during a compaction.
 class SpaceReclaimer {
  public:
   static constexpr Duration kLookEvery = std::chrono::minutes(1);
@@ -40,29 +39,29 @@ class SpaceReclaimer {
   static constexpr uint64_t kTombstonesMany = 16'384;
   static constexpr uint64_t kGainMin = uint64_t{4} << 20;
 
-  // All outlive it.
+  // All of these must outlive the reclaimer.
   struct Parts {
     const Clock* clock;
     Executor* loop;
     DataStore* data;
     const LogStore* log;
-    const rocksdb::Env* env;  // Runtime's
-    std::string folder;       // on the volume of both
+    const rocksdb::Env* env;  // Runtime::env
+    std::string folder;       // a directory on the volume of both stores
   };
 
   explicit SpaceReclaimer(Parts parts);
 
-  // Any thread. Breaks off what is under way; nothing more begins.
+  // Cancels the running compaction and starts no more. Any thread.
   void Stop() { stopped_ = true; }
 
  private:
   struct Loss {
     uint64_t values = 0;
-    // It is judged again once it has lost a quarter more.
+    // `values` when `gain` was estimated. The estimate is repeated after a quarter more deletions.
     uint64_t judged_at = 0;
     uint64_t gain = 0;
   };
-  // Records that are compacted together. Without bounds: all.
+  // A key range to compact. Empty bounds mean the whole store.
   struct Span {
     std::string begin{};
     std::string end{};
@@ -72,14 +71,14 @@ class SpaceReclaimer {
 
   void Look();
   void FlushOldData();
-  // What was removed before this process began shows in the files only.
+  // Finds ranges with deletions from before this process started, which only the files reveal.
   [[nodiscard]] std::vector<Span> InheritedSpans() const;
   void CompactInherited();
-  // Behind the others. Neighbours share files, so they become one where a fifth of that is gained.
+  // Appends `span`. Neighbours share files, so they merge if that frees a fifth of the joint range.
   void AddSpan(Span span, std::vector<Span>* spans) const;
-  // `thorough`: also those with few tombstones.
+  // If `thorough`, it also considers replicas with fewer than kTombstonesMany deletions.
   void CompactReplicas(bool thorough);
-  // What compacting it would give back; 0: too little of it.
+  // Estimates the bytes that compacting the replica would free, or 0 if too small a share.
   [[nodiscard]] uint64_t GainOf(ReplicaId replica, Loss* loss) const;
   void CompactLog();
   bool Compact(rocksdb::DB* db, const Span& span);
@@ -88,12 +87,12 @@ class SpaceReclaimer {
   std::atomic<bool> stopped_{false};
   MonotonicTime next_thorough_look_;
   std::map<ReplicaId, Loss> losses_;
-  std::optional<std::vector<Span>> inherited_;  // those that are left; unset: not looked for yet
-  bool lacks_room_ = false;                     // and has said so
+  std::optional<std::vector<Span>> inherited_;  // still to compact; unset until the first search
+  bool lacks_room_ = false;                     // a lack of space has been logged
   int looks_unflushed_ = 0;
-  uint64_t memory_bytes_ = 0;  // of the data store at the last look
-  uint64_t log_sequence_ = 0;  // RocksDB's at the last look
-  uint64_t log_excess_ = 0;    // of its files over its entries, that no compaction could remove
+  uint64_t memory_bytes_ = 0;  // the data store's memtable size at the last full poll
+  uint64_t log_sequence_ = 0;  // the log store's sequence number at the last full poll
+  uint64_t log_excess_ = 0;    // the log store's overhead that the last compaction left
 };
 
 }  // namespace quorate

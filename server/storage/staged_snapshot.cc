@@ -29,8 +29,8 @@ StagedSnapshot::~StagedSnapshot() { (void)options_.env->DeleteFile(path_); }
 absl::Status StagedSnapshot::Begin() {
   rocksdb::Status status = writer_.Open(path_);
   if (status.ok()) {
-    // Takes what the store has of the replica and not the records below: all that is in one file
-    // has one number in the order of writes, and a deletion covers only lower ones.
+    // This deletes the replica's old records but not those in this file: they share its sequence
+    // number, and a deletion covers only lower ones.
     status = writer_.DeleteRange(ReplicaBegin(replica_), ReplicaEnd(replica_));
   }
   return StatusFromRocks(status, "begin a snapshot's file");
@@ -47,7 +47,7 @@ absl::Status StagedSnapshot::Add(std::string_view content) {
     std::string_view value;
     if (!reader.Read<1>(&kind) || !reader.ReadLengthPrefixed(&suffix) ||
         !reader.ReadLengthPrefixed(&value)) {
-      break;  // its end is in the next chunk; a length that is none is found out by the bound
+      break;  // the record continues in the next chunk; kRecordBytesMax catches a bad length
     }
     if (absl::Status status = AddRecord(kind, suffix, value); !status.ok()) {
       return status;

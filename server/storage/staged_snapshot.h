@@ -1,5 +1,3 @@
-// A snapshot that is arriving: gathered in a file of its own, which then becomes part of the store
-// at once.
 #ifndef SERVER_STORAGE_STAGED_SNAPSHOT_H_
 #define SERVER_STORAGE_STAGED_SNAPSHOT_H_
 
@@ -17,13 +15,13 @@
 
 namespace quorate {
 
-// Made by DataStore::StageSnapshot, installed by DataStore::InstallSnapshot. The file is a sorted
-// one of RocksDB's: first the deletion of everything that the replica has, then the records under
-// its incarnation. The replica's own record says that it was installed (ReplicaMeta.installed): its
-// log may be of before. Whatever is not installed is removed with this object, and at the next
-// start.
+// Writes an incoming snapshot to an SST file, which DataStore::InstallSnapshot ingests atomically.
+// The file has a range deletion of the replica's old records, followed by the new ones. It sets
+// ReplicaMeta.installed, because the replica's log may predate the snapshot. A file that is not
+// installed is removed by the destructor, or at the next start.
 //
-// One thread at a time; blocks on the disk. Must be gone before the store's env is.
+// Created by DataStore::StageSnapshot, it must not outlive the store's env. It is not thread-safe,
+// and blocks on the disk.
 class StagedSnapshot {
  public:
   StagedSnapshot(const rocksdb::Options& options, std::string path, ReplicaId replica);
@@ -31,14 +29,14 @@ class StagedSnapshot {
   StagedSnapshot(const StagedSnapshot&) = delete;
   StagedSnapshot& operator=(const StagedSnapshot&) = delete;
 
-  // In this order: Begin, Add for each chunk, Finish. After an error only destruction is left.
-  // kDataLoss: these bytes are no snapshot. kUnavailable: the disk failed.
+  // Call Begin, then Add for each chunk, then Finish. They return kDataLoss for an invalid stream
+  // and kUnavailable for a disk error. After an error, the object can only be destroyed.
   absl::Status Begin();
   absl::Status Add(std::string_view content);
   absl::Status Finish(uint64_t stream_checksum);
 
   [[nodiscard]] ReplicaId replica() const { return replica_; }
-  // After Finish: the replica's own record, with the index and term that the data is as of.
+  // Returns the snapshot's metadata, with its index and term. It is valid after Finish.
   [[nodiscard]] const internal::v1::ReplicaMeta& meta() const { return meta_; }
   [[nodiscard]] const std::string& path() const { return path_; }
 
@@ -54,7 +52,7 @@ class StagedSnapshot {
   const ReplicaId replica_;
   rocksdb::SstFileWriter writer_;
   StreamChecksum checksum_;
-  std::string pending_;  // the begin of a record whose end has not arrived
+  std::string pending_;  // the start of a record whose end has not arrived
   std::string last_key_;
   internal::v1::ReplicaMeta meta_;
   bool has_meta_ = false;

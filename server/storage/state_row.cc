@@ -11,9 +11,9 @@
 namespace quorate {
 namespace {
 
-// The head stands where a whole state would. To a version that knows no rows it is a ClusterState
-// of format 2 with 16 bytes in an unknown field, which that refuses by name: it never gets to see
-// the first part, which is a state of the past.
+// The head uses the key of a whole state. A version that predates rows parses it as a ClusterState
+// of format 2 with 16 bytes in an unknown field, and rejects that format. So it never reads the
+// first part, which is an outdated state.
 constexpr std::string_view kRowMark("\x08\x02\xc2\x3e\x10", 5);
 constexpr size_t kRowHeadBytes = kRowMark.size() + 16;
 

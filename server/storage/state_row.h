@@ -1,9 +1,9 @@
-// How a cluster state lies in either store: whole in one record, or as a row of parts behind a head
-// that counts them and sums them up. docs/internals/formats.md draws the records.
+// Both stores keep a cluster state either in a single record or as a *row*: a sequence of parts,
+// and a head record with their count and checksum. docs/internals/formats.md shows the layout.
 //
-// What the parts mean is not known here (server/cluster/state/stored_state.h). Between there and
-// the stores goes a *text*: a whole state as it is, or a row's head with its last parts. A text
-// that is read has all parts; one that is written has those that are new.
+// The parts are opaque here (see server/cluster/state/stored_state.h). The stores take and return a
+// *text*, which is either a whole encoded state or a row's head followed by parts. A text that was
+// read has all the parts; a text to write has only the new ones.
 #ifndef SERVER_STORAGE_STATE_ROW_H_
 #define SERVER_STORAGE_STATE_ROW_H_
 
@@ -18,15 +18,14 @@
 
 namespace quorate {
 
-// What the one writer of a row has to know of it. A value; every text that it makes must be
-// written, in order.
+// The state of a row's single writer. Every text that it returns must be written, in order.
 class StateRow {
  public:
-  // The row that was read as `text`, and its parts, which point into that. Nothing: it is no row.
+  // Parses a text that was read, or returns nothing if it is no row. `parts` point into `text`.
   [[nodiscard]] static std::optional<StateRow> Of(std::string_view text,
                                                   std::vector<std::string_view>* parts);
 
-  // Texts to write: a row of this part alone in the place of all others, and more parts at its end.
+  // These return a text to write. Begin replaces the row with one part, and Append adds parts.
   [[nodiscard]] std::string Begin(std::string_view part);
   [[nodiscard]] std::string Append(const std::vector<std::string>& parts);
 
@@ -37,18 +36,18 @@ class StateRow {
 
 struct StateRecord {
   std::string name;
-  // Nothing: the record is deleted.
+  // If absent, the record is deleted.
   std::optional<std::string_view> content;
 };
 
-// What has to be written for `text`, all of it or nothing. Contents point into it.
+// Returns the records for `text`, which must be written atomically. They point into `text`.
 [[nodiscard]] std::vector<StateRecord> StateRecordsOf(std::string_view text);
 
-// The content of the record of that name; nothing: there is none.
+// Returns the content of the named record, or nothing if it does not exist.
 using StateRecordReader =
     std::function<absl::StatusOr<std::optional<std::string>>(const std::string& name)>;
-// The text of what is stored; empty: nothing is. kDataLoss, and which record: one is missing, or is
-// not the one that was written.
+// Returns the stored text, which is empty if nothing is stored. Returns kDataLoss, naming the
+// record, if one is missing or does not match the checksum.
 [[nodiscard]] absl::StatusOr<std::string> ReadStateText(const StateRecordReader& read);
 
 }  // namespace quorate

@@ -1,7 +1,7 @@
 // How both RocksDB instances of a node are opened.
 //
-// Errors of DataStore::Open and LogStore::Open, each naming the folder, the cause and the mend:
-//   kAborted             another process uses the folder
+// Errors of DataStore::Open and LogStore::Open, each naming the directory, cause and remedy:
+//   kAborted             another process uses the directory
 //   kFailedPrecondition  written by a newer version of Quorate
 //   kDataLoss            unreadable: damaged, or no store of that kind
 //   kUnavailable         the file system failed (permissions, full disk, I/O error)
@@ -20,14 +20,14 @@ struct Options;
 namespace quorate {
 
 struct StoreOptions {
-  // The store's own folder; made when missing (its parent must exist).
+  // The store's directory. It is created if missing, but its parent must exist.
   std::string path{};
-  // Runtime::env. Null: the process's real files. Outlives the store.
+  // Runtime::env, or null for the real file system. It must outlive the store.
   rocksdb::Env* env = nullptr;
-  // Data store: block cache. Log store: recent entries of all groups kept in memory, so that a
-  // worker rarely reads the disk.
+  // The size of the data store's block cache, or of the log store's cache of recent entries, which
+  // all groups share so that workers rarely read the disk.
   size_t cache_bytes = size_t{64} << 20;
-  // Bytes gathered in memory before RocksDB writes a sorted file.
+  // The memtable size at which RocksDB writes an SST file.
   size_t write_buffer_bytes = size_t{64} << 20;
   // Called last on the finished options; the simulator makes RocksDB deterministic here.
   std::function<void(rocksdb::Options&)> adjust{};

@@ -29,7 +29,7 @@ class Version {
   static constexpr uint64_t kTieMax = (uint64_t{1} << 40) - 1;
 
   constexpr Version() = default;
-  // Higher bits of era and tie than fit are cut off; callers keep within the maxima.
+  // Excess high bits are dropped, so callers must stay within kEraMax and kTieMax.
   static constexpr Version Make(uint32_t era, uint64_t stamp, uint64_t tie = 0) {
     Version version;
     Store(version.bytes_.data(), era, 3);
@@ -37,7 +37,7 @@ class Version {
     Store(version.bytes_.data() + 11, tie, 5);
     return version;
   }
-  // Nothing unless `bytes` has exactly 16 bytes.
+  // Returns nothing unless `bytes` has exactly 16 bytes.
   static std::optional<Version> FromBytes(std::string_view bytes) {
     if (bytes.size() != kSize) {
       return std::nullopt;
@@ -48,7 +48,7 @@ class Version {
   }
 
   [[nodiscard]] std::string ToBytes() const { return std::string(view()); }
-  // Lives as long as this object.
+  // The view is valid as long as this object.
   [[nodiscard]] std::string_view view() const {
     return {reinterpret_cast<const char*>(bytes_.data()), kSize};
   }
@@ -78,8 +78,8 @@ class Version {
   std::array<unsigned char, kSize> bytes_{};
 };
 
-// The stamp of a wall clock's time in microseconds, counter zero. Times before the epoch and beyond
-// the year 6429 are moved to these ends, so that a mad clock cannot make a later stamp overflow.
+// Converts a wall clock time to a stamp with counter zero. The time is clamped to the years 1970 to
+// 6429, so that a faulty clock cannot make a later stamp overflow.
 [[nodiscard]] constexpr uint64_t StampFromMicros(int64_t wall_micros) {
   const uint64_t millis = wall_micros < 0 ? 0 : static_cast<uint64_t>(wall_micros) / 1000;
   return std::min(millis, (uint64_t{1} << 47) - 1) << 16;
@@ -88,8 +88,8 @@ class Version {
 // Microseconds since the epoch that the stamp stands for; the counter is dropped.
 [[nodiscard]] constexpr uint64_t StampToMicros(uint64_t stamp) { return (stamp >> 16) * 1000; }
 
-// The stamp after `last` that is not below `proposed`: what applying a command gives. A counter
-// that overflows runs into the milliseconds, which is harmless.
+// Returns the stamp for an applied command: above `last` and at least `proposed`. A counter
+// overflow carries into the milliseconds, which is harmless.
 [[nodiscard]] constexpr uint64_t NextStamp(uint64_t last, uint64_t proposed) {
   return std::max(last + 1, proposed);
 }
