@@ -37,8 +37,8 @@ class DiskLag {
   // Returns true if the leader should step down. Doing so leaves pending writes unanswered and
   // costs an election, about two timeouts. The disk gets the same time, which tolerates a burst of
   // a few megabytes and at most doubles the outage that a stuck disk causes.
-  [[nodiscard]] bool IsTooLong(const DiskLatency& pace, MonotonicTime now) const {
-    return behind_ && now - behind_->since >= pace.AttemptTimeouts(2 * timeout_min_, now);
+  [[nodiscard]] bool IsTooLong(const DiskLatency& latency, MonotonicTime now) const {
+    return behind_ && now - behind_->since >= latency.StuckTimeout(2 * timeout_min_, now);
   }
 
  private:

@@ -19,20 +19,20 @@ class DiskLatency {
 
   // Records the latency of one write.
   void Took(Duration time, MonotonicTime now) {
-    slowest_ = std::max(time, SlowestLately(now));
+    slowest_ = std::max(time, RecentMax(now));
     at_ = now;
   }
 
   // Returns the latency of the slowest write minus a quarter of the time since then, or zero.
-  [[nodiscard]] Duration SlowestLately(MonotonicTime now) const {
+  [[nodiscard]] Duration RecentMax(MonotonicTime now) const {
     return std::max(slowest_ - (now - at_) / 4, Duration(0));
   }
   // Returns how much to add to a timeout that includes writes to this disk.
   [[nodiscard]] Duration Wait(MonotonicTime now) const {
-    return std::min(2 * SlowestLately(now), kWaitMax);
+    return std::min(2 * RecentMax(now), kWaitMax);
   }
   // Returns the time after which a write counts as stuck. `usual` is the value for a fast disk.
-  [[nodiscard]] Duration AttemptTimeouts(Duration usual, MonotonicTime now) const {
+  [[nodiscard]] Duration StuckTimeout(Duration usual, MonotonicTime now) const {
     return std::max(usual, Wait(now));
   }
 

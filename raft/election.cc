@@ -42,16 +42,16 @@ void Election::RestartShortly(const WaitClock& clock, Duration grace, Duration s
   awaits_leader_ = false;
 }
 
-void Election::AwaitVotes(const WaitClock& clock, const DiskLatency& pace) {
+void Election::AwaitVotes(const WaitClock& clock, const DiskLatency& latency) {
   RestartTimer(clock);
-  deadline_ += pace.Wait(clock.for_waits());
+  deadline_ += latency.Wait(clock.for_waits());
 }
 
-void Election::GiveWay(const WaitClock& clock, const DiskLatency& pace) {
+void Election::GiveWay(const WaitClock& clock, const DiskLatency& latency) {
   if (std::exchange(gave_way_, true)) {
     return;
   }
-  deadline_ = std::max(deadline_, clock.for_waits() + pace.Wait(clock.for_waits()));
+  deadline_ = std::max(deadline_, clock.for_waits() + latency.Wait(clock.for_waits()));
 }
 
 void Election::Record(ReplicaId voter, bool granted) { votes_.emplace(voter, granted); }

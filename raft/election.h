@@ -35,10 +35,10 @@ class Election {
   // passed. `grace` lets a live leader respond, and `spread` keeps candidates apart.
   void RestartShortly(const WaitClock& clock, Duration grace, Duration spread);
   // Restarts the timer after a vote, adding the time that the disk needs to persist votes.
-  void AwaitVotes(const WaitClock& clock, const DiskLatency& pace);
+  void AwaitVotes(const WaitClock& clock, const DiskLatency& latency);
   // Delays the timer so that another candidate has time to persist its own vote. This works once
   // per timeout, so a replica that only ever sends pre-votes cannot block elections.
-  void GiveWay(const WaitClock& clock, const DiskLatency& pace);
+  void GiveWay(const WaitClock& clock, const DiskLatency& latency);
 
   [[nodiscard]] bool TimedOut(const WaitClock& clock) const {
     return clock.for_waits() >= deadline_;

@@ -8,11 +8,11 @@ namespace {
 
 // In heartbeat intervals. Those exceed a round trip, so one candidate usually gets far enough
 // ahead.
-constexpr int kApartAfterSplitVote = 3;
+constexpr int kSplitVoteBackoffHeartbeats = 3;
 
 // Could this replica vote for `candidate` in `term`, logs aside?
 bool IsVoteFree(const RaftCore& core, ReplicaId candidate, Term term) {
-  return !core.IsReturning() && core.standing().IsVoteFree(candidate, term);
+  return !core.IsReturning() && core.role_state().IsVoteFree(candidate, term);
 }
 
 }  // namespace
@@ -24,16 +24,16 @@ void OnPreVoteRequest(RaftCore& core, const Message& message) {
   const bool granted = !core.MustProtectLeader() && IsVoteFree(core, message.from, message.term) &&
                        core.log().IsUpToDate(request.last_index, request.last_term);
   if (granted) {
-    core.election().GiveWay(core.clock(), core.disk().pace());
+    core.election().GiveWay(core.clock(), core.disk().latency());
   }
   // A grant echoes the requested term. A denial carries ours, which the sender may not know.
-  core.Send(message.from, granted ? message.term : core.standing().term(),
+  core.Send(message.from, granted ? message.term : core.role_state().term(),
             PreVoteResponse{granted});
 }
 
 void OnPreVoteResponse(RaftCore& core, const Message& message) {
   const bool granted = std::get<PreVoteResponse>(message.body).granted;
-  if (granted && message.term != core.standing().term().Next()) {
+  if (granted && message.term != core.role_state().term().Next()) {
     return;
   }
   core.election().Record(message.from, granted);
@@ -50,7 +50,7 @@ void OnVoteRequest(RaftCore& core, const Message& message) {
                        core.log().IsUpToDate(request.last_index, request.last_term);
   if (granted) {
     core.Vote(message.from);
-    core.election().AwaitVotes(core.clock(), core.disk().pace());
+    core.election().AwaitVotes(core.clock(), core.disk().latency());
   }
   core.Send(message.from, VoteResponse{granted});
 }
@@ -62,16 +62,16 @@ void OnVoteResponse(RaftCore& core, const Message& message) {
   // This may be a split vote: one of three voters is down, and the other two voted for themselves.
   // Nobody can win this term and there is no leader to disturb, so retry after a short random delay
   // instead of a full timeout.
-  if (!granted && core.standing().role() == Role::kCandidate) {
-    const Duration grace = core.disk().pace().Wait(core.clock().for_waits());
+  if (!granted && core.role_state().role() == Role::kCandidate) {
+    const Duration grace = core.disk().latency().Wait(core.clock().for_waits());
     core.election().RestartShortly(core.clock(), grace,
-                                   kApartAfterSplitVote * core.config().heartbeat_interval);
+                                   kSplitVoteBackoffHeartbeats * core.config().heartbeat_interval);
   }
 }
 
 // Comes from the leader of this term, which has stopped trusting its lease before it sent this.
 void OnTimeoutNow(RaftCore& core, const Message& message) {
-  if (message.from != core.standing().leader() || !core.IsEligible() || core.IsReturning()) {
+  if (message.from != core.role_state().leader() || !core.IsEligible() || core.IsReturning()) {
     return;
   }
   core.StartElection(/*transfer=*/true);

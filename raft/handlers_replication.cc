@@ -11,10 +11,10 @@ namespace {
 // Notes the sender as the leader of this term. False if another one is known: at most one of them
 // can be real, and none of this replica's promises may depend on which.
 bool FollowLeader(RaftCore& core, ReplicaId sender) {
-  if (!core.standing().leader().IsZero() && core.standing().leader() != sender) {
+  if (!core.role_state().leader().IsZero() && core.role_state().leader() != sender) {
     return false;
   }
-  core.BecomeFollower(core.standing().term(), sender);
+  core.BecomeFollower(core.role_state().term(), sender);
   core.election().HeardLeader(core.clock());
   return true;
 }
@@ -123,7 +123,7 @@ void OnAppendResponse(RaftCore& core, const Message& message) {
   if (progress == nullptr || response.round > core.rounds().newest()) {
     return;
   }
-  if (!core.KnowLife(message, progress)) {
+  if (!core.HandleFollowerLife(message, progress)) {
     return;
   }
   progress->Heard(response.round, core.clock().for_waits());
@@ -166,21 +166,21 @@ void OnHeartbeatResponse(RaftCore& core, const Message& message) {
     return;
   }
   const bool was_returning = progress->returning();
-  if (!core.KnowLife(message, progress)) {
+  if (!core.HandleFollowerLife(message, progress)) {
     return;
   }
   progress->Heard(response.round, core.clock().for_waits());
-  progress->SaidQuiet(response.quiet ? response.round : 0);
+  progress->SetQuietRound(response.quiet ? response.round : 0);
   // A quiet follower has woken, so the quiescence handshake must start again.
   if (response.round == 0) {
-    core.Rouse();
+    core.MarkActive();
   }
   // The follower is alive but lacks entries, so appends or their responses may have been lost.
   // Probe even if the window is full; any response reopens it.
   if (progress->match() < core.log().last_index() &&
       progress->state() != Progress::State::kSnapshot) {
     progress->ResumeProbing();
-    if (auto probe = core.replication().Probe(progress, core.log(), core.NewsNow())) {
+    if (auto probe = core.replication().Probe(progress, core.log(), core.CurrentAppendHeader())) {
       core.Send(message.from, *std::move(probe));
     }
   }

@@ -27,7 +27,7 @@ class LeadershipTransfer {
     }
   }
 
-  [[nodiscard]] bool IsUnderWay() const { return !target_.IsZero(); }
+  [[nodiscard]] bool IsInProgress() const { return !target_.IsZero(); }
   [[nodiscard]] ReplicaId target() const { return target_; }  // zero: none
   // Returns the target until TimeoutNow has been sent to it, and zero otherwise.
   [[nodiscard]] ReplicaId awaited() const { return asked_ ? ReplicaId() : target_; }

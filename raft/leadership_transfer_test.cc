@@ -9,7 +9,7 @@ constexpr MonotonicTime kLastHeard{std::chrono::seconds(100)};
 
 TEST(SuccessionTest, TargetIsAwaitedUntilItIsAsked) {
   LeadershipTransfer succession;
-  EXPECT_FALSE(succession.IsUnderWay());
+  EXPECT_FALSE(succession.IsInProgress());
   succession.Begin(ReplicaId(2), kLastHeard);
   EXPECT_EQ(succession.awaited(), ReplicaId(2));
   succession.Asked();
@@ -25,9 +25,9 @@ TEST(SuccessionTest, EndsAtItsDeadline) {
   LeadershipTransfer succession;
   succession.Begin(ReplicaId(2), kLastHeard);
   succession.EndIfLate(kLastHeard - Duration(1));
-  EXPECT_TRUE(succession.IsUnderWay());
+  EXPECT_TRUE(succession.IsInProgress());
   succession.EndIfLate(kLastHeard);
-  EXPECT_FALSE(succession.IsUnderWay());
+  EXPECT_FALSE(succession.IsInProgress());
 }
 
 // All that speaks against a voter makes the next best the successor.

@@ -48,19 +48,19 @@ void TakeCure(const Cure& cure, LogIndex commit, HardState* held) {
   }
 }
 
-LifeNews NoteLife(const Message& message, LogIndex next, Progress* follower) {
+LifeChange UpdateLife(const Message& message, LogIndex next, Progress* follower) {
   const bool whole = message.cured >= message.life;
   if (message.life == follower->life()) {
     if (whole) {
       follower->Cured();
     }
-    return LifeNews::kNone;
+    return LifeChange::kNone;
   }
   if (message.life < follower->life()) {
-    return LifeNews::kPast;
+    return LifeChange::kStale;
   }
   follower->BeginLife(message.life, whole ? LogIndex() : next);
-  return whole ? LifeNews::kWhole : LifeNews::kReturning;
+  return whole ? LifeChange::kCured : LifeChange::kReturning;
 }
 
 Cure CureFor(const Progress& follower, LogIndex commit) {

@@ -24,14 +24,14 @@ void TakeCure(const Cure& cure, LogIndex commit, HardState* held);
 
 // ---- The leader, which tracks each follower's life in its Progress.
 
-enum class LifeNews : uint8_t {
+enum class LifeChange : uint8_t {
   kNone,
-  kPast,       // the message predates a power loss and must be ignored
-  kWhole,      // a new life that is already cured; earlier acknowledgements no longer count
+  kStale,      // the message predates a power loss and must be ignored
+  kCured,      // a new life that is already cured; earlier acknowledgements no longer count
   kReturning,  // a new life that may lack entries; the leader must append one at cure_index
 };
 // Updates `follower` from the life in its message. `next` is the leader's next log index.
-LifeNews NoteLife(const Message& message, LogIndex next, Progress* follower);
+LifeChange UpdateLife(const Message& message, LogIndex next, Progress* follower);
 // Returns the cure to put in a heartbeat. It is empty until the entry at cure_index is committed.
 [[nodiscard]] Cure CureFor(const Progress& follower, LogIndex commit);
 

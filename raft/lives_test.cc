@@ -175,17 +175,17 @@ TEST(NoteLifeTest, FollowerIsCuredByAnEntryProposedAfterItsReturn) {
   follower.Accepted(LogIndex(7));
   Message message;
   message.life = 1;
-  EXPECT_EQ(NoteLife(message, LogIndex(8), &follower), LifeNews::kReturning);
+  EXPECT_EQ(UpdateLife(message, LogIndex(8), &follower), LifeChange::kReturning);
   EXPECT_EQ(follower.match(), LogIndex()) << "what it acknowledged may be gone";
   EXPECT_EQ(CureFor(follower, LogIndex(7)).life, 0U);
   EXPECT_EQ(CureFor(follower, LogIndex(8)).index, LogIndex(8));
-  EXPECT_EQ(NoteLife(message, LogIndex(9), &follower), LifeNews::kNone);
+  EXPECT_EQ(UpdateLife(message, LogIndex(9), &follower), LifeChange::kNone);
   EXPECT_EQ(follower.cure_index(), LogIndex(8));
   message.cured = 1;
-  EXPECT_EQ(NoteLife(message, LogIndex(9), &follower), LifeNews::kNone);
+  EXPECT_EQ(UpdateLife(message, LogIndex(9), &follower), LifeChange::kNone);
   EXPECT_FALSE(follower.returning());
   message.life = 0;
-  EXPECT_EQ(NoteLife(message, LogIndex(9), &follower), LifeNews::kPast);
+  EXPECT_EQ(UpdateLife(message, LogIndex(9), &follower), LifeChange::kStale);
 }
 
 // A log that begins after a power loss begins whole, and has promised nothing to anybody.

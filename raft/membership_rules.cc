@@ -12,8 +12,8 @@ namespace {
 
 // Fails unless `lacks` is false for a majority of the target's voters.
 template <class Lacks>
-absl::Status WhyTooFew(const Configuration& target, const Replication& replication,
-                       const Lacks& lacks, std::string_view what) {
+absl::Status CheckMajority(const Configuration& target, const Replication& replication,
+                           const Lacks& lacks, std::string_view what) {
   const auto lacking =
       std::count_if(target.voters.begin(), target.voters.end(), [&](ReplicaId voter) {
         const Progress* progress = replication.Find(voter);
@@ -27,8 +27,8 @@ absl::Status WhyTooFew(const Configuration& target, const Replication& replicati
 }
 
 // Where too many voters are returning nothing is committed, so none of them would ever be cured.
-absl::Status WhyTooFewWhole(const Configuration& target, const Replication& replication) {
-  return WhyTooFew(
+absl::Status CheckMajorityIntact(const Configuration& target, const Replication& replication) {
+  return CheckMajority(
       target, replication, [](const Progress& progress) { return progress.returning(); },
       "lost power and are not whole yet");
 }
@@ -36,8 +36,8 @@ absl::Status WhyTooFewWhole(const Configuration& target, const Replication& repl
 // Every commit from the change on needs a majority of the target. Without one the group would
 // stall, although most current voters are up, and could not even undo the change. A new leader
 // assumes that all followers are alive, so they must also have acknowledged an append.
-absl::Status WhyTooFewThere(const Configuration& target, const MembersSeen& seen) {
-  return WhyTooFew(
+absl::Status CheckMajorityAlive(const Configuration& target, const MembersView& seen) {
+  return CheckMajority(
       target, seen.replication,
       [&seen](const Progress& progress) {
         return progress.match().IsZero() || progress.last_heard() <= seen.alive_since;
@@ -46,7 +46,7 @@ absl::Status WhyTooFewThere(const Configuration& target, const MembersSeen& seen
 }
 
 // A voter that lacks much of the log could leave the group without a majority that can commit.
-absl::Status WhyNotPromoted(ReplicaId learner, const MembersSeen& seen, uint64_t lag_max) {
+absl::Status CheckPromotion(ReplicaId learner, const MembersView& seen, uint64_t lag_max) {
   const Progress* progress = seen.replication.Find(learner);
   if (progress == nullptr) {
     return absl::FailedPreconditionError(
@@ -78,8 +78,8 @@ absl::Status CheckTarget(const Configuration& target) {
   return absl::InvalidArgumentError("outgoing: the way there is the group's own business");
 }
 
-absl::Status WhyNotChanged(const MembershipChange& change, const MembersSeen& seen,
-                           uint64_t lag_max) {
+absl::Status CheckMembershipChange(const MembershipChange& change, const MembersView& seen,
+                                   uint64_t lag_max) {
   const auto& [from, to] = change;
   if (to.epoch < from.epoch) {
     return absl::FailedPreconditionError(
@@ -88,18 +88,18 @@ absl::Status WhyNotChanged(const MembershipChange& change, const MembersSeen& se
   if (to == from) {
     return absl::AlreadyExistsError("that is the membership now");
   }
-  if (absl::Status refused = WhyTooFewWhole(to, seen.replication); !refused.ok()) {
+  if (absl::Status refused = CheckMajorityIntact(to, seen.replication); !refused.ok()) {
     return refused;
   }
   for (ReplicaId voter : to.voters) {
     if (IsVoter(from, voter)) {
       continue;
     }
-    if (absl::Status refused = WhyNotPromoted(voter, seen, lag_max); !refused.ok()) {
+    if (absl::Status refused = CheckPromotion(voter, seen, lag_max); !refused.ok()) {
       return refused;
     }
   }
-  return WhyTooFewThere(to, seen);
+  return CheckMajorityAlive(to, seen);
 }
 
 }  // namespace quorate::raft

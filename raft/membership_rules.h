@@ -18,7 +18,7 @@ struct MembershipChange {
 };
 
 // The leader's view of the current members.
-struct MembersSeen {
+struct MembersView {
   const Replication& replication;
   LogIndex last_index;        // of the leader's log
   MonotonicTime alive_since;  // a member that responded after this time counts as alive
@@ -28,8 +28,8 @@ struct MembersSeen {
 [[nodiscard]] absl::Status CheckTarget(const Configuration& target);
 // Checks the epoch and the readiness of the voters; RaftNode::ProposeConfiguration lists the
 // errors. `lag_max` is RaftConfig::promotion_lag_entries_max.
-[[nodiscard]] absl::Status WhyNotChanged(const MembershipChange& change, const MembersSeen& seen,
-                                         uint64_t lag_max);
+[[nodiscard]] absl::Status CheckMembershipChange(const MembershipChange& change,
+                                                 const MembersView& seen, uint64_t lag_max);
 
 }  // namespace quorate::raft
 

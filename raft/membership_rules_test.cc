@@ -32,11 +32,11 @@ class MembershipRulesTest : public testing::Test {
   Progress& Of(uint64_t id) { return *replication_.Find(ReplicaId(id)); }
   absl::StatusCode Ask(const Configuration& target, uint64_t last_index = 10,
                        MonotonicTime alive_since = kAllHeard - Duration(1)) const {
-    return WhyNotChanged({.from = now_, .to = target},
-                         {.replication = replication_,
-                          .last_index = LogIndex(last_index),
-                          .alive_since = alive_since},
-                         kLagMax)
+    return CheckMembershipChange({.from = now_, .to = target},
+                                 {.replication = replication_,
+                                  .last_index = LogIndex(last_index),
+                                  .alive_since = alive_since},
+                                 kLagMax)
         .code();
   }
 

@@ -19,7 +19,7 @@ bool IsLeaderMessage(const MessageBody& body) {
 // appends, and its vote requests if its log is up to date; otherwise the replicas that know each
 // other might not form a majority. A removed replica lacks the entry that removed it, so every
 // replica with that entry ignores its campaigns.
-bool TakesFromSender(const Message& message, const Receiver& receiver) {
+bool AcceptsSender(const Message& message, const Receiver& receiver) {
   if (IsMember(receiver.configuration, message.from) || receiver.configuration.voters.empty() ||
       IsLeaderMessage(message.body)) {
     return true;
@@ -32,15 +32,15 @@ bool TakesFromSender(const Message& message, const Receiver& receiver) {
   }
   // From a leader that the newest configuration has removed.
   return std::holds_alternative<TimeoutNowRequest>(message.body) &&
-         message.term == receiver.standing.term() && message.from == receiver.standing.leader();
+         message.term == receiver.role_state.term() && message.from == receiver.role_state.leader();
 }
 
-LaterTerm JudgeLaterTerm(const MessageBody& body, bool protects_leader) {
+LaterTerm ClassifyLaterTerm(const MessageBody& body, bool protects_leader) {
   if (std::holds_alternative<PreVoteRequest>(body)) {
-    return LaterTerm::kUnmoved;
+    return LaterTerm::kKeepsTerm;
   }
   if (const auto* pre_vote = std::get_if<PreVoteResponse>(&body); pre_vote && pre_vote->granted) {
-    return LaterTerm::kUnmoved;
+    return LaterTerm::kKeepsTerm;
   }
   if (const auto* vote = std::get_if<VoteRequest>(&body)) {
     return protects_leader && !vote->leadership_transfer ? LaterTerm::kRefused : LaterTerm::kEnters;

@@ -15,24 +15,24 @@ namespace quorate::raft {
 
 // The state of the replica that receives a message.
 struct Receiver {
-  const RoleState& standing;
+  const RoleState& role_state;
   const Configuration& configuration;  // the current one
   const RaftLog& log;
 };
 
 // Returns true if the sender is a member, or may be one in a newer configuration.
-[[nodiscard]] bool TakesFromSender(const Message& message, const Receiver& receiver);
+[[nodiscard]] bool AcceptsSender(const Message& message, const Receiver& receiver);
 
 // How a replica reacts to a message with a later term (Raft paper, section 5.1, with exceptions for
 // pre-vote and for the vote promise of election.h).
 enum class LaterTerm : uint8_t {
-  kRefused,  // drops the message
-  kUnmoved,  // keeps its term, because the term of a pre-vote is hypothetical
-  kEnters,   // enters that term, whose leader is unknown
-  kFollows,  // enters that term as a follower of the sender
+  kRefused,    // drops the message
+  kKeepsTerm,  // keeps its term, because the term of a pre-vote is hypothetical
+  kEnters,     // enters that term, whose leader is unknown
+  kFollows,    // enters that term as a follower of the sender
 };
 // If `protects_leader` is true, vote requests are dropped, except in a leadership transfer.
-[[nodiscard]] LaterTerm JudgeLaterTerm(const MessageBody& body, bool protects_leader);
+[[nodiscard]] LaterTerm ClassifyLaterTerm(const MessageBody& body, bool protects_leader);
 
 // Returns the rejection that tells a sender with an older term about the current one, or nothing if
 // `body` is a response. Without it, a replica that raised its term in a failed campaign and the

@@ -20,8 +20,8 @@ class MessageRulesTest : public testing::Test {
   }
 
   [[nodiscard]] bool Takes(ReplicaId from, MessageBody body, uint64_t term = 5) const {
-    return TakesFromSender(Message{from, ReplicaId(1), Term(term), std::move(body)},
-                           {role_state_, group_, log_});
+    return AcceptsSender(Message{from, ReplicaId(1), Term(term), std::move(body)},
+                         {role_state_, group_, log_});
   }
 
   MemoryLog storage_;
@@ -52,21 +52,21 @@ TEST_F(MessageRulesTest, RemovedLeaderMayNameItsSuccessor) {
 
 TEST_F(MessageRulesTest, LaterTermIsEnteredUnlessItIsOnlyAskedFor) {
   constexpr bool kProtects = true;
-  EXPECT_EQ(JudgeLaterTerm(PreVoteRequest{}, !kProtects), LaterTerm::kUnmoved);
-  EXPECT_EQ(JudgeLaterTerm(PreVoteResponse{true}, !kProtects), LaterTerm::kUnmoved);
-  EXPECT_EQ(JudgeLaterTerm(PreVoteResponse{false}, !kProtects), LaterTerm::kEnters);
-  EXPECT_EQ(JudgeLaterTerm(AppendResponse{}, kProtects), LaterTerm::kEnters);
-  EXPECT_EQ(JudgeLaterTerm(AppendRequest{}, kProtects), LaterTerm::kFollows);
-  EXPECT_EQ(JudgeLaterTerm(HeartbeatRequest{}, kProtects), LaterTerm::kFollows);
-  EXPECT_EQ(JudgeLaterTerm(TimeoutNowRequest{}, kProtects), LaterTerm::kFollows);
+  EXPECT_EQ(ClassifyLaterTerm(PreVoteRequest{}, !kProtects), LaterTerm::kKeepsTerm);
+  EXPECT_EQ(ClassifyLaterTerm(PreVoteResponse{true}, !kProtects), LaterTerm::kKeepsTerm);
+  EXPECT_EQ(ClassifyLaterTerm(PreVoteResponse{false}, !kProtects), LaterTerm::kEnters);
+  EXPECT_EQ(ClassifyLaterTerm(AppendResponse{}, kProtects), LaterTerm::kEnters);
+  EXPECT_EQ(ClassifyLaterTerm(AppendRequest{}, kProtects), LaterTerm::kFollows);
+  EXPECT_EQ(ClassifyLaterTerm(HeartbeatRequest{}, kProtects), LaterTerm::kFollows);
+  EXPECT_EQ(ClassifyLaterTerm(TimeoutNowRequest{}, kProtects), LaterTerm::kFollows);
 }
 
 TEST_F(MessageRulesTest, RivalIsRefusedWhileALeaderIsProtected) {
   VoteRequest rival;
-  EXPECT_EQ(JudgeLaterTerm(rival, /*protects_leader=*/true), LaterTerm::kRefused);
-  EXPECT_EQ(JudgeLaterTerm(rival, /*protects_leader=*/false), LaterTerm::kEnters);
+  EXPECT_EQ(ClassifyLaterTerm(rival, /*protects_leader=*/true), LaterTerm::kRefused);
+  EXPECT_EQ(ClassifyLaterTerm(rival, /*protects_leader=*/false), LaterTerm::kEnters);
   rival.leadership_transfer = true;
-  EXPECT_EQ(JudgeLaterTerm(rival, /*protects_leader=*/true), LaterTerm::kEnters);
+  EXPECT_EQ(ClassifyLaterTerm(rival, /*protects_leader=*/true), LaterTerm::kEnters);
 }
 
 TEST_F(MessageRulesTest, RequestsOfOlderTermsAreAnsweredAndAnswersAreNot) {

@@ -22,7 +22,7 @@ bool NextReady::MustSync(const std::vector<Entry>& entries) {
 }
 
 bool NextReady::HasAny(const HardState& held, const UnstableLog& log) const {
-  if (role_changed_ || outbox_.HasForNow() || !reads_.empty() || !reads_refused_.empty() ||
+  if (role_changed_ || outbox_.HasImmediate() || !reads_.empty() || !reads_refused_.empty() ||
       !snapshots_wanted_.empty()) {
     return true;
   }
@@ -40,7 +40,7 @@ Ready NextReady::Take(const HardState& held, UnstableLog* log, bool disk_idle) {
   ready.snapshots_wanted = std::exchange(snapshots_wanted_, {});
   ready.role_changed = std::exchange(role_changed_, false);
   if (installing_token_) {
-    outbox_.MoveForNow(&ready);
+    outbox_.MoveImmediate(&ready);
     return ready;
   }
   ready.snapshot = std::exchange(snapshot_, std::nullopt);

@@ -34,13 +34,13 @@ void MoveAll(std::vector<Message>* from, std::vector<Message>* to) {
 
 void Outbox::Send(Message message, Term durable_term) {
   const bool waits = WaitsForDisk(message, durable_term);
-  (waits ? after_persist_ : at_once_).push_back(std::move(message));
+  (waits ? after_persist_ : immediate_).push_back(std::move(message));
 }
 
-void Outbox::MoveForNow(Ready* ready) { MoveAll(&at_once_, &ready->messages); }
+void Outbox::MoveImmediate(Ready* ready) { MoveAll(&immediate_, &ready->messages); }
 
 void Outbox::MoveTo(Ready* ready, bool disk_idle) {
-  MoveForNow(ready);
+  MoveImmediate(ready);
   const bool all_durable = disk_idle && !ready->NeedsPersist();
   MoveAll(&after_persist_, all_durable ? &ready->messages : &ready->messages_after_persist);
 }

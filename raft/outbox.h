@@ -15,16 +15,16 @@ namespace quorate::raft {
 class Outbox {
  public:
   void Send(Message message, Term durable_term);
-  [[nodiscard]] bool empty() const { return at_once_.empty() && after_persist_.empty(); }
+  [[nodiscard]] bool empty() const { return immediate_.empty() && after_persist_.empty(); }
   // These two cover only the messages that need not wait for the disk.
-  [[nodiscard]] bool HasForNow() const { return !at_once_.empty(); }
-  void MoveForNow(Ready* ready);
+  [[nodiscard]] bool HasImmediate() const { return !immediate_.empty(); }
+  void MoveImmediate(Ready* ready);
   // Moves all messages into `ready`, whose entries and hard state must already be set. `disk_idle`
   // says that all earlier Readys are durable.
   void MoveTo(Ready* ready, bool disk_idle);
 
  private:
-  std::vector<Message> at_once_;
+  std::vector<Message> immediate_;
   std::vector<Message> after_persist_;
 };
 

@@ -7,7 +7,7 @@
 namespace quorate::raft {
 
 void PersistTracker::Add(const Ready& ready, MonotonicTime now) {
-  QUORATE_CHECK(under_way_.empty() || under_way_.back().token < ready.persist_token);
+  QUORATE_CHECK(pending_.empty() || pending_.back().token < ready.persist_token);
   LogIndex last;
   if (ready.snapshot) {
     last = ready.snapshot->index;
@@ -15,12 +15,12 @@ void PersistTracker::Add(const Ready& ready, MonotonicTime now) {
   if (!ready.entries.empty()) {
     last = ready.entries.back().index;
   }
-  under_way_.push_back({ready.persist_token, now, ready.hard_state, last});
+  pending_.push_back({ready.persist_token, now, ready.hard_state, last});
 }
 
 void PersistTracker::CutAfter(LogIndex previous) {
   persisted_ = std::min(persisted_, previous);
-  for (UnderWay& ready : under_way_) {
+  for (PendingWrite& ready : pending_) {
     ready.last_index = std::min(ready.last_index, previous);
   }
 }
@@ -28,19 +28,19 @@ void PersistTracker::CutAfter(LogIndex previous) {
 void PersistTracker::Reset() { CutAfter(LogIndex()); }
 
 void PersistTracker::Complete(uint64_t token, MonotonicTime now) {
-  while (!under_way_.empty() && under_way_.front().token <= token) {
-    const UnderWay& done = under_way_.front();
+  while (!pending_.empty() && pending_.front().token <= token) {
+    const PendingWrite& done = pending_.front();
     if (done.hard_state) {
       durable_ = *done.hard_state;
     }
     persisted_ = std::max(persisted_, done.last_index);
-    pace_.Took(now - done.since, now);
-    under_way_.pop_front();
+    latency_.Took(now - done.since, now);
+    pending_.pop_front();
   }
 }
 
 bool PersistTracker::IsStuck(Duration usual, MonotonicTime now) const {
-  return !under_way_.empty() && now - under_way_.front().since >= pace_.AttemptTimeouts(usual, now);
+  return !pending_.empty() && now - pending_.front().since >= latency_.StuckTimeout(usual, now);
 }
 
 }  // namespace quorate::raft

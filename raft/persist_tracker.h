@@ -32,13 +32,13 @@ class PersistTracker {
   // Returns the index up to which the disk matches the current log.
   [[nodiscard]] LogIndex persisted() const { return persisted_; }
   [[nodiscard]] const HardState& durable() const { return durable_; }
-  [[nodiscard]] bool idle() const { return under_way_.empty(); }
+  [[nodiscard]] bool idle() const { return pending_.empty(); }
   // Returns true if the oldest pending Ready has exceeded DiskLatency::StuckTimeout.
   [[nodiscard]] bool IsStuck(Duration usual, MonotonicTime now) const;
-  [[nodiscard]] const DiskLatency& pace() const { return pace_; }
+  [[nodiscard]] const DiskLatency& latency() const { return latency_; }
 
  private:
-  struct UnderWay {
+  struct PendingWrite {
     uint64_t token;
     MonotonicTime since;
     std::optional<HardState> hard_state;
@@ -47,8 +47,8 @@ class PersistTracker {
 
   HardState durable_;
   LogIndex persisted_;
-  std::deque<UnderWay> under_way_;
-  DiskLatency pace_;
+  std::deque<PendingWrite> pending_;
+  DiskLatency latency_;
 };
 
 }  // namespace quorate::raft

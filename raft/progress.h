@@ -70,7 +70,7 @@ class Progress {
   void Rejected(LogIndex next);
   // The newest round in which the follower quiesced, or zero if it has woken since.
   [[nodiscard]] uint64_t quiet_round() const { return quiet_round_; }
-  void SaidQuiet(uint64_t round) { quiet_round_ = round; }
+  void SetQuietRound(uint64_t round) { quiet_round_ = round; }
   // Probes at `first`, the start of the log, after compaction has passed next().
   void SkipTo(LogIndex first);
   // Enters kSnapshot after that probe was rejected.

@@ -29,15 +29,15 @@ class Quiescence {
 
   [[nodiscard]] bool quiet() const { return quiet_; }
   // Records activity and wakes the replica. Returns true if it was quiet.
-  bool Disturb(MonotonicTime now) {
+  bool MarkActive(MonotonicTime now) {
     busy_at_ = now;
     offered_round_ = 0;
     return std::exchange(quiet_, false);
   }
 
   // ---- Followers. Goes quiet or wakes on a heartbeat, and returns quiet().
-  bool Follow(bool offered_and_at_rest) {
-    quiet_ = offered_and_at_rest && quiet_after_ > Duration(0);
+  bool Follow(bool offered_and_idle) {
+    quiet_ = offered_and_idle && quiet_after_ > Duration(0);
     return quiet_;
   }
 
@@ -47,8 +47,8 @@ class Quiescence {
     return quiet_after_ > Duration(0) && now - busy_at_ >= quiet_after_;
   }
   // Returns true if `round`, which is about to be sent, should offer quiescence.
-  bool Offer(bool at_rest, uint64_t round) {
-    if (!at_rest) {
+  bool Offer(bool idle, uint64_t round) {
+    if (!idle) {
       offered_round_ = 0;
     } else if (offered_round_ == 0) {
       offered_round_ = round;

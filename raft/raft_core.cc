@@ -53,12 +53,12 @@ void RaftCore::Step(const Message& message, MonotonicTime now) {
   if (message.to != config_.self || message.from == config_.self || message.from.IsZero()) {
     return;
   }
-  if (!TakesFromSender(message, {role_state_, configuration(), log_})) {
+  if (!AcceptsSender(message, {role_state_, configuration(), log_})) {
     return;
   }
   // This precedes the term check, because a message with another term wakes the replica too.
   if (quiet()) {
-    RouseFor(message);
+    WakeOnMessage(message);
   }
   if (message.term < role_state_.term()) {
     if (auto answer = AnswerToOlderTerm(message.body, log_.last_index())) {
@@ -75,7 +75,7 @@ void RaftCore::Step(const Message& message, MonotonicTime now) {
 }
 
 bool RaftCore::EnterTermOf(const Message& message) {
-  const LaterTerm later = JudgeLaterTerm(message.body, MustProtectLeader());
+  const LaterTerm later = ClassifyLaterTerm(message.body, MustProtectLeader());
   if (later == LaterTerm::kEnters || later == LaterTerm::kFollows) {
     BecomeFollower(message.term, later == LaterTerm::kFollows ? message.from : ReplicaId());
   }
@@ -115,7 +115,7 @@ bool RaftCore::MayCampaign() const {
 
 void RaftCore::Campaign(MonotonicTime now) {
   clock_.Advance(now);
-  Rouse();
+  MarkActive();
   if (MayCampaign()) {
     StartPreVote();
   }
@@ -169,7 +169,7 @@ void RaftCore::StartPreVote() {
 void RaftCore::StartElection(bool transfer) {
   role_state_.Campaign();
   next_.SetRoleChanged();
-  election_.AwaitVotes(clock_, disk_.pace());
+  election_.AwaitVotes(clock_, disk_.latency());
   election_.StartTally();
   for (ReplicaId member : Members(configuration())) {
     if (member == config_.self || !IsVoter(configuration(), member)) {

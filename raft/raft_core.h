@@ -85,7 +85,7 @@ class RaftCore {
   [[nodiscard]] const RaftConfig& config() const { return config_; }
   [[nodiscard]] const Configuration& configuration() const { return configurations_.latest(); }
   [[nodiscard]] const ConfigurationHistory& configurations() const { return configurations_; }
-  [[nodiscard]] const RoleState& standing() const { return role_state_; }
+  [[nodiscard]] const RoleState& role_state() const { return role_state_; }
   [[nodiscard]] bool DiskLagsBehind() const;
   [[nodiscard]] const WaitClock& clock() const { return clock_; }
 
@@ -98,7 +98,7 @@ class RaftCore {
   [[nodiscard]] const PersistTracker& disk() const { return disk_; }
   [[nodiscard]] const ApplyQueue& applies() const { return applies_; }
   // Returns the commit index and round to send to followers now (replication.h).
-  [[nodiscard]] Replication::News NewsNow() const;
+  [[nodiscard]] Replication::AppendHeader CurrentAppendHeader() const;
 
   // ---- Operations for the handlers.
   void Send(ReplicaId to, MessageBody body) { Send(to, role_state_.term(), std::move(body)); }
@@ -134,10 +134,10 @@ class RaftCore {
   [[nodiscard]] bool IsReturning() const { return raft::IsReturning(disk_.durable()); }
   // Starts to cure a follower whose message reveals a power loss (lives.h). Returns false if the
   // message predates a known power loss and must be ignored.
-  bool KnowLife(const Message& message, Progress* progress);
+  bool HandleFollowerLife(const Message& message, Progress* progress);
   void TakeCure(const Cure& cure) { role_state_.TakeCure(cure, log_.commit()); }
   // Wakes this replica only, and restarts its idle time.
-  void Rouse();
+  void MarkActive();
 
  private:
   // Handles the later term of `message`. Returns false if the message must be dropped.
@@ -161,22 +161,22 @@ class RaftCore {
   // ---- raft_core_membership.cc
   void LoadConfigurations();
   // Returns true if `target` aborts this sole voter's unfinished change, and may (withdrawal.h).
-  [[nodiscard]] bool TakesBackOwnVote(const Configuration& target) const;
-  [[nodiscard]] absl::Status WhyNoChangeNow() const;
+  [[nodiscard]] bool IsWithdrawal(const Configuration& target) const;
+  [[nodiscard]] absl::Status CheckCanChangeMembership() const;
   ProposalPosition AppendConfiguration(Configuration configuration);
   // Continues a membership change after the leader's commit index has advanced.
   void OnCommitted();
   void ResignAsRemoved();
 
   // ---- raft_core_quiet.cc
-  [[nodiscard]] bool IsLogAtRest() const;
-  [[nodiscard]] bool IsGroupAtRest() const;
-  void RouseFor(const Message& message);
+  [[nodiscard]] bool IsLogIdle() const;
+  [[nodiscard]] bool IsGroupIdle() const;
+  void WakeOnMessage(const Message& message);
   // Wakes all members, so that the leader, if there is one, sends a heartbeat.
   void AskForLeader();
 
   // ---- raft_core_ready.cc
-  [[nodiscard]] HardState HeldNow() const;
+  [[nodiscard]] HardState CurrentHardState() const;
   [[nodiscard]] bool HasCommittedToHandOut() const;
   void TakeCommitted(Ready* ready);
   void ReleaseMemory();

@@ -13,7 +13,7 @@ void RaftCore::BecomeLeader() {
   next_.SetRoleChanged();
   term_start_ = log_.last_index().Next();
   disk_lag_.Forget();
-  Rouse();
+  MarkActive();
   // Start before appending the no-op, so that followers are probed at the entry before it.
   replication_.Start(configuration(), log_.last_index(), clock_.for_waits());
   uncommitted_.Reset();
@@ -31,7 +31,7 @@ MonotonicTime RaftCore::AliveSince() const {
 }
 
 bool RaftCore::DiskLagsBehind() const {
-  return disk_lag_.IsTooLong(disk_.pace(), clock_.for_waits());
+  return disk_lag_.IsTooLong(disk_.latency(), clock_.for_waits());
 }
 
 void RaftCore::TickLeader() {
@@ -57,8 +57,8 @@ void RaftCore::TickLeader() {
   if (clock_.now() - rounds_.newest_sent() >= config_.heartbeat_interval) {
     BroadcastHeartbeat();
   }
-  if (config_.commit_rides_along && replication_.OwesCommit(NewsNow().commit)) {
-    replication_.WantCommitTold();
+  if (config_.commit_rides_along && replication_.OwesCommit(CurrentAppendHeader().commit)) {
+    replication_.WantCommitSent();
   }
 }
 
@@ -71,8 +71,8 @@ absl::StatusOr<ProposalPosition> RaftCore::Propose(std::shared_ptr<const std::st
   if (!role_state_.leads()) {
     return absl::UnavailableError("not the leader");
   }
-  Rouse();
-  if (transfer_.IsUnderWay()) {
+  MarkActive();
+  if (transfer_.IsInProgress()) {
     return absl::UnavailableError("leadership is being handed over");
   }
   Entry entry{role_state_.term(), log_.last_index().Next(), EntryKind::kCommand,
@@ -93,7 +93,7 @@ absl::Status RaftCore::ReadIndex(uint64_t context, MonotonicTime now) {
   if (!role_state_.leads()) {
     return absl::UnavailableError("not the leader");
   }
-  Rouse();
+  MarkActive();
   absl::Status added = reads_.Add(context);
   if (added.ok()) {
     MaybeOpenReadRound();
@@ -106,7 +106,7 @@ void RaftCore::StepDown(MonotonicTime now) {
   if (!role_state_.leads()) {
     return;
   }
-  Rouse();
+  MarkActive();
   BecomeFollower(role_state_.term(), ReplicaId());
 }
 
@@ -122,11 +122,11 @@ absl::Status RaftCore::TransferLeadership(ReplicaId target, MonotonicTime now) {
   if (const Progress* progress = replication_.Find(target); progress && progress->returning()) {
     return absl::FailedPreconditionError("the target lost power and is not whole yet");
   }
-  Rouse();
+  MarkActive();
   if (transfer_.target() == target) {
     return absl::OkStatus();
   }
-  if (transfer_.IsUnderWay()) {
+  if (transfer_.IsInProgress()) {
     return absl::FailedPreconditionError("a transfer is under way");
   }
   transfer_.Begin(target, clock_.now() + config_.election_timeout_min);
@@ -166,10 +166,10 @@ void RaftCore::OpenRound() {
 
 void RaftCore::BroadcastHeartbeat() {
   OpenRound();
-  const bool quiet = quiescence_.Offer(IsGroupAtRest(), rounds_.newest());
+  const bool quiet = quiescence_.Offer(IsGroupIdle(), rounds_.newest());
   for (const auto& [replica, progress] : replication_.followers()) {
-    Send(replica, HeartbeatRequest{std::min(NewsNow().commit, progress.match()), rounds_.newest(),
-                                   quiet, CureFor(progress, log_.commit())});
+    Send(replica, HeartbeatRequest{std::min(CurrentAppendHeader().commit, progress.match()),
+                                   rounds_.newest(), quiet, CureFor(progress, log_.commit())});
   }
   if (replication_.followers().empty()) {
     MaybeGoQuiet();
@@ -207,7 +207,7 @@ std::optional<Lease> RaftCore::CurrentLease(MonotonicTime now) const {
 
 // ---- Replicating and committing entries.
 
-Replication::News RaftCore::NewsNow() const {
+Replication::AppendHeader RaftCore::CurrentAppendHeader() const {
   return {.commit = std::min(log_.commit(), applies_.applied()), .round = rounds_.newest()};
 }
 
@@ -217,26 +217,26 @@ void RaftCore::FlushAppends() {
   }
   for (auto& [replica, progress] : replication_.followers()) {
     while (std::optional<AppendRequest> append =
-               replication_.NextAppend(&progress, log_, NewsNow())) {
+               replication_.NextAppend(&progress, log_, CurrentAppendHeader())) {
       Send(replica, *std::move(append));
     }
   }
   replication_.Flushed();
 }
 
-bool RaftCore::KnowLife(const Message& message, Progress* progress) {
-  switch (NoteLife(message, log_.last_index().Next(), progress)) {
-    case LifeNews::kNone:
+bool RaftCore::HandleFollowerLife(const Message& message, Progress* progress) {
+  switch (UpdateLife(message, log_.last_index().Next(), progress)) {
+    case LifeChange::kNone:
       return true;
-    case LifeNews::kPast:
+    case LifeChange::kStale:
       return false;
-    case LifeNews::kReturning:
+    case LifeChange::kReturning:
       if (transfer_.target() == message.from) {
         transfer_.End();
       }
       log_.Append(Entry{role_state_.term(), progress->cure_index(), EntryKind::kNoop, nullptr});
       break;
-    case LifeNews::kWhole:
+    case LifeChange::kCured:
       break;
   }
   WantFlush();

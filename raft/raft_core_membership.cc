@@ -51,30 +51,30 @@ absl::StatusOr<ProposalPosition> RaftCore::ProposeConfiguration(const Configurat
   if (absl::Status wrong = CheckTarget(target); !wrong.ok()) {
     return wrong;
   }
-  if (TakesBackOwnVote(target)) {
+  if (IsWithdrawal(target)) {
     // Drop the old term's lease and reads, if this replica still leads.
     BecomeFollower(role_state_.term(), ReplicaId());
     role_state_.Campaign();
     BecomeLeader();
     return AppendConfiguration(target);
   }
-  if (absl::Status refused = WhyNoChangeNow(); !refused.ok()) {
+  if (absl::Status refused = CheckCanChangeMembership(); !refused.ok()) {
     return refused;
   }
   // AliveSince() would not do: new voters must have responded recently, even in a quiet group.
-  const MembersSeen seen{.replication = replication_,
+  const MembersView seen{.replication = replication_,
                          .last_index = log_.last_index(),
                          .alive_since = clock_.for_waits() - config_.election_timeout_min};
-  absl::Status refused = WhyNotChanged({.from = configuration(), .to = target}, seen,
-                                       config_.promotion_lag_entries_max);
+  absl::Status refused = CheckMembershipChange({.from = configuration(), .to = target}, seen,
+                                               config_.promotion_lag_entries_max);
   if (!refused.ok()) {
     return refused;
   }
-  Rouse();
+  MarkActive();
   return AppendConfiguration(FirstStep(configuration(), target));
 }
 
-bool RaftCore::TakesBackOwnVote(const Configuration& target) const {
+bool RaftCore::IsWithdrawal(const Configuration& target) const {
   const Configuration& joint = configuration();
   if (target.voters != joint.outgoing || target.epoch < joint.epoch || !log_error_.ok() ||
       next_.IsInstalling() || IsReturning()) {
@@ -87,11 +87,11 @@ bool RaftCore::TakesBackOwnVote(const Configuration& target) const {
                                                         .has_led = !term_start_.IsZero()});
 }
 
-absl::Status RaftCore::WhyNoChangeNow() const {
+absl::Status RaftCore::CheckCanChangeMembership() const {
   if (!role_state_.leads()) {
     return absl::UnavailableError("not the leader");
   }
-  if (transfer_.IsUnderWay()) {
+  if (transfer_.IsInProgress()) {
     return absl::UnavailableError("leadership is being handed over");
   }
   // Before that an earlier leader's uncommitted change could still be cut and come back.

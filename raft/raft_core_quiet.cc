@@ -5,22 +5,22 @@
 namespace quorate::raft {
 
 // All that is in the log is durable, committed and applied here.
-bool RaftCore::IsLogAtRest() const {
+bool RaftCore::IsLogIdle() const {
   const LogIndex last = log_.last_index();
   return log_error_.ok() && disk_.idle() && disk_.persisted() == last && log_.commit() == last &&
          applies_.applied() == last;
 }
 
 // A silent member keeps the group awake, because it could not catch up without heartbeats.
-bool RaftCore::IsGroupAtRest() const {
+bool RaftCore::IsGroupIdle() const {
   return quiescence_.IsDue(clock_.now()) && role_state_.leads() && CommittedInOwnTerm() &&
-         IsLogAtRest() && !transfer_.IsUnderWay() && reads_.size() == 0 &&
+         IsLogIdle() && !transfer_.IsInProgress() && reads_.size() == 0 &&
          configuration().outgoing.empty() && IsVoter(configuration(), config_.self) &&
-         replication_.IsAtRest(log_.last_index(), AliveSince());
+         replication_.IsIdle(log_.last_index(), AliveSince());
 }
 
 void RaftCore::MaybeGoQuiet() {
-  if (!quiescence_.IsOffered() || !IsGroupAtRest()) {
+  if (!quiescence_.IsOffered() || !IsGroupIdle()) {
     return;
   }
   if (!quiescence_.Agreed(replication_.QuietRound())) {
@@ -33,11 +33,11 @@ void RaftCore::MaybeGoQuiet() {
 }
 
 bool RaftCore::FollowIntoQuiet(const HeartbeatRequest& request) {
-  return quiescence_.Follow(request.quiet && request.commit == log_.last_index() && IsLogAtRest());
+  return quiescence_.Follow(request.quiet && request.commit == log_.last_index() && IsLogIdle());
 }
 
-void RaftCore::Rouse() {
-  if (!quiescence_.Disturb(clock_.now())) {
+void RaftCore::MarkActive() {
+  if (!quiescence_.MarkActive(clock_.now())) {
     return;
   }
   if (!role_state_.leads()) {
@@ -45,10 +45,10 @@ void RaftCore::Rouse() {
     return;
   }
   // Nobody was expected to answer meanwhile. The next tick sends a heartbeat.
-  replication_.ExcuseSilence(clock_.for_waits());
+  replication_.MarkAllHeard(clock_.for_waits());
 }
 
-void RaftCore::RouseFor(const Message& message) {
+void RaftCore::WakeOnMessage(const Message& message) {
   const auto* request = std::get_if<HeartbeatRequest>(&message.body);
   const auto* response = std::get_if<HeartbeatResponse>(&message.body);
   const bool agrees =
@@ -58,7 +58,7 @@ void RaftCore::RouseFor(const Message& message) {
     return;
   }
   if (message.from == role_state_.leader() && message.term == role_state_.term()) {
-    return Rouse();
+    return MarkActive();
   }
   Wake(clock_.now());
 }
@@ -70,7 +70,7 @@ void RaftCore::RouseFor(const Message& message) {
 void RaftCore::Wake(MonotonicTime now) {
   clock_.Advance(now);
   const bool asks = quiet() && !role_state_.leads();
-  Rouse();
+  MarkActive();
   if (!asks) {
     return;
   }
@@ -91,7 +91,7 @@ void RaftCore::SuspectLeader(MonotonicTime now) {
   if (role_state_.leads() || !(quiet() || election_.awaits_leader())) {
     return;
   }
-  Rouse();
+  MarkActive();
   // Three quarters of the usual spread: the silence that was waited for is longer than a time-out.
   election_.RestartShortly(clock_, config_.heartbeat_interval,
                            (config_.election_timeout_max - config_.election_timeout_min) * 3 / 4);

@@ -6,7 +6,7 @@
 
 namespace quorate::raft {
 
-HardState RaftCore::HeldNow() const {
+HardState RaftCore::CurrentHardState() const {
   HardState held = role_state_.held();
   held.commit = log_.commit();
   return held;
@@ -24,7 +24,7 @@ bool RaftCore::HasReady() const {
 
 Ready RaftCore::TakeReady() {
   FlushAppends();
-  Ready ready = next_.Take(HeldNow(), &log_.unstable(), disk_.idle());
+  Ready ready = next_.Take(CurrentHardState(), &log_.unstable(), disk_.idle());
   if (ready.NeedsPersist()) {
     disk_.Add(ready, clock_.for_waits());
   }
@@ -81,7 +81,7 @@ void RaftCore::OnApplied(LogIndex index) {
     return;
   }
   // Followers may now be told that these entries are committed.
-  if (!config_.commit_rides_along && replication_.OwesCommit(NewsNow().commit)) {
+  if (!config_.commit_rides_along && replication_.OwesCommit(CurrentAppendHeader().commit)) {
     WantFlush();
   }
 }
@@ -89,7 +89,7 @@ void RaftCore::OnApplied(LogIndex index) {
 RaftStatus RaftCore::Status() const {
   RaftStatus status;
   status.role = role_state_.role();
-  status.hard_state = HeldNow();
+  status.hard_state = CurrentHardState();
   status.returning = IsReturning();
   status.leader = role_state_.leader();
   status.compacted_index = log_.compacted_index();

@@ -45,7 +45,7 @@ SnapshotOutcome RaftCore::InstallSnapshot(const SnapshotMeta& snapshot, ReplicaI
   if (!IsUsable(snapshot, leader_term) || !log_error_.ok()) {
     return SnapshotOutcome::kIgnored;
   }
-  Rouse();
+  MarkActive();
   if (leader_term > role_state_.term()) {
     BecomeFollower(leader_term, leader);
   }

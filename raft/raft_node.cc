@@ -63,10 +63,10 @@ void RaftNode::EnableLease(bool enabled) { core_->rounds().EnableLease(enabled);
 std::optional<Lease> RaftNode::CurrentLease(MonotonicTime now) const {
   return core_->CurrentLease(now);
 }
-Role RaftNode::role() const { return core_->standing().role(); }
+Role RaftNode::role() const { return core_->role_state().role(); }
 bool RaftNode::DiskLagsBehind() const { return core_->DiskLagsBehind(); }
-Term RaftNode::term() const { return core_->standing().term(); }
-ReplicaId RaftNode::leader() const { return core_->standing().leader(); }
+Term RaftNode::term() const { return core_->role_state().term(); }
+ReplicaId RaftNode::leader() const { return core_->role_state().leader(); }
 bool RaftNode::returning() const { return core_->IsReturning(); }
 const Configuration& RaftNode::configuration() const { return core_->configuration(); }
 RaftStatus RaftNode::Status() const { return core_->Status(); }

@@ -79,14 +79,14 @@ std::vector<FollowerProgress> Replication::Describe(MonotonicTime alive_since) c
   return followers;
 }
 
-void Replication::ExcuseSilence(MonotonicTime now) {
+void Replication::MarkAllHeard(MonotonicTime now) {
   for (auto& [replica, progress] : followers_) {
     progress.Heard(0, now);
   }
 }
 
 std::optional<AppendRequest> Replication::NextAppend(Progress* follower, const RaftLog& log,
-                                                     const News& news) {
+                                                     const AppendHeader& header) {
   follower->HoldBack(false);
   if (!follower->CanSend()) {
     return std::nullopt;
@@ -97,12 +97,12 @@ std::optional<AppendRequest> Replication::NextAppend(Progress* follower, const R
   const bool behind = has_more && follower->allowance() > 0;
   follower->HoldBack(has_more && !behind);
   const bool commit_alone = commit_due_ || !config_.commit_rides_along;
-  const bool owes_commit = commit_alone && follower->commit_sent() < news.commit;
+  const bool owes_commit = commit_alone && follower->commit_sent() < header.commit;
   if (!behind && !probing && !owes_commit) {
     return std::nullopt;
   }
   if (!behind) {
-    return Probe(follower, log, news);
+    return Probe(follower, log, header);
   }
 
   const LogIndex previous = follower->next().Previous();
@@ -119,8 +119,8 @@ std::optional<AppendRequest> Replication::NextAppend(Progress* follower, const R
   for (const Entry& entry : *entries) {
     bytes += entry.ByteSize();
   }
-  follower->Sent(entries->back().index, bytes, news.commit);
-  return AppendRequest{previous, *previous_term, *std::move(entries), news.commit, news.round};
+  follower->Sent(entries->back().index, bytes, header.commit);
+  return AppendRequest{previous, *previous_term, *std::move(entries), header.commit, header.round};
 }
 
 bool Replication::OwesCommit(LogIndex commit) const {
@@ -130,7 +130,7 @@ bool Replication::OwesCommit(LogIndex commit) const {
 }
 
 std::optional<AppendRequest> Replication::Probe(Progress* follower, const RaftLog& log,
-                                                const News& news) {
+                                                const AppendHeader& header) {
   SkipCompacted(follower, log);
   const LogIndex previous = follower->next().Previous();
   const absl::StatusOr<Term> previous_term = log.TermAt(previous);
@@ -138,8 +138,8 @@ std::optional<AppendRequest> Replication::Probe(Progress* follower, const RaftLo
     follower->MarkLogUnavailable();
     return std::nullopt;
   }
-  follower->Sent(previous, 0, news.commit);
-  return AppendRequest{previous, *previous_term, {}, news.commit, news.round};
+  follower->Sent(previous, 0, header.commit);
+  return AppendRequest{previous, *previous_term, {}, header.commit, header.round};
 }
 
 LogIndex Replication::NextAfterRejection(const AppendResponse& response, const RaftLog& log) {
@@ -194,7 +194,7 @@ MonotonicTime Replication::QuorumHeard(const Configuration& configuration,
   return MonotonicTime(Duration(static_cast<int64_t>(heard)));
 }
 
-bool Replication::IsAtRest(LogIndex last, MonotonicTime alive_since) const {
+bool Replication::IsIdle(LogIndex last, MonotonicTime alive_since) const {
   return std::all_of(followers_.begin(), followers_.end(), [&](const auto& entry) {
     const Progress& progress = entry.second;
     return progress.match() == last && !progress.returning() && progress.last_heard() > alive_since;

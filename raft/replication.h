@@ -26,7 +26,7 @@ namespace quorate::raft {
 class Replication {
  public:
   // The fields that every append carries besides its entries.
-  struct News {
+  struct AppendHeader {
     LogIndex commit;  // at most what the leader has applied
     uint64_t round = 0;
   };
@@ -51,26 +51,28 @@ class Replication {
   [[nodiscard]] std::vector<FollowerProgress> Describe(MonotonicTime alive_since) const;
 
   // Treats every follower as having responded at `now`. Call it when the group wakes.
-  void ExcuseSilence(MonotonicTime now);
+  void MarkAllHeard(MonotonicTime now);
 
   // Notes that there may be appends to send. They are built when the next Ready is taken, which
   // batches all entries proposed until then.
   void WantFlush() { flush_wanted_ = true; }
   // Like WantFlush, but sends a new commit index even if there are no entries to carry it
   // (RaftConfig::commit_rides_along).
-  void WantCommitTold() { commit_due_ = flush_wanted_ = true; }
+  void WantCommitSent() { commit_due_ = flush_wanted_ = true; }
   [[nodiscard]] bool flush_wanted() const { return flush_wanted_; }
   void Flushed() { commit_due_ = flush_wanted_ = false; }
 
   // Returns the next append for `follower` and records it as sent. Returns nothing if there is
   // nothing to send, the window is full, or the log is unreadable (Progress::log_unavailable). The
   // append has no entries if the follower's allowance is used up (Progress::held_back).
-  std::optional<AppendRequest> NextAppend(Progress* follower, const RaftLog& log, const News& news);
+  std::optional<AppendRequest> NextAppend(Progress* follower, const RaftLog& log,
+                                          const AppendHeader& header);
   // Returns true if a follower that can take an append has not yet been sent `commit`.
   [[nodiscard]] bool OwesCommit(LogIndex commit) const;
   // Returns an empty append that probes the follower's log, even if the window is full. The
   // follower must not be waiting for a snapshot.
-  std::optional<AppendRequest> Probe(Progress* follower, const RaftLog& log, const News& news);
+  std::optional<AppendRequest> Probe(Progress* follower, const RaftLog& log,
+                                     const AppendHeader& header);
 
   // Returns the index to try next, skipping a term at a time (Raft paper, end of section 5.3).
   [[nodiscard]] static LogIndex NextAfterRejection(const AppendResponse& response,
@@ -86,7 +88,7 @@ class Replication {
                                           MonotonicTime now) const;
   // Returns true if all followers match `last`, responded after `alive_since`, and none is
   // returning.
-  [[nodiscard]] bool IsAtRest(LogIndex last, MonotonicTime alive_since) const;
+  [[nodiscard]] bool IsIdle(LogIndex last, MonotonicTime alive_since) const;
   // Returns the lowest round in which a follower went quiet, or zero if one is awake.
   [[nodiscard]] uint64_t QuietRound() const;
 

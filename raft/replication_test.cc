@@ -40,30 +40,30 @@ class FollowersTest : public testing::Test {
 };
 
 TEST_F(FollowersTest, CommitRidesAlongUntilItIsDue) {
-  const Replication::News news{.commit = LogIndex(3), .round = 1};
+  const Replication::AppendHeader header{.commit = LogIndex(3), .round = 1};
   replication_.WantFlush();
-  EXPECT_FALSE(replication_.NextAppend(&Of(2), log_, news).has_value());
-  replication_.WantCommitTold();
-  const auto append = replication_.NextAppend(&Of(2), log_, news);
+  EXPECT_FALSE(replication_.NextAppend(&Of(2), log_, header).has_value());
+  replication_.WantCommitSent();
+  const auto append = replication_.NextAppend(&Of(2), log_, header);
   ASSERT_TRUE(append.has_value());
   EXPECT_EQ(append->commit, LogIndex(3));
   replication_.Flushed();
   EXPECT_FALSE(replication_.flush_wanted());
-  EXPECT_FALSE(replication_.NextAppend(&Of(3), log_, news).has_value());
+  EXPECT_FALSE(replication_.NextAppend(&Of(3), log_, header).has_value());
 }
 
 TEST_F(FollowersTest, RestIsThatOfAll) {
   const MonotonicTime before = kBegan - Duration(1);
-  EXPECT_TRUE(replication_.IsAtRest(LogIndex(3), before));
-  EXPECT_FALSE(replication_.IsAtRest(LogIndex(4), before));
-  EXPECT_FALSE(replication_.IsAtRest(LogIndex(3), kBegan)) << "silent since";
-  Of(2).SaidQuiet(7);
+  EXPECT_TRUE(replication_.IsIdle(LogIndex(3), before));
+  EXPECT_FALSE(replication_.IsIdle(LogIndex(4), before));
+  EXPECT_FALSE(replication_.IsIdle(LogIndex(3), kBegan)) << "silent since";
+  Of(2).SetQuietRound(7);
   EXPECT_EQ(replication_.QuietRound(), 0U);
-  Of(3).SaidQuiet(9);
+  Of(3).SetQuietRound(9);
   EXPECT_EQ(replication_.QuietRound(), 7U);
   Of(3).BeginLife(1, LogIndex(4));
   Of(3).Accepted(LogIndex(3));
-  EXPECT_FALSE(replication_.IsAtRest(LogIndex(3), before)) << "3 is returning";
+  EXPECT_FALSE(replication_.IsIdle(LogIndex(3), before)) << "3 is returning";
 }
 
 }  // namespace

@@ -16,40 +16,40 @@ RoleState InTerm(uint64_t term) {
 }
 
 TEST(StandingTest, OneVoteATermAndNoneOnceALeaderIsKnown) {
-  RoleState standing = InTerm(4);
-  EXPECT_TRUE(standing.IsVoteFree(kOther, Term(4)));
-  standing.Vote(kOther);
-  EXPECT_TRUE(standing.IsVoteFree(kOther, Term(4))) << "its answer may have got lost";
-  EXPECT_FALSE(standing.IsVoteFree(kThird, Term(4)));
-  EXPECT_TRUE(standing.IsVoteFree(kThird, Term(5)));
-  EXPECT_TRUE(standing.Follow(Term(5), ReplicaId()));
-  EXPECT_TRUE(standing.voted_for().IsZero());
-  EXPECT_TRUE(standing.Follow(Term(5), kOther));
-  EXPECT_FALSE(standing.IsVoteFree(kThird, Term(5)));
+  RoleState role_state = InTerm(4);
+  EXPECT_TRUE(role_state.IsVoteFree(kOther, Term(4)));
+  role_state.Vote(kOther);
+  EXPECT_TRUE(role_state.IsVoteFree(kOther, Term(4))) << "its answer may have got lost";
+  EXPECT_FALSE(role_state.IsVoteFree(kThird, Term(4)));
+  EXPECT_TRUE(role_state.IsVoteFree(kThird, Term(5)));
+  EXPECT_TRUE(role_state.Follow(Term(5), ReplicaId()));
+  EXPECT_TRUE(role_state.voted_for().IsZero());
+  EXPECT_TRUE(role_state.Follow(Term(5), kOther));
+  EXPECT_FALSE(role_state.IsVoteFree(kThird, Term(5)));
 }
 
 TEST(StandingTest, OnlyACampaignEntersATermByItself) {
-  RoleState standing = InTerm(4);
-  standing.Follow(Term(4), kOther);
-  EXPECT_TRUE(standing.PreCampaign());
-  EXPECT_EQ(standing.term(), Term(4));
-  EXPECT_TRUE(standing.leader().IsZero());
-  standing.Campaign();
-  EXPECT_EQ(standing.term(), Term(5));
-  EXPECT_EQ(standing.voted_for(), kSelf);
-  standing.Lead();
-  EXPECT_TRUE(standing.leads());
-  EXPECT_EQ(standing.leader(), kSelf);
+  RoleState role_state = InTerm(4);
+  role_state.Follow(Term(4), kOther);
+  EXPECT_TRUE(role_state.PreCampaign());
+  EXPECT_EQ(role_state.term(), Term(4));
+  EXPECT_TRUE(role_state.leader().IsZero());
+  role_state.Campaign();
+  EXPECT_EQ(role_state.term(), Term(5));
+  EXPECT_EQ(role_state.voted_for(), kSelf);
+  role_state.Lead();
+  EXPECT_TRUE(role_state.leads());
+  EXPECT_EQ(role_state.leader(), kSelf);
 }
 
 TEST(StandingTest, TellsOnlyOfWhatChanges) {
-  RoleState standing = InTerm(4);
-  EXPECT_FALSE(standing.Follow(Term(4), ReplicaId()));
-  EXPECT_TRUE(standing.Follow(Term(4), kOther));
-  EXPECT_FALSE(standing.Follow(Term(4), kOther)) << "each message of a leader comes by here";
-  EXPECT_TRUE(standing.Follow(Term(5), kOther));
-  EXPECT_TRUE(standing.PreCampaign());
-  EXPECT_FALSE(standing.PreCampaign());
+  RoleState role_state = InTerm(4);
+  EXPECT_FALSE(role_state.Follow(Term(4), ReplicaId()));
+  EXPECT_TRUE(role_state.Follow(Term(4), kOther));
+  EXPECT_FALSE(role_state.Follow(Term(4), kOther)) << "each message of a leader comes by here";
+  EXPECT_TRUE(role_state.Follow(Term(5), kOther));
+  EXPECT_TRUE(role_state.PreCampaign());
+  EXPECT_FALSE(role_state.PreCampaign());
 }
 
 }  // namespace

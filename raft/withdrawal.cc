@@ -32,7 +32,7 @@
 
 namespace quorate::raft {
 
-bool MayWithdraw(ReplicaId self, const ChangeSeen& change) {
+bool MayWithdraw(ReplicaId self, const PendingChange& change) {
   return change.configuration.outgoing == std::vector<ReplicaId>{self} && change.has_led &&
          change.appended_in == change.term;
 }

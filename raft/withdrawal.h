@@ -8,7 +8,7 @@
 namespace quorate::raft {
 
 // The last membership change in a replica's log, and the replica's own state.
-struct ChangeSeen {
+struct PendingChange {
   const Configuration& configuration;
   Term appended_in;
   Term term;             // the replica's current term
@@ -17,7 +17,7 @@ struct ChangeSeen {
 
 // Returns true if `self` may continue as the sole voter, as if the change had never begun. That
 // requires that nobody can have committed without it; withdrawal.cc has the safety argument.
-[[nodiscard]] bool MayWithdraw(ReplicaId self, const ChangeSeen& change);
+[[nodiscard]] bool MayWithdraw(ReplicaId self, const PendingChange& change);
 
 }  // namespace quorate::raft
 

@@ -68,17 +68,17 @@ void Invariants::CheckReplica(const ReplicaView& replica) {
 void Invariants::CheckTermAndVote(const ReplicaView& replica, Seen* seen) {
   const RaftCore& core = replica.node->core();
   const uint64_t id = replica.id.value();
-  if (core.standing().term() < seen->term) {
+  if (core.role_state().term() < seen->term) {
     Fail(fmt::format("term_monotonic: {} went from term {} to {}", id, seen->term.value(),
-                     core.standing().term().value()));
+                     core.role_state().term().value()));
   }
-  if (core.standing().term() == seen->term && !seen->voted_for.IsZero() &&
-      core.standing().voted_for() != seen->voted_for) {
+  if (core.role_state().term() == seen->term && !seen->voted_for.IsZero() &&
+      core.role_state().voted_for() != seen->voted_for) {
     Fail(fmt::format("term_monotonic: {} changed its vote in term {}", id,
-                     core.standing().term().value()));
+                     core.role_state().term().value()));
   }
-  seen->term = core.standing().term();
-  seen->voted_for = core.standing().voted_for();
+  seen->term = core.role_state().term();
+  seen->voted_for = core.role_state().voted_for();
 }
 
 // By induction over all entries ever seen: where two logs hold the same (index, term), their

@@ -108,7 +108,7 @@ const std::map<std::string_view, Answer> kAnswers = {
     {"term", [](const Asked& of) -> std::string { return fmt::to_string(of.node.term().value()); }},
     {"vote",
      [](const Asked& of) -> std::string {
-       return fmt::to_string(of.core.standing().voted_for().value());
+       return fmt::to_string(of.core.role_state().voted_for().value());
      }},
     {"life",
      [](const Asked& of) -> std::string {

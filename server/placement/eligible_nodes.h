@@ -13,8 +13,8 @@ namespace quorate {
 
 // The nodes that may receive a replica of a given size. Both vectors are indexed by NodeIndex.
 struct EligibleNodes {
-  std::vector<bool> with_room{};
-  std::vector<bool> at_all{};  // the nodes with space, plus the last resorts
+  std::vector<bool> with_space{};
+  std::vector<bool> with_last_resorts{};  // the nodes with space, plus the last resorts
   // If true, a last resort beats the nodes with space when it gives a better zone spread.
   bool zones_first = false;
 };
@@ -24,7 +24,7 @@ struct EligibleNodes {
 class EligibleNodesBySize {
  public:
   // Both vectors are indexed by node. `takes` says which nodes accept replicas, disk space aside.
-  EligibleNodesBySize(std::vector<bool> takes, std::vector<NodeCapacity> rooms);
+  EligibleNodesBySize(std::vector<bool> takes, std::vector<NodeCapacity> capacities);
 
   // The result is valid as long as this object.
   [[nodiscard]] const EligibleNodes& Of(int64_t replica_bytes, bool in_need = false);
@@ -33,7 +33,7 @@ class EligibleNodesBySize {
 
  private:
   const std::vector<bool> takes_;
-  const std::vector<NodeCapacity> rooms_;
+  const std::vector<NodeCapacity> capacities_;
   std::vector<int64_t> limits_;  // the limits of all capacities, ascending
   std::map<std::pair<uint32_t, bool /*in need*/>, EligibleNodes> by_class_;
 };

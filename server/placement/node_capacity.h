@@ -25,9 +25,9 @@ struct NodeCapacity {
   int64_t in_need_bytes = -1;
 
   [[nodiscard]] DiskFit FitOf(int64_t replica_bytes, bool in_need = false) const {
-    const bool at_all =
+    const bool fits =
         replica_bytes <= last_resort_bytes || (in_need && replica_bytes <= in_need_bytes);
-    return replica_bytes <= bytes ? DiskFit::kRoom : at_all ? DiskFit::kLastResort : DiskFit::kNone;
+    return replica_bytes <= bytes ? DiskFit::kRoom : fits ? DiskFit::kLastResort : DiskFit::kNone;
   }
 };
 

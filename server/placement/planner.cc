@@ -80,16 +80,16 @@ std::vector<std::vector<NodeIndex>> PlaceAll(const NodeList& nodes, const Keyspa
                                              const std::set<NodeId>& full, NodeLoads* loads) {
   const ZoneTree tree(nodes.nodes());
   const std::vector<bool> takes(nodes.size(), true);
-  EligibleNodes takers{.at_all = takes, .zones_first = !full.empty()};
+  EligibleNodes eligible{.with_last_resorts = takes, .zones_first = !full.empty()};
   for (const PlacementNode& node : nodes.nodes()) {
-    takers.with_room.push_back(!full.contains(node.node_id));
+    eligible.with_space.push_back(!full.contains(node.node_id));
   }
   uint64_t work_left = kPlanWorkMax;
   ReplicaPlacer placer(tree, takes, loads, &work_left);
   const Ring ring(nodes.nodes());
   for (uint32_t partition = 0; partition < keyspace.partitions; ++partition) {
     Ring::Walk walk(ring, PreferenceStart(keyspace.keyspace_id, partition, keyspace.partitions));
-    placer.Complete({}, keyspace.replicas, takers, [&] { return *nodes.IndexOf(walk.Next()); });
+    placer.Complete({}, keyspace.replicas, eligible, [&] { return *nodes.IndexOf(walk.Next()); });
   }
   placer.Balance();
   std::vector<std::vector<NodeIndex>> partitions;
@@ -106,22 +106,22 @@ std::vector<PlacementNode> Needed(const std::vector<PlacementNode>& nodes,
     return nodes;
   }
   const std::vector<bool> all(nodes.size(), true);
-  std::vector<bool> has_room;
+  std::vector<bool> has_space;
   for (const PlacementNode& node : nodes) {
-    has_room.push_back(!full.contains(node.node_id));
+    has_space.push_back(!full.contains(node.node_id));
   }
   const ZoneTree tree(nodes);
   ZoneUse use(tree);
   for (; replicas > 0; --replicas) {
-    const NodeIndex best = BestPlace(use, has_room, nullptr, 0);
+    const NodeIndex best = BestPlace(use, has_space, nullptr, 0);
     if (best == nodes.size() || use.Compare(BestPlace(use, all, nullptr, 0), best) < 0) {
       return nodes;
     }
     use.Add(best);
   }
-  std::vector<PlacementNode> with_room = nodes;
-  std::erase_if(with_room, [&full](const auto& node) { return full.contains(node.node_id); });
-  return with_room;
+  std::vector<PlacementNode> with_space = nodes;
+  std::erase_if(with_space, [&full](const auto& node) { return full.contains(node.node_id); });
+  return with_space;
 }
 
 }  // namespace

@@ -149,9 +149,9 @@ void MendAll(const std::string& what, const std::vector<FleetNode>& nodes,
   const ReplacementPlan plan = PlanMends(nodes, *keyspaces);
   const double seconds = ProcessorSeconds() - start;
   EXPECT_THAT(plan.unplaced, IsEmpty());
-  EXPECT_EQ(plan.mends.size(), leaving);
+  EXPECT_EQ(plan.replacements.size(), leaving);
   std::map<NodeId, uint64_t> loads;
-  for (const PlannedReplacement& mend : plan.mends) {
+  for (const PlannedReplacement& mend : plan.replacements) {
     PartitionOwners& owners =
         (*keyspaces)[mend.move.keyspace_id - 1].partitions[mend.move.partition];
     std::replace(owners.begin(), owners.end(), mend.move.from, mend.move.to);
@@ -183,7 +183,7 @@ void MendAll(const std::string& what, const std::vector<FleetNode>& nodes,
     emptiest = std::min(emptiest, fullness);
   }
   std::printf("%-42s load %.2f..%.2f of the share  %.3f s of processor  %6zu moves\n", what.c_str(),
-              emptiest, fullest, seconds, plan.mends.size());
+              emptiest, fullest, seconds, plan.replacements.size());
 }
 
 void Leave(const std::string& zone, std::vector<FleetNode>* nodes) {

@@ -112,7 +112,7 @@ struct ChangedFleet {
   int MendInParts() {
     int copies = 0;
     for (int round = 0; round < 1000; ++round) {
-      std::vector<PlannedReplacement> mends = PlanMends(nodes, keyspaces).mends;
+      std::vector<PlannedReplacement> mends = PlanMends(nodes, keyspaces).replacements;
       if (mends.empty()) {
         break;
       }

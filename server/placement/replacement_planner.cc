@@ -19,7 +19,7 @@ namespace quorate {
 namespace {
 
 // Exchanges that all searches for chains of one plan may look at; some tenths of a second.
-constexpr uint64_t kMendWorkMax = 10'000'000;
+constexpr uint64_t kReplacementWorkMax = 10'000'000;
 
 // Without the nodes that leave: these have no share in anything.
 std::vector<PlacementNode> Staying(const std::vector<FleetNode>& nodes) {
@@ -43,14 +43,15 @@ std::vector<bool> Taking(const std::vector<FleetNode>& nodes, const NodeList& st
   return takes;
 }
 
-std::vector<NodeCapacity> RoomsOf(const std::vector<FleetNode>& nodes, const NodeList& staying) {
-  std::vector<NodeCapacity> rooms(staying.size());
+std::vector<NodeCapacity> CapacitiesOf(const std::vector<FleetNode>& nodes,
+                                       const NodeList& staying) {
+  std::vector<NodeCapacity> capacities(staying.size());
   for (const FleetNode& each : nodes) {
     if (each.use != NodeUse::kLeaves) {
-      rooms[*staying.IndexOf(each.node.node_id)] = each.room;
+      capacities[*staying.IndexOf(each.node.node_id)] = each.capacity;
     }
   }
-  return rooms;
+  return capacities;
 }
 
 int64_t BytesOf(const PlacedKeyspace& keyspace, uint32_t partition) {
@@ -66,16 +67,16 @@ struct OpenPartition {
   std::vector<NodeId> from{};
 };
 
-class MendDraft {
+class ReplacementPlanner {
  public:
-  MendDraft(const std::vector<FleetNode>& nodes,
-            const std::vector<const PlacedKeyspace*>& keyspaces)
+  ReplacementPlanner(const std::vector<FleetNode>& nodes,
+                     const std::vector<const PlacedKeyspace*>& keyspaces)
       : nodes_(Staying(nodes)),
         takes_(Taking(nodes, nodes_)),
-        takers_(takes_, RoomsOf(nodes, nodes_)),
+        eligible_(takes_, CapacitiesOf(nodes, nodes_)),
         tree_(nodes_.nodes()),
         keyspaces_(keyspaces),
-        spread_(nodes_.nodes(), tree_, takes_, &takers_) {}
+        spread_(nodes_.nodes(), tree_, takes_, &eligible_) {}
 
   ReplacementPlan Plan() {
     for (const PlacedKeyspace* keyspace : keyspaces_) {
@@ -132,11 +133,12 @@ class MendDraft {
         }
       }
       placer.Complete(at.staying, at.from.size(),
-                      takers_.Of(bytes, keyspace.in_need.contains(at.partition)), [] { return 0; });
+                      eligible_.Of(bytes, keyspace.in_need.contains(at.partition)),
+                      [] { return 0; });
     }
     placer.Balance();
     for (size_t i = 0; i < open.size(); ++i) {
-      Tell(keyspace, open[i], placer.partitions()[i]);
+      AddToPlan(keyspace, open[i], placer.partitions()[i]);
     }
   }
 
@@ -171,13 +173,13 @@ class MendDraft {
     return bounds;
   }
 
-  void Tell(const PlacedKeyspace& keyspace, const OpenPartition& open,
-            const CompletedPartition& completed) {
+  void AddToPlan(const PlacedKeyspace& keyspace, const OpenPartition& open,
+                 const CompletedPartition& completed) {
     const size_t placed = completed.owners.size() - completed.staying;
     for (size_t i = 0; i < placed; ++i) {
       const NodeId from = open.from[i];
       const MoveReason lost = from.IsZero() ? MoveReason::kLacks : MoveReason::kLeaves;
-      plan_.mends.push_back(
+      plan_.replacements.push_back(
           {.move = {.keyspace_id = keyspace.keyspace_id,
                     .partition = open.partition,
                     .from = from,
@@ -216,13 +218,13 @@ class MendDraft {
 
   const NodeList nodes_;  // the nodes that stay; replicas on others must move
   const std::vector<bool> takes_;
-  EligibleNodesBySize takers_;
+  EligibleNodesBySize eligible_;
   const ZoneTree tree_;
   const std::vector<const PlacedKeyspace*>& keyspaces_;
   SpreadCheck spread_;
   std::optional<NodeLoads> loads_;  // counted only once something is to be placed
   std::map<std::pair<uint32_t, size_t>, std::vector<LoadBounds>> bounds_;
-  uint64_t work_left_ = kMendWorkMax;
+  uint64_t work_left_ = kReplacementWorkMax;
   ReplacementPlan plan_;
 };
 
@@ -236,7 +238,7 @@ ReplacementPlan PlanMends(const std::vector<FleetNode>& nodes,
   }
   std::sort(sorted.begin(), sorted.end(),
             [](const auto* a, const auto* b) { return a->keyspace_id < b->keyspace_id; });
-  return MendDraft(nodes, sorted).Plan();
+  return ReplacementPlanner(nodes, sorted).Plan();
 }
 
 }  // namespace quorate

@@ -21,7 +21,7 @@ enum class NodeUse : uint8_t {
 struct FleetNode {
   PlacementNode node{};
   NodeUse use = NodeUse::kTakes;
-  NodeCapacity room{};  // what is left after its current and incoming replicas
+  NodeCapacity capacity{};  // what is left after its current and incoming replicas
 };
 
 enum class MoveReason : uint8_t {
@@ -44,7 +44,7 @@ struct Unplaced {
 };
 
 struct ReplacementPlan {
-  std::vector<PlannedReplacement> mends;  // sorted by keyspace and partition
+  std::vector<PlannedReplacement> replacements;  // sorted by keyspace and partition
   std::vector<Unplaced> unplaced;
 };
 

@@ -34,7 +34,7 @@ TEST(MendPlannerTest, AtRestNothingMoves) {
                                         FleetNodeIn(3, "c"), FleetNodeIn(4, "a")};
   const ReplacementPlan plan =
       PlanMends(nodes, {Lying(3, {OwnersOn({1, 2, 3}), OwnersOn({1, 2, 3})})});
-  EXPECT_THAT(plan.mends, IsEmpty());
+  EXPECT_THAT(plan.replacements, IsEmpty());
   EXPECT_THAT(plan.unplaced, IsEmpty());
 }
 
@@ -43,20 +43,20 @@ TEST(MendPlannerTest, WhatLeavesGoesToTheZoneThatIsMissed) {
       FleetNodeIn(1, "a"), FleetNodeIn(2, "b"), FleetNodeIn(3, "c", NodeUse::kLeaves),
       FleetNodeIn(4, "a"), FleetNodeIn(5, "b"), FleetNodeIn(6, "c")};
   const ReplacementPlan plan = PlanMends(nodes, {Lying(3, {OwnersOn({1, 3, 2})})});
-  EXPECT_THAT(plan.mends, ElementsAre(MendOf(0, 3, 6, MoveReason::kLeaves)));
+  EXPECT_THAT(plan.replacements, ElementsAre(MendOf(0, 3, 6, MoveReason::kLeaves)));
 }
 
 TEST(MendPlannerTest, EachReplicaGoesWhereThereIsRoomForItsSize) {
   std::vector<FleetNode> nodes = {FleetNodeIn(1, "a"), FleetNodeIn(2, "b", NodeUse::kLeaves),
                                   FleetNodeIn(3, "b"), FleetNodeIn(4, "a")};
-  nodes[2].room = {.bytes = 10, .last_resort_bytes = 30};
-  nodes[3].room = {.bytes = 20};
+  nodes[2].capacity = {.bytes = 10, .last_resort_bytes = 30};
+  nodes[3].capacity = {.bytes = 20};
   PlacedKeyspace keyspace = Lying(2, std::vector(4, OwnersOn({1, 2})));
   keyspace.bytes = {10, 20, 30, 31};
   const ReplacementPlan plan = PlanMends(nodes, {keyspace});
-  EXPECT_THAT(plan.mends, ElementsAre(MendOf(0, 2, 3, MoveReason::kLeaves),
-                                      MendOf(1, 2, 4, MoveReason::kLeaves),
-                                      MendOf(2, 2, 3, MoveReason::kLeaves)));
+  EXPECT_THAT(plan.replacements, ElementsAre(MendOf(0, 2, 3, MoveReason::kLeaves),
+                                             MendOf(1, 2, 4, MoveReason::kLeaves),
+                                             MendOf(2, 2, 3, MoveReason::kLeaves)));
   ASSERT_THAT(plan.unplaced, SizeIs(1));
   EXPECT_THAT(plan.unplaced[0].why,
               HasSubstr("the disk of node 3 and of 1 more would be more than 80 % full"));
@@ -64,13 +64,13 @@ TEST(MendPlannerTest, EachReplicaGoesWhereThereIsRoomForItsSize) {
 
 TEST(MendPlannerTest, NoDiskIsFilledForTheSakeOfZones) {
   std::vector<FleetNode> nodes = {FleetNodeIn(1, "a"), FleetNodeIn(2, "a"), FleetNodeIn(3, "b")};
-  nodes[1].room = {.bytes = -1};  // what it has may leave all the same
-  nodes[2].room = {.bytes = 10, .last_resort_bytes = 30};
+  nodes[1].capacity = {.bytes = -1};  // what it has may leave all the same
+  nodes[2].capacity = {.bytes = 10, .last_resort_bytes = 30};
   PlacedKeyspace keyspace = Lying(2, std::vector(2, OwnersOn({1, 2})));
   keyspace.bytes = {11, 10};
   const ReplacementPlan plan = PlanMends(nodes, {keyspace});
-  ASSERT_THAT(plan.mends, SizeIs(1));
-  EXPECT_EQ(plan.mends[0].move.partition, 1u);
+  ASSERT_THAT(plan.replacements, SizeIs(1));
+  EXPECT_EQ(plan.replacements[0].move.partition, 1u);
   EXPECT_THAT(plan.unplaced, IsEmpty());
 }
 
@@ -99,14 +99,14 @@ TEST(MendPlannerTest, ReplicasOfNodesThatAreAwayCountWhereTheyStand) {
                                         FleetNodeIn(5, "c")};
   const ReplacementPlan plan =
       PlanMends(nodes, {Lying(3, {OwnersOn({1, 2, 3}), OwnersOn({1, 2, 5}), OwnersOn({1, 2, 5})})});
-  EXPECT_THAT(plan.mends, ElementsAre(MendOf(0, 3, 5, MoveReason::kLeaves)));
+  EXPECT_THAT(plan.replacements, ElementsAre(MendOf(0, 3, 5, MoveReason::kLeaves)));
 }
 
 TEST(MendPlannerTest, WhatIsLackingComesFromNowhere) {
   const std::vector<FleetNode> nodes = {FleetNodeIn(1, ""), FleetNodeIn(2, ""), FleetNodeIn(3, "")};
   const ReplacementPlan plan = PlanMends(nodes, {Lying(3, {OwnersOn({2})})});
-  EXPECT_THAT(plan.mends, ElementsAre(MendOf(0, 0, 1, MoveReason::kLacks),
-                                      MendOf(0, 0, 3, MoveReason::kLacks)));
+  EXPECT_THAT(plan.replacements, ElementsAre(MendOf(0, 0, 1, MoveReason::kLacks),
+                                             MendOf(0, 0, 3, MoveReason::kLacks)));
 }
 
 TEST(MendPlannerTest, OnePartitionWithoutAPlaceHoldsUpNoOther) {
@@ -115,8 +115,8 @@ TEST(MendPlannerTest, OnePartitionWithoutAPlaceHoldsUpNoOther) {
   PlacedKeyspace small = Lying(1, {OwnersOn({1})});
   small.keyspace_id = 2;
   const ReplacementPlan plan = PlanMends(nodes, {small, Lying(3, {OwnersOn({1, 2, 3})})});
-  ASSERT_THAT(plan.mends, SizeIs(1));
-  EXPECT_EQ(plan.mends[0].move.keyspace_id, 2u);
+  ASSERT_THAT(plan.replacements, SizeIs(1));
+  EXPECT_EQ(plan.replacements[0].move.keyspace_id, 2u);
   ASSERT_THAT(plan.unplaced, SizeIs(1));
   EXPECT_EQ(plan.unplaced[0].keyspace_id, 1u);
   EXPECT_THAT(plan.unplaced[0].why, HasSubstr("of 3 nodes that are to stay 2 can take replicas"));
@@ -128,9 +128,9 @@ TEST(MendPlannerTest, ABadSpreadIsMendedOneReplicaAtATime) {
                                         FleetNodeIn(5, "c")};
   const ReplacementPlan plan =
       PlanMends(nodes, {Lying(3, {OwnersOn({1, 2, 3}), OwnersOn({1, 4, 5})})});
-  ASSERT_THAT(plan.mends, SizeIs(1));
-  EXPECT_EQ(plan.mends[0].reason, MoveReason::kSpread);
-  EXPECT_GE(plan.mends[0].move.to, NodeId(4));
+  ASSERT_THAT(plan.replacements, SizeIs(1));
+  EXPECT_EQ(plan.replacements[0].reason, MoveReason::kSpread);
+  EXPECT_GE(plan.replacements[0].move.to, NodeId(4));
 }
 
 TEST(MendPlannerTest, AmongEqualZonesTheLeastFullNodeIsTaken) {
@@ -140,8 +140,8 @@ TEST(MendPlannerTest, AmongEqualZonesTheLeastFullNodeIsTaken) {
   }
   const ReplacementPlan plan =
       PlanMends(nodes, {Lying(1, {OwnersOn({1}), OwnersOn({1}), OwnersOn({2}), OwnersOn({4})})});
-  EXPECT_THAT(plan.mends, ElementsAre(MendOf(0, 1, 3, MoveReason::kLeaves),
-                                      MendOf(1, 1, 5, MoveReason::kLeaves)));
+  EXPECT_THAT(plan.replacements, ElementsAre(MendOf(0, 1, 3, MoveReason::kLeaves),
+                                             MendOf(1, 1, 5, MoveReason::kLeaves)));
 }
 
 }  // namespace

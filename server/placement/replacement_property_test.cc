@@ -157,7 +157,7 @@ void CarryOut(const ReplicaMove& move, std::vector<PlacedKeyspace>* keyspaces) {
 // Every partition got what it must, no more, and where it is the least uneven.
 void ExpectBestMends(const DrawnFleet& fleet, const ReplacementPlan& plan) {
   std::map<PartitionId, std::vector<PlannedReplacement>> mends;
-  for (const PlannedReplacement& mend : plan.mends) {
+  for (const PlannedReplacement& mend : plan.replacements) {
     mends[{mend.move.keyspace_id, mend.move.partition}].push_back(mend);
   }
   std::set<PartitionId> unplaced;
@@ -165,7 +165,7 @@ void ExpectBestMends(const DrawnFleet& fleet, const ReplacementPlan& plan) {
     unplaced.emplace(each.keyspace_id, each.partition);
   }
   std::vector<PlacedKeyspace> after = fleet.keyspaces;
-  for (const PlannedReplacement& mend : plan.mends) {
+  for (const PlannedReplacement& mend : plan.replacements) {
     CarryOut(mend.move, &after);
   }
   for (const PlacedKeyspace& keyspace : fleet.keyspaces) {
@@ -201,7 +201,7 @@ TEST(MendPropertyTest, EachPartitionGetsItsLeastUnevenCompletion) {
   for (uint64_t seed = 1; seed <= kFleets; ++seed) {
     const DrawnFleet fleet = DrawFleet(seed);
     const ReplacementPlan plan = PlanMends(fleet.nodes, fleet.keyspaces);
-    for (const PlannedReplacement& mend : plan.mends) {
+    for (const PlannedReplacement& mend : plan.replacements) {
       ASSERT_EQ(fleet.nodes[mend.move.to.value() - 1].use, NodeUse::kTakes) << "seed " << seed;
     }
     ExpectBestMends(fleet, plan);
@@ -227,10 +227,10 @@ TEST(MendPropertyTest, CarriedOutInPartsItEndsAndNothingMovesTwice) {
     std::mt19937_64 random(seed);
     std::set<std::pair<PartitionId, NodeId>> arrived;
     ReplacementPlan plan = PlanMends(fleet.nodes, fleet.keyspaces);
-    for (; !plan.mends.empty(); plan = PlanMends(fleet.nodes, fleet.keyspaces)) {
-      std::shuffle(plan.mends.begin(), plan.mends.end(), random);
-      plan.mends.resize(1 + random() % plan.mends.size());
-      for (const PlannedReplacement& mend : plan.mends) {
+    for (; !plan.replacements.empty(); plan = PlanMends(fleet.nodes, fleet.keyspaces)) {
+      std::shuffle(plan.replacements.begin(), plan.replacements.end(), random);
+      plan.replacements.resize(1 + random() % plan.replacements.size());
+      for (const PlannedReplacement& mend : plan.replacements) {
         const PartitionId partition(mend.move.keyspace_id, mend.move.partition);
         ASSERT_FALSE(arrived.contains({partition, mend.move.from})) << "seed " << seed;
         ASSERT_TRUE(arrived.emplace(partition, mend.move.to).second) << "seed " << seed;
@@ -253,7 +253,8 @@ TEST(MendPropertyTest, OrderOfItsInputDoesNotMatter) {
     std::mt19937_64 random(seed);
     std::shuffle(fleet.nodes.begin(), fleet.nodes.end(), random);
     std::reverse(fleet.keyspaces.begin(), fleet.keyspaces.end());
-    ASSERT_EQ(PlanMends(fleet.nodes, fleet.keyspaces).mends, plan.mends) << "seed " << seed;
+    ASSERT_EQ(PlanMends(fleet.nodes, fleet.keyspaces).replacements, plan.replacements)
+        << "seed " << seed;
   }
 }
 

@@ -19,7 +19,7 @@ NodeIndex BestPlace(const ZoneUse& use, const std::vector<bool>& takes, const No
                     NodeIndex preferred) {
   const auto nodes = static_cast<NodeIndex>(takes.size());
   NodeIndex best = nodes;
-  const auto look_at = [&](NodeIndex node) {
+  const auto consider = [&](NodeIndex node) {
     if (!takes[node] || use.Has(node)) {
       return;
     }
@@ -29,29 +29,29 @@ NodeIndex BestPlace(const ZoneUse& use, const std::vector<bool>& takes, const No
     }
   };
   for (NodeIndex node = preferred; node < nodes; ++node) {
-    look_at(node);
+    consider(node);
   }
   for (NodeIndex node = 0; node < std::min(preferred, nodes); ++node) {
-    look_at(node);
+    consider(node);
   }
   return best;
 }
 
 void ReplicaPlacer::Complete(std::vector<NodeIndex> staying, size_t count,
-                             const EligibleNodes& takers, const Preference& preference) {
+                             const EligibleNodes& eligible, const Preference& preference) {
   const auto partition = static_cast<uint32_t>(partitions_.size());
   CompletedPartition& at = partitions_.emplace_back();
   at.staying = staying.size();
-  at.takers = &takers;
+  at.eligible = &eligible;
   at.owners = std::move(staying);
   for (const NodeIndex node : at.owners) {
     use_.Add(node);
   }
   for (; count > 0; --count) {
     const NodeIndex preferred = preference();
-    NodeIndex node = BestPlace(use_, takers.with_room, &loads_, preferred);
-    if (const bool none = node == takes_.size(); none || takers.zones_first) {
-      const NodeIndex other = BestPlace(use_, takers.at_all, &loads_, preferred);
+    NodeIndex node = BestPlace(use_, eligible.with_space, &loads_, preferred);
+    if (const bool none = node == takes_.size(); none || eligible.zones_first) {
+      const NodeIndex other = BestPlace(use_, eligible.with_last_resorts, &loads_, preferred);
       node = none || use_.Compare(other, node) < 0 ? other : node;
     }
     if (node == takes_.size()) {
@@ -72,8 +72,9 @@ bool ReplicaPlacer::IsAllowed(const Exchange& exchange) const {
   const CompletedPartition& at = partitions_[exchange.partition];
   const std::vector<NodeIndex>& owners = at.owners;
   const auto placed = owners.begin() + static_cast<ptrdiff_t>(at.staying);
-  const std::vector<bool>& as_good =
-      at.takers->with_room[exchange.from] ? at.takers->with_room : at.takers->at_all;
+  const std::vector<bool>& as_good = at.eligible->with_space[exchange.from]
+                                         ? at.eligible->with_space
+                                         : at.eligible->with_last_resorts;
   if (!as_good[exchange.to] || IsAmong(owners, exchange.to) ||
       std::find(placed, owners.end(), exchange.from) == owners.end()) {
     return false;

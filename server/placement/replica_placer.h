@@ -16,7 +16,7 @@ namespace quorate {
 struct CompletedPartition {
   std::vector<NodeIndex> owners{};
   size_t staying = 0;
-  const EligibleNodes* takers = nullptr;  // never null
+  const EligibleNodes* eligible = nullptr;  // never null
 };
 
 // Chooses nodes for a keyspace's missing replicas. Both planners use it, since a new keyspace lacks
@@ -46,8 +46,8 @@ class ReplicaPlacer {
   // Each call returns the node that wins the next tie.
   using Preference = std::function<NodeIndex()>;
   // Places `count` more replicas of a partition, or fewer if nodes run out. The loads must already
-  // include `staying`. `takers` must be a subset of `takes` and outlive this object.
-  void Complete(std::vector<NodeIndex> staying, size_t count, const EligibleNodes& takers,
+  // include `staying`. `eligible` must be a subset of `takes` and outlive this object.
+  void Complete(std::vector<NodeIndex> staying, size_t count, const EligibleNodes& eligible,
                 const Preference& preference);
   // Exchanges newly placed replicas until no node can be brought nearer to its bounds.
   void Balance();

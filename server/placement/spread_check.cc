@@ -23,8 +23,12 @@ std::vector<PlacementNode> Only(const std::vector<PlacementNode>& nodes,
 }  // namespace
 
 SpreadCheck::SpreadCheck(const std::vector<PlacementNode>& nodes, const ZoneTree& tree,
-                         const std::vector<bool>& takes, EligibleNodesBySize* takers)
-    : tree_(tree), takes_(takes), takers_(*takers), taking_tree_(Only(nodes, takes)), use_(tree) {
+                         const std::vector<bool>& takes, EligibleNodesBySize* eligible)
+    : tree_(tree),
+      takes_(takes),
+      eligible_(*eligible),
+      taking_tree_(Only(nodes, takes)),
+      use_(tree) {
   NodeIndex taking = 0;
   for (const bool taken : takes) {
     place_among_taking_.push_back(taking);
@@ -58,14 +62,14 @@ bool SpreadCheck::CanBeBetter(const std::vector<NodeIndex>& owners, int64_t repl
       return false;
     }
   }
-  const std::vector<bool>& with_room = takers_.Of(replica_bytes).with_room;
+  const std::vector<bool>& with_space = eligible_.Of(replica_bytes).with_space;
   std::vector<uint32_t> zones;
   for (const NodeIndex node : owners) {
     zones.push_back(4 * tree_.Above(node, 1) + 2 * uint32_t{takes_[node]} +
-                    uint32_t{with_room[node]});
+                    uint32_t{with_space[node]});
   }
   std::sort(zones.begin(), zones.end());
-  zones.push_back(takers_.ClassOf(replica_bytes));
+  zones.push_back(eligible_.ClassOf(replica_bytes));
   if (const auto known = can_be_better_.find(zones); known != can_be_better_.end()) {
     return known->second;
   }
@@ -76,7 +80,7 @@ bool SpreadCheck::CanBeBetter(const std::vector<NodeIndex>& owners, int64_t repl
 
 std::optional<NodeIndex> SpreadCheck::ToExchange(const std::vector<NodeIndex>& owners,
                                                  int64_t replica_bytes, const NodeLoads* loads) {
-  const std::vector<bool>& with_room = takers_.Of(replica_bytes).with_room;
+  const std::vector<bool>& with_space = eligible_.Of(replica_bytes).with_space;
   std::optional<NodeIndex> best;
   std::vector<int32_t> best_change;
   for (const NodeIndex node : owners) {
@@ -87,8 +91,8 @@ std::optional<NodeIndex> SpreadCheck::ToExchange(const std::vector<NodeIndex>& o
       continue;
     }
     use_.Remove(from);
-    const NodeIndex place = BestPlace(use_, with_room, nullptr, 0);
-    const NodeIndex to = place == with_room.size() ? from : place;
+    const NodeIndex place = BestPlace(use_, with_space, nullptr, 0);
+    const NodeIndex to = place == with_space.size() ? from : place;
     std::vector<int32_t> change = use_.Difference(from, to);
     const bool betters = use_.Compare(to, from) < 0;
     use_.Add(from);

@@ -22,7 +22,7 @@ class SpreadCheck {
   // `tree` must be built from `nodes`. `takes` says which nodes accept replicas; replicas on the
   // others never move. A better spread never justifies a DiskFit::kLastResort node.
   SpreadCheck(const std::vector<PlacementNode>& nodes, const ZoneTree& tree,
-              const std::vector<bool>& takes, EligibleNodesBySize* takers);
+              const std::vector<bool>& takes, EligibleNodesBySize* eligible);
 
   // Returns true if moving one replica improves the spread. Otherwise the spread is optimal, given
   // the pinned replicas: the unevenness is M-natural-convex (replica_placer.h), so a local minimum
@@ -51,7 +51,7 @@ class SpreadCheck {
 
   const ZoneTree& tree_;
   const std::vector<bool>& takes_;
-  EligibleNodesBySize& takers_;
+  EligibleNodesBySize& eligible_;
   // Maps each node to its index in taking_tree_, which has only the nodes that accept replicas.
   std::vector<NodeIndex> place_among_taking_;
   const ZoneTree taking_tree_;

@@ -125,7 +125,7 @@ class PageBuilder {
     return true;
   }
   // Returns true if the page should end. Call it after every kDeletedAtOnce skipped keys.
-  [[nodiscard]] bool EndsBehindDeleted() {
+  [[nodiscard]] bool EndsAfterDeleted() {
     return ++stops_ >= kDeletedMax / kDeletedAtOnce || request_.is_time_up();
   }
 
@@ -294,7 +294,7 @@ absl::StatusOr<std::optional<StoredValue>> DataStore::GetBehind(ReplicaId replic
   return StoredIn(*changed, replica, key, value_bytes_max);
 }
 
-absl::StatusOr<DueRows> DataStore::ReadDueRows(ReplicaId replica, const DueQuery& query) const {
+absl::StatusOr<DueRows> DataStore::ReadDueRows(ReplicaId replica, const ExpiryQuery& query) const {
   DueRows due;
   RangeIterator it(db_.get(), RecordKindEnd(replica, RecordKind::kExpiry), rocksdb::ReadOptions());
   for (it.Seek(ExpiryKey(replica, query.from_us, "")); it->Valid(); it->Next()) {
@@ -372,7 +372,7 @@ absl::StatusOr<DataPage> DataStore::ReadPage(const DataSnapshot& snapshot, Repli
     if (!stopped) {
       break;
     }
-    if (page.EndsBehindDeleted()) {
+    if (page.EndsAfterDeleted()) {
       const std::string key = stopped->substr(kRecordPrefixSize);
       // This key itself may be there, and is then the page's next entry.
       const auto left = GetBy(options, replica, key);

@@ -171,12 +171,13 @@ class DataStore {
                                                                      std::string_view key,
                                                                      const ApplyBatch& pending,
                                                                      size_t value_bytes_max) const;
-  struct DueQuery {
+  struct ExpiryQuery {
     uint64_t from_us = 0;  // a lower bound on all rows, which avoids scanning deleted ones
     uint64_t through_us = 0;
     size_t rows_max = 0;
   };
-  [[nodiscard]] absl::StatusOr<DueRows> ReadDueRows(ReplicaId replica, const DueQuery& query) const;
+  [[nodiscard]] absl::StatusOr<DueRows> ReadDueRows(ReplicaId replica,
+                                                    const ExpiryQuery& query) const;
 
   // Writes the batch atomically. It is visible on return and durable after the next flush. After an
   // error, the caller must stop applying for all replicas until the process restarts.

@@ -17,7 +17,7 @@ namespace {
 
 // This is outside RocksDB's directory but on the same file system, so that an install links the
 // file instead of copying it.
-std::string StageFolder(const StoreOptions& options) { return options.path + "-incoming"; }
+std::string StagingDirectory(const StoreOptions& options) { return options.path + "-incoming"; }
 
 rocksdb::Env* EnvOf(const StoreOptions& options) {
   return options.env != nullptr ? options.env : rocksdb::Env::Default();
@@ -47,7 +47,7 @@ void DataSnapshot::Release() {
 
 absl::Status DataStore::ClearStage() const {
   rocksdb::Env* const env = EnvOf(options_);
-  const std::string folder = StageFolder(options_);
+  const std::string folder = StagingDirectory(options_);
   std::vector<std::string> names;
   const rocksdb::Status listed = env->GetChildren(folder, &names);
   if (listed.IsNotFound() || listed.IsPathNotFound()) {
@@ -80,7 +80,7 @@ absl::StatusOr<std::unique_ptr<SnapshotReader>> DataStore::ReadReplica(ReplicaId
 }
 
 absl::StatusOr<std::unique_ptr<StagedSnapshot>> DataStore::StageSnapshot(ReplicaId replica) {
-  const std::string folder = StageFolder(options_);
+  const std::string folder = StagingDirectory(options_);
   const rocksdb::Status made = EnvOf(options_)->CreateDirIfMissing(folder);
   if (!made.ok()) {
     return StatusFromRocks(made, "make " + folder);
@@ -103,7 +103,7 @@ uint64_t DataStore::ApproximateBytes(ReplicaId replica) const {
   const rocksdb::Range range(begin, end);
   uint64_t bytes = 0;
   (void)db_->GetApproximateSizes(&range, 1, &bytes);
-  const std::string folder = StageFolder(options_);
+  const std::string folder = StagingDirectory(options_);
   std::vector<std::string> names;
   if (staged_ == 0 || !EnvOf(options_)->GetChildren(folder, &names).ok()) {
     return bytes;

@@ -411,14 +411,14 @@ int64_t GroupLog::CutFrom(LogIndex first) {
   return delta;
 }
 
-int64_t GroupLog::ShowReset(const raft::SnapshotMeta& start) {
+int64_t GroupLog::PublishReset(const raft::SnapshotMeta& start) {
   const int64_t delta = CutFrom(start_.index.Next());
   start_ = start;
   last_index_ = start.index;
   return delta;
 }
 
-int64_t GroupLog::ShowDrop(LogIndex last) {
+int64_t GroupLog::PublishDrop(LogIndex last) {
   // First: term and membership at `last` are read from what goes below.
   start_ = {
       .index = last, .term = StoredTermAt(last), .configuration = StoredConfigurationAt(last)};
@@ -437,13 +437,13 @@ int64_t GroupLog::ShowDrop(LogIndex last) {
   return -static_cast<int64_t>(EvictCached(last));
 }
 
-int64_t GroupLog::Show(const LogAppend& append) {
+int64_t GroupLog::Publish(const LogAppend& append) {
   MutexLock lock(&mutex_);
   int64_t delta = 0;
   if (append.reset.has_value()) {
-    delta = ShowReset(*append.reset);
+    delta = PublishReset(*append.reset);
   } else if (append.drop_to > start_.index) {
-    delta = ShowDrop(append.drop_to);
+    delta = PublishDrop(append.drop_to);
   }
   if (append.entries.empty()) {
     return delta;

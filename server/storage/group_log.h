@@ -89,10 +89,10 @@ class GroupLog final : public raft::LogStorage {
   size_t EncodeDrop(raft::LogIndex last, rocksdb::WriteBatch* batch);
   void EncodeEntries(const std::vector<raft::Entry>& entries, rocksdb::WriteBatch* batch);
   // Makes a written append visible to readers. Returns the change in cached bytes.
-  int64_t Show(const LogAppend& append);
+  int64_t Publish(const LogAppend& append);
   int64_t CutFrom(raft::LogIndex first) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  int64_t ShowReset(const raft::SnapshotMeta& start) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  int64_t ShowDrop(raft::LogIndex last) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  int64_t PublishReset(const raft::SnapshotMeta& start) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  int64_t PublishDrop(raft::LogIndex last) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // `index` must be that of a stored entry, or CompactedIndex().
   [[nodiscard]] raft::Term StoredTermAt(raft::LogIndex index) const
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);

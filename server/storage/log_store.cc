@@ -221,7 +221,7 @@ absl::Status LogStore::Append(absl::Span<const LogAppend> appends) {
   // rollback.
   durable_batch_ = number;
   BoundRangeDeletions(range_deletions);
-  ShowAppends(appends);
+  PublishAppends(appends);
   EvictCache();
   return absl::OkStatus();
 }
@@ -258,13 +258,13 @@ void LogStore::BoundRangeDeletions(size_t added) {
   db_->Flush(options).PermitUncheckedError();
 }
 
-void LogStore::ShowAppends(absl::Span<const LogAppend> appends) {
+void LogStore::PublishAppends(absl::Span<const LogAppend> appends) {
   for (const LogAppend& append : appends) {
     const auto found = groups_.find(append.group);
     if (found == groups_.end()) {
       continue;
     }
-    const int64_t delta = found->second->Show(append);
+    const int64_t delta = found->second->Publish(append);
     cached_bytes_ = static_cast<size_t>(static_cast<int64_t>(cached_bytes_) + delta);
     if (append.entries.empty()) {
       continue;

@@ -148,7 +148,8 @@ class LogStore {
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(write_mutex_);
   // Counts the range deletions of a successful write, and starts a flush at the limit.
   void BoundRangeDeletions(size_t added) ABSL_EXCLUSIVE_LOCKS_REQUIRED(write_mutex_);
-  void ShowAppends(absl::Span<const LogAppend> appends) ABSL_EXCLUSIVE_LOCKS_REQUIRED(write_mutex_);
+  void PublishAppends(absl::Span<const LogAppend> appends)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(write_mutex_);
   void EvictCache() ABSL_EXCLUSIVE_LOCKS_REQUIRED(write_mutex_);
   [[nodiscard]] absl::StatusOr<std::optional<LogHead>> ReadHead(GroupId group) const;
   void Forget(GroupId group) ABSL_EXCLUSIVE_LOCKS_REQUIRED(write_mutex_);

@@ -30,10 +30,10 @@ absl::Status LostWritesMark::Clear() {
   if (!deleted.ok()) {
     return StatusFromRocks(deleted, "delete " + path_);
   }
-  return SyncFolder();
+  return SyncDirectory();
 }
 
-absl::Status LostWritesMark::SyncFolder() {
+absl::Status LostWritesMark::SyncDirectory() {
   const std::string folder = path_.substr(0, path_.rfind('/'));
   std::unique_ptr<rocksdb::Directory> directory;
   rocksdb::Status status = env_->NewDirectory(folder, &directory);

@@ -33,7 +33,7 @@ class LostWritesMark {
   absl::Status Clear();
 
  private:
-  absl::Status SyncFolder();
+  absl::Status SyncDirectory();
 
   rocksdb::Env* const env_;
   const std::string path_;

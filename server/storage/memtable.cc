@@ -105,12 +105,12 @@ class MemtableIterator : public rocksdb::MemTableRep::Iterator {
 };
 
 // Frees the object that it is the first base of, as the last step of that object's destructor.
-class FreedAtItsEnd {
+class FreedOnDestruction {
  public:
-  explicit FreedAtItsEnd(void* memory) : memory_(memory) {}
-  ~FreedAtItsEnd() { ::operator delete(memory_); }
-  FreedAtItsEnd(const FreedAtItsEnd&) = delete;
-  FreedAtItsEnd& operator=(const FreedAtItsEnd&) = delete;
+  explicit FreedOnDestruction(void* memory) : memory_(memory) {}
+  ~FreedOnDestruction() { ::operator delete(memory_); }
+  FreedOnDestruction(const FreedOnDestruction&) = delete;
+  FreedOnDestruction& operator=(const FreedOnDestruction&) = delete;
 
  private:
   void* const memory_;
@@ -118,7 +118,7 @@ class FreedAtItsEnd {
 
 // RocksDB destroys an iterator that it wanted in an arena, and does not delete it. But its public
 // headers give no way to allocate there.
-class ArenaIterator final : private FreedAtItsEnd, public MemtableIterator {
+class ArenaIterator final : private FreedOnDestruction, public MemtableIterator {
  public:
   static ArenaIterator* Make(const MemtableIndex* index) {
     void* const memory = ::operator new(sizeof(ArenaIterator));
@@ -129,7 +129,7 @@ class ArenaIterator final : private FreedAtItsEnd, public MemtableIterator {
 
  private:
   ArenaIterator(void* memory, const MemtableIndex* index)
-      : FreedAtItsEnd(memory), MemtableIterator(index) {}
+      : FreedOnDestruction(memory), MemtableIterator(index) {}
 };
 
 // For MemTableRep::Get, which alone can read the key that RocksDB looks up: the entries of that

@@ -71,7 +71,7 @@ MemtableEntry* KeyHistory::AtMost(uint64_t tag) const {
   return entry;
 }
 
-MemtableIndex::Sought::Sought(std::string_view key) : whole(key) {
+MemtableIndex::SearchKey::SearchKey(std::string_view key) : whole(key) {
   key.copy(reinterpret_cast<char*>(head.data()), kHeadKeyBytes);
   for (uint64_t& word : head) {
     word = be64toh(word);
@@ -92,7 +92,7 @@ bool MemtableIndex::Less::operator()(const Left& left, const Right& right) const
 bool MemtableIndex::Insert(MemtableEntry* entry, absl::FunctionRef<void*()> allocate) {
   size_t keys = keys_.load();
   const MemtableKey place = entry->place();
-  const Sought sought(place.key);
+  const SearchKey sought(place.key);
   const auto next = tree_.lower_bound(sought);
   bool inserted = true;
   if (next != tree_.end() && !Less()(sought, *next)) {
@@ -108,14 +108,14 @@ bool MemtableIndex::Insert(MemtableEntry* entry, absl::FunctionRef<void*()> allo
 }
 
 const KeyHistory* MemtableIndex::Find(std::string_view key) const {
-  const Sought sought(key);
+  const SearchKey sought(key);
   const MutexLock lock(&mutex_);
   const auto found = tree_.find(sought);
   return found == tree_.end() ? nullptr : found->history;
 }
 
 MemtableIndex::Keys MemtableIndex::From(std::string_view key) const {
-  const Sought sought(key);
+  const SearchKey sought(key);
   Keys keys;
   const MutexLock lock(&mutex_);
   for (auto at = tree_.lower_bound(sought); at != tree_.end() && keys.size() < kKeysAtOnce; ++at) {
@@ -126,7 +126,7 @@ MemtableIndex::Keys MemtableIndex::From(std::string_view key) const {
 }
 
 MemtableIndex::Keys MemtableIndex::BackFrom(std::string_view key) const {
-  const Sought sought(key);
+  const SearchKey sought(key);
   const MutexLock lock(&mutex_);
   return Before(tree_.upper_bound(sought));
 }

@@ -83,8 +83,8 @@ class MemtableIndex {
     Head head;
     KeyHistory* history;
   };
-  struct Sought {
-    explicit Sought(std::string_view key);
+  struct SearchKey {
+    explicit SearchKey(std::string_view key);
     [[nodiscard]] std::string_view key() const { return whole; }
 
     Head head{};

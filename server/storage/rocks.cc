@@ -22,7 +22,7 @@ namespace quorate {
 namespace {
 
 // Stops RocksDB from resuming after a full disk, which it does despite max_bgerror_resume_count.
-class StayStopped final : public rocksdb::EventListener {
+class NoAutoRecovery final : public rocksdb::EventListener {
  public:
   void OnErrorRecoveryBegin(rocksdb::BackgroundErrorReason /*reason*/, rocksdb::Status /*error*/,
                             bool* auto_recovery) override {
@@ -32,9 +32,9 @@ class StayStopped final : public rocksdb::EventListener {
 
 // In the place of RocksDB's file LOG. Debian's RocksDB 7.8 aborts the process at the next line
 // after one could not be written there, as on a full disk.
-class IntoNodeLog final : public rocksdb::Logger {
+class NodeLogAdapter final : public rocksdb::Logger {
  public:
-  explicit IntoNodeLog(std::string path) : Logger(rocksdb::WARN_LEVEL), path_(std::move(path)) {}
+  explicit NodeLogAdapter(std::string path) : Logger(rocksdb::WARN_LEVEL), path_(std::move(path)) {}
 
   // Messages without a level only list RocksDB's version and options.
   void Logv(const char* /*format*/, va_list /*values*/) override {}
@@ -65,14 +65,14 @@ rocksdb::Options CommonOptions(const StoreOptions& options) {
   rocks.paranoid_checks = true;
   // RocksDB must not go on by itself after a failed write or flush: what the disk holds is unknown.
   rocks.max_bgerror_resume_count = 0;
-  rocks.listeners.push_back(std::make_shared<StayStopped>());
+  rocks.listeners.push_back(std::make_shared<NoAutoRecovery>());
   rocks.write_buffer_size = options.write_buffer_bytes;
   UseBTreeMemtables(&rocks);
   rocks.compression = rocksdb::kLZ4Compression;
   rocks.bytes_per_sync = 1 << 20;
   // A simulated disk has a logger of its own.
   if (rocks.env == rocksdb::Env::Default()) {
-    rocks.info_log = std::make_shared<IntoNodeLog>(options.path);
+    rocks.info_log = std::make_shared<NodeLogAdapter>(options.path);
   }
   rocks.info_log_level = rocksdb::WARN_LEVEL;
   rocks.keep_log_file_num = 1;  // of those that earlier versions wrote
@@ -123,7 +123,7 @@ bool HasSuffix(std::string_view text, std::string_view suffix) {
 }
 
 // Without CURRENT, RocksDB would treat the directory as new and delete the other files.
-absl::Status CheckNotBeheaded(rocksdb::Env* env, const std::string& path) {
+absl::Status CheckCurrentFile(rocksdb::Env* env, const std::string& path) {
   if (env->FileExists(path + "/CURRENT").ok()) {
     return absl::OkStatus();
   }
@@ -160,7 +160,7 @@ absl::Status OpenError(const rocksdb::Status& status, const std::string& path) {
 
 // RocksDB syncs its own directory but not the parents. Without this, a power loss could remove the
 // whole directory, including its synced files.
-rocksdb::Status MakeDurableFolder(rocksdb::Env* env, const std::string& path) {
+rocksdb::Status CreateDurableDirectory(rocksdb::Env* env, const std::string& path) {
   rocksdb::Status status = env->CreateDirIfMissing(path);
   std::string folder = path;
   // Sync two levels, because the node's data directory may be just as new.
@@ -272,11 +272,11 @@ rocksdb::Options LogRocksOptions(const StoreOptions& options) {
 
 absl::StatusOr<std::unique_ptr<rocksdb::DB>> OpenRocks(const rocksdb::Options& options,
                                                        const std::string& path) {
-  if (absl::Status status = CheckNotBeheaded(options.env, path); !status.ok()) {
+  if (absl::Status status = CheckCurrentFile(options.env, path); !status.ok()) {
     return status;
   }
   rocksdb::DB* db = nullptr;
-  rocksdb::Status status = MakeDurableFolder(options.env, path);
+  rocksdb::Status status = CreateDurableDirectory(options.env, path);
   if (status.ok()) {
     status = rocksdb::DB::Open(options, path, &db);
   }

@@ -8,7 +8,7 @@ namespace quorate {
 
 const std::vector<RocksMetric>& RocksFigures() {
   using Properties = rocksdb::DB::Properties;
-  static const auto* const figures = new std::vector<RocksMetric>{
+  static const auto* const metrics = new std::vector<RocksMetric>{
       {"quorate_rocksdb_memtable_bytes", "Memory of all memtables that are not flushed yet.",
        Properties::kCurSizeAllMemTables},
       {"quorate_rocksdb_immutable_memtables", "Full memtables that wait to be flushed.",
@@ -33,7 +33,7 @@ const std::vector<RocksMetric>& RocksFigures() {
       {"quorate_rocksdb_write_stopped", "1 while writes wait for a flush or a compaction.",
        Properties::kIsWriteStopped},
   };
-  return *figures;
+  return *metrics;
 }
 
 uint64_t ReadRocksProperty(rocksdb::DB* db, const std::string& property) {

@@ -16,11 +16,11 @@ namespace quorate {
 namespace {
 
 constexpr int kRestPerWork = 9;
-constexpr int kLooksUnflushedMax = 4;
+constexpr int kPollsUnflushedMax = 4;
 // RocksDB soon compacts by itself a log store that gets more records between two full polls.
-constexpr uint64_t kCalmLogRecords = 60'000;
+constexpr uint64_t kIdleLogRecords = 60'000;
 // Estimating a replica's gain reads at most four keys per deletion, or this many if that is more.
-constexpr uint64_t kJudgedKeysMin = 1024;
+constexpr uint64_t kEstimateKeysMin = 1024;
 // Files reach beyond the records that are compacted, on each level.
 constexpr uint64_t kOverlapBytesMax = uint64_t{1} << 30;
 // Merged ranges stay below this size, so that compacting a large store needs little free space.
@@ -32,7 +32,7 @@ std::string ValuesBegin(ReplicaId replica) { return DataKey(replica, ""); }
 std::string ValuesEnd(ReplicaId replica) { return RecordKindEnd(replica, RecordKind::kData); }
 
 // Kept changes and the like are no garbage while the replica lives, however few values it has.
-std::pair<std::string, std::string> RangeOfLoss(ReplicaId replica, uint64_t values) {
+std::pair<std::string, std::string> RangeOfDeletions(ReplicaId replica, uint64_t values) {
   return values >= DataStore::kAllRemoved ? std::pair(ReplicaBegin(replica), ReplicaEnd(replica))
                                           : std::pair(ValuesBegin(replica), ValuesEnd(replica));
 }
@@ -49,35 +49,35 @@ uint64_t HeldBytesOf(rocksdb::DB* db) {
 }  // namespace
 
 SpaceReclaimer::SpaceReclaimer(Parts parts)
-    : parts_(std::move(parts)), next_thorough_look_(parts_.clock->Now() + kLookEvery) {
-  parts_.loop->PostAt(parts_.clock->Now() + kGlanceEvery, [this] { Look(); });
+    : parts_(std::move(parts)), next_full_poll_(parts_.clock->Now() + kFullPollInterval) {
+  parts_.loop->PostAt(parts_.clock->Now() + kPollInterval, [this] { Poll(); });
 }
 
-void SpaceReclaimer::Look() {
+void SpaceReclaimer::Poll() {
   if (stopped_) {
     return;
   }
   const MonotonicTime begun = parts_.clock->Now();
-  if (begun >= next_thorough_look_) {
+  if (begun >= next_full_poll_) {
     FlushOldData();
     CompactInherited();
     CompactReplicas(/*thorough=*/true);
     CompactLog();
-    next_thorough_look_ = parts_.clock->Now() + kLookEvery;
+    next_full_poll_ = parts_.clock->Now() + kFullPollInterval;
   } else {
     CompactReplicas(/*thorough=*/false);
   }
   const MonotonicTime now = parts_.clock->Now();
-  parts_.loop->PostAt(now + std::max(kGlanceEvery, kRestPerWork * (now - begun)),
-                      [this] { Look(); });
+  parts_.loop->PostAt(now + std::max(kPollInterval, kRestPerWork * (now - begun)),
+                      [this] { Poll(); });
 }
 
 void SpaceReclaimer::FlushOldData() {
   const uint64_t bytes = MemoryBytesOf(parts_.data->rocks());
   const bool was_flushed = bytes < std::exchange(memory_bytes_, bytes);
-  looks_unflushed_ = was_flushed || bytes < kGainMin ? 0 : looks_unflushed_ + 1;
+  polls_unflushed_ = was_flushed || bytes < kGainMin ? 0 : polls_unflushed_ + 1;
   const VolumeSpace space = SpaceOfVolume(parts_.env, parts_.folder);
-  if (looks_unflushed_ >= kLooksUnflushedMax &&
+  if (polls_unflushed_ >= kPollsUnflushedMax &&
       (space.total_bytes == 0 || space.free_bytes > bytes + kSpareBytes)) {
     (void)parts_.data->Flush();  // a failure is the next write's, too
   }
@@ -137,17 +137,17 @@ void SpaceReclaimer::AddSpan(Span span, std::vector<Span>* spans) const {
   spans->push_back(std::move(span));
 }
 
-uint64_t SpaceReclaimer::GainOf(ReplicaId replica, Loss* loss) const {
-  const auto [begin, end] = RangeOfLoss(replica, loss->values);
+uint64_t SpaceReclaimer::GainOf(ReplicaId replica, Deletions* deletions) const {
+  const auto [begin, end] = RangeOfDeletions(replica, deletions->values);
   const uint64_t held = ApproximateBytesOf(parts_.data->rocks(), begin, end);
-  const uint64_t keys_max = std::max(4 * loss->values, kJudgedKeysMin);
+  const uint64_t keys_max = std::max(4 * deletions->values, kEstimateKeysMin);
   const auto left = parts_.data->Sample(replica, {.keys_max = keys_max, .cancelled = &stopped_});
-  loss->judged_at = loss->values;
+  deletions->estimated_at = deletions->values;
   if (!left.ok() || !left->exact) {
     return 0;
   }
   const double lost =
-      static_cast<double>(loss->values) / static_cast<double>(loss->values + left->keys);
+      static_cast<double>(deletions->values) / static_cast<double>(deletions->values + left->keys);
   const uint64_t by_keys = lost < 0.2 ? 0 : static_cast<uint64_t>(lost * static_cast<double>(held));
   // Keys that come and go count each time, though RocksDB may have dropped them long since. Files
   // are compressed, so this is no bound on what stays; but it is rarely less than a tenth.
@@ -158,31 +158,33 @@ uint64_t SpaceReclaimer::GainOf(ReplicaId replica, Loss* loss) const {
 void SpaceReclaimer::CompactReplicas(bool thorough) {
   rocksdb::DB* const db = parts_.data->rocks();
   for (const auto& [replica, values] : parts_.data->TakeRemovals()) {
-    losses_[replica].values += values;
+    deletions_[replica].values += values;
   }
   std::vector<Span> spans;
-  for (auto& [replica, loss] : losses_) {
-    const bool has_grown = loss.values >= loss.judged_at + (loss.judged_at + 3) / 4;
-    const bool slows_scans = loss.values >= kTombstonesMany && loss.values < DataStore::kAllRemoved;
+  for (auto& [replica, deletions] : deletions_) {
+    const bool has_grown =
+        deletions.values >= deletions.estimated_at + (deletions.estimated_at + 3) / 4;
+    const bool slows_scans =
+        deletions.values >= kTombstonesMany && deletions.values < DataStore::kAllRemoved;
     if (!thorough && !(has_grown && slows_scans)) {
       continue;
     }
     if (has_grown && !stopped_) {
-      loss.gain = GainOf(replica, &loss);
+      deletions.gain = GainOf(replica, &deletions);
     }
-    const auto [begin, end] = RangeOfLoss(replica, loss.values);
-    AddSpan({.begin = begin, .end = end, .gain = loss.gain}, &spans);
+    const auto [begin, end] = RangeOfDeletions(replica, deletions.values);
+    AddSpan({.begin = begin, .end = end, .gain = deletions.gain}, &spans);
   }
   for (const Span& span : spans) {
     if ((span.gain >= kGainMin || !thorough) && Compact(db, span)) {
-      std::erase_if(losses_, [&span](const auto& entry) {
+      std::erase_if(deletions_, [&span](const auto& entry) {
         const std::string begin = ValuesBegin(entry.first);
         return begin >= span.begin && begin < span.end;
       });
     }
   }
   // Else every replica that ever was here would be remembered.
-  std::erase_if(losses_, [db, thorough](const auto& entry) {
+  std::erase_if(deletions_, [db, thorough](const auto& entry) {
     return thorough && entry.second.values >= DataStore::kAllRemoved &&
            ApproximateBytesOf(db, ReplicaBegin(entry.first), ReplicaEnd(entry.first)) == 0;
   });
@@ -191,10 +193,10 @@ void SpaceReclaimer::CompactReplicas(bool thorough) {
 void SpaceReclaimer::CompactLog() {
   rocksdb::DB* const db = parts_.log->rocks();
   const uint64_t sequence = db->GetLatestSequenceNumber();
-  const bool is_calm = sequence - std::exchange(log_sequence_, sequence) < kCalmLogRecords;
+  const bool is_idle = sequence - std::exchange(log_sequence_, sequence) < kIdleLogRecords;
   const uint64_t held = HeldBytesOf(db);
   const uint64_t needed = parts_.log->EntryBytes();
-  if (is_calm && held > 2 * needed + log_excess_ + kGainMin && parts_.log->Health().ok() &&
+  if (is_idle && held > 2 * needed + log_excess_ + kGainMin && parts_.log->Health().ok() &&
       Compact(db, {.bytes = held, .gain = held - needed})) {
     const uint64_t left = HeldBytesOf(db);
     log_excess_ = left - std::min(left, parts_.log->EntryBytes());
@@ -206,13 +208,14 @@ bool SpaceReclaimer::Compact(rocksdb::DB* db, const Span& span) {
   const uint64_t read = std::min(before, span.bytes + kOverlapBytesMax);
   const uint64_t written = read - std::min(read, span.gain) + MemoryBytesOf(db);
   const VolumeSpace space = SpaceOfVolume(parts_.env, parts_.folder);
-  const uint64_t room = 2 * written + kSpareBytes;
-  const bool lacks_room = space.total_bytes != 0 && space.free_bytes < room;
-  if (lacks_room && !lacks_room_) {
-    LogInfo("space_reclaimer/lacks_room", {{"gain_bytes", span.gain}, {"needs_free_bytes", room}});
+  const uint64_t needed = 2 * written + kSpareBytes;
+  const bool lacks_space = space.total_bytes != 0 && space.free_bytes < needed;
+  if (lacks_space && !lacks_space_) {
+    LogInfo("space_reclaimer/lacks_room",
+            {{"gain_bytes", span.gain}, {"needs_free_bytes", needed}});
   }
-  lacks_room_ = lacks_room;
-  if (stopped_ || lacks_room) {
+  lacks_space_ = lacks_space;
+  if (stopped_ || lacks_space) {
     return false;
   }
   rocksdb::CompactRangeOptions options;

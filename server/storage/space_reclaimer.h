@@ -34,8 +34,8 @@ class LogStore;
 // Owned by the node. It must outlive its loop, which it blocks during a compaction.
 class SpaceReclaimer {
  public:
-  static constexpr Duration kLookEvery = std::chrono::minutes(1);
-  static constexpr Duration kGlanceEvery = std::chrono::seconds(1);
+  static constexpr Duration kFullPollInterval = std::chrono::minutes(1);
+  static constexpr Duration kPollInterval = std::chrono::seconds(1);
   static constexpr uint64_t kTombstonesMany = 16'384;
   static constexpr uint64_t kGainMin = uint64_t{4} << 20;
 
@@ -55,10 +55,10 @@ class SpaceReclaimer {
   void Stop() { stopped_ = true; }
 
  private:
-  struct Loss {
+  struct Deletions {
     uint64_t values = 0;
     // `values` when `gain` was estimated. The estimate is repeated after a quarter more deletions.
-    uint64_t judged_at = 0;
+    uint64_t estimated_at = 0;
     uint64_t gain = 0;
   };
   // A key range to compact. Empty bounds mean the whole store.
@@ -69,7 +69,7 @@ class SpaceReclaimer {
     uint64_t gain = 0;
   };
 
-  void Look();
+  void Poll();
   void FlushOldData();
   // Finds ranges with deletions from before this process started, which only the files reveal.
   [[nodiscard]] std::vector<Span> InheritedSpans() const;
@@ -79,17 +79,17 @@ class SpaceReclaimer {
   // If `thorough`, it also considers replicas with fewer than kTombstonesMany deletions.
   void CompactReplicas(bool thorough);
   // Estimates the bytes that compacting the replica would free, or 0 if too small a share.
-  [[nodiscard]] uint64_t GainOf(ReplicaId replica, Loss* loss) const;
+  [[nodiscard]] uint64_t GainOf(ReplicaId replica, Deletions* deletions) const;
   void CompactLog();
   bool Compact(rocksdb::DB* db, const Span& span);
 
   const Parts parts_;
   std::atomic<bool> stopped_{false};
-  MonotonicTime next_thorough_look_;
-  std::map<ReplicaId, Loss> losses_;
+  MonotonicTime next_full_poll_;
+  std::map<ReplicaId, Deletions> deletions_;
   std::optional<std::vector<Span>> inherited_;  // still to compact; unset until the first search
-  bool lacks_room_ = false;                     // a lack of space has been logged
-  int looks_unflushed_ = 0;
+  bool lacks_space_ = false;                    // a lack of space has been logged
+  int polls_unflushed_ = 0;
   uint64_t memory_bytes_ = 0;  // the data store's memtable size at the last full poll
   uint64_t log_sequence_ = 0;  // the log store's sequence number at the last full poll
   uint64_t log_excess_ = 0;    // the log store's overhead that the last compaction left

@@ -80,7 +80,7 @@ class SpaceReclaimerTest : public testing::Test {
     }
     return bytes;
   }
-  void Look(int times) { time_.RunFor(times * SpaceReclaimer::kLookEvery); }
+  void Look(int times) { time_.RunFor(times * SpaceReclaimer::kFullPollInterval); }
 
   TestFolder folder_;
   ManualScheduler time_;
@@ -164,7 +164,7 @@ TEST_F(SpaceReclaimerTest, TheTombstonesOfAQueueGoWithinSeconds) {
     ASSERT_TRUE(data_->Apply(batch).ok());
   }
   ASSERT_FALSE(data_->Sample(kEmptied, {.deleted_max = 1000})->exact);
-  time_.RunFor(2 * SpaceReclaimer::kGlanceEvery);
+  time_.RunFor(2 * SpaceReclaimer::kPollInterval);
   EXPECT_TRUE(data_->Sample(kEmptied, {.deleted_max = 1000})->exact);
 }
 

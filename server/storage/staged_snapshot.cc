@@ -12,7 +12,7 @@
 namespace quorate {
 namespace {
 
-absl::Status NoSnapshot(std::string_view why) {
+absl::Status InvalidSnapshot(std::string_view why) {
   return absl::DataLossError(fmt::format("no snapshot: {}", why));
 }
 
@@ -55,7 +55,8 @@ absl::Status StagedSnapshot::Add(std::string_view content) {
     read = pending_.size() - reader.rest().size();
   }
   pending_.erase(0, read);
-  return pending_.size() > kRecordBytesMax ? NoSnapshot("a record without end") : absl::OkStatus();
+  return pending_.size() > kRecordBytesMax ? InvalidSnapshot("a record without end")
+                                           : absl::OkStatus();
 }
 
 absl::Status StagedSnapshot::AddRecord(uint64_t kind, std::string_view suffix,
@@ -72,13 +73,13 @@ absl::Status StagedSnapshot::AddRecord(uint64_t kind, std::string_view suffix,
     return Write(key, content);
   }
   if (known != RecordKind::kMeta && known != RecordKind::kChanges && known != RecordKind::kDedup) {
-    return NoSnapshot(fmt::format("a record of unknown kind {}", kind));
+    return InvalidSnapshot(fmt::format("a record of unknown kind {}", kind));
   }
   std::string sealed(content);
   if (known == RecordKind::kMeta && suffix == kReplicaMetaName) {
     has_meta_ = meta_.ParseFromArray(content.data(), static_cast<int>(content.size()));
     if (!has_meta_) {
-      return NoSnapshot("the replica's own record cannot be read");
+      return InvalidSnapshot("the replica's own record cannot be read");
     }
     meta_.set_installed(true);
     sealed = meta_.SerializeAsString();
@@ -89,7 +90,7 @@ absl::Status StagedSnapshot::AddRecord(uint64_t kind, std::string_view suffix,
 
 absl::Status StagedSnapshot::Write(std::string_view key, std::string_view value) {
   if (key <= last_key_) {
-    return NoSnapshot("its records are out of order");
+    return InvalidSnapshot("its records are out of order");
   }
   last_key_ = key;
   return StatusFromRocks(writer_.Put(ToSlice(key), ToSlice(value)), "write a snapshot's file");
@@ -97,13 +98,13 @@ absl::Status StagedSnapshot::Write(std::string_view key, std::string_view value)
 
 absl::Status StagedSnapshot::Finish(uint64_t stream_checksum) {
   if (stream_checksum != checksum_.Value()) {
-    return NoSnapshot("its checksum does not match");
+    return InvalidSnapshot("its checksum does not match");
   }
   if (!pending_.empty()) {
-    return NoSnapshot("it ends within a record");
+    return InvalidSnapshot("it ends within a record");
   }
   if (!has_meta_) {
-    return NoSnapshot("the replica's own record is missing");
+    return InvalidSnapshot("the replica's own record is missing");
   }
   return StatusFromRocks(writer_.Finish(), "finish a snapshot's file");
 }
