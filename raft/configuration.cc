@@ -63,7 +63,7 @@ absl::Status CheckList(const char* name, const std::vector<ReplicaId>& ids) {
   for (size_t i = 0; i < ids.size(); ++i) {
     if (ids[i].IsZero() || (i > 0 && ids[i] <= ids[i - 1])) {
       return absl::InvalidArgumentError(
-          fmt::format("{}: not sorted, doubled or zero at {}", name, ids[i].value()));
+          fmt::format("{}: id {} is out of order, repeated or zero", name, ids[i].value()));
     }
   }
   return absl::OkStatus();
@@ -97,7 +97,7 @@ absl::StatusOr<Configuration> DecodeConfiguration(std::string_view bytes) {
     return absl::DataLossError("configuration: cut short");
   }
   if (!bytes.empty()) {
-    return absl::DataLossError("configuration: bytes behind its end");
+    return absl::DataLossError("configuration: trailing bytes");
   }
   if (const absl::Status valid = CheckConfiguration(configuration); !valid.ok()) {
     return absl::DataLossError(fmt::format("configuration: {}", std::string(valid.message())));

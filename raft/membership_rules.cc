@@ -30,7 +30,7 @@ absl::Status CheckMajority(const Configuration& target, const Replication& repli
 absl::Status CheckMajorityIntact(const Configuration& target, const Replication& replication) {
   return CheckMajority(
       target, replication, [](const Progress& progress) { return progress.returning(); },
-      "lost power and are not whole yet");
+      "lost power and have not recovered yet");
 }
 
 // Every commit from the change on needs a majority of the target. Without one the group would
@@ -42,7 +42,7 @@ absl::Status CheckMajorityAlive(const Configuration& target, const MembersView& 
       [&seen](const Progress& progress) {
         return progress.match().IsZero() || progress.last_heard() <= seen.alive_since;
       },
-      "are not heard of");
+      "are not responding");
 }
 
 // A voter that lacks much of the log could leave the group without a majority that can commit.
@@ -50,11 +50,11 @@ absl::Status CheckPromotion(ReplicaId learner, const MembersView& seen, uint64_t
   const Progress* progress = seen.replication.Find(learner);
   if (progress == nullptr) {
     return absl::FailedPreconditionError(
-        fmt::format("voters: {} is no learner yet", learner.value()));
+        fmt::format("voters: {} is not a learner yet", learner.value()));
   }
   if (progress->returning()) {
     return absl::FailedPreconditionError(
-        fmt::format("voters: {} lost power and is not whole yet", learner.value()));
+        fmt::format("voters: {} lost power and has not recovered yet", learner.value()));
   }
   const bool heard = progress->last_heard() > seen.alive_since;
   const uint64_t lag = seen.last_index.value() - progress->match().value();
@@ -63,7 +63,7 @@ absl::Status CheckPromotion(ReplicaId learner, const MembersView& seen, uint64_t
   }
   return absl::FailedPreconditionError(
       fmt::format("voters: {} has not caught up: it lacks {} entries{}", learner.value(), lag,
-                  heard ? "" : " and is not heard of"));
+                  heard ? "" : " and is not responding"));
 }
 
 }  // namespace
@@ -75,7 +75,7 @@ absl::Status CheckTarget(const Configuration& target) {
   if (target.outgoing.empty()) {
     return absl::OkStatus();
   }
-  return absl::InvalidArgumentError("outgoing: the way there is the group's own business");
+  return absl::InvalidArgumentError("outgoing: must be empty in a target configuration");
 }
 
 absl::Status CheckMembershipChange(const MembershipChange& change, const MembersView& seen,
@@ -83,10 +83,10 @@ absl::Status CheckMembershipChange(const MembershipChange& change, const Members
   const auto& [from, to] = change;
   if (to.epoch < from.epoch) {
     return absl::FailedPreconditionError(
-        fmt::format("epoch: {} is older than {}, which is in force", to.epoch, from.epoch));
+        fmt::format("epoch: {} is older than the current epoch {}", to.epoch, from.epoch));
   }
   if (to == from) {
-    return absl::AlreadyExistsError("that is the membership now");
+    return absl::AlreadyExistsError("the group already has this membership");
   }
   if (absl::Status refused = CheckMajorityIntact(to, seen.replication); !refused.ok()) {
     return refused;

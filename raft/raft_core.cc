@@ -34,7 +34,7 @@ RaftCore::RaftCore(const RaftConfig& config, const LogStorage* storage, LogIndex
   // The log must continue from the applied index, or entries would be skipped.
   if (applied < log_.compacted_index() || applied > log_.last_index()) {
     log_error_ = absl::DataLossError(
-        fmt::format("the state is that of entry {}, but the log holds what follows {} up to {}",
+        fmt::format("the applied index is {}, but the log starts after {} and ends at {}",
                     applied.value(), log_.compacted_index().value(), log_.last_index().value()));
   }
 }

@@ -79,7 +79,7 @@ absl::StatusOr<ProposalPosition> RaftCore::Propose(std::shared_ptr<const std::st
               std::move(payload)};
   const size_t bytes = entry.ByteSize();
   if (!uncommitted_.Admits(bytes)) {
-    return absl::ResourceExhaustedError("too many bytes wait for a majority");
+    return absl::ResourceExhaustedError("too many uncommitted bytes are waiting for a majority");
   }
   const ProposalPosition position{entry.term, entry.index};
   uncommitted_.Add(entry.index, bytes);
@@ -117,10 +117,10 @@ absl::Status RaftCore::TransferLeadership(ReplicaId target, MonotonicTime now) {
   }
   const std::vector<ReplicaId>& voters = configuration().voters;
   if (target == config_.self || std::find(voters.begin(), voters.end(), target) == voters.end()) {
-    return absl::InvalidArgumentError("the target is no other voter");
+    return absl::InvalidArgumentError("the target must be a voter other than the leader");
   }
   if (const Progress* progress = replication_.Find(target); progress && progress->returning()) {
-    return absl::FailedPreconditionError("the target lost power and is not whole yet");
+    return absl::FailedPreconditionError("the target lost power and has not recovered yet");
   }
   MarkActive();
   if (transfer_.target() == target) {

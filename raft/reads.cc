@@ -6,7 +6,7 @@ namespace quorate::raft {
 
 absl::Status ReadQueue::Add(uint64_t context) {
   if (size_ >= reads_max_) {
-    return absl::ResourceExhaustedError("too many reads wait");
+    return absl::ResourceExhaustedError("too many pending reads");
   }
   waiting_.push_back(context);
   ++size_;

@@ -61,7 +61,7 @@ std::vector<std::string> ExplainPlan(const std::vector<PlacementNode>& nodes,
     }
     notes.push_back(fmt::format(
         "node {} (zone \"{}\", weight {}) will hold {} replicas, outside its bounds {} to {}: "
-        "what lies already stays, and the rest is spread over zones and nodes for itself first",
+        "existing replicas do not move, and spreading the new keyspace evenly comes first",
         nodes[i].node_id.value(), nodes[i].zone, nodes[i].weight, loads[i].replicas, loads[i].least,
         loads[i].most));
   }

@@ -320,7 +320,7 @@ TEST(PlannerTest, ExplainsWhatLiesAlreadyAndCannotBeEvened) {
   ASSERT_FALSE(second->notes.empty());
   EXPECT_THAT(second->notes.back(),
               HasSubstr("node 4 (zone \"\", weight 1) will hold 2 replicas, outside its bounds 23 "
-                        "to 28: what lies already stays"));
+                        "to 28: existing replicas do not move"));
 }
 
 TEST(PlannerTest, NewKeyspaceFillsUpNodesThatJoinedLater) {

@@ -211,8 +211,8 @@ class ReplacementPlanner {
           kDiskPercentMax);
     }
     return fmt::format(
-        "it has or gets replicas on {} nodes, and no other one takes any: of {} nodes that are to "
-        "stay {} can take replicas. Start another node, or bring back one that is away",
+        "it is placed on {} nodes, and no other node is available: of {} remaining nodes, "
+        "{} can take replicas. Start another node, or bring back one that is down",
         owners.size(), nodes_.size(), std::count(takes_.begin(), takes_.end(), true));
   }
 

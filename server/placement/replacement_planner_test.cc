@@ -119,7 +119,7 @@ TEST(MendPlannerTest, OnePartitionWithoutAPlaceHoldsUpNoOther) {
   EXPECT_EQ(plan.replacements[0].move.keyspace_id, 2u);
   ASSERT_THAT(plan.unplaced, SizeIs(1));
   EXPECT_EQ(plan.unplaced[0].keyspace_id, 1u);
-  EXPECT_THAT(plan.unplaced[0].why, HasSubstr("of 3 nodes that are to stay 2 can take replicas"));
+  EXPECT_THAT(plan.unplaced[0].why, HasSubstr("of 3 remaining nodes, 2 can take replicas"));
 }
 
 TEST(MendPlannerTest, ABadSpreadIsMendedOneReplicaAtATime) {

@@ -500,12 +500,13 @@ absl::StatusOr<std::vector<StoredRequestRow>> DataStore::LoadRequestRows(Replica
   RangeIterator it(db_.get(), RecordKindEnd(replica, RecordKind::kDedup), nullptr,
                    /*whole_range=*/true);
   for (it.Seek(RecordKey(replica, RecordKind::kDedup, "")); it->Valid(); it->Next()) {
-    auto record = ParseRecord<internal::v1::RequestRows>(it.value(), replica, "request memory");
+    auto record =
+        ParseRecord<internal::v1::RequestRows>(it.value(), replica, "deduplication table");
     if (!record.ok()) {
       return record.status();
     }
     if (record->rows().empty()) {  // of format 1: the row itself
-      auto row = ParseRecord<internal::v1::RequestRow>(it.value(), replica, "request memory");
+      auto row = ParseRecord<internal::v1::RequestRow>(it.value(), replica, "deduplication table");
       if (!row.ok()) {
         return row.status();
       }
@@ -519,7 +520,7 @@ absl::StatusOr<std::vector<StoredRequestRow>> DataStore::LoadRequestRows(Replica
     }
   }
   if (!it->status().ok()) {
-    return StatusFromRocks(it->status(), "read the request memory");
+    return StatusFromRocks(it->status(), "read the deduplication table");
   }
   return rows;
 }

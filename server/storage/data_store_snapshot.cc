@@ -62,7 +62,7 @@ absl::Status DataStore::ClearStage() const {
     }
     const rocksdb::Status removed = env->DeleteFile(folder + "/" + name);
     if (!removed.ok()) {
-      return StatusFromRocks(removed, "remove a snapshot that did not arrive");
+      return StatusFromRocks(removed, "remove an incomplete snapshot");
     }
   }
   return absl::OkStatus();

@@ -295,7 +295,7 @@ absl::Status CheckFormatText(std::string_view text, std::string_view kind, int n
   }
   if (format < 1 || text.substr(0, space) != kind) {
     return absl::DataLossError(
-        fmt::format("{} is no {} store of Quorate: its format record is damaged or foreign. {}",
+        fmt::format("{} is not a Quorate {} store: its format record is damaged or foreign. {}",
                     path, kind, kDamagedStoreAdvice));
   }
   if (format > newest) {

@@ -13,7 +13,7 @@ namespace quorate {
 namespace {
 
 absl::Status InvalidSnapshot(std::string_view why) {
-  return absl::DataLossError(fmt::format("no snapshot: {}", why));
+  return absl::DataLossError(fmt::format("invalid snapshot: {}", why));
 }
 
 }  // namespace
@@ -55,7 +55,7 @@ absl::Status StagedSnapshot::Add(std::string_view content) {
     read = pending_.size() - reader.rest().size();
   }
   pending_.erase(0, read);
-  return pending_.size() > kRecordBytesMax ? InvalidSnapshot("a record without end")
+  return pending_.size() > kRecordBytesMax ? InvalidSnapshot("a record is too long")
                                            : absl::OkStatus();
 }
 
