@@ -167,8 +167,9 @@ TEST(ReplicaPlacerTest, RelievesANodeThroughAnother) {
   loads.BeginKeyspace(none);
   const ZoneTree tree(EqualNodes(4));
   uint64_t work_left = 1000;
-  EligibleNodes takers{.with_room = {true, false, false, true}, .at_all = {true, true, true, true}};
-  std::vector<bool>& takes = takers.with_room;
+  EligibleNodes takers{.with_space = {true, false, false, true},
+                       .with_last_resorts = {true, true, true, true}};
+  std::vector<bool>& takes = takers.with_space;
   ReplicaPlacer placer(tree, takes, &loads, &work_left);
   placer.Complete({}, 2, takers, [] { return 0; });
   placer.Complete({}, 2, takers, [] { return 0; });
