@@ -74,7 +74,7 @@ void ChangeFeed::Publish(std::vector<News> news) {
 
 void ChangeFeed::Add(News news, Partition* partition) {
   const FeedHead last = partition->head.value_or(FeedHead());
-  // Else a snapshot has come between them, or another replica.
+  // There is a gap if a snapshot was installed or the replica was replaced.
   const bool follows =
       partition->head && last.era == news.head.era && last.stamp == news.after_stamp;
   if (!follows) {
@@ -107,8 +107,8 @@ void ChangeFeed::DropOldest(Partition* partition) {
   partition->rows.pop_front();
 }
 
-// By age, not from the largest: that would be the row which nobody has seen yet. And a quarter at
-// once, since it walks over all partitions.
+// Evicts by age, since the largest partition may just hold one row that nobody has seen yet. It
+// frees a quarter at once, because it scans all partitions.
 void ChangeFeed::DropOldestOfAll() {
   const uint64_t from = published_ - bytes_max_ / 4 * 3;
   for (auto& [group, partition] : partitions_) {

@@ -1,4 +1,3 @@
-// The last changes of the partitions that somebody watches on this node, in memory.
 #ifndef SERVER_REPLICATION_CHANGE_FEED_H_
 #define SERVER_REPLICATION_CHANGE_FEED_H_
 
@@ -24,51 +23,53 @@ struct FeedHead {
   ReplicaId replica{};
   uint32_t era = 0;
   uint64_t stamp = 0;
-  // Its store has the rows behind this stamp. Unset: it keeps none.
+  // The store has the change history after this stamp. Unset if the replica keeps none.
   std::optional<uint64_t> history_after{};
 };
 [[nodiscard]] FeedHead FeedHeadOf(ReplicaId replica, const internal::v1::ReplicaMeta& meta);
 
-// Between the apply loop, which never waits for a watcher, and the loop that serves watches. All
-// watchers of a partition read the same rows; the oldest go when there are too many bytes.
+// Buffers the recent changes of watched partitions in memory, so that the apply loop never waits
+// for a watcher. All watchers of a partition share its rows. The oldest are dropped when it is
+// full.
 //
-// Invariant: a partition's rows are all that changed it between its `after_stamp` and its head.
-// Owned by the node. Any thread.
+// Invariant: a partition's rows are all its changes between its `after_stamp` and its head. The
+// node owns the feed. Thread-safe.
 class ChangeFeed {
  public:
   using Row = std::shared_ptr<const internal::v1::ChangeRow>;
 
   struct News {
     GroupId group;
-    uint64_t after_stamp = 0;  // the rows are all that lies between it and the head
+    uint64_t after_stamp = 0;  // `rows` are all changes between this and the head
     FeedHead head{};
     std::vector<Row> rows{};
   };
 
-  // Beside `bytes_each` a partition has its oldest row, so that one of any size is seen, and rows
-  // that are not marked as seen: a watcher that is up to date must be able to look at them.
+  // A partition may exceed `bytes_each` by its oldest row, so that a row of any size fits, and by
+  // rows not yet marked as seen, so that an up-to-date watcher does not miss them.
   ChangeFeed(size_t bytes_each, size_t bytes_max)
       : bytes_each_(bytes_each), bytes_max_(bytes_max) {}
 
-  // `on_news` is called, by the publisher, when TakeNews has something again. Before any Want.
+  // Publish calls `on_update` when TakeNews has groups to return again. Call this before any Want.
   void Listen(std::function<void()> on_news) { on_news_ = std::move(on_news); }
 
-  // The group's changes are gathered from the next turn of the apply loop on. It has a head once
-  // the replica has served a read that was asked for after this.
+  // Collects the group's changes from the apply loop's next turn on. The group has a head once its
+  // replica has served a read that was requested after this call.
   void Want(GroupId group);
   void Drop(GroupId group);
   [[nodiscard]] bool IsWanted(GroupId group) const;
 
   void Publish(std::vector<News> news);
-  // The groups whose heads have moved since the last call.
+  // Returns the groups whose heads have moved since the last call.
   [[nodiscard]] std::set<GroupId> TakeNews();
 
-  // The waiting polls were held against the group's rows up to this stamp.
+  // Records that all waiting polls have been matched against the group's rows up to `stamp`.
   void MarkSeen(GroupId group, uint64_t stamp);
 
   [[nodiscard]] std::optional<FeedHead> HeadOf(GroupId group) const;
-  // Shows `take` the rows behind `after_stamp`, up to `through_stamp`, which a head of that era has
-  // had, until it returns false. False: rows are missing, perhaps behind some that were shown.
+  // Passes the rows in (after_stamp, through_stamp] to `take` until it returns false.
+  // `through_stamp` must come from a head of `era`. Returns false if rows are missing, possibly
+  // after passing some.
   [[nodiscard]] bool Read(GroupId group, uint32_t era, uint64_t after_stamp, uint64_t through_stamp,
                           const std::function<bool(const Row&)>& take) const;
 
@@ -78,7 +79,7 @@ class ChangeFeed {
   struct Held {
     Row row;
     size_t bytes = 0;
-    uint64_t born = 0;  // `published_` before it
+    uint64_t born = 0;  // `published_` when the row was added
   };
   struct Partition {
     std::optional<FeedHead> head{};
@@ -100,7 +101,7 @@ class ChangeFeed {
   std::map<GroupId, Partition> partitions_ ABSL_GUARDED_BY(mutex_);
   std::set<GroupId> moved_ ABSL_GUARDED_BY(mutex_);
   size_t bytes_ ABSL_GUARDED_BY(mutex_) = 0;
-  uint64_t published_ ABSL_GUARDED_BY(mutex_) = 0;  // bytes, ever
+  uint64_t published_ ABSL_GUARDED_BY(mutex_) = 0;  // the total bytes ever published
 };
 
 }  // namespace quorate

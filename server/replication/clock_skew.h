@@ -1,4 +1,3 @@
-// How well the wall clocks of a cluster agree.
 #ifndef SERVER_REPLICATION_CLOCK_SKEW_H_
 #define SERVER_REPLICATION_CLOCK_SKEW_H_
 
@@ -8,9 +7,8 @@
 
 namespace quorate {
 
-// By how much the wall clocks of two nodes may differ before one refuses the other's fresh stamps.
-// An owner that took any would hold values that no later write can replace until its clock is
-// there.
+// A node rejects new stamps that are further ahead of its wall clock than this. Otherwise an owner
+// could store a value that no later write can replace until the clocks catch up.
 inline constexpr Duration kClockSkewMax = std::chrono::seconds(1);
 
 }  // namespace quorate

@@ -1,4 +1,3 @@
-// The seam between a replica of the meta group and the cluster state that it replicates.
 #ifndef SERVER_REPLICATION_CLUSTER_APPLIER_H_
 #define SERVER_REPLICATION_CLUSTER_APPLIER_H_
 
@@ -9,18 +8,17 @@
 
 namespace quorate {
 
-// Applies the meta group's commands; implemented in server/cluster/state/. Called on the apply
-// loop, in log order. What ApplyCluster returns is the new state to store (empty: it did not
-// change; the host writes it in the same batch as the applied index) and the answer for the
-// proposer.
+// Applies the meta group's commands to the cluster state; server/cluster/state/ implements it. It
+// is called on the apply loop, in log order.
 class ClusterApplier {
  public:
   virtual ~ClusterApplier() = default;
-  // OK: the state changed, or the command was a harmless repeat. Error: refused, state unchanged;
-  // the proposer gets it, with outcome not done.
+  // Sets `new_state`, which the host stores in the same batch as the applied index, or leaves it
+  // empty for a harmless repeat. An error rejects the command and leaves the state unchanged. The
+  // proposer receives it with the outcome "not done".
   virtual absl::Status ApplyCluster(const internal::v1::ClusterCommand& command,
                                     std::string* new_state) = 0;
-  // At start-up, before anything is applied: the stored state, or empty.
+  // Receives the stored state, possibly empty, at start-up and after a snapshot is installed.
   virtual void RestoreCluster(const std::string& state) = 0;
 };
 

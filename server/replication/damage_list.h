@@ -1,4 +1,3 @@
-// Which replicas of this node are damaged.
 #ifndef SERVER_REPLICATION_DAMAGE_LIST_H_
 #define SERVER_REPLICATION_DAMAGE_LIST_H_
 
@@ -14,24 +13,24 @@
 
 namespace quorate {
 
-// Replicas whose log or data failed its checksum, or of which a part is gone, until they are
-// removed. Those that are not silent serve on: one value that cannot be read breaks no promise
-// about the log. Any thread.
+// Lists the local replicas whose log or data is corrupt or partly missing, until they are removed.
+// Those not marked `silent` keep serving, since an unreadable value does not affect Raft's
+// guarantees about the log. Thread-safe.
 class DamageList {
  public:
-  // Damage was met, perhaps again.
+  // Records damage. It may be called repeatedly for one replica.
   void Add(GroupId group, DamagedReplica found) {
     const MutexLock lock(&mutex_);
     Entry& entry = entries_[group];
     if (found.replica < entry.damaged.replica) {
-      return;  // of one that was replaced meanwhile
+      return;  // that replica has been replaced
     }
     found.silent |= entry.damaged.replica == found.replica && entry.damaged.silent;
     entry.damaged = found;
     ++entry.times;
     times_.fetch_add(1, std::memory_order_relaxed);
   }
-  // The same, if that is what `status` tells. Returns whether it is.
+  // Calls Add and returns true if `status` is kDataLoss.
   bool AddIfDamage(GroupId group, DamagedReplica found, const absl::Status& status) {
     if (!absl::IsDataLoss(status)) {
       return false;
@@ -39,7 +38,6 @@ class DamageList {
     Add(group, found);
     return true;
   }
-  // It goes away.
   void Remove(GroupId group) {
     const MutexLock lock(&mutex_);
     entries_.erase(group);
@@ -52,7 +50,7 @@ class DamageList {
     }
     return replicas;
   }
-  // How often damage was met: in all groups, which costs nothing to ask, and in one.
+  // These count the reports of damage, in all groups (without a lock) and in one.
   [[nodiscard]] uint64_t Times() const { return times_.load(std::memory_order_relaxed); }
   [[nodiscard]] uint64_t TimesIn(GroupId group) const {
     const MutexLock lock(&mutex_);

@@ -1,5 +1,5 @@
-// When records expire. Times are microseconds of one clock: the group's time in raft keyspaces, the
-// wall clock in quorum keyspaces. An expiry or a ttl of 0 is never.
+// Expiry arithmetic. Times are in microseconds: group time in raft keyspaces, wall time in quorum
+// keyspaces. An expiry or a ttl of 0 means never.
 #ifndef SERVER_REPLICATION_EXPIRY_TIME_H_
 #define SERVER_REPLICATION_EXPIRY_TIME_H_
 
@@ -21,15 +21,15 @@ inline constexpr uint64_t kTtlMsMax = 3'155'760'000'000;
   return expiry_us != 0 && expiry_us <= now_us;
 }
 
-// At least 1 for what is due and still there: written back, 0 would make it last for ever.
+// Returns at least 1 for an overdue record, since writing it back with 0 would make it permanent.
 [[nodiscard]] constexpr uint64_t TtlMsLeft(uint64_t expiry_us, uint64_t now_us) {
   return expiry_us == 0
              ? 0
              : std::max<uint64_t>(1, (std::max(expiry_us, now_us) - now_us + 999) / 1000);
 }
 
-// Quorum keyspaces: whether a record goes with the purge floor `floor`, on which all owners agree.
-// No single clock decides that.
+// A record of a quorum keyspace. Whether it is purged depends on the purge floor, on which all
+// owners agree, and not on any one node's clock.
 struct PurgeCandidate {
   uint64_t stamp = 0;  // of its latest write
   bool deleted = false;

@@ -24,7 +24,7 @@ bool CameWithExpiry(const kv::v1::Condition& condition) {
   return condition.has_if_present() || condition.has_if_value();
 }
 
-// Of a Command or a BatchStep.
+// `Write` is a Command or a BatchStep.
 template <class Write>
 bool WriteCameWithExpiry(const Write& write) {
   return write.has_touch() || write.put().ttl_ms() != 0 || write.increment().ttl_ms() != 0 ||

@@ -1,10 +1,8 @@
-// Which commands a build can apply: one number, which grows with each kind of command that is
-// added.
+// The feature level says which commands a build can apply. It grows with each new kind of command.
 //
-// Nodes are upgraded one after another, and a replica that met a command it does not know would
-// have to stop. So each node announces the highest level that it knows (kv.v1.Node), and until all
-// of them know a command, nobody proposes it (ReplicaHost::SetFeatureLevel). Owners of quorum
-// partitions are exempt: nobody else reads their logs.
+// In a rolling upgrade, a replica that met an unknown command would have to stop. So each node
+// announces its level (kv.v1.Node), and a command is not proposed until all nodes support it
+// (ReplicaHost::SetFeatureLevel). Quorum owners are exempt, since no other node reads their logs.
 #ifndef SERVER_REPLICATION_FEATURE_LEVEL_H_
 #define SERVER_REPLICATION_FEATURE_LEVEL_H_
 
@@ -15,32 +13,32 @@
 
 namespace quorate {
 
-// This build's. The table is in feature_level.cc.
+// The level of this build. feature_level.cc maps commands to levels.
 inline constexpr uint32_t kFeatureLevelKnown = 16;
-// What builds know that do not say what they know.
+// The level assumed for builds that announce none.
 inline constexpr uint32_t kFeatureLevelBase = 4;
-// From here on a drain is refused where it is applied, if the other nodes have no room. The command
-// is an old one: those who apply it ask what all of them know.
+// From this level, applying a drain fails if the other nodes lack the disk space. The command
+// itself is older, so replicas check the cluster's level when they apply it.
 inline constexpr uint32_t kDrainsJudgedFrom = 9;
-// From here on changes of the cluster state say who proposed them, and on which state.
+// From this level, cluster state changes name their proposer and the state they are based on.
 inline constexpr uint32_t kDescentFrom = 10;
-// From here on nodes serve requests that other nodes pass on to them.
+// From this level, nodes serve forwarded requests.
 inline constexpr uint32_t kPassingFrom = 11;
-// From here on records expire, and there are touches, checks and conditions on values.
+// This level adds expiry, touches, checks and conditions on values.
 inline constexpr uint32_t kExpiryFrom = 12;
-// From here on replicas serve watches, and keep changes.
+// This level adds watches and the change history.
 inline constexpr uint32_t kWatchesFrom = 13;
-// From here on there are users, grants and quotas.
+// This level adds users, grants and quotas.
 inline constexpr uint32_t kAccessFrom = 14;
-// From here on replicas read pages from the last key to the first.
+// This level adds reverse scans.
 inline constexpr uint32_t kReverseFrom = 15;
-// From here on records that are overdue count as absent before they are removed (expiry_index.h).
+// From this level, overdue records count as absent before they are removed (expiry_index.h).
 inline constexpr uint32_t kOverdueHiddenFrom = 16;
-// From here on taking a ttl back waits for all nodes, and a keyspace's policy epochs begin above
-// those of dropped keyspaces.
+// From this level, removing a keyspace's ttl waits for all nodes, and a keyspace's policy epochs
+// start above those of dropped keyspaces.
 inline constexpr uint32_t kPolicyEpochsFrom = 16;
 
-// The lowest level that can apply it.
+// Returns the lowest level that can apply the command.
 [[nodiscard]] uint32_t FeatureLevelOf(const internal::v1::Command& command);
 [[nodiscard]] uint32_t FeatureLevelOf(const internal::v1::ClusterCommand& command);
 

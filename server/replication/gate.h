@@ -1,4 +1,3 @@
-// Lets a loop's turns through until it is closed, and waits for the one under way.
 #ifndef SERVER_REPLICATION_GATE_H_
 #define SERVER_REPLICATION_GATE_H_
 
@@ -8,14 +7,14 @@
 
 namespace quorate {
 
-// Tasks of one loop run inside Run; Close, from any other thread, returns when none is inside and
-// none will enter again. Closing needs no answer from the loop, so it works as well where the
-// caller is what drives the loops (the simulator) and where loops were already stopped.
+// Shuts off a loop's tasks. Each task runs inside Run. Close, called from another thread, waits for
+// the running task and blocks all later ones. It needs no reply from the loop, so it also works if
+// the loop has stopped or the caller drives it, as in the simulator.
 //
-// In normal work one loop alone takes the lock, so it never waits.
+// Until Close, only one loop takes the lock, so it is uncontended.
 class Gate {
  public:
-  // False, without calling `work`, once closed.
+  // Returns false, without calling `work`, if the gate is closed.
   template <class Work>
   bool Run(Work&& work) {
     MutexLock lock(&mutex_);
@@ -26,7 +25,7 @@ class Gate {
     return true;
   }
 
-  // `last` is called once, by the first Close, with nothing else inside.
+  // The first call runs `last`, while no task is inside.
   template <class Work>
   void Close(Work&& last) {
     MutexLock lock(&mutex_);

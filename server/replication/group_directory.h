@@ -1,4 +1,4 @@
-// What any thread may know of the groups on this node, without asking their workers.
+// Per-group state that any thread can read without going through a worker.
 #ifndef SERVER_REPLICATION_GROUP_DIRECTORY_H_
 #define SERVER_REPLICATION_GROUP_DIRECTORY_H_
 
@@ -17,8 +17,8 @@
 
 namespace quorate {
 
-// What metrics tell of a replica, as of about the last second. Written by the group's worker
-// (request_rows, deletions and due_at: by the apply loop).
+// A replica's metrics, up to about a second old. The apply loop writes request_rows, deletions and
+// due_at; the group's worker writes the rest.
 struct GroupStats {
   std::atomic<kv::v1::ReplicaRole> role{kv::v1::REPLICA_ROLE_UNSPECIFIED};
   std::atomic<bool> quarantined{false};
@@ -36,39 +36,38 @@ struct GroupStats {
   std::atomic<MonotonicTime> due_at{MonotonicTime::max()};
 };
 
-// The published facts of one group. Written by the group's worker (`wanted`: by the host), read by
-// anyone.
+// The published state of one group. Its worker writes it, unless noted otherwise.
 struct GroupSlot {
   explicit GroupSlot(GroupId group_id) : group(group_id) {}
 
   const GroupId group;
   LeaseSlot lease;
-  // The apply loop's; beside the lease, since lease reads look at both.
+  // The apply loop writes this. It is next to the lease because lease reads load both.
   PositionSlot applied;
-  // When the group's time was zero by this node's steady clock, had it never stood still; rather
-  // too late than too early. The apply loop's, once the replica runs.
+  // The local steady time at which the group time would have been zero had it never paused. It may
+  // be too late, but not too early. The apply loop writes it once the replica runs.
   std::atomic<MonotonicTime> time_zero{};
   // At least ReplicaMeta.expired_through_us, while the replica leads. The apply loop writes it.
   std::atomic<uint64_t> expired_through_us{0};
-  // A replica is here, is being started, or will be.
+  // This node has a replica of the group, or is about to start one. The host writes this.
   std::atomic<bool> wanted{false};
-  // ReplicaSpec's. Written by the host.
+  // The host copies this from the ReplicaSpec.
   std::atomic<uint64_t> changes_ms{0};
-  // Node of the leader as far as known; 0: unknown.
+  // The leader's node, or 0 if it is unknown.
   std::atomic<NodeId> leader_node{};
-  // Snapshots of the replica here that are being read for followers, or were, and the worker has
-  // not heard of the end (SnapshotSender). Their receivers go on with the log.
+  // Counts outgoing snapshots from when SnapshotSender opens them until the worker learns that they
+  // ended. Their receivers will need the log entries that follow.
   std::atomic<uint32_t> snapshots_open{0};
-  // Of all WriteRequests alive for it.
+  // The total size of the group's live WriteRequests.
   std::atomic<size_t> write_bytes{0};
   GroupStats figures;
 
   GroupSlot* next = nullptr;  // set before the slot is published, then constant
 };
 
-// Finds slots by group without locks: a request on a network thread must not meet another one's
-// lock. A slot, once made, stays until the directory goes: group ids are never given twice, so
-// their number is that of all replicas the node ever held in this life, at about 100 bytes each.
+// Maps groups to slots. Lookups are lock-free, so requests on network threads never block each
+// other. Slots are never freed and group ids never reused, so there is one slot, of about 100
+// bytes, for every group that the node has held since it started.
 class GroupDirectory {
  public:
   GroupDirectory() = default;
@@ -76,13 +75,13 @@ class GroupDirectory {
   GroupDirectory(const GroupDirectory&) = delete;
   GroupDirectory& operator=(const GroupDirectory&) = delete;
 
-  // Null when the node never held the group.
+  // Returns null if the node never held the group.
   [[nodiscard]] GroupSlot* Find(GroupId group) const;
   GroupSlot* FindOrMake(GroupId group) ABSL_LOCKS_EXCLUDED(making_);
 
-  // Of the groups that are wanted here, by group.
+  // Returns the stats of the `wanted` groups, sorted by group.
   [[nodiscard]] std::vector<ReplicaStats> Figures() const;
-  // Known leaders of the groups that are wanted here.
+  // Returns the known leaders of the `wanted` groups.
   [[nodiscard]] std::map<GroupId, NodeId> Leaders() const;
 
  private:

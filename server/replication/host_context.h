@@ -1,4 +1,3 @@
-// What the parts of a ReplicaHost share.
 #ifndef SERVER_REPLICATION_HOST_CONTEXT_H_
 #define SERVER_REPLICATION_HOST_CONTEXT_H_
 
@@ -28,8 +27,9 @@ namespace quorate {
 
 class SnapshotExchange;
 
-// Held by shared_ptr: tasks left behind on a loop may outlive the host. They reach the stores,
-// the mail and the listeners only through a Gate that the host closes before those go.
+// The state that the parts of a ReplicaHost share. It is held by shared_ptr, since tasks left on a
+// loop may outlive the host. Tasks reach the stores, transport and listeners only through a Gate,
+// which the host closes before those are destroyed.
 struct HostContext {
   HostContext(const Runtime& node_runtime, const ReplicaHost::Options& host_options,
               const ReplicaHost::Parts& parts)
@@ -48,7 +48,7 @@ struct HostContext {
 
   [[nodiscard]] MonotonicTime Now() const { return runtime.clock->Now(); }
 
-  // ReadAnswer::ttl_ms of a record of a replica here. Any thread.
+  // Computes ReadAnswer::ttl_ms for a record of a local replica. Thread-safe.
   [[nodiscard]] uint64_t TtlMsIn(GroupId group, uint64_t expiry_us) const {
     if (expiry_us == 0 || IsGroupOfOwner(group)) {
       return 0;
@@ -58,7 +58,7 @@ struct HostContext {
                                                       std::chrono::microseconds(1)));
   }
 
-  // A stamp was given or applied here. Any thread.
+  // Records a stamp that was assigned or applied on this node. Thread-safe.
   void SawStamp(uint64_t stamp) {
     uint64_t newest = newest_stamp.load(std::memory_order_relaxed);
     while (newest < stamp &&
@@ -66,7 +66,7 @@ struct HostContext {
     }
   }
 
-  // The first error of either store ends all writing until the process restarts. Any loop.
+  // Records the first error of either store, which stops all writes until a restart. Thread-safe.
   void Poison(const absl::Status& status) {
     if (poisoned.exchange(true)) {
       return;
@@ -75,7 +75,6 @@ struct HostContext {
     const MutexLock lock(&poison_mutex);
     poison = status;
   }
-  // ReplicaHost::StoreHealth.
   [[nodiscard]] absl::Status StoreHealth() const {
     const MutexLock lock(&poison_mutex);
     return poison;
@@ -92,16 +91,16 @@ struct HostContext {
   // Constant from the first SetReplicas on; called by several loops at once.
   std::vector<ReplicaListener*> listeners;
   HostMetrics metrics;
-  // The host's; set before its workers begin.
+  // The host owns this, and sets it before the workers start.
   SnapshotExchange* snapshots = nullptr;
 
   GroupDirectory directory;
   DamageList damaged;
   RollbackCheck start = RollbackCheck::Of(log, options.held_at_start);
-  // Quiet groups led here by the nodes of their members, and followed here by their leader's node.
+  // The quiet groups that this node leads, by follower node, and that it follows, by leader node.
   QuietGroupIndex led_quietly;
   QuietGroupIndex followed_quietly;
-  // Half of the bound for one, twice the bound for all.
+  // For lagging followers, one log may grow to half of log_bytes_max, and all together to twice it.
   RetainedLogs logs_kept_for_others{2 * options.log_bytes_max};
   std::atomic<uint64_t> newest_stamp{0};
   // ReplicaHost::SetFeatureLevel.
@@ -109,13 +108,11 @@ struct HostContext {
   std::atomic<bool> poisoned{false};
   mutable Mutex poison_mutex;
   absl::Status poison ABSL_GUARDED_BY(poison_mutex);
-  // Replicas that were begun and neither run nor are broken yet, and those that run but return from
-  // a power loss.
+  // Counts the replicas that are still starting, or still catching up after a power loss.
   std::atomic<size_t> starting{0};
   std::atomic<bool> flush_under_way{false};
-  // Messages of peers that found a worker's inbox full.
   Counter& peer_messages_dropped;
-  // Of all WriteRequests alive.
+  // The total size of all live WriteRequests.
   std::atomic<size_t> write_bytes{0};
 };
 

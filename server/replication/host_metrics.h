@@ -1,4 +1,3 @@
-// What a ReplicaHost counts while it works.
 #ifndef SERVER_REPLICATION_HOST_METRICS_H_
 #define SERVER_REPLICATION_HOST_METRICS_H_
 
@@ -9,16 +8,16 @@
 
 namespace quorate {
 
-// Children of the node's registry, looked up once; any thread. Figures of single groups are not
-// here: GroupStats in group_directory.h.
+// The metrics of a ReplicaHost, looked up once in the node's registry. Thread-safe. Per-group
+// metrics are in GroupStats (group_directory.h).
 struct HostMetrics {
   explicit HostMetrics(MetricsRegistry& registry);
 
-  // A write that was applied and is answered now.
+  // Records the stage latencies of a write that is being answered.
   void CountWrite(const StageTimes& stages, MonotonicTime now);
-  // One batch for the data store.
+  // Records the time taken to write one batch to the data store.
   void CountApply(Duration took);
-  // A read that went over a worker.
+  // Counts a read that went through a worker.
   void CountRead(kv::v1::ServedBy served_by) {
     (served_by == kv::v1::SERVED_BY_LEADER_LEASE ? reads_by_lease_queued
      : served_by == kv::v1::SERVED_BY_REPLICA    ? reads_by_replica
@@ -27,9 +26,9 @@ struct HostMetrics {
   }
 
   Counter& reads_by_lease;         // on the caller's thread
-  Counter& reads_by_lease_queued;  // behind writes on a worker
+  Counter& reads_by_lease_queued;  // through a worker's queue
   Counter& reads_by_index;
-  Counter& reads_by_replica;  // of what it had applied
+  Counter& reads_by_replica;  // possibly stale
   Counter& pages;
   Counter& prevotes_started;
   Counter& elections_started;

@@ -1,4 +1,4 @@
-// What a reading thread must know of a replica to serve a read without asking the replica's worker.
+// The state that lets any thread serve a linearizable read without going through a worker.
 #ifndef SERVER_REPLICATION_LEASE_VIEW_H_
 #define SERVER_REPLICATION_LEASE_VIEW_H_
 
@@ -13,7 +13,7 @@ namespace quorate {
 
 // A lease as one reader saw it.
 struct LeaseView {
-  // Names this lease among all that the slot ever held; extending a lease keeps it.
+  // Identifies the lease within its slot. Extending a lease does not change it.
   uint64_t generation = 0;
   MonotonicTime valid_until;  // exclusive
   ReplicaId replica;
@@ -22,25 +22,24 @@ struct LeaseView {
 
 // The published lease of one group on this node, if any.
 //
-// A read is: Load, read the data, StillHolds (ReadUnderLease). Why that is linearizable: the lease
-// held at a moment after the read began, so until that moment no other leader can have acknowledged
-// anything; and this leader acknowledges a write only after it has applied it. Hence everything
-// acknowledged before the read began was in the data that it read. The second look catches what
-// takes the data itself away: step-down, destruction of the replica, a pause longer than the lease.
-// What others have shown before the read began, without acknowledging it, is there too: they apply
-// nothing that this leader has not (raft/replication.h).
+// A reader calls Load, reads the data, and calls StillHolds (see ReadUnderLease). This is
+// linearizable. The lease was valid after the read began, so no other leader had acknowledged
+// anything, and this leader applies each write before acknowledging it. The data therefore has
+// every write acknowledged before the read began. It also has everything that followers have
+// served, since they never apply ahead of the leader (raft/replication.h). StillHolds detects a
+// step-down, removal of the replica, or a pause longer than the lease.
 //
-// Threads: Publish and Withdraw by the group's worker only; Load and StillHolds by any thread,
-// without locks or waiting. Values of one generation are written before the generation becomes
-// odd, and the generation moves before any of them is changed again.
+// Only the group's worker calls Publish and Withdraw. Load and StillHolds are wait-free on any
+// thread. As in a seqlock, a lease's fields are written before the generation becomes odd, and the
+// generation advances before they are replaced.
 class LeaseSlot {
  public:
   // Begins a lease, or extends the present one when replica and epoch are the same. An extension
   // never shortens.
   void Publish(ReplicaId replica, uint64_t placement_epoch, MonotonicTime valid_until);
-  // After it returns no Load succeeds and no earlier view StillHolds.
+  // After this returns, Load fails, and so does StillHolds for every earlier view.
   void Withdraw();
-  // Worker only.
+  // Only the worker may call this.
   [[nodiscard]] bool published() const {
     return (generation_.load(std::memory_order_relaxed) & 1) != 0;
   }
@@ -49,16 +48,15 @@ class LeaseSlot {
   [[nodiscard]] bool StillHolds(const LeaseView& view, MonotonicTime now) const;
 
  private:
-  // Odd: a lease is published. Only grows.
+  // The generation only grows. It is odd while a lease is published.
   std::atomic<uint64_t> generation_{0};
   std::atomic<int64_t> valid_until_ns_{0};
   std::atomic<uint64_t> replica_{0};
   std::atomic<uint64_t> placement_epoch_{0};
 };
 
-// A whole read: what `read` makes of the data, if one lease held from before it began until after
-// it ended; nothing otherwise. `now` is the clock, asked once on each side. Any thread that may
-// call `read`.
+// Returns the result of `read` if a single lease was valid throughout the call, and nullopt
+// otherwise. It calls the clock `now` before and after. Any thread that may call `read` can use it.
 template <class Now, class Read>
 [[nodiscard]] auto ReadUnderLease(const LeaseSlot& slot, const Now& now, const Read& read)
     -> std::optional<decltype(read(LeaseView()))> {
@@ -73,8 +71,8 @@ template <class Now, class Read>
   return result;
 }
 
-// How far a replica has applied its group's log. Positions of different eras (server/storage/
-// version.h) say nothing about each other.
+// How far a replica has applied its group's log. Positions from different eras are not comparable
+// (server/storage/version.h).
 struct LogPosition {
   uint32_t era = 0;
   uint64_t index = 0;
@@ -82,21 +80,20 @@ struct LogPosition {
   friend bool operator==(const LogPosition&, const LogPosition&) = default;
 };
 
-// What the replica of one group on this node has applied, for whoever reads its data.
+// Publishes the applied position of one local replica to its readers.
 //
-// Every answer tells its position, and no linearizable one is behind another that ended before it
-// began, whoever gave that:
-//   - A position is published when the data is in the store and before anybody is answered, or the
-//     worker told. So whatever was shown here, and at followers, which apply nothing that the
-//     leader has not, is published where the lease is. A lease read loads it after it has begun,
-//     and before the data, which may be newer but never older.
-//   - A read index is taken after the read has begun, and is at least all that anybody was shown;
-//     the read waits until that is applied. So does one at a follower that asked for the index.
-//   - A write's position is its own entry, which stands behind all that was shown before; that of a
-//     repeat is where it was asked again.
+// Every answer carries a position. That of a linearizable request is never lower than that of any
+// request, on any replica, that finished before it began:
+//   - A position is published after the data is stored, and before any client or the worker is
+//     notified. Followers never apply ahead of the leader, so the leaseholder's position covers
+//     all that was served. A lease read loads it before the data, which can only be newer.
+//   - A read index is taken after the read begins, so it covers all that was served. The read
+//     waits until that index is applied, on the leader or on a follower.
+//   - A write's position is its own entry, which follows all that was served. A retry gets the
+//     position of the retry's entry.
 //
-// Threads: Publish by the apply loop only; Load by any thread. The two halves belong together for
-// whoever holds a lease around the Load: the era changes only with the replica.
+// Only the apply loop calls Publish; any thread may Load. Era and index are consistent if the
+// caller holds a lease around Load, since the era changes only when the replica does.
 class PositionSlot {
  public:
   void Publish(const LogPosition& position) {
@@ -110,7 +107,7 @@ class PositionSlot {
   std::atomic<uint64_t> index_{0};
 };
 
-// What `read` makes of the data, and a position that it is not behind.
+// Returns the result of `read`, and a position that the data had reached before the read.
 template <class Read>
 [[nodiscard]] auto ReadWithPosition(const PositionSlot& slot, const Read& read)
     -> std::pair<LogPosition, decltype(read())> {

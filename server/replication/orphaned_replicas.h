@@ -1,4 +1,3 @@
-// What a node's stores still hold of replicas that it has no more.
 #ifndef SERVER_REPLICATION_ORPHANED_REPLICAS_H_
 #define SERVER_REPLICATION_ORPHANED_REPLICAS_H_
 
@@ -9,16 +8,17 @@
 
 namespace quorate {
 
-// The replicas that a node's specs speak of. Of all others what is stored can go, unless it is of a
-// later state of the cluster than the specs: one that the node knew, and has not heard of again.
+// The replicas that a node's specs mention. Any other stored replica is an orphan and can be
+// deleted, unless it comes from a newer cluster state, which the node once knew and has not yet
+// received again.
 class NamedReplicas {
  public:
-  // Every replica before `known_before` was known to the cluster state that the specs are of, or to
-  // an earlier one; zero: the latest that a spec speaks of must do.
+  // All ids below `known_before` were assigned by the specs' cluster state or an earlier one. If it
+  // is zero, only the highest id in the specs serves as that limit.
   explicit NamedReplicas(ReplicaId known_before) : known_before_(known_before) {}
 
   void Add(const ReplicaSpec& spec);
-  // Not zero, nor a lasting one, which stays for good.
+  // Returns false for id zero and for permanent replicas.
   [[nodiscard]] bool IsLeftOver(ReplicaId stored) const;
 
  private:

@@ -1,4 +1,3 @@
-// Replicas that a node has by itself and not by a placement.
 #ifndef SERVER_REPLICATION_PERMANENT_REPLICA_H_
 #define SERVER_REPLICATION_PERMANENT_REPLICA_H_
 
@@ -8,8 +7,8 @@
 
 namespace quorate {
 
-// They have the same number whenever the node needs them, where every other replica's is given once
-// and never again. So what they hold stays when they are stopped, and they go on from there.
+// A node creates permanent replicas itself, without a placement. Unlike others, they reuse their id
+// each time they start. So their data is kept when they stop, and they resume from it.
 inline constexpr ReplicaId kFirstPermanentReplica{uint64_t{1} << 62};
 
 [[nodiscard]] constexpr bool IsPermanent(ReplicaId replica) {

@@ -28,7 +28,7 @@ bool QuiescenceMonitor::OnHeartbeat(NodeId node, uint64_t boot, const QuietDiges
 
 void QuiescenceMonitor::Tick(MonotonicTime now) {
   for (const NodeId node : host_->QuietLeaders()) {
-    // A node that was not heard since the start here has as long as any other.
+    // A node not heard from since this one started still gets the full timeout.
     const auto [peer, first] = peers_.try_emplace(node, Peer{.last_heard = now});
     if (now - peer->second.last_heard > silence_max_) {
       host_->SuspectLeadersOn(node);

@@ -1,4 +1,3 @@
-// Watches over the leaders of quiet groups.
 #ifndef SERVER_REPLICATION_QUIESCENCE_MONITOR_H_
 #define SERVER_REPLICATION_QUIESCENCE_MONITOR_H_
 
@@ -10,37 +9,37 @@
 
 namespace quorate {
 
-// Followers of a quiet group hear nothing of their leader, so its node speaks for it: with each
-// heartbeat it says which groups it leads quietly with members here, in short (QuietDigest). They
-// are woken when that node
-//   - has not been heard for `silence_max`;
-//   - has begun a new life;
-//   - does not lead them in their term. When its digest differs from what is followed here twice in
-//     a row, it is asked about each group (QuietQuestion), and those that it denies (QuietAnswer)
-//     are woken. Once is not enough: groups go quiet and wake on the two nodes one after the other.
-// All of it is asked again and again as long as it is so: no single message must arrive.
+// Detects leader failures for quiet groups, which send no Raft heartbeats. Instead, each node
+// heartbeat carries a QuietDigest of the quiet groups that the sender leads with members here.
+// Followers are woken when their leader's node
+//   - has been silent for `silence_max`;
+//   - has restarted;
+//   - no longer leads them in their term. If the digests differ twice in a row, the node is asked
+//     about each group (QuietQuestion), and those that it denies (QuietAnswer) are woken. A single
+//     mismatch is normal, since the two nodes do not quiesce or wake a group at the same moment.
+// The checks repeat while the condition lasts, so any message may be lost.
 //
-// A quiet leader hears nothing of its followers either. It is woken when it may have lost its
-// majority, which takes two silent nodes; else it would pass for a leader until it is asked.
+// A quiet leader is woken when two nodes are silent, since it may have lost its majority. Otherwise
+// it would still be reported as the leader until its next request.
 //
-// Owned by what hears heartbeats; its loop only.
+// The receiver of heartbeats owns the monitor, and uses it on its loop only.
 class QuiescenceMonitor {
  public:
   QuiescenceMonitor(ReplicaHost* host, Duration silence_max)
       : host_(host), silence_max_(silence_max) {}
 
-  // `node`, in its life `boot`, said that it leads `led` quietly. True: it is to be asked about
-  // ReplicaHost::ListFollowedQuietly.
+  // Handles a heartbeat with the sender's boot counter and digest. Returns true if the caller
+  // should ask `node` about the groups in ReplicaHost::ListFollowedQuietly.
   bool OnHeartbeat(NodeId node, uint64_t boot, const QuietDigest& led, MonotonicTime now);
-  // About as often as heartbeats are sent.
+  // Call this about once per heartbeat interval.
   void Tick(MonotonicTime now);
 
  private:
   struct Peer {
     MonotonicTime last_heard;
     uint64_t boot = 0;
-    bool differed = false;  // in its last heartbeat
-    bool silent = false;    // as the last tick found it
+    bool differed = false;  // the digests differed at the last heartbeat
+    bool silent = false;    // as of the last tick
   };
 
   ReplicaHost* const host_;

@@ -1,4 +1,3 @@
-// Names of groups that are led quietly, and sets of them in short.
 #ifndef SERVER_REPLICATION_QUIET_GROUP_H_
 #define SERVER_REPLICATION_QUIET_GROUP_H_
 
@@ -8,16 +7,16 @@
 
 namespace quorate {
 
-// A group, and the term in which somebody leads it quietly (raft/raft_node.h).
+// A quiet group and the term of its leader (raft/raft_node.h).
 struct QuietGroup {
   GroupId group;
   uint64_t term = 0;
 };
 
-// A set of QuietGroups, in short.
+// A fixed-size summary of a set of QuietGroups.
 struct QuietDigest {
   uint64_t groups = 0;
-  uint64_t sum = 0;  // of a hash of each
+  uint64_t sum = 0;  // the sum of the groups' hashes
   friend bool operator==(const QuietDigest&, const QuietDigest&) = default;
 };
 

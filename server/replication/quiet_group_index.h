@@ -1,4 +1,3 @@
-// What is quiet on this node, by the node at the other end.
 #ifndef SERVER_REPLICATION_QUIET_GROUP_INDEX_H_
 #define SERVER_REPLICATION_QUIET_GROUP_INDEX_H_
 
@@ -12,11 +11,12 @@
 
 namespace quorate {
 
-// One side: either the groups led quietly, by each node that has a member of them; or the groups
-// followed quietly, by their leader's node. Two nodes agree on what is quiet between them exactly
-// if the one's led and the other's followed digests are equal.
+// Indexes quiet groups by peer node. A node has two: the groups that it leads, by follower node,
+// and those that it follows, by leader node. Two nodes agree on their quiet groups exactly if one's
+// led digest equals the other's followed digest.
 //
-// Written when a group goes quiet or wakes, so an idle node never goes over its groups. Any thread.
+// It is updated when a group quiesces or wakes, so an idle node never scans its groups.
+// Thread-safe.
 class QuietGroupIndex {
  public:
   void Add(NodeId node, const QuietGroup& group);
@@ -24,9 +24,9 @@ class QuietGroupIndex {
 
   [[nodiscard]] QuietDigest Digest(NodeId node) const;
   [[nodiscard]] bool Holds(NodeId node, const QuietGroup& group) const;
-  // By group.
+  // The result is sorted by group.
   [[nodiscard]] std::vector<QuietGroup> List(NodeId node) const;
-  // Nodes that something is listed for.
+  // Returns the nodes that have at least one group.
   [[nodiscard]] std::vector<NodeId> Nodes() const;
 
  private:

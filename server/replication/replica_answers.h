@@ -1,4 +1,4 @@
-// What replicas answer, and how pages are asked for.
+// The results of replica reads and writes, and the parameters of a page read.
 #ifndef SERVER_REPLICATION_REPLICA_ANSWERS_H_
 #define SERVER_REPLICATION_REPLICA_ANSWERS_H_
 
@@ -23,26 +23,26 @@ namespace quorate {
 
 struct ReadAnswer {
   bool found = false;
-  // 16 bytes when found, and where the key has a tombstone (quorum keyspaces); else empty.
+  // Has 16 bytes if the key was found or has a tombstone (quorum keyspaces). Otherwise it is empty.
   std::string version;
   std::string value;
   kv::v1::ServedBy served_by = kv::v1::SERVED_BY_UNSPECIFIED;
-  // Of the whole partition as it was read: so much of this group's log is in it at least, in this
-  // era; and the last version that was given, which TryLeaseGet does not tell.
+  // The read reflects the log of `group` in `era` at least up to `applied_index`.
+  // `partition_version` is the last version that the partition assigned; TryLeaseGet omits it.
   uint64_t applied_index = 0;
   GroupId group{};
   uint32_t era = 0;
   Version partition_version{};
   uint64_t expiry_us = 0;  // as it is stored
-  uint64_t ttl_ms = 0;     // kv.v1.GetResponse's; owners of quorum partitions do not tell it
+  uint64_t ttl_ms = 0;     // as in kv.v1.GetResponse; quorum owners leave it 0
 };
 
 struct WriteAnswer {
   internal::v1::AppliedResult result;
-  bool repeated = false;  // the first answer to an earlier arrival of the same id
-  // The partition's last version once this was applied, refused writes too.
+  bool repeated = false;  // the answer comes from the deduplication table
+  // The partition's last version after this entry, even if the write was rejected.
   Version partition_version{};
-  // The command's own entry in this group's log, in this era; of a repeat that of now.
+  // The position of the command's log entry. For a retry, it is the retry's own entry.
   uint64_t applied_index = 0;
   GroupId group{};
   uint32_t era = 0;
@@ -54,43 +54,40 @@ struct PageQuery {
   uint64_t limit = 0;    // entries, at least 1
   size_t bytes_max = 0;  // keys and values; at least one entry is returned
   bool keys_only = false;
-  // It may end where this long was read, or a lot had to be, without being full and even without an
-  // entry: PageAnswer::through. Zero: it may not.
+  // If not zero, the page may end early, even without entries, after reading for this long or
+  // skipping many keys. See PageAnswer::through.
   Duration reading_max{};
-  // Nobody need confirm it: any replica serves it that has applied its log up to there. Unset:
-  // linearizable.
+  // If set, any replica that has applied this index may serve the page. Else it is linearizable.
   std::optional<uint64_t> applied_from{};
-  // Set by whoever asked once nobody waits for the page any more: it need not be read. Null: the
-  // deadline alone tells.
+  // The caller sets this flag to cancel the read. If it is null, only the deadline cancels.
   std::shared_ptr<const std::atomic<bool>> given_up{};
-  // The page is for a watch, so it also has the expired records that are not removed yet.
+  // A watch's page includes expired records that are not removed yet, and sets PageAnswer::stamp.
   bool tells_stamp = false;
   KeyOrder order{};
 };
 
 struct PageAnswer {
   std::vector<kv::v1::ScanEntry> entries;
-  // Positions of those that are tombstones (owners of quorum keyspaces), ascending.
+  // The ascending positions of the tombstones in `entries`. Only quorum owners have them.
   std::vector<uint32_t> deleted{};
   bool more = false;
-  // With `more`: all keys up to this one were looked at. Empty: up to the last entry.
+  // If `more` is set, the last key scanned. Empty means the last entry's key.
   std::string through{};
-  // It has all that was applied up to there, of this group's log and in this era. Zero: it is of
-  // several partitions, or the other node's version does not tell.
+  // The page reflects the log of `group` in `era` at least up to this index. It is zero if the page
+  // spans partitions, or comes from an older node that does not report it.
   uint64_t applied_index = 0;
   GroupId group{};
   uint32_t era = 0;
-  // With PageQuery::tells_stamp: the partition's last stamp at the very moment that it shows.
+  // With PageQuery::for_watch, the partition's last stamp in the snapshot that was read.
   uint64_t stamp = 0;
-  // Of pages that any replica may serve, and of quorum keyspaces: as ReplicaRead::age. The host
-  // does not tell it.
+  // As ReplicaRead::age, for non-linearizable and quorum pages. The host does not set it.
   std::optional<Duration> age{};
-  // Quorum keyspaces: nodes of the owners that it rests on. Owners do not tell it.
+  // In quorum keyspaces, the nodes of the owners that the page is based on. Owners do not set it.
   std::set<NodeId> owners{};
-  // And of those that stood in for others.
+  // Likewise, the nodes that stood in for owners.
   std::set<NodeId> stand_ins{};
 
-  // Of a page that has more: what follows begins behind this key. Empty: it tells nothing.
+  // If `more` is set, returns the key after which the next page starts. Empty if it is unknown.
   [[nodiscard]] std::string_view LastLookedAt() const {
     return through.empty() && !entries.empty() ? std::string_view(entries.back().key())
                                                : std::string_view(through);

@@ -1,4 +1,4 @@
-// What is known of damage to a node's replicas.
+// Evidence of damage to a node's replicas.
 #ifndef SERVER_REPLICATION_REPLICA_HEALTH_H_
 #define SERVER_REPLICATION_REPLICA_HEALTH_H_
 
@@ -8,21 +8,21 @@
 
 namespace quorate {
 
-// Whose log or data failed its checksum, or is gone in part.
+// A replica whose log or data is corrupt or partly missing.
 struct DamagedReplica {
   ReplicaId replica;
-  // It takes no part in its group any more. Otherwise only some value cannot be read.
+  // If true, the replica is out of service. Otherwise only some value is unreadable.
   bool silent = false;
 
   friend bool operator==(const DamagedReplica&, const DamagedReplica&) = default;
 };
 
-// What a peer has seen of this node before its present start.
+// What a peer remembers about this node from before its current start.
 struct PeerMemory {
   NodeId node{};  // the peer
-  // The highest batch of this node's log that it was told to be durable; 0: nothing seen.
+  // The highest log batch that this node reported as durable, or 0 if the peer saw none.
   uint64_t batch = 0;
-  // Above all replicas that there were then.
+  // An id above those of all replicas that existed then.
   ReplicaId first_unused;
 };
 

@@ -1,4 +1,3 @@
-// What the replicas of a node tell the rooms above.
 #ifndef SERVER_REPLICATION_REPLICA_LISTENER_H_
 #define SERVER_REPLICATION_REPLICA_LISTENER_H_
 
@@ -10,15 +9,15 @@
 
 namespace quorate {
 
-// Any loop; must not block. Whoever listens overrides what it wants to hear.
+// Receives replica events for higher layers. Methods are called on any loop and must not block.
 class ReplicaListener {
  public:
   virtual ~ReplicaListener() = default;
-  // A group that this node leads has the voters that its spec wishes for, durably. Called again
-  // each second while the spec says `moving`.
+  // A group led here has committed its target voters. The call repeats every second while the spec
+  // says `moving`.
   virtual void OnSettled(GroupId /*group*/, uint64_t /*placement_epoch*/,
                          const std::vector<ReplicaId>& /*voters*/) {}
-  // A replica here has summed up its data as a CheckCommand in its log asked it to.
+  // A local replica has computed the checksum that a CheckCommand requested.
   virtual void OnChecked(const internal::v1::CheckReport& /*report*/) {}
 };
 

@@ -1,4 +1,3 @@
-// What a replica must know to exist.
 #ifndef SERVER_REPLICATION_REPLICA_SPEC_H_
 #define SERVER_REPLICATION_REPLICA_SPEC_H_
 
@@ -12,58 +11,57 @@
 
 namespace quorate {
 
-// Comes from the cluster state.
+// The configuration of one replica, derived from the cluster state.
 struct ReplicaSpec {
   GroupId group;
   ReplicaId self;
-  // The group's replicas with their nodes, self included, those to come while a move is under way
-  // too. The first one is where leadership is wanted: it campaigns at once in a group without
-  // history.
+  // The group's replicas and their nodes, including this one and those that a move is adding. The
+  // first is the preferred leader, and campaigns at once in a new group.
   std::vector<std::pair<ReplicaId, NodeId>> members;
-  // Those of `members` that came by a move, sorted.
+  // The members that were added by a move, sorted.
   std::vector<ReplicaId> joined;
-  // The other members are the group's first voters. False: one of those is gone, or this replica is
-  // not one; without a log it then knows no voters until the leader tells. A replica with a log
-  // goes by that.
+  // Whether the members not in `joined` are the group's initial voters. It is false if one of those
+  // has left, or this replica is not among them. A replica without a log then learns the voters
+  // from the leader. A replica with a log always uses the log's.
   bool founding = true;
-  // Takes over the log and the data of this replica of its node, which was of the group as it was,
-  // and is the group's only voter; zero: does not. Nothing to do where that is done already.
+  // If not zero, this replica takes over the log and data of that earlier local replica, unless it
+  // already has, and becomes the group's only voter (applying/take_over.h).
   ReplicaId recovered_from{};
-  // What the group's leader makes of its voters, by joint consensus; sorted. Looked at while
-  // moving.
+  // The voters that the leader moves the group to by joint consensus, sorted.
   std::vector<ReplicaId> target_voters;
-  // The voters shall change, or have changed and the cluster state does not say so yet.
+  // The voters must change, or have changed but the cluster state has not recorded it yet.
   bool moving = false;
   uint64_t keyspace_id = 0;  // 0: the meta group
-  std::string keyspace;      // name, for people; empty: the meta group
+  std::string keyspace;      // for messages; empty: the meta group
   uint32_t partition = 0;
   uint64_t placement_epoch = 0;
   uint32_t era = 0;
   bool lease_enabled = true;
   // Writes are acknowledged from the page caches of a majority: plain entries are not synced.
   bool buffered = false;
-  // It was so until a change of the policy that is still open: its log may end in such entries.
+  // An unfinished policy change turned `buffered` off, so the log may still end in unsynced
+  // entries.
   bool was_buffered = false;
-  // The keyspace's rule: each record carries its routing key's hash, which a split goes by.
+  // The keyspace's routing rule. Each record stores its routing key's hash, for use by a split.
   RoutingRule routing = RoutingRule::kTag;
-  // The keyspace's knob `changes`; 0: off.
+  // The keyspace setting `changes`, or 0 if it is off.
   uint64_t changes_ms = 0;
-  // An owner of a partition of a quorum keyspace: its group has no other member, and gives it log,
-  // recovery and bounds (docs/decisions/0009-owners-are-groups-of-one.md). These are the
-  // partition's other owners with their nodes, whom it asks at its start what they remember of it.
+  // An owner of a quorum partition is a single-member group, which provides its log, recovery and
+  // limits (docs/decisions/0009-owners-are-groups-of-one.md). It asks the partition's
+  // `other_owners` in the rollback check at start-up.
   bool owner = false;
   std::vector<std::pair<ReplicaId, NodeId>> other_owners{};
 
-  // Voters of the configuration that a log without history begins with, sorted; none: not founding.
+  // Returns the sorted voters that an empty log starts with, or none unless `founding`.
   [[nodiscard]] std::vector<ReplicaId> FirstVoters() const;
 
-  // Among the members.
+  // Returns whether `replica` is in `members`.
   [[nodiscard]] bool Names(ReplicaId replica) const;
 
   friend bool operator==(const ReplicaSpec&, const ReplicaSpec&) = default;
 };
 
-// The group of one that an owner is; no partition has its number.
+// Returns the id of an owner's single-member group. It never collides with a partition's.
 [[nodiscard]] constexpr GroupId GroupOfOwner(ReplicaId owner) {
   return GroupId(uint64_t{1} << 63 | owner.value());
 }

@@ -1,4 +1,3 @@
-// What metrics tell of the replicas of a node.
 #ifndef SERVER_REPLICATION_REPLICA_STATS_H_
 #define SERVER_REPLICATION_REPLICA_STATS_H_
 
@@ -13,7 +12,7 @@ enum ReplicaRole : int;
 
 namespace quorate {
 
-// What metrics tell of one replica, as of about the last second.
+// The metrics of one replica, up to about a second old.
 struct ReplicaStats {
   GroupId group;
   kv::v1::ReplicaRole role{};  // unspecified: still starting
@@ -21,8 +20,8 @@ struct ReplicaStats {
   bool returning = false;  // raft::RaftStatus
   NodeId leader_node{};    // 0: unknown
   uint64_t term = 0;
-  // In entries: committed and not applied; in the log and not known to be committed; of leaders,
-  // what the slowest follower lacks.
+  // The lags count entries that are committed but not applied; logged but not known to be
+  // committed; and, on a leader, missing from the slowest follower.
   uint64_t apply_lag = 0;
   uint64_t commit_lag = 0;
   uint64_t follower_lag = 0;
@@ -31,9 +30,9 @@ struct ReplicaStats {
   uint64_t open_reads = 0;
   uint64_t request_rows = 0;
   uint64_t applied_index = 0;
-  uint64_t deletions = 0;  // ReplicaMeta's
+  uint64_t deletions = 0;  // from ReplicaMeta
   bool quiet = false;
-  // When the first row of its index of due times is due; the largest time: it has none.
+  // When the first row of the expiry index is due, or max() if the index is empty.
   raft::MonotonicTime due_at = raft::MonotonicTime::max();
 };
 

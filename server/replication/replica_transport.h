@@ -1,4 +1,3 @@
-// How the replicas of a node reach those of others.
 #ifndef SERVER_REPLICATION_REPLICA_TRANSPORT_H_
 #define SERVER_REPLICATION_REPLICA_TRANSPORT_H_
 
@@ -9,15 +8,14 @@
 
 namespace quorate {
 
-// Any loop. It must not block, and may drop what it is given: replicas say again what was not
-// heard.
+// Sends messages to replicas on other nodes. It is called on any loop and must not block. It may
+// drop messages, since replicas resend them.
 class ReplicaTransport {
  public:
   virtual ~ReplicaTransport() = default;
-  // Called once a worker's turn for each peer node with all its messages, or a few times where they
-  // are too many for one envelope.
+  // A worker calls this once per turn and peer node, or several times if the messages do not fit in
+  // one envelope.
   virtual void SendRaft(NodeId node_id, std::vector<internal::v1::RaftMessage> messages) = 0;
-  // Part of a snapshot.
   virtual void SendSnapshot(NodeId node_id, internal::v1::SnapshotMessage message) = 0;
 };
 

@@ -1,4 +1,4 @@
-// Where one request spent its time on this node: what the slow-request log tells.
+// Records where a request spent its time on this node, for the slow-request log.
 #ifndef SERVER_REPLICATION_REQUEST_TRACE_H_
 #define SERVER_REPLICATION_REQUEST_TRACE_H_
 
@@ -12,8 +12,8 @@
 
 namespace quorate {
 
-// In the order in which a request passes them, but for kDurable: a majority of other nodes may be
-// faster than this node's own disk.
+// A request passes the stages in this order, except that kDurable may come last: a majority of
+// other nodes can be faster than the local disk.
 enum class RequestStage : uint8_t {
   kHandedOver,  // to the replica's worker
   kTaken,       // by the worker; a write is proposed now
@@ -30,7 +30,7 @@ class StageTimes {
     times_[static_cast<size_t>(stage)].store(when.time_since_epoch().count(),
                                              std::memory_order_relaxed);
   }
-  // Nothing: not passed (yet).
+  // Returns nullopt if the request has not reached the stage.
   [[nodiscard]] std::optional<MonotonicTime> At(RequestStage stage) const {
     const int64_t ns = times_[static_cast<size_t>(stage)].load(std::memory_order_relaxed);
     return ns == 0 ? std::nullopt : std::optional(MonotonicTime(Duration(ns)));
@@ -45,19 +45,19 @@ class StageTimes {
   std::array<std::atomic<int64_t>, kRequestStages> times_{};  // nanoseconds; 0: not passed
 };
 
-// Filled in by the layers a request goes through; owned by whoever answers the caller. What serves
-// the request writes to it before it gives the answer, and never after.
+// Each layer that a request passes fills in its part, always before answering. The code that
+// replies to the client owns the trace.
 struct RequestTrace {
-  bool routed = false;  // the two below are known
+  bool routed = false;  // `group` and `partition` are set
   GroupId group;
   uint32_t partition = 0;
   StageTimes stages;
 };
 
-// What comes with every request to a replica.
+// The options common to all replica requests.
 struct CallOptions {
   MonotonicTime deadline;
-  RequestTrace* trace = nullptr;  // null: nobody wants to know
+  RequestTrace* trace = nullptr;  // null: not traced
 };
 
 }  // namespace quorate

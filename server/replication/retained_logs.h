@@ -1,4 +1,3 @@
-// How much of their logs a node's groups may keep for followers that lag.
 #ifndef SERVER_REPLICATION_RETAINED_LOGS_H_
 #define SERVER_REPLICATION_RETAINED_LOGS_H_
 
@@ -12,15 +11,15 @@
 
 namespace quorate {
 
-// What all logs of a node keep only for followers that lag. Each may be short enough, and together
-// they would still fill the disk. Any thread.
+// Limits the log bytes that all groups of a node retain for lagging followers. Logs that are each
+// within their own limit could still fill the disk together. Thread-safe.
 class RetainedLogs {
  public:
   explicit RetainedLogs(uint64_t bytes_max) : bytes_max_(bytes_max) {}
 
-  // The group keeps so much more than it would without its followers; 0: nothing, which is also
-  // what a group tells at its end. False: it may not, since all together exceed the bound and those
-  // that keep more do not suffice. It is cut then, and counts no more.
+  // Records that the group retains `bytes` extra for its followers; a stopping group passes 0.
+  // Returns false if the total would exceed the limit even without the groups that retain more. The
+  // group is then no longer counted, and must truncate its log.
   [[nodiscard]] bool Keep(GroupId group, uint64_t bytes) ABSL_LOCKS_EXCLUDED(mutex_);
 
  private:
@@ -28,8 +27,8 @@ class RetainedLogs {
   Mutex mutex_;
   uint64_t total_ ABSL_GUARDED_BY(mutex_) = 0;
   std::map<GroupId, uint64_t> kept_ ABSL_GUARDED_BY(mutex_);
-  // The same, the longest last: at the bound each group asks about once a second, and all workers
-  // wait for the lock.
+  // `kept_` sorted by size. At the limit each group calls Keep about once a second and all workers
+  // share the lock, so the search must be short.
   std::set<std::pair<uint64_t, GroupId>> by_length_ ABSL_GUARDED_BY(mutex_);
 };
 

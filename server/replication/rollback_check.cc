@@ -15,7 +15,7 @@ const Members& Others(const ReplicaSpec& spec) {
   return spec.owner ? spec.other_owners : spec.members;
 }
 
-// Nobody knows where one is that is a member no more: it never does.
+// A former member has no known node, so it never counts as having answered.
 bool HasAnswered(const StartFacts& facts, const ReplicaSpec& spec, ReplicaId replica) {
   const Members& others = Others(spec);
   return replica == spec.self || std::any_of(others.begin(), others.end(), [&](const auto& member) {
@@ -66,7 +66,7 @@ RollbackCheck RollbackCheck::Of(LogStore* log, bool held) {
   const NodeRecords records(log);
   const auto identity = records.LoadIdentity();
   const bool first_start = !identity.ok() || !identity->has_value() || (*identity)->boot <= 1;
-  // The node has read both already, and would not have come so far.
+  // The node has already read both records, and would have stopped on an error.
   const RolledBackDisk known = records.LoadRolledBack().value_or(RolledBackDisk());
   return RollbackCheck(first_start, log->DurableBatch(), known.first_sound);
 }

@@ -1,5 +1,5 @@
-// May a replica speak, after its node was started? Not while it may have forgotten what it
-// promised.
+// After a start, keeps a replica out of its group while a disk rollback may have erased its votes
+// or acknowledgements.
 #ifndef SERVER_REPLICATION_ROLLBACK_CHECK_H_
 #define SERVER_REPLICATION_ROLLBACK_CHECK_H_
 
@@ -18,48 +18,45 @@ namespace quorate {
 class LogStore;
 
 enum class Standing : uint8_t {
-  kHeld,        // neither votes nor acknowledges: too few peers have said what they remember
-  kSpeaks,      // as any replica
-  kRolledBack,  // what it promised is lost: never again
+  kHeld,        // neither votes nor acknowledges until more peers have answered
+  kSpeaks,      // takes part normally
+  kRolledBack,  // has lost durable state, and never takes part again
 };
 
 struct StartFacts {
-  // Of this folder: there is nothing that it could have forgotten.
+  // The data directory is new, so nothing can have been lost.
   bool first_start = false;
-  // Nodes that have said what they remember of this one.
+  // The peers that have reported what they remember of this node.
   std::set<NodeId> answered{};
-  // The disk went back in time: replicas before this one lost what they promised. Zero: none did.
+  // If not zero, the disk was rolled back, and replicas with a lower id have lost state.
   ReplicaId first_sound{};
 };
 
-// A group's only voter is not held: there is nobody to ask. Nor is a group's only member kept from
-// speaking by a loss, since all that is left of the group is there. Of all others a majority must
-// have answered, the replica's own node counted: of each set of voters in `configuration`, the last
-// that its log knows, or of the spec's members, a quorum partition's owners. Members too, since a
-// log that missed a change of voters may name one alone, which is gone for good while the others
-// wait for this replica's vote.
+// A replica is held until a majority has answered, counting its own node. That is a majority of
+// each voter set in `configuration` (the last in its log), or of the spec's members or quorum
+// owners. Members suffice because an outdated log may name a single voter that is gone for good,
+// while the others wait for this replica's vote. A sole voter has nobody to ask and is not held. A
+// sole member runs even after a rollback, since it has all that is left of the group.
 //
-// That does not prove that nothing is lost: of three, the one that remembers may be away. It is
-// what can be had without making a node's restart wait for all others, and whoever remembers more
-// is believed whenever it answers.
+// This can miss a rollback: of three nodes, the one that remembers may be down. Doing better would
+// make a restart wait for all peers. A late answer that reveals a rollback still takes effect.
 [[nodiscard]] Standing JudgeStart(const StartFacts& facts, const ReplicaSpec& spec,
                                   const raft::Configuration& configuration);
 
-// What is known since this node's start. Any thread.
+// Collects the peers' answers since this node started. Thread-safe.
 class RollbackCheck {
  public:
-  // Of the node whose log this is, before anything is appended to it. Reads the disk. Not `held`:
-  // everything speaks, whatever peers say.
+  // Reads the initial state from disk; call it before anything is appended to `log`. If `held` is
+  // false, the check is disabled.
   static RollbackCheck Of(LogStore* log, bool held);
-  // `batch`: the last durable one of the log when the node started. `first_sound`: of a loss that
-  // is known from an earlier start.
+  // `batch` is the log's last durable batch at start-up. `first_sound` comes from a rollback that
+  // an earlier run detected.
   RollbackCheck(bool first_start, uint64_t batch, ReplicaId first_sound)
       : held_batch_(batch), batch_(batch) {
     facts_.first_start = first_start;
     facts_.first_sound = first_sound;
   }
 
-  // The disk went back in time, as far as is known.
   [[nodiscard]] bool rolled_back() const {
     const MutexLock lock(&mutex_);
     return !facts_.first_sound.IsZero();
@@ -69,20 +66,20 @@ class RollbackCheck {
     const MutexLock lock(&mutex_);
     return JudgeStart(facts_, spec, configuration);
   }
-  // True: the peer remembers more than the disk held, which was not known yet.
+  // Records a peer's answer. Returns true if it reveals a rollback, or a larger one than was known.
   bool Take(const PeerMemory& memory) {
     const MutexLock lock(&mutex_);
     facts_.answered.insert(memory.node);
     if (memory.batch <= held_batch_) {
       return false;
     }
-    // Peers need not have heard the same last: the most of each counts.
+    // Peers may remember different moments, so keep the maximum of each field.
     const bool news = memory.batch > batch_ || memory.first_unused > facts_.first_sound;
     batch_ = std::max(batch_, memory.batch);
     facts_.first_sound = std::max(facts_.first_sound, memory.first_unused);
     return news;
   }
-  // What Take found, to be kept for later starts.
+  // Returns the detected rollback, which the caller stores for later starts.
   [[nodiscard]] RolledBackDisk Found() const {
     const MutexLock lock(&mutex_);
     return {.batch = batch_, .first_sound = facts_.first_sound};

@@ -13,9 +13,9 @@
 namespace quorate {
 namespace {
 
-// Bounds what one write to the store holds up, and its memory.
+// Limits the latency and the memory of one write to the store.
 constexpr size_t kBatchBytesMax = size_t{4} << 20;
-// Read for a digest between two turns: writes wait for it.
+// Limits how much is read for a digest between two turns, since writes wait meanwhile.
 constexpr uint64_t kDigestPageEntries = 512;
 constexpr size_t kDigestPageBytes = size_t{128} << 10;
 
@@ -57,8 +57,8 @@ void Applier::PostBackground(absl::AnyInvocable<void()> task) {
 }
 
 void Applier::Close() {
-  // Work that nobody will drain any more holds its worker, which holds this. Its requests were
-  // answered when the worker was closed. This loop goes first: it begins checks, whose snapshots
+  // Undrained work holds its worker, which holds this object, so break the cycle. The worker has
+  // already answered its requests. Close the apply loop first: it starts checks, whose snapshots
   // must not outlive the store.
   gate_.Close([this] {
     std::vector<ApplyWork> rest;
@@ -98,7 +98,7 @@ void Applier::Turn(std::vector<ApplyWork> work) {
               std::memory_order_relaxed);
     }
   }
-  // Before the reads: who has read knows that the feed has got as far.
+  // Publish before serving reads, so that the feed is never behind a finished read.
   if (Commit() && !news_.empty()) {
     context_->changes->Publish(std::move(news_));
   }
@@ -117,7 +117,7 @@ void Applier::Turn(std::vector<ApplyWork> work) {
 }
 
 void Applier::InstallSnapshot(ApplyWork& work) {
-  // What was applied before lies below it.
+  // Earlier entries must reach the store before the snapshot replaces them.
   if (!Commit()) {
     return;
   }
@@ -184,7 +184,7 @@ void Applier::ApplyEntries(ApplyWork& work, ChangeFeed::News* news) {
       break;
     }
     const bool ours = write != work.writes.end() && (*write)->index() == entry.index;
-    // Asked before Apply, which puts the entry's members in the place of those before it.
+    // Check this before Apply replaces the configuration.
     const bool joined = replica.IsJoinedBy(entry);
     const internal::v1::Command* const command =
         ReplicaState::Decode(entry, ours ? &(*write)->command() : nullptr, &decoded_);
@@ -215,9 +215,9 @@ void Applier::ApplyEntries(ApplyWork& work, ChangeFeed::News* news) {
     if (command != nullptr && command->has_check() && Commit()) {
       checks_.Begin(replica.group(), replica.replica(), entry.index.value());
     }
-    // Its log, cut back to the time when it was the only voter, would say that there is nobody to
-    // ask, and it would lead beside the others. Durable data that is ahead of the log shows that it
-    // went back (recovery.cc).
+    // If the log were rolled back to when this was the only voter, the replica would skip the
+    // rollback check and become a second leader. Flushed data that is ahead of the log exposes such
+    // a rollback (recovery.cc).
     if (joined && Commit()) {
       FlushData([] {});
     }
@@ -330,7 +330,7 @@ void Applier::ServeGet(ReplicaState& replica, ReadRequest& read) {
   }
 }
 
-// At one moment, without a snapshot: only this loop changes the replica's data.
+// This is atomic without a snapshot, since only this loop changes the replica's data.
 void Applier::ServeGetMany(ReplicaState& replica, ReadRequest& read) {
   const ReadRequest::GetMany& query = *read.get_many();
   std::vector<ReadAnswer> answers;

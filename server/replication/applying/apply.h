@@ -1,4 +1,3 @@
-// The apply loop: committed entries of all groups become data, and writes get their answers.
 #ifndef SERVER_REPLICATION_APPLYING_APPLY_H_
 #define SERVER_REPLICATION_APPLYING_APPLY_H_
 
@@ -19,13 +18,14 @@
 
 namespace quorate {
 
-// Everything that gathered while the last batch was written goes into the next, whatever group it
-// is of. A write is answered from here, after the batch that holds it is visible: that is what
-// makes lease reads linearizable (lease_view.h), and it saves the way back over the worker.
+// The apply loop: writes the committed entries of all groups to the data store. All work that
+// arrives while one batch is written goes into the next. Writes are answered from here, once their
+// batch is visible. That makes lease reads linearizable (lease_view.h) and saves a trip through the
+// worker.
 //
-// Threads: Submit, Post and Close from any; all else runs on runtime.apply, inside the gate.
-// Order: work of one worker is done in the order of its submission, so a read handed over behind
-// the entries up to its index sees them.
+// Submit, Post and Close may be called from any thread. Everything else runs on runtime.apply,
+// inside the gate. Each worker's work is done in order, so a read sees all entries submitted before
+// it.
 class Applier : public std::enable_shared_from_this<Applier> {
  public:
   explicit Applier(std::shared_ptr<HostContext> context)
@@ -36,19 +36,19 @@ class Applier : public std::enable_shared_from_this<Applier> {
                [this](absl::AnyInvocable<void()> task) { PostBackground(std::move(task)); }) {}
 
   void Submit(std::vector<ApplyWork> work);
-  // Runs the task on the apply loop, behind all work submitted before. Dropped after Close.
+  // Runs the task on the apply loop, after all work submitted so far. Drops it after Close.
   void Post(absl::AnyInvocable<void()> task);
-  // The same on the background loop.
+  // Like Post, but on the background loop.
   void PostBackground(absl::AnyInvocable<void()> task);
-  // There too: makes durable what the data store holds by then, or poisons the node; then `done`.
+  // Flushes the data store on the background loop, then calls `done`. A failure poisons the node.
   void FlushData(absl::AnyInvocable<void()> done);
-  // Runs the task, which removes the replica's data, on the background loop when no page of it is
-  // read or waits. Apply loop, when no further read of it can come.
+  // Cancels the replica's queued page reads, and runs `removal` on the background loop after any
+  // that is running. Call it on the apply loop, once no more reads can arrive for the replica.
   void RemoveBehindPages(ReplicaId replica, absl::AnyInvocable<void()> removal) {
     pages_.Forget(replica);
     PostBackground(std::move(removal));
   }
-  // When it returns, nothing of the host runs on the apply and background loops, or ever will.
+  // After this returns, no task of the host runs on the apply or background loop.
   void Close();
 
  private:
@@ -63,14 +63,14 @@ class Applier : public std::enable_shared_from_this<Applier> {
   void Turn(std::vector<ApplyWork> work);
   void InstallSnapshot(ApplyWork& work);
   void PoisonStore(const absl::Status& status);
-  // Applies the entries of one replica's work, committing whenever the batch is full.
-  // `news`: where its changes go, if it is watched.
+  // Applies one replica's entries, committing whenever the batch is full. If the replica is
+  // watched, its changes are added to `update`.
   void ApplyEntries(ApplyWork& work, ChangeFeed::News* news);
-  // What a watched replica is about to apply goes there; null: it is not watched.
+  // Starts collecting the replica's changes for the feed. Returns null if it is not watched.
   ChangeFeed::News* BeginNews(ReplicaState& replica);
   void CountOutcome(ReplicaState::Outcome& outcome, const ReplicaState& replica,
                     ChangeFeed::News* news);
-  // Writes the batch and gives the answers that depend on it. False: the store is poisoned.
+  // Writes the batch and answers its writes. Returns false if the store is poisoned.
   bool Commit();
   void ServeReads(ApplyWork& work);
   void ServeGet(ReplicaState& replica, ReadRequest& read);
@@ -78,7 +78,7 @@ class Applier : public std::enable_shared_from_this<Applier> {
   [[nodiscard]] absl::StatusOr<ReadAnswer> ReadKey(const ReplicaState& replica,
                                                    const ReadRequest& read,
                                                    const std::string& key) const;
-  // A page of what the digest lacks in each turn.
+  // Builds the digest, one page per turn, and answers once it is complete.
   void ServeDigest(const std::shared_ptr<ReplicaState>& replica, std::shared_ptr<ReadRequest> read,
                    std::shared_ptr<AppliedSink> worker);
   void Notify(ApplyWork& work, Notices* notices);
@@ -93,14 +93,14 @@ class Applier : public std::enable_shared_from_this<Applier> {
   std::vector<ApplyWork> inbox_ ABSL_GUARDED_BY(inbox_mutex_);
   bool scheduled_ ABSL_GUARDED_BY(inbox_mutex_) = false;
 
-  // The apply loop's own.
+  // Only the apply loop uses the members below.
   ApplyBatch batch_;
-  // One for all replicas: each would hold its last command for good, and find its memory cold.
+  // All replicas share this buffer. One each would pin a command in memory and miss the CPU cache.
   internal::v1::Command decoded_;
-  std::vector<Answer> answers_;  // depend on batch_
-  // Have entries in batch_. The turn's work holds them, so each turn ends with a Commit.
+  std::vector<Answer> answers_;  // sent once batch_ is written
+  // The replicas with entries in batch_. The turn's work owns them, so each turn ends with Commit.
   std::vector<ReplicaState*> in_batch_;
-  // Of this turn; told when it is in the store.
+  // This turn's changes, which are published once they are in the store.
   std::vector<ChangeFeed::News> news_;
   bool poisoned_ = false;
 };

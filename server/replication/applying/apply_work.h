@@ -1,4 +1,4 @@
-// What workers and the apply loop hand to each other.
+// The messages between the workers and the apply loop.
 #ifndef SERVER_REPLICATION_APPLYING_APPLY_WORK_H_
 #define SERVER_REPLICATION_APPLYING_APPLY_WORK_H_
 
@@ -18,35 +18,35 @@ namespace quorate {
 class ReplicaState;
 class StagedSnapshot;
 
-// To a worker: what became of one replica's apply work.
+// Reports the result of one replica's ApplyWork to its worker.
 struct AppliedNotice {
   GroupId group;
   ReplicaId replica;
   raft::LogIndex index{};
   uint64_t last_stamp = 0;
-  // When the first row of its index of due times is due; nothing: it has none.
+  // When the first row of the expiry index is due. Unset if the index is empty.
   std::optional<MonotonicTime> due_at{};
   bool due_left = false;  // ReplicaState::due_left
-  // The replica's data is that of the snapshot that was to be installed, or a later one's.
+  // The replica's data is now at least as new as the snapshot that it was given.
   bool snapshot_installed = false;
-  // Not empty: the replica is quarantined.
+  // If not empty, the replica is quarantined for this reason.
   std::string fault{};
-  // Because its own log or data is damaged, which its peers' need not be.
+  // The fault is damage to this replica's own log or data, so its peers may be healthy.
   bool damaged = false;
-  // Have their answers.
+  // The requests that have been answered.
   std::vector<std::shared_ptr<OpenRequest>> finished{};
 };
 
-// The worker as the apply and background loops see it. Any thread.
+// The interface through which the apply and background loops reach a worker. Thread-safe.
 class AppliedSink {
  public:
   virtual ~AppliedSink() = default;
   virtual void OnApplied(std::vector<AppliedNotice> notices) = 0;
-  // Orders notices of one turn alike in every run.
+  // Identifies the worker, so that a turn's notices are delivered in a deterministic order.
   [[nodiscard]] virtual size_t number() const = 0;
 };
 
-// Tells the worker of a read that ended after the turn that it was handed over with.
+// Notifies the worker of a read that took more than one turn of the apply loop.
 inline void FinishLate(GroupId group, ReplicaId replica, std::shared_ptr<ReadRequest> read,
                        AppliedSink& worker) {
   AppliedNotice notice{.group = group, .replica = replica};
@@ -56,17 +56,17 @@ inline void FinishLate(GroupId group, ReplicaId replica, std::shared_ptr<ReadReq
   worker.OnApplied(std::move(notices));
 }
 
-// To the apply loop: one replica's share of a worker's turn. Reads are served after the entries.
+// What one turn of a worker asks of the apply loop for one replica. Reads run after the entries.
 struct ApplyWork {
   std::shared_ptr<ReplicaState> replica;
   std::shared_ptr<AppliedSink> worker;
   std::vector<raft::Entry> entries{};
-  // Those proposed here, a subset of `entries` in order of index.
+  // The requests for those of `entries` that were proposed here, in index order.
   std::vector<std::shared_ptr<WriteRequest>> writes{};
   std::vector<std::shared_ptr<ReadRequest>> reads{};
   // Replaces the replica's data, before the entries are applied.
   std::shared_ptr<StagedSnapshot> snapshot{};
-  // With entries or a snapshot: the group's time goes on from theirs since then at the latest.
+  // Set with entries or a snapshot: a local time by which the group time had reached theirs.
   std::optional<MonotonicTime> time_runs_from{};
 };
 

@@ -16,7 +16,7 @@ using internal::v1::BatchCommand;
 using internal::v1::BatchStep;
 using internal::v1::Command;
 
-// Of a put, delete, increment or touch.
+// `step` must be a put, delete, increment or touch.
 template <class Visitor>
 auto VisitWrite(const BatchStep& step, const Visitor& visitor) {
   return step.has_put()       ? visitor(step.put())
@@ -25,14 +25,14 @@ auto VisitWrite(const BatchStep& step, const Visitor& visitor) {
                               : visitor(step.increment());
 }
 
-// Of all steps but gets, as the next two.
+// This and the next two functions accept any step except a get.
 std::string_view KeyOf(const BatchStep& step) {
   return step.has_check()
              ? step.check().key()
              : VisitWrite(step, [](const auto& write) { return std::string_view(write.key()); });
 }
 
-// As KeyWrites::BytesNeeded, but for what a touch writes anew.
+// Like KeyWrites::BytesNeeded, but without the value that a touch rewrites.
 std::optional<size_t> BytesToJudge(const BatchStep& step) {
   if (step.has_check() || step.has_touch()) {
     return KeyWrites::BytesToJudge(step.has_check() ? step.check().condition()
@@ -58,7 +58,7 @@ absl::Status BatchWrites::ReadKeys(const BatchCommand& batch) {
     bool touched = false;
   };
   std::map<std::string_view, Need> needs;
-  std::vector<std::string_view> in_order;  // so that the first touch finds room
+  std::vector<std::string_view> in_order;  // so that the first touch always fits the limit
   for (const BatchStep& step : batch.steps()) {
     if (const auto bytes = step.has_get() ? std::nullopt : BytesToJudge(step)) {
       const auto [need, is_new] = needs.try_emplace(KeyOf(step));
@@ -99,7 +99,7 @@ bool BatchWrites::HasRoomFor(const BatchStep& step) {
 AppliedResult BatchWrites::ApplyStep(const BatchStep& step, uint64_t stamp) {
   const auto known = keys_.find(KeyOf(step));
   if (known == keys_.end()) {
-    return writes_.Write(step.put(), {}, stamp);  // a plain one
+    return writes_.Write(step.put(), {}, stamp);  // an unconditional put
   }
   const KeyWrites::Current& current = known->second;
   if (auto refused = WhyNotStep(step, current)) {
@@ -135,7 +135,7 @@ absl::StatusOr<BatchWrites::Separate> BatchWrites::ApplySteps(const Command& com
         continue;
       }
     }
-    // Nothing overtakes it: what is left is asked for again in its order.
+    // Reject all later steps too, so that the client's retry keeps their order.
     full = full || !HasRoomFor(step);
     if (full) {
       result->set_answer_too_large(true);

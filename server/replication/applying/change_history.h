@@ -1,4 +1,4 @@
-// The changes that a replica keeps in its store, for the knob `changes`.
+// The change history that a replica stores for the keyspace setting `changes`.
 #ifndef SERVER_REPLICATION_APPLYING_CHANGE_HISTORY_H_
 #define SERVER_REPLICATION_APPLYING_CHANGE_HISTORY_H_
 
@@ -19,14 +19,14 @@ struct HistoryPoint {
 struct HistoryStep {
   ReplicaId replica;
   uint64_t keep_ms = 0;                          // 0: off
-  HistoryPoint before{};                         // where the partition was
+  HistoryPoint before{};                         // the partition's state before the entry
   const internal::v1::ChangeRow* row = nullptr;  // null: it changed no key
 };
 
-// Stores the entry's row, and drops what is older than `keep_ms` of the group's time: at most each
-// eighth of that, and each 10 s, since range deletions slow reads down. `meta` is as of the entry,
-// and goes into the same batch: so at any moment, and in any snapshot, the store has all rows that
-// its `history` promises.
+// Stores the entry's row and drops rows older than `keep_ms` of group time. Range deletions slow
+// reads down, so drops are at least `keep_ms` / 8 and 10 s apart. `meta` must be as of this entry
+// and go into the same batch, so that the store and its snapshots always hold all the rows that
+// `meta->history()` promises.
 void KeepChanges(const HistoryStep& step, internal::v1::ReplicaMeta* meta, ApplyBatch* batch);
 
 }  // namespace quorate

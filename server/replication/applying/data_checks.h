@@ -1,4 +1,3 @@
-// Sums of what replicas hold as of one log entry, which is the same on all of them.
 #ifndef SERVER_REPLICATION_APPLYING_DATA_CHECKS_H_
 #define SERVER_REPLICATION_APPLYING_DATA_CHECKS_H_
 
@@ -15,18 +14,19 @@
 
 namespace quorate {
 
-// What CheckCommands ask for. A replica is read a part at a time on the background loop, from a
-// snapshot of the store as it was when the command was applied; one replica after the other.
+// Computes the checksums that CheckCommands request, so that replicas can be compared at the same
+// log index. It reads one replica at a time, in parts, on the background loop, from a snapshot of
+// the store taken when the command was applied.
 class DataChecks {
  public:
   // `post` runs a task on the background loop, or drops it when the host stops.
   using Post = std::function<void(absl::AnyInvocable<void()> task)>;
   DataChecks(HostContext* context, Post post) : context_(context), post_(std::move(post)) {}
 
-  // Apply loop; everything up to the replica's applied index, and nothing after it, is in the
-  // store. Passed over when many wait already: whoever wants to know asks again some day.
+  // Call this on the apply loop while the store holds exactly the entries up to `index`. The check
+  // is skipped if kWaitingMax are queued; the requester will ask again later.
   void Begin(GroupId group, ReplicaId replica, uint64_t index);
-  // When neither loop runs any more: snapshots must not outlive the store.
+  // Call this once both loops have stopped. Snapshots must not outlive the store.
   void Close();
 
  private:
@@ -37,7 +37,7 @@ class DataChecks {
   };
   static constexpr size_t kWaitingMax = 16;
 
-  // Background loop.
+  // Runs on the background loop.
   void GoOn();
 
   HostContext* const context_;

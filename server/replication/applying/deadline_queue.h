@@ -1,4 +1,3 @@
-// The open requests of one worker in the order in which they give up.
 #ifndef SERVER_REPLICATION_APPLYING_DEADLINE_QUEUE_H_
 #define SERVER_REPLICATION_APPLYING_DEADLINE_QUEUE_H_
 
@@ -12,10 +11,10 @@
 
 namespace quorate {
 
-// Every request that a worker has taken and that has not ended is in here, so that none can be
-// forgotten: it ends by its answer (which removes it), by its deadline, or when the worker closes.
+// Holds every unfinished request of a worker in deadline order, so that none is left unanswered. A
+// request leaves when it is answered, when its deadline passes, or when the worker closes.
 //
-// Owned by one Worker and touched by its loop only. Invariant: request.ticket.number != 0 exactly
+// One Worker owns it and uses it on its loop only. Invariant: request.ticket.number != 0 exactly
 // while the request is in the queue.
 class DeadlineQueue {
  public:
@@ -25,7 +24,7 @@ class DeadlineQueue {
     requests_.emplace_hint(requests_.end(), ticket, std::move(request));
   }
 
-  // No effect on a request that is not in the queue.
+  // Does nothing if the request is not in the queue.
   void Remove(OpenRequest& request) {
     if (request.ticket.number != 0) {
       requests_.erase(request.ticket);
@@ -33,7 +32,7 @@ class DeadlineQueue {
     }
   }
 
-  // Ends a request with an error, wherever it is.
+  // Fails the request, whether or not it is in the queue.
   void Refuse(OpenRequest& request, const Refusal& refusal) {
     Remove(request);
     request.Refuse(refusal);
@@ -46,7 +45,7 @@ class DeadlineQueue {
     return requests_.begin()->first.when;
   }
 
-  // Takes out all whose deadline has come, earliest first.
+  // Removes and returns the requests whose deadline has passed, earliest first.
   [[nodiscard]] std::vector<std::shared_ptr<OpenRequest>> TakeDue(MonotonicTime now) {
     std::vector<std::shared_ptr<OpenRequest>> due;
     while (!requests_.empty() && requests_.begin()->first.when <= now) {

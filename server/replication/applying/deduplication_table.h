@@ -1,4 +1,3 @@
-// The request memory of one replica: which writes a partition has already answered, and how.
 #ifndef SERVER_REPLICATION_APPLYING_DEDUPLICATION_TABLE_H_
 #define SERVER_REPLICATION_APPLYING_DEDUPLICATION_TABLE_H_
 
@@ -16,20 +15,18 @@
 
 namespace quorate {
 
-// Remembers the first answer to each write that names itself, so that a repeat gets that answer and
-// changes nothing. Pure; part of the replicated state: equal logs make equal memories, so it is
-// changed only by applying.
+// Stores the first answer to each write that has a request id, so that a retry gets the same answer
+// and changes nothing. The table is replicated state: only applying the log changes it.
 //
-// At most `rows_max` ids are kept, and at most `bytes_max` bytes of the answers that hold those of
-// several steps (atomic batches, with the values that they read; AnswerBytes); what the newest log
-// entry answered is kept in any case. What is older than `age_max` goes too, a few entries with
-// each new one. The age is that of the group (ReplicaMeta.age_us), so what a leader's wall clock
-// says, right or not, makes nobody forget. The oldest by log index goes first, with all ids of its
-// entry. What is forgotten leaves its cluster time behind (EvictedTimes): an id that is not in
-// the table and whose time is among those may be one of the forgotten, so nobody can say whether it
-// was applied (kExpired); any other cannot (kNew).
+// It holds at most `rows_max` ids and `bytes_max` bytes of answers to atomic batches (AnswerBytes),
+// but always keeps the newest entry's answers. Each insert also evicts a few entries older than
+// `age_max`. Age is group time (ReplicaMeta.age_us), so a wrong wall clock causes no eviction.
+// Entries are evicted in log order, each with all its ids.
 //
-// Owned by one ReplicaState; touched on the apply loop only.
+// EvictedTimes records the cluster times of evicted ids. A missing id with such a time may or may
+// not have been applied (kExpired). Any other missing id is new (kNew).
+//
+// One ReplicaState owns it and uses it on the apply loop only.
 class DeduplicationTable {
  public:
   enum class Verdict { kNew, kRepeat, kExpired };
@@ -37,11 +34,10 @@ class DeduplicationTable {
   struct Bounds {
     size_t rows_max = 0;
     size_t bytes_max = 0;
-    std::chrono::microseconds age_max{0};  // zero: any
+    std::chrono::microseconds age_max{0};  // zero: no limit
   };
 
-  // Entries that one call of Remember forgets for their age: after an idle hour there are
-  // thousands.
+  // One Remember evicts at most this many entries by age. An idle hour can leave thousands.
   static constexpr size_t kAgedAtOnce = 16;
 
   struct Lookup {
@@ -51,38 +47,38 @@ class DeduplicationTable {
 
   DeduplicationTable(const Bounds& bounds, EvictedTimes forgotten);
 
-  // True if the id can be remembered: 16 bytes of client id. Others are treated as no id at all.
+  // Returns whether the client id has 16 bytes. Any other id is treated as absent.
   [[nodiscard]] static bool IsValid(const kv::v1::RequestId& id);
 
-  // What an answer counts towards `bytes_max`: 0 unless it has steps. The same in every build,
-  // since replicas must forget alike.
+  // Returns the size that counts towards `bytes_max`: 0 for an answer without steps. Every build
+  // must compute the same, so that replicas evict the same rows.
   [[nodiscard]] static size_t AnswerBytes(const internal::v1::AppliedResult& answer);
 
-  // At start-up: a row read back from the store. Rows come in log order, each id once.
+  // Adds a row read from the store at start-up. Rows must come in log order, each id once.
   void Restore(const internal::v1::RequestRow& row) { Restore(row, row.index()); }
   void Restore(const internal::v1::RequestRow& row, uint64_t record);
 
   [[nodiscard]] Lookup Find(const kv::v1::RequestId& id) const;
-  // The same for another sequence: one write of a batch.
+  // Looks up one step of a batch, using `sequence` in place of the id's own.
   [[nodiscard]] Lookup Find(const kv::v1::RequestId& id, uint64_t sequence) const;
 
-  // Remembers what one entry answered, under valid ids that Find called new. The index grows from
-  // call to call. `record`: what holds the row in the store, perhaps with rows before it. Returns
-  // the records of which no row is remembered any more, to be removed in the same batch.
+  // Adds one entry's answers. Their ids must be valid and new, and the index must grow with each
+  // call. `record` identifies the stored record that holds the row, possibly with earlier rows.
+  // Returns the records whose rows are now all evicted; delete them in the same batch.
   std::vector<uint64_t> Remember(const internal::v1::RequestRow& row) {
     return Remember(row, row.index());
   }
   std::vector<uint64_t> Remember(const internal::v1::RequestRow& row, uint64_t record);
-  // Log index of the oldest row; 0: there is none.
+  // Returns the log index of the oldest row, or 0 if the table is empty.
   [[nodiscard]] uint64_t oldest_index() const { return rows_.empty() ? 0 : rows_.front().index; }
 
   [[nodiscard]] const EvictedTimes& forgotten() const { return forgotten_; }
-  // Ids, and bytes of answers with steps.
+  // These return the amounts that `rows_max` and `bytes_max` limit.
   [[nodiscard]] size_t size() const { return rows_.size(); }
   [[nodiscard]] size_t bytes() const { return bytes_; }
 
  private:
-  // Client id and sequence: what names a write. The cluster time is not part of the name.
+  // Identifies a write. The request id's cluster time is not part of the identity.
   struct Key {
     std::array<char, 16> client{};
     uint64_t sequence = 0;
@@ -94,7 +90,7 @@ class DeduplicationTable {
       return H::combine(std::move(hash), key.sequence);
     }
   };
-  // About 100 bytes instead of a message of some 200: a group holds tens of thousands.
+  // Takes about 100 bytes, half the size of the proto. A group holds tens of thousands.
   struct Row {
     Key key;
     uint64_t cluster_time_us = 0;
@@ -109,7 +105,7 @@ class DeduplicationTable {
     bool not_a_number = false;
     bool number_overflow = false;
     int64_t number = 0;
-    // Set for what does not fit into the above.
+    // The full answer, if the fields above cannot represent it.
     std::unique_ptr<internal::v1::AppliedResult> whole;
   };
 
@@ -121,13 +117,13 @@ class DeduplicationTable {
   [[nodiscard]] bool IsOverfull() const {
     return rows_.size() > bounds_.rows_max || bytes_ > bounds_.bytes_max;
   }
-  // Whether the oldest row is too old at this age of the group.
+  // Returns whether the oldest row exceeds `age_max` at group time `age_us`.
   [[nodiscard]] bool IsTooOld(uint64_t age_us) const;
   void ForgetOldest();
 
   Bounds bounds_;
   EvictedTimes forgotten_;
-  // In log order. A row's place is `number - first_number_`.
+  // The rows in log order. A row's position is `number - first_number_`.
   std::deque<Row> rows_;
   size_t bytes_ = 0;
   uint64_t first_number_ = 0;

@@ -5,7 +5,7 @@
 namespace quorate {
 namespace {
 
-// Whether `later` is not before `earlier` and at most that far behind it.
+// Returns whether `later` is at most kJoinsWithinUs after `earlier`.
 bool IsNear(uint64_t earlier, uint64_t later) {
   return later <= earlier || later - earlier <= EvictedTimes::kJoinsWithinUs;
 }

@@ -1,4 +1,3 @@
-// Which cluster times the request ids had that a partition has forgotten.
 #ifndef SERVER_REPLICATION_APPLYING_EVICTED_TIMES_H_
 #define SERVER_REPLICATION_APPLYING_EVICTED_TIMES_H_
 
@@ -11,22 +10,21 @@
 
 namespace quorate {
 
-// A few spans that hold every time ever added. An id whose time is in none of them was never
-// forgotten. One span from zero, a plain horizon, would do for that, but one id told by a node
-// whose clock is a year ahead, or by a client that counts in other units, would then put every
-// later id behind the horizon. So times far from each other are in spans of their own, and only
-// when there are too many do the two lowest become one: those are history.
+// Covers the cluster times of all evicted request ids with a few intervals. An id whose time lies
+// outside them was never evicted. A single horizon would be simpler, but one id from a clock a year
+// ahead, or in the wrong unit, would make every later id look expired. So distant times get
+// separate intervals, and the two oldest are merged when there are too many.
 //
-// Pure; part of the replicated state: depends on what was added and in which order, on no clock.
+// This is replicated state: it depends only on the sequence of Add calls, not on any clock.
 class EvictedTimes {
  public:
-  // Times nearer to a span than this join it, and all between them counts as forgotten.
+  // A time this close to an interval extends it, and the gap then counts as evicted too.
   static constexpr uint64_t kJoinsWithinUs =
       std::chrono::microseconds(std::chrono::minutes(10)).count();
   static constexpr size_t kSpansMax = 8;
 
   EvictedTimes() = default;
-  // As stored. Earlier builds kept one span from zero; it ends at `eviction_horizon_us`.
+  // Loads the intervals. Older versions stored just one, from zero to `eviction_horizon_us`.
   explicit EvictedTimes(const internal::v1::ReplicaMeta& meta);
   void Store(internal::v1::ReplicaMeta* meta) const;
 

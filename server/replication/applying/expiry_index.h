@@ -1,4 +1,3 @@
-// Which records of a raft keyspace's replica are due when.
 #ifndef SERVER_REPLICATION_APPLYING_EXPIRY_INDEX_H_
 #define SERVER_REPLICATION_APPLYING_EXPIRY_INDEX_H_
 
@@ -11,21 +10,20 @@
 
 namespace quorate {
 
-// Rows of due time and key, in that order. A row stays until it is due, whatever becomes of its
-// record: so a put need not read what it replaces, and no traces of deleted rows lie ahead that
-// each command would have to pass over. A row whose record has another due time by then is only
-// dropped.
+// Indexes the records of a raft replica by expiry time. Rows sort by due time, then key. A row
+// stays until it is due, even if its record is overwritten or deleted. So a put need not read the
+// old value, and commands never scan over deleted rows. A row that no longer matches its record's
+// due time is simply dropped.
 //
-// Removing many records takes time. Until then those that are overdue are hidden: reads treat every
-// record up to ReplicaMeta.expired_through_us as absent, and a command first removes those of its
-// own keys.
+// Removing many records takes time, so overdue ones are hidden first. Reads treat records due by
+// ReplicaMeta.expired_through_us as absent, and a command first removes those among its own keys.
 //
-// Invariants: each record that expires has the row of its due time; `*data.next_due_us` is that of
-// the first row. A value that lives for one entry, on the apply loop.
+// Invariants: every expiring record has a row for its due time, and `*data.next_due_us` is the
+// first row's time. The object lives for one entry, on the apply loop.
 class ExpiryIndex {
  public:
-  // What one command takes at most, in rows and in the bytes of the values that it has to read for
-  // them. Part of the state machine; a change needs a new feature level.
+  // Limits on the rows that one command processes, and on the value bytes that it reads for them.
+  // They are part of the state machine: a change needs a new feature level.
   static constexpr uint32_t kRowsMax = 1000;
   static constexpr size_t kValueBytesMax = size_t{8} << 20;
   // Any command hides the records that are this late. An ExpireCommand hides all that are due.
@@ -33,10 +31,10 @@ class ExpiryIndex {
 
   explicit ExpiryIndex(const ReplicaData& data) : data_(data) {}
 
-  // Nothing for 0.
+  // Does nothing if `due_us` is 0.
   void Add(uint64_t due_us, std::string_view key) const;
-  // An ExpireCommand: how many records went. The batch must be empty, since its rows are not seen.
-  // An error is the store's, and nothing was changed.
+  // Applies an ExpireCommand and returns the number of records removed. The batch must be empty,
+  // since range reads do not see it. An error comes from the store and changes nothing.
   [[nodiscard]] absl::StatusOr<uint64_t> Expire(uint32_t rows_max) const;
   // Removes the records of the command's keys that were due by `through_us`, and returns how many.
   // Watches see them expire at `stamp`. Errors are as above.

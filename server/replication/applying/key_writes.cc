@@ -37,7 +37,7 @@ bool SumFits(int64_t a, int64_t b) {
   return b > 0 ? a <= Limits::max() - b : a >= Limits::min() - b;
 }
 
-// No condition holds always.
+// An unset condition always holds.
 bool Holds(const kv::v1::Condition& condition, const KeyWrites::Current& current) {
   switch (condition.test_case()) {
     case kv::v1::Condition::kIfAbsent:

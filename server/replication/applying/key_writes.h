@@ -1,4 +1,3 @@
-// Puts, deletions, increments and touches of one key, and what must hold for them.
 #ifndef SERVER_REPLICATION_APPLYING_KEY_WRITES_H_
 #define SERVER_REPLICATION_APPLYING_KEY_WRITES_H_
 
@@ -17,26 +16,26 @@
 
 namespace quorate {
 
-// Applies a write in three steps: Read, WhyNot, Write. Only the first can fail, so who applies
-// several writes together does it for all of them before the first one goes into the batch.
+// Applies a put, delete, increment or touch in three steps: Read, WhyNot, Write. Only Read can
+// fail, so a caller that applies several writes together does all the reads before the first Write.
 //
-// A value that holds nothing but its place in the data; lives for one entry, on the apply loop.
+// It has no state of its own, and lives for one entry, on the apply loop.
 class KeyWrites {
  public:
-  // A false condition brings back a value of at most so many bytes (kv.v1.ErrorDetail).
+  // A failed condition returns the current value if it is at most this long (kv.v1.ErrorDetail).
   static constexpr size_t kMetBytesMax = 2048;
 
-  // What a write may have to know of its key.
+  // The state of a key before a write.
   struct Current {
     std::optional<Version> version{};    // none: absent
-    std::optional<std::string> value{};  // none: absent, or longer than anybody needs it
+    std::optional<std::string> value{};  // none: absent, or longer than the write needs
     uint64_t expiry_us = 0;
   };
 
   explicit KeyWrites(const ReplicaData& data) : data_(data) {}
 
-  // All three steps, for a PutCommand, DeleteCommand, IncrementCommand or TouchCommand. The answer
-  // says what was written, or why nothing was. An error is the store's.
+  // Runs all three steps for a PutCommand, DeleteCommand, IncrementCommand or TouchCommand. The
+  // result says what was written, or why nothing was. Errors come from the store.
   template <class Command>
   absl::StatusOr<internal::v1::AppliedResult> Apply(const Command& command, uint64_t stamp) const {
     const std::optional<size_t> needed = BytesNeeded(command);
@@ -50,8 +49,8 @@ class KeyWrites {
     return Write(command, *current, stamp);
   }
 
-  // The longest value that it has a use for. Nothing: it need not read at all, as plain puts, the
-  // most by far.
+  // Returns the longest current value that the command needs to see, or nullopt if it needs no
+  // read. That is so for unconditional puts, by far the most common case.
   [[nodiscard]] static std::optional<size_t> BytesNeeded(const internal::v1::PutCommand& put) {
     return put.condition().test_case() == kv::v1::Condition::TEST_NOT_SET
                ? std::nullopt
@@ -61,17 +60,17 @@ class KeyWrites {
     return BytesToJudge(command.condition());
   }
   [[nodiscard]] static size_t BytesNeeded(const internal::v1::IncrementCommand& /*command*/) {
-    return kMetBytesMax;  // no number is as long
+    return kMetBytesMax;  // longer than any number
   }
   [[nodiscard]] static size_t BytesNeeded(const internal::v1::TouchCommand& /*command*/) {
-    return SIZE_MAX;  // it is written anew
+    return SIZE_MAX;  // a touch rewrites the value
   }
   [[nodiscard]] static size_t BytesToJudge(const kv::v1::Condition& condition) {
     return std::max(kMetBytesMax, condition.if_value().size());
   }
   [[nodiscard]] absl::StatusOr<Current> Read(std::string_view key, size_t value_bytes_max) const;
 
-  // The refusal; nothing: it can be done.
+  // Returns the result that rejects the write, or nullopt if the write is allowed.
   [[nodiscard]] static std::optional<internal::v1::AppliedResult> WhyNot(
       const kv::v1::Condition& condition, const Current& current);
   [[nodiscard]] static std::optional<internal::v1::AppliedResult> WhyNot(
@@ -83,7 +82,7 @@ class KeyWrites {
   [[nodiscard]] static std::optional<internal::v1::AppliedResult> WhyNot(
       const internal::v1::TouchCommand& command, const Current& current);
 
-  // Of what can be done. `after`, unless null, gets what the key is then.
+  // Performs a write that WhyNot allowed. `after`, unless null, receives the key's new state.
   internal::v1::AppliedResult Write(const internal::v1::PutCommand& put, const Current& current,
                                     uint64_t stamp, Current* after = nullptr) const;
   internal::v1::AppliedResult Write(const internal::v1::DeleteCommand& command,
@@ -97,7 +96,7 @@ class KeyWrites {
                                     Current* after = nullptr) const;
 
  private:
-  // The due time, which is in the index from now on.
+  // Adds the key to the expiry index and returns its due time.
   [[nodiscard]] uint64_t MakeDue(std::string_view key, uint64_t ttl_ms) const;
   internal::v1::AppliedResult Store(std::string_view key, const NewValue& value, Current* after,
                                     bool is_touch = false) const;

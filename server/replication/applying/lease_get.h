@@ -1,4 +1,3 @@
-// A read under the lease that is published here, on the calling thread.
 #ifndef SERVER_REPLICATION_APPLYING_LEASE_GET_H_
 #define SERVER_REPLICATION_APPLYING_LEASE_GET_H_
 
@@ -13,8 +12,8 @@
 
 namespace quorate {
 
-// ReplicaHost::TryLeaseGet. What takes the disk, and damage, are for the worker's path: this thread
-// carries the messages of all peers.
+// Implements ReplicaHost::TryLeaseGet on the calling thread. That thread also carries all peer
+// messages, so reads that need the disk or find damage are left to the worker.
 inline std::optional<ReadAnswer> LeaseGet(HostContext& context, GroupId group,
                                           std::string_view key) {
   const GroupSlot* const slot = context.directory.Find(group);

@@ -17,7 +17,7 @@ namespace {
 using internal::v1::AppliedResult;
 using internal::v1::MergeCommand;
 
-// A key's record as a merge or a sibling write leaves it. Rests on the command.
+// A key's record after a merge or a sibling write. It points into the command.
 struct OwnedRecord {
   const std::string* key = nullptr;
   std::optional<Version> before{};  // the same as `version`: nothing has changed
@@ -27,19 +27,19 @@ struct OwnedRecord {
   bool deleted = false;
   Version follows{};
   uint64_t expiry_us = 0;
-  // Of two writes that did not know of each other.
+  // The loser of two concurrent writes.
   std::optional<internal::v1::LostWrite> lost{};
   bool maybe_lost = false;
   std::optional<internal::v1::ReplacedRecord> replaced{};
 };
 
-// What there is of a key whose concurrent values are all kept.
+// The stored state of a key with siblings.
 struct SiblingsMet {
   std::optional<Version> version{};
   SiblingSet set{};
 };
 
-// Whether clocks that differ as much as they may could have put the two in the other order.
+// Returns whether the allowed clock skew could have reversed the order of the two versions.
 bool AreClose(const Version& a, const Version& b) {
   constexpr uint64_t kSkewMaxMicros =
       std::chrono::duration_cast<std::chrono::microseconds>(kClockSkewMax).count();
@@ -48,7 +48,7 @@ bool AreClose(const Version& a, const Version& b) {
   return (one > other ? one - other : other - one) <= kSkewMaxMicros;
 }
 
-// Each says which version its writer had read, and knew of all that went before it.
+// Detects a lost write. Each write names the version that its writer had read.
 absl::Status FindLost(const MergeCommand& merge, const ReplicaData& data, OwnedRecord* record) {
   const auto stored = data.Read(merge.key());
   if (!stored.ok() || !stored->has_value()) {
@@ -152,7 +152,7 @@ absl::StatusOr<OwnedRecord> UniteSiblings(const MergeCommand& merge, const Repli
   return RecordOf(merge.key(), *met, version->era());
 }
 
-// `digest`: null, there is none.
+// `digest` may be null.
 void Keep(const OwnedRecord& record, const ReplicaData& data, OwnerRecords::Marks* marks,
           RecordDigest* digest) {
   if (digest != nullptr) {
@@ -233,7 +233,7 @@ absl::StatusOr<AppliedResult> OwnerRecords::Merge(const Merges& merges, const Re
       newer.push_back(*std::move(record));
     }
   }
-  // Behind all that can fail or be refused: the merges are kept together, or none is.
+  // Write only after all checks have passed, so that the merges are atomic.
   for (const OwnedRecord& record : newer) {
     Keep(record, data, marks, digest_.get());
   }

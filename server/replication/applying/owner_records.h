@@ -1,4 +1,3 @@
-// What an owner of a quorum partition holds, and how it takes what coordinators bring.
 #ifndef SERVER_REPLICATION_APPLYING_OWNER_RECORDS_H_
 #define SERVER_REPLICATION_APPLYING_OWNER_RECORDS_H_
 
@@ -13,28 +12,28 @@
 
 namespace quorate {
 
-// Keeps of each key the newer of what is there and what comes, or unites the two where concurrent
-// values are all kept: any order and number of merges gives the same records. What goes by an older
-// placement than the owner's fence is refused.
+// Applies coordinators' writes to one owner of a quorum partition. For each key it keeps the newer
+// record, or merges the sibling sets, so merges are commutative and idempotent. It rejects writes
+// whose placement epoch is below the owner's fence.
 //
-// Owned by one ReplicaState; touched on the apply loop only. The records are in the store, and
-// their digest, once somebody has asked for it, goes along with all that is applied.
+// One ReplicaState owns it and uses it on the apply loop only. The records live in the store. Once
+// their digest has been requested, every write updates it.
 class OwnerRecords {
  public:
-  // What a client may make of one key whose concurrent values are all kept, at each of its owners.
-  // One value always fits.
+  // Limits on the siblings that clients can create for one key at each owner. One value always
+  // fits.
   static constexpr size_t kSiblingsMax = 32;
   static constexpr size_t kSiblingBytesMax = size_t{2} << 20;
 
-  // Of ReplicaMeta, which keeps them with the data.
+  // The fields of ReplicaMeta that these commands update.
   struct Marks {
     uint64_t fence_epoch = 0;
     uint64_t deletions = 0;
   };
 
-  // A merge, several, a sibling write, a fence or a forget. `stamp`: the entry's. After an error
-  // `marks` are as they were, and so is the batch, but for records that a forget removed first:
-  // they may go twice.
+  // Applies a merge, a list of merges, a sibling write, a fence or a forget at the entry's `stamp`.
+  // An error leaves `marks` and the batch unchanged, except that a forget may have removed some
+  // records already. Removing them again is harmless.
   absl::StatusOr<internal::v1::AppliedResult> Apply(const internal::v1::Command& command,
                                                     uint64_t stamp, const ReplicaData& data,
                                                     Marks* marks);
@@ -45,7 +44,7 @@ class OwnerRecords {
     }
     return *digest_;
   }
-  // The records are others now.
+  // Call this when the records have been replaced.
   void DropDigest() { digest_.reset(); }
 
  private:

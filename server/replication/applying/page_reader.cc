@@ -11,13 +11,13 @@ namespace quorate {
 namespace {
 
 constexpr uint32_t kPageDelayMs = 50;
-// Between two looks for who has given up: each goes over all that wait, on the apply loop.
+// The pause between purges of abandoned requests. Each scans the whole queue, on the apply loop.
 constexpr Duration kSiftPause = std::chrono::milliseconds(10);
-// Where the first in the row has waited for so long, it has little time left, and would be read
-// just too late, as would all behind it.
+// Once the oldest request has waited this long, the newest is served first. Otherwise every page
+// would be read just after its deadline.
 constexpr Duration kLongWait = std::chrono::milliseconds(300);
-// Of a page that may end early: the longest turn, and what it takes at least to get past as many
-// deleted keys as a turn does.
+// For a page that may end early: the longest turn, and the least time left for which another turn
+// is worth starting.
 constexpr Duration kTurnMax = std::chrono::milliseconds(100);
 constexpr Duration kTurnMin = std::chrono::milliseconds(10);
 
@@ -133,7 +133,7 @@ std::optional<PageReader::Work> PageReader::TakeNext(std::vector<Work>* unwanted
   const MonotonicTime now = context_->Now();
   const MutexLock lock(&mutex_);
   while (!waiting_.empty()) {
-    // Who has given up in front goes first: it may hold a snapshot of the data.
+    // Drop an abandoned request at the front first, since it may hold a snapshot.
     const bool newest =
         now - waiting_.front().since > kLongWait && waiting_.front().read->IsWanted(now);
     Work work = std::move(newest ? waiting_.back() : waiting_.front());
@@ -167,10 +167,10 @@ void PageReader::AddRest(Work rest) {
   {
     const MutexLock lock(&mutex_);
     if (has_turn_) {
-      // Where the newest is read first, another one has its turn before it.
+      // When the newest is served first, let one other request go before this one.
       const bool newest = !waiting_.empty() && rest.since - waiting_.front().since > kLongWait;
       if (newest) {
-        // TakeNext goes by the first in the row: it must not seem new while older ones are behind.
+        // TakeNext checks the age of the front request, which must not hide older ones behind it.
         rest.since = waiting_.front().since;
       }
       waiting_.insert(waiting_.end() - (newest ? 1 : 0), std::move(rest));

@@ -1,4 +1,3 @@
-// Pages of scans and sweeps: read from the data one after the other, for those who still wait.
 #ifndef SERVER_REPLICATION_APPLYING_PAGE_READER_H_
 #define SERVER_REPLICATION_APPLYING_PAGE_READER_H_
 
@@ -19,18 +18,17 @@
 
 namespace quorate {
 
-// A value could not be read, and whoever asked is told. If that is damage, the replica serves the
-// others until its node is told to rebuild it.
+// Fails a read after a store error. If the error is data loss, the replica is listed as damaged,
+// but it keeps serving other keys until its node is told to rebuild it.
 void RefuseUnread(HostContext& context, ReplicaId replica, const absl::Status& why,
                   ReadRequest* read);
 
-// The pages of all groups wait in one queue of their own, and the background loop has one task of
-// it at a time: a flush, a removal or a part of a snapshot waits for one page, however many readers
-// there are, and the next page for what came there meanwhile. A page that has to get past very many
-// deleted keys takes several turns, all of them on the data as it was in the first.
+// Reads the pages of scans and sweeps for all groups, one at a time. They have their own queue,
+// which keeps a single task on the background loop. So a flush, removal or snapshot chunk waits for
+// at most one page, however many readers there are. A page that must skip very many deleted keys
+// takes several turns, all on the same snapshot of the store.
 //
-// Whoever has given up, or went away, costs no read and takes no place. Owned by the applier, whose
-// gates its tasks pass.
+// Abandoned requests are dropped unread. The Applier owns this and runs its tasks inside its gates.
 class PageReader {
  public:
   // `post` runs a task on the background loop, or drops it when the host stops.
@@ -40,36 +38,36 @@ class PageReader {
   struct Work {
     GroupId group;
     ReplicaId replica;
-    LogPosition position{};  // which the page has, if not more
+    LogPosition position{};  // the page is at least this recent
     std::shared_ptr<ReadRequest> read;
     std::shared_ptr<AppliedSink> worker;
     MonotonicTime since{};  // filled in by Add
-    // Of a page that has had a turn: the data that it is of, where it goes on, and how long it may.
+    // Set in the first turn: the snapshot, the range left to read, and the time limit.
     std::shared_ptr<const DataSnapshot> data{};
     std::string begin{};
     std::string end{};
     MonotonicTime until{};
   };
-  // Of all groups. Each holds the two keys that it reads between, 8 KiB at most.
+  // Limits the queue across all groups. Each request holds two keys, 8 KiB at most.
   static constexpr size_t kWaitingMax = 1024;
 
-  // Apply loop; what the read must see is in the store. Refused where too many wait.
+  // Call this on the apply loop, once the store has all the read must see. A full queue rejects it.
   void Add(Work work);
-  // The replica is about to go: a page of what is left of it would lack keys. Apply loop, behind
-  // the last Add for it.
+  // Fails the pages of a replica that is about to be removed, since they could miss keys. Call it
+  // on the apply loop, after the last Add for the replica.
   void Forget(ReplicaId replica);
-  // When neither loop runs any more. Who waits was answered by the workers.
+  // Call this once both loops have stopped. The workers have answered the queued requests by then.
   void Close();
 
  private:
   using Wanted = std::function<bool(const Work& work)>;
-  // Takes out those that are not.
+  // Removes and returns the requests for which `wanted` is false.
   [[nodiscard]] std::vector<Work> Sift(const Wanted& wanted) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  // The next one that is still wanted, and on the way those that are not.
+  // Dequeues the next live request, and moves the abandoned ones that it skips to `unwanted`.
   [[nodiscard]] std::optional<Work> TakeNext(std::vector<Work>* unwanted);
-  // Background loop.
+  // Runs on the background loop.
   void GoOn();
-  // What is left to do of it, if it needs another turn.
+  // Returns the remaining work if the page needs another turn.
   [[nodiscard]] std::optional<Work> Read(Work work);
   void AddRest(Work rest);
 
@@ -77,9 +75,9 @@ class PageReader {
   const Post post_;
   Mutex mutex_;
   std::deque<Work> waiting_ ABSL_GUARDED_BY(mutex_);
-  MonotonicTime next_sift_ ABSL_GUARDED_BY(mutex_);  // by Add
-  bool reading_ ABSL_GUARDED_BY(mutex_) = false;     // a task is on the loop, or on its way there
-  // Whose page has its turn. Unset: that replica is gone meanwhile.
+  MonotonicTime next_sift_ ABSL_GUARDED_BY(mutex_);  // when Add may next purge the queue
+  bool reading_ ABSL_GUARDED_BY(mutex_) = false;     // a task is posted or running
+  // The replica whose page is being read. Forget clears it.
   std::optional<ReplicaId> has_turn_ ABSL_GUARDED_BY(mutex_);
 };
 

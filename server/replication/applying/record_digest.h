@@ -1,4 +1,3 @@
-// What an owner of a quorum partition holds, in numbers that two owners can compare.
 #ifndef SERVER_REPLICATION_APPLYING_RECORD_DIGEST_H_
 #define SERVER_REPLICATION_APPLYING_RECORD_DIGEST_H_
 
@@ -14,15 +13,14 @@
 
 namespace quorate {
 
-// Each record, a deletion's too, has a fingerprint of its key and version, and the key's hash puts
-// it into one of kParts parts. A part's number is the exclusive or of its fingerprints: a change
-// costs two hashes, whatever the part holds, and equal numbers mean equal records but once in 2^64.
-// So two owners that hold the same say so in one message, and others search only the parts that
-// differ: a Merkle tree (Merkle, CRYPTO 1987) of one level, whose leaves fit into a message.
+// Summarises an owner's records so that two owners can compare them. It is a one-level Merkle tree
+// (Merkle, CRYPTO 1987) whose leaves fit in one message. A key's hash selects one of kParts parts.
+// A part is the XOR of the fingerprints (key and version) of its records, tombstones included. An
+// update costs two hashes, and different records give equal parts with probability 2^-64. Repair
+// searches only the parts that differ.
 //
-// It begins by reading all records, a page after the other, while writes go on: a change behind the
-// page that is due next is left to that page. Kept in memory, since it is made anew at the speed of
-// the disk. Apply loop.
+// The digest is built page by page while writes continue. It ignores changes to keys that it has
+// not read yet. It is not stored, since it can be rebuilt at disk speed. Use it on the apply loop.
 class RecordDigest {
  public:
   static constexpr size_t kParts = 2048;
@@ -30,13 +28,12 @@ class RecordDigest {
   [[nodiscard]] static size_t PartOf(std::string_view key);
   [[nodiscard]] static uint64_t Fingerprint(std::string_view key, const Version& version);
 
-  // The key's record changes. `before`: none, it had none.
+  // `before` is unset if the key had no record.
   void Replace(std::string_view key, const std::optional<Version>& before, const Version& now);
-  // The key's record goes.
   void Remove(std::string_view key, const Version& before);
-  // Every record was read: parts() counts.
+  // Returns whether all records have been read, so that parts() is valid.
   [[nodiscard]] bool complete() const { return complete_; }
-  // The page to be read next begins there.
+  // Returns the first key of the next page to read.
   [[nodiscard]] const std::string& next() const { return next_; }
   void Add(const DataPage& page);
 

@@ -46,7 +46,7 @@ absl::Status DestroyEarlier(HostContext& context, const ReplicaSpec& spec) {
   return absl::OkStatus();
 }
 
-// Who is a member before the log says anything.
+// Returns the membership of an empty log.
 raft::Configuration FoundingConfiguration(const ReplicaSpec& spec) {
   return {.voters = spec.FirstVoters(), .outgoing = {}, .learners = {}};
 }
@@ -65,15 +65,14 @@ absl::StatusOr<std::shared_ptr<GroupLog>> OpenLog(HostContext& context, const Re
   return context.log->OpenGroup(spec.group, spec.self, founding, life, all_synced);
 }
 
-// Makes sure that the log goes on where the data ends. Nothing is applied that is not durable in
-// the log, so data that is ahead of it tells of one of two things. A crash came between a
-// snapshot's data and its log: the data is marked as installed, what the log has is worth nothing
-// (raft_core_snapshot.cc), and it begins anew behind the data. Without the mark the log went back
-// in time, and with it what this replica voted and acknowledged. Where entries are not all synced
-// that is no fault: the log lost its end to a power loss, and its replica neither votes nor counts
-// until it is cured. Votes and memberships it has kept, and what is applied was committed. Nor is
-// it a fault of a replica that only this node has: nobody rests on its votes, nobody can rebuild
-// it, and its data is all that is left of what it held.
+// Makes sure that the log continues where the data ends. Entries are logged before they are
+// applied, so data that is ahead of the log means that the log was rolled back, and votes and
+// acknowledgements were lost. There are three harmless exceptions, in which the log is reset:
+//   - A crash interrupted a snapshot installation. The data is then marked as installed, and the
+//     old log is obsolete (raft_core_snapshot.cc).
+//   - A buffered log lost its tail in a power loss. Votes and memberships were synced, applied
+//     entries were committed, and the replica neither votes nor counts until it is cured.
+//   - The replica is permanent. No peer depends on its votes or could rebuild it.
 absl::Status MeetLog(HostContext& context, ReplicaId replica, const GroupLog& log,
                      const internal::v1::ReplicaMeta& meta) {
   const raft::LogIndex applied(meta.applied_index());
@@ -85,8 +84,7 @@ absl::Status MeetLog(HostContext& context, ReplicaId replica, const GroupLog& lo
     return absl::OkStatus();
   }
   auto configuration = raft::DecodeConfiguration(meta.configuration());
-  // A replica speaks before it gets a snapshot, so a log that knows no term was lost, votes and
-  // all.
+  // A replica stores a term before it gets a snapshot, so a log without a term was lost entirely.
   const raft::HardState state = log.InitialHardState();
   const bool expected = raft::IsReturning(state) || IsPermanent(replica) ||
                         (meta.installed() && !state.term.IsZero());
@@ -104,9 +102,9 @@ absl::Status MeetLog(HostContext& context, ReplicaId replica, const GroupLog& lo
   return context.log->Append({{.group = log.group(), .reset = start}});
 }
 
-// Nobody cures a group of one: an owner goes on with what it still has, and is soon made equal to
-// the others like any other. A log that went back (MeetLog) may know only terms before that of its
-// data, in which the core would not begin.
+// A group of one has no peer to cure it, so an owner continues with what it has and relies on
+// repair. A rolled-back log (MeetLog) may have a lower term than the data, with which the Raft core
+// would not start.
 absl::StatusOr<std::shared_ptr<GroupLog>> CureOwner(HostContext& context, const ReplicaSpec& spec,
                                                     raft::Term applied,
                                                     std::shared_ptr<GroupLog> log) {
@@ -119,17 +117,17 @@ absl::StatusOr<std::shared_ptr<GroupLog>> CureOwner(HostContext& context, const 
             {{"owner", spec.self.value()}, {"log_end", log->LastIndex().value()}});
   }
   state.cured = state.life;
-  state.term = std::max(state.term, applied);  // whoever is alone has voted for itself only
+  state.term = std::max(state.term, applied);  // safe: a sole voter only votes for itself
   const absl::Status cured = context.log->Append({{.group = spec.group, .hard_state = state}});
   if (!cured.ok()) {
     return cured;
   }
-  // Anew: an open log goes on showing the hard state that it was opened with.
+  // Reopen the log, since it keeps returning the hard state that it was opened with.
   context.log->CloseGroup(spec.group);
   return OpenLog(context, spec);
 }
 
-// Nothing: the replica is new.
+// Returns nullopt for a new replica.
 absl::StatusOr<std::optional<internal::v1::ReplicaMeta>> LoadMeta(HostContext& context,
                                                                   ReplicaId replica) {
   auto stored = context.data->LoadMeta(replica);
@@ -170,7 +168,7 @@ absl::StatusOr<std::shared_ptr<ReplicaState>> LoadState(HostContext& context,
   } else {
     meta.set_format(kMetaFormat);
   }
-  // A later one than the stored: the replica was recovered, and its log begins where the data ends.
+  // The spec's era is higher after a forced recovery. The log then starts where the data ends.
   meta.set_era(std::max(meta.era(), spec.era));
   auto memory = LoadMemory(context, spec.self, meta);
   if (!memory.ok()) {
@@ -214,7 +212,7 @@ absl::Status ReloadState(HostContext& context, ReplicaState* state) {
   if (!memory.ok()) {
     return memory.status();
   }
-  // Of a recovered leader that had applied nothing since.
+  // The snapshot has an older era if its leader has applied nothing since a forced recovery.
   (*meta)->set_era(std::max((*meta)->era(), state->meta().era()));
   state->Reload(*std::move(*meta), *std::move(memory));
   context.SawStamp(state->meta().last_stamp());
@@ -231,14 +229,14 @@ absl::StatusOr<RecoveredReplica> RecoverReplica(HostContext& context, const Repl
   if (!state.ok()) {
     return state.status();
   }
-  // Written by a version that did not keep it, nor cut its log; or nothing is applied yet.
+  // Either nothing is applied yet, or an older version wrote this, which never truncated its log.
   if (const auto& meta = (*state)->meta(); meta.configuration().empty()) {
     (*state)->BeginWith((*log)->ConfigurationAt(raft::LogIndex(meta.applied_index())));
   }
   if (absl::Status status = MeetLog(context, spec.self, **log, (*state)->meta()); !status.ok()) {
     return status;
   }
-  // Not before: a log that lost its end is no fault to MeetLog only while it is not cured.
+  // This must come after MeetLog, which tolerates a lost tail only until the replica is cured.
   log = CureOwner(context, spec, raft::Term((*state)->meta().applied_term()), *std::move(log));
   if (!log.ok()) {
     return log.status();

@@ -1,4 +1,4 @@
-// A replica as the stores remember it.
+// Loads a replica from the log store and the data store.
 #ifndef SERVER_REPLICATION_APPLYING_RECOVERY_H_
 #define SERVER_REPLICATION_APPLYING_RECOVERY_H_
 
@@ -16,21 +16,21 @@ struct RecoveredReplica {
   std::shared_ptr<ReplicaState> state;
 };
 
-// Reads log, applied index and request memory; blocks on the disk (apply loop). A replica without
-// records is a new one. The data may be behind the log, since it has no log of its own: the entries
-// above the applied index are applied again as they are known to be committed. A log left by an
-// earlier incarnation is destroyed, with its data. For the meta group the ClusterApplier gets its
-// stored state.
+// Loads the log, applied index and deduplication table, or creates the replica if nothing is
+// stored. It runs on the apply loop and blocks on the disk. The data store has no WAL and may lag
+// the log; later entries are reapplied once they are known to be committed. An earlier
+// incarnation's log and data are destroyed. For the meta group, it also restores the
+// ClusterApplier.
 //
-// Errors: this replica cannot be started, and why; the node goes on.
+// An error means that this replica cannot start. The node keeps running.
 [[nodiscard]] absl::StatusOr<RecoveredReplica> RecoverReplica(HostContext& context,
                                                               const ReplicaSpec& spec);
 
-// kDataLoss: the log begins behind entries that are not applied.
+// Returns kDataLoss if the log was truncated beyond the applied index.
 [[nodiscard]] absl::Status CheckNoGap(raft::LogIndex applied, const GroupLog& log);
 
-// Takes over what the store holds of the replica after a snapshot was installed. Apply loop. An
-// error: the store holds something else than was installed.
+// Reloads the replica's state after a snapshot was installed, on the apply loop. An error means
+// that the store does not hold what was installed.
 [[nodiscard]] absl::Status ReloadState(HostContext& context, ReplicaState* state);
 
 }  // namespace quorate

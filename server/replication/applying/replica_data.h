@@ -1,4 +1,3 @@
-// One replica's values, as an entry that is applied finds and changes them.
 #ifndef SERVER_REPLICATION_APPLYING_REPLICA_DATA_H_
 #define SERVER_REPLICATION_APPLYING_REPLICA_DATA_H_
 
@@ -15,20 +14,19 @@
 
 namespace quorate {
 
-// All that the types which apply commands have of the world: `store`, which shows what earlier
-// batches wrote, and `batch`, which the entry goes into. A value that lives for one entry, on the
-// apply loop.
+// A command's only access to its replica's data. `store` holds what earlier batches wrote, and
+// `batch` receives this entry's writes. It lives for one entry, on the apply loop.
 struct ReplicaData {
   const DataStore& store;
   ApplyBatch* batch;
   ReplicaId replica;
   RoutingRule routing{};
-  uint32_t era = 0;                            // of the versions that are given here
+  uint32_t era = 0;                            // for new versions
   uint64_t age_us = 0;                         // the group's time as of the entry
-  uint64_t* next_due_us = nullptr;             // ReplicaMeta's, which ExpiryIndex keeps
-  internal::v1::ChangeRow* changes = nullptr;  // gathers what the entry does; null: nobody asks
+  uint64_t* next_due_us = nullptr;             // ExpiryIndex updates this ReplicaMeta field
+  internal::v1::ChangeRow* changes = nullptr;  // collects the entry's changes, unless null
 
-  // As it is behind all that the batch holds already. A longer value is left out.
+  // Sees the pending writes in the batch. Omits a value longer than `value_bytes_max`.
   [[nodiscard]] absl::StatusOr<std::optional<StoredValue>> Read(
       std::string_view key, size_t value_bytes_max = SIZE_MAX) const {
     return store.GetBehind(replica, key, *batch, value_bytes_max);
@@ -41,13 +39,13 @@ struct ReplicaData {
     const std::optional<StoredValue>& found = *stored;
     return found ? std::optional(found->version) : std::nullopt;
   }
-  // `value`: all but its hash.
+  // Fills in `value.key_hash` itself.
   void Put(std::string_view key, NewValue value) const {
     value.key_hash = RoutingHash(RoutingKey(key, routing));
     batch->PutValue(replica, key, value);
   }
-  // What was done to a key of a raft partition, for watches. The caller fills in the rest. Null:
-  // nobody asks.
+  // Records a change to a key of a raft partition for watches, and returns it for the caller to
+  // complete. Returns null if changes are not being collected.
   internal::v1::ChangeRow::Change* Tell(kv::v1::WatchEventKind kind, std::string_view key,
                                         uint64_t stamp = 0) const {
     if (changes == nullptr) {

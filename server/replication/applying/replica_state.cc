@@ -64,7 +64,7 @@ uint64_t ProposedStamp(const Command& command) {
              : command.stamp();
 }
 
-// Such a refusal says nothing of the next attempt.
+// These rejections are not deduplicated, since a retry may succeed.
 bool IsRefusedSibling(const AppliedResult& result) {
   return result.fenced() || result.too_many_siblings();
 }
@@ -74,12 +74,12 @@ internal::v1::RequestRow RowOf(const Command& command, const AppliedResult& resu
   *row.mutable_request_id() = command.request_id();
   *row.mutable_result() = result;
   if (command.has_sibling_write()) {
-    row.mutable_result()->clear_value();  // whoever asks again gets what is there then
+    row.mutable_result()->clear_value();  // a retry gets the siblings as they are then
   }
   return row;
 }
 
-// To a repeat, or to an id that may have been forgotten; nothing when the command is new.
+// Returns the answer to a retry or to a possibly evicted id, or nullopt if the command is new.
 std::optional<absl::StatusOr<WriteAnswer>> AnswerOfMemory(const DeduplicationTable& memory,
                                                           const Command& command) {
   if (!DeduplicationTable::IsValid(command.request_id())) {
@@ -304,7 +304,7 @@ absl::StatusOr<ReplicaState::Outcome> ReplicaState::ApplySteps(const Command& co
 }
 
 void ReplicaState::Remember(internal::v1::RequestRow row, uint64_t index, ApplyBatch* batch) {
-  // Versions that know no such values must remember, and forget, alike.
+  // Older versions lack met_value, and all replicas must store and evict the same rows.
   row.mutable_result()->clear_met_value();
   for (AppliedResult& step : *row.mutable_result()->mutable_steps()) {
     step.clear_met_value();
@@ -318,7 +318,7 @@ void ReplicaState::Remember(internal::v1::RequestRow row, uint64_t index, ApplyB
 }
 
 const internal::v1::ReplicaMeta& ReplicaState::MetaToStore() {
-  // The oldest entry is forgotten first: while it is the same one, nothing was.
+  // Eviction is oldest first, so nothing was evicted if the oldest index is unchanged.
   if (memory_.oldest_index() != meta_.requests_from()) {
     meta_.set_requests_from(memory_.oldest_index());
     memory_.forgotten().Store(&meta_);
@@ -342,7 +342,7 @@ void ReplicaState::Advance(const raft::Entry& entry) {
   }
   meta_.set_applied_index(entry.index.value());
   meta_.set_applied_term(entry.term.value());
-  meta_.clear_installed();  // the entry stands in the log, behind the snapshot
+  meta_.clear_installed();  // the log now continues after the snapshot
   meta_.set_applied_hash(RollingHash(meta_.applied_hash(), entry));
 }
 

@@ -1,4 +1,3 @@
-// The applied side of one replica: its state machine, as far as it is not in the data store.
 #ifndef SERVER_REPLICATION_APPLYING_REPLICA_STATE_H_
 #define SERVER_REPLICATION_APPLYING_REPLICA_STATE_H_
 
@@ -24,90 +23,89 @@
 
 namespace quorate {
 
-// Turns committed entries into changes of a batch, by KeyWrites, BatchWrites, ExpiryIndex and
-// OwnerRecords. Equal logs give equal states, request memory and rolling hash included: nothing
-// here reads a clock, the spec's node list, or anything else that replicas do not share. Only
-// which changes it keeps beside the data is each replica's own matter (change_history.h).
+// A replica's state machine. It turns committed entries into batched writes, using KeyWrites,
+// BatchWrites, ExpiryIndex and OwnerRecords. Equal logs give equal states, including the
+// deduplication table and rolling hash: nothing here reads a clock, the spec's node list or other
+// local state. Only the stored change history may differ between replicas (change_history.h).
 //
-// Owned by the group and by apply work under way; touched on the apply loop only.
+// The group and pending ApplyWork share ownership. Only the apply loop uses it.
 class ReplicaState {
  public:
-  // `meta` and `memory` as the store has them. `feature_level`: ReplicaHost::Options'.
+  // `meta` and `deduplication` come from the store, `feature_level` from ReplicaHost::Options.
   ReplicaState(const ReplicaSpec& spec, internal::v1::ReplicaMeta meta, DeduplicationTable memory,
                uint32_t feature_level);
 
   struct Outcome {
-    // The proposer's answer. An error is an answer too: the command is applied, and refused.
+    // The answer for the proposer. An error means that the entry is applied, but was rejected.
     absl::StatusOr<WriteAnswer> answer;
-    uint64_t expired = 0;  // records
-    // What it did to keys. Null: nothing, or nobody asks (GatherChanges).
+    uint64_t expired = 0;  // the number of records that expired
+    // The changed keys. Null if there are none, or GatherChanges has not asked for them.
     std::shared_ptr<const internal::v1::ChangeRow> changes{};
   };
 
-  // From now on. `keep_ms`: ReplicaSpec::changes_ms.
+  // Sets whether later entries collect their changes. `keep_ms` is ReplicaSpec::changes_ms.
   void GatherChanges(bool watched, uint64_t keep_ms) {
     gathers_ = watched || keep_ms != 0;
     keep_changes_ms_ = keep_ms;
   }
 
-  // Stands for everything applied up to `entry`, given what stands for all before it; 0: nothing.
+  // Extends the hash of all earlier entries by `entry`. The hash of an empty log is 0.
   [[nodiscard]] static uint64_t RollingHash(uint64_t previous, const raft::Entry& entry);
 
-  // The entry's command: `known` if the caller has it decoded. Nothing: it is no command, or
-  // damaged. Else it is `scratch`.
+  // Returns `known` if it is set, and otherwise decodes the entry's command into `scratch`. Returns
+  // null if the entry is not a command or is corrupt.
   [[nodiscard]] static const internal::v1::Command* Decode(const raft::Entry& entry,
                                                            const internal::v1::Command* known,
                                                            internal::v1::Command* scratch);
-  // Applying it reads a range, of which a batch shows nothing.
+  // Returns whether the command reads a range. Range reads do not see pending writes.
   [[nodiscard]] static bool NeedsEmptyBatch(const internal::v1::Command& command) {
     return command.has_expire();
   }
 
-  // Applies the entry that follows meta().applied_index. `command`: as Decode gave it. An error
-  // means that this build cannot apply it or, kDataLoss, that the store is damaged: nothing of the
-  // entry went into the batch but the removal of overdue records, and no later entry may be
-  // applied.
+  // Applies the entry after meta().applied_index, with the `command` from Decode. An error means
+  // that this build cannot apply it, or that the store is damaged (kDataLoss). The entry has then
+  // written nothing except removals of overdue records, and no later entry may be applied.
   absl::StatusOr<Outcome> Apply(const raft::Entry& entry, const internal::v1::Command* command,
                                 const DataStore& data, ClusterApplier* cluster, ApplyBatch* batch);
 
-  // Whether this replica is the group's only voter until the entry, which is the next.
+  // Returns whether this replica is the only voter now, but will not be after the next `entry`.
   [[nodiscard]] bool IsJoinedBy(const raft::Entry& entry) const;
 
-  // The group's members before the first entry; without voters: not known here yet.
+  // Sets the initial membership. A `base` without voters means that it is not known yet.
   void BeginWith(const raft::Configuration& base) {
     if (!base.voters.empty()) {
       meta_.set_configuration(raft::EncodeConfiguration(base));
     }
   }
-  // A snapshot has replaced the replica's data.
+  // Call this after a snapshot has replaced the replica's data.
   void Reload(internal::v1::ReplicaMeta meta, DeduplicationTable memory) {
     owner_.DropDigest();
     meta_ = std::move(meta);
     memory_ = std::move(memory);
   }
 
-  // Of what an owner of a quorum partition holds. Begun, it goes along with all that is applied.
+  // Returns a quorum owner's digest. From the first call on, every write updates it.
   [[nodiscard]] RecordDigest& KeepDigest() { return owner_.KeepDigest(); }
 
   [[nodiscard]] GroupId group() const { return group_; }
   [[nodiscard]] ReplicaId replica() const { return replica_; }
-  // What it says of the request memory is as old as the last MetaToStore.
+  // The deduplication fields are only updated by MetaToStore.
   [[nodiscard]] const internal::v1::ReplicaMeta& meta() const { return meta_; }
-  // The newest version that was given to anything here; none: nothing was ever applied.
+  // Returns the newest version assigned here, or an empty one if nothing was ever applied.
   [[nodiscard]] Version LastVersion() const {
     return meta_.last_stamp() == 0 ? Version() : Version::Make(meta_.era(), meta_.last_stamp());
   }
   [[nodiscard]] LogPosition Position() const {
     return {.era = meta_.era(), .index = meta_.applied_index()};
   }
-  // For the batch that holds all that was applied.
+  // Returns the meta record to write in the same batch as the applied entries.
   [[nodiscard]] const internal::v1::ReplicaMeta& MetaToStore();
-  // The last ExpireCommand left rows that were due.
+  // Returns whether the last ExpireCommand left rows that were due.
   [[nodiscard]] bool due_left() const { return due_left_; }
   [[nodiscard]] size_t memory_rows() const { return memory_.size(); }
-  // Empty, or why nothing more may be applied or read.
+  // If not empty, the reason why nothing more may be applied or read.
   [[nodiscard]] const std::string& fault() const { return fault_; }
-  // Whether its own data is damaged: what cannot be applied anywhere is a fault as well.
+  // Returns whether the fault is local damage, rather than an entry that cannot be applied.
   [[nodiscard]] bool damaged() const { return damaged_; }
   void Quarantine(std::string why, bool damaged) {
     fault_ = std::move(why);
@@ -127,13 +125,13 @@ class ReplicaState {
                                                            uint64_t stamp, const ReplicaData& data);
   absl::StatusOr<Outcome> ApplyExpire(const internal::v1::ExpireCommand& command, uint64_t stamp,
                                       const ReplicaData& data);
-  // A batch that is not atomic.
+  // Applies a non-atomic batch.
   absl::StatusOr<Outcome> ApplySteps(const internal::v1::Command& command, uint64_t index,
                                      const ReplicaData& data);
 
   // Records the entry as applied: index, term, rolling hash.
   void Advance(const raft::Entry& entry);
-  // `row`: what the entry at `index` answered.
+  // Adds the answers of the entry at `index` to the deduplication table and the batch.
   void Remember(internal::v1::RequestRow row, uint64_t index, ApplyBatch* batch);
 
   const uint32_t feature_level_;

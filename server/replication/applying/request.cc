@@ -89,8 +89,8 @@ WriteRequest::~WriteRequest() {
 bool WriteRequest::Charge(std::shared_ptr<std::atomic<size_t>> all, std::atomic<size_t>* of_group,
                           size_t most) {
   const size_t own = of_group->fetch_add(bytes_, std::memory_order_relaxed);
-  // Looked at before it is added to what all hold: a group that floods takes no room from others,
-  // not even for a moment.
+  // Check before adding to the total, so that a flooding group never crowds out others, even
+  // briefly.
   if (MayTakeMore(own, all->load(std::memory_order_relaxed), most)) {
     const size_t before = all->fetch_add(bytes_, std::memory_order_relaxed);
     if (before == 0 || before + bytes_ <= most) {

@@ -1,4 +1,4 @@
-// Client calls on their way through a replica.
+// The requests that a replica is working on.
 #ifndef SERVER_REPLICATION_APPLYING_REQUEST_H_
 #define SERVER_REPLICATION_APPLYING_REQUEST_H_
 
@@ -24,24 +24,24 @@ namespace quorate {
 [[nodiscard]] ReadAnswer ReadAnswerOf(std::optional<StoredValue> stored,
                                       kv::v1::ServedBy served_by);
 
-// Says why a request ended without an answer; the outcome follows from how far the request got.
+// The reason why a request failed. Its outcome depends on how far the request got.
 struct Refusal {
   kv::v1::Reason reason = kv::v1::REASON_UNSPECIFIED;
   std::string message;
-  NodeId leader_node{};         // NOT_LEADER: whom to ask; the service fills in the address
+  NodeId leader_node{};         // for NOT_LEADER; the service adds the address
   uint32_t retry_delay_ms = 0;  // 0: no advice
 };
-// By a replica that takes no part in its group any more, because of `fault`.
+// Returns the refusal of a replica that `fault` has taken out of service.
 [[nodiscard]] Refusal Quarantined(std::string_view fault);
 
-// A call waiting for its answer. Several loops may want to give it (the apply loop has the result
-// just as the worker sees the deadline pass); whoever claims first does, the others let go.
+// A request that awaits its answer. Several loops may race to answer it, as when the apply loop has
+// the result just as the worker sees the deadline pass. The first to claim it wins.
 //
-// Shared by the loops that handle it. What is not atomic belongs to the stage that holds the
-// request: caller, then worker, then (for reads) apply or background.
+// The loops share ownership. Non-atomic members belong to the current stage: the caller, then the
+// worker, then (for reads) the apply or background loop.
 class OpenRequest {
  public:
-  // Where the worker's list of deadlines keeps it; 0: not there.
+  // The request's key in the worker's DeadlineQueue. `number` is 0 while it is not queued.
   struct DeadlineTicket {
     MonotonicTime when;
     uint64_t number = 0;
@@ -57,16 +57,16 @@ class OpenRequest {
   [[nodiscard]] MonotonicTime deadline() const { return terms_.deadline; }
   [[nodiscard]] virtual bool is_write() const = 0;
 
-  // It has its answer, whatever that was. Any thread.
+  // Returns whether the request was answered or failed. Thread-safe.
   [[nodiscard]] bool ended() const { return claimed_.load(std::memory_order_acquire); }
-  // Ends it with an error, unless it has ended. Any thread.
+  // Fails the request, unless it has ended. Thread-safe.
   void Refuse(const Refusal& refusal);
 
   DeadlineTicket ticket;  // worker only
   StageTimes stages;
 
  protected:
-  // True for exactly one caller, who gives the answer; the caller's trace is complete then.
+  // Returns true to exactly one caller, which must then answer. Completes the request's trace.
   [[nodiscard]] bool Claim();
   virtual void Finish(absl::Status error) = 0;
   [[nodiscard]] virtual kv::v1::Outcome OutcomeNow() const = 0;
@@ -77,37 +77,37 @@ class OpenRequest {
   std::atomic<bool> claimed_{false};
 };
 
-// A write: from its command to its answer.
+// A pending write and its encoded command.
 class WriteRequest final : public OpenRequest {
  public:
-  // Encodes the command, all but its times, on the calling thread.
+  // Encodes the command, except for its time fields, on the calling thread.
   WriteRequest(GroupId group, internal::v1::Command command, CallOptions terms,
                Callback<WriteAnswer> done);
   ~WriteRequest() override;
 
-  // Counts its bytes until it is gone, among those that all writes of the node hold and among those
-  // of its group, which live as long; once, before it is handed on. False: the group has its share
-  // of `most` (fair_share.h), or there is no room at all; nothing was counted. A single write is
-  // always let in.
+  // Adds the write's size to the node's and the group's counters until it is destroyed. `of_group`
+  // must live as long as `all`. Call this once, before enqueuing. Returns false and counts nothing
+  // if the group has used its share of `most` (fair_share.h) or the node is full. A write is always
+  // admitted if it is the only one.
   [[nodiscard]] bool Charge(std::shared_ptr<std::atomic<size_t>> all, std::atomic<size_t>* of_group,
                             size_t most);
 
   [[nodiscard]] bool is_write() const override { return true; }
-  // Worker, before TakePayload: replicas are to apply it by the rules of at least this level.
+  // Makes replicas apply the command at `level` or above. The worker calls it before TakePayload.
   void RaiseFeatureLevel(uint32_t level);
-  // Worker, once: the complete entry payload with this stamp, so long after the one before it.
+  // Appends the time fields and returns the entry's payload. The worker calls it once.
   [[nodiscard]] std::shared_ptr<const std::string> TakePayload(uint64_t stamp, uint64_t elapsed_us);
-  // From here on it may have happened. Worker.
+  // Called by the worker. From now on, a failure has an unknown outcome.
   void MarkProposed(raft::Term term, raft::LogIndex index);
 
   [[nodiscard]] bool proposed() const { return proposed_.load(std::memory_order_relaxed); }
   [[nodiscard]] raft::Term term() const { return term_; }
   [[nodiscard]] raft::LogIndex index() const { return index_; }
-  // What the payload says, so that applying on the proposer need not decode it again.
+  // Returns the decoded payload, so that the proposer need not parse it to apply it.
   [[nodiscard]] const internal::v1::Command& command() const { return command_; }
   [[nodiscard]] size_t bytes() const { return bytes_; }
 
-  // Apply loop: the outcome is known. An error keeps its own outcome.
+  // Called by the apply loop. Unlike Refuse, it does not change the outcome that an error carries.
   void Answer(absl::StatusOr<WriteAnswer> answer);
 
  private:
@@ -127,7 +127,7 @@ class WriteRequest final : public OpenRequest {
   Callback<WriteAnswer> done_;
 };
 
-// A wish that a certain node lead the group.
+// A request to transfer the group's leadership to a given node.
 class TransferRequest final : public OpenRequest {
  public:
   TransferRequest(GroupId group, NodeId to_node, CallOptions terms,
@@ -136,12 +136,12 @@ class TransferRequest final : public OpenRequest {
 
   [[nodiscard]] bool is_write() const override { return false; }
   [[nodiscard]] NodeId to_node() const { return to_node_; }
-  // Leadership is elsewhere, or where it was wanted.
+  // Reports success: leadership has left this node, or the target already leads.
   void Answer();
 
  private:
   void Finish(absl::Status error) override { done_(std::move(error)); }
-  // Who leads changes no data, and asking again is harmless.
+  // A transfer changes no data, so a retry is harmless.
   [[nodiscard]] kv::v1::Outcome OutcomeNow() const override { return kv::v1::OUTCOME_NOT_DONE; }
 
   const NodeId to_node_;
@@ -183,7 +183,7 @@ class ReadRequest final : public OpenRequest {
   [[nodiscard]] const Page* page() const { return std::get_if<Page>(&what_); }
   [[nodiscard]] const Digest* digest() const { return std::get_if<Digest>(&what_); }
 
-  // Somebody waits for its answer, and will still do so for a while.
+  // Returns whether the caller is still waiting and the deadline has not passed.
   [[nodiscard]] bool IsWanted(MonotonicTime now) const;
 
   void Answer(absl::StatusOr<ReadAnswer> answer);
@@ -193,7 +193,7 @@ class ReadRequest final : public OpenRequest {
 
   // How the worker confirmed it.
   kv::v1::ServedBy served_by = kv::v1::SERVED_BY_LEADER_READ_INDEX;
-  // Nobody need confirm it: any replica serves it that has applied this. Unset: linearizable.
+  // If set, any replica that has applied this index may serve the read. Else it is linearizable.
   std::optional<raft::LogIndex> applied_from{};
 
  private:

@@ -1,16 +1,13 @@
-// All values of a key that were written without knowledge of each other.
+// The concurrent values of a key, as a dotted version vector set (Almeida, Baquero, Gonçalves,
+// Preguiça, Fonte, "Scalable and Accurate Causality Tracking for Eventually Consistent Stores",
+// DAIS 2014). Stamps from the owner's log replace the paper's counters.
 //
-// Each write has a dot: the owner that took it first, and a stamp that is higher than those of all
-// writes which that owner took before. `seen` holds of each owner the highest stamp that went into
-// the set, and with it all lower ones did, as with a version vector. So one set needs no list of
-// what was replaced: a value that the other set lacks though it has seen its dot was replaced
-// there. (Dotted version vector sets: Almeida, Baquero, Gonçalves, Preguiça, Fonte, "Scalable and
-// Accurate Causality Tracking for Eventually Consistent Stores", DAIS 2014. Theirs count 1, 2, 3 …;
-// here a stamp of the owner's log serves, which needs no counter of its own.)
+// Each write has a dot: the owner that accepted it first, and a stamp above all that this owner
+// gave before. `seen` is a version vector: the set reflects each owner's writes up to that stamp.
+// So replaced values need no list. If a set has seen a dot but lacks its value, it was replaced.
 //
-// This holds only while no write is taken twice: an owner that lost data must go on under another
-// incarnation, and whoever has not heard whether an owner took a write must not offer it to another
-// one.
+// This requires that no write is accepted twice. An owner that lost data must continue under a new
+// incarnation, and a write whose outcome at one owner is unknown must not be sent to another.
 #ifndef SERVER_REPLICATION_APPLYING_SIBLING_SET_H_
 #define SERVER_REPLICATION_APPLYING_SIBLING_SET_H_
 
@@ -28,14 +25,14 @@
 
 namespace quorate {
 
-// Of each owner, by incarnation, the highest stamp.
+// A version vector: maps each owner's incarnation to its highest stamp.
 using SeenWrites = std::map<uint64_t, uint64_t>;
 using DotFields = google::protobuf::RepeatedPtrField<internal::v1::Dot>;
 
 [[nodiscard]] SeenWrites SeenIn(const DotFields& dots);
 void StoreSeen(const SeenWrites& seen, DotFields* dots);
 
-// A value; not for several threads at once.
+// The siblings of one key. It is a value type, and not thread-safe.
 class SiblingSet {
  public:
   struct Value {
@@ -45,28 +42,27 @@ class SiblingSet {
     friend bool operator==(const Value&, const Value&) = default;
   };
 
-  // An encoded SiblingRecord; empty: of a key that was never written. Errors: kDataLoss.
+  // Parses a SiblingRecord, or returns kDataLoss. An empty record stands for an unwritten key.
   static absl::StatusOr<SiblingSet> FromRecord(std::string_view record);
   [[nodiscard]] std::string ToRecord() const;
 
-  // A write that `owner` takes now. It replaces the values that the writer knew of. Nothing: it
-  // only removes them. `stamp`: higher than any that the owner gave before.
+  // Adds a write that `owner` accepts, replacing the values that `known` covers. Without `value`,
+  // it only removes them. `stamp` must be above all earlier stamps of the owner.
   void Write(const SeenWrites& known, uint64_t owner, uint64_t stamp,
              std::optional<std::string> value);
-  // What has seen all that both have. Any order and number of these gives the same.
+  // Merges `other` into this set. Merging is commutative, associative and idempotent.
   void Unite(const SiblingSet& other);
 
   [[nodiscard]] const SeenWrites& seen() const { return seen_; }
   // Ascending by owner and stamp.
   [[nodiscard]] const std::vector<Value>& values() const { return values_; }
-  // The latest first, each once: two writers may write the same.
+  // Returns the values newest first, without duplicates. Two writers may write the same value.
   [[nodiscard]] std::vector<std::string> DistinctValues() const;
   [[nodiscard]] size_t ByteSize() const;
 
-  // Of the record that holds this set. A set that has seen more has a higher one, and sets that
-  // have seen something different have different ones (but for one chance in four thousand million
-  // where sums of stamps are alike): so records are compared and brought up to date as in other
-  // keyspaces.
+  // Returns the version of the record that stores this set, so that it can be compared and repaired
+  // like any other. A set that has seen more has a higher version. Sets that have seen different
+  // writes have different versions, except with probability 2^-32 if their stamps have equal sums.
   [[nodiscard]] Version VersionIn(uint32_t era) const;
 
   friend bool operator==(const SiblingSet&, const SiblingSet&) = default;
@@ -76,8 +72,7 @@ class SiblingSet {
   std::vector<Value> values_;
 };
 
-// When a record was last written: the stamp of its version, or the latest that its siblings have
-// seen.
+// Returns the stamp of a record's last write: its version's, or the highest its siblings have seen.
 [[nodiscard]] uint64_t LatestStampIn(std::string_view version, std::string_view value,
                                      bool siblings);
 

@@ -17,7 +17,7 @@
 namespace quorate {
 namespace {
 
-// What the data is as of.
+// The log position and membership that the data reflects.
 struct DataEnd {
   raft::LogIndex applied;
   raft::Term term;
@@ -38,8 +38,8 @@ bool Votes(ReplicaId replica, const raft::Configuration& configuration) {
   return std::binary_search(configuration.voters.begin(), configuration.voters.end(), replica);
 }
 
-// A copy that is there is all of it, and may be more than is left of what it was made from: that
-// was in memory in part, and the log may be cut by now.
+// An existing copy is complete and must be reused. After a crash it may be newer than its source,
+// which was partly in memory, and the log may have been truncated since.
 absl::StatusOr<DataEnd> CopyData(HostContext& context, ReplicaId from, ReplicaId to) {
   const auto copied = context.data->LoadMeta(to);
   if (!copied.ok()) {
@@ -84,7 +84,7 @@ absl::StatusOr<DataEnd> CopyData(HostContext& context, ReplicaId from, ReplicaId
   return EndOf((*staged)->meta());
 }
 
-// What the survivor's log gets so that it is of one voter, and begins where the data ends.
+// Returns the append that leaves the survivor's log with one voter, starting where the data ends.
 absl::StatusOr<LogAppend> LastWill(const GroupLog& log, const ReplicaSpec& spec,
                                    const DataEnd& data) {
   if (absl::Status gap = CheckNoGap(data.applied, log); !gap.ok()) {

@@ -1,4 +1,4 @@
-// A replica goes on alone with the log and the data of another one of its node.
+// Forced recovery: restarts a group from the log and data of one surviving replica.
 #ifndef SERVER_REPLICATION_APPLYING_TAKE_OVER_H_
 #define SERVER_REPLICATION_APPLYING_TAKE_OVER_H_
 
@@ -7,19 +7,18 @@
 
 namespace quorate {
 
-// Makes spec.recovered_from, the survivor, into spec.self, durably; nothing to do where that is
-// done. Whatever the survivor's log holds counts as committed, since any of it may have been
-// acknowledged: the log goes on with a membership of spec.self alone, in a term of its own. It
-// begins where the data ends, so that no later replica applies again, in the new era, what has its
-// versions from the old one. Request memory and clocks come with the data.
+// Durably turns the survivor, spec.recovered_from, into spec.self. It is idempotent. The survivor's
+// whole log counts as committed, since any entry may have been acknowledged. A configuration with
+// spec.self as the only voter is appended in a new term. The log is truncated up to the applied
+// index, so that no later replica reapplies, in the new era, entries that have versions from the
+// old one. The deduplication table and the clocks are part of the data.
 //
-// In this order, so that a crash leaves the survivor as it was or with more entries of the same
-// kind, and the same again is done at the next start: the data is copied, and is there as a whole
-// or not at all; the membership is appended; the log changes its owner; the survivor's data goes.
+// It copies the data atomically, appends the configuration, reassigns the log, and deletes the
+// survivor's data, in that order. A crash leaves the survivor unchanged or with extra configuration
+// entries, and the next start repeats the steps.
 //
-// Background loop; blocks on the disk for as long as it takes to copy the data. The survivor does
-// not run any more. Errors: this replica cannot be started, and why. kDataLoss: the survivor is
-// damaged; all of it is left as it is.
+// It blocks the background loop for the whole copy. The survivor must be stopped. An error means
+// that this replica cannot start. On kDataLoss the survivor is damaged, and is left untouched.
 [[nodiscard]] absl::Status TakeOver(HostContext& context, const ReplicaSpec& spec);
 
 }  // namespace quorate

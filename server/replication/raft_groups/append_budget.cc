@@ -8,8 +8,8 @@ namespace {
 
 // What a group gets when it is its turn.
 constexpr size_t kSliceBytes = size_t{1} << 20;
-// New writes of a group that has everything else go past those that catch up, this much at a time,
-// and up to half of the bound on top of it.
+// A group that is up to date may bypass the queue with this many bytes at a time, until the limit
+// is exceeded by half.
 constexpr size_t kPastTheLineBytes = size_t{64} << 10;
 
 }  // namespace

@@ -1,4 +1,3 @@
-// What a worker's groups may have on their way to each other node, all together.
 #ifndef SERVER_REPLICATION_RAFT_GROUPS_APPEND_BUDGET_H_
 #define SERVER_REPLICATION_RAFT_GROUPS_APPEND_BUDGET_H_
 
@@ -12,38 +11,38 @@
 
 namespace quorate {
 
-// A window for each group alone is none for a node: hundreds of groups that catch up would fill the
-// queues between two nodes, and what does not fit there is lost and sent again. So the entries that
-// were sent to a node and not acknowledged are bounded as a sum. Whom the bound holds back stands
-// in line, and gets a slice when others have been acknowledged.
+// Limits the unacknowledged entry bytes that all of a worker's groups send to each node. Per-group
+// windows are not enough: hundreds of groups catching up would overflow the queues between two
+// nodes and cause resends. A blocked group waits in a queue, and gets a slice as others are
+// acknowledged.
 //
-// Nothing is ever given back: after each of its turns a group tells what its core counts as under
-// way, which replaces what it told before. Whatever ends that (an answer, a rejection, silence,
-// another leader, the group's removal) is in the next such report, so no credit can be lost.
+// Credit is never returned explicitly. After each turn a group reports its in-flight bytes,
+// replacing its last report. So no reply, rejection, timeout, leader change or removal can leak
+// credit.
 //
-// Owned by a worker, used in its turns. Plain values.
+// A worker owns the budget and uses it during its turns.
 class AppendBudget {
  public:
-  // One group's part in what is on its way to one node.
+  // One group's in-flight bytes to one node.
   struct UnderWay {
     NodeId node{};
     size_t bytes = 0;
-    // It had more to send, and was not allowed to.
+    // The group had more to send, but no allowance.
     bool held_back = false;
   };
 
   explicit AppendBudget(size_t bytes_max) : bytes_max_(bytes_max) {}
 
-  // How many bytes of entries the group may send to `node` now; one larger entry may go alone. 0:
-  // none.
+  // Returns how many entry bytes the group may send to `node` now. Unless that is 0, a single
+  // larger entry may be sent too.
   [[nodiscard]] size_t Allowance(GroupId group, NodeId node) const;
-  // Replaces what the group told last. Whoever was held back stands in line from now on.
+  // Replaces the group's last report, and queues the group if it was held back.
   void Tell(GroupId group, const std::vector<UnderWay>& under_way);
-  // The next group in line for a node that has room. It has an allowance until it tells again,
-  // which it is to do at once.
+  // Dequeues the next group for a node with spare budget. The group has an allowance until its next
+  // report, which must follow at once.
   std::optional<GroupId> Next();
 
-  // On its way to `node`, of all groups.
+  // Returns the bytes that all groups have in flight to `node`.
   [[nodiscard]] size_t BytesTo(NodeId node) const;
 
  private:
@@ -51,7 +50,7 @@ class AppendBudget {
     NodeId node{};
     size_t bytes = 0;
     bool held_back = false;
-    uint64_t ticket = 0;  // its place in the node's line; 0: none
+    uint64_t ticket = 0;  // the position in the node's queue; 0: not queued
     bool called = false;
   };
   struct Peer {
@@ -64,7 +63,7 @@ class AppendBudget {
   const size_t bytes_max_;
   uint64_t last_ticket_ = 0;
   std::map<NodeId, Peer> peers_;
-  // Of groups with something under way, or in line.
+  // Contains only groups that are queued or have bytes in flight.
   std::map<GroupId, std::vector<Share>> shares_;
 };
 

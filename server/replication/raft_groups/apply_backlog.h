@@ -1,4 +1,3 @@
-// Committed entries of a follower that nobody waits for.
 #ifndef SERVER_REPLICATION_RAFT_GROUPS_APPLY_BACKLOG_H_
 #define SERVER_REPLICATION_RAFT_GROUPS_APPLY_BACKLOG_H_
 
@@ -10,15 +9,15 @@
 
 namespace quorate {
 
-// Applying costs a wake-up and a record of the replica's position, however few entries there are.
-// So a follower collects them until its next tick. Nothing is at stake: they are in its log, and
-// its Group takes them out before any read. Owned by Group; same thread.
+// Buffers a follower's committed entries until its next tick, since each apply costs a wake-up and
+// a write of the replica's position. This is safe: the entries are in the log, and the Group drains
+// the buffer before any read. The Group owns it and uses it on its thread.
 class ApplyBacklog {
  public:
-  // Far below RaftConfig::unapplied_bytes_max. For all groups together the bound is the tick.
+  // This is far below RaftConfig::unapplied_bytes_max. The tick limits the total for all groups.
   static constexpr size_t kBytesMax = size_t{64} << 10;
 
-  // Consecutive, behind those that are here.
+  // `entries` must directly follow those already buffered.
   void Add(std::vector<raft::Entry> entries) {
     for (raft::Entry& entry : entries) {
       bytes_ += entry.ByteSize();
@@ -29,7 +28,7 @@ class ApplyBacklog {
   void Tick() { due_ = !entries_.empty(); }
 
   [[nodiscard]] bool empty() const { return entries_.empty(); }
-  // They have waited for a tick, are many, or hold the start of a term or a change of members.
+  // Returns true after a tick, at kBytesMax, or if an entry starts a term or changes membership.
   [[nodiscard]] bool due() const { return due_; }
   [[nodiscard]] std::vector<raft::Entry> Take() {
     bytes_ = 0;

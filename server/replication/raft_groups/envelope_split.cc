@@ -8,11 +8,11 @@ namespace {
 
 using internal::v1::RaftMessage;
 
-// At least what the numbers of a message, or of an entry, take when encoded.
+// Upper bounds on the encoded size of the numeric fields of a message and of an entry.
 constexpr size_t kNumbersBytes = 192;
 constexpr size_t kEntryNumbersBytes = 40;
 
-// Not less than it has when encoded, and much cheaper to tell.
+// Returns an upper bound on the encoded size, which is much cheaper than the exact size.
 size_t BytesOf(const RaftMessage& message) {
   const auto& entries = message.append_request().entries();
   return std::accumulate(entries.begin(), entries.end(), kNumbersBytes,

@@ -1,4 +1,3 @@
-// Cuts what a worker's turn has for one node into pieces that fit between nodes.
 #ifndef SERVER_REPLICATION_RAFT_GROUPS_ENVELOPE_SPLIT_H_
 #define SERVER_REPLICATION_RAFT_GROUPS_ENVELOPE_SPLIT_H_
 
@@ -9,13 +8,13 @@
 
 namespace quorate {
 
-// An envelope ends when it holds this much. A larger message goes alone; no entry is larger than
-// the message of a client that brought it (20 MiB), which is far below what a frame may hold.
+// The size limit of an envelope. A larger message is sent alone. No entry exceeds the client
+// message that carried it (20 MiB), which is far below the frame limit.
 inline constexpr size_t kEnvelopeBytes = size_t{1} << 20;
 
-// Appends keep their order, and where there is more than one envelope all else goes before them:
-// heartbeats, votes and answers are small, and others wait for them. What is in one envelope is
-// lost together, so one that nobody takes would be made again for ever.
+// Splits the messages for one node into envelopes, since an oversized one would be dropped and
+// resent forever. Appends keep their order. If there are several envelopes, heartbeats, votes and
+// responses go first, because they are small and urgent.
 [[nodiscard]] std::vector<std::vector<internal::v1::RaftMessage>> CutIntoEnvelopes(
     std::vector<internal::v1::RaftMessage> messages);
 

@@ -18,7 +18,7 @@ void ExpiryPace::OnApplied(const Applied& applied, MonotonicTime now) {
 }
 
 size_t ExpiryPace::OnWritten(size_t rows, size_t value_bytes, MonotonicTime now) {
-  // Up to the pause is what a leader that keeps up is late by.
+  // Even a leader that keeps up can be late by kPause.
   if (!due_at_ || now - *due_at_ <= kPause) {
     return 0;
   }

@@ -1,4 +1,3 @@
-// When a leader proposes its next ExpireCommand, and how large.
 #ifndef SERVER_REPLICATION_RAFT_GROUPS_EXPIRY_PACE_H_
 #define SERVER_REPLICATION_RAFT_GROUPS_EXPIRY_PACE_H_
 
@@ -12,7 +11,7 @@
 
 namespace quorate {
 
-// An ExpireCommand that a group is to propose, or has proposed and not applied.
+// An ExpireCommand that a group wants to propose, or has proposed but not yet applied.
 struct ExpiryRequest {
   MonotonicTime at{};
   uint32_t rows = 0;
@@ -21,29 +20,30 @@ struct ExpiryRequest {
   friend bool operator==(const ExpiryRequest&, const ExpiryRequest&) = default;
 };
 
-// One command at a time. It asks for few rows, so that many groups get their turn at once
-// (ExpirySchedule), and for more while rows are left; then the next one follows without a pause.
+// Decides when a leader proposes its next ExpireCommand, and for how many rows. One is in flight at
+// a time. Commands start small, so that many groups can run at once (ExpirySchedule). While due
+// rows remain, they grow and follow each other without a pause.
 //
-// That alone falls behind writers who have more under way than one command takes. So while rows are
-// due, writes with a ttl pay for further commands, which remove twice as much as they add.
+// Fast writers could still outrun that. So while rows are overdue, writes with a ttl trigger extra
+// commands, which remove twice as much as the writes add.
 //
-// Pure; owned by Group.
+// The Group owns it. It does no I/O.
 class ExpiryPace {
  public:
   static constexpr uint32_t kRowsMin = 16;
-  // Between two commands, so that a trickle of records does not cost a log entry each.
+  // The pause between commands, so that a trickle of records does not cost a log entry each.
   static constexpr Duration kPause = std::chrono::milliseconds(50);
-  // After so long a command counts for no rows: a group that cannot commit holds up no other.
+  // After this long a command counts as zero rows, so a group that cannot commit blocks no other.
   static constexpr Duration kStuckAfter = std::chrono::seconds(1);
-  // The group's time is logged so often where nothing else is: a replica that starts anew, or is
-  // new, counts only from then. While the group moves, such a one may lead at any moment.
+  // An idle group logs its time this often, since a new or restarted replica cannot count the time
+  // before its start. During a move, such a replica may become the leader at any moment.
   static constexpr Duration kLogTimeEvery = std::chrono::minutes(10);
   static constexpr Duration kLogTimeEveryWhileMoving = std::chrono::seconds(1);
-  // An only replica has no peer that keeps the time through its crash. So it logs the time after
-  // this part of the wait for the next due record, within the two intervals above.
+  // A sole replica has no peer to keep time while it restarts. So it logs the time after this
+  // fraction (1/n) of the wait for the next due record, clamped to the two intervals above.
   static constexpr int kLogTimePartAlone = 20;
 
-  // What the apply loop has told.
+  // The relevant fields of an AppliedNotice.
   struct Applied {
     raft::LogIndex index{};
     std::optional<MonotonicTime> due_at{};
@@ -55,12 +55,12 @@ class ExpiryPace {
   }
   void OnRefused(MonotonicTime now) { not_before_ = now + kPause; }
 
-  // A write with so many rows, and bytes in their values, was proposed. Returns how many commands
-  // of ExpiryIndex::kRowsMax are to follow it.
+  // Accounts for a proposed write of expiring records. Returns how many commands of
+  // ExpiryIndex::kRowsMax rows should follow it.
   [[nodiscard]] size_t OnWritten(size_t rows, size_t value_bytes, MonotonicTime now);
 
   [[nodiscard]] bool HasRows() const { return due_at_.has_value(); }
-  // Of the leader of `term`. `logged_at`: when the last command was proposed.
+  // Returns the request of the leader of `term`, whose last command was proposed at `logged_at`.
   [[nodiscard]] std::optional<ExpiryRequest> Wish(raft::Term term, MonotonicTime logged_at,
                                                   bool moving, MonotonicTime now,
                                                   bool is_only_replica = false) const;

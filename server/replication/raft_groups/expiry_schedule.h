@@ -1,4 +1,3 @@
-// Which of a worker's groups proposes an ExpireCommand next.
 #ifndef SERVER_REPLICATION_RAFT_GROUPS_EXPIRY_SCHEDULE_H_
 #define SERVER_REPLICATION_RAFT_GROUPS_EXPIRY_SCHEDULE_H_
 
@@ -13,23 +12,23 @@
 
 namespace quorate {
 
-// The earliest first, and no more rows under way than the apply loop gets through in some
-// milliseconds: every other request waits behind them, however many groups are due at once. Quiet
-// groups are in here too; those that lead nothing with a ttl are not.
+// Chooses which of a worker's groups proposes an ExpireCommand next, earliest first. Other requests
+// queue behind these commands, so the rows in flight are limited to a few milliseconds of apply
+// work. It includes quiet groups, but only groups that are led here and have records with a ttl.
 //
-// Pure; owned by Worker.
+// The Worker owns it. It does no I/O.
 class ExpirySchedule {
  public:
   static constexpr uint32_t kRowsUnderWayMax = 4000;
 
-  // In place of what the group told before.
+  // Replaces the group's previous request.
   void Tell(GroupId group, const std::optional<ExpiryRequest>& wish);
-  // It is named again until it tells something else.
+  // Keeps returning the same group until that group's request changes.
   [[nodiscard]] std::optional<GroupId> Next(MonotonicTime now) const;
 
  private:
   absl::btree_map<GroupId, ExpiryRequest> wishes_;
-  absl::btree_set<std::pair<MonotonicTime, GroupId>> waiting_;  // those not under way
+  absl::btree_set<std::pair<MonotonicTime, GroupId>> waiting_;  // requests not yet proposed
   uint32_t rows_under_way_ = 0;
 };
 

@@ -150,7 +150,7 @@ bool Group::MustStayAwake() const {
       HasStrayed(spec_, node_.configuration())) {
     return true;
   }
-  // Leadership is to go back where it is wanted; see LeadershipControl::Return.
+  // Stay awake until the preferred leader leads again; see LeadershipControl::Return.
   const ReplicaId wanted = spec_.members.empty() ? ReplicaId() : spec_.members.front().first;
   if (wanted.IsZero() || wanted == spec_.self) {
     return false;
@@ -251,7 +251,7 @@ std::optional<Refusal> Group::WhyNoMoreReads() const {
 
 void Group::ReadApplied(std::shared_ptr<ReadRequest> request) {
   auto refusal = fault_.empty() ? WhyNoMoreReads() : WhyNotServed();
-  // What it lacks is not absent.
+  // A new replica must not report keys as absent just because it has not received them.
   if (handed_over_.IsZero() &&
       std::binary_search(spec_.joined.begin(), spec_.joined.end(), spec_.self)) {
     refusal = Refusal{.reason = kv::v1::REASON_NO_LEADER,
@@ -340,7 +340,7 @@ void Group::OnApplied(AppliedNotice notice, MonotonicTime now) {
     request->is_write() ? writes_.Finish(*request) : reads_.Finish(*request);
   }
   times_.Applied(notice.last_stamp);
-  if (!notice.index.IsZero()) {  // zero: it tells only of a read that ended late
+  if (!notice.index.IsZero()) {  // zero: the notice comes from FinishLate
     expiry_.OnApplied({.index = notice.index, .due_at = notice.due_at, .due_left = notice.due_left},
                       now);
   }
@@ -397,13 +397,13 @@ void Group::Flush(MonotonicTime now, TurnOutput* out) {
   if (IsBacklogAwaited()) {
     EmitBacklog(now, out);
   }
-  // Behind all that was committed: only writes that are left then have an unknown end.
+  // Committed writes were taken above, so only the rest fail with an unknown outcome.
   if (role_changed) {
     OnRoleChanged();
   }
   EmitReads(now, out);
   log_compaction_.Flush(out);
-  // Before any message of this turn leaves: a vote for another must not meet a lease still shown.
+  // Do this before any message is sent: the lease must be gone before a vote for another leaves.
   publisher_.ShowLease(spec_,
                        fault_.empty() && IsLeader() ? node_.CurrentLease(now) : std::nullopt);
   ShowQuiet(now);
@@ -534,7 +534,7 @@ void Group::OnRoleChanged() {
   writes_.OnRoleChanged(led);
 }
 
-// ---- Its part in what the worker's groups may have on their way to each node.
+// ---- The worker's AppendBudget.
 
 void Group::AllowAppends(const AppendBudget& budget) {
   if (!IsLeader()) {
@@ -551,7 +551,7 @@ void Group::TellUnderWay(AppendBudget* budget) const {
   std::vector<AppendBudget::UnderWay> parts;
   if (InService() && IsLeader()) {
     for (const raft::AppendsUnderWay& follower : node_.UnderWay()) {
-      // Who is nowhere gets nothing.
+      // Nothing is sent to a follower whose node is unknown.
       const NodeId node = NodeOf(follower.follower);
       if (!node.IsZero() && (follower.bytes > 0 || follower.held_back)) {
         parts.push_back({.node = node, .bytes = follower.bytes, .held_back = follower.held_back});

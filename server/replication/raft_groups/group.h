@@ -1,4 +1,3 @@
-// One replica of one group on its worker.
 #ifndef SERVER_REPLICATION_RAFT_GROUPS_GROUP_H_
 #define SERVER_REPLICATION_RAFT_GROUPS_GROUP_H_
 
@@ -31,14 +30,14 @@ namespace quorate {
 
 class AppendBudget;
 
-// Drives a raft::RaftNode as raft/ready.h demands, and is what its parts have in common: each holds
-// the state of one idea, and knows neither the group nor another part.
+// One replica of a Raft group. It drives a raft::RaftNode as raft/ready.h requires, and connects
+// components that each handle one concern and know neither the Group nor each other.
 //
-// Owned by its Worker (and by its part in log writes under way); touched on the worker's loop only,
-// in the worker's turns: calls gather work, Flush at the end of the turn takes it out.
+// Its Worker and its pending log writes share ownership. It is used only during the worker's turns:
+// calls accumulate work, and Flush emits it at the end of the turn.
 //
-// A request that a call accepts is in `deadlines` until it is answered; one that it does not accept
-// is refused before the call returns.
+// An accepted request stays in `deadlines` until it is answered. Any other is refused before the
+// call returns.
 class Group : public std::enable_shared_from_this<Group> {
  public:
   Group(HostContext* context, DeadlineQueue* deadlines, std::shared_ptr<AppliedSink> worker,
@@ -57,37 +56,36 @@ class Group : public std::enable_shared_from_this<Group> {
     node_.ForgetTimes();
     publisher_.ShowLease(spec_, std::nullopt);
   }
-  // Needs no Tick until something else is called.
+  // A quiet group needs no Tick until another method is called.
   [[nodiscard]] bool quiet() const { return node_.quiet() && InService(); }
-  // A Tick that leaves nothing behind needs no Flush: most of them, and there is one for each group
-  // that is awake.
+  // Lets the worker skip Flush after a Tick that produced no output, as most do not.
   [[nodiscard]] bool WantsFlush() const {
     return node_.HasReady() || log_compaction_.HasNews() || backlog_.due();
   }
-  // Checks and figures, about once a second, or less often while the group is quiet.
+  // Publishes stats, and checks and truncates the log. Runs about once a second, less if quiet.
   void LookAfter(MonotonicTime now);
-  // Takes no part in the group any more; nothing if it does not anyway.
+  // Takes the replica out of service, unless it already is.
   void Quarantine(std::string_view why, MonotonicTime now);
   // See LeadershipControl.
   void LeaveOffice(std::string_view why, MonotonicTime now);
   void HandOver(std::shared_ptr<void> under_way, MonotonicTime now);
   void Transfer(std::shared_ptr<TransferRequest> request, MonotonicTime now);
-  // See ExpirySchedule (group_times.cc). After Expire the wish is not due any more.
+  // See ExpirySchedule and group_times.cc. After Expire, the request is no longer due.
   [[nodiscard]] std::optional<ExpiryRequest> WishToExpire(MonotonicTime now) const;
   void Expire(MonotonicTime now);
-  // The same replica under a newer placement: where its peers are, and what its group shall become.
+  // Gives the same replica a newer placement: its peers' nodes and the target membership.
   void UpdateSpec(ReplicaSpec spec);
-  // Snapshots: see SnapshotInstaller. An offer of the leader of that term is welcome.
+  // Returns whether a snapshot from the leader of that term is acceptable (see SnapshotInstaller).
   [[nodiscard]] bool TakesSnapshot(raft::Term leader_term) const;
   void OnSnapshotArrived(ArrivedSnapshot arrived, MonotonicTime now);
-  // To a follower: with the index that its data is as of, or nothing when it was given up.
+  // `index` is the applied index of the snapshot sent, or unset if the transfer was abandoned.
   void OnSnapshotSent(const SnapshotRoute& route, std::optional<raft::LogIndex> index,
                       MonotonicTime now);
   void Flush(MonotonicTime now, TurnOutput* out);
-  // Around each Flush: how much of the log others may be sent, and what is under way to them then.
+  // The worker calls these before and after each Flush, to apply and then update the budget.
   void AllowAppends(const AppendBudget& budget);
   void TellUnderWay(AppendBudget* budget) const;
-  // Ends all requests and withdraws all that was published. Nothing may be called after it.
+  // Fails all requests and withdraws the published state. Nothing may be called afterwards.
   void Stop(const Refusal& refusal);
 
   [[nodiscard]] kv::v1::ReplicaStatus Status() const;
@@ -97,33 +95,34 @@ class Group : public std::enable_shared_from_this<Group> {
   [[nodiscard]] const raft::RaftNode& node() const { return node_; }
   [[nodiscard]] const raft::LogStorage& log() const { return *log_; }
 
-  // In the worker's list for this turn's Flush.
+  // Whether the worker will flush this group in this turn.
   bool dirty = false;
-  // In the worker's list of groups to tick.
+  // Whether the worker ticks this group.
   bool awake = false;
 
  private:
   [[nodiscard]] bool IsLeader() const { return node_.role() == raft::Role::kLeader; }
   [[nodiscard]] bool InService() const { return fault_.empty() && !stopped_; }
   [[nodiscard]] NodeId NodeOf(ReplicaId replica) const;
-  // Work of this replica that the core knows nothing of, and that only ticks bring on.
+  // Returns whether work outside the Raft core still needs ticks to progress.
   [[nodiscard]] bool MustStayAwake() const;
   void TruncateLog(const raft::RaftStatus& status, MonotonicTime now);
   void SetFault(std::string fault, bool damaged, MonotonicTime now);
   void OnRoleChanged();
 
-  // Why a request cannot be served here now; nothing when it can.
+  // These return why a request cannot be served here now, or nullopt if it can.
   [[nodiscard]] std::optional<Refusal> WhyNotServed() const;
   [[nodiscard]] std::optional<Refusal> WhyNotWritten() const;
   [[nodiscard]] std::optional<Refusal> WhyNoMoreReads() const;
   void ReadApplied(std::shared_ptr<ReadRequest> request);
 
-  // The group's time (group_times.cc).
+  // Stamps the command and proposes it (group_times.cc).
   [[nodiscard]] absl::StatusOr<raft::LogIndex> Propose(WriteRequest& request, MonotonicTime now);
-  // The same, and then the expiry that it pays for (ExpiryPace).
+  // Calls Propose, then proposes the ExpireCommands that the write triggers (ExpiryPace).
   absl::StatusOr<raft::LogIndex> ProposeWrite(WriteRequest& request, MonotonicTime now);
   [[nodiscard]] absl::StatusOr<raft::LogIndex> ProposeExpire(uint32_t rows, MonotonicTime now);
-  // Before the office goes to a replica that may have started since the last command.
+  // Logs the group time before a transfer, since the target may have started after the last
+  // command.
   void LogTime(MonotonicTime now);
   void NoteReceived(const raft::Ready& ready, MonotonicTime now);
 
@@ -138,7 +137,7 @@ class Group : public std::enable_shared_from_this<Group> {
   void TakeConfirmedReads(const raft::Ready& ready);
   void EmitReads(MonotonicTime now, TurnOutput* out);
 
-  // What others see (group_status.cc).
+  // These publish the replica's state (group_status.cc).
   void ShowFigures(const raft::RaftStatus& raft);
   void ShowQuiet(MonotonicTime now);
 
@@ -154,8 +153,8 @@ class Group : public std::enable_shared_from_this<Group> {
 
   bool stopped_ = false;
   std::string fault_;
-  // The last FenceCommand, until it is handed on: an owner keeps its promises through a loss of
-  // power, whatever becomes of the data.
+  // The index of the last FenceCommand, until it goes to the log writer. A fence is always synced,
+  // since it must survive a power loss even if the data does not.
   std::optional<raft::LogIndex> promised_at_;
   int ticks_ = 0;
 

@@ -1,4 +1,3 @@
-// What others see of a replica without asking its worker.
 #ifndef SERVER_REPLICATION_RAFT_GROUPS_GROUP_PUBLISHER_H_
 #define SERVER_REPLICATION_RAFT_GROUPS_GROUP_PUBLISHER_H_
 
@@ -15,23 +14,23 @@
 
 namespace quorate {
 
-// Its role, leader, lease and figures, in the group's slot; and where it is quiet, in the node's
-// ledgers. Owned by Group, which says what is true; same thread.
+// Publishes a replica's role, leader, lease and stats in its GroupSlot, and lists it in the node's
+// QuietGroupIndex while it is quiet. The Group owns it and uses it on its thread.
 class GroupPublisher {
  public:
-  // `self_node`: this one, for the log.
+  // `self_node` is only used in log events.
   GroupPublisher(HostContext* context, GroupId group, NodeId self_node)
       : context_(context), slot_(context->directory.FindOrMake(group)), self_node_(self_node) {}
 
-  // Counts elections that are begun here, too.
+  // Also counts the elections that this replica starts.
   void ShowRole(raft::Role role, raft::Term term);
-  // The leader's node; 0: unknown.
+  // `node` is 0 if the leader is unknown.
   void ShowLeader(NodeId node, raft::Term term);
-  // Nothing: there is none, or not any more.
+  // Withdraws the lease if `lease` is unset.
   void ShowLease(const ReplicaSpec& spec, const std::optional<raft::Lease>& lease);
   void ShowQuarantined();
 
-  // What the replica holds besides its core.
+  // The stats that do not come from the Raft core.
   struct Held {
     uint64_t log_bytes = 0;
     size_t open_writes = 0;
@@ -39,20 +38,20 @@ class GroupPublisher {
   };
   void ShowFigures(const raft::RaftStatus& raft, const Held& held);
 
-  // ---- Quiet replicas, and those that await their leader: the node watches over both.
+  // ---- The QuietGroupIndex entry of a replica that is quiet or is waiting for its leader.
   [[nodiscard]] bool IsListed(raft::Term term, NodeId leader_node) const {
     return listed_ && listed_->group.term == term.value() && listed_->leader_node == leader_node;
   }
-  // `leader_node`: 0 where it is led here, and then the nodes of its other members.
+  // A follower passes `leader_node`. A leader passes 0, and its followers' nodes.
   void List(raft::Term term, NodeId leader_node, std::vector<NodeId> member_nodes);
   void Unlist();
   void ShowQuiet(bool quiet);
 
-  // The replica is no more.
+  // Clears the published state when the replica stops.
   void Withdraw();
 
  private:
-  // What the ledgers hold of it.
+  // The replica's current entry in the quiet group indexes.
   struct Listed {
     QuietGroup group;
     NodeId leader_node{};
@@ -62,7 +61,7 @@ class GroupPublisher {
   HostContext* const context_;
   GroupSlot* const slot_;
   const NodeId self_node_;
-  raft::Term counted_term_;  // of the last election here that was counted
+  raft::Term counted_term_;  // the term of the last election counted
   std::optional<Listed> listed_;
 };
 

@@ -1,4 +1,4 @@
-// Group: what others see of it.
+// The methods of Group that publish its state.
 #include <utility>
 #include <vector>
 
@@ -16,7 +16,7 @@ void Group::ShowFigures(const raft::RaftStatus& raft) {
 void Group::ShowQuiet(MonotonicTime now) {
   const NodeId leader_node = IsLeader() ? NodeId() : NodeOf(node_.leader());
   if (quiet() && !IsLeader() && leader_node.IsZero()) {
-    node_.Wake(now);  // nobody could watch over a leader that lives nobody knows where
+    node_.Wake(now);  // a leader on an unknown node cannot be monitored
   }
   publisher_.ShowQuiet(quiet());
   if (!quiet() && !(node_.awaits_leader() && !leader_node.IsZero() && InService())) {

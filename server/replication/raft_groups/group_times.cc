@@ -1,4 +1,4 @@
-// Group: the times that its commands carry, and the commands that time brings about.
+// The methods of Group that stamp commands and propose expiry.
 #include <algorithm>
 #include <utility>
 
@@ -9,12 +9,12 @@
 namespace quorate {
 namespace {
 
-// What a command adds to the index of due times.
+// What a command adds to the expiry index.
 struct ExpiringWrites {
   size_t rows = 0;
   size_t value_bytes = 0;
 
-  // Of a Command or a BatchStep.
+  // `Write` is a Command or a BatchStep.
   template <class Write>
   void Add(const Write& write) {
     if (write.put().ttl_ms() != 0 || write.increment().ttl_ms() != 0 ||
@@ -61,7 +61,7 @@ absl::StatusOr<raft::LogIndex> Group::Propose(WriteRequest& request, MonotonicTi
   return position->index;
 }
 
-// Past the bounds on waiting writes and on the log, which must not keep records alive.
+// Bypasses the limits on pending writes and log size, which must not keep records alive.
 absl::StatusOr<raft::LogIndex> Group::ProposeExpire(uint32_t rows, MonotonicTime now) {
   internal::v1::Command command;
   command.mutable_expire()->set_rows_max(rows);
@@ -86,7 +86,7 @@ void Group::Expire(MonotonicTime now) {
 
 void Group::LogTime(MonotonicTime now) {
   if (IsLeader() && expiry_.HasRows()) {
-    ProposeExpire(0, now).IgnoreError();  // records only go later for it
+    ProposeExpire(0, now).IgnoreError();  // a failure only delays expiry
   }
 }
 

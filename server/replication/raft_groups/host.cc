@@ -35,7 +35,7 @@ class ReplicaHostImpl final : public ReplicaHost {
         applier_(std::make_shared<Applier>(context_)),
         replicas_(std::make_shared<ReplicaSet>()) {
     QUORATE_CHECK(!runtime.workers.empty());
-    // What the exchange calls, it calls before its Close returns.
+    // Capturing `this` is safe: the exchange makes no calls after its Close returns.
     snapshots_ = std::make_shared<SnapshotExchange>(
         context_,
         SnapshotExchange::Sinks{
@@ -136,7 +136,7 @@ class ReplicaHostImpl final : public ReplicaHost {
   }
 
  private:
-  // What is to be here, and what is on its way. Shared with tasks that finish a removal.
+  // The wanted replicas and those being removed. Tasks that finish a removal share it.
   struct ReplicaSet {
     struct Entry {
       ReplicaSpec spec;
@@ -144,7 +144,7 @@ class ReplicaHostImpl final : public ReplicaHost {
       // Begins when the removal of the earlier incarnation is done.
       std::optional<ReplicaSpec> successor;
     };
-    Mutex mutex;  // held while tasks are posted, too: an update comes behind its replica's start
+    Mutex mutex;  // also held while posting, so that an update follows its replica's start
     std::map<GroupId, Entry> entries ABSL_GUARDED_BY(mutex);
     bool looked_for_leftovers ABSL_GUARDED_BY(mutex) = false;
     bool stopped ABSL_GUARDED_BY(mutex) = false;
@@ -162,11 +162,11 @@ class ReplicaHostImpl final : public ReplicaHost {
                            const std::shared_ptr<Worker>& worker, const ReplicaSpec& spec);
   static void PostInOrder(const std::shared_ptr<Applier>& applier, const ReplicaSpec& spec,
                           absl::AnyInvocable<void()> task);
-  // Also behind the replica's start.
+  // These are also ordered after the replica's start.
   void UpdateReplica(ReplicaSpec& known, ReplicaSpec spec);
   void BeginRemoval(const ReplicaSpec& spec);
-  // What no spec speaks of: of damaged replicas that are replaced by now, and of those whose
-  // removal an earlier life of the node did not end.
+  // Deletes stored replicas that no spec mentions: damaged ones that have been replaced, and those
+  // whose removal a restart interrupted.
   void RemoveLeftovers();
   static void FinishRemoval(const std::shared_ptr<HostContext>& context,
                             const std::shared_ptr<Applier>& applier,
@@ -231,8 +231,7 @@ void ReplicaHostImpl::RemoveLeftovers() {
       LogWarning("replica/leftovers", {{"error", std::string(error.message())}});
       return;
     }
-    // Asked for after the look: whoever has stored something since the task was posted is among
-    // them.
+    // Read the specs after listing the stores, so that they include any replica started meanwhile.
     NamedReplicas named(context->options.known_before);
     std::vector<ReplicaSpec> left;
     {
@@ -244,11 +243,11 @@ void ReplicaHostImpl::RemoveLeftovers() {
         }
       }
       for (const LogGroupInfo& log : *logs) {
-        // A replica that is here sees to the log of its group by itself.
+        // A current replica cleans up its group's old log itself.
         if (named.IsLeftOver(log.replica) && !replicas->entries.contains(log.group)) {
           left.emplace_back().group = log.group;
           left.back().self = log.replica;
-          // None begins in its place before it is gone.
+          // Keep a successor from starting until the removal is done.
           replicas->entries[log.group] = {
               .spec = left.back(), .removing = true, .successor = std::nullopt};
         }
@@ -275,7 +274,7 @@ void ReplicaHostImpl::BeginReplica(const std::shared_ptr<HostContext>& context,
                                    const std::shared_ptr<Applier>& applier,
                                    const std::shared_ptr<Worker>& worker, const ReplicaSpec& spec) {
   ++context->starting;
-  // Not in the way of those that serve.
+  // Copy on the background loop, so that running replicas are not blocked.
   const auto taken_over = std::make_shared<absl::Status>();
   if (!spec.recovered_from.IsZero()) {
     applier->PostBackground(
@@ -336,9 +335,9 @@ void ReplicaHostImpl::FinishRemoval(const std::shared_ptr<HostContext>& context,
                                     const std::shared_ptr<Worker>& worker,
                                     const std::shared_ptr<ReplicaSet>& replicas,
                                     const ReplicaSpec& spec) {
-  // Its group still counts it as a member: what it has is the last resort until it is replaced.
+  // While the replica is still a member, keep its data as a last resort.
   bool keeps_data = false;
-  // All that there is of its group.
+  // Keep the log too if this is the group's only copy.
   bool keeps_all = IsPermanent(spec.self);
   {
     MutexLock lock(&replicas->mutex);
@@ -395,7 +394,7 @@ void ReplicaHostImpl::Stop() {
     MutexLock lock(&replicas_->mutex);
     replicas_->stopped = true;
   }
-  // The workers first: they refuse what the apply loop has of them, too.
+  // Close the workers first. They also fail their requests that the apply loop holds.
   for (const auto& worker : workers_) {
     worker->Close();
   }
@@ -473,8 +472,7 @@ void ReplicaHostImpl::Write(GroupId group, internal::v1::Command command, CallOp
                      .message = "not while a node of the cluster runs an earlier version"});
     return;
   }
-  // The context lives as long as its counters are used. What there never was here the worker
-  // refuses.
+  // The request keeps the context's counters alive. Without a slot, the worker will refuse it.
   GroupSlot* const slot = context_->directory.Find(group);
   if (slot != nullptr && !request->Charge({context_, &context_->write_bytes}, &slot->write_bytes,
                                           context_->options.pending_write_bytes_max)) {

@@ -1,4 +1,3 @@
-// Reads that a replica has accepted and that have no answer yet.
 #ifndef SERVER_REPLICATION_RAFT_GROUPS_INFLIGHT_READS_H_
 #define SERVER_REPLICATION_RAFT_GROUPS_INFLIGHT_READS_H_
 
@@ -14,40 +13,37 @@
 
 namespace quorate {
 
-// A read goes through these in order: gathered, with all others of a worker's turn; in a round, in
-// which a majority confirms that its leader leads; confirmed, with the index that it must see;
-// servable, once all up to there was handed to the apply loop. That serves reads behind the entries
-// that it has, so nobody waits for what is applied.
+// Tracks the reads that a replica has accepted and not yet answered. The reads of one turn are
+// gathered into one ReadIndex round. Once a majority confirms the leader, they have a read index.
+// They become servable when the entries up to it have been handed to the apply loop. That loop
+// works in order, so the worker need not wait until they are applied.
 //
-// Owned by Group, which asks the core; same thread. A read that enters is in the worker's deadlines
-// until it is answered.
+// The Group owns it, uses it on its thread, and makes the Raft calls. An accepted read stays in the
+// worker's DeadlineQueue until it is answered.
 class InflightReads {
  public:
   explicit InflightReads(DeadlineQueue* deadlines) : deadlines_(deadlines) {}
 
-  // Accepted and not finished, wherever they are.
+  // Counts unfinished reads, including those handed to the apply loop.
   [[nodiscard]] size_t size() const { return open_; }
-  // None may enter.
   [[nodiscard]] bool IsFull() const { return open_ >= kOpenMax; }
 
-  // ---- Where a read enters.
-  // It needs a round.
+  // Accepts a read that needs a ReadIndex round.
   void Gather(std::shared_ptr<ReadRequest> read);
-  // The leader has a lease, so what is applied here is enough (lease_view.h).
+  // Accepts a read under the leader's lease, which needs no round (lease_view.h).
   void ServeUnderLease(std::shared_ptr<ReadRequest> read);
-  // Any replica serves it that has applied `applied_from`, which it names.
+  // Accepts a read that only waits until this replica has applied its `applied_from`.
   void ServeAsApplied(std::shared_ptr<ReadRequest> read);
 
-  // ---- How it goes on.
-  // What has gathered waits for one round from now on. That one's context, which is never given
-  // again; zero: nothing has gathered.
+  // Moves the gathered reads into a new round. Returns the round's unique ReadIndex context, or
+  // zero if there are no reads.
   [[nodiscard]] uint64_t BeginRound();
   void Confirm(uint64_t round, raft::LogIndex index);
   void RefuseRound(uint64_t round, const Refusal& refusal);
-  // For the apply loop, which was handed all entries up to `handed_over`.
+  // Takes the reads that the apply loop can serve, given that it has entries up to `handed_over`.
   [[nodiscard]] std::vector<std::shared_ptr<ReadRequest>> TakeServable(raft::LogIndex handed_over,
                                                                        MonotonicTime now);
-  // One that was taken has ended.
+  // Call this when a read from TakeServable has ended.
   void Finish(OpenRequest& read);
   void RefuseAll(const Refusal& refusal);
 

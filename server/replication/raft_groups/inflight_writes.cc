@@ -53,7 +53,7 @@ void InflightWrites::Finish(OpenRequest& write) {
 }
 
 void InflightWrites::OnRoleChanged(raft::Term led) {
-  marked_durable_ = raft::LogIndex();  // a new term may write indexes anew
+  marked_durable_ = raft::LogIndex();  // a new term may overwrite indexes
   while (!proposed_.empty() && proposed_.front()->term() != led) {
     RefuseFirst(LeaderLost());
   }

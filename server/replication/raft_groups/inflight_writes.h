@@ -1,4 +1,3 @@
-// Writes that a replica has proposed and that have no answer yet.
 #ifndef SERVER_REPLICATION_RAFT_GROUPS_INFLIGHT_WRITES_H_
 #define SERVER_REPLICATION_RAFT_GROUPS_INFLIGHT_WRITES_H_
 
@@ -13,31 +12,31 @@
 
 namespace quorate {
 
-// A write is here until its entry is committed and goes to the apply loop, which answers; or until
-// this replica cannot know any more what becomes of it, and the answer is that it may have
-// happened.
+// Tracks the writes that a replica has proposed and not yet answered. A committed write moves to
+// the apply loop, which answers it. If the replica can no longer learn a write's fate, the write
+// fails with an unknown outcome.
 //
-// Owned by Group, which proposes; same thread. A write that enters is in the worker's deadlines
-// until it is answered.
+// The Group owns it and uses it on its thread. A write stays in the worker's DeadlineQueue until it
+// is answered.
 class InflightWrites {
  public:
   explicit InflightWrites(DeadlineQueue* deadlines) : deadlines_(deadlines) {}
 
-  // Proposed and not finished, wherever they are.
+  // Counts unfinished writes, including those handed to the apply loop.
   [[nodiscard]] size_t size() const { return open_; }
 
-  // Just proposed, behind all others.
+  // Writes must be added in the order of their proposals.
   void Add(std::shared_ptr<WriteRequest> write);
-  // This node's own log holds entries up to `last`: for the write's trace.
+  // Records in the writes' traces that the local log is durable up to `last`.
   void MarkDurable(raft::LogIndex last, MonotonicTime now);
-  // Those that `entries` are of, for the apply loop; not empty, and next to be applied. Whose place
-  // another leader's entry has taken is refused.
+  // Takes the writes that belong to `entries`, which must be the next to apply and not empty. Fails
+  // any write whose entry another leader has overwritten.
   [[nodiscard]] std::vector<std::shared_ptr<WriteRequest>> TakeCommitted(
       const std::vector<raft::Entry>& entries, MonotonicTime now);
-  // One that was taken has ended.
+  // Call this when a write from TakeCommitted has ended.
   void Finish(OpenRequest& write);
-  // This replica leads in the term `led`; zero: it does not. What it proposed in an earlier one may
-  // still be committed by its successor, or not.
+  // `led` is the term in which this replica leads, or zero. Writes from other terms fail with an
+  // unknown outcome, since the next leader may still commit them.
   void OnRoleChanged(raft::Term led);
   void RefuseAll(const Refusal& refusal);
 

@@ -1,4 +1,3 @@
-// Who leads a group where that is no matter of elections.
 #ifndef SERVER_REPLICATION_RAFT_GROUPS_LEADERSHIP_CONTROL_H_
 #define SERVER_REPLICATION_RAFT_GROUPS_LEADERSHIP_CONTROL_H_
 
@@ -16,11 +15,11 @@
 
 namespace quorate {
 
-// Elections find a leader, not the wanted one. So a new group's first member claims the office, and
-// a leader leaves it before its node stops, when somebody asks for another one, when its own data
-// is damaged, and when the first member can lead again. It knows who waits for that.
+// Moves leadership on purpose, since elections pick an arbitrary leader. The preferred leader (the
+// first member) campaigns at once in a new group. A leader hands over before its node stops, on
+// request, when its data is damaged, and when the preferred leader is healthy again.
 //
-// Owned by Group, and is handed its node and its spec; same thread.
+// The Group owns it, uses it on its thread, and passes in its RaftNode and spec.
 class LeadershipControl {
  public:
   LeadershipControl(HostContext* context, DeadlineQueue* deadlines)
@@ -28,36 +27,34 @@ class LeadershipControl {
         deadlines_(deadlines),
         return_(context->options.leadership_return_delay) {}
 
-  // ---- Taking it.
-  // Campaigns at once; ClaimAgain does so again and again for a while where nobody leads, since the
-  // others may still be making their replicas.
+  // Claim campaigns at once. ClaimAgain retries for a while if there is still no leader, since the
+  // other nodes may still be creating their replicas.
   void Claim(raft::RaftNode* node, MonotonicTime now);
   void ClaimAgain(raft::RaftNode* node, MonotonicTime now);
 
-  // ---- Leaving it. None has an effect where this replica does not lead.
-  // At once, whoever comes next. `why` is for people.
+  // ---- Giving up leadership. These have no effect on a replica that does not lead.
+  // Steps down at once, without choosing a successor. `why` is logged.
   void Leave(const ReplicaSpec& spec, std::string_view why, raft::RaftNode* node,
              MonotonicTime now);
-  // It was left.
+  // Logs and counts a step-down.
   void TellLeft(const ReplicaSpec& spec, std::string_view why);
-  // To the voter that can take over soonest. `under_way` is held until that leads, or will not.
+  // Transfers to the voter that can take over soonest. Holds `under_way` until the transfer ends.
   void HandOver(std::shared_ptr<void> under_way, raft::RaftNode* node, MonotonicTime now);
-  // To the node that is asked for. Answers when another leads, or the transfer has failed.
+  // Transfers to the requested node. Answers once leadership has moved or the transfer has failed.
   void Transfer(std::shared_ptr<TransferRequest> request, const ReplicaSpec& spec,
                 raft::RaftNode* node, MonotonicTime now);
-  // Where damage was met here since the last look: another has what this replica cannot read, and
-  // can send it to one that is rebuilt. Each time once, so that replicas that are damaged in
-  // different places do not hand leadership around for nothing.
+  // Hands over if damage was found here since the last call: another replica can serve the data,
+  // and send it for a rebuild. Each finding causes one attempt, so that replicas with different
+  // damage do not pass leadership around forever.
   void YieldIfDamaged(const ReplicaSpec& spec, raft::RaftNode* node, MonotonicTime now);
-  // To the first member: it leads where the planner wants it, which spreads leaders over nodes.
-  // `before` is called while this one still takes proposals.
+  // Transfers to the preferred leader when that is due, which spreads leaders as the planner
+  // intends. It calls `before` while this replica still accepts proposals.
   void Return(const ReplicaSpec& spec, raft::RaftNode* node, MonotonicTime now,
               absl::FunctionRef<void()> before);
 
   [[nodiscard]] bool IsHandingOver() const { return handing_over_ != nullptr; }
-  // Tells who waits for a transfer, if that is over.
+  // Notifies those waiting for a transfer, if it has ended.
   void Check(const raft::RaftNode& node);
-  // The members may be others now.
   void OnNewSpec() { return_.Restart(); }
   void Stop(const Refusal& refusal);
 
@@ -65,11 +62,11 @@ class LeadershipControl {
   HostContext* const context_;
   DeadlineQueue* const deadlines_;
   MonotonicTime claims_until_;
-  // Wait for the transfer under way, which they have begun.
+  // The callers that wait for the current transfer.
   std::shared_ptr<void> handing_over_;
   std::shared_ptr<TransferRequest> transferring_;
   PreferredLeader return_;
-  // How often damage had been met at the last look: on the node, and in the group.
+  // The DamageList's counts at the last check, for the node and for this group.
   uint64_t damage_seen_on_node_ = 0;
   uint64_t damage_seen_ = 0;
 };

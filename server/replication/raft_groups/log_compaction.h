@@ -1,4 +1,3 @@
-// Keeps a replica's log short.
 #ifndef SERVER_REPLICATION_RAFT_GROUPS_LOG_COMPACTION_H_
 #define SERVER_REPLICATION_RAFT_GROUPS_LOG_COMPACTION_H_
 
@@ -12,11 +11,11 @@
 
 namespace quorate {
 
-// Says which entries may go, and remembers what is to be told to the log and to the data for that.
-// Owned by Group, which looks about once a second; same thread.
+// Decides how far to truncate a replica's log, and holds the resulting truncation and flush
+// requests until the turn ends. The Group owns it and polls it about once a second, on its thread.
 class LogCompaction {
  public:
-  // `others`: what all logs of the node keep for followers.
+  // `others` tracks what all the node's logs retain for lagging followers.
   LogCompaction(GroupId group, const ReplicaHost::Options& options, RetainedLogs* others)
       : group_(group),
         keep_bytes_(options.log_keep_bytes),
@@ -24,23 +23,23 @@ class LogCompaction {
         others_(others),
         ages_(options.log_age_max, options.log_age_max / 10) {}
 
-  // What the node's stores say of the replica.
+  // The replica's state in the node's stores.
   struct Stored {
     uint64_t log_bytes = 0;
     raft::LogIndex last_by_size;  // LogFacts::last_by_size
     raft::LogIndex flushed;       // the data is durable up to here
-    bool sends_snapshot = false;  // it is being read for a follower
+    bool sends_snapshot = false;  // a snapshot is being read for a follower
   };
-  // Entries up to here may go; zero: none.
+  // Returns the last index that may be dropped, or zero.
   [[nodiscard]] raft::LogIndex Look(const raft::RaftStatus& status, const Stored& stored,
                                     MonotonicTime now);
-  // The core has forgotten them: from then on nobody asks for what the log writer drops.
+  // Schedules the truncation. Compact the Raft core first, so that it reads no dropped entry.
   void Drop(raft::LogIndex last) { drop_to_ = last; }
 
   [[nodiscard]] bool HasNews() const { return flush_wanted_ || !drop_to_.IsZero(); }
   void Flush(TurnOutput* out);
 
-  // The replica is out of service: its log keeps nothing for others any more.
+  // Releases the replica's share of RetainedLogs when it goes out of service.
   void Stop() { (void)others_->Keep(group_, 0); }
 
  private:
@@ -49,7 +48,7 @@ class LogCompaction {
   const uint64_t bytes_max_;
   RetainedLogs* const others_;
   LogAges ages_;
-  raft::LogIndex drop_to_;  // to be told to the log; zero: nothing
+  raft::LogIndex drop_to_;  // the pending truncation; zero: none
   bool flush_wanted_ = false;
 };
 

@@ -28,7 +28,7 @@ std::optional<raft::LogIndex> HeldByFollowers(const raft::RaftStatus& status, bo
     if (!follower.recently_active || (follower.awaits_snapshot && !sends_snapshot)) {
       continue;
     }
-    // The snapshot on its way there must still meet the log.
+    // Keep the entries that follow the snapshot in flight.
     const raft::LogIndex match = follower.awaits_snapshot ? status.compacted_index : follower.match;
     held = std::min(held.value_or(match), match);
   }

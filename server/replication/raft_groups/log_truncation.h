@@ -1,4 +1,4 @@
-// Which part of a replica's log may go.
+// The rules for truncating a replica's log.
 #ifndef SERVER_REPLICATION_RAFT_GROUPS_LOG_TRUNCATION_H_
 #define SERVER_REPLICATION_RAFT_GROUPS_LOG_TRUNCATION_H_
 
@@ -13,54 +13,53 @@
 
 namespace quorate {
 
-// What the decision goes by.
+// The input of DecideTruncation.
 struct LogFacts {
   raft::LogIndex compacted;
   // Stored bytes of all entries.
   uint64_t bytes = 0;
-  // The last entry that may go for its size: about the bound stays. Zero: none.
+  // Dropping entries up to this index leaves about `keep_bytes`. Zero if there are none to drop.
   raft::LogIndex last_by_size;
-  // The last entry that may go for its age. Zero: none.
+  // The last entry that is old enough to drop, or zero.
   raft::LogIndex last_by_age;
-  // Up to here the effects are durable in the data; the log holds the only copy of the rest.
+  // The data store is durable up to this index. The log holds the only copy of later entries.
   raft::LogIndex flushed;
-  // Leaders: the first entry that a follower in sight still has to get is behind this one.
+  // On a leader, an active follower still needs the entries after this index.
   std::optional<raft::LogIndex> followers_hold;
-  // Leaders: the data is being read for a follower that goes on with the log.
+  // On a leader, a snapshot is being read for a follower, which will need the entries after it.
   bool sends_snapshot = false;
 };
 
 struct TruncationStep {
-  // Entries up to here go; zero: none.
+  // The last entry to drop, or zero.
   raft::LogIndex drop_to;
-  // More could go if the data were flushed.
+  // Flushing the data store would allow more to be dropped.
   bool flush = false;
 
   friend bool operator==(const TruncationStep&, const TruncationStep&) = default;
 };
 
-// The log is cut when it exceeds `keep_bytes` by a quarter, to that size, or when entries are old;
-// never beyond what is flushed. A follower that is heard of gets its entries from the log rather
-// than by a snapshot, unless the log exceeds `hard_bytes`: one slow follower must not fill the
-// disk.
+// Truncates the log to `keep_bytes` once it is a quarter larger, and drops old entries, but never
+// beyond the flushed index. Entries that an active follower needs are kept to spare it a snapshot,
+// unless the log exceeds `hard_bytes`: one slow follower must not fill the disk.
 [[nodiscard]] TruncationStep DecideTruncation(const LogFacts& facts, uint64_t keep_bytes,
                                               uint64_t hard_bytes);
 
-// What the followers of a leader hold it to; nothing for others. One that awaits a snapshot which
-// nobody reads yet holds nothing: it will be as of a later entry.
+// Computes LogFacts::followers_hold; nullopt on a non-leader. It ignores a follower whose snapshot
+// is not being read yet, since that snapshot will be taken at a later index.
 [[nodiscard]] std::optional<raft::LogIndex> HeldByFollowers(const raft::RaftStatus& status,
                                                             bool sends_snapshot);
 
-// What a log that only its followers keep so long counts for in RetainedLogs. Nothing while it
-// sends a snapshot: that would be for nothing if the log were cut now, and few are sent at a time.
+// Returns the bytes to charge to RetainedLogs for a log that is kept for followers. It is 0 while a
+// snapshot is being sent: truncating would waste the snapshot, and only a few are sent at a time.
 [[nodiscard]] uint64_t CountsForOthers(const LogFacts& facts, uint64_t keep_bytes);
 
-// Remembers how long the log was when. Marks are `spacing` apart, so few are kept.
+// Estimates the age of entries by sampling the log's last index once per `spacing`.
 class LogAges {
  public:
   LogAges(Duration age, Duration spacing) : age_(age), spacing_(spacing) {}
 
-  // The last entry that was there already `age` ago; zero: not known.
+  // Takes a sample, and returns the last entry known to be at least `age` old, or zero.
   raft::LogIndex Note(raft::LogIndex last, MonotonicTime now);
 
  private:

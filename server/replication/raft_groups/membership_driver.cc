@@ -23,7 +23,7 @@ bool HasStrayed(const ReplicaSpec& spec, const raft::Configuration& configuratio
 
 bool MembershipDriver::Drive(const ReplicaSpec& spec, raft::RaftNode* node, MonotonicTime now) {
   const bool leads = node->role() == raft::Role::kLeader;
-  // Who was the only voter, and is to be it again, may lead no more because the others are silent.
+  // A sole voter whose move is cancelled may have lost leadership because the others are silent.
   const bool alone = spec.target_voters == std::vector<ReplicaId>{spec.self};
   const bool drives =
       spec.moving ? leads || alone : leads && HasStrayed(spec, node->configuration());

@@ -1,4 +1,3 @@
-// Who belongs to a group: its leader makes the group what the cluster state wishes for.
 #ifndef SERVER_REPLICATION_RAFT_GROUPS_MEMBERSHIP_DRIVER_H_
 #define SERVER_REPLICATION_RAFT_GROUPS_MEMBERSHIP_DRIVER_H_
 
@@ -10,24 +9,23 @@
 
 namespace quorate {
 
-// No move is open, and yet the group is not as its placement says: the cluster state was recovered
-// without a move that the group had made. Its leader takes it back.
+// Returns whether the membership differs from the placement although no move is in progress. That
+// happens when a recovered cluster state lacks a move that the group made. The leader undoes it.
 [[nodiscard]] bool HasStrayed(const ReplicaSpec& spec, const raft::Configuration& configuration);
 
-// Looks at the wish and at the log anew each time, so it goes on wherever an earlier leader, or an
-// earlier life of this one, was interrupted.
+// Moves a group's membership towards the target in the cluster state. Each call compares the target
+// with the log, so it resumes correctly after a leader change or a restart.
 //
-// Owned by Group, and is handed its node and its spec; same thread.
+// The Group owns it, uses it on its thread, and passes in its RaftNode and spec.
 class MembershipDriver {
  public:
-  // Begins the next change, if there is one. True: the group is as wished for, which no crash can
-  // undo any more; that is to be told, again each second, since the news may be lost.
+  // Proposes the next change, if any. Returns true if the target membership is committed and the
+  // caller should report that. It does so once a second, since a report may be lost.
   [[nodiscard]] bool Drive(const ReplicaSpec& spec, raft::RaftNode* node, MonotonicTime now);
-  // There may be another wish.
   void OnNewSpec() { told_.reset(); }
 
  private:
-  std::optional<MonotonicTime> told_;  // that it is as wished for
+  std::optional<MonotonicTime> told_;  // when Drive last returned true
 };
 
 }  // namespace quorate

@@ -1,4 +1,4 @@
-// Whether time has passed that the clock which counts since boot did not count.
+// Detects pauses that the monotonic (boot) clock did not count.
 #ifndef SERVER_REPLICATION_RAFT_GROUPS_MISSED_TIME_H_
 #define SERVER_REPLICATION_RAFT_GROUPS_MISSED_TIME_H_
 
@@ -8,7 +8,7 @@
 
 namespace quorate {
 
-// The wall clock, and the other one before and after: the thread may be interrupted in between.
+// A wall clock reading between two monotonic ones, since the thread may be preempted.
 struct ClockReading {
   MonotonicTime begun;
   WallMicros wall = 0;
@@ -23,20 +23,19 @@ struct ClockReading {
   return reading;
 }
 
-// Less is within what a lease leaves over for clocks that run at other rates: 6 ms of 600.
+// Shorter pauses fit in the lease's margin for clock drift, which is 6 ms of 600.
 constexpr Duration kMissedTimeMin = std::chrono::milliseconds(5);
 
-// Leases go by the boot clock. In a virtual machine that is paused, or moved to another host, it
-// may stand still, and a lease then looks valid long after others have elected a leader. What shows
-// it is the wall clock, once the hypervisor or a time service has put that right: it has gained on
-// the boot clock. One that is set ahead for another reason looks the same, and costs the leases
-// until the next heartbeats are answered, nothing else.
+// Leases use the boot clock, which may stop while a virtual machine is paused or migrated. A lease
+// then looks valid long after another leader was elected. The pause shows once the hypervisor or a
+// time service corrects the wall clock, which then has gained on the boot clock. Any other forward
+// jump looks the same, but only suspends leases until the next heartbeats are answered.
 //
-// An interruption while the clocks are read is no gain: from the begin of one reading to the end of
-// the next the boot clock counts at least what the wall clock does.
+// Preemption causes no false alarm: from the start of one reading to the end of the next, the boot
+// clock advances at least as much as the wall clock.
 //
-// Each turn of a worker looks, every 25 ms at least. What is read under a lease before the wall
-// clock is right, and from then until the turn, is not protected (docs/using/consistency.md).
+// A worker checks in every turn, at least every 25 ms. Lease reads are unprotected until the first
+// turn after the wall clock is corrected (docs/using/consistency.md).
 [[nodiscard]] constexpr bool MissedTime(const ClockReading& before, const ClockReading& now) {
   return std::chrono::microseconds(now.wall - before.wall) - (now.ended - before.begun) >=
          kMissedTimeMin;

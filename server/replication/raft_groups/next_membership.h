@@ -1,5 +1,3 @@
-// What a group's leader asks of its group next, on the way to the voters that the cluster state
-// wishes for.
 #ifndef SERVER_REPLICATION_RAFT_GROUPS_NEXT_MEMBERSHIP_H_
 #define SERVER_REPLICATION_RAFT_GROUPS_NEXT_MEMBERSHIP_H_
 
@@ -11,13 +9,14 @@
 
 namespace quorate {
 
-// Newcomers first learn; then they take over the vote from those who leave, all in one joint change
-// (which the core refuses until they have caught up, so the same answer comes again). Whoever else
-// learns is let go. A group's only voter that is to keep its vote after all takes it back (which
-// the core refuses where it is too late). Nothing: another change is under way, `now` serves a
-// newer wish than `epoch`, or it is what is wished for.
+// Returns the next configuration to propose on the way to the voters `target`, which must be sorted
+// and not empty. New members join as learners, then replace the leaving voters in one joint change.
+// Raft rejects that change until they have caught up, so it is returned repeatedly. Other learners
+// are removed. If a sole voter's move is cancelled, the joint change is reverted, unless Raft finds
+// it too late.
 //
-// `target`: sorted, not empty.
+// Returns nullopt if another change is in progress, `now` is newer than `epoch`, or the target is
+// reached.
 [[nodiscard]] std::optional<raft::Configuration> NextMembership(
     const raft::Configuration& now, const std::vector<ReplicaId>& target, uint64_t epoch);
 

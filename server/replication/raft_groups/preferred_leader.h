@@ -1,4 +1,3 @@
-// When leadership goes back to where it is wanted.
 #ifndef SERVER_REPLICATION_RAFT_GROUPS_PREFERRED_LEADER_H_
 #define SERVER_REPLICATION_RAFT_GROUPS_PREFERRED_LEADER_H_
 
@@ -9,18 +8,18 @@
 
 namespace quorate {
 
-// A leader gives its office to the group's first member once that has been fit to lead for a while.
-// From a member that is damaged leadership comes straight back again, so each return that did not
-// last makes the next one wait longer.
+// Decides when to return leadership to the preferred leader, the group's first member: once it has
+// been fit to lead for a while. A damaged member hands leadership straight back, so the delay
+// doubles after each return that did not last.
 //
-// Owned by LeadershipControl; same thread.
+// LeadershipControl owns it and uses it on its thread.
 class PreferredLeader {
  public:
-  // `delay`: ReplicaHost::Options::leadership_return_delay.
+  // `delay` is ReplicaHost::Options::leadership_return_delay.
   explicit PreferredLeader(Duration delay) : least_(delay) {}
 
-  // As of now this replica leads, and the first member could do so in its place, or not. True: it
-  // shall be asked.
+  // Called on the leader; `fit` says whether the preferred leader could take over now. Returns true
+  // if the transfer should start.
   [[nodiscard]] bool IsDue(bool fit, MonotonicTime now) {
     if (!fit) {
       Restart();
@@ -39,7 +38,7 @@ class PreferredLeader {
     Restart();
     return true;
   }
-  // Another member may be the first one now.
+  // Restarts the wait, for example because the preferred leader may have changed.
   void Restart() { fit_since_.reset(); }
 
  private:

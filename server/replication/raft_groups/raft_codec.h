@@ -1,4 +1,4 @@
-// Raft messages between their wire form (internal.v1.RaftMessage) and raft::Message.
+// Converts between raft::Message and its wire form, internal.v1.RaftMessage.
 #ifndef SERVER_REPLICATION_RAFT_GROUPS_RAFT_CODEC_H_
 #define SERVER_REPLICATION_RAFT_GROUPS_RAFT_CODEC_H_
 
@@ -15,14 +15,13 @@ struct GroupMessage {
   raft::Message message;
 };
 
-// Total. Payloads are copied into the wire form: an entry is shared by all followers' messages.
+// Never fails. It copies payloads, since the messages to all followers share each entry.
 [[nodiscard]] internal::v1::RaftMessage EncodeRaftMessage(GroupId group,
                                                           const raft::Message& message);
 
-// Takes a peer's message apart; payloads are moved, not copied. kInvalidArgument, naming the field,
-// for anything the core may not be handed: unset ids, no body, an unknown entry kind, entries that
-// do not follow each other or the index they claim to follow, or of a later term than the sender's;
-// cured of a life that has not begun.
+// Decodes a peer's message, moving its payloads. Returns kInvalidArgument, naming the field, for
+// input that the Raft core must not see: unset ids, no body, an unknown entry kind, gaps in entry
+// indexes, entry terms above the sender's, or `cured` above `life`.
 [[nodiscard]] absl::StatusOr<GroupMessage> DecodeRaftMessage(internal::v1::RaftMessage wire);
 
 [[nodiscard]] kv::v1::ReplicaRole RoleOf(raft::Role role);

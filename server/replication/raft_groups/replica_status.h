@@ -1,4 +1,3 @@
-// What a worker tells of a replica when it is asked.
 #ifndef SERVER_REPLICATION_RAFT_GROUPS_REPLICA_STATUS_H_
 #define SERVER_REPLICATION_RAFT_GROUPS_REPLICA_STATUS_H_
 
@@ -8,9 +7,9 @@
 
 namespace quorate {
 
-// Says which replica it is, and nothing else: neither a role nor a fault.
+// Returns a status that only identifies the replica, without a role or a fault.
 [[nodiscard]] kv::v1::ReplicaStatus NameReplica(const ReplicaSpec& spec);
-// The same, with what its core knows of the group.
+// Returns a status with the replica's identity and its Raft state.
 [[nodiscard]] kv::v1::ReplicaStatus DescribeReplica(const ReplicaSpec& spec,
                                                     const raft::RaftStatus& raft);
 

@@ -1,5 +1,3 @@
-// A replica's part in snapshots: a leader sends its data to who is too far behind for its log, and
-// a follower takes it.
 #ifndef SERVER_REPLICATION_RAFT_GROUPS_SNAPSHOT_INSTALLER_H_
 #define SERVER_REPLICATION_RAFT_GROUPS_SNAPSHOT_INSTALLER_H_
 
@@ -13,33 +11,33 @@
 
 namespace quorate {
 
-// A follower's way: the stream is staged (snapshot_receiver.h) → the core judges it and, if it is
-// of use, says so in a Ready → the apply loop installs the data, which is durable then → the log is
-// emptied so that it begins behind it → the core answers the leader. A crash in the middle leaves
-// data that is ahead of its log and marked as installed, which RecoverReplica knows; the other way
-// round cannot be.
+// Tracks one replica's snapshots, which a leader sends to followers that its log no longer covers.
 //
-// Owned by Group, which asks the core; same thread.
+// On a follower, the stream is first staged (snapshot_receiver.h). If the Raft core accepts it in a
+// Ready, the apply loop installs the data durably. Then the log is reset to start after the
+// snapshot, and the core answers the leader. A crash in between leaves data that is ahead of the
+// log and marked as installed, which RecoverReplica handles. The log is never reset first.
+//
+// The Group owns it, uses it on its thread, and makes the Raft calls.
 class SnapshotInstaller {
  public:
-  // `exchange`: the node's.
   explicit SnapshotInstaller(SnapshotExchange* exchange) : exchange_(exchange) {}
 
   // ---- The leader's side.
   void Offer(const SnapshotRoute& route, NodeId node);
-  // This replica leads in the term `led`; zero: it does not. Offers of other terms are taken back.
+  // `led` is the term in which this replica leads, or zero. Withdraws offers from other terms.
   void OnRoleChanged(GroupId group, raft::Term led);
 
   // ---- The follower's side.
-  // Nothing is on its way from the core to the log: another one may come.
+  // Returns whether no snapshot is being installed, so that another may be accepted.
   [[nodiscard]] bool IsFree() const { return staged_ == nullptr && log_part_ == nullptr; }
-  // What the core made of one that arrived. Its sender is told.
+  // Keeps or discards a received snapshot as the Raft core decided, and notifies the sender.
   void Settle(ArrivedSnapshot arrived, raft::SnapshotOutcome outcome);
-  // The data that the core's Ready wants installed, for the apply loop. That Ready's part for the
-  // log waits until the data is there.
+  // Returns the staged snapshot for the apply loop. Holds back `log_part`, the log write of the
+  // same Ready, until the data is installed.
   [[nodiscard]] std::shared_ptr<StagedSnapshot> Install(TurnOutput log_part);
   void OnInstalled() { installed_ = true; }
-  // Gives out what waited, if it need not any more.
+  // Emits the held log write once the data is installed.
   void Flush(TurnOutput* out);
 
   void Stop();
@@ -47,7 +45,7 @@ class SnapshotInstaller {
  private:
   SnapshotExchange* const exchange_;
   raft::Term offered_in_;  // zero: no offers are under way
-  // Taken by the core, whose Ready is still to come.
+  // The snapshot that the core has accepted, until its Ready arrives.
   std::shared_ptr<StagedSnapshot> staged_;
   std::unique_ptr<TurnOutput> log_part_;
   bool installed_ = false;

@@ -19,7 +19,7 @@ absl::Status ShuttingDown() {
   return MakeError(kv::v1::REASON_SHUTTING_DOWN, kv::v1::OUTCOME_NOT_DONE, "the node is stopping");
 }
 
-// What the workers give, until the last one has.
+// Accumulates the statuses until every worker has reported.
 struct Collection {
   Mutex mutex;
   Statuses statuses ABSL_GUARDED_BY(mutex);

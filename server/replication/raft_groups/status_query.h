@@ -1,4 +1,4 @@
-// Questions for the status of all replicas of a node.
+// Collects the status of all replicas on a node.
 #ifndef SERVER_REPLICATION_RAFT_GROUPS_STATUS_QUERY_H_
 #define SERVER_REPLICATION_RAFT_GROUPS_STATUS_QUERY_H_
 
@@ -20,15 +20,15 @@
 
 namespace quorate {
 
-// Data that is being summed up, one replica after the other.
+// The progress of a query that checksums its replicas, one at a time.
 struct StatusSums {
   DataSnapshot snapshot;
   std::vector<kv::v1::ReplicaStatus> statuses{};
   std::vector<size_t> unread{};  // positions in `statuses`; the last one is being read
-  ChecksumProgress progress{};   // of that one
+  ChecksumProgress progress{};   // for the replica being read
 };
 
-// One question; answered once, by whoever comes first.
+// One status request. Only the first call of Answer has an effect.
 class StatusQuery {
  public:
   using Question = ReplicaHost::StatusQuestion;
@@ -40,9 +40,9 @@ class StatusQuery {
   void Answer(absl::StatusOr<Answers> answers);
   [[nodiscard]] bool answered() const { return answered_.load(); }
 
-  // Apply loop, then background loop, then OpenQueries::Close when neither runs any more. Kept here
-  // and not in a task: a task may be left behind on a loop, and a snapshot must not outlive the
-  // store.
+  // The apply loop sets this, the background loop uses it, and OpenQueries::Close clears it after
+  // both have stopped. A task must not own it: one left on a loop would keep the snapshot alive
+  // longer than the store.
   std::optional<StatusSums> sums;
 
  private:
@@ -51,13 +51,13 @@ class StatusQuery {
   Callback<Answers> done_;
 };
 
-// The questions under way, so that stopping ends them too. Any thread.
+// Tracks the pending queries, so that shutdown can fail them. Thread-safe.
 class OpenQueries {
  public:
-  // Null, with the question answered, once closed.
+  // After Close, this fails the request and returns null.
   std::shared_ptr<StatusQuery> Open(StatusQuery::Question question,
                                     Callback<StatusQuery::Answers> done);
-  // After the loops have stopped working for the host.
+  // Call this once the loops have stopped running the host's tasks.
   void Close();
 
  private:
@@ -66,10 +66,9 @@ class OpenQueries {
   bool closed_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
-// Asks every worker, then the apply loop (applied index and hash, and a snapshot that agrees with
-// them), then, for checksums, reads the replicas on the background loop, for as long as somebody
-// waits for the sums: a part in each task, so that pages, flushes, snapshots and a host that stops
-// wait for one part.
+// Queries every worker, then gets the applied indexes, hashes and a matching snapshot from the
+// apply loop. Checksums are then computed on the background loop until the deadline. Each task
+// reads one part, so pages, flushes, snapshots and shutdown wait for one part at most.
 void CollectStatus(const std::shared_ptr<HostContext>& context,
                    const std::shared_ptr<Applier>& applier,
                    const std::vector<std::shared_ptr<Worker>>& workers,

@@ -1,4 +1,3 @@
-// What a worker's turn sends to network, log and apply loop.
 #ifndef SERVER_REPLICATION_RAFT_GROUPS_TURN_OUTPUT_H_
 #define SERVER_REPLICATION_RAFT_GROUPS_TURN_OUTPUT_H_
 
@@ -19,14 +18,14 @@ class Group;
 
 using PeerMessages = std::map<NodeId, std::vector<internal::v1::RaftMessage>>;
 
-// Of all groups that had something to say in the turn.
+// What a worker's groups send to the network, the log and the apply loop in one turn.
 struct TurnOutput {
   // One group's part in the turn's write to the log.
   struct Persisting {
     std::shared_ptr<Group> group;
     uint64_t token = 0;
     raft::LogIndex last_index{};  // of the entries written; zero: none
-    // Leave when the write is durable.
+    // These are sent once the write is durable.
     std::vector<std::pair<NodeId, internal::v1::RaftMessage>> messages;
   };
 
@@ -34,7 +33,7 @@ struct TurnOutput {
   std::vector<LogAppend> appends;
   std::vector<Persisting> persisting;
   std::vector<ApplyWork> applies;
-  // A log could be cut if the data were flushed.
+  // Flushing the data store would allow a log to be truncated.
   bool flush_wanted = false;
 };
 

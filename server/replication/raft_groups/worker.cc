@@ -20,15 +20,14 @@ const Refusal& WorkerClosed() {
   return refusal;
 }
 
-// Where all groups are quiet, a tick comes so many times later and looks at so many of them: what
-// an idle node costs is its wake-ups.
+// When all groups are quiet, ticks are this many times rarer and each maintains this many groups.
+// Wake-ups are the main cost of an idle node.
 constexpr int kQuietTickFactor = 4;
 
-// Entries that all workers have sent to one node, which has not acknowledged them. As much as one
-// group may have under way, and far below what waits between nodes at most, here or there: with one
-// entry of the largest size on top, it still fits.
+// Limits the unacknowledged entries from all workers to one node. It equals one group's window, and
+// fits the peer queues at both ends even with one entry of the largest size on top.
 constexpr size_t kInflightBytesMax = size_t{8} << 20;
-// Groups that go on in one turn; the rest does so in the next one.
+// At most this many blocked groups resume in one turn.
 constexpr int kHeldBackFlushesMax = 256;
 
 constexpr std::string_view kWentBack =
@@ -68,7 +67,7 @@ void Worker::Enqueue(Input input) {
       return;
     }
   }
-  // Behind the lock: who is refused may ask again inside the answer.
+  // Refuse outside the lock, since the callback may retry at once.
   RefuseAsClosed(input);
 }
 
@@ -164,8 +163,8 @@ void Worker::ScheduleTick() {
 }
 
 void Worker::HastenTick() {
-  // Only where the timer was taken back: a tick sets the next one itself, and two of them would go
-  // on side by side.
+  // Reschedule only if the timer was cancelled. Each tick schedules the next, so there would
+  // otherwise be two chains of ticks.
   if (ticks_slowly_ && !awake_.empty() && loop_->Cancel(tick_timer_)) {
     ScheduleTick();
   }
@@ -194,7 +193,7 @@ void Worker::OnTick() {
   });
 }
 
-// What an awake group does about once a second, at a cost that does not depend on their number.
+// Gives quiet groups their periodic maintenance in turn, at a cost independent of their number.
 void Worker::LookAtOneQuietGroup() {
   if (groups_.size() == awake_.size()) {
     return;
@@ -222,7 +221,7 @@ void Worker::EndTurn() {
     Flush(*group, &out);
   }
   dirty_.clear();
-  // Behind those: the answers that they have heard make the room that others wait for.
+  // This comes second, since the acknowledgements handled above free the budget.
   FlushHeldBack(&out);
   // Before the log is written, so that other nodes write theirs at the same time. What claims that
   // this turn's write is durable is not among these: it waits in `persisting`.
@@ -245,7 +244,7 @@ void Worker::EndTurn() {
 
 void Worker::ProposeExpiries() {
   for (const std::shared_ptr<Group>& group : dirty_) {
-    if (!group->stopped()) {  // its successor may have its number
+    if (!group->stopped()) {  // a successor may have the same group id
       expiries_.Tell(group->spec().group, group->WishToExpire(now_));
     }
   }
@@ -261,8 +260,8 @@ void Worker::Flush(Group& group, TurnOutput* out) {
   group.AllowAppends(appends_);
   group.Flush(now_, out);
   group.TellUnderWay(&appends_);
-  // One that was removed in this turn is flushed all the same, out of dirty_: counted as awake it
-  // would leave a pointer to nothing.
+  // A group removed in this turn is still flushed from dirty_. Marking it as awake would leave a
+  // dangling pointer.
   const bool awake = !group.quiet() && !group.stopped();
   if (awake == std::exchange(group.awake, awake)) {
     return;
@@ -387,7 +386,7 @@ void Worker::Take(std::shared_ptr<TransferRequest>& request) {
 void Worker::Take(std::vector<GroupMessage>& messages) {
   for (const GroupMessage& message : messages) {
     Group* const group = poisoned_ ? nullptr : Find(message.group);
-    // Another incarnation's mail is not for the one that is here now.
+    // Drop messages addressed to another incarnation.
     if (group != nullptr && message.message.to == group->spec().self) {
       group->Step(message.message, now_);
       MarkDirty(*group);
@@ -396,8 +395,7 @@ void Worker::Take(std::vector<GroupMessage>& messages) {
 }
 
 void Worker::Take(Persisted& persisted) {
-  // No group is told, so that nothing of it is acknowledged; leaders leave office at the end of
-  // this turn.
+  // The groups are not notified, so nothing is acknowledged. Leaders step down when the turn ends.
   if (!persisted.status.ok()) {
     context_->Poison(persisted.status);
     return;
@@ -447,7 +445,7 @@ void Worker::AddGroup(const ReplicaSpec& spec, RecoveredReplica replica) {
   }
   auto group = std::make_shared<Group>(context_.get(), &deadlines_, shared_from_this(), spec,
                                        std::move(replica), now_);
-  // Only now: it says by itself what others have to know before all count as started.
+  // Decrement only now, since the constructor counts a returning replica as still starting.
   --context_->starting;
   MarkDirty(*group);
   groups_.emplace(spec.group, std::move(group));

@@ -1,4 +1,3 @@
-// An event loop's share of a node's groups.
 #ifndef SERVER_REPLICATION_RAFT_GROUPS_WORKER_H_
 #define SERVER_REPLICATION_RAFT_GROUPS_WORKER_H_
 
@@ -26,21 +25,20 @@
 
 namespace quorate {
 
-// Works in turns. What arrives while a turn runs gathers in the inbox; the next turn takes all of
-// it, lets each group take its part, and only then asks the groups what has to leave: one call for
-// each peer node, one write to the log, one hand-off to the apply loop, whatever the number of
-// groups and requests. So batches grow by themselves when there is more to do, and no timer delays
-// anything. A turn never waits: not for the disk, nor for another loop.
+// Runs a share of the node's groups on one event loop, in turns. A turn drains the inbox,
+// dispatches it to the groups, and then collects their output into one send per peer node, one log
+// write and one hand-off to the apply loop. So batches grow with the load, and no timer delays
+// anything. A turn never waits for the disk or for another loop.
 //
-// Owned by the host and by its tasks on loops. Threads: Enqueue, OnApplied and Close from any; all
-// else in turns on the worker's own loop, inside the gate.
+// The host and posted tasks share ownership. Enqueue, OnApplied and Close may be called from any
+// thread. Everything else runs in turns on the worker's loop, inside the gate.
 class Worker final : public AppliedSink, public std::enable_shared_from_this<Worker> {
  public:
   struct Persisted {
     absl::Status status;
     std::vector<TurnOutput::Persisting> shares;
   };
-  // Runs in a turn.
+  // A task to run during a turn.
   using Control = absl::AnyInvocable<void(Worker&)>;
   using Input = std::variant<std::shared_ptr<WriteRequest>, std::shared_ptr<ReadRequest>,
                              std::shared_ptr<TransferRequest>, std::vector<GroupMessage>, Persisted,
@@ -50,39 +48,39 @@ class Worker final : public AppliedSink, public std::enable_shared_from_this<Wor
 
   // Begins to tick.
   void Start();
-  // Requests that come after Close are refused; everything else is dropped.
+  // After Close, this refuses requests and drops all other input.
   void Enqueue(Input input);
-  // Peers' messages, of `bytes` in all. Dropped when more than kPeerBytesMax wait: Raft sends again
-  // what matters, and a worker that far behind must not grow without bound. Small ones, such as
-  // heartbeats and answers, find some room beyond it.
+  // Queues peer messages that total `bytes`. It drops them if more than kPeerBytesMax are queued,
+  // to bound memory; Raft resends what matters. Small batches, such as heartbeats and responses,
+  // may exceed the limit somewhat.
   void EnqueuePeers(std::vector<GroupMessage> messages, size_t bytes);
   static constexpr size_t kPeerBytesMax = size_t{64} << 20;
   static constexpr size_t kSmallPeerBytes = size_t{256} << 10;
-  // Snapshots (worker_snapshots.cc). To the replica they name, if it is here.
+  // These route snapshot events to the replica that they name, if it is here (worker_snapshots.cc).
   void EnqueueSnapshotOffer(NodeId from_node, internal::v1::SnapshotMessage offer);
   void EnqueueSnapshot(ArrivedSnapshot arrived);
   void EnqueueSnapshotSent(const SnapshotRoute& route, std::optional<raft::LogIndex> index,
                            std::shared_ptr<void> log_hold);
   void OnApplied(std::vector<AppliedNotice> notices) override { Enqueue(std::move(notices)); }
   [[nodiscard]] size_t number() const override { return number_; }
-  // Ends every request and stops every group. When it returns no turn runs or ever will.
+  // Fails every request and stops every group. No turn runs after this returns.
   void Close();
 
-  // ---- In turns only.
+  // ---- These may only be called during a turn.
   void AddGroup(const ReplicaSpec& spec, RecoveredReplica replica);
-  // A replica that could not be recovered: it is only reported.
+  // Registers a replica that failed to recover, only so that it is reported.
   void AddBroken(const ReplicaSpec& spec, const absl::Status& why);
-  // A peer has told of earlier lives of this node: replicas that were held may begin, or never may.
+  // Reruns the rollback check after a peer's answer, which may start or quarantine replicas.
   void JudgeStarts();
   void RemoveGroup(GroupId group);
   // See Group::UpdateSpec.
   void UpdateGroup(ReplicaSpec spec);
-  // Those of `groups` that are here and still quiet in that term.
+  // Wake invokes `call` on those of `groups` that are here and still quiet in the given term.
   using WakeCall = void (Group::*)(MonotonicTime now);
   void Wake(const std::vector<QuietGroup>& groups, WakeCall call);
   // See Group::HandOver.
   void HandOver(const std::shared_ptr<void>& under_way);
-  // Appends the status of all replicas, with the state for the apply loop (null: broken).
+  // Appends each replica's status and its state for the apply loop, which is null unless it runs.
   void AppendStatus(
       std::vector<std::pair<kv::v1::ReplicaStatus, std::shared_ptr<ReplicaState>>>* to) const;
   // See ReplicaHost::Inspect.
@@ -97,22 +95,22 @@ class Worker final : public AppliedSink, public std::enable_shared_from_this<Wor
     ReplicaSpec spec;
     std::string fault;
   };
-  // Recovered, and waiting for what the peers remember (rollback_check.h).
+  // A recovered replica that waits for the rollback check (rollback_check.h).
   struct Held {
     ReplicaSpec spec;
     RecoveredReplica replica;
   };
 
-  // False: closed, and the input is as it was.
+  // Returns false, leaving `input` intact, if the worker is closed.
   bool Push(Input& input) ABSL_EXCLUSIVE_LOCKS_REQUIRED(inbox_mutex_);
   void BeginTurn();
   void Drain();
-  // Quarantines a replica that lost promises.
+  // Quarantines a running replica if a disk rollback affects it.
   void JudgeRunning(Group& group);
   void OnTick();
   void LookAtOneQuietGroup();
   void ScheduleTick();
-  // A group woke up between two slow ticks.
+  // Returns to the normal tick rate if a group woke up between two slow ticks.
   void HastenTick();
   void Take(std::shared_ptr<WriteRequest>& request);
   void Take(std::shared_ptr<ReadRequest>& request);
@@ -121,24 +119,24 @@ class Worker final : public AppliedSink, public std::enable_shared_from_this<Wor
   void Take(Persisted& persisted);
   void Take(std::vector<AppliedNotice>& notices);
   void Take(Control& control) { control(*this); }
-  // The replica, if it is here and the node's store is sound.
+  // Returns null if the replica is not here or the store has failed.
   [[nodiscard]] Group* FindReplica(GroupId group, ReplicaId replica) const;
-  // The group that may take the request; refuses it otherwise.
+  // Returns the request's group, or refuses the request and returns null.
   Group* Admit(OpenRequest& request);
   [[nodiscard]] Group* Find(GroupId group) const;
   void MarkDirty(Group& group);
   void EndTurn();
-  // In every turn, so at least with every tick.
+  // Runs in every turn, and so at least once per tick.
   void ProposeExpiries();
   void Flush(Group& group, TurnOutput* out);
-  // Groups go on whose appends had to wait for those of others.
+  // Resumes the groups that were waiting for the AppendBudget.
   void FlushHeldBack(TurnOutput* out);
-  // So that logs can be cut; one flush of the node's data at a time.
+  // Flushes the data store so that logs can be truncated. A node runs one such flush at a time.
   void FlushData();
   void SendAll(PeerMessages& messages);
   // See ReplicaHost::Options::watch_messages.
   void ShowToWatcher(const std::vector<internal::v1::RaftMessage>& messages) const;
-  // Every leader here gives up its office, and no group does anything any more.
+  // Makes every leader step down, and halts all groups.
   void OnPoisoned();
   void ArmDeadlineTimer();
   void OnDeadline();
@@ -156,9 +154,9 @@ class Worker final : public AppliedSink, public std::enable_shared_from_this<Wor
   bool scheduled_ ABSL_GUARDED_BY(inbox_mutex_) = false;
   bool closed_ ABSL_GUARDED_BY(inbox_mutex_) = false;
 
-  // The turns' own.
-  MonotonicTime now_;    // as of the turn's begin
-  ClockReading clocks_;  // then, or at the last turn
+  // The members below are used only during turns.
+  MonotonicTime now_;    // when this turn began
+  ClockReading clocks_;  // read at the start of the latest turn
   absl::btree_map<GroupId, std::shared_ptr<Group>> groups_;
   absl::btree_map<GroupId, Broken> broken_;
   absl::btree_map<GroupId, Held> held_;
@@ -167,12 +165,12 @@ class Worker final : public AppliedSink, public std::enable_shared_from_this<Wor
   std::vector<std::shared_ptr<Group>> dirty_;
   AppendBudget appends_;
   ExpirySchedule expiries_;
-  // What a tick goes over: all groups that are not quiet.
+  // The groups that get ticks: all that are not quiet.
   absl::btree_map<GroupId, Group*> awake_;
-  GroupId looked_at_;  // the last quiet one
+  GroupId looked_at_;  // the round-robin position among quiet groups
   bool ticks_slowly_ = false;
   TimerId tick_timer_ = 0;
-  PeerMessages after_persist_;  // leave at the end of this turn
+  PeerMessages after_persist_;  // sent at the end of this turn
   bool poisoned_ = false;
 };
 

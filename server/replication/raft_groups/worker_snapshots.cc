@@ -35,8 +35,8 @@ void Worker::EnqueueSnapshot(ArrivedSnapshot arrived) {
 
 void Worker::EnqueueSnapshotSent(const SnapshotRoute& route, std::optional<raft::LogIndex> index,
                                  std::shared_ptr<void> log_hold) {
-  // `log_hold` is only held: until the group counts the follower as one that goes on with the log,
-  // that must not be cut.
+  // Capturing `log_hold` prevents truncation until the group knows which entries the follower
+  // needs.
   Enqueue(Control([route, index, log_hold = std::move(log_hold)](Worker& on) {
     if (Group* const group = on.FindReplica(route.group, route.from)) {
       group->OnSnapshotSent(route, index, on.now_);

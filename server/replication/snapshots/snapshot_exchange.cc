@@ -72,7 +72,7 @@ void SnapshotExchange::Discard(std::shared_ptr<StagedSnapshot> staged) {
     discarded_.push_back(std::move(staged));
   }
   Post([this] {
-    // Declared before the lock, so that the files are removed behind it: workers take it too.
+    // Declared before the lock, so that files are deleted after its release. Workers take it too.
     std::vector<std::shared_ptr<StagedSnapshot>> all;
     const MutexLock lock(&discarded_mutex_);
     all.swap(discarded_);

@@ -1,4 +1,3 @@
-// Both ends of this node's snapshots, on the background loop.
 #ifndef SERVER_REPLICATION_SNAPSHOTS_SNAPSHOT_EXCHANGE_H_
 #define SERVER_REPLICATION_SNAPSHOTS_SNAPSHOT_EXCHANGE_H_
 
@@ -17,8 +16,8 @@
 
 namespace quorate {
 
-// Takes everything to the background loop, which may read and write files, and back to who waits
-// for it. Owned by the host and by its tasks on the loop. Any thread.
+// Runs the node's SnapshotSender and SnapshotReceiver on the background loop, where file I/O is
+// allowed. The host and posted tasks share ownership. Thread-safe.
 class SnapshotExchange : public std::enable_shared_from_this<SnapshotExchange> {
  public:
   // Called on the background loop; must not block.
@@ -32,18 +31,17 @@ class SnapshotExchange : public std::enable_shared_from_this<SnapshotExchange> {
   // The leader's side.
   void Offer(const SnapshotRoute& route, NodeId node);
   void Withdraw(GroupId group);
-  // The receiver's side: an offer that the group has looked at, and may take.
+  // Starts receiving a snapshot whose offer the group has approved.
   void Accept(NodeId from_node, internal::v1::SnapshotMessage offer);
-  // Everything but offers.
+  // Handles every message except offers.
   void OnMessage(NodeId from_node, internal::v1::SnapshotMessage message);
-  // The replica here is going away.
+  // Drops the streams of a replica that is being removed.
   void Forget(GroupId group);
-  // What the group says of one that arrived: taken, or why not. The sender is told, and may send
-  // the follower what comes next.
+  // Tells the sender whether the group accepted its snapshot, so that replication can continue.
   void Answer(const ArrivedSnapshot& arrived, bool taken, std::string why);
-  // One that is not wanted any more; removed where that may take its time.
+  // Deletes an unwanted snapshot on the background loop, since that may block.
   void Discard(std::shared_ptr<StagedSnapshot> staged);
-  // When it returns nothing runs here or ever will, and no snapshot of the store is held.
+  // After this returns, no task runs and no snapshot of the store is held.
   void Close();
 
  private:

@@ -20,7 +20,7 @@ void SnapshotReceiver::OnOffer(NodeId from_node, const internal::v1::SnapshotMes
                             .leader_term = raft::Term(message.offer().leader_term())};
   if (const auto found = incoming_.find(route.group); found != incoming_.end()) {
     if (found->second.stream == message.stream() && found->second.route.from == route.from) {
-      Ask(found->second);  // its question got lost
+      Ask(found->second);  // the request was lost
       return;
     }
     if (found->second.route.leader_term > route.leader_term) {
@@ -92,7 +92,7 @@ void SnapshotReceiver::OnMessage(NodeId from_node, const internal::v1::SnapshotM
 void SnapshotReceiver::OnChunk(AllIncoming::iterator found,
                                const internal::v1::SnapshotChunk& chunk) {
   Incoming& incoming = found->second;
-  if (chunk.number() != incoming.next) {  // a repeated answer to a repeated question
+  if (chunk.number() != incoming.next) {  // a duplicate caused by a retry
     context_->metrics.snapshot_chunks_stale.Add();
     return;
   }

@@ -1,4 +1,3 @@
-// Snapshots that arrive at this node.
 #ifndef SERVER_REPLICATION_SNAPSHOTS_SNAPSHOT_RECEIVER_H_
 #define SERVER_REPLICATION_SNAPSHOTS_SNAPSHOT_RECEIVER_H_
 
@@ -16,16 +15,16 @@
 
 namespace quorate {
 
-// Asks for chunk after chunk and gathers them in a file; a question or a chunk that got lost is
-// asked for again, so a stream survives a connection. One stream a group: that of the newest leader
-// that offered one. What is no chunk of that stream, or not the next one of it, changes nothing.
+// Pulls snapshots chunk by chunk into files. It retries unanswered requests, so a stream survives a
+// reconnect. Each group has at most one stream, from the newest leader that offered one. Chunks
+// from other streams, or out of order, change nothing.
 //
-// Owned by SnapshotExchange; background loop, inside its gate. After Close nothing may be called.
+// SnapshotExchange owns it and calls it on the background loop, inside its gate, until Close.
 class SnapshotReceiver {
  public:
-  // After this silence the chunk is asked for again, and after so many questions the stream is
-  // given up. Not after a time: one in which this node itself stood still, waiting for its disk, is
-  // none of silence. As patient as the sender, whose disk may be as slow.
+  // A chunk is requested again after kAskAgain, up to kQuestionsMax times. Counting requests
+  // instead of time keeps a local disk stall from looking like a silent sender. The total matches
+  // the sender's timeout, since its disk may be just as slow.
   static constexpr Duration kAskAgain = std::chrono::seconds(1);
   static constexpr uint32_t kQuestionsMax = 30;
 
@@ -36,11 +35,10 @@ class SnapshotReceiver {
                    Arrived arrived)
       : context_(context), later_(std::move(later)), arrived_(std::move(arrived)) {}
 
-  // An offer to a replica that is here and knows no newer leader.
+  // The caller has checked that the replica is here and knows no newer leader.
   void OnOffer(NodeId from_node, const internal::v1::SnapshotMessage& message);
-  // SnapshotChunk and SnapshotEnd.
+  // Handles SnapshotChunk and SnapshotEnd.
   void OnMessage(NodeId from_node, const internal::v1::SnapshotMessage& message);
-  // Its replica is going away.
   void Forget(GroupId group) { incoming_.erase(group); }
   void Close() { incoming_.clear(); }
 
@@ -60,7 +58,7 @@ class SnapshotReceiver {
 
   void OnTick();
   void OnChunk(AllIncoming::iterator found, const internal::v1::SnapshotChunk& chunk);
-  // All chunks are here.
+  // Called after the last chunk.
   void Complete(AllIncoming::iterator found, uint64_t stream_checksum);
   void Ask(Incoming& incoming);
   void Refuse(NodeId node, const internal::v1::SnapshotMessage& about, bool busy,

@@ -1,4 +1,4 @@
-// Between which replicas a snapshot travels.
+// The addressing of snapshot streams.
 #ifndef SERVER_REPLICATION_SNAPSHOTS_SNAPSHOT_ROUTE_H_
 #define SERVER_REPLICATION_SNAPSHOTS_SNAPSHOT_ROUTE_H_
 
@@ -20,8 +20,8 @@ struct SnapshotRoute {
   raft::Term leader_term;  // when it was offered
 };
 
-// One that has arrived whole, on its way to its group. The file is removed with it, hence on a loop
-// that may block.
+// A completely received snapshot. Destroying it deletes its file, so do that on a loop that may
+// block.
 struct ArrivedSnapshot {
   SnapshotRoute route;
   uint64_t stream = 0;
@@ -39,7 +39,7 @@ struct ArrivedSnapshot {
   return message;
 }
 
-// The stream that `about` is of is over.
+// Returns a message that ends the stream to which `about` belongs.
 [[nodiscard]] inline internal::v1::SnapshotMessage SnapshotEndOf(
     const internal::v1::SnapshotMessage& about, std::string reason) {
   internal::v1::SnapshotMessage message;

@@ -12,7 +12,7 @@ namespace quorate {
 namespace {
 
 constexpr Duration kBusyPause = std::chrono::seconds(1);
-// A receiver that lives asks again twice in this time.
+// A live receiver retries twice within this many ticks.
 constexpr uint32_t kForgottenAfterLooks = 5;
 
 }  // namespace
@@ -29,7 +29,7 @@ void SnapshotSender::Offer(const SnapshotRoute& route, NodeId node) {
     }
     streams_.erase(found);
   }
-  // Differs from those of an earlier life, whose receivers may still ask.
+  // Avoid the ids used before a restart, which receivers may still request.
   if (last_id_ == 0) {
     last_id_ = context_->runtime.seed;
   }
@@ -60,8 +60,8 @@ void SnapshotSender::OnTick() {
     } else if ((each.reader == nullptr ||
                 (!each.reading && each.silent_looks >= kForgottenAfterLooks)) &&
                now - each.offered_at >= kOfferInterval) {
-      // To a receiver that was started anew it is news: its question for the first chunk ends this
-      // stream, and the group asks for another one.
+      // A restarted receiver answers by requesting the first chunk. That ends this stream, and the
+      // group starts another.
       SendOffer(current->first, each, now);
     }
   }
@@ -113,7 +113,7 @@ void SnapshotSender::OnMessage(NodeId from_node, const internal::v1::SnapshotMes
     FillPlaces(context_->Now());
   } else if (message.end().busy()) {
     Stream& waiting = stream->second;
-    // From the start, later: open data and a log that is kept must not wait for who is busy.
+    // Start over later, so that a busy receiver pins neither the snapshot nor the log.
     waiting = {
         .route = waiting.route, .node = waiting.node, .not_before = context_->Now() + kBusyPause};
     FillPlaces(context_->Now());
@@ -139,7 +139,7 @@ void SnapshotSender::OnQuestion(Streams::iterator found, uint64_t number) {
     End(found, std::nullopt);
     return;
   }
-  // Asked again, while the first question waits for the rate.
+  // Ignore a retry while the first request is waiting for the rate limit.
   if (std::exchange(stream.reading, true)) {
     return;
   }
@@ -191,9 +191,8 @@ std::shared_ptr<void> SnapshotSender::HoldLog(GroupId group) const {
 
 absl::StatusOr<SnapshotReader::Chunk> SnapshotSender::ReadNext(Stream& stream) {
   if (stream.reader == nullptr) {
-    // Before the data is read: the receiver goes on with the log from where the snapshot ends, and
-    // a worker that cuts the log and sees no hold has looked earlier, so all that it cuts is in
-    // this data (Group::TruncateLog).
+    // Pin the log first, since the receiver needs the entries after the snapshot. A worker that saw
+    // no hold checked earlier, so the snapshot covers all that it truncates (Group::TruncateLog).
     stream.log_hold = HoldLog(stream.route.group);
     auto reader = context_->data->ReadReplica(stream.route.from);
     if (!reader.ok()) {

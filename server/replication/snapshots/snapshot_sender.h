@@ -1,4 +1,3 @@
-// Snapshots that leave this node.
 #ifndef SERVER_REPLICATION_SNAPSHOTS_SNAPSHOT_SENDER_H_
 #define SERVER_REPLICATION_SNAPSHOTS_SNAPSHOT_SENDER_H_
 
@@ -20,24 +19,24 @@
 
 namespace quorate {
 
-// The receiver drives: a stream is announced, and from then on one chunk is read and sent for each
-// question. A receiver that is gone costs an open snapshot of the store for half a minute; nothing
-// is read ahead, and no chunk but the last is kept. At most `snapshots_max` streams are open, the
-// others wait for their turn, and all together send at the node's rate.
+// Sends the node's snapshots. It offers a stream, then reads and sends one chunk per request from
+// the receiver. It does not read ahead, and keeps only the last chunk. A dead receiver pins a
+// snapshot of the store for 30 s. At most `snapshots_max` streams are open while the rest wait, and
+// they share one rate limit.
 //
-// Owned by SnapshotExchange; background loop, inside its gate. After Close nothing may be called.
+// SnapshotExchange owns it and calls it on the background loop, inside its gate, until Close.
 class SnapshotSender {
  public:
-  // Without a question. Counted in looks of half a second, so that a time in which this node itself
-  // stood still is none of silence.
+  // A stream is abandoned after this many ticks without a request. Counting ticks instead of time
+  // keeps a local stall from looking like a silent receiver.
   static constexpr Duration kLookInterval = std::chrono::milliseconds(500);
   static constexpr uint32_t kSilentLooksMax = 60;
-  // An offer is repeated so often until its first question, and when the receiver falls silent: it
-  // may have been started anew and know of no stream.
+  // An offer is repeated at this interval until the first request. It is also repeated if the
+  // receiver falls silent, since that may have restarted and forgotten the stream.
   static constexpr Duration kOfferInterval = std::chrono::seconds(1);
 
-  // How a stream ended: with the index that the data is as of, or nothing when it was given up. The
-  // leader's log stays until `log_hold` goes: when the group knows.
+  // Reports the end of a stream. `index` is the snapshot's applied index, or unset if it was
+  // abandoned. Keep `log_hold`, which pins the leader's log, until the group has been notified.
   using Ended = std::function<void(const SnapshotRoute& route, std::optional<raft::LogIndex> index,
                                    std::shared_ptr<void> log_hold)>;
 
@@ -48,11 +47,11 @@ class SnapshotSender {
         ended_(std::move(ended)),
         rate_(context->options.snapshot_bytes_per_second) {}
 
-  // To the follower on `node`. A stream to it that is under way already goes on.
+  // Offers a snapshot to the follower on `node`, unless it already has a stream in this term.
   void Offer(const SnapshotRoute& route, NodeId node);
-  // All streams of a group, whose leader is elsewhere now. They end without a word.
+  // Drops the streams of a group that is no longer led here, without notifying anyone.
   void Withdraw(GroupId group);
-  // SnapshotRequest and SnapshotEnd.
+  // Handles SnapshotRequest and SnapshotEnd.
   void OnMessage(NodeId from_node, const internal::v1::SnapshotMessage& message);
   void Close() { streams_.clear(); }
 
@@ -62,15 +61,15 @@ class SnapshotSender {
   struct Stream {
     SnapshotRoute route;
     NodeId node{};
-    bool offered = false;  // has one of the places
+    bool offered = false;  // counts towards `snapshots_max`
     MonotonicTime offered_at{};
-    uint32_t silent_looks = 0;         // while offered, since the last question
-    MonotonicTime not_before{};        // waiting: the receiver was busy
-    std::shared_ptr<void> log_hold{};  // since before there was a reader
+    uint32_t silent_looks = 0;         // since the first offer or the last request
+    MonotonicTime not_before{};        // set when the receiver was busy
+    std::shared_ptr<void> log_hold{};  // taken before the reader is opened
     std::unique_ptr<SnapshotReader> reader{};
-    // The last chunk read, for a repeated question.
+    // The last chunk read, in case it is requested again.
     std::optional<internal::v1::SnapshotChunk> chunk{};
-    bool reading = false;  // a question waits for the rate
+    bool reading = false;  // a request is waiting for the rate limit
   };
   using Streams = std::map<uint64_t, Stream>;
 
@@ -78,9 +77,8 @@ class SnapshotSender {
   void FillPlaces(MonotonicTime now);
   void SendOffer(uint64_t id, Stream& stream, MonotonicTime now);
   void OnQuestion(Streams::iterator stream, uint64_t number);
-  // Reads the next chunk and sends it. False: the stream is over.
   void SendNext(uint64_t id);
-  // Counts in GroupSlot::snapshots_open while it lives.
+  // Returns a handle that counts in GroupSlot::snapshots_open while it lives.
   [[nodiscard]] std::shared_ptr<void> HoldLog(GroupId group) const;
   // Opens the reader for the first chunk.
   absl::StatusOr<SnapshotReader::Chunk> ReadNext(Stream& stream);
@@ -94,7 +92,7 @@ class SnapshotSender {
   Streams streams_;
   uint64_t last_id_ = 0;
   bool ticking_ = false;
-  ByteRate rate_;  // of all streams together
+  ByteRate rate_;  // shared by all streams
 };
 
 }  // namespace quorate
