@@ -201,8 +201,9 @@ void Applier::ApplyEntries(ApplyWork& work, ChangeFeed::News* news) {
       break;
     }
     CountOutcome(*outcome, replica, news);
-    if (in_batch_.empty() || in_batch_.back() != &replica) {
-      in_batch_.push_back(&replica);  // twice does no harm
+    if (in_batch_.empty() || in_batch_.back().first != &replica) {
+      // Listing a replica twice does no harm.
+      in_batch_.emplace_back(&replica, context_->directory.FindOrMake(replica.group()));
     }
     if (ours) {
       if (outcome->answer.ok()) {
@@ -242,12 +243,11 @@ bool Applier::Commit() {
   if (poisoned_) {
     return false;
   }
-  for (ReplicaState* replica : in_batch_) {
+  for (const auto& [replica, slot] : in_batch_) {
     batch_.PutMeta(replica->replica(), replica->MetaToStore());
     context_->SawStamp(replica->meta().last_stamp());
     // Before the store has it: no lease read may show a record that a scan has hidden.
-    context_->directory.FindOrMake(replica->group())->expired_through_us =
-        replica->meta().expired_through_us();
+    slot->expired_through_us = replica->meta().expired_through_us();
   }
   HostMetrics& metrics = context_->metrics;
   if (!batch_.IsEmpty()) {
@@ -261,8 +261,8 @@ bool Applier::Commit() {
     metrics.CountApply(context_->Now() - begun);
   }
   // Before anybody is answered: see PositionSlot.
-  for (const ReplicaState* const replica : in_batch_) {
-    context_->directory.FindOrMake(replica->group())->applied.Publish(replica->Position());
+  for (const auto& [replica, slot] : in_batch_) {
+    slot->applied.Publish(replica->Position());
   }
   in_batch_.clear();
   const Burst burst;

@@ -99,7 +99,7 @@ class Applier : public std::enable_shared_from_this<Applier> {
   internal::v1::Command decoded_;
   std::vector<Answer> answers_;  // sent once batch_ is written
   // The replicas with entries in batch_. The turn's work owns them, so each turn ends with Commit.
-  std::vector<ReplicaState*> in_batch_;
+  std::vector<std::pair<ReplicaState*, GroupSlot*>> in_batch_;
   // This turn's changes, which are published once they are in the store.
   std::vector<ChangeFeed::News> news_;
   bool poisoned_ = false;

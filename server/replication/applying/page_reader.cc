@@ -180,15 +180,28 @@ void PageReader::AddRest(Work rest) {
   EndWork(std::move(rest), kReplicaGone);
 }
 
+absl::Status PageReader::OpenSnapshot(Work* work) const {
+  const PageQuery& query = work->read->page()->query;
+  const MonotonicTime now = context_->Now();
+  work->data = std::make_shared<const DataSnapshot>(context_->data->Snapshot());
+  work->begin = query.begin;
+  work->end = query.end;
+  work->until = now + std::min(query.reading_max, (work->read->deadline() - now) / 2);
+  if (IsGroupOfOwner(work->group)) {
+    return absl::OkStatus();  // owners hide no records and serve no watches
+  }
+  const auto meta = context_->data->ReadMeta(*work->data, work->replica);
+  if (meta.ok()) {
+    // A watch keeps a record until it gets the event of its removal.
+    work->expired_through_us = query.tells_stamp ? 0 : meta->expired_through_us();
+    work->stamp = meta->last_stamp();
+  }
+  return meta.status();
+}
+
 std::optional<PageReader::Work> PageReader::Read(Work work) {
   const PageQuery& query = work.read->page()->query;
-  if (work.data == nullptr) {
-    const MonotonicTime now = context_->Now();
-    work.data = std::make_shared<const DataSnapshot>(context_->data->Snapshot());
-    work.begin = query.begin;
-    work.end = query.end;
-    work.until = now + std::min(query.reading_max, (work.read->deadline() - now) / 2);
-  }
+  const absl::Status opened = work.data == nullptr ? OpenSnapshot(&work) : absl::OkStatus();
   DataPageRequest request{.begin = work.begin,
                           .end = work.end,
                           .limit = query.limit,
@@ -199,11 +212,8 @@ std::optional<PageReader::Work> PageReader::Read(Work work) {
     const MonotonicTime until = std::min(context_->Now() + kTurnMax, work.until);
     request.is_time_up = [this, until] { return context_->Now() >= until; };
   }
-  const auto meta = context_->data->ReadMeta(*work.data, work.replica);
-  // A watch keeps a record until it gets the event of its removal.
-  request.expired_through_us = meta.ok() && !query.tells_stamp ? meta->expired_through_us() : 0;
-  auto page =
-      meta.ok() ? context_->data->ReadPage(*work.data, work.replica, request) : meta.status();
+  request.expired_through_us = work.expired_through_us;
+  auto page = opened.ok() ? context_->data->ReadPage(*work.data, work.replica, request) : opened;
   if (page.ok() && page->more && page->entries.empty() &&
       context_->Now() + kTurnMin <= work.until) {
     query.order.GoOnBehind(page->through, &work);
@@ -212,7 +222,7 @@ std::optional<PageReader::Work> PageReader::Read(Work work) {
   if (page.ok()) {
     context_->metrics.pages.Add();
     PageAnswer answer = AnswerOfPage(*context_, *std::move(page), work.group, work.position);
-    answer.stamp = meta->last_stamp();
+    answer.stamp = work.stamp;
     work.read->Answer(std::move(answer));
   } else {
     RefuseUnread(*context_, work.replica, page.status(), work.read.get());

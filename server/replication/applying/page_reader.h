@@ -47,6 +47,9 @@ class PageReader {
     std::string begin{};
     std::string end{};
     MonotonicTime until{};
+    // From the snapshot's ReplicaMeta, if the page needs them.
+    uint64_t expired_through_us = 0;
+    uint64_t stamp = 0;
   };
   // Limits the queue across all groups. Each request holds two keys, 8 KiB at most.
   static constexpr size_t kWaitingMax = 1024;
@@ -67,6 +70,8 @@ class PageReader {
   [[nodiscard]] std::optional<Work> TakeNext(std::vector<Work>* unwanted);
   // Runs on the background loop.
   void GoOn();
+  // Prepares a page's first turn. Errors come from the store.
+  [[nodiscard]] absl::Status OpenSnapshot(Work* work) const;
   // Returns the remaining work if the page needs another turn.
   [[nodiscard]] std::optional<Work> Read(Work work);
   void AddRest(Work rest);

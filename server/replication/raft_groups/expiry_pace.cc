@@ -29,16 +29,16 @@ size_t ExpiryPace::OnWritten(size_t rows, size_t value_bytes, MonotonicTime now)
   return commands;
 }
 
-std::optional<ExpiryRequest> ExpiryPace::Wish(raft::Term term, MonotonicTime logged_at, bool moving,
-                                              MonotonicTime now, bool is_only_replica) const {
+std::optional<ExpiryRequest> ExpiryPace::Wish(raft::Term term, MonotonicTime logged_at,
+                                              Membership membership, MonotonicTime now) const {
   if (open_ && open_->term == term) {
     return ExpiryRequest{.rows = now < open_->at + kStuckAfter ? rows_ : 0, .under_way = true};
   }
   if (!due_at_) {
     return std::nullopt;
   }
-  Duration interval = moving ? kLogTimeEveryWhileMoving : kLogTimeEvery;
-  if (is_only_replica) {
+  Duration interval = membership == Membership::kMoving ? kLogTimeEveryWhileMoving : kLogTimeEvery;
+  if (membership == Membership::kSoleReplica) {
     interval =
         std::clamp((*due_at_ - logged_at) / kLogTimePartAlone, kLogTimeEveryWhileMoving, interval);
   }

@@ -60,10 +60,11 @@ class ExpiryPace {
   [[nodiscard]] size_t OnWritten(size_t rows, size_t value_bytes, MonotonicTime now);
 
   [[nodiscard]] bool HasRows() const { return due_at_.has_value(); }
+  // Selects how often the group time is logged. A sole replica that is being moved is kMoving.
+  enum class Membership : uint8_t { kStable, kMoving, kSoleReplica };
   // Returns the request of the leader of `term`, whose last command was proposed at `logged_at`.
   [[nodiscard]] std::optional<ExpiryRequest> Wish(raft::Term term, MonotonicTime logged_at,
-                                                  bool moving, MonotonicTime now,
-                                                  bool is_only_replica = false) const;
+                                                  Membership membership, MonotonicTime now) const;
   [[nodiscard]] uint32_t rows() const { return rows_; }
 
  private:

@@ -38,16 +38,17 @@ TEST(ExpiryPaceTest, ACommandOfAnEarlierTermIsNotWaitedFor) {
   ExpiryPace pace;
   pace.OnApplied({.index = raft::LogIndex(1), .due_at = kDueAt}, kDueAt);
   pace.OnProposed(raft::Term(1), raft::LogIndex(9), kDueAt);
-  EXPECT_EQ(pace.Wish(raft::Term(1), kDueAt, false, kDueAt),
+  EXPECT_EQ(pace.Wish(raft::Term(1), kDueAt, ExpiryPace::Membership::kStable, kDueAt),
             (ExpiryRequest{.rows = 16, .under_way = true}));
-  EXPECT_EQ(pace.Wish(raft::Term(2), kDueAt, false, kDueAt),
+  EXPECT_EQ(pace.Wish(raft::Term(2), kDueAt, ExpiryPace::Membership::kStable, kDueAt),
             (ExpiryRequest{.at = kDueAt, .rows = 16}));
 }
 
 TEST(ExpiryPaceTest, ACommandThatIsStuckCountsForNoRows) {
   ExpiryPace pace;
   pace.OnProposed(raft::Term(1), raft::LogIndex(9), kDueAt);
-  EXPECT_EQ(pace.Wish(raft::Term(1), kDueAt, false, kDueAt + ExpiryPace::kStuckAfter),
+  EXPECT_EQ(pace.Wish(raft::Term(1), kDueAt, ExpiryPace::Membership::kStable,
+                      kDueAt + ExpiryPace::kStuckAfter),
             (ExpiryRequest{.rows = 0, .under_way = true}));
 }
 
@@ -55,7 +56,7 @@ TEST(ExpiryPaceTest, ATrickleIsGathered) {
   ExpiryPace pace;
   pace.OnProposed(raft::Term(1), raft::LogIndex(9), kDueAt);
   pace.OnApplied({.index = raft::LogIndex(9), .due_at = kDueAt + Duration(1)}, kDueAt);
-  EXPECT_EQ(pace.Wish(raft::Term(1), kDueAt, false, kDueAt),
+  EXPECT_EQ(pace.Wish(raft::Term(1), kDueAt, ExpiryPace::Membership::kStable, kDueAt),
             (ExpiryRequest{.at = kDueAt + ExpiryPace::kPause, .rows = 16}));
 }
 

@@ -71,8 +71,11 @@ absl::StatusOr<raft::LogIndex> Group::ProposeExpire(uint32_t rows, MonotonicTime
 }
 
 std::optional<ExpiryRequest> Group::WishToExpire(MonotonicTime now) const {
-  return InService() && IsLeader() ? expiry_.Wish(node_.term(), times_.last_at(), spec_.moving, now,
-                                                  /*is_only_replica=*/spec_.members.size() == 1)
+  using enum ExpiryPace::Membership;
+  const auto membership = spec_.moving                ? kMoving
+                          : spec_.members.size() == 1 ? kSoleReplica
+                                                      : kStable;
+  return InService() && IsLeader() ? expiry_.Wish(node_.term(), times_.last_at(), membership, now)
                                    : std::nullopt;
 }
 
