@@ -52,12 +52,12 @@ bool ChangeFeed::IsWanted(GroupId group) const {
   return partitions_.contains(group);
 }
 
-void ChangeFeed::Publish(std::vector<News> news) {
-  bool tell = false;
+void ChangeFeed::Publish(std::vector<Update> updates) {
+  bool notify = false;
   {
     const MutexLock lock(&mutex_);
-    const bool told = !moved_.empty();
-    for (News& each : news) {
+    const bool notified = !moved_.empty();
+    for (Update& each : updates) {
       if (const auto found = partitions_.find(each.group); found != partitions_.end()) {
         Add(std::move(each), &found->second);
       }
@@ -65,27 +65,27 @@ void ChangeFeed::Publish(std::vector<News> news) {
     if (bytes_ > bytes_max_) {
       DropOldestOfAll();
     }
-    tell = !told && !moved_.empty();
+    notify = !notified && !moved_.empty();
   }
-  if (tell && on_news_) {
-    on_news_();
+  if (notify && on_update_) {
+    on_update_();
   }
 }
 
-void ChangeFeed::Add(News news, Partition* partition) {
+void ChangeFeed::Add(Update update, Partition* partition) {
   const FeedHead last = partition->head.value_or(FeedHead());
   // There is a gap if a snapshot was installed or the replica was replaced.
   const bool follows =
-      partition->head && last.era == news.head.era && last.stamp == news.after_stamp;
+      partition->head && last.era == update.head.era && last.stamp == update.after_stamp;
   if (!follows) {
     bytes_ -= partition->bytes;
-    *partition = {.after_stamp = news.after_stamp};
+    *partition = {.after_stamp = update.after_stamp};
   }
-  if (!follows || last.stamp != news.head.stamp) {
-    moved_.insert(news.group);
+  if (!follows || last.stamp != update.head.stamp) {
+    moved_.insert(update.group);
   }
-  partition->head = news.head;
-  for (Row& row : news.rows) {
+  partition->head = update.head;
+  for (Row& row : update.rows) {
     const size_t bytes = BytesOfRow(*row);
     partition->rows.push_back({.row = std::move(row), .bytes = bytes, .born = published_});
     published_ += bytes;

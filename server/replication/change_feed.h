@@ -38,7 +38,7 @@ class ChangeFeed {
  public:
   using Row = std::shared_ptr<const internal::v1::ChangeRow>;
 
-  struct News {
+  struct Update {
     GroupId group;
     uint64_t after_stamp = 0;  // `rows` are all changes between this and the head
     FeedHead head{};
@@ -51,7 +51,7 @@ class ChangeFeed {
       : bytes_each_(bytes_each), bytes_max_(bytes_max) {}
 
   // Publish calls `on_update` when TakeNews has groups to return again. Call this before any Want.
-  void Listen(std::function<void()> on_news) { on_news_ = std::move(on_news); }
+  void Listen(std::function<void()> on_update) { on_update_ = std::move(on_update); }
 
   // Collects the group's changes from the apply loop's next turn on. The group has a head once its
   // replica has served a read that was requested after this call.
@@ -59,7 +59,7 @@ class ChangeFeed {
   void Drop(GroupId group);
   [[nodiscard]] bool IsWanted(GroupId group) const;
 
-  void Publish(std::vector<News> news);
+  void Publish(std::vector<Update> updates);
   // Returns the groups whose heads have moved since the last call.
   [[nodiscard]] std::set<GroupId> TakeNews();
 
@@ -89,13 +89,13 @@ class ChangeFeed {
     size_t bytes = 0;
   };
 
-  void Add(News news, Partition* partition) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void Add(Update update, Partition* partition) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void DropOldest(Partition* partition) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void DropOldestOfAll() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const size_t bytes_each_;
   const size_t bytes_max_;
-  std::function<void()> on_news_;
+  std::function<void()> on_update_;
   std::atomic<bool> any_wanted_{false};  // spares the apply loop the lock
   mutable Mutex mutex_;
   std::map<GroupId, Partition> partitions_ ABSL_GUARDED_BY(mutex_);

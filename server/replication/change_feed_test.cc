@@ -21,7 +21,7 @@ class ChangeFeedTest : public ::testing::Test {
   // A row for each stamp behind `after`.
   void Publish(GroupId group, uint64_t after, uint64_t through, size_t value_bytes = 0,
                uint32_t era = 1) {
-    ChangeFeed::News news{
+    ChangeFeed::Update news{
         .group = group, .after_stamp = after, .head = {.era = era, .stamp = through}};
     for (uint64_t stamp = after + 1; stamp <= through; ++stamp) {
       auto row = std::make_shared<internal::v1::ChangeRow>();

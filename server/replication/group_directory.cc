@@ -47,24 +47,24 @@ std::vector<ReplicaStats> GroupDirectory::Figures() const {
       if (!read(slot->wanted)) {
         continue;
       }
-      const GroupStats& figures = slot->figures;
+      const GroupStats& stats = slot->stats;
       all.push_back({.group = slot->group,
-                     .role = read(figures.role),
-                     .quarantined = read(figures.quarantined),
-                     .returning = read(figures.returning),
+                     .role = read(stats.role),
+                     .quarantined = read(stats.quarantined),
+                     .returning = read(stats.returning),
                      .leader_node = read(slot->leader_node),
-                     .term = read(figures.term),
-                     .apply_lag = read(figures.apply_lag),
-                     .commit_lag = read(figures.commit_lag),
-                     .follower_lag = read(figures.follower_lag),
-                     .log_bytes = read(figures.log_bytes),
-                     .open_writes = read(figures.open_writes),
-                     .open_reads = read(figures.open_reads),
-                     .request_rows = read(figures.request_rows),
+                     .term = read(stats.term),
+                     .apply_lag = read(stats.apply_lag),
+                     .commit_lag = read(stats.commit_lag),
+                     .follower_lag = read(stats.follower_lag),
+                     .log_bytes = read(stats.log_bytes),
+                     .open_writes = read(stats.open_writes),
+                     .open_reads = read(stats.open_reads),
+                     .request_rows = read(stats.request_rows),
                      .applied_index = slot->applied.Load().index,
-                     .deletions = read(figures.deletions),
-                     .quiet = read(figures.quiet),
-                     .due_at = read(figures.due_at)});
+                     .deletions = read(stats.deletions),
+                     .quiet = read(stats.quiet),
+                     .due_at = read(stats.due_at)});
     }
   }
   std::sort(all.begin(), all.end(),

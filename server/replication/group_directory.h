@@ -60,7 +60,7 @@ struct GroupSlot {
   std::atomic<uint32_t> snapshots_open{0};
   // The total size of the group's live WriteRequests.
   std::atomic<size_t> write_bytes{0};
-  GroupStats figures;
+  GroupStats stats;
 
   GroupSlot* next = nullptr;  // set before the slot is published, then constant
 };

@@ -96,12 +96,12 @@ struct HostContext {
 
   GroupDirectory directory;
   DamageList damaged;
-  RollbackCheck start = RollbackCheck::Of(log, options.held_at_start);
+  RollbackCheck rollback_check = RollbackCheck::Of(log, options.held_at_start);
   // The quiet groups that this node leads, by follower node, and that it follows, by leader node.
   QuietGroupIndex led_quietly;
   QuietGroupIndex followed_quietly;
   // For lagging followers, one log may grow to half of log_bytes_max, and all together to twice it.
-  RetainedLogs logs_kept_for_others{2 * options.log_bytes_max};
+  RetainedLogs retained_logs{2 * options.log_bytes_max};
   std::atomic<uint64_t> newest_stamp{0};
   // ReplicaHost::SetFeatureLevel.
   std::atomic<uint32_t> feature_level{options.feature_level};

@@ -6,7 +6,7 @@
 
 namespace quorate {
 
-void NamedReplicas::Add(const ReplicaSpec& spec) {
+void ReferencedReplicas::Add(const ReplicaSpec& spec) {
   named_.insert(spec.self);
   named_.insert(spec.recovered_from);
   for (const auto& [member, node] : spec.members) {
@@ -14,7 +14,7 @@ void NamedReplicas::Add(const ReplicaSpec& spec) {
   }
 }
 
-bool NamedReplicas::IsLeftOver(ReplicaId stored) const {
+bool ReferencedReplicas::IsOrphan(ReplicaId stored) const {
   if (stored.IsZero() || IsPermanent(stored) || named_.contains(stored)) {
     return false;
   }

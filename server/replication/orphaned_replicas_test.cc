@@ -14,24 +14,24 @@ ReplicaSpec SpecOf(uint64_t self, uint64_t other) {
 }
 
 TEST(LeftoversTest, WhatNoSpecSpeaksOfIsLeftOver) {
-  NamedReplicas named{ReplicaId()};
+  ReferencedReplicas named{ReplicaId()};
   named.Add(SpecOf(10, 20));
-  EXPECT_FALSE(named.IsLeftOver(ReplicaId(10)));
-  EXPECT_FALSE(named.IsLeftOver(ReplicaId(20)));
-  EXPECT_TRUE(named.IsLeftOver(ReplicaId(9)));
-  EXPECT_TRUE(named.IsLeftOver(ReplicaId(11)));
-  EXPECT_FALSE(named.IsLeftOver(ReplicaId(kFirstPermanentReplica.value() + 1)));
+  EXPECT_FALSE(named.IsOrphan(ReplicaId(10)));
+  EXPECT_FALSE(named.IsOrphan(ReplicaId(20)));
+  EXPECT_TRUE(named.IsOrphan(ReplicaId(9)));
+  EXPECT_TRUE(named.IsOrphan(ReplicaId(11)));
+  EXPECT_FALSE(named.IsOrphan(ReplicaId(kFirstPermanentReplica.value() + 1)));
 }
 
 TEST(LeftoversTest, WhatTheStateOfTheSpecsDidNotKnowIsNot) {
-  NamedReplicas named{ReplicaId()};
-  EXPECT_FALSE(named.IsLeftOver(ReplicaId(9))) << "nothing says how late the specs are";
+  ReferencedReplicas named{ReplicaId()};
+  EXPECT_FALSE(named.IsOrphan(ReplicaId(9))) << "nothing says how late the specs are";
   named.Add(SpecOf(10, 20));
-  EXPECT_FALSE(named.IsLeftOver(ReplicaId(21)));
+  EXPECT_FALSE(named.IsOrphan(ReplicaId(21)));
 
-  const NamedReplicas none{ReplicaId(30)};
-  EXPECT_TRUE(none.IsLeftOver(ReplicaId(29))) << "the node has no replica any more";
-  EXPECT_FALSE(none.IsLeftOver(ReplicaId(30)));
+  const ReferencedReplicas none{ReplicaId(30)};
+  EXPECT_TRUE(none.IsOrphan(ReplicaId(29))) << "the node has no replica any more";
+  EXPECT_FALSE(none.IsOrphan(ReplicaId(30)));
 }
 
 }  // namespace

@@ -6,9 +6,9 @@
 
 namespace quorate {
 
-void ReplicaHost::ListReplicasFor(StatusQuestion question,
+void ReplicaHost::ListReplicasFor(StatusOptions options,
                                   Callback<std::vector<kv::v1::ReplicaStatus>> done) {
-  ListReplicas(question.checksum, std::move(done));
+  ListReplicas(options.checksum, std::move(done));
 }
 
 }  // namespace quorate

@@ -137,7 +137,7 @@ class ReplicaHost {
   // leads. Errors, all not done: REASON_NOT_LEADER with a hint; REASON_INVALID_FIELD if `node` has
   // no voter or cannot take over now; REASON_DEADLINE after an election timeout. Leadership may
   // move again at any time.
-  virtual void TransferLeadership(GroupId group, NodeId node, CallOptions terms,
+  virtual void TransferLeadership(GroupId group, NodeId node, CallOptions options,
                                   absl::AnyInvocable<void(absl::Status)> done) = 0;
   // Stops the host's work on all loops. Pending writes fail as unknown or not done, and no callback
   // runs after this returns. Call it from outside the loops.
@@ -155,7 +155,7 @@ class ReplicaHost {
 
   // Proposes `command` (format, feature_level and stamp are filled in here) and answers when it is
   // applied on this leader. Errors as in kv/v1/errors.proto, with the outcome.
-  virtual void Write(GroupId group, internal::v1::Command command, CallOptions terms,
+  virtual void Write(GroupId group, internal::v1::Command command, CallOptions options,
                      Callback<WriteAnswer> done) = 0;
   // Like Write, but proposes a cluster state change to the meta group.
   virtual void ProposeCluster(internal::v1::ClusterCommand command, MonotonicTime deadline,
@@ -167,21 +167,21 @@ class ReplicaHost {
                                                               std::string_view key) = 0;
   // Serves a linearizable read, by lease or ReadIndex. An empty key returns only the partition's
   // position: a replica that reaches that `applied_index` has every write acknowledged before.
-  virtual void Get(GroupId group, std::string key, CallOptions terms,
+  virtual void Get(GroupId group, std::string key, CallOptions options,
                    Callback<ReadAnswer> done) = 0;
   // Reads the local replica, with or without a leader, once it has applied `from_index` (0: at
   // once). An empty key works as in Get. This does not wake a quiet group.
-  virtual void GetApplied(GroupId group, std::string key, uint64_t from_index, CallOptions terms,
+  virtual void GetApplied(GroupId group, std::string key, uint64_t from_index, CallOptions options,
                           Callback<ReadAnswer> done) = 0;
   // Reads the keys atomically and linearizably. It answers a prefix of `keys`: as many as fit in
   // `bytes_max` bytes of values, and at least one.
   virtual void GetMany(GroupId group, std::vector<std::string> keys, size_t bytes_max,
-                       CallOptions terms, Callback<std::vector<ReadAnswer>> done) = 0;
-  virtual void ReadPage(GroupId group, PageQuery query, CallOptions terms,
+                       CallOptions options, Callback<std::vector<ReadAnswer>> done) = 0;
+  virtual void ReadPage(GroupId group, PageQuery query, CallOptions options,
                         Callback<PageAnswer> done) = 0;
   // Returns a quorum owner's digest (applying/record_digest.h). The first call after a start builds
   // it, which is slow and continues even if the caller gives up.
-  virtual void Digest(GroupId group, CallOptions terms, Callback<DigestAnswer> done) = 0;
+  virtual void Digest(GroupId group, CallOptions options, Callback<DigestAnswer> done) = 0;
 
   // ---- Quiet groups, for a QuiescenceMonitor.
   // These describe the quiet groups led here with a member on `node`, and those led by `node`.
@@ -213,14 +213,14 @@ class ReplicaHost {
   // Returns the status of all local replicas. With `checksum`, it reads all their data from one
   // snapshot, in parts, on the background loop.
   virtual void ListReplicas(bool checksum, Callback<std::vector<kv::v1::ReplicaStatus>> done) = 0;
-  struct StatusQuestion {
+  struct StatusOptions {
     std::string keyspace{};  // only its replicas; empty: all
     bool checksum = false;
     // Checksumming stops at this time, with REASON_DEADLINE.
     MonotonicTime deadline = MonotonicTime::max();
   };
   // Like ListReplicas, with a filter and a deadline. A fake may ignore them.
-  virtual void ListReplicasFor(StatusQuestion question,
+  virtual void ListReplicasFor(StatusOptions options,
                                Callback<std::vector<kv::v1::ReplicaStatus>> done);
   // Returns the published stats, without waiting for any loop.
   [[nodiscard]] virtual HostStats Figures() const = 0;

@@ -44,19 +44,19 @@ std::vector<ReplicaId> AllOf(const ReplicaSpec& spec) {
 
 }  // namespace
 
-Standing JudgeStart(const StartFacts& facts, const ReplicaSpec& spec,
-                    const raft::Configuration& configuration) {
+StartVerdict DecideStart(const StartFacts& facts, const ReplicaSpec& spec,
+                         const raft::Configuration& configuration) {
   const std::vector<ReplicaId> members = AllOf(spec);
   const bool alone = configuration.outgoing.empty() && members == std::vector<ReplicaId>{spec.self};
   if (spec.self < facts.first_sound && !alone) {
-    return Standing::kRolledBack;
+    return StartVerdict::kRolledBack;
   }
   const bool voters_answered =
       !spec.owner && MajorityAnswered(facts, spec, configuration.voters) &&
       (configuration.outgoing.empty() || MajorityAnswered(facts, spec, configuration.outgoing));
   return facts.first_start || voters_answered || MajorityAnswered(facts, spec, members)
-             ? Standing::kSpeaks
-             : Standing::kHeld;
+             ? StartVerdict::kActive
+             : StartVerdict::kHeld;
 }
 
 RollbackCheck RollbackCheck::Of(LogStore* log, bool held) {

@@ -17,9 +17,9 @@ namespace quorate {
 
 class LogStore;
 
-enum class Standing : uint8_t {
+enum class StartVerdict : uint8_t {
   kHeld,        // neither votes nor acknowledges until more peers have answered
-  kSpeaks,      // takes part normally
+  kActive,      // takes part normally
   kRolledBack,  // has lost durable state, and never takes part again
 };
 
@@ -40,8 +40,8 @@ struct StartFacts {
 //
 // This can miss a rollback: of three nodes, the one that remembers may be down. Doing better would
 // make a restart wait for all peers. A late answer that reveals a rollback still takes effect.
-[[nodiscard]] Standing JudgeStart(const StartFacts& facts, const ReplicaSpec& spec,
-                                  const raft::Configuration& configuration);
+[[nodiscard]] StartVerdict DecideStart(const StartFacts& facts, const ReplicaSpec& spec,
+                                       const raft::Configuration& configuration);
 
 // Collects the peers' answers since this node started. Thread-safe.
 class RollbackCheck {
@@ -61,10 +61,10 @@ class RollbackCheck {
     const MutexLock lock(&mutex_);
     return !facts_.first_sound.IsZero();
   }
-  [[nodiscard]] Standing Judge(const ReplicaSpec& spec,
-                               const raft::Configuration& configuration) const {
+  [[nodiscard]] StartVerdict Judge(const ReplicaSpec& spec,
+                                   const raft::Configuration& configuration) const {
     const MutexLock lock(&mutex_);
-    return JudgeStart(facts_, spec, configuration);
+    return DecideStart(facts_, spec, configuration);
   }
   // Records a peer's answer. Returns true if it reveals a rollback, or a larger one than was known.
   bool Take(const PeerMemory& memory) {

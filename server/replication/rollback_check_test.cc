@@ -35,7 +35,7 @@ struct Case {
   bool first_start = false;
   uint64_t first_sound = 0;
   uint64_t members = 5;
-  Standing standing = Standing::kHeld;
+  StartVerdict standing = StartVerdict::kHeld;
 };
 
 void ExpectStandings(const std::vector<Case>& cases) {
@@ -45,7 +45,7 @@ void ExpectStandings(const std::vector<Case>& cases) {
                            .first_sound = ReplicaId(each.first_sound)};
     const raft::Configuration configuration{
         .voters = On(each.voters), .outgoing = On(each.outgoing), .learners = {}};
-    EXPECT_EQ(JudgeStart(facts, SpecOf(each.members), configuration), each.standing) << each.what;
+    EXPECT_EQ(DecideStart(facts, SpecOf(each.members), configuration), each.standing) << each.what;
   }
 }
 
@@ -55,67 +55,67 @@ TEST(StartCheckTest, AMajorityOfTheVotersAnswers) {
       {.what = "one of two others",
        .voters = {1, 2, 3},
        .answered = {2},
-       .standing = Standing::kSpeaks},
+       .standing = StartVerdict::kActive},
       {.what = "only a node without a voter", .voters = {1, 2, 3}, .answered = {4}},
       {.what = "one of four others", .voters = {1, 2, 3, 4, 5}, .answered = {5}},
       {.what = "two of four others",
        .voters = {1, 2, 3, 4, 5},
        .answered = {3, 5},
-       .standing = Standing::kSpeaks},
+       .standing = StartVerdict::kActive},
       {.what = "half is no majority", .voters = {1, 2, 3, 4}, .answered = {2}},
       {.what = "the other of two is needed", .voters = {1, 2}},
-      {.what = "both", .voters = {1, 2}, .answered = {2}, .standing = Standing::kSpeaks},
+      {.what = "both", .voters = {1, 2}, .answered = {2}, .standing = StartVerdict::kActive},
   };
   ExpectStandings(cases);
 }
 
 TEST(StartCheckTest, WhoNeedNotAskAndWhoMayNot) {
   const std::vector<Case> cases = {
-      {.what = "alone", .voters = {1}, .standing = Standing::kSpeaks},
+      {.what = "alone", .voters = {1}, .standing = StartVerdict::kActive},
       {.what = "alone by a log that went back, and others are members now",
        .voters = {1},
        .first_sound = 500,
-       .standing = Standing::kRolledBack},
+       .standing = StartVerdict::kRolledBack},
       {.what = "alone on a disk that went back",
        .voters = {1},
        .first_sound = 500,
        .members = 1,
-       .standing = Standing::kSpeaks},
+       .standing = StartVerdict::kActive},
       {.what = "the first start",
        .voters = {1, 2, 3},
        .first_start = true,
-       .standing = Standing::kSpeaks},
+       .standing = StartVerdict::kActive},
       {.what = "a learner", .voters = {2, 3, 4}, .answered = {2}},
       {.what = "a learner, majority",
        .voters = {2, 3, 4},
        .answered = {2, 3},
-       .standing = Standing::kSpeaks},
+       .standing = StartVerdict::kActive},
       {.what = "joint: one side only", .voters = {1, 2, 3}, .outgoing = {1, 4, 5}, .answered = {2}},
       {.what = "joint: both",
        .voters = {1, 2, 3},
        .outgoing = {1, 4, 5},
        .answered = {2, 4},
-       .standing = Standing::kSpeaks},
+       .standing = StartVerdict::kActive},
       {.what = "joint: not alone", .voters = {1}, .outgoing = {1, 2, 3}},
       {.what = "no configuration: members count", .voters = {}, .answered = {2}},
       {.what = "no configuration, majority",
        .voters = {},
        .answered = {2, 3},
-       .standing = Standing::kSpeaks},
+       .standing = StartVerdict::kActive},
       {.what = "rolled back",
        .voters = {1, 2, 3},
        .answered = {2, 3},
        .first_sound = 102,
-       .standing = Standing::kRolledBack},
+       .standing = StartVerdict::kRolledBack},
       {.what = "rolled back, nobody answered since",
        .voters = {1, 2, 3},
        .first_sound = 102,
-       .standing = Standing::kRolledBack},
+       .standing = StartVerdict::kRolledBack},
       {.what = "begun after the loss",
        .voters = {1, 2, 3},
        .answered = {2},
        .first_sound = 101,
-       .standing = Standing::kSpeaks},
+       .standing = StartVerdict::kActive},
   };
   ExpectStandings(cases);
 }
@@ -128,12 +128,12 @@ TEST(StartCheckTest, MembersCountWhereTheLogIsBehind) {
       {.what = "the same, and a majority of the members answered",
        .voters = {1, 6, 7},
        .answered = {2, 3},
-       .standing = Standing::kSpeaks},
+       .standing = StartVerdict::kActive},
       {.what = "the log missed that its only voter was joined by others, and that one is gone",
        .voters = {2},
        .answered = {3},
        .members = 3,
-       .standing = Standing::kSpeaks},
+       .standing = StartVerdict::kActive},
       {.what = "the same, and nobody answered", .voters = {2}, .members = 3},
   };
   ExpectStandings(cases);
@@ -142,16 +142,16 @@ TEST(StartCheckTest, MembersCountWhereTheLogIsBehind) {
 TEST(StartCheckTest, WhoRemembersMoreIsBelievedWhenever) {
   const raft::Configuration three{.voters = On({1, 2, 3}), .outgoing = {}, .learners = {}};
   RollbackCheck check(/*first_start=*/false, /*batch=*/100, ReplicaId());
-  EXPECT_EQ(check.Judge(SpecOf(3), three), Standing::kHeld);
+  EXPECT_EQ(check.Judge(SpecOf(3), three), StartVerdict::kHeld);
   EXPECT_FALSE(check.Take({.node = NodeId(2), .batch = 100, .first_unused = ReplicaId(200)}));
-  EXPECT_EQ(check.Judge(SpecOf(3), three), Standing::kSpeaks);
+  EXPECT_EQ(check.Judge(SpecOf(3), three), StartVerdict::kActive);
   EXPECT_TRUE(check.Take({.node = NodeId(3), .batch = 101, .first_unused = ReplicaId(200)}));
-  EXPECT_EQ(check.Judge(SpecOf(3), three), Standing::kRolledBack);
+  EXPECT_EQ(check.Judge(SpecOf(3), three), StartVerdict::kRolledBack);
   EXPECT_EQ(check.Found(), (RolledBackDisk{.batch = 101, .first_sound = ReplicaId(200)}));
   // The next start knows of it, and of no further loss.
   RollbackCheck next(/*first_start=*/false, 101, ReplicaId(200));
   EXPECT_FALSE(next.Take({.node = NodeId(3), .batch = 101, .first_unused = ReplicaId(300)}));
-  EXPECT_EQ(next.Judge(SpecOf(3), three), Standing::kRolledBack);
+  EXPECT_EQ(next.Judge(SpecOf(3), three), StartVerdict::kRolledBack);
   EXPECT_TRUE(next.Take({.node = NodeId(2), .batch = 102, .first_unused = ReplicaId(300)}));
   // Less than the first one knew of the log, but of a replica that the first one did not know.
   RollbackCheck both(/*first_start=*/false, /*batch=*/100, ReplicaId());
@@ -167,13 +167,13 @@ TEST(StartCheckTest, rolled_back_replica_leaves_quorum) {
   owner.owner = true;
   owner.other_owners = {{ReplicaId(102), NodeId(2)}, {ReplicaId(103), NodeId(3)}};
   const raft::Configuration itself{.voters = On({1}), .outgoing = {}, .learners = {}};
-  EXPECT_EQ(JudgeStart({}, owner, itself), Standing::kHeld);
-  EXPECT_EQ(JudgeStart({.answered = {NodeId(3)}}, owner, itself), Standing::kSpeaks);
-  EXPECT_EQ(JudgeStart({.answered = {NodeId(2), NodeId(3)}, .first_sound = ReplicaId(200)}, owner,
-                       itself),
-            Standing::kRolledBack);
+  EXPECT_EQ(DecideStart({}, owner, itself), StartVerdict::kHeld);
+  EXPECT_EQ(DecideStart({.answered = {NodeId(3)}}, owner, itself), StartVerdict::kActive);
+  EXPECT_EQ(DecideStart({.answered = {NodeId(2), NodeId(3)}, .first_sound = ReplicaId(200)}, owner,
+                        itself),
+            StartVerdict::kRolledBack);
   owner.other_owners.clear();
-  EXPECT_EQ(JudgeStart({}, owner, itself), Standing::kSpeaks) << "there is nobody to ask";
+  EXPECT_EQ(DecideStart({}, owner, itself), StartVerdict::kActive) << "there is nobody to ask";
 }
 
 }  // namespace

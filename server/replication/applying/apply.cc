@@ -86,10 +86,10 @@ void Applier::Turn(std::vector<ApplyWork> work) {
     if (share.snapshot != nullptr) {
       InstallSnapshot(share);
     }
-    ChangeFeed::News* const news = BeginNews(*share.replica);
-    ApplyEntries(share, news);
-    if (news != nullptr) {
-      news->head = FeedHeadOf(share.replica->replica(), share.replica->meta());
+    ChangeFeed::Update* const update = BeginFeedUpdate(*share.replica);
+    ApplyEntries(share, update);
+    if (update != nullptr) {
+      update->head = FeedHeadOf(share.replica->replica(), share.replica->meta());
     }
     if (share.time_runs_from) {
       context_->directory.FindOrMake(share.replica->group())
@@ -99,10 +99,10 @@ void Applier::Turn(std::vector<ApplyWork> work) {
     }
   }
   // Publish before serving reads, so that the feed is never behind a finished read.
-  if (Commit() && !news_.empty()) {
-    context_->changes->Publish(std::move(news_));
+  if (Commit() && !updates_.empty()) {
+    context_->changes->Publish(std::move(updates_));
   }
-  news_.clear();
+  updates_.clear();
   Notices notices;
   {
     const Burst burst;
@@ -146,18 +146,18 @@ void Applier::PoisonStore(const absl::Status& status) {
   context_->Poison(status);
 }
 
-ChangeFeed::News* Applier::BeginNews(ReplicaState& replica) {
+ChangeFeed::Update* Applier::BeginFeedUpdate(ReplicaState& replica) {
   const bool watched = context_->changes != nullptr && context_->changes->IsWanted(replica.group());
   replica.GatherChanges(watched, context_->directory.FindOrMake(replica.group())->changes_ms);
   if (!watched) {
     return nullptr;
   }
-  return &news_.emplace_back(
-      ChangeFeed::News{.group = replica.group(), .after_stamp = replica.meta().last_stamp()});
+  return &updates_.emplace_back(
+      ChangeFeed::Update{.group = replica.group(), .after_stamp = replica.meta().last_stamp()});
 }
 
 void Applier::CountOutcome(ReplicaState::Outcome& outcome, const ReplicaState& replica,
-                           ChangeFeed::News* news) {
+                           ChangeFeed::Update* update) {
   if (outcome.expired != 0) {
     context_->metrics.expired.Add(outcome.expired);
   }
@@ -168,12 +168,12 @@ void Applier::CountOutcome(ReplicaState::Outcome& outcome, const ReplicaState& r
     context_->metrics.changes_stored_bytes.Add(
         static_cast<uint64_t>(outcome.changes->GetCachedSize()));
   }
-  if (news != nullptr) {
-    news->rows.push_back(std::move(outcome.changes));
+  if (update != nullptr) {
+    update->rows.push_back(std::move(outcome.changes));
   }
 }
 
-void Applier::ApplyEntries(ApplyWork& work, ChangeFeed::News* news) {
+void Applier::ApplyEntries(ApplyWork& work, ChangeFeed::Update* update) {
   ReplicaState& replica = *work.replica;
   auto write = work.writes.begin();
   for (const raft::Entry& entry : work.entries) {
@@ -185,7 +185,7 @@ void Applier::ApplyEntries(ApplyWork& work, ChangeFeed::News* news) {
     }
     const bool ours = write != work.writes.end() && (*write)->index() == entry.index;
     // Check this before Apply replaces the configuration.
-    const bool joined = replica.IsJoinedBy(entry);
+    const bool joined = replica.StopsBeingSoleVoter(entry);
     const internal::v1::Command* const command =
         ReplicaState::Decode(entry, ours ? &(*write)->command() : nullptr, &decoded_);
     if (command != nullptr && ReplicaState::NeedsEmptyBatch(*command) && !Commit()) {
@@ -200,7 +200,7 @@ void Applier::ApplyEntries(ApplyWork& work, ChangeFeed::News* news) {
                {{"group", replica.group().value()}, {"fault", replica.fault()}});
       break;
     }
-    CountOutcome(*outcome, replica, news);
+    CountOutcome(*outcome, replica, update);
     if (in_batch_.empty() || in_batch_.back().first != &replica) {
       // Listing a replica twice does no harm.
       in_batch_.emplace_back(&replica, context_->directory.FindOrMake(replica.group()));
@@ -326,7 +326,7 @@ void Applier::ServeGet(ReplicaState& replica, ReadRequest& read) {
   if (answer.ok()) {
     read.Answer(*std::move(answer));
   } else {
-    RefuseUnread(*context_, replica.replica(), answer.status(), &read);
+    RefuseUnreadable(*context_, replica.replica(), answer.status(), &read);
   }
 }
 
@@ -341,7 +341,7 @@ void Applier::ServeGetMany(ReplicaState& replica, ReadRequest& read) {
     }
     auto answer = ReadKey(replica, read, key);
     if (!answer.ok()) {
-      RefuseUnread(*context_, replica.replica(), answer.status(), &read);
+      RefuseUnreadable(*context_, replica.replica(), answer.status(), &read);
       return;
     }
     bytes += answer->value.size();
@@ -370,7 +370,7 @@ void Applier::ServeDigest(const std::shared_ptr<ReplicaState>& replica,
       });
       return;
     }
-    RefuseUnread(*context_, replica->replica(), page.status(), read.get());
+    RefuseUnreadable(*context_, replica->replica(), page.status(), read.get());
   } else {
     read->Answer(DigestAnswer{.parts = digest.parts(), .records = digest.records()});
   }
@@ -385,9 +385,9 @@ void Applier::Notify(ApplyWork& work, Notices* notices) {
     if (const uint64_t due_us = work.replica->meta().next_due_us(); due_us != 0) {
       due_at = slot->time_zero.load(std::memory_order_relaxed) + std::chrono::microseconds(due_us);
     }
-    slot->figures.due_at.store(due_at.value_or(MonotonicTime::max()), std::memory_order_relaxed);
-    slot->figures.request_rows.store(work.replica->memory_rows(), std::memory_order_relaxed);
-    slot->figures.deletions.store(work.replica->meta().deletions(), std::memory_order_relaxed);
+    slot->stats.due_at.store(due_at.value_or(MonotonicTime::max()), std::memory_order_relaxed);
+    slot->stats.request_rows.store(work.replica->deduplication_rows(), std::memory_order_relaxed);
+    slot->stats.deletions.store(work.replica->meta().deletions(), std::memory_order_relaxed);
   }
   AppliedNotice notice{.group = work.replica->group(),
                        .replica = work.replica->replica(),

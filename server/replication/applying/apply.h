@@ -44,7 +44,7 @@ class Applier : public std::enable_shared_from_this<Applier> {
   void FlushData(absl::AnyInvocable<void()> done);
   // Cancels the replica's queued page reads, and runs `removal` on the background loop after any
   // that is running. Call it on the apply loop, once no more reads can arrive for the replica.
-  void RemoveBehindPages(ReplicaId replica, absl::AnyInvocable<void()> removal) {
+  void RemoveAfterPageReads(ReplicaId replica, absl::AnyInvocable<void()> removal) {
     pages_.Forget(replica);
     PostBackground(std::move(removal));
   }
@@ -65,11 +65,11 @@ class Applier : public std::enable_shared_from_this<Applier> {
   void PoisonStore(const absl::Status& status);
   // Applies one replica's entries, committing whenever the batch is full. If the replica is
   // watched, its changes are added to `update`.
-  void ApplyEntries(ApplyWork& work, ChangeFeed::News* news);
+  void ApplyEntries(ApplyWork& work, ChangeFeed::Update* update);
   // Starts collecting the replica's changes for the feed. Returns null if it is not watched.
-  ChangeFeed::News* BeginNews(ReplicaState& replica);
+  ChangeFeed::Update* BeginFeedUpdate(ReplicaState& replica);
   void CountOutcome(ReplicaState::Outcome& outcome, const ReplicaState& replica,
-                    ChangeFeed::News* news);
+                    ChangeFeed::Update* update);
   // Writes the batch and answers its writes. Returns false if the store is poisoned.
   bool Commit();
   void ServeReads(ApplyWork& work);
@@ -101,7 +101,7 @@ class Applier : public std::enable_shared_from_this<Applier> {
   // The replicas with entries in batch_. The turn's work owns them, so each turn ends with Commit.
   std::vector<std::pair<ReplicaState*, GroupSlot*>> in_batch_;
   // This turn's changes, which are published once they are in the store.
-  std::vector<ChangeFeed::News> news_;
+  std::vector<ChangeFeed::Update> updates_;
   bool poisoned_ = false;
 };
 

@@ -33,9 +33,9 @@ std::string_view KeyOf(const BatchStep& step) {
 }
 
 // Like KeyWrites::BytesNeeded, but without the value that a touch rewrites.
-std::optional<size_t> BytesToJudge(const BatchStep& step) {
+std::optional<size_t> BytesToCheck(const BatchStep& step) {
   if (step.has_check() || step.has_touch()) {
-    return KeyWrites::BytesToJudge(step.has_check() ? step.check().condition()
+    return KeyWrites::BytesToCheck(step.has_check() ? step.check().condition()
                                                     : step.touch().condition());
   }
   return VisitWrite(step, [](const auto& write) -> std::optional<size_t> {
@@ -60,7 +60,7 @@ absl::Status BatchWrites::ReadKeys(const BatchCommand& batch) {
   std::map<std::string_view, Need> needs;
   std::vector<std::string_view> in_order;  // so that the first touch always fits the limit
   for (const BatchStep& step : batch.steps()) {
-    if (const auto bytes = step.has_get() ? std::nullopt : BytesToJudge(step)) {
+    if (const auto bytes = step.has_get() ? std::nullopt : BytesToCheck(step)) {
       const auto [need, is_new] = needs.try_emplace(KeyOf(step));
       need->second = {.bytes = std::max(need->second.bytes, *bytes),
                       .touched = need->second.touched || step.has_touch()};
@@ -69,22 +69,22 @@ absl::Status BatchWrites::ReadKeys(const BatchCommand& batch) {
       }
     }
   }
-  size_t room = kTouchedBytesMax;
+  size_t bytes_left = kTouchedBytesMax;
   for (const std::string_view key : in_order) {
     const Need& need = needs[key];
-    auto current = writes_.Read(key, std::max(need.bytes, need.touched ? room : 0));
+    auto current = writes_.Read(key, std::max(need.bytes, need.touched ? bytes_left : 0));
     if (!current.ok()) {
       return current.status();
     }
     if (const auto& value = current->value; need.touched && value) {
-      room -= std::min(room, value->size());
+      bytes_left -= std::min(bytes_left, value->size());
     }
     keys_.emplace(key, *std::move(current));
   }
   return absl::OkStatus();
 }
 
-bool BatchWrites::HasRoomFor(const BatchStep& step) {
+bool BatchWrites::ChargeTouch(const BatchStep& step) {
   if (!step.has_touch()) {
     return true;
   }
@@ -112,19 +112,18 @@ AppliedResult BatchWrites::ApplyStep(const BatchStep& step, uint64_t stamp) {
   return result;
 }
 
-absl::StatusOr<BatchWrites::Separate> BatchWrites::ApplySteps(const Command& command,
-                                                              const DeduplicationTable& memory,
-                                                              uint64_t last_stamp) {
+absl::StatusOr<BatchWrites::StepResults> BatchWrites::ApplySteps(
+    const Command& command, const DeduplicationTable& deduplication, uint64_t last_stamp) {
   if (absl::Status read = ReadKeys(command.batch()); !read.ok()) {
     return read;
   }
   const bool named = DeduplicationTable::IsValid(command.request_id());
-  Separate applied{.last_stamp = last_stamp};
+  StepResults applied{.last_stamp = last_stamp};
   bool full = false;
   for (const BatchStep& step : command.batch().steps()) {
     AppliedResult* const result = applied.result.add_steps();
     if (named) {
-      auto found = memory.Find(command.request_id(), step.sequence());
+      auto found = deduplication.Find(command.request_id(), step.sequence());
       if (found.verdict == DeduplicationTable::Verdict::kRepeat) {
         *result = std::move(found.first_answer);
         result->set_repeated_step(true);
@@ -136,7 +135,7 @@ absl::StatusOr<BatchWrites::Separate> BatchWrites::ApplySteps(const Command& com
       }
     }
     // Reject all later steps too, so that the client's retry keeps their order.
-    full = full || !HasRoomFor(step);
+    full = full || !ChargeTouch(step);
     if (full) {
       result->set_answer_too_large(true);
       continue;
@@ -188,7 +187,7 @@ absl::Status BatchWrites::ReadValues(const BatchCommand& batch, AppliedResult* r
   return absl::OkStatus();
 }
 
-bool BatchWrites::Judge(const BatchCommand& batch, AppliedResult* result) const {
+bool BatchWrites::CheckSteps(const BatchCommand& batch, AppliedResult* result) const {
   bool refused = false;
   for (const BatchStep& step : batch.steps()) {
     AppliedResult* const judged = result->add_steps();
@@ -214,12 +213,12 @@ absl::StatusOr<AppliedResult> BatchWrites::ApplyAtomic(const BatchCommand& batch
     return read;
   }
   AppliedResult result;
-  if (!Judge(batch, &result)) {
+  if (!CheckSteps(batch, &result)) {
     return result;
   }
   result.clear_steps();
   if (!std::all_of(batch.steps().begin(), batch.steps().end(),
-                   [this](const BatchStep& step) { return HasRoomFor(step); })) {
+                   [this](const BatchStep& step) { return ChargeTouch(step); })) {
     result.set_answer_too_large(true);
     return result;
   }

@@ -28,7 +28,7 @@ class BatchWrites {
   static constexpr size_t kTouchedBytesMax = size_t{16} << 20;
 
   // The result of a non-atomic batch.
-  struct Separate {
+  struct StepResults {
     internal::v1::AppliedResult result{};
     // The deduplication row, without its log index. It has no sequences if no step was new.
     internal::v1::RequestRow row{};
@@ -41,8 +41,9 @@ class BatchWrites {
   absl::StatusOr<internal::v1::AppliedResult> ApplyAtomic(const internal::v1::BatchCommand& batch,
                                                           uint64_t stamp);
   // Applies a non-atomic batch. Each step has its own request id, and a stamp above `last_stamp`.
-  absl::StatusOr<Separate> ApplySteps(const internal::v1::Command& command,
-                                      const DeduplicationTable& memory, uint64_t last_stamp);
+  absl::StatusOr<StepResults> ApplySteps(const internal::v1::Command& command,
+                                         const DeduplicationTable& deduplication,
+                                         uint64_t last_stamp);
 
  private:
   absl::Status ReadKeys(const internal::v1::BatchCommand& batch);
@@ -50,10 +51,10 @@ class BatchWrites {
   absl::Status ReadValues(const internal::v1::BatchCommand& batch,
                           internal::v1::AppliedResult* result) const;
   // Returns whether every step is allowed, given the state before the batch.
-  [[nodiscard]] bool Judge(const internal::v1::BatchCommand& batch,
-                           internal::v1::AppliedResult* result) const;
+  [[nodiscard]] bool CheckSteps(const internal::v1::BatchCommand& batch,
+                                internal::v1::AppliedResult* result) const;
   // Counts the bytes that a touch would rewrite. Returns false if they exceed the limit.
-  [[nodiscard]] bool HasRoomFor(const internal::v1::BatchStep& step);
+  [[nodiscard]] bool ChargeTouch(const internal::v1::BatchStep& step);
   // `step` must be a write, not a get or a check.
   internal::v1::AppliedResult ApplyStep(const internal::v1::BatchStep& step, uint64_t stamp);
 

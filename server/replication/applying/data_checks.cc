@@ -22,10 +22,10 @@ void DataChecks::Begin(GroupId group, ReplicaId replica, uint64_t index) {
       return;  // one is under way, and goes on to the next
     }
   }
-  post_([this] { GoOn(); });
+  post_([this] { RunNext(); });
 }
 
-void DataChecks::GoOn() {
+void DataChecks::RunNext() {
   Check* check = nullptr;
   {
     const MutexLock lock(&mutex_);
@@ -37,7 +37,7 @@ void DataChecks::GoOn() {
   if (!status.ok()) {
     context_->damaged.AddIfDamage(GroupId(check->report.group_id()), {.replica = replica}, status);
   } else if (!check->progress.complete) {
-    post_([this] { GoOn(); });
+    post_([this] { RunNext(); });
     return;
   } else {
     check->report.set_checksum(check->progress.sum.hash);
@@ -53,7 +53,7 @@ void DataChecks::GoOn() {
       return;
     }
   }
-  post_([this] { GoOn(); });
+  post_([this] { RunNext(); });
 }
 
 void DataChecks::Close() {

@@ -38,7 +38,7 @@ class DataChecks {
   static constexpr size_t kWaitingMax = 16;
 
   // Runs on the background loop.
-  void GoOn();
+  void RunNext();
 
   HostContext* const context_;
   const Post post_;

@@ -12,7 +12,7 @@ using internal::v1::AppliedResult;
 using internal::v1::RequestRow;
 
 DeduplicationTable::DeduplicationTable(const Bounds& bounds, EvictedTimes forgotten)
-    : bounds_(bounds), forgotten_(std::move(forgotten)) {}
+    : bounds_(bounds), evicted_(std::move(forgotten)) {}
 
 size_t DeduplicationTable::AnswerBytes(const AppliedResult& answer) {
   constexpr size_t kStepBytes = 64;  // about what a step without a value takes
@@ -106,7 +106,7 @@ DeduplicationTable::Lookup DeduplicationTable::Find(const kv::v1::RequestId& id,
     return {.verdict = Verdict::kRepeat,
             .first_answer = AnswerOf(rows_[found->second - first_number_])};
   }
-  const bool expired = forgotten_.Contains(id.cluster_time_us());
+  const bool expired = evicted_.Contains(id.cluster_time_us());
   return {.verdict = expired ? Verdict::kExpired : Verdict::kNew, .first_answer = {}};
 }
 
@@ -116,9 +116,9 @@ bool DeduplicationTable::IsTooOld(uint64_t age_us) const {
   return age_max_us > 0 && age_us > then_us && age_us - then_us > age_max_us;
 }
 
-void DeduplicationTable::ForgetOldest() {
+void DeduplicationTable::EvictOldest() {
   const Row& oldest = rows_.front();
-  forgotten_.Add(oldest.cluster_time_us);
+  evicted_.Add(oldest.cluster_time_us);
   if (oldest.whole) {
     bytes_ -= AnswerBytes(*oldest.whole);
   }
@@ -133,13 +133,13 @@ std::vector<uint64_t> DeduplicationTable::Remember(const RequestRow& row, uint64
   std::vector<uint64_t> emptied;
   for (size_t entries = 0;
        !rows_.empty() && rows_.front().index != row.index() &&
-       (IsOverfull() || (entries < kAgedAtOnce && IsTooOld(row.applied_at_age_us())));
+       (IsOverfull() || (entries < kEvictionsByAgeMax && IsTooOld(row.applied_at_age_us())));
        ++entries) {
     // The store has one row for the entry: all its ids go together.
     const uint64_t index = rows_.front().index;
     const uint64_t holder = rows_.front().record;
     while (!rows_.empty() && rows_.front().index == index) {
-      ForgetOldest();
+      EvictOldest();
     }
     if (rows_.empty() || rows_.front().record != holder) {
       emptied.push_back(holder);

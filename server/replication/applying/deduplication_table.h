@@ -38,7 +38,7 @@ class DeduplicationTable {
   };
 
   // One Remember evicts at most this many entries by age. An idle hour can leave thousands.
-  static constexpr size_t kAgedAtOnce = 16;
+  static constexpr size_t kEvictionsByAgeMax = 16;
 
   struct Lookup {
     Verdict verdict = Verdict::kNew;
@@ -72,7 +72,7 @@ class DeduplicationTable {
   // Returns the log index of the oldest row, or 0 if the table is empty.
   [[nodiscard]] uint64_t oldest_index() const { return rows_.empty() ? 0 : rows_.front().index; }
 
-  [[nodiscard]] const EvictedTimes& forgotten() const { return forgotten_; }
+  [[nodiscard]] const EvictedTimes& forgotten() const { return evicted_; }
   // These return the amounts that `rows_max` and `bytes_max` limit.
   [[nodiscard]] size_t size() const { return rows_.size(); }
   [[nodiscard]] size_t bytes() const { return bytes_; }
@@ -119,10 +119,10 @@ class DeduplicationTable {
   }
   // Returns whether the oldest row exceeds `age_max` at group time `age_us`.
   [[nodiscard]] bool IsTooOld(uint64_t age_us) const;
-  void ForgetOldest();
+  void EvictOldest();
 
   Bounds bounds_;
-  EvictedTimes forgotten_;
+  EvictedTimes evicted_;
   // The rows in log order. A row's position is `number - first_number_`.
   std::deque<Row> rows_;
   size_t bytes_ = 0;

@@ -246,9 +246,10 @@ TEST(RequestMemoryTest, AfterAnIdleHourAgeIsPaidInParts) {
   for (uint64_t sequence = 1; sequence <= 40; ++sequence) {
     memory.Remember(RowAtAge(sequence, 1));
   }
-  EXPECT_EQ(memory.Remember(RowAtAge(41, 5000)).size(), DeduplicationTable::kAgedAtOnce);
-  EXPECT_EQ(memory.Remember(RowAtAge(42, 5001)).size(), DeduplicationTable::kAgedAtOnce);
-  EXPECT_EQ(memory.Remember(RowAtAge(43, 5002)).size(), 40 - 2 * DeduplicationTable::kAgedAtOnce);
+  EXPECT_EQ(memory.Remember(RowAtAge(41, 5000)).size(), DeduplicationTable::kEvictionsByAgeMax);
+  EXPECT_EQ(memory.Remember(RowAtAge(42, 5001)).size(), DeduplicationTable::kEvictionsByAgeMax);
+  EXPECT_EQ(memory.Remember(RowAtAge(43, 5002)).size(),
+            40 - 2 * DeduplicationTable::kEvictionsByAgeMax);
 }
 
 TEST(RequestMemoryTest, OnlySixteenByteClientsAreRemembered) {

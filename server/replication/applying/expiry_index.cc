@@ -70,7 +70,7 @@ absl::StatusOr<uint64_t> ExpiryIndex::Expire(uint32_t rows_max) const {
     data_.batch->DeleteDueRow(data_.replica, due->rows[i].due_us, due->rows[i].key);
     if (goes[i]) {
       data_.Remove(due->rows[i].key);
-      data_.Tell(kv::v1::WATCH_EVENT_KIND_EXPIRE, due->rows[i].key);
+      data_.RecordChange(kv::v1::WATCH_EVENT_KIND_EXPIRE, due->rows[i].key);
     }
   }
   *data_.next_due_us =
@@ -92,7 +92,7 @@ absl::StatusOr<uint64_t> ExpiryIndex::ExpireKeysOf(const internal::v1::Command& 
   }
   for (const std::string_view key : expired) {
     data_.Remove(key);
-    data_.Tell(kv::v1::WATCH_EVENT_KIND_EXPIRE, key, stamp);
+    data_.RecordChange(kv::v1::WATCH_EVENT_KIND_EXPIRE, key, stamp);
   }
   return expired.size();
 }

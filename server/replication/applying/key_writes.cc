@@ -54,7 +54,7 @@ bool Holds(const kv::v1::Condition& condition, const KeyWrites::Current& current
   return true;
 }
 
-AppliedResult Meeting(const KeyWrites::Current& current) {
+AppliedResult ResultWithVersion(const KeyWrites::Current& current) {
   AppliedResult result;
   if (current.version) {
     result.set_version(current.version->ToBytes());
@@ -86,9 +86,9 @@ std::optional<AppliedResult> KeyWrites::WhyNot(const kv::v1::Condition& conditio
   if (Holds(condition, current)) {
     return std::nullopt;
   }
-  AppliedResult refused = Meeting(current);
+  AppliedResult refused = ResultWithVersion(current);
   refused.set_condition_false(true);
-  if (current.value && current.value->size() <= kMetBytesMax) {
+  if (current.value && current.value->size() <= kReturnedValueBytesMax) {
     refused.set_met_value(*current.value);
   }
   return refused;
@@ -109,7 +109,7 @@ std::optional<AppliedResult> KeyWrites::WhyNot(const IncrementCommand& command,
   if (number && SumFits(*number, command.delta())) {
     return std::nullopt;
   }
-  AppliedResult refused = Meeting(current);
+  AppliedResult refused = ResultWithVersion(current);
   refused.set_not_a_number(!number.has_value());
   refused.set_number_overflow(number.has_value());
   return refused;
@@ -124,7 +124,7 @@ std::optional<AppliedResult> KeyWrites::WhyNot(const TouchCommand& command,
   return refused;
 }
 
-uint64_t KeyWrites::MakeDue(std::string_view key, uint64_t ttl_ms) const {
+uint64_t KeyWrites::ScheduleExpiry(std::string_view key, uint64_t ttl_ms) const {
   const uint64_t due_us = ExpiryAfter(ttl_ms, data_.age_us);
   ExpiryIndex(data_).Add(due_us, key);
   return due_us;
@@ -133,7 +133,7 @@ uint64_t KeyWrites::MakeDue(std::string_view key, uint64_t ttl_ms) const {
 AppliedResult KeyWrites::Store(std::string_view key, const NewValue& value, Current* after,
                                bool is_touch) const {
   data_.Put(key, value);
-  if (auto* const change = data_.Tell(kv::v1::WATCH_EVENT_KIND_UNSPECIFIED, key)) {
+  if (auto* const change = data_.RecordChange(kv::v1::WATCH_EVENT_KIND_UNSPECIFIED, key)) {
     change->set_due_us(value.expiry_us);
     if (!is_touch) {
       change->set_kind(kv::v1::WATCH_EVENT_KIND_PUT);
@@ -145,7 +145,7 @@ AppliedResult KeyWrites::Store(std::string_view key, const NewValue& value, Curr
     *after = {
         .version = value.version, .value = std::string(value.value), .expiry_us = value.expiry_us};
   }
-  return Meeting({.version = value.version});
+  return ResultWithVersion({.version = value.version});
 }
 
 AppliedResult KeyWrites::Write(const PutCommand& put, const Current& /*current*/, uint64_t stamp,
@@ -153,7 +153,7 @@ AppliedResult KeyWrites::Write(const PutCommand& put, const Current& /*current*/
   return Store(put.key(),
                {.version = Version::Make(data_.era, stamp),
                 .value = put.value(),
-                .expiry_us = MakeDue(put.key(), put.ttl_ms())},
+                .expiry_us = ScheduleExpiry(put.key(), put.ttl_ms())},
                after);
 }
 
@@ -164,7 +164,7 @@ AppliedResult KeyWrites::Write(const DeleteCommand& command, const Current& curr
   result.set_existed(current.version.has_value());
   if (current.version) {
     data_.Remove(command.key());
-    data_.Tell(kv::v1::WATCH_EVENT_KIND_DELETE, command.key(), stamp);
+    data_.RecordChange(kv::v1::WATCH_EVENT_KIND_DELETE, command.key(), stamp);
   }
   if (after != nullptr) {
     *after = {};
@@ -176,7 +176,7 @@ AppliedResult KeyWrites::Write(const IncrementCommand& command, const Current& c
                                uint64_t stamp, Current* after) const {
   const int64_t sum = NumberIn(current).value_or(0) + command.delta();
   const uint64_t due_us =
-      current.version ? current.expiry_us : MakeDue(command.key(), command.ttl_ms());
+      current.version ? current.expiry_us : ScheduleExpiry(command.key(), command.ttl_ms());
   AppliedResult result = Store(command.key(),
                                {.version = Version::Make(data_.era, stamp),
                                 .value = fmt::format("{}", sum),
@@ -192,7 +192,7 @@ AppliedResult KeyWrites::Write(const TouchCommand& command, const Current& curre
   return Store(command.key(),
                {.version = current.version.value_or(Version()),
                 .value = current.value ? *current.value : std::string_view(),
-                .expiry_us = MakeDue(command.key(), command.ttl_ms())},
+                .expiry_us = ScheduleExpiry(command.key(), command.ttl_ms())},
                after, /*is_touch=*/true);
 }
 

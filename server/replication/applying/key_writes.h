@@ -23,7 +23,7 @@ namespace quorate {
 class KeyWrites {
  public:
   // A failed condition returns the current value if it is at most this long (kv.v1.ErrorDetail).
-  static constexpr size_t kMetBytesMax = 2048;
+  static constexpr size_t kReturnedValueBytesMax = 2048;
 
   // The state of a key before a write.
   struct Current {
@@ -54,19 +54,19 @@ class KeyWrites {
   [[nodiscard]] static std::optional<size_t> BytesNeeded(const internal::v1::PutCommand& put) {
     return put.condition().test_case() == kv::v1::Condition::TEST_NOT_SET
                ? std::nullopt
-               : std::optional(BytesToJudge(put.condition()));
+               : std::optional(BytesToCheck(put.condition()));
   }
   [[nodiscard]] static size_t BytesNeeded(const internal::v1::DeleteCommand& command) {
-    return BytesToJudge(command.condition());
+    return BytesToCheck(command.condition());
   }
   [[nodiscard]] static size_t BytesNeeded(const internal::v1::IncrementCommand& /*command*/) {
-    return kMetBytesMax;  // longer than any number
+    return kReturnedValueBytesMax;  // longer than any number
   }
   [[nodiscard]] static size_t BytesNeeded(const internal::v1::TouchCommand& /*command*/) {
     return SIZE_MAX;  // a touch rewrites the value
   }
-  [[nodiscard]] static size_t BytesToJudge(const kv::v1::Condition& condition) {
-    return std::max(kMetBytesMax, condition.if_value().size());
+  [[nodiscard]] static size_t BytesToCheck(const kv::v1::Condition& condition) {
+    return std::max(kReturnedValueBytesMax, condition.if_value().size());
   }
   [[nodiscard]] absl::StatusOr<Current> Read(std::string_view key, size_t value_bytes_max) const;
 
@@ -97,7 +97,7 @@ class KeyWrites {
 
  private:
   // Adds the key to the expiry index and returns its due time.
-  [[nodiscard]] uint64_t MakeDue(std::string_view key, uint64_t ttl_ms) const;
+  [[nodiscard]] uint64_t ScheduleExpiry(std::string_view key, uint64_t ttl_ms) const;
   internal::v1::AppliedResult Store(std::string_view key, const NewValue& value, Current* after,
                                     bool is_touch = false) const;
 

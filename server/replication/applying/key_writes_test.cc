@@ -96,7 +96,7 @@ TEST_F(KeyWritesTest, AnAbsentKeyHasNoValueNotEvenAnEmptyOne) {
 }
 
 TEST_F(KeyWritesTest, LongValuesAreComparedButNotBroughtBack) {
-  const std::string value(KeyWrites::kMetBytesMax + 1, 'v');
+  const std::string value(KeyWrites::kReturnedValueBytesMax + 1, 'v');
   Apply(PutOf(value));
   PutCommand put = PutOf("new");
   for (const std::string& other : {std::string(), value + "v", "w" + value.substr(1)}) {

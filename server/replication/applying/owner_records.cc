@@ -34,7 +34,7 @@ struct OwnedRecord {
 };
 
 // The stored state of a key with siblings.
-struct SiblingsMet {
+struct StoredSiblings {
   std::optional<Version> version{};
   SiblingSet set{};
 };
@@ -113,12 +113,12 @@ absl::StatusOr<OwnedRecord> TakeNewer(const MergeCommand& merge, const ReplicaDa
   return record;
 }
 
-absl::StatusOr<SiblingsMet> ReadSiblings(const std::string& key, const ReplicaData& data) {
+absl::StatusOr<StoredSiblings> ReadSiblings(const std::string& key, const ReplicaData& data) {
   const auto stored = data.Read(key);
   if (!stored.ok()) {
     return stored.status();
   }
-  SiblingsMet met;
+  StoredSiblings met;
   if (stored->has_value()) {
     met.version = (*stored)->version;
     auto set = SiblingSet::FromRecord((*stored)->value);
@@ -130,7 +130,7 @@ absl::StatusOr<SiblingsMet> ReadSiblings(const std::string& key, const ReplicaDa
   return met;
 }
 
-OwnedRecord RecordOf(const std::string& key, const SiblingsMet& met, uint32_t era) {
+OwnedRecord RecordOf(const std::string& key, const StoredSiblings& met, uint32_t era) {
   return {.key = &key,
           .before = met.version,
           .version = met.set.VersionIn(era),

@@ -12,7 +12,7 @@ namespace {
 
 constexpr uint32_t kPageDelayMs = 50;
 // The pause between purges of abandoned requests. Each scans the whole queue, on the apply loop.
-constexpr Duration kSiftPause = std::chrono::milliseconds(10);
+constexpr Duration kPurgePause = std::chrono::milliseconds(10);
 // Once the oldest request has waited this long, the newest is served first. Otherwise every page
 // would be read just after its deadline.
 constexpr Duration kLongWait = std::chrono::milliseconds(300);
@@ -59,8 +59,8 @@ PageAnswer AnswerOfPage(const HostContext& context, DataPage page, GroupId group
 
 }  // namespace
 
-void RefuseUnread(HostContext& context, ReplicaId replica, const absl::Status& why,
-                  ReadRequest* read) {
+void RefuseUnreadable(HostContext& context, ReplicaId replica, const absl::Status& why,
+                      ReadRequest* read) {
   const std::string message(why.message());
   if (context.damaged.AddIfDamage(read->group(), {.replica = replica}, why)) {
     LogError("replica/damaged", {{"group", read->group().value()}, {"error", message}});
@@ -75,9 +75,10 @@ void PageReader::Add(Work work) {
   bool begin = false;
   {
     const MutexLock lock(&mutex_);
-    if (waiting_.size() >= kWaitingMax && work.since >= next_sift_) {
-      next_sift_ = work.since + kSiftPause;
-      unwanted = Sift([now = work.since](const Work& each) { return each.read->IsWanted(now); });
+    if (waiting_.size() >= kWaitingMax && work.since >= next_purge_) {
+      next_purge_ = work.since + kPurgePause;
+      unwanted =
+          RemoveUnwanted([now = work.since](const Work& each) { return each.read->IsWanted(now); });
     }
     full = waiting_.size() >= kWaitingMax;
     if (!full) {
@@ -91,11 +92,11 @@ void PageReader::Add(Work work) {
   if (full) {
     EndWork(std::move(work), kTooManyPages);
   } else if (begin) {
-    post_([this] { GoOn(); });
+    post_([this] { RunNext(); });
   }
 }
 
-std::vector<PageReader::Work> PageReader::Sift(const Wanted& wanted) {
+std::vector<PageReader::Work> PageReader::RemoveUnwanted(const Wanted& wanted) {
   std::vector<Work> unwanted;
   std::deque<Work> left;
   for (Work& work : waiting_) {
@@ -116,7 +117,7 @@ void PageReader::Forget(ReplicaId replica) {
     if (has_turn_ == replica) {
       has_turn_.reset();
     }
-    forgotten = Sift([replica](const Work& work) { return work.replica != replica; });
+    forgotten = RemoveUnwanted([replica](const Work& work) { return work.replica != replica; });
   }
   for (Work& work : forgotten) {
     EndWork(std::move(work), kReplicaGone);
@@ -148,7 +149,7 @@ std::optional<PageReader::Work> PageReader::TakeNext(std::vector<Work>* unwanted
   return std::nullopt;
 }
 
-void PageReader::GoOn() {
+void PageReader::RunNext() {
   std::vector<Work> unwanted;
   std::optional<Work> next = TakeNext(&unwanted);
   for (Work& work : unwanted) {
@@ -156,13 +157,13 @@ void PageReader::GoOn() {
   }
   if (next) {
     if (std::optional<Work> rest = Read(*std::move(next))) {
-      AddRest(*std::move(rest));
+      Requeue(*std::move(rest));
     }
-    post_([this] { GoOn(); });
+    post_([this] { RunNext(); });
   }
 }
 
-void PageReader::AddRest(Work rest) {
+void PageReader::Requeue(Work rest) {
   rest.since = context_->Now();
   {
     const MutexLock lock(&mutex_);
@@ -225,7 +226,7 @@ std::optional<PageReader::Work> PageReader::Read(Work work) {
     answer.stamp = work.stamp;
     work.read->Answer(std::move(answer));
   } else {
-    RefuseUnread(*context_, work.replica, page.status(), work.read.get());
+    RefuseUnreadable(*context_, work.replica, page.status(), work.read.get());
   }
   FinishLate(work.group, work.replica, std::move(work.read), *work.worker);
   return std::nullopt;

@@ -20,8 +20,8 @@ namespace quorate {
 
 // Fails a read after a store error. If the error is data loss, the replica is listed as damaged,
 // but it keeps serving other keys until its node is told to rebuild it.
-void RefuseUnread(HostContext& context, ReplicaId replica, const absl::Status& why,
-                  ReadRequest* read);
+void RefuseUnreadable(HostContext& context, ReplicaId replica, const absl::Status& why,
+                      ReadRequest* read);
 
 // Reads the pages of scans and sweeps for all groups, one at a time. They have their own queue,
 // which keeps a single task on the background loop. So a flush, removal or snapshot chunk waits for
@@ -65,23 +65,24 @@ class PageReader {
  private:
   using Wanted = std::function<bool(const Work& work)>;
   // Removes and returns the requests for which `wanted` is false.
-  [[nodiscard]] std::vector<Work> Sift(const Wanted& wanted) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  [[nodiscard]] std::vector<Work> RemoveUnwanted(const Wanted& wanted)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Dequeues the next live request, and moves the abandoned ones that it skips to `unwanted`.
   [[nodiscard]] std::optional<Work> TakeNext(std::vector<Work>* unwanted);
   // Runs on the background loop.
-  void GoOn();
+  void RunNext();
   // Prepares a page's first turn. Errors come from the store.
   [[nodiscard]] absl::Status OpenSnapshot(Work* work) const;
   // Returns the remaining work if the page needs another turn.
   [[nodiscard]] std::optional<Work> Read(Work work);
-  void AddRest(Work rest);
+  void Requeue(Work rest);
 
   HostContext* const context_;
   const Post post_;
   Mutex mutex_;
   std::deque<Work> waiting_ ABSL_GUARDED_BY(mutex_);
-  MonotonicTime next_sift_ ABSL_GUARDED_BY(mutex_);  // when Add may next purge the queue
-  bool reading_ ABSL_GUARDED_BY(mutex_) = false;     // a task is posted or running
+  MonotonicTime next_purge_ ABSL_GUARDED_BY(mutex_);  // when Add may next purge the queue
+  bool reading_ ABSL_GUARDED_BY(mutex_) = false;      // a task is posted or running
   // The replica whose page is being read. Forget clears it.
   std::optional<ReplicaId> has_turn_ ABSL_GUARDED_BY(mutex_);
 };

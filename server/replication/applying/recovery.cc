@@ -73,8 +73,8 @@ absl::StatusOr<std::shared_ptr<GroupLog>> OpenLog(HostContext& context, const Re
 //   - A buffered log lost its tail in a power loss. Votes and memberships were synced, applied
 //     entries were committed, and the replica neither votes nor counts until it is cured.
 //   - The replica is permanent. No peer depends on its votes or could rebuild it.
-absl::Status MeetLog(HostContext& context, ReplicaId replica, const GroupLog& log,
-                     const internal::v1::ReplicaMeta& meta) {
+absl::Status ReconcileLogWithData(HostContext& context, ReplicaId replica, const GroupLog& log,
+                                  const internal::v1::ReplicaMeta& meta) {
   const raft::LogIndex applied(meta.applied_index());
   if (absl::Status gap = CheckNoGap(applied, log); !gap.ok()) {
     return gap;
@@ -103,8 +103,8 @@ absl::Status MeetLog(HostContext& context, ReplicaId replica, const GroupLog& lo
 }
 
 // A group of one has no peer to cure it, so an owner continues with what it has and relies on
-// repair. A rolled-back log (MeetLog) may have a lower term than the data, with which the Raft core
-// would not start.
+// repair. A rolled-back log (ReconcileLogWithData) may have a lower term than the data, with which
+// the Raft core would not start.
 absl::StatusOr<std::shared_ptr<GroupLog>> CureOwner(HostContext& context, const ReplicaSpec& spec,
                                                     raft::Term applied,
                                                     std::shared_ptr<GroupLog> log) {
@@ -139,21 +139,22 @@ absl::StatusOr<std::optional<internal::v1::ReplicaMeta>> LoadMeta(HostContext& c
   return stored;
 }
 
-absl::StatusOr<DeduplicationTable> LoadMemory(HostContext& context, ReplicaId replica,
-                                              const internal::v1::ReplicaMeta& meta) {
+absl::StatusOr<DeduplicationTable> LoadDeduplicationTable(HostContext& context, ReplicaId replica,
+                                                          const internal::v1::ReplicaMeta& meta) {
   const auto rows = context.data->LoadRequestRows(replica, meta.requests_from());
   if (!rows.ok()) {
     return rows.status();
   }
-  DeduplicationTable memory({.rows_max = context.options.request_rows_max,
-                             .bytes_max = context.options.request_answer_bytes_max,
-                             .age_max = std::chrono::duration_cast<std::chrono::microseconds>(
-                                 context.options.request_age_max)},
-                            EvictedTimes(meta));
+  DeduplicationTable deduplication(
+      {.rows_max = context.options.request_rows_max,
+       .bytes_max = context.options.request_answer_bytes_max,
+       .age_max =
+           std::chrono::duration_cast<std::chrono::microseconds>(context.options.request_age_max)},
+      EvictedTimes(meta));
   for (const auto& [row, record] : *rows) {
-    memory.Restore(row, record);
+    deduplication.Restore(row, record);
   }
-  return memory;
+  return deduplication;
 }
 
 absl::StatusOr<std::shared_ptr<ReplicaState>> LoadState(HostContext& context,
@@ -170,11 +171,11 @@ absl::StatusOr<std::shared_ptr<ReplicaState>> LoadState(HostContext& context,
   }
   // The spec's era is higher after a forced recovery. The log then starts where the data ends.
   meta.set_era(std::max(meta.era(), spec.era));
-  auto memory = LoadMemory(context, spec.self, meta);
-  if (!memory.ok()) {
-    return memory.status();
+  auto deduplication = LoadDeduplicationTable(context, spec.self, meta);
+  if (!deduplication.ok()) {
+    return deduplication.status();
   }
-  return std::make_shared<ReplicaState>(spec, std::move(meta), *std::move(memory),
+  return std::make_shared<ReplicaState>(spec, std::move(meta), *std::move(deduplication),
                                         context.options.feature_level);
 }
 
@@ -208,13 +209,13 @@ absl::Status ReloadState(HostContext& context, ReplicaState* state) {
   if (!meta->has_value()) {
     return absl::DataLossError("the snapshot left no record of its replica");
   }
-  auto memory = LoadMemory(context, state->replica(), **meta);
-  if (!memory.ok()) {
-    return memory.status();
+  auto deduplication = LoadDeduplicationTable(context, state->replica(), **meta);
+  if (!deduplication.ok()) {
+    return deduplication.status();
   }
   // The snapshot has an older era if its leader has applied nothing since a forced recovery.
   (*meta)->set_era(std::max((*meta)->era(), state->meta().era()));
-  state->Reload(*std::move(*meta), *std::move(memory));
+  state->Reload(*std::move(*meta), *std::move(deduplication));
   context.SawStamp(state->meta().last_stamp());
   context.directory.FindOrMake(state->group())->applied.Publish(state->Position());
   return RestoreCluster(context, state->group(), state->replica());
@@ -233,10 +234,12 @@ absl::StatusOr<RecoveredReplica> RecoverReplica(HostContext& context, const Repl
   if (const auto& meta = (*state)->meta(); meta.configuration().empty()) {
     (*state)->BeginWith((*log)->ConfigurationAt(raft::LogIndex(meta.applied_index())));
   }
-  if (absl::Status status = MeetLog(context, spec.self, **log, (*state)->meta()); !status.ok()) {
+  if (absl::Status status = ReconcileLogWithData(context, spec.self, **log, (*state)->meta());
+      !status.ok()) {
     return status;
   }
-  // This must come after MeetLog, which tolerates a lost tail only until the replica is cured.
+  // This must come after ReconcileLogWithData, which tolerates a lost tail only until the replica
+  // is cured.
   log = CureOwner(context, spec, raft::Term((*state)->meta().applied_term()), *std::move(log));
   if (!log.ok()) {
     return log.status();

@@ -46,8 +46,8 @@ struct ReplicaData {
   }
   // Records a change to a key of a raft partition for watches, and returns it for the caller to
   // complete. Returns null if changes are not being collected.
-  internal::v1::ChangeRow::Change* Tell(kv::v1::WatchEventKind kind, std::string_view key,
-                                        uint64_t stamp = 0) const {
+  internal::v1::ChangeRow::Change* RecordChange(kv::v1::WatchEventKind kind, std::string_view key,
+                                                uint64_t stamp = 0) const {
     if (changes == nullptr) {
       return nullptr;
     }

@@ -80,12 +80,12 @@ internal::v1::RequestRow RowOf(const Command& command, const AppliedResult& resu
 }
 
 // Returns the answer to a retry or to a possibly evicted id, or nullopt if the command is new.
-std::optional<absl::StatusOr<WriteAnswer>> AnswerOfMemory(const DeduplicationTable& memory,
-                                                          const Command& command) {
+std::optional<absl::StatusOr<WriteAnswer>> DeduplicatedAnswer(
+    const DeduplicationTable& deduplication, const Command& command) {
   if (!DeduplicationTable::IsValid(command.request_id())) {
     return std::nullopt;
   }
-  DeduplicationTable::Lookup found = memory.Find(command.request_id());
+  DeduplicationTable::Lookup found = deduplication.Find(command.request_id());
   switch (found.verdict) {
     case DeduplicationTable::Verdict::kNew:
       return std::nullopt;
@@ -105,13 +105,13 @@ std::optional<absl::StatusOr<WriteAnswer>> AnswerOfMemory(const DeduplicationTab
 }  // namespace
 
 ReplicaState::ReplicaState(const ReplicaSpec& spec, internal::v1::ReplicaMeta meta,
-                           DeduplicationTable memory, uint32_t feature_level)
+                           DeduplicationTable deduplication, uint32_t feature_level)
     : feature_level_(feature_level),
       group_(spec.group),
       replica_(spec.self),
       routing_(spec.routing),
       meta_(std::move(meta)),
-      memory_(std::move(memory)) {}
+      deduplication_(std::move(deduplication)) {}
 
 const Command* ReplicaState::Decode(const raft::Entry& entry, const Command* known,
                                     Command* scratch) {
@@ -204,7 +204,7 @@ absl::StatusOr<ReplicaState::Outcome> ReplicaState::ApplyBody(const Command& com
   if (command.has_batch() && !command.batch().atomic()) {
     return ApplySteps(command, index, data);
   }
-  if (auto remembered = AnswerOfMemory(memory_, command)) {
+  if (auto remembered = DeduplicatedAnswer(deduplication_, command)) {
     return Outcome{*std::move(remembered)};
   }
   const uint64_t stamp = NextStamp(meta_.last_stamp(), ProposedStamp(command));
@@ -234,7 +234,7 @@ absl::StatusOr<ReplicaState::Outcome> ReplicaState::ApplyBody(const Command& com
     case Command::kFence:
     case Command::kForget:
     case Command::kSiblingWrite:
-      result = ApplyOfOwner(command, stamp, data);
+      result = ApplyOwnerCommand(command, stamp, data);
       break;
     case Command::kCheck:        // changes nothing
     case Command::BODY_NOT_SET:  // refused by CheckKnown
@@ -280,8 +280,9 @@ absl::StatusOr<ReplicaState::Outcome> ReplicaState::ApplyExpire(
   return Outcome{.answer = WriteAnswer{}, .expired = *expired};
 }
 
-absl::StatusOr<AppliedResult> ReplicaState::ApplyOfOwner(const Command& command, uint64_t stamp,
-                                                         const ReplicaData& data) {
+absl::StatusOr<AppliedResult> ReplicaState::ApplyOwnerCommand(const Command& command,
+                                                              uint64_t stamp,
+                                                              const ReplicaData& data) {
   OwnerRecords::Marks marks{.fence_epoch = meta_.fence_epoch(), .deletions = meta_.deletions()};
   auto result = owner_.Apply(command, stamp, data, &marks);
   meta_.set_fence_epoch(marks.fence_epoch);
@@ -292,7 +293,7 @@ absl::StatusOr<AppliedResult> ReplicaState::ApplyOfOwner(const Command& command,
 absl::StatusOr<ReplicaState::Outcome> ReplicaState::ApplySteps(const Command& command,
                                                                uint64_t index,
                                                                const ReplicaData& data) {
-  auto applied = BatchWrites(data).ApplySteps(command, memory_, meta_.last_stamp());
+  auto applied = BatchWrites(data).ApplySteps(command, deduplication_, meta_.last_stamp());
   if (!applied.ok()) {
     return applied.status();
   }
@@ -312,21 +313,21 @@ void ReplicaState::Remember(internal::v1::RequestRow row, uint64_t index, ApplyB
   row.set_index(index);
   row.set_applied_at_age_us(meta_.age_us());
   const uint64_t record = batch->PutRequestRow(replica_, row);
-  for (const uint64_t emptied : memory_.Remember(row, record)) {
+  for (const uint64_t emptied : deduplication_.Remember(row, record)) {
     batch->DeleteRequestRecord(replica_, emptied);
   }
 }
 
 const internal::v1::ReplicaMeta& ReplicaState::MetaToStore() {
   // Eviction is oldest first, so nothing was evicted if the oldest index is unchanged.
-  if (memory_.oldest_index() != meta_.requests_from()) {
-    meta_.set_requests_from(memory_.oldest_index());
-    memory_.forgotten().Store(&meta_);
+  if (deduplication_.oldest_index() != meta_.requests_from()) {
+    meta_.set_requests_from(deduplication_.oldest_index());
+    deduplication_.forgotten().Store(&meta_);
   }
   return meta_;
 }
 
-bool ReplicaState::IsJoinedBy(const raft::Entry& entry) const {
+bool ReplicaState::StopsBeingSoleVoter(const raft::Entry& entry) const {
   const auto is_alone = [this](const std::string& bytes) {
     const auto configuration = raft::DecodeConfiguration(bytes);
     return configuration.ok() && configuration->outgoing.empty() &&

@@ -32,8 +32,8 @@ namespace quorate {
 class ReplicaState {
  public:
   // `meta` and `deduplication` come from the store, `feature_level` from ReplicaHost::Options.
-  ReplicaState(const ReplicaSpec& spec, internal::v1::ReplicaMeta meta, DeduplicationTable memory,
-               uint32_t feature_level);
+  ReplicaState(const ReplicaSpec& spec, internal::v1::ReplicaMeta meta,
+               DeduplicationTable deduplication, uint32_t feature_level);
 
   struct Outcome {
     // The answer for the proposer. An error means that the entry is applied, but was rejected.
@@ -69,7 +69,7 @@ class ReplicaState {
                                 const DataStore& data, ClusterApplier* cluster, ApplyBatch* batch);
 
   // Returns whether this replica is the only voter now, but will not be after the next `entry`.
-  [[nodiscard]] bool IsJoinedBy(const raft::Entry& entry) const;
+  [[nodiscard]] bool StopsBeingSoleVoter(const raft::Entry& entry) const;
 
   // Sets the initial membership. A `base` without voters means that it is not known yet.
   void BeginWith(const raft::Configuration& base) {
@@ -78,10 +78,10 @@ class ReplicaState {
     }
   }
   // Call this after a snapshot has replaced the replica's data.
-  void Reload(internal::v1::ReplicaMeta meta, DeduplicationTable memory) {
+  void Reload(internal::v1::ReplicaMeta meta, DeduplicationTable deduplication) {
     owner_.DropDigest();
     meta_ = std::move(meta);
-    memory_ = std::move(memory);
+    deduplication_ = std::move(deduplication);
   }
 
   // Returns a quorum owner's digest. From the first call on, every write updates it.
@@ -102,7 +102,7 @@ class ReplicaState {
   [[nodiscard]] const internal::v1::ReplicaMeta& MetaToStore();
   // Returns whether the last ExpireCommand left rows that were due.
   [[nodiscard]] bool due_left() const { return due_left_; }
-  [[nodiscard]] size_t memory_rows() const { return memory_.size(); }
+  [[nodiscard]] size_t deduplication_rows() const { return deduplication_.size(); }
   // If not empty, the reason why nothing more may be applied or read.
   [[nodiscard]] const std::string& fault() const { return fault_; }
   // Returns whether the fault is local damage, rather than an entry that cannot be applied.
@@ -121,8 +121,8 @@ class ReplicaState {
   absl::StatusOr<Outcome> ApplyToCluster(const internal::v1::ClusterCommand& command,
                                          uint64_t stamp, ClusterApplier* cluster,
                                          ApplyBatch* batch);
-  absl::StatusOr<internal::v1::AppliedResult> ApplyOfOwner(const internal::v1::Command& command,
-                                                           uint64_t stamp, const ReplicaData& data);
+  absl::StatusOr<internal::v1::AppliedResult> ApplyOwnerCommand(
+      const internal::v1::Command& command, uint64_t stamp, const ReplicaData& data);
   absl::StatusOr<Outcome> ApplyExpire(const internal::v1::ExpireCommand& command, uint64_t stamp,
                                       const ReplicaData& data);
   // Applies a non-atomic batch.
@@ -139,7 +139,7 @@ class ReplicaState {
   const ReplicaId replica_;
   const RoutingRule routing_;
   internal::v1::ReplicaMeta meta_;
-  DeduplicationTable memory_;
+  DeduplicationTable deduplication_;
   std::string fault_;
   bool damaged_ = false;
   bool due_left_ = false;

@@ -47,8 +47,8 @@ bool OpenRequest::Claim() {
   if (claimed_.exchange(true, std::memory_order_acq_rel)) {
     return false;
   }
-  if (terms_.trace != nullptr) {
-    terms_.trace->stages.CopyFrom(stages);
+  if (options_.trace != nullptr) {
+    options_.trace->stages.CopyFrom(stages);
   }
   return true;
 }
@@ -67,9 +67,9 @@ void OpenRequest::Refuse(const Refusal& refusal) {
   Finish(MakeError(detail, refusal.message));
 }
 
-WriteRequest::WriteRequest(GroupId group, internal::v1::Command command, CallOptions terms,
+WriteRequest::WriteRequest(GroupId group, internal::v1::Command command, CallOptions options,
                            Callback<WriteAnswer> done)
-    : OpenRequest(group, terms), command_(std::move(command)), done_(std::move(done)) {
+    : OpenRequest(group, options), command_(std::move(command)), done_(std::move(done)) {
   command_.set_format(kCommandFormat);
   command_.set_feature_level(FeatureLevelOf(command_));
   command_.clear_stamp();

@@ -48,13 +48,13 @@ class OpenRequest {
     friend auto operator<=>(const DeadlineTicket&, const DeadlineTicket&) = default;
   };
 
-  OpenRequest(GroupId group, CallOptions terms) : group_(group), terms_(terms) {}
+  OpenRequest(GroupId group, CallOptions options) : group_(group), options_(options) {}
   virtual ~OpenRequest() = default;
   OpenRequest(const OpenRequest&) = delete;
   OpenRequest& operator=(const OpenRequest&) = delete;
 
   [[nodiscard]] GroupId group() const { return group_; }
-  [[nodiscard]] MonotonicTime deadline() const { return terms_.deadline; }
+  [[nodiscard]] MonotonicTime deadline() const { return options_.deadline; }
   [[nodiscard]] virtual bool is_write() const = 0;
 
   // Returns whether the request was answered or failed. Thread-safe.
@@ -73,7 +73,7 @@ class OpenRequest {
 
  private:
   const GroupId group_;
-  const CallOptions terms_;
+  const CallOptions options_;
   std::atomic<bool> claimed_{false};
 };
 
@@ -81,7 +81,7 @@ class OpenRequest {
 class WriteRequest final : public OpenRequest {
  public:
   // Encodes the command, except for its time fields, on the calling thread.
-  WriteRequest(GroupId group, internal::v1::Command command, CallOptions terms,
+  WriteRequest(GroupId group, internal::v1::Command command, CallOptions options,
                Callback<WriteAnswer> done);
   ~WriteRequest() override;
 
@@ -130,9 +130,9 @@ class WriteRequest final : public OpenRequest {
 // A request to transfer the group's leadership to a given node.
 class TransferRequest final : public OpenRequest {
  public:
-  TransferRequest(GroupId group, NodeId to_node, CallOptions terms,
+  TransferRequest(GroupId group, NodeId to_node, CallOptions options,
                   absl::AnyInvocable<void(absl::Status)> done)
-      : OpenRequest(group, terms), to_node_(to_node), done_(std::move(done)) {}
+      : OpenRequest(group, options), to_node_(to_node), done_(std::move(done)) {}
 
   [[nodiscard]] bool is_write() const override { return false; }
   [[nodiscard]] NodeId to_node() const { return to_node_; }
@@ -170,8 +170,8 @@ class ReadRequest final : public OpenRequest {
     Callback<DigestAnswer> done;
   };
 
-  ReadRequest(GroupId group, CallOptions terms, std::variant<Get, GetMany, Page, Digest> what)
-      : OpenRequest(group, terms), what_(std::move(what)) {
+  ReadRequest(GroupId group, CallOptions options, std::variant<Get, GetMany, Page, Digest> what)
+      : OpenRequest(group, options), what_(std::move(what)) {
     if (page() != nullptr && page()->query.applied_from) {
       applied_from = raft::LogIndex(*page()->query.applied_from);
     }

@@ -85,8 +85,8 @@ absl::StatusOr<DataEnd> CopyData(HostContext& context, ReplicaId from, ReplicaId
 }
 
 // Returns the append that leaves the survivor's log with one voter, starting where the data ends.
-absl::StatusOr<LogAppend> LastWill(const GroupLog& log, const ReplicaSpec& spec,
-                                   const DataEnd& data) {
+absl::StatusOr<LogAppend> SoleVoterAppend(const GroupLog& log, const ReplicaSpec& spec,
+                                          const DataEnd& data) {
   if (absl::Status gap = CheckNoGap(data.applied, log); !gap.ok()) {
     return gap;
   }
@@ -124,11 +124,11 @@ absl::Status TakeOverLog(HostContext& context, const ReplicaSpec& spec, const Da
   if (!log.ok()) {
     return log.status();
   }
-  auto will = LastWill(**log, spec, data);
-  if (!will.ok()) {
-    return will.status();
+  auto append = SoleVoterAppend(**log, spec, data);
+  if (!append.ok()) {
+    return append.status();
   }
-  if (absl::Status status = context.log->Append({*std::move(will)}); !status.ok()) {
+  if (absl::Status status = context.log->Append({*std::move(append)}); !status.ok()) {
     return status;
   }
   return context.log->GiveGroup(spec.group, spec.self);

@@ -10,7 +10,7 @@ namespace {
 constexpr size_t kSliceBytes = size_t{1} << 20;
 // A group that is up to date may bypass the queue with this many bytes at a time, until the limit
 // is exceeded by half.
-constexpr size_t kPastTheLineBytes = size_t{64} << 10;
+constexpr size_t kQueueBypassBytes = size_t{64} << 10;
 
 }  // namespace
 
@@ -30,24 +30,24 @@ size_t AppendBudget::Allowance(GroupId group, NodeId node) const {
     return bytes_max_;
   }
   const Peer& peer = found->second;
-  const size_t room = bytes_max_ - std::min(bytes_max_, peer.bytes);
+  const size_t available = bytes_max_ - std::min(bytes_max_, peer.bytes);
   if (const Share* const share = Find(group, node)) {
     if (share->called) {
-      return std::min(room, kSliceBytes);
+      return std::min(available, kSliceBytes);
     }
     // It is in line: Next calls it when those before it have had their turn.
     if (share->ticket != 0) {
       return 0;
     }
   }
-  if (room > 0 && peer.line.empty()) {
-    return room;
+  if (available > 0 && peer.queue.empty()) {
+    return available;
   }
-  return peer.bytes < bytes_max_ + bytes_max_ / 2 ? kPastTheLineBytes : 0;
+  return peer.bytes < bytes_max_ + bytes_max_ / 2 ? kQueueBypassBytes : 0;
 }
 
-void AppendBudget::Tell(GroupId group, const std::vector<UnderWay>& under_way) {
-  if (under_way.empty() && !shares_.contains(group)) {
+void AppendBudget::Report(GroupId group, const std::vector<Inflight>& inflight) {
+  if (inflight.empty() && !shares_.contains(group)) {
     return;
   }
   std::vector<Share>& shares = shares_[group];
@@ -56,7 +56,7 @@ void AppendBudget::Tell(GroupId group, const std::vector<UnderWay>& under_way) {
     // Its place in line stays: to be held back again must not put it behind the others.
     share = {.node = share.node, .ticket = share.ticket};
   }
-  for (const UnderWay& part : under_way) {
+  for (const Inflight& part : inflight) {
     auto share = std::find_if(shares.begin(), shares.end(),
                               [&](const Share& one) { return one.node == part.node; });
     if (share == shares.end()) {
@@ -70,9 +70,9 @@ void AppendBudget::Tell(GroupId group, const std::vector<UnderWay>& under_way) {
     peer.bytes += share.bytes;
     if (share.held_back && share.ticket == 0) {
       share.ticket = ++last_ticket_;
-      peer.line.emplace(share.ticket, group);
+      peer.queue.emplace(share.ticket, group);
     } else if (!share.held_back && share.ticket != 0) {
-      peer.line.erase(std::exchange(share.ticket, 0));
+      peer.queue.erase(std::exchange(share.ticket, 0));
     }
   }
   std::erase_if(shares, [](const Share& share) { return share.bytes == 0 && share.ticket == 0; });
@@ -83,11 +83,11 @@ void AppendBudget::Tell(GroupId group, const std::vector<UnderWay>& under_way) {
 
 std::optional<GroupId> AppendBudget::Next() {
   for (auto& [node, peer] : peers_) {
-    if (peer.line.empty() || peer.bytes >= bytes_max_) {
+    if (peer.queue.empty() || peer.bytes >= bytes_max_) {
       continue;
     }
-    const auto [ticket, group] = *peer.line.begin();
-    peer.line.erase(peer.line.begin());
+    const auto [ticket, group] = *peer.queue.begin();
+    peer.queue.erase(peer.queue.begin());
     for (Share& share : shares_.at(group)) {
       if (share.ticket == ticket) {
         share.ticket = 0;

@@ -24,7 +24,7 @@ namespace quorate {
 class AppendBudget {
  public:
   // One group's in-flight bytes to one node.
-  struct UnderWay {
+  struct Inflight {
     NodeId node{};
     size_t bytes = 0;
     // The group had more to send, but no allowance.
@@ -37,7 +37,7 @@ class AppendBudget {
   // larger entry may be sent too.
   [[nodiscard]] size_t Allowance(GroupId group, NodeId node) const;
   // Replaces the group's last report, and queues the group if it was held back.
-  void Tell(GroupId group, const std::vector<UnderWay>& under_way);
+  void Report(GroupId group, const std::vector<Inflight>& inflight);
   // Dequeues the next group for a node with spare budget. The group has an allowance until its next
   // report, which must follow at once.
   std::optional<GroupId> Next();
@@ -55,7 +55,7 @@ class AppendBudget {
   };
   struct Peer {
     size_t bytes = 0;  // of all shares
-    std::map<uint64_t /*ticket*/, GroupId> line;
+    std::map<uint64_t /*ticket*/, GroupId> queue;
   };
 
   [[nodiscard]] const Share* Find(GroupId group, NodeId node) const;

@@ -23,7 +23,7 @@ size_t BytesOf(const RaftMessage& message) {
 
 }  // namespace
 
-std::vector<std::vector<RaftMessage>> CutIntoEnvelopes(std::vector<RaftMessage> messages) {
+std::vector<std::vector<RaftMessage>> SplitIntoEnvelopes(std::vector<RaftMessage> messages) {
   std::vector<std::vector<RaftMessage>> envelopes;
   const size_t total = std::accumulate(
       messages.begin(), messages.end(), size_t{0},

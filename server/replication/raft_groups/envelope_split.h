@@ -15,7 +15,7 @@ inline constexpr size_t kEnvelopeBytes = size_t{1} << 20;
 // Splits the messages for one node into envelopes, since an oversized one would be dropped and
 // resent forever. Appends keep their order. If there are several envelopes, heartbeats, votes and
 // responses go first, because they are small and urgent.
-[[nodiscard]] std::vector<std::vector<internal::v1::RaftMessage>> CutIntoEnvelopes(
+[[nodiscard]] std::vector<std::vector<internal::v1::RaftMessage>> SplitIntoEnvelopes(
     std::vector<internal::v1::RaftMessage> messages);
 
 }  // namespace quorate

@@ -32,7 +32,7 @@ size_t BytesOf(const std::vector<RaftMessage>& envelope) {
 }
 
 TEST(EnvelopeCutTest, WhatIsSmallGoesTogetherAsItCame) {
-  const auto envelopes = CutIntoEnvelopes({Append(1, 100), Heartbeat(2), Append(3, 100)});
+  const auto envelopes = SplitIntoEnvelopes({Append(1, 100), Heartbeat(2), Append(3, 100)});
   ASSERT_EQ(envelopes.size(), 1u);
   ASSERT_EQ(envelopes[0].size(), 3u);
   EXPECT_TRUE(envelopes[0][0].has_append_request());
@@ -46,7 +46,7 @@ TEST(EnvelopeCutTest, NoEnvelopeExceedsTheBoundForOneMessageMoreThanItsOwn) {
   messages.push_back(Append(101, 3 * kEnvelopeBytes));
   messages.push_back(Append(102, 1));
   uint64_t next = 1;
-  for (const auto& envelope : CutIntoEnvelopes(std::move(messages))) {
+  for (const auto& envelope : SplitIntoEnvelopes(std::move(messages))) {
     EXPECT_TRUE(envelope.size() == 1 || BytesOf(envelope) <= kEnvelopeBytes);
     for (const RaftMessage& message : envelope) {
       EXPECT_EQ(message.group_id(), next++) << "appends keep their order";
@@ -57,7 +57,7 @@ TEST(EnvelopeCutTest, NoEnvelopeExceedsTheBoundForOneMessageMoreThanItsOwn) {
 
 TEST(EnvelopeCutTest, HeartbeatsGoBeforeBulk) {
   const auto envelopes =
-      CutIntoEnvelopes({Append(1, kEnvelopeBytes), Heartbeat(2), Append(3, 10), Heartbeat(4)});
+      SplitIntoEnvelopes({Append(1, kEnvelopeBytes), Heartbeat(2), Append(3, 10), Heartbeat(4)});
   ASSERT_GE(envelopes.size(), 2u);
   ASSERT_EQ(envelopes[0].size(), 2u);
   EXPECT_EQ(envelopes[0][0].group_id(), 2u);

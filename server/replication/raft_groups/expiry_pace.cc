@@ -29,10 +29,11 @@ size_t ExpiryPace::OnWritten(size_t rows, size_t value_bytes, MonotonicTime now)
   return commands;
 }
 
-std::optional<ExpiryRequest> ExpiryPace::Wish(raft::Term term, MonotonicTime logged_at,
-                                              Membership membership, MonotonicTime now) const {
+std::optional<ExpiryRequest> ExpiryPace::NextRequest(raft::Term term, MonotonicTime logged_at,
+                                                     Membership membership,
+                                                     MonotonicTime now) const {
   if (open_ && open_->term == term) {
-    return ExpiryRequest{.rows = now < open_->at + kStuckAfter ? rows_ : 0, .under_way = true};
+    return ExpiryRequest{.rows = now < open_->at + kStuckAfter ? rows_ : 0, .inflight = true};
   }
   if (!due_at_) {
     return std::nullopt;

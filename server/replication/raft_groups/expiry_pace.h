@@ -15,7 +15,7 @@ namespace quorate {
 struct ExpiryRequest {
   MonotonicTime at{};
   uint32_t rows = 0;
-  bool under_way = false;
+  bool inflight = false;
 
   friend bool operator==(const ExpiryRequest&, const ExpiryRequest&) = default;
 };
@@ -63,8 +63,9 @@ class ExpiryPace {
   // Selects how often the group time is logged. A sole replica that is being moved is kMoving.
   enum class Membership : uint8_t { kStable, kMoving, kSoleReplica };
   // Returns the request of the leader of `term`, whose last command was proposed at `logged_at`.
-  [[nodiscard]] std::optional<ExpiryRequest> Wish(raft::Term term, MonotonicTime logged_at,
-                                                  Membership membership, MonotonicTime now) const;
+  [[nodiscard]] std::optional<ExpiryRequest> NextRequest(raft::Term term, MonotonicTime logged_at,
+                                                         Membership membership,
+                                                         MonotonicTime now) const;
   [[nodiscard]] uint32_t rows() const { return rows_; }
 
  private:

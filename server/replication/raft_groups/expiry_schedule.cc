@@ -2,26 +2,26 @@
 
 namespace quorate {
 
-void ExpirySchedule::Tell(GroupId group, const std::optional<ExpiryRequest>& wish) {
-  if (const auto told = wishes_.find(group); told != wishes_.end()) {
-    if (wish == told->second) {
+void ExpirySchedule::Report(GroupId group, const std::optional<ExpiryRequest>& request) {
+  if (const auto previous = requests_.find(group); previous != requests_.end()) {
+    if (request == previous->second) {
       return;
     }
-    if (told->second.under_way) {
-      rows_under_way_ -= told->second.rows;
+    if (previous->second.inflight) {
+      inflight_rows_ -= previous->second.rows;
     } else {
-      waiting_.erase(std::pair(told->second.at, group));
+      waiting_.erase(std::pair(previous->second.at, group));
     }
-    wishes_.erase(told);
+    requests_.erase(previous);
   }
-  if (!wish) {
+  if (!request) {
     return;
   }
-  wishes_.emplace(group, *wish);
-  if (wish->under_way) {
-    rows_under_way_ += wish->rows;
+  requests_.emplace(group, *request);
+  if (request->inflight) {
+    inflight_rows_ += request->rows;
   } else {
-    waiting_.emplace(wish->at, group);
+    waiting_.emplace(request->at, group);
   }
 }
 
@@ -30,7 +30,7 @@ std::optional<GroupId> ExpirySchedule::Next(MonotonicTime now) const {
     return std::nullopt;
   }
   const auto& [at, group] = *waiting_.begin();
-  if (at > now || rows_under_way_ + wishes_.at(group).rows > kRowsUnderWayMax) {
+  if (at > now || inflight_rows_ + requests_.at(group).rows > kInflightRowsMax) {
     return std::nullopt;
   }
   return group;

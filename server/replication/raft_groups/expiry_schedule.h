@@ -19,17 +19,17 @@ namespace quorate {
 // The Worker owns it. It does no I/O.
 class ExpirySchedule {
  public:
-  static constexpr uint32_t kRowsUnderWayMax = 4000;
+  static constexpr uint32_t kInflightRowsMax = 4000;
 
   // Replaces the group's previous request.
-  void Tell(GroupId group, const std::optional<ExpiryRequest>& wish);
+  void Report(GroupId group, const std::optional<ExpiryRequest>& request);
   // Keeps returning the same group until that group's request changes.
   [[nodiscard]] std::optional<GroupId> Next(MonotonicTime now) const;
 
  private:
-  absl::btree_map<GroupId, ExpiryRequest> wishes_;
+  absl::btree_map<GroupId, ExpiryRequest> requests_;
   absl::btree_set<std::pair<MonotonicTime, GroupId>> waiting_;  // requests not yet proposed
-  uint32_t rows_under_way_ = 0;
+  uint32_t inflight_rows_ = 0;
 };
 
 }  // namespace quorate

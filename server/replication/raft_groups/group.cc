@@ -64,11 +64,11 @@ Group::Group(HostContext* context, DeadlineQueue* deadlines, std::shared_ptr<App
       reads_(deadlines),
       leadership_(context, deadlines),
       snapshots_(context->snapshots),
-      log_compaction_(spec_.group, context->options, &context->logs_kept_for_others),
+      log_compaction_(spec_.group, context->options, &context->retained_logs),
       handed_over_(state_->meta().applied_index()) {
   slot_->time_zero = now - std::chrono::microseconds(state_->meta().age_us());
-  publisher_.ShowRole(node_.role(), node_.term());
-  ShowFigures(node_.Status());
+  publisher_.PublishRole(node_.role(), node_.term());
+  PublishStats(node_.Status());
   const bool is_new = log_->LastIndex().IsZero() && log_->InitialHardState().term.IsZero();
   const bool preferred = !spec_.members.empty() && spec_.members.front().first == spec_.self;
   if (spec_.members.size() == 1 || (is_new && preferred && spec_.founding)) {
@@ -91,7 +91,7 @@ void Group::UpdateSpec(ReplicaSpec spec) {
   }
   node_.EnableLease(spec.lease_enabled);
   if (!spec.lease_enabled) {
-    publisher_.ShowLease(spec, std::nullopt);
+    publisher_.PublishLease(spec, std::nullopt);
   }
   spec_ = std::move(spec);
   membership_.OnNewSpec();
@@ -117,9 +117,9 @@ void Group::Tick(MonotonicTime now) {
   backlog_.Tick();
   node_.Tick(now);
   if (led && !IsLeader()) {
-    leadership_.TellLeft(spec_, node_.DiskLagsBehind()
-                                    ? "its log is not durable in time, and others' are"
-                                    : "it hears no majority");
+    leadership_.ReportStepDown(spec_, node_.DiskLagsBehind()
+                                          ? "its log is not durable in time, and others' are"
+                                          : "it hears no majority");
   }
   if (++ticks_ % kTicksBetweenClaims == 0) {
     leadership_.ClaimAgain(&node_, now);
@@ -134,8 +134,8 @@ void Group::Tick(MonotonicTime now) {
     leadership_.YieldIfDamaged(spec_, &node_, now);
   }
   if (ticks_ % kTicksBetweenLogChecks == 0) {
-    LookAfter(now);
-    leadership_.Return(spec_, &node_, now, [&] { LogTime(now); });
+    Maintain(now);
+    leadership_.ReturnToPreferred(spec_, &node_, now, [&] { LogTime(now); });
   }
   if (MustStayAwake()) {
     node_.Wake(now);
@@ -150,7 +150,7 @@ bool Group::MustStayAwake() const {
       HasStrayed(spec_, node_.configuration())) {
     return true;
   }
-  // Stay awake until the preferred leader leads again; see LeadershipControl::Return.
+  // Stay awake until the preferred leader leads again; see ReturnToPreferred.
   const ReplicaId wanted = spec_.members.empty() ? ReplicaId() : spec_.members.front().first;
   if (wanted.IsZero() || wanted == spec_.self) {
     return false;
@@ -159,9 +159,9 @@ bool Group::MustStayAwake() const {
   return std::find(voters.begin(), voters.end(), wanted) != voters.end();
 }
 
-void Group::LookAfter(MonotonicTime now) {
+void Group::Maintain(MonotonicTime now) {
   const raft::RaftStatus status = node_.Status();
-  ShowFigures(status);
+  PublishStats(status);
   if (!status.log_error.ok()) {
     SetFault(fmt::format("the log cannot be read: {}", std::string(status.log_error.message())),
              absl::IsDataLoss(status.log_error), now);
@@ -175,7 +175,7 @@ void Group::TruncateLog(const raft::RaftStatus& status, MonotonicTime now) {
   // After the status: a snapshot that is opened from now on has all that was applied then.
   const bool sends_snapshot = slot_->snapshots_open > 0;
   const raft::LogIndex last =
-      log_compaction_.Look(status,
+      log_compaction_.Poll(status,
                            {.log_bytes = log_->ByteSize(),
                             .last_by_size = log_->LastBefore(context_->options.log_keep_bytes),
                             .flushed = context_->data->FlushedIndex(spec_.self),
@@ -237,7 +237,7 @@ void Group::Write(std::shared_ptr<WriteRequest> request, MonotonicTime now) {
     return;
   }
   if (request->command().has_fence()) {
-    promised_at_ = *position;
+    fence_index_ = *position;
   }
   writes_.Add(std::move(request));
 }
@@ -281,8 +281,8 @@ void Group::Read(std::shared_ptr<ReadRequest> request, MonotonicTime now) {
   }
 }
 
-void Group::LeaveOffice(std::string_view why, MonotonicTime now) {
-  leadership_.Leave(spec_, why, &node_, now);
+void Group::StepDown(std::string_view why, MonotonicTime now) {
+  leadership_.StepDown(spec_, why, &node_, now);
 }
 
 void Group::HandOver(std::shared_ptr<void> under_way, MonotonicTime now) {
@@ -365,7 +365,7 @@ void Group::SetFault(std::string fault, bool damaged, MonotonicTime now) {
   if (damaged) {
     context_->damaged.Add(spec_.group, {.replica = spec_.self, .silent = true});
   }
-  publisher_.ShowQuarantined();
+  publisher_.PublishQuarantined();
   log_compaction_.Stop();
   node_.StepDown(now);
 }
@@ -404,9 +404,9 @@ void Group::Flush(MonotonicTime now, TurnOutput* out) {
   EmitReads(now, out);
   log_compaction_.Flush(out);
   // Do this before any message is sent: the lease must be gone before a vote for another leaves.
-  publisher_.ShowLease(spec_,
-                       fault_.empty() && IsLeader() ? node_.CurrentLease(now) : std::nullopt);
-  ShowQuiet(now);
+  publisher_.PublishLease(spec_,
+                          fault_.empty() && IsLeader() ? node_.CurrentLease(now) : std::nullopt);
+  PublishQuiet(now);
 }
 
 void Group::StartReadRound(MonotonicTime now) {
@@ -476,9 +476,9 @@ void Group::EmitLogPart(raft::Ready& ready, TurnOutput* out) {
   out->persisting.push_back(std::move(share));
   if (ready.NeedsPersist()) {
     const bool promises =
-        promised_at_ && !ready.entries.empty() && ready.entries.back().index >= *promised_at_;
+        fence_index_ && !ready.entries.empty() && ready.entries.back().index >= *fence_index_;
     if (promises) {
-      promised_at_.reset();
+      fence_index_.reset();
     }
     out->appends.push_back({.group = spec_.group,
                             .hard_state = ready.hard_state,
@@ -526,8 +526,8 @@ void Group::EmitReads(MonotonicTime now, TurnOutput* out) {
 }
 
 void Group::OnRoleChanged() {
-  publisher_.ShowRole(node_.role(), node_.term());
-  publisher_.ShowLeader(fault_.empty() ? NodeOf(node_.leader()) : NodeId(), node_.term());
+  publisher_.PublishRole(node_.role(), node_.term());
+  publisher_.PublishLeader(fault_.empty() ? NodeOf(node_.leader()) : NodeId(), node_.term());
   leadership_.Check(node_);
   const raft::Term led = IsLeader() ? node_.term() : raft::Term();
   snapshots_.OnRoleChanged(spec_.group, led);
@@ -547,8 +547,8 @@ void Group::AllowAppends(const AppendBudget& budget) {
   }
 }
 
-void Group::TellUnderWay(AppendBudget* budget) const {
-  std::vector<AppendBudget::UnderWay> parts;
+void Group::ReportInflight(AppendBudget* budget) const {
+  std::vector<AppendBudget::Inflight> parts;
   if (InService() && IsLeader()) {
     for (const raft::AppendsUnderWay& follower : node_.UnderWay()) {
       // Nothing is sent to a follower whose node is unknown.
@@ -558,7 +558,7 @@ void Group::TellUnderWay(AppendBudget* budget) const {
       }
     }
   }
-  budget->Tell(spec_.group, parts);
+  budget->Report(spec_.group, parts);
 }
 
 }  // namespace quorate

@@ -54,24 +54,24 @@ class Group : public std::enable_shared_from_this<Group> {
   void SuspectLeader(MonotonicTime now) { node_.SuspectLeader(now); }
   void ForgetTimes() {
     node_.ForgetTimes();
-    publisher_.ShowLease(spec_, std::nullopt);
+    publisher_.PublishLease(spec_, std::nullopt);
   }
   // A quiet group needs no Tick until another method is called.
   [[nodiscard]] bool quiet() const { return node_.quiet() && InService(); }
   // Lets the worker skip Flush after a Tick that produced no output, as most do not.
   [[nodiscard]] bool WantsFlush() const {
-    return node_.HasReady() || log_compaction_.HasNews() || backlog_.due();
+    return node_.HasReady() || log_compaction_.HasOutput() || backlog_.due();
   }
   // Publishes stats, and checks and truncates the log. Runs about once a second, less if quiet.
-  void LookAfter(MonotonicTime now);
+  void Maintain(MonotonicTime now);
   // Takes the replica out of service, unless it already is.
   void Quarantine(std::string_view why, MonotonicTime now);
   // See LeadershipControl.
-  void LeaveOffice(std::string_view why, MonotonicTime now);
+  void StepDown(std::string_view why, MonotonicTime now);
   void HandOver(std::shared_ptr<void> under_way, MonotonicTime now);
   void Transfer(std::shared_ptr<TransferRequest> request, MonotonicTime now);
   // See ExpirySchedule and group_times.cc. After Expire, the request is no longer due.
-  [[nodiscard]] std::optional<ExpiryRequest> WishToExpire(MonotonicTime now) const;
+  [[nodiscard]] std::optional<ExpiryRequest> NextExpiryRequest(MonotonicTime now) const;
   void Expire(MonotonicTime now);
   // Gives the same replica a newer placement: its peers' nodes and the target membership.
   void UpdateSpec(ReplicaSpec spec);
@@ -84,7 +84,7 @@ class Group : public std::enable_shared_from_this<Group> {
   void Flush(MonotonicTime now, TurnOutput* out);
   // The worker calls these before and after each Flush, to apply and then update the budget.
   void AllowAppends(const AppendBudget& budget);
-  void TellUnderWay(AppendBudget* budget) const;
+  void ReportInflight(AppendBudget* budget) const;
   // Fails all requests and withdraws the published state. Nothing may be called afterwards.
   void Stop(const Refusal& refusal);
 
@@ -138,8 +138,8 @@ class Group : public std::enable_shared_from_this<Group> {
   void EmitReads(MonotonicTime now, TurnOutput* out);
 
   // These publish the replica's state (group_status.cc).
-  void ShowFigures(const raft::RaftStatus& raft);
-  void ShowQuiet(MonotonicTime now);
+  void PublishStats(const raft::RaftStatus& raft);
+  void PublishQuiet(MonotonicTime now);
 
   HostContext* const context_;
   const std::shared_ptr<AppliedSink> worker_;
@@ -155,7 +155,7 @@ class Group : public std::enable_shared_from_this<Group> {
   std::string fault_;
   // The index of the last FenceCommand, until it goes to the log writer. A fence is always synced,
   // since it must survive a power loss even if the data does not.
-  std::optional<raft::LogIndex> promised_at_;
+  std::optional<raft::LogIndex> fence_index_;
   int ticks_ = 0;
 
   CommandTimes times_;

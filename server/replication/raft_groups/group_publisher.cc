@@ -8,8 +8,8 @@
 
 namespace quorate {
 
-void GroupPublisher::ShowRole(raft::Role role, raft::Term term) {
-  slot_->figures.role.store(RoleOf(role), std::memory_order_relaxed);
+void GroupPublisher::PublishRole(raft::Role role, raft::Term term) {
+  slot_->stats.role.store(RoleOf(role), std::memory_order_relaxed);
   // A candidate of one voter is leader before anybody sees it, so elections are known by their
   // term.
   const bool elects = role == raft::Role::kCandidate || role == raft::Role::kLeader;
@@ -20,7 +20,7 @@ void GroupPublisher::ShowRole(raft::Role role, raft::Term term) {
   }
 }
 
-void GroupPublisher::ShowLeader(NodeId node, raft::Term term) {
+void GroupPublisher::PublishLeader(NodeId node, raft::Term term) {
   if (slot_->leader_node.exchange(node, std::memory_order_relaxed) == node) {
     return;
   }
@@ -31,7 +31,8 @@ void GroupPublisher::ShowLeader(NodeId node, raft::Term term) {
   context_->metrics.leader_changes.Add();
 }
 
-void GroupPublisher::ShowLease(const ReplicaSpec& spec, const std::optional<raft::Lease>& lease) {
+void GroupPublisher::PublishLease(const ReplicaSpec& spec,
+                                  const std::optional<raft::Lease>& lease) {
   if (lease) {
     slot_->lease.Publish(spec.self, spec.placement_epoch, lease->expires);
   } else {
@@ -39,11 +40,11 @@ void GroupPublisher::ShowLease(const ReplicaSpec& spec, const std::optional<raft
   }
 }
 
-void GroupPublisher::ShowQuarantined() {
-  slot_->figures.quarantined.store(true, std::memory_order_relaxed);
+void GroupPublisher::PublishQuarantined() {
+  slot_->stats.quarantined.store(true, std::memory_order_relaxed);
 }
 
-void GroupPublisher::ShowFigures(const raft::RaftStatus& raft, const Held& held) {
+void GroupPublisher::PublishStats(const raft::RaftStatus& raft, const Held& held) {
   const auto behind = [](raft::LogIndex ahead, raft::LogIndex index) {
     return ahead > index ? ahead.value() - index.value() : 0;
   };
@@ -51,17 +52,17 @@ void GroupPublisher::ShowFigures(const raft::RaftStatus& raft, const Held& held)
   for (const raft::FollowerProgress& follower : raft.followers) {
     follower_lag = std::max(follower_lag, behind(raft.last_index, follower.match));
   }
-  GroupStats& figures = slot_->figures;
-  if (figures.returning.exchange(raft.returning) != raft.returning) {
+  GroupStats& stats = slot_->stats;
+  if (stats.returning.exchange(raft.returning) != raft.returning) {
     raft.returning ? ++context_->starting : --context_->starting;
   }
-  figures.term.store(raft.hard_state.term.value(), std::memory_order_relaxed);
-  figures.apply_lag.store(behind(raft.commit, raft.applied), std::memory_order_relaxed);
-  figures.commit_lag.store(behind(raft.last_index, raft.commit), std::memory_order_relaxed);
-  figures.follower_lag.store(follower_lag, std::memory_order_relaxed);
-  figures.log_bytes.store(held.log_bytes, std::memory_order_relaxed);
-  figures.open_writes.store(held.open_writes, std::memory_order_relaxed);
-  figures.open_reads.store(held.open_reads, std::memory_order_relaxed);
+  stats.term.store(raft.hard_state.term.value(), std::memory_order_relaxed);
+  stats.apply_lag.store(behind(raft.commit, raft.applied), std::memory_order_relaxed);
+  stats.commit_lag.store(behind(raft.last_index, raft.commit), std::memory_order_relaxed);
+  stats.follower_lag.store(follower_lag, std::memory_order_relaxed);
+  stats.log_bytes.store(held.log_bytes, std::memory_order_relaxed);
+  stats.open_writes.store(held.open_writes, std::memory_order_relaxed);
+  stats.open_reads.store(held.open_reads, std::memory_order_relaxed);
 }
 
 void GroupPublisher::List(raft::Term term, NodeId leader_node, std::vector<NodeId> member_nodes) {
@@ -88,18 +89,18 @@ void GroupPublisher::Unlist() {
   listed_.reset();
 }
 
-void GroupPublisher::ShowQuiet(bool quiet) {
-  slot_->figures.quiet.store(quiet, std::memory_order_relaxed);
+void GroupPublisher::PublishQuiet(bool quiet) {
+  slot_->stats.quiet.store(quiet, std::memory_order_relaxed);
 }
 
 void GroupPublisher::Withdraw() {
   Unlist();
-  ShowQuiet(false);
+  PublishQuiet(false);
   slot_->lease.Withdraw();
   slot_->leader_node.store(NodeId(), std::memory_order_relaxed);
-  slot_->figures.role.store(kv::v1::REPLICA_ROLE_UNSPECIFIED, std::memory_order_relaxed);
-  slot_->figures.quarantined.store(false, std::memory_order_relaxed);
-  if (slot_->figures.returning.exchange(false)) {
+  slot_->stats.role.store(kv::v1::REPLICA_ROLE_UNSPECIFIED, std::memory_order_relaxed);
+  slot_->stats.quarantined.store(false, std::memory_order_relaxed);
+  if (slot_->stats.returning.exchange(false)) {
     --context_->starting;
   }
 }

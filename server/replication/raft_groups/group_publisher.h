@@ -23,12 +23,12 @@ class GroupPublisher {
       : context_(context), slot_(context->directory.FindOrMake(group)), self_node_(self_node) {}
 
   // Also counts the elections that this replica starts.
-  void ShowRole(raft::Role role, raft::Term term);
+  void PublishRole(raft::Role role, raft::Term term);
   // `node` is 0 if the leader is unknown.
-  void ShowLeader(NodeId node, raft::Term term);
+  void PublishLeader(NodeId node, raft::Term term);
   // Withdraws the lease if `lease` is unset.
-  void ShowLease(const ReplicaSpec& spec, const std::optional<raft::Lease>& lease);
-  void ShowQuarantined();
+  void PublishLease(const ReplicaSpec& spec, const std::optional<raft::Lease>& lease);
+  void PublishQuarantined();
 
   // The stats that do not come from the Raft core.
   struct Held {
@@ -36,7 +36,7 @@ class GroupPublisher {
     size_t open_writes = 0;
     size_t open_reads = 0;
   };
-  void ShowFigures(const raft::RaftStatus& raft, const Held& held);
+  void PublishStats(const raft::RaftStatus& raft, const Held& held);
 
   // ---- The QuietGroupIndex entry of a replica that is quiet or is waiting for its leader.
   [[nodiscard]] bool IsListed(raft::Term term, NodeId leader_node) const {
@@ -45,7 +45,7 @@ class GroupPublisher {
   // A follower passes `leader_node`. A leader passes 0, and its followers' nodes.
   void List(raft::Term term, NodeId leader_node, std::vector<NodeId> member_nodes);
   void Unlist();
-  void ShowQuiet(bool quiet);
+  void PublishQuiet(bool quiet);
 
   // Clears the published state when the replica stops.
   void Withdraw();

@@ -18,12 +18,12 @@ class GroupFaceTest : public GroupPartTest {
 };
 
 TEST_F(GroupFaceTest, ElectionIsCountedOnceHoweverItIsSeen) {
-  publisher_.ShowRole(Role::kPreCandidate, Term(4));
+  publisher_.PublishRole(Role::kPreCandidate, Term(4));
   EXPECT_EQ(Elections(), 0U);
-  publisher_.ShowRole(Role::kCandidate, Term(5));
-  publisher_.ShowRole(Role::kLeader, Term(5));
+  publisher_.PublishRole(Role::kCandidate, Term(5));
+  publisher_.PublishRole(Role::kLeader, Term(5));
   EXPECT_EQ(Elections(), 1U);
-  publisher_.ShowRole(Role::kLeader, Term(6));
+  publisher_.PublishRole(Role::kLeader, Term(6));
   EXPECT_EQ(Elections(), 2U) << "of one voter: nobody saw the candidate";
 }
 
@@ -43,18 +43,18 @@ TEST_F(GroupFaceTest, QuietLeaderIsListedForEachMember) {
 TEST_F(GroupFaceTest, NothingIsLeftOfAReplicaThatIsGone) {
   raft::RaftStatus returning;
   returning.returning = true;
-  publisher_.ShowFigures(returning, {});
-  publisher_.ShowFigures(returning, {});
+  publisher_.PublishStats(returning, {});
+  publisher_.PublishStats(returning, {});
   EXPECT_EQ(context_.starting.load(), 1U);
-  publisher_.ShowLeader(NodeId(1), Term(1));
-  publisher_.ShowLease(spec_, raft::Lease{.term = Term(1), .expires = raft_.now()});
-  publisher_.ShowQuarantined();
+  publisher_.PublishLeader(NodeId(1), Term(1));
+  publisher_.PublishLease(spec_, raft::Lease{.term = Term(1), .expires = raft_.now()});
+  publisher_.PublishQuarantined();
   publisher_.List(Term(1), /*leader_node=*/NodeId(), {NodeId(2), NodeId(3)});
   publisher_.Withdraw();
   EXPECT_EQ(context_.starting.load(), 0U);
   EXPECT_EQ(slot().leader_node.load(), NodeId());
   EXPECT_FALSE(slot().lease.published());
-  EXPECT_FALSE(slot().figures.quarantined);
+  EXPECT_FALSE(slot().stats.quarantined);
   EXPECT_TRUE(context_.led_quietly.Nodes().empty());
 }
 

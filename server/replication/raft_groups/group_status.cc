@@ -7,18 +7,18 @@
 
 namespace quorate {
 
-void Group::ShowFigures(const raft::RaftStatus& raft) {
-  publisher_.ShowFigures(
+void Group::PublishStats(const raft::RaftStatus& raft) {
+  publisher_.PublishStats(
       raft,
       {.log_bytes = log_->ByteSize(), .open_writes = writes_.size(), .open_reads = reads_.size()});
 }
 
-void Group::ShowQuiet(MonotonicTime now) {
+void Group::PublishQuiet(MonotonicTime now) {
   const NodeId leader_node = IsLeader() ? NodeId() : NodeOf(node_.leader());
   if (quiet() && !IsLeader() && leader_node.IsZero()) {
     node_.Wake(now);  // a leader on an unknown node cannot be monitored
   }
-  publisher_.ShowQuiet(quiet());
+  publisher_.PublishQuiet(quiet());
   if (!quiet() && !(node_.awaits_leader() && !leader_node.IsZero() && InService())) {
     publisher_.Unlist();
     return;
@@ -27,7 +27,7 @@ void Group::ShowQuiet(MonotonicTime now) {
     return;
   }
   const raft::RaftStatus status = node_.Status();
-  ShowFigures(status);
+  PublishStats(status);
   std::vector<NodeId> member_nodes;
   for (const raft::FollowerProgress& follower : status.followers) {
     member_nodes.push_back(NodeOf(follower.replica));

@@ -70,13 +70,14 @@ absl::StatusOr<raft::LogIndex> Group::ProposeExpire(uint32_t rows, MonotonicTime
   return Propose(request, now);
 }
 
-std::optional<ExpiryRequest> Group::WishToExpire(MonotonicTime now) const {
+std::optional<ExpiryRequest> Group::NextExpiryRequest(MonotonicTime now) const {
   using enum ExpiryPace::Membership;
   const auto membership = spec_.moving                ? kMoving
                           : spec_.members.size() == 1 ? kSoleReplica
                                                       : kStable;
-  return InService() && IsLeader() ? expiry_.Wish(node_.term(), times_.last_at(), membership, now)
-                                   : std::nullopt;
+  return InService() && IsLeader()
+             ? expiry_.NextRequest(node_.term(), times_.last_at(), membership, now)
+             : std::nullopt;
 }
 
 void Group::Expire(MonotonicTime now) {

@@ -62,30 +62,30 @@ class ReplicaHostImpl final : public ReplicaHost {
   void SetReplicas(std::vector<ReplicaSpec> specs) override;
   void SetFeatureLevel(uint32_t level) override { context_->feature_level = level; }
   void HandOverLeadership(absl::AnyInvocable<void()> done) override;
-  void TransferLeadership(GroupId group, NodeId node, CallOptions terms,
+  void TransferLeadership(GroupId group, NodeId node, CallOptions options,
                           absl::AnyInvocable<void(absl::Status)> done) override {
     WorkerOf(group)->Enqueue(
-        std::make_shared<TransferRequest>(group, node, terms, std::move(done)));
+        std::make_shared<TransferRequest>(group, node, options, std::move(done)));
   }
   void Stop() override;
   void OnRemembered(const PeerMemory& memory) override;
   void StepRaft(NodeId from_node, std::vector<internal::v1::RaftMessage> messages) override;
   void StepSnapshot(NodeId from_node, internal::v1::SnapshotMessage message) override;
-  void Write(GroupId group, internal::v1::Command command, CallOptions terms,
+  void Write(GroupId group, internal::v1::Command command, CallOptions options,
              Callback<WriteAnswer> done) override;
   void ProposeCluster(internal::v1::ClusterCommand command, MonotonicTime deadline,
                       absl::AnyInvocable<void(absl::Status)> done) override;
   std::optional<ReadAnswer> TryLeaseGet(GroupId group, std::string_view key) override {
     return LeaseGet(*context_, group, key);
   }
-  void Get(GroupId group, std::string key, CallOptions terms, Callback<ReadAnswer> done) override;
-  void GetApplied(GroupId group, std::string key, uint64_t from_index, CallOptions terms,
+  void Get(GroupId group, std::string key, CallOptions options, Callback<ReadAnswer> done) override;
+  void GetApplied(GroupId group, std::string key, uint64_t from_index, CallOptions options,
                   Callback<ReadAnswer> done) override;
-  void GetMany(GroupId group, std::vector<std::string> keys, size_t bytes_max, CallOptions terms,
+  void GetMany(GroupId group, std::vector<std::string> keys, size_t bytes_max, CallOptions options,
                Callback<std::vector<ReadAnswer>> done) override;
-  void ReadPage(GroupId group, PageQuery query, CallOptions terms,
+  void ReadPage(GroupId group, PageQuery query, CallOptions options,
                 Callback<PageAnswer> done) override;
-  void Digest(GroupId group, CallOptions terms, Callback<DigestAnswer> done) override;
+  void Digest(GroupId group, CallOptions options, Callback<DigestAnswer> done) override;
   [[nodiscard]] QuietDigest LedQuietly(NodeId node) const override {
     return context_->led_quietly.Digest(node);
   }
@@ -122,7 +122,7 @@ class ReplicaHostImpl final : public ReplicaHost {
   void ListReplicas(bool checksum, Callback<std::vector<kv::v1::ReplicaStatus>> done) override {
     ListReplicasFor({.checksum = checksum}, std::move(done));
   }
-  void ListReplicasFor(StatusQuestion question,
+  void ListReplicasFor(StatusOptions options,
                        Callback<std::vector<kv::v1::ReplicaStatus>> done) override;
   [[nodiscard]] HostStats Figures() const override {
     return {.replicas = context_->directory.Figures(),
@@ -146,7 +146,7 @@ class ReplicaHostImpl final : public ReplicaHost {
     };
     Mutex mutex;  // also held while posting, so that an update follows its replica's start
     std::map<GroupId, Entry> entries ABSL_GUARDED_BY(mutex);
-    bool looked_for_leftovers ABSL_GUARDED_BY(mutex) = false;
+    bool checked_orphans ABSL_GUARDED_BY(mutex) = false;
     bool stopped ABSL_GUARDED_BY(mutex) = false;
   };
 
@@ -167,7 +167,7 @@ class ReplicaHostImpl final : public ReplicaHost {
   void BeginRemoval(const ReplicaSpec& spec);
   // Deletes stored replicas that no spec mentions: damaged ones that have been replaced, and those
   // whose removal a restart interrupted.
-  void RemoveLeftovers();
+  void RemoveOrphans();
   static void FinishRemoval(const std::shared_ptr<HostContext>& context,
                             const std::shared_ptr<Applier>& applier,
                             const std::shared_ptr<Worker>& worker,
@@ -191,12 +191,12 @@ void ReplicaHostImpl::SetReplicas(std::vector<ReplicaSpec> specs) {
   if (replicas_->stopped) {
     return;
   }
-  bool leftovers = !std::exchange(replicas_->looked_for_leftovers, true);
+  bool orphans = !std::exchange(replicas_->checked_orphans, true);
   for (auto& [group, entry] : replicas_->entries) {
     const auto found = wanted.find(group);
     const bool stays = found != wanted.end() && found->second.self == entry.spec.self;
     if (stays && !entry.removing) {
-      leftovers |= entry.spec.moving && !found->second.moving;
+      orphans |= entry.spec.moving && !found->second.moving;
       UpdateReplica(entry.spec, std::move(found->second));
       wanted.erase(found);
       continue;
@@ -216,12 +216,12 @@ void ReplicaHostImpl::SetReplicas(std::vector<ReplicaSpec> specs) {
     BeginReplica(context_, applier_, WorkerOf(group), spec);
     replicas_->entries[group].spec = std::move(spec);
   }
-  if (leftovers) {
-    RemoveLeftovers();
+  if (orphans) {
+    RemoveOrphans();
   }
 }
 
-void ReplicaHostImpl::RemoveLeftovers() {
+void ReplicaHostImpl::RemoveOrphans() {
   applier_->PostBackground([context = context_, applier = applier_, workers = workers_,
                             replicas = replicas_] {
     const auto logs = context->log->ListGroups();
@@ -232,7 +232,7 @@ void ReplicaHostImpl::RemoveLeftovers() {
       return;
     }
     // Read the specs after listing the stores, so that they include any replica started meanwhile.
-    NamedReplicas named(context->options.known_before);
+    ReferencedReplicas named(context->options.known_before);
     std::vector<ReplicaSpec> left;
     {
       const MutexLock lock(&replicas->mutex);
@@ -244,7 +244,7 @@ void ReplicaHostImpl::RemoveLeftovers() {
       }
       for (const LogGroupInfo& log : *logs) {
         // A current replica cleans up its group's old log itself.
-        if (named.IsLeftOver(log.replica) && !replicas->entries.contains(log.group)) {
+        if (named.IsOrphan(log.replica) && !replicas->entries.contains(log.group)) {
           left.emplace_back().group = log.group;
           left.back().self = log.replica;
           // Keep a successor from starting until the removal is done.
@@ -259,7 +259,7 @@ void ReplicaHostImpl::RemoveLeftovers() {
       named.Add(spec);
     }
     for (const ReplicaId replica : *stored) {
-      if (!named.IsLeftOver(replica)) {
+      if (!named.IsOrphan(replica)) {
         continue;
       }
       LogInfo("replica/leftover_removed", {{"incarnation", replica.value()}});
@@ -322,7 +322,7 @@ void ReplicaHostImpl::BeginRemoval(const ReplicaSpec& spec) {
   auto after_worker = [applier = applier_, context = context_, spec, finish](Worker& on) mutable {
     on.RemoveGroup(spec.group);
     context->writer->Submit({}, [applier, replica = spec.self, finish](const absl::Status&) {
-      applier->Post([=] { applier->RemoveBehindPages(replica, finish); });
+      applier->Post([=] { applier->RemoveAfterPageReads(replica, finish); });
     });
   };
   PostInOrder(applier_, spec, [worker = WorkerOf(spec.group), after_worker]() mutable {
@@ -347,7 +347,7 @@ void ReplicaHostImpl::FinishRemoval(const std::shared_ptr<HostContext>& context,
       keeps_all = keeps_all || found->second.successor->recovered_from == spec.self;
     }
   }
-  // Where a crash comes in between, the next start removes the rest (RemoveLeftovers).
+  // Where a crash comes in between, the next start removes the rest (RemoveOrphans).
   absl::Status status;
   if (keeps_all) {
     context->log->CloseGroup(spec.group);
@@ -404,8 +404,8 @@ void ReplicaHostImpl::Stop() {
 }
 
 void ReplicaHostImpl::OnRemembered(const PeerMemory& memory) {
-  if (context_->start.Take(memory)) {
-    const RolledBackDisk found = context_->start.Found();
+  if (context_->rollback_check.Take(memory)) {
+    const RolledBackDisk found = context_->rollback_check.Found();
     LogError("node/rolled_back",
              {{"seen_by", memory.node.value()},
               {"batch_seen", memory.batch},
@@ -420,7 +420,7 @@ void ReplicaHostImpl::OnRemembered(const PeerMemory& memory) {
   }
   // Whatever it remembers: one more has answered, and replicas that are held may begin.
   for (const auto& worker : workers_) {
-    worker->Enqueue(Worker::Control([](Worker& on) { on.JudgeStarts(); }));
+    worker->Enqueue(Worker::Control([](Worker& on) { on.RecheckRollback(); }));
   }
 }
 
@@ -459,13 +459,14 @@ void ReplicaHostImpl::StepSnapshot(NodeId from_node, internal::v1::SnapshotMessa
 
 // ---- Requests.
 
-void ReplicaHostImpl::Write(GroupId group, internal::v1::Command command, CallOptions terms,
+void ReplicaHostImpl::Write(GroupId group, internal::v1::Command command, CallOptions options,
                             Callback<WriteAnswer> done) {
   if (command.has_request_id() && !DeduplicationTable::IsValid(command.request_id())) {
     done(InvalidField("header.request_id.client_id", "must have 16 bytes"));
     return;
   }
-  auto request = std::make_shared<WriteRequest>(group, std::move(command), terms, std::move(done));
+  auto request =
+      std::make_shared<WriteRequest>(group, std::move(command), options, std::move(done));
   request->stages.Mark(RequestStage::kHandedOver, context_->Now());
   if (request->command().feature_level() > context_->feature_level && !IsGroupOfOwner(group)) {
     request->Refuse({.reason = kv::v1::REASON_NOT_AVAILABLE_YET,
@@ -494,37 +495,37 @@ void ReplicaHostImpl::ProposeCluster(internal::v1::ClusterCommand command, Monot
         });
 }
 
-void ReplicaHostImpl::Get(GroupId group, std::string key, CallOptions terms,
+void ReplicaHostImpl::Get(GroupId group, std::string key, CallOptions options,
                           Callback<ReadAnswer> done) {
   Enqueue(std::make_shared<ReadRequest>(
-      group, terms, ReadRequest::Get{.key = std::move(key), .done = std::move(done)}));
+      group, options, ReadRequest::Get{.key = std::move(key), .done = std::move(done)}));
 }
 
 void ReplicaHostImpl::GetApplied(GroupId group, std::string key, uint64_t from_index,
-                                 CallOptions terms, Callback<ReadAnswer> done) {
+                                 CallOptions options, Callback<ReadAnswer> done) {
   auto request = std::make_shared<ReadRequest>(
-      group, terms, ReadRequest::Get{.key = std::move(key), .done = std::move(done)});
+      group, options, ReadRequest::Get{.key = std::move(key), .done = std::move(done)});
   request->applied_from = raft::LogIndex(from_index);
   Enqueue(std::move(request));
 }
 
 void ReplicaHostImpl::GetMany(GroupId group, std::vector<std::string> keys, size_t bytes_max,
-                              CallOptions terms, Callback<std::vector<ReadAnswer>> done) {
+                              CallOptions options, Callback<std::vector<ReadAnswer>> done) {
   Enqueue(std::make_shared<ReadRequest>(
-      group, terms,
+      group, options,
       ReadRequest::GetMany{
           .keys = std::move(keys), .bytes_max = bytes_max, .done = std::move(done)}));
 }
 
-void ReplicaHostImpl::ReadPage(GroupId group, PageQuery query, CallOptions terms,
+void ReplicaHostImpl::ReadPage(GroupId group, PageQuery query, CallOptions options,
                                Callback<PageAnswer> done) {
   Enqueue(std::make_shared<ReadRequest>(
-      group, terms, ReadRequest::Page{.query = std::move(query), .done = std::move(done)}));
+      group, options, ReadRequest::Page{.query = std::move(query), .done = std::move(done)}));
 }
 
-void ReplicaHostImpl::Digest(GroupId group, CallOptions terms, Callback<DigestAnswer> done) {
+void ReplicaHostImpl::Digest(GroupId group, CallOptions options, Callback<DigestAnswer> done) {
   Enqueue(
-      std::make_shared<ReadRequest>(group, terms, ReadRequest::Digest{.done = std::move(done)}));
+      std::make_shared<ReadRequest>(group, options, ReadRequest::Digest{.done = std::move(done)}));
 }
 
 void ReplicaHostImpl::Enqueue(std::shared_ptr<ReadRequest> request) {
@@ -543,9 +544,8 @@ std::vector<QuietGroup> ReplicaHostImpl::NotLedFor(NodeId node,
     }
     // A leader that is awake tells its followers by itself.
     const GroupSlot* const slot = context_->directory.Find(group.group);
-    const bool awake_leader = slot != nullptr &&
-                              slot->figures.role == kv::v1::REPLICA_ROLE_LEADER &&
-                              !slot->figures.quiet;
+    const bool awake_leader =
+        slot != nullptr && slot->stats.role == kv::v1::REPLICA_ROLE_LEADER && !slot->stats.quiet;
     if (!awake_leader) {
       denied.push_back(group);
     }
@@ -571,9 +571,9 @@ NodeId ReplicaHostImpl::LeaderOf(GroupId group) const {
   return slot == nullptr ? NodeId() : slot->leader_node.load(std::memory_order_relaxed);
 }
 
-void ReplicaHostImpl::ListReplicasFor(StatusQuestion question,
+void ReplicaHostImpl::ListReplicasFor(StatusOptions options,
                                       Callback<std::vector<kv::v1::ReplicaStatus>> done) {
-  auto query = queries_.Open(std::move(question), std::move(done));
+  auto query = queries_.Open(std::move(options), std::move(done));
   if (query != nullptr) {
     CollectStatus(context_, applier_, workers_, std::move(query));
   }

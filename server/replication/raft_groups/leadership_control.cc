@@ -13,7 +13,7 @@ namespace {
 bool Leads(const raft::RaftNode& node) { return node.role() == raft::Role::kLeader; }
 
 // False: nobody can take over, or another transfer is under way.
-bool HandToTheNext(raft::RaftNode* node, MonotonicTime now) {
+bool TransferToBestVoter(raft::RaftNode* node, MonotonicTime now) {
   const ReplicaId next = node->TransferCandidate();
   return !next.IsZero() && node->TransferLeadership(next, now).ok();
 }
@@ -31,22 +31,22 @@ void LeadershipControl::ClaimAgain(raft::RaftNode* node, MonotonicTime now) {
   }
 }
 
-void LeadershipControl::Leave(const ReplicaSpec& spec, std::string_view why, raft::RaftNode* node,
-                              MonotonicTime now) {
+void LeadershipControl::StepDown(const ReplicaSpec& spec, std::string_view why,
+                                 raft::RaftNode* node, MonotonicTime now) {
   if (Leads(*node)) {
     node->StepDown(now);
-    TellLeft(spec, why);
+    ReportStepDown(spec, why);
   }
 }
 
-void LeadershipControl::TellLeft(const ReplicaSpec& spec, std::string_view why) {
+void LeadershipControl::ReportStepDown(const ReplicaSpec& spec, std::string_view why) {
   context_->metrics.step_downs.Add();
   LogWarning("replica/steps_down", {{"group", spec.group.value()}, {"why", std::string(why)}});
 }
 
 void LeadershipControl::HandOver(std::shared_ptr<void> under_way, raft::RaftNode* node,
                                  MonotonicTime now) {
-  if (HandToTheNext(node, now)) {
+  if (TransferToBestVoter(node, now)) {
     handing_over_ = std::move(under_way);
   }
 }
@@ -103,16 +103,16 @@ void LeadershipControl::YieldIfDamaged(const ReplicaSpec& spec, raft::RaftNode* 
     return;
   }
   const uint64_t here = context_->damaged.TimesIn(spec.group);
-  if (std::exchange(damage_seen_, here) < here && HandToTheNext(node, now)) {
-    TellLeft(spec, "its data is damaged");
+  if (std::exchange(damage_seen_, here) < here && TransferToBestVoter(node, now)) {
+    ReportStepDown(spec, "its data is damaged");
   }
 }
 
-void LeadershipControl::Return(const ReplicaSpec& spec, raft::RaftNode* node, MonotonicTime now,
-                               absl::FunctionRef<void()> before) {
+void LeadershipControl::ReturnToPreferred(const ReplicaSpec& spec, raft::RaftNode* node,
+                                          MonotonicTime now, absl::FunctionRef<void()> before) {
   const ReplicaId wanted = spec.members.empty() ? ReplicaId() : spec.members.front().first;
   if (!Leads(*node) || wanted == spec.self || handing_over_ != nullptr || spec.moving) {
-    return_.Restart();
+    preferred_.Restart();
     return;
   }
   const raft::RaftStatus status = node->Status();
@@ -121,7 +121,7 @@ void LeadershipControl::Return(const ReplicaSpec& spec, raft::RaftNode* node, Mo
                                  return member.replica == wanted && member.recently_active &&
                                         !member.log_unavailable && member.match >= status.commit;
                                });
-  if (!return_.IsDue(fit, now)) {
+  if (!preferred_.IsDue(fit, now)) {
     return;
   }
   before();

@@ -25,7 +25,7 @@ class LeadershipControl {
   LeadershipControl(HostContext* context, DeadlineQueue* deadlines)
       : context_(context),
         deadlines_(deadlines),
-        return_(context->options.leadership_return_delay) {}
+        preferred_(context->options.leadership_return_delay) {}
 
   // Claim campaigns at once. ClaimAgain retries for a while if there is still no leader, since the
   // other nodes may still be creating their replicas.
@@ -34,10 +34,10 @@ class LeadershipControl {
 
   // ---- Giving up leadership. These have no effect on a replica that does not lead.
   // Steps down at once, without choosing a successor. `why` is logged.
-  void Leave(const ReplicaSpec& spec, std::string_view why, raft::RaftNode* node,
-             MonotonicTime now);
+  void StepDown(const ReplicaSpec& spec, std::string_view why, raft::RaftNode* node,
+                MonotonicTime now);
   // Logs and counts a step-down.
-  void TellLeft(const ReplicaSpec& spec, std::string_view why);
+  void ReportStepDown(const ReplicaSpec& spec, std::string_view why);
   // Transfers to the voter that can take over soonest. Holds `under_way` until the transfer ends.
   void HandOver(std::shared_ptr<void> under_way, raft::RaftNode* node, MonotonicTime now);
   // Transfers to the requested node. Answers once leadership has moved or the transfer has failed.
@@ -49,13 +49,13 @@ class LeadershipControl {
   void YieldIfDamaged(const ReplicaSpec& spec, raft::RaftNode* node, MonotonicTime now);
   // Transfers to the preferred leader when that is due, which spreads leaders as the planner
   // intends. It calls `before` while this replica still accepts proposals.
-  void Return(const ReplicaSpec& spec, raft::RaftNode* node, MonotonicTime now,
-              absl::FunctionRef<void()> before);
+  void ReturnToPreferred(const ReplicaSpec& spec, raft::RaftNode* node, MonotonicTime now,
+                         absl::FunctionRef<void()> before);
 
   [[nodiscard]] bool IsHandingOver() const { return handing_over_ != nullptr; }
   // Notifies those waiting for a transfer, if it has ended.
   void Check(const raft::RaftNode& node);
-  void OnNewSpec() { return_.Restart(); }
+  void OnNewSpec() { preferred_.Restart(); }
   void Stop(const Refusal& refusal);
 
  private:
@@ -65,7 +65,7 @@ class LeadershipControl {
   // The callers that wait for the current transfer.
   std::shared_ptr<void> handing_over_;
   std::shared_ptr<TransferRequest> transferring_;
-  PreferredLeader return_;
+  PreferredLeader preferred_;
   // The DamageList's counts at the last check, for the node and for this group.
   uint64_t damage_seen_on_node_ = 0;
   uint64_t damage_seen_ = 0;

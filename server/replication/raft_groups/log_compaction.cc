@@ -5,7 +5,7 @@
 
 namespace quorate {
 
-raft::LogIndex LogCompaction::Look(const raft::RaftStatus& status, const Stored& stored,
+raft::LogIndex LogCompaction::Poll(const raft::RaftStatus& status, const Stored& stored,
                                    MonotonicTime now) {
   const LogFacts facts{.compacted = status.compacted_index,
                        .bytes = stored.log_bytes,
@@ -18,7 +18,8 @@ raft::LogIndex LogCompaction::Look(const raft::RaftStatus& status, const Stored&
   LogFacts own_facts = facts;
   own_facts.followers_hold.reset();
   const TruncationStep own_step = DecideTruncation(own_facts, keep_bytes_, 0);
-  const uint64_t kept_for_others = step == own_step ? 0 : CountsForOthers(facts, keep_bytes_);
+  const uint64_t kept_for_others =
+      step == own_step ? 0 : BytesRetainedForFollowers(facts, keep_bytes_);
   if (!others_->Keep(group_, kept_for_others)) {
     step = own_step;
   }

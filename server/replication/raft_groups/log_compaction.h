@@ -31,12 +31,12 @@ class LogCompaction {
     bool sends_snapshot = false;  // a snapshot is being read for a follower
   };
   // Returns the last index that may be dropped, or zero.
-  [[nodiscard]] raft::LogIndex Look(const raft::RaftStatus& status, const Stored& stored,
+  [[nodiscard]] raft::LogIndex Poll(const raft::RaftStatus& status, const Stored& stored,
                                     MonotonicTime now);
   // Schedules the truncation. Compact the Raft core first, so that it reads no dropped entry.
   void Drop(raft::LogIndex last) { drop_to_ = last; }
 
-  [[nodiscard]] bool HasNews() const { return flush_wanted_ || !drop_to_.IsZero(); }
+  [[nodiscard]] bool HasOutput() const { return flush_wanted_ || !drop_to_.IsZero(); }
   void Flush(TurnOutput* out);
 
   // Releases the replica's share of RetainedLogs when it goes out of service.

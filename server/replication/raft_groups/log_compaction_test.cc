@@ -30,21 +30,21 @@ class LogCareTest : public ::testing::Test {
 };
 
 TEST_F(LogCareTest, LogIsToldOnceTheCoreHasForgotten) {
-  EXPECT_EQ(care_.Look(status_, stored_, kLookedAt), LogIndex(50));
-  EXPECT_FALSE(care_.HasNews());
+  EXPECT_EQ(care_.Poll(status_, stored_, kLookedAt), LogIndex(50));
+  EXPECT_FALSE(care_.HasOutput());
   care_.Drop(LogIndex(50));
-  EXPECT_TRUE(care_.HasNews());
+  EXPECT_TRUE(care_.HasOutput());
   TurnOutput out;
   care_.Flush(&out);
   ASSERT_EQ(out.appends.size(), 1U);
   EXPECT_EQ(out.appends[0].drop_to, LogIndex(50));
   EXPECT_FALSE(out.flush_wanted);
-  EXPECT_FALSE(care_.HasNews());
+  EXPECT_FALSE(care_.HasOutput());
 }
 
 TEST_F(LogCareTest, DataIsToBeFlushedWhereItHoldsTheLogBack) {
   stored_.flushed = LogIndex(20);
-  EXPECT_EQ(care_.Look(status_, stored_, kLookedAt), LogIndex(20));
+  EXPECT_EQ(care_.Poll(status_, stored_, kLookedAt), LogIndex(20));
   TurnOutput out;
   care_.Flush(&out);
   EXPECT_TRUE(out.flush_wanted);
@@ -54,10 +54,10 @@ TEST_F(LogCareTest, SlowFollowerKeepsTheLogWhileTheNodeHasRoom) {
   raft::FollowerProgress& slow = status_.followers.emplace_back();
   slow.match = LogIndex(10);
   slow.recently_active = true;
-  EXPECT_EQ(care_.Look(status_, stored_, kLookedAt), LogIndex(10));
+  EXPECT_EQ(care_.Poll(status_, stored_, kLookedAt), LogIndex(10));
   EXPECT_TRUE(others_.Keep(GroupId(8), 500));
   stored_.log_bytes = 2'001;
-  EXPECT_EQ(care_.Look(status_, stored_, kLookedAt), LogIndex(50)) << "the longest goes first";
+  EXPECT_EQ(care_.Poll(status_, stored_, kLookedAt), LogIndex(50)) << "the longest goes first";
 }
 
 }  // namespace

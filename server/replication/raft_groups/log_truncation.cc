@@ -35,7 +35,7 @@ std::optional<raft::LogIndex> HeldByFollowers(const raft::RaftStatus& status, bo
   return held;
 }
 
-uint64_t CountsForOthers(const LogFacts& facts, uint64_t keep_bytes) {
+uint64_t BytesRetainedForFollowers(const LogFacts& facts, uint64_t keep_bytes) {
   return facts.sends_snapshot ? 0 : facts.bytes - std::min(facts.bytes, keep_bytes);
 }
 

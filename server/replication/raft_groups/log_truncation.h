@@ -52,7 +52,7 @@ struct TruncationStep {
 
 // Returns the bytes to charge to RetainedLogs for a log that is kept for followers. It is 0 while a
 // snapshot is being sent: truncating would waste the snapshot, and only a few are sent at a time.
-[[nodiscard]] uint64_t CountsForOthers(const LogFacts& facts, uint64_t keep_bytes);
+[[nodiscard]] uint64_t BytesRetainedForFollowers(const LogFacts& facts, uint64_t keep_bytes);
 
 // Estimates the age of entries by sampling the log's last index once per `spacing`.
 class LogAges {

@@ -75,9 +75,9 @@ TEST(LogTruncationTest, FollowersHoldWhatTheyStillNeed) {
 
 TEST(LogTruncationTest, ALogThatASnapshotGoesOnWithIsNotCutForOthers) {
   LogFacts facts = Facts(3'000);
-  EXPECT_EQ(CountsForOthers(facts, 1'000), 2'000U);
+  EXPECT_EQ(BytesRetainedForFollowers(facts, 1'000), 2'000U);
   facts.sends_snapshot = true;
-  EXPECT_EQ(CountsForOthers(facts, 1'000), 0U);
+  EXPECT_EQ(BytesRetainedForFollowers(facts, 1'000), 0U);
 }
 
 TEST(LogAgesTest, KnowsWhatWasThereLongAgo) {

@@ -9,7 +9,7 @@
 namespace quorate {
 namespace {
 
-constexpr Duration kTellInterval = std::chrono::seconds(1);
+constexpr Duration kReportInterval = std::chrono::seconds(1);
 
 }  // namespace
 
@@ -44,10 +44,10 @@ bool MembershipDriver::Drive(const ReplicaSpec& spec, raft::RaftNode* node, Mono
   const bool settled = spec.moving && leads && status.configuration.outgoing.empty() &&
                        status.configuration.epoch == spec.placement_epoch &&
                        status.configuration_index <= status.commit;
-  if (!settled || (told_ && now - *told_ < kTellInterval)) {
+  if (!settled || (reported_at_ && now - *reported_at_ < kReportInterval)) {
     return false;
   }
-  told_ = now;
+  reported_at_ = now;
   return true;
 }
 

@@ -22,10 +22,10 @@ class MembershipDriver {
   // Proposes the next change, if any. Returns true if the target membership is committed and the
   // caller should report that. It does so once a second, since a report may be lost.
   [[nodiscard]] bool Drive(const ReplicaSpec& spec, raft::RaftNode* node, MonotonicTime now);
-  void OnNewSpec() { told_.reset(); }
+  void OnNewSpec() { reported_at_.reset(); }
 
  private:
-  std::optional<MonotonicTime> told_;  // when Drive last returned true
+  std::optional<MonotonicTime> reported_at_;  // when Drive last returned true
 };
 
 }  // namespace quorate

@@ -50,10 +50,11 @@ void ReadPart(HostContext& context, StatusSums* sums) {
 }
 
 // Background loop.
-void SumUp(const std::shared_ptr<HostContext>& context, const std::shared_ptr<Applier>& applier,
-           const std::shared_ptr<StatusQuery>& query) {
+void ChecksumNextPart(const std::shared_ptr<HostContext>& context,
+                      const std::shared_ptr<Applier>& applier,
+                      const std::shared_ptr<StatusQuery>& query) {
   StatusSums& sums = *query->sums;
-  if (!sums.unread.empty() && context->Now() >= query->question().deadline) {
+  if (!sums.unread.empty() && context->Now() >= query->options().deadline) {
     const std::string message = fmt::format(
         "the deadline passed when {} of {} replicas were not summed up; allow more "
         "time, or ask for one keyspace",
@@ -66,7 +67,7 @@ void SumUp(const std::shared_ptr<HostContext>& context, const std::shared_ptr<Ap
     ReadPart(*context, &sums);
   }
   if (!sums.unread.empty()) {
-    applier->PostBackground([=] { SumUp(context, applier, query); });
+    applier->PostBackground([=] { ChecksumNextPart(context, applier, query); });
     return;
   }
   StatusQuery::Answers statuses = std::move(sums.statuses);
@@ -77,10 +78,10 @@ void SumUp(const std::shared_ptr<HostContext>& context, const std::shared_ptr<Ap
 // Apply loop.
 void Complete(const std::shared_ptr<HostContext>& context, const std::shared_ptr<Applier>& applier,
               Statuses collected, const std::shared_ptr<StatusQuery>& query) {
-  const StatusQuery::Question& question = query->question();
+  const StatusQuery::Options& options = query->options();
   StatusQuery::Answers statuses;
   for (auto& [status, state] : collected) {
-    if (!question.keyspace.empty() && status.keyspace() != question.keyspace) {
+    if (!options.keyspace.empty() && status.keyspace() != options.keyspace) {
       continue;
     }
     if (state != nullptr) {
@@ -93,7 +94,7 @@ void Complete(const std::shared_ptr<HostContext>& context, const std::shared_ptr
     statuses.push_back(std::move(status));
   }
   std::sort(statuses.begin(), statuses.end(), InOrder);
-  if (!question.checksum) {
+  if (!options.checksum) {
     query->Answer(std::move(statuses));
     return;
   }
@@ -106,7 +107,7 @@ void Complete(const std::shared_ptr<HostContext>& context, const std::shared_ptr
   query->sums.emplace(StatusSums{.snapshot = context->data->Snapshot(),
                                  .statuses = std::move(statuses),
                                  .unread = std::move(unread)});
-  applier->PostBackground([=] { SumUp(context, applier, query); });
+  applier->PostBackground([=] { ChecksumNextPart(context, applier, query); });
 }
 
 }  // namespace
@@ -117,9 +118,9 @@ void StatusQuery::Answer(absl::StatusOr<Answers> answers) {
   }
 }
 
-std::shared_ptr<StatusQuery> OpenQueries::Open(StatusQuery::Question question,
+std::shared_ptr<StatusQuery> OpenQueries::Open(StatusQuery::Options options,
                                                Callback<StatusQuery::Answers> done) {
-  auto query = std::make_shared<StatusQuery>(std::move(question), std::move(done));
+  auto query = std::make_shared<StatusQuery>(std::move(options), std::move(done));
   {
     MutexLock lock(&mutex_);
     std::erase_if(open_, [](const auto& old) { return old->answered(); });

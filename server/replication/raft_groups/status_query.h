@@ -31,12 +31,12 @@ struct StatusSums {
 // One status request. Only the first call of Answer has an effect.
 class StatusQuery {
  public:
-  using Question = ReplicaHost::StatusQuestion;
+  using Options = ReplicaHost::StatusOptions;
   using Answers = std::vector<kv::v1::ReplicaStatus>;
 
-  StatusQuery(Question question, Callback<Answers> done)
-      : question_(std::move(question)), done_(std::move(done)) {}
-  [[nodiscard]] const Question& question() const { return question_; }
+  StatusQuery(Options options, Callback<Answers> done)
+      : options_(std::move(options)), done_(std::move(done)) {}
+  [[nodiscard]] const Options& options() const { return options_; }
   void Answer(absl::StatusOr<Answers> answers);
   [[nodiscard]] bool answered() const { return answered_.load(); }
 
@@ -46,7 +46,7 @@ class StatusQuery {
   std::optional<StatusSums> sums;
 
  private:
-  const Question question_;
+  const Options options_;
   std::atomic<bool> answered_{false};
   Callback<Answers> done_;
 };
@@ -55,7 +55,7 @@ class StatusQuery {
 class OpenQueries {
  public:
   // After Close, this fails the request and returns null.
-  std::shared_ptr<StatusQuery> Open(StatusQuery::Question question,
+  std::shared_ptr<StatusQuery> Open(StatusQuery::Options options,
                                     Callback<StatusQuery::Answers> done);
   // Call this once the loops have stopped running the host's tasks.
   void Close();

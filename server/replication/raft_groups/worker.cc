@@ -185,7 +185,7 @@ void Worker::OnTick() {
         }
       }
       for (int i = 0; i < (ticks_slowly_ ? kQuietTickFactor : 1); ++i) {
-        LookAtOneQuietGroup();
+        MaintainOneQuietGroup();
       }
     }
     EndTurn();
@@ -194,17 +194,17 @@ void Worker::OnTick() {
 }
 
 // Gives quiet groups their periodic maintenance in turn, at a cost independent of their number.
-void Worker::LookAtOneQuietGroup() {
+void Worker::MaintainOneQuietGroup() {
   if (groups_.size() == awake_.size()) {
     return;
   }
-  auto next = groups_.upper_bound(looked_at_);
+  auto next = groups_.upper_bound(last_maintained_);
   if (next == groups_.end()) {
     next = groups_.begin();
   }
-  looked_at_ = next->first;
+  last_maintained_ = next->first;
   if (!next->second->awake) {
-    next->second->LookAfter(now_);
+    next->second->Maintain(now_);
     MarkDirty(*next->second);
   }
 }
@@ -245,21 +245,21 @@ void Worker::EndTurn() {
 void Worker::ProposeExpiries() {
   for (const std::shared_ptr<Group>& group : dirty_) {
     if (!group->stopped()) {  // a successor may have the same group id
-      expiries_.Tell(group->spec().group, group->WishToExpire(now_));
+      expiries_.Report(group->spec().group, group->NextExpiryRequest(now_));
     }
   }
   while (const std::optional<GroupId> next = expiries_.Next(now_)) {
     Group& group = *Find(*next);
     group.Expire(now_);
     MarkDirty(group);
-    expiries_.Tell(*next, group.WishToExpire(now_));
+    expiries_.Report(*next, group.NextExpiryRequest(now_));
   }
 }
 
 void Worker::Flush(Group& group, TurnOutput* out) {
   group.AllowAppends(appends_);
   group.Flush(now_, out);
-  group.TellUnderWay(&appends_);
+  group.ReportInflight(&appends_);
   // A group removed in this turn is still flushed from dirty_. Marking it as awake would leave a
   // dangling pointer.
   const bool awake = !group.quiet() && !group.stopped();
@@ -282,7 +282,7 @@ void Worker::FlushHeldBack(TurnOutput* out) {
     if (Group* const group = Find(*next)) {
       Flush(*group, out);
     } else {
-      appends_.Tell(*next, {});
+      appends_.Report(*next, {});
     }
   }
 }
@@ -301,7 +301,7 @@ void Worker::SendAll(PeerMessages& messages) {
     if (context_->options.watch_messages) {
       ShowToWatcher(batch);
     }
-    for (std::vector<internal::v1::RaftMessage>& envelope : CutIntoEnvelopes(std::move(batch))) {
+    for (std::vector<internal::v1::RaftMessage>& envelope : SplitIntoEnvelopes(std::move(batch))) {
       context_->mail->SendRaft(node, std::move(envelope));
     }
   }
@@ -433,14 +433,15 @@ void Worker::AddGroup(const ReplicaSpec& spec, RecoveredReplica replica) {
   if (poisoned_ || groups_.contains(spec.group)) {
     return;
   }
-  switch (context_->start.Judge(spec, replica.log->ConfigurationAt(replica.log->LastIndex()))) {
-    case Standing::kHeld:
+  switch (context_->rollback_check.Judge(spec,
+                                         replica.log->ConfigurationAt(replica.log->LastIndex()))) {
+    case StartVerdict::kHeld:
       held_.insert_or_assign(spec.group, Held{.spec = spec, .replica = std::move(replica)});
       return;
-    case Standing::kRolledBack:
+    case StartVerdict::kRolledBack:
       AddBroken(spec, absl::DataLossError(std::string(kWentBack)));
       return;
-    case Standing::kSpeaks:
+    case StartVerdict::kActive:
       break;
   }
   auto group = std::make_shared<Group>(context_.get(), &deadlines_, shared_from_this(), spec,
@@ -458,23 +459,24 @@ void Worker::AddBroken(const ReplicaSpec& spec, const absl::Status& why) {
                                    {"error", std::string(why.message())}});
   context_->damaged.AddIfDamage(spec.group, {.replica = spec.self, .silent = true}, why);
   --context_->starting;
-  context_->directory.FindOrMake(spec.group)->figures.quarantined = true;
+  context_->directory.FindOrMake(spec.group)->stats.quarantined = true;
   broken_[spec.group] = {.spec = spec, .fault = std::string(why.message())};
 }
 
-void Worker::JudgeStarts() {
+void Worker::RecheckRollback() {
   // Taken out: those that must wait on are put back.
   for (auto& [id, held] : std::exchange(held_, {})) {
     AddGroup(held.spec, std::move(held.replica));
   }
   for (auto& [id, group] : groups_) {
-    JudgeRunning(*group);
+    QuarantineIfRolledBack(*group);
   }
 }
 
-void Worker::JudgeRunning(Group& group) {
-  if (context_->start.rolled_back() &&
-      context_->start.Judge(group.spec(), group.node().configuration()) == Standing::kRolledBack) {
+void Worker::QuarantineIfRolledBack(Group& group) {
+  if (context_->rollback_check.rolled_back() &&
+      context_->rollback_check.Judge(group.spec(), group.node().configuration()) ==
+          StartVerdict::kRolledBack) {
     group.Quarantine(kWentBack, now_);
     MarkDirty(group);
   }
@@ -484,7 +486,7 @@ void Worker::RemoveGroup(GroupId group) {
   context_->damaged.Remove(group);
   context_->starting -= held_.erase(group);
   if (broken_.erase(group) > 0) {
-    context_->directory.FindOrMake(group)->figures.quarantined = false;
+    context_->directory.FindOrMake(group)->stats.quarantined = false;
   }
   const auto found = groups_.find(group);
   if (found == groups_.end()) {
@@ -496,8 +498,8 @@ void Worker::RemoveGroup(GroupId group) {
   awake_.erase(group);
   groups_.erase(found);
   context_->snapshots->Forget(group);
-  appends_.Tell(group, {});
-  expiries_.Tell(group, std::nullopt);
+  appends_.Report(group, {});
+  expiries_.Report(group, std::nullopt);
 }
 
 void Worker::UpdateGroup(ReplicaSpec spec) {
@@ -508,7 +510,7 @@ void Worker::UpdateGroup(ReplicaSpec spec) {
   } else if (Group* const group = Find(spec.group)) {
     group->UpdateSpec(std::move(spec));
     MarkDirty(*group);
-    JudgeRunning(*group);
+    QuarantineIfRolledBack(*group);
   }
 }
 
@@ -552,7 +554,7 @@ void Worker::AppendStatus(
 void Worker::OnPoisoned() {
   poisoned_ = true;
   for (auto& [id, group] : groups_) {
-    group->LeaveOffice("the store failed", now_);
+    group->StepDown("the store failed", now_);
     MarkDirty(*group);
   }
 }

@@ -71,7 +71,7 @@ class Worker final : public AppliedSink, public std::enable_shared_from_this<Wor
   // Registers a replica that failed to recover, only so that it is reported.
   void AddBroken(const ReplicaSpec& spec, const absl::Status& why);
   // Reruns the rollback check after a peer's answer, which may start or quarantine replicas.
-  void JudgeStarts();
+  void RecheckRollback();
   void RemoveGroup(GroupId group);
   // See Group::UpdateSpec.
   void UpdateGroup(ReplicaSpec spec);
@@ -106,9 +106,9 @@ class Worker final : public AppliedSink, public std::enable_shared_from_this<Wor
   void BeginTurn();
   void Drain();
   // Quarantines a running replica if a disk rollback affects it.
-  void JudgeRunning(Group& group);
+  void QuarantineIfRolledBack(Group& group);
   void OnTick();
-  void LookAtOneQuietGroup();
+  void MaintainOneQuietGroup();
   void ScheduleTick();
   // Returns to the normal tick rate if a group woke up between two slow ticks.
   void HastenTick();
@@ -167,7 +167,7 @@ class Worker final : public AppliedSink, public std::enable_shared_from_this<Wor
   ExpirySchedule expiries_;
   // The groups that get ticks: all that are not quiet.
   absl::btree_map<GroupId, Group*> awake_;
-  GroupId looked_at_;  // the round-robin position among quiet groups
+  GroupId last_maintained_;  // the round-robin position among quiet groups
   bool ticks_slowly_ = false;
   TimerId tick_timer_ = 0;
   PeerMessages after_persist_;  // sent at the end of this turn

@@ -20,7 +20,7 @@ void SnapshotReceiver::OnOffer(NodeId from_node, const internal::v1::SnapshotMes
                             .leader_term = raft::Term(message.offer().leader_term())};
   if (const auto found = incoming_.find(route.group); found != incoming_.end()) {
     if (found->second.stream == message.stream() && found->second.route.from == route.from) {
-      Ask(found->second);  // the request was lost
+      RequestChunk(found->second);  // the request was lost
       return;
     }
     if (found->second.route.leader_term > route.leader_term) {
@@ -42,7 +42,7 @@ void SnapshotReceiver::OnOffer(NodeId from_node, const internal::v1::SnapshotMes
   }
   Incoming& incoming = incoming_[route.group] = {
       .route = route, .stream = message.stream(), .node = from_node, .staged = *std::move(staged)};
-  Ask(incoming);
+  RequestChunk(incoming);
   if (!std::exchange(ticking_, true)) {
     later_(context_->Now() + kArrivalsTick, [this] { OnTick(); });
   }
@@ -52,10 +52,10 @@ void SnapshotReceiver::OnTick() {
   const MonotonicTime now = context_->Now();
   for (auto found = incoming_.begin(); found != incoming_.end();) {
     Incoming& each = found->second;
-    if (now - each.asked < kAskAgain) {
+    if (now - each.asked < kRetryInterval) {
       ++found;
-    } else if (each.questions < kQuestionsMax) {
-      Ask(each);
+    } else if (each.requests < kRequestsMax) {
+      RequestChunk(each);
       ++found;
     } else {
       LogInfo("snapshot/sender_silent",
@@ -106,13 +106,13 @@ void SnapshotReceiver::OnChunk(AllIncoming::iterator found,
     return;
   }
   ++incoming.next;
-  if (std::exchange(incoming.questions, 0) > 1) {
+  if (std::exchange(incoming.requests, 0) > 1) {
     context_->metrics.snapshots_resumed.Add();
   }
   if (chunk.last()) {
     Complete(found, chunk.stream_checksum());
   } else {
-    Ask(incoming);
+    RequestChunk(incoming);
   }
 }
 
@@ -130,9 +130,9 @@ void SnapshotReceiver::Complete(AllIncoming::iterator found, uint64_t stream_che
   arrived_(std::move(arrived));
 }
 
-void SnapshotReceiver::Ask(Incoming& incoming) {
+void SnapshotReceiver::RequestChunk(Incoming& incoming) {
   incoming.asked = context_->Now();
-  ++incoming.questions;
+  ++incoming.requests;
   internal::v1::SnapshotMessage message = SnapshotHead(incoming.route, incoming.stream);
   message.mutable_request()->set_number(incoming.next);
   context_->mail->SendSnapshot(incoming.node, std::move(message));

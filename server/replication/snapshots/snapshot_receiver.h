@@ -22,11 +22,11 @@ namespace quorate {
 // SnapshotExchange owns it and calls it on the background loop, inside its gate, until Close.
 class SnapshotReceiver {
  public:
-  // A chunk is requested again after kAskAgain, up to kQuestionsMax times. Counting requests
+  // A chunk is requested again after kRetryInterval, up to kRequestsMax times. Counting requests
   // instead of time keeps a local disk stall from looking like a silent sender. The total matches
   // the sender's timeout, since its disk may be just as slow.
-  static constexpr Duration kAskAgain = std::chrono::seconds(1);
-  static constexpr uint32_t kQuestionsMax = 30;
+  static constexpr Duration kRetryInterval = std::chrono::seconds(1);
+  static constexpr uint32_t kRequestsMax = 30;
 
   using Arrived = std::function<void(ArrivedSnapshot arrived)>;
 
@@ -51,7 +51,7 @@ class SnapshotReceiver {
     NodeId node{};
     std::shared_ptr<StagedSnapshot> staged;
     uint64_t next = 0;
-    uint32_t questions = 0;  // for the next chunk
+    uint32_t requests = 0;  // for the next chunk
     MonotonicTime asked{};
   };
   using AllIncoming = std::map<GroupId, Incoming>;
@@ -60,7 +60,7 @@ class SnapshotReceiver {
   void OnChunk(AllIncoming::iterator found, const internal::v1::SnapshotChunk& chunk);
   // Called after the last chunk.
   void Complete(AllIncoming::iterator found, uint64_t stream_checksum);
-  void Ask(Incoming& incoming);
+  void RequestChunk(Incoming& incoming);
   void Refuse(NodeId node, const internal::v1::SnapshotMessage& about, bool busy,
               std::string reason);
   void GiveUp(AllIncoming::iterator found, const absl::Status& why);

@@ -13,7 +13,7 @@ namespace {
 
 constexpr Duration kBusyPause = std::chrono::seconds(1);
 // A live receiver retries twice within this many ticks.
-constexpr uint32_t kForgottenAfterLooks = 5;
+constexpr uint32_t kReofferAfterTicks = 5;
 
 }  // namespace
 
@@ -34,15 +34,15 @@ void SnapshotSender::Offer(const SnapshotRoute& route, NodeId node) {
     last_id_ = context_->runtime.seed;
   }
   streams_[++last_id_] = {.route = route, .node = node};
-  FillPlaces(context_->Now());
+  OfferWaitingStreams(context_->Now());
   if (!std::exchange(ticking_, true)) {
-    later_(context_->Now() + kLookInterval, [this] { OnTick(); });
+    later_(context_->Now() + kTickInterval, [this] { OnTick(); });
   }
 }
 
 void SnapshotSender::Withdraw(GroupId group) {
   std::erase_if(streams_, [&](const auto& entry) { return entry.second.route.group == group; });
-  FillPlaces(context_->Now());
+  OfferWaitingStreams(context_->Now());
 }
 
 void SnapshotSender::OnTick() {
@@ -53,26 +53,26 @@ void SnapshotSender::OnTick() {
     if (!each.offered) {
       continue;
     }
-    if (++each.silent_looks > kSilentLooksMax) {
+    if (++each.silent_ticks > kSilentTicksMax) {
       LogInfo("snapshot/given_up",
               {{"group", each.route.group.value()}, {"node", each.node.value()}});
       End(current, std::nullopt);
     } else if ((each.reader == nullptr ||
-                (!each.reading && each.silent_looks >= kForgottenAfterLooks)) &&
+                (!each.reading && each.silent_ticks >= kReofferAfterTicks)) &&
                now - each.offered_at >= kOfferInterval) {
       // A restarted receiver answers by requesting the first chunk. That ends this stream, and the
       // group starts another.
       SendOffer(current->first, each, now);
     }
   }
-  FillPlaces(now);
+  OfferWaitingStreams(now);
   ticking_ = !streams_.empty();
   if (ticking_) {
-    later_(now + kLookInterval, [this] { OnTick(); });
+    later_(now + kTickInterval, [this] { OnTick(); });
   }
 }
 
-void SnapshotSender::FillPlaces(MonotonicTime now) {
+void SnapshotSender::OfferWaitingStreams(MonotonicTime now) {
   size_t taken = static_cast<size_t>(std::count_if(
       streams_.begin(), streams_.end(), [](const auto& entry) { return entry.second.offered; }));
   for (auto& [id, stream] : streams_) {
@@ -83,7 +83,7 @@ void SnapshotSender::FillPlaces(MonotonicTime now) {
       continue;
     }
     stream.offered = true;
-    stream.silent_looks = 0;
+    stream.silent_ticks = 0;
     SendOffer(id, stream, now);
     ++taken;
   }
@@ -106,29 +106,29 @@ void SnapshotSender::OnMessage(NodeId from_node, const internal::v1::SnapshotMes
     return;
   }
   if (message.has_request()) {
-    OnQuestion(stream, message.request().number());
+    OnChunkRequest(stream, message.request().number());
   } else if (message.end().complete() && stream->second.chunk && stream->second.chunk->last()) {
     context_->metrics.snapshots_sent.Add();
     End(stream, stream->second.reader->applied_index());
-    FillPlaces(context_->Now());
+    OfferWaitingStreams(context_->Now());
   } else if (message.end().busy()) {
     Stream& waiting = stream->second;
     // Start over later, so that a busy receiver pins neither the snapshot nor the log.
     waiting = {
         .route = waiting.route, .node = waiting.node, .not_before = context_->Now() + kBusyPause};
-    FillPlaces(context_->Now());
+    OfferWaitingStreams(context_->Now());
   } else {
     LogInfo("snapshot/refused", {{"group", stream->second.route.group.value()},
                                  {"node", from_node.value()},
                                  {"why", message.end().reason()}});
     End(stream, std::nullopt);
-    FillPlaces(context_->Now());
+    OfferWaitingStreams(context_->Now());
   }
 }
 
-void SnapshotSender::OnQuestion(Streams::iterator found, uint64_t number) {
+void SnapshotSender::OnChunkRequest(Streams::iterator found, uint64_t number) {
   Stream& stream = found->second;
-  stream.silent_looks = 0;
+  stream.silent_ticks = 0;
   if (stream.chunk && number == stream.chunk->number()) {
     Send(found->first, stream);
     return;

@@ -29,8 +29,8 @@ class SnapshotSender {
  public:
   // A stream is abandoned after this many ticks without a request. Counting ticks instead of time
   // keeps a local stall from looking like a silent receiver.
-  static constexpr Duration kLookInterval = std::chrono::milliseconds(500);
-  static constexpr uint32_t kSilentLooksMax = 60;
+  static constexpr Duration kTickInterval = std::chrono::milliseconds(500);
+  static constexpr uint32_t kSilentTicksMax = 60;
   // An offer is repeated at this interval until the first request. It is also repeated if the
   // receiver falls silent, since that may have restarted and forgotten the stream.
   static constexpr Duration kOfferInterval = std::chrono::seconds(1);
@@ -63,7 +63,7 @@ class SnapshotSender {
     NodeId node{};
     bool offered = false;  // counts towards `snapshots_max`
     MonotonicTime offered_at{};
-    uint32_t silent_looks = 0;         // since the first offer or the last request
+    uint32_t silent_ticks = 0;         // since the first offer or the last request
     MonotonicTime not_before{};        // set when the receiver was busy
     std::shared_ptr<void> log_hold{};  // taken before the reader is opened
     std::unique_ptr<SnapshotReader> reader{};
@@ -74,9 +74,9 @@ class SnapshotSender {
   using Streams = std::map<uint64_t, Stream>;
 
   void OnTick();
-  void FillPlaces(MonotonicTime now);
+  void OfferWaitingStreams(MonotonicTime now);
   void SendOffer(uint64_t id, Stream& stream, MonotonicTime now);
-  void OnQuestion(Streams::iterator stream, uint64_t number);
+  void OnChunkRequest(Streams::iterator stream, uint64_t number);
   void SendNext(uint64_t id);
   // Returns a handle that counts in GroupSlot::snapshots_open while it lives.
   [[nodiscard]] std::shared_ptr<void> HoldLog(GroupId group) const;

@@ -28,7 +28,7 @@ class StatusQueryTest : public ::testing::Test {
   }
 
   // The answer comes to answer_.
-  void Ask(StatusQuery::Question question) {
+  void Ask(StatusQuery::Options question) {
     node_.host->ListReplicasFor(
         std::move(question),
         [this](absl::StatusOr<StatusQuery::Answers> answer) { answer_ = std::move(answer); });
