@@ -67,7 +67,7 @@ HostMetrics::HostMetrics(MetricsRegistry& registry)
           {.name = "quorate_raft_leader_changes_total",
            .help = "Times that a replica here learned of another leader, or lost it."})),
       step_downs(registry.GetCounter({.name = "quorate_raft_step_downs_total",
-                                      .help = "Times that a leader here gave up its office: no "
+                                      .help = "Times that a leader here stepped down: no "
                                               "majority was heard, or its disk lagged."})),
       snapshots_sent(registry.GetCounter(
           {.name = "quorate_snapshots_sent_total",
@@ -77,18 +77,20 @@ HostMetrics::HostMetrics(MetricsRegistry& registry)
            .help = "Snapshots from a leader that replaced the data of a replica here."})),
       snapshots_resumed(registry.GetCounter(
           {.name = "quorate_snapshots_resumed_total",
-           .help = "Times that a snapshot went on arriving here after a second of silence."})),
+           .help =
+               "Times that a snapshot transfer to this node resumed after a second of silence."})),
       snapshot_chunks_stale(registry.GetCounter(
           {.name = "quorate_snapshot_chunks_stale_total",
-           .help = "Parts of snapshots that came here twice, or of a stream that is over."})),
+           .help = "Snapshot chunks received twice, or after their stream had ended."})),
       snapshot_bytes_sent(registry.GetCounter({.name = "quorate_snapshot_sent_bytes_total",
                                                .help = "Bytes of snapshots sent to followers."})),
       expired(registry.GetCounter(
           {.name = "quorate_expired_records_total",
-           .help = "Records that replicas of raft keyspaces here removed as their ttl was over."})),
-      changes_stored_bytes(registry.GetCounter(
-          {.name = "quorate_changes_stored_bytes_total",
-           .help = "Bytes that replicas here stored beside the data for the setting changes."})),
+           .help =
+               "Records that replicas of raft keyspaces here removed because their ttl expired."})),
+      changes_stored_bytes(
+          registry.GetCounter({.name = "quorate_changes_stored_bytes_total",
+                               .help = "Bytes of change history that replicas here stored."})),
       write_queue(WriteStage(registry, "queue")),
       write_log(WriteStage(registry, "log")),
       write_replicate(WriteStage(registry, "replicate")),
@@ -98,8 +100,9 @@ HostMetrics::HostMetrics(MetricsRegistry& registry)
            .help = "Time to write one batch of committed entries, of all groups together, to the "
                    "data store."},
           LatencyScale())),
-      apply_bytes(registry.GetHistogram(
-          {.name = "quorate_apply_batch_bytes", .help = "Size of such a batch."}, BytesScale())) {}
+      apply_bytes(registry.GetHistogram({.name = "quorate_apply_batch_bytes",
+                                         .help = "Size of one batch written to the data store."},
+                                        BytesScale())) {}
 
 void HostMetrics::CountApply(Duration took) { apply_duration.Record(MicrosOf(took)); }
 

@@ -142,7 +142,7 @@ absl::StatusOr<OwnedRecord> UniteSiblings(const MergeCommand& merge, const Repli
   const auto version = Version::FromBytes(merge.version());
   auto coming = SiblingSet::FromRecord(merge.value());
   if (!version || !coming.ok()) {
-    return absl::InternalError("a merge of siblings that is none");
+    return absl::InternalError("a sibling merge has an invalid version or record");
   }
   auto met = ReadSiblings(merge.key(), data);
   if (!met.ok()) {

@@ -26,7 +26,7 @@ const Refusal kPageUnwanted{.reason = kv::v1::REASON_DEADLINE,
 const Refusal kReplicaGone{.reason = kv::v1::REASON_WRONG_NODE,
                            .message = "the replica here was removed"};
 const Refusal kTooManyPages{.reason = kv::v1::REASON_QUEUE_FULL,
-                            .message = "too many pages wait to be read on this node",
+                            .message = "too many page reads are queued on this node",
                             .retry_delay_ms = kPageDelayMs};
 
 void EndWork(PageReader::Work work, const Refusal& why) {

@@ -197,7 +197,7 @@ absl::Status CheckNoGap(raft::LogIndex applied, const GroupLog& log) {
     return absl::OkStatus();
   }
   return absl::DataLossError(
-      fmt::format("the data ends at entry {}, but the log begins behind {}: entries are missing",
+      fmt::format("the data ends at entry {}, but the log starts after {}: entries are missing",
                   applied.value(), log.CompactedIndex().value()));
 }
 

@@ -48,7 +48,8 @@ absl::StatusOr<DataEnd> CopyData(HostContext& context, ReplicaId from, ReplicaId
   if (copied->has_value()) {
     auto end = EndOf(**copied);
     if (end.ok() && Votes(to, end->configuration)) {
-      return absl::DataLossError("it has lived already, and its log is gone or went back");
+      return absl::DataLossError(
+          "the recovered replica has already run, but its log is missing or went back");
     }
     return end;
   }
@@ -144,7 +145,7 @@ absl::Status TakeOver(HostContext& context, const ReplicaSpec& spec) {
   if (*owner != spec.self) {
     if (!owner->IsZero() && *owner != spec.recovered_from) {
       return absl::FailedPreconditionError(
-          fmt::format("the log here belongs to incarnation {}, not to {}, which was to survive",
+          fmt::format("the log here belongs to incarnation {}, not to the chosen survivor {}",
                       owner->value(), spec.recovered_from.value()));
     }
     const auto data = CopyData(context, spec.recovered_from, spec.self);
@@ -153,7 +154,7 @@ absl::Status TakeOver(HostContext& context, const ReplicaSpec& spec) {
     }
     if (owner->IsZero() && data->applied.IsZero()) {
       return absl::DataLossError(
-          fmt::format("there is nothing here of incarnation {}, which was to survive",
+          fmt::format("there is nothing here of incarnation {}, the chosen survivor",
                       spec.recovered_from.value()));
     }
     if (absl::Status status = TakeOverLog(context, spec, *data); !status.ok()) {

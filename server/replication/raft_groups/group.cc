@@ -118,8 +118,8 @@ void Group::Tick(MonotonicTime now) {
   node_.Tick(now);
   if (led && !IsLeader()) {
     leadership_.ReportStepDown(spec_, node_.DiskLagsBehind()
-                                          ? "its log is not durable in time, and others' are"
-                                          : "it hears no majority");
+                                          ? "its log writes lag behind its followers'"
+                                          : "it lost contact with a majority");
   }
   if (++ticks_ % kTicksBetweenClaims == 0) {
     leadership_.ClaimAgain(&node_, now);
@@ -211,11 +211,11 @@ std::optional<Refusal> Group::WhyNotWritten() const {
     return refusal;
   }
   if (writes_.size() >= context_->options.pending_writes_max) {
-    return QueueFull(fmt::format("{} writes wait in this partition", writes_.size()));
+    return QueueFull(fmt::format("{} writes are pending in this partition", writes_.size()));
   }
   if (log_->ByteSize() >= context_->options.log_bytes_max) {
     return Refusal{.reason = kv::v1::REASON_LOG_FULL,
-                   .message = fmt::format("the partition's log reached its bound of {} bytes",
+                   .message = fmt::format("the partition's log reached its limit of {} bytes",
                                           context_->options.log_bytes_max),
                    .retry_delay_ms = kLogFullDelayMs};
   }
@@ -246,7 +246,7 @@ std::optional<Refusal> Group::WhyNoMoreReads() const {
   if (!reads_.IsFull()) {
     return std::nullopt;
   }
-  return QueueFull(fmt::format("{} reads wait in this partition", reads_.size()));
+  return QueueFull(fmt::format("{} reads are pending in this partition", reads_.size()));
 }
 
 void Group::ReadApplied(std::shared_ptr<ReadRequest> request) {

@@ -470,7 +470,7 @@ void ReplicaHostImpl::Write(GroupId group, internal::v1::Command command, CallOp
   request->stages.Mark(RequestStage::kHandedOver, context_->Now());
   if (request->command().feature_level() > context_->feature_level && !IsGroupOfOwner(group)) {
     request->Refuse({.reason = kv::v1::REASON_NOT_AVAILABLE_YET,
-                     .message = "not while a node of the cluster runs an earlier version"});
+                     .message = "a node runs an earlier version that lacks this feature"});
     return;
   }
   // The request keeps the context's counters alive. Without a slot, the worker will refuse it.
@@ -478,7 +478,7 @@ void ReplicaHostImpl::Write(GroupId group, internal::v1::Command command, CallOp
   if (slot != nullptr && !request->Charge({context_, &context_->write_bytes}, &slot->write_bytes,
                                           context_->options.pending_write_bytes_max)) {
     request->Refuse({.reason = kv::v1::REASON_QUEUE_FULL,
-                     .message = "too many bytes of writes wait in this partition, or on this node",
+                     .message = "too many bytes of pending writes in this partition or node",
                      .retry_delay_ms = 20});
     return;
   }

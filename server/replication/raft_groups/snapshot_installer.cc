@@ -22,7 +22,7 @@ void SnapshotInstaller::OnRoleChanged(GroupId group, raft::Term led) {
 
 void SnapshotInstaller::Settle(ArrivedSnapshot arrived, raft::SnapshotOutcome outcome) {
   const bool taken = outcome != raft::SnapshotOutcome::kIgnored;
-  exchange_->Answer(arrived, taken, taken ? "" : "it is of no use");
+  exchange_->Answer(arrived, taken, taken ? "" : "the follower cannot use the snapshot");
   if (outcome == raft::SnapshotOutcome::kInstalls) {
     staged_ = std::move(arrived.staged);
   } else {

@@ -56,7 +56,7 @@ void ChecksumNextPart(const std::shared_ptr<HostContext>& context,
   StatusSums& sums = *query->sums;
   if (!sums.unread.empty() && context->Now() >= query->options().deadline) {
     const std::string message = fmt::format(
-        "the deadline passed when {} of {} replicas were not summed up; allow more "
+        "the deadline passed with {} of {} replicas left to checksum; allow more "
         "time, or ask for one keyspace",
         sums.unread.size(), sums.statuses.size());
     query->sums.reset();

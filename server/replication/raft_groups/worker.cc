@@ -333,7 +333,7 @@ Group* Worker::Find(GroupId group) const {
 Group* Worker::Admit(OpenRequest& request) {
   if (now_ >= request.deadline()) {
     request.Refuse({.reason = kv::v1::REASON_DEADLINE,
-                    .message = "the deadline passed before anything was begun"});
+                    .message = "the deadline passed before the request was started"});
     return nullptr;
   }
   if (poisoned_) {

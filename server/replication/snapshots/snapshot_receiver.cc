@@ -37,7 +37,7 @@ void SnapshotReceiver::OnOffer(NodeId from_node, const internal::v1::SnapshotMes
   if (!staged.ok()) {
     LogError("snapshot/not_staged",
              {{"group", route.group.value()}, {"error", std::string(staged.status().message())}});
-    Refuse(from_node, message, false, "its disk does not take it");
+    Refuse(from_node, message, false, "the receiver cannot write the snapshot to disk");
     return;
   }
   Incoming& incoming = incoming_[route.group] = {

@@ -252,7 +252,7 @@ TEST_F(TakeOverTest, WhoHasLivedAlreadyDoesNotBeginAgain) {
   cluster_.node(1).Stop();
   cluster_.node(1).RestoreLog(log);
   cluster_.node(1).Start();
-  EXPECT_THAT(Status().fault(), HasSubstr("has lived already"));
+  EXPECT_THAT(Status().fault(), HasSubstr("has already run"));
 }
 
 }  // namespace
