@@ -27,6 +27,11 @@ constexpr Duration kBringTimeout = std::chrono::seconds(2);
 constexpr uint64_t kHintsInPage = 64;
 constexpr size_t kHintPageBytes = size_t{256} << 10;
 
+struct HandoffRound {
+  OwnerVoices voices;
+  bool taken = false;  // by all owners that were asked
+};
+
 // Of a hint that an owner has.
 uint64_t NameOf(const std::string& record, const std::string& version, ReplicaId owner) {
   std::string name = record + version;
@@ -50,7 +55,7 @@ HintedHandoff::HintedHandoff(const Parts& parts, const HintOptions& options)
 void HintedHandoff::Start() { Tick(); }
 
 bool HintedHandoff::HasNone(uint64_t keyspace_id, uint64_t epoch) const {
-  return passed_epoch_ >= epoch && !left_.contains(keyspace_id);
+  return passed_epoch_ >= epoch && !last_.left.contains(keyspace_id);
 }
 
 bool HintedHandoff::AreCounted() const {
@@ -82,74 +87,90 @@ std::vector<NodeId> HintedHandoff::AliveNodes(const ClusterView& view) const {
 
 // Cheap where there are no hints: nothing was written since the last look, and it left none.
 bool HintedHandoff::IsDue(const ClusterView& view) const {
-  if (passed_epoch_ != view.epoch() || AppliedHere() != passed_applied_ ||
-      parts_.store->bytes() != passed_bytes_) {  // some were counted that the store then refused
+  if (passed_epoch_ != view.epoch() || AppliedHere() != last_.applied ||
+      parts_.store->bytes() != last_.bytes) {  // some were counted that the store then refused
     return true;
   }
   // What is for others that are down costs nothing until one of them is back.
-  return !left_.empty() && ((passed_refused_ && clock_->Now() >= passed_at_ + kAgainAfter) ||
-                            AliveNodes(view) != passed_alive_);
+  return !last_.left.empty() && ((last_.refused && clock_->Now() >= passed_at_ + kAgainAfter) ||
+                                 AliveNodes(view) != last_.alive);
 }
 
 void HintedHandoff::Tick() {
   const auto view = parts_.view->Get();
-  if (view != nullptr && KeepsHints(view->state()) && pass_ == nullptr && IsDue(*view)) {
-    // All as of before the first page: what changes during the look makes another one due.
-    pass_ = std::make_unique<Pass>();
-    pass_->view = view;
-    pass_->applied = AppliedHere();
-    pass_->alive = AliveNodes(*view);
-    pass_->bytes_before = parts_.store->bytes();
-    NextPage();
+  if (view != nullptr && KeepsHints(view->state()) && scope_.empty() && IsDue(*view)) {
+    scope_.Spawn(RunPass(view));
   }
   parts_.context->control->PostAt(clock_->Now() + kHintTick, [this] { Tick(); });
 }
 
-void HintedHandoff::NextPage() {
-  parts_.host->ReadPage(
-      GroupOfOwner(HintOwnerOf(pass_->view->self())),
-      {.begin = pass_->begin, .end = "", .limit = kHintsInPage, .bytes_max = kHintPageBytes},
-      {.deadline = clock_->Now() + kBringTimeout}, [this](absl::StatusOr<PageAnswer> page) {
-        parts_.context->control->Post(
-            [this, page = std::move(page)]() mutable { OnPage(std::move(page)); });
-      });
+Coroutine<> HintedHandoff::RunPass(std::shared_ptr<const ClusterView> view) {
+  // These are read before the first page, so that a change during the pass makes another one due.
+  pass_ = {.view = view, .applied = AppliedHere(), .alive = AliveNodes(*view)};
+  const uint64_t bytes_before = parts_.store->bytes();
+  PageQuery query{.begin = "", .end = "", .limit = kHintsInPage, .bytes_max = kHintPageBytes};
+  while (true) {
+    CO_ASSIGN(PageAnswer page, Await<PageAnswer>([&](auto done) {
+                parts_.host->ReadPage(GroupOfOwner(HintOwnerOf(view->self())), query,
+                                      {.deadline = clock_->Now() + kBringTimeout}, std::move(done));
+              }));
+    query.begin = page.more ? page.entries.back().key() + '\0' : "";
+    CO_TRY(DeliverPage(std::move(page)));
+    if (query.begin.empty()) {
+      break;
+    }
+    co_await SleepUntil(rate_.free_at());
+  }
+  last_ = std::move(pass_);
+  last_.view = nullptr;
+  last_.bytes = last_.hints == 0 ? 0 : last_.bytes;
+  passed_epoch_ = view->epoch();
+  passed_at_ = clock_->Now();
+  hints_.store(last_.hints, std::memory_order_relaxed);
+  parts_.store->Settle(bytes_before, last_.bytes);
+  kept_.Set(static_cast<int64_t>(last_.hints));
+  co_return absl::OkStatus();
 }
 
-void HintedHandoff::OnPage(absl::StatusOr<PageAnswer> page) {
-  if (!page.ok()) {
-    EndPass(/*complete=*/false);
-    return;
-  }
-  pass_->begin = page->more ? page->entries.back().key() + '\0' : "";
-  pass_->open = 1;  // until all are sent
-  for (size_t i = 0; i < page->entries.size(); ++i) {
-    kv::v1::ScanEntry& entry = page->entries[i];
+Coroutine<> HintedHandoff::DeliverPage(PageAnswer page) {
+  CO_TRY(ForEachIndex(page.entries.size(), kHintsInPage, [&](size_t i) {
+    kv::v1::ScanEntry& entry = page.entries[i];
     const size_t bytes = entry.key().size() + entry.value().size();
-    pass_->hints += 1;
-    pass_->bytes += bytes;
+    pass_.hints += 1;
+    pass_.bytes += bytes;
     rate_.Spend(bytes, clock_->Now());
-    Bring(std::move(entry),
-          std::binary_search(page->deleted.begin(), page->deleted.end(), static_cast<uint32_t>(i)));
+    return Bring(std::move(entry), std::binary_search(page.deleted.begin(), page.deleted.end(),
+                                                      static_cast<uint32_t>(i)));
+  }));
+  if (const auto count = static_cast<uint64_t>(pass_.forget.records_size()); count > 0) {
+    internal::v1::Command command;
+    *command.mutable_forget() = std::exchange(pass_.forget, {});
+    CO_TRY(Await<WriteAnswer>([&](auto done) {
+      parts_.host->Write(GroupOfOwner(HintOwnerOf(pass_.view->self())), std::move(command),
+                         {.deadline = clock_->Now() + kBringTimeout}, std::move(done));
+    }));
+    brought_.Add(count);
+    pass_.hints -= count;
   }
-  CloseOne();
+  co_return absl::OkStatus();
 }
 
 // To all owners that seem alive and are not known to have it. When all are there, each is asked
 // whether it has it before it is forgotten.
-void HintedHandoff::Bring(kv::v1::ScanEntry entry, bool deleted) {
+Coroutine<> HintedHandoff::Bring(kv::v1::ScanEntry entry, bool deleted) {
   uint64_t group_id = 0;
   ByteReader reader(entry.key());
   const bool readable = reader.Read<kHintPrefixBytes>(&group_id);
-  const ClusterView::Group group = pass_->view->group(group_id);
+  const ClusterView::Group group = pass_.view->group(group_id);
   const auto version = Version::FromBytes(entry.version());
   if (!readable || group.placement == nullptr || !version) {
     // Its keyspace is gone, unless it came while this pass goes on.
     const bool gone =
         !readable || !version || parts_.view->Get()->group(group_id).placement == nullptr;
-    OnBrought(entry.key(), entry.version(), 0, /*all=*/gone);
-    return;
+    OnBrought(entry, 0, /*all=*/gone);
+    co_return absl::OkStatus();
   }
-  QuorumPartition partition = QuorumPartitionIn(*pass_->view, *group.keyspace, *group.placement,
+  QuorumPartition partition = QuorumPartitionIn(*pass_.view, *group.keyspace, *group.placement,
                                                 kv::v1::QUORUM_SIZE_UNSPECIFIED);
   // To the owners alone: whoever stood in for them would make another hint of it.
   partition.sloppy = false;
@@ -160,8 +181,8 @@ void HintedHandoff::Bring(kv::v1::ScanEntry entry, bool deleted) {
   const bool late =
       LatestStampIn(entry.version(), entry.value(), partition.siblings) <= partition.purged;
   if (late || asked == 0) {
-    OnBrought(entry.key(), entry.version(), keyspace_id, /*all=*/late);
-    return;
+    OnBrought(entry, keyspace_id, /*all=*/late);
+    co_return absl::OkStatus();
   }
   OwnerRequest request = MergeOf({.key = entry.key().substr(kHintPrefixBytes),
                                   .value = std::move(*entry.mutable_value()),
@@ -169,37 +190,34 @@ void HintedHandoff::Bring(kv::v1::ScanEntry entry, bool deleted) {
                                   .siblings = partition.siblings,
                                   .expiry_us = entry.expiry_us()},
                                  *version);
-  ++pass_->open;
   const auto enough = [version = *version, asked](const OwnerVoices& voices) {
     return static_cast<size_t>(
                std::count_if(voices.begin(), voices.end(), [&version](const OwnerReply& voice) {
                  return HasAnswered(voice) && voice.version >= version;
                })) >= asked;
   };
-  OwnerRound::Run(
-      parts_.context, partition,
-      {.request = std::move(request),
-       .needed = 1,
-       .ask_all = true,
-       .likely_there = true,
-       .deadline = clock_->Now() + kBringTimeout,
-       .enough = enough},
-      [this, record = entry.key(), version = entry.version(), keyspace_id, reaches_all](
-          OwnerVoices voices, bool taken) {
-        parts_.context->control->Post([this, record, version, keyspace_id, taken,
-                                       all = taken && reaches_all, voices = std::move(voices)] {
-          pass_->refused = pass_->refused || !taken;
-          Remember(record, version, voices);
-          OnBrought(record, version, keyspace_id, all);
-          CloseOne();
-        });
-      });
+  CO_ASSIGN(const HandoffRound round, Await<HandoffRound>([&](auto done) {
+              OwnerRound::Run(parts_.context, partition,
+                              {.request = std::move(request),
+                               .needed = 1,
+                               .ask_all = true,
+                               .likely_there = true,
+                               .deadline = clock_->Now() + kBringTimeout,
+                               .enough = enough},
+                              [done](OwnerVoices voices, bool taken) {
+                                done(HandoffRound{std::move(voices), taken});
+                              });
+            }));
+  pass_.refused = pass_.refused || !round.taken;
+  Remember(entry.key(), entry.version(), round.voices);
+  OnBrought(entry, keyspace_id, round.taken && reaches_all);
+  co_return absl::OkStatus();
 }
 
 bool HintedHandoff::RemoveOthers(const kv::v1::ScanEntry& entry,
                                  std::vector<QuorumPartition::Owner>* owners) const {
   const size_t absent = std::erase_if(*owners, [this](const QuorumPartition::Owner& owner) {
-    return !std::binary_search(pass_->alive.begin(), pass_->alive.end(), owner.node);
+    return !std::binary_search(pass_.alive.begin(), pass_.alive.end(), owner.node);
   });
   if (absent == 0) {
     return true;
@@ -222,70 +240,15 @@ void HintedHandoff::Remember(const std::string& record, const std::string& versi
   }
 }
 
-void HintedHandoff::OnBrought(const std::string& record, const std::string& version,
-                              uint64_t keyspace_id, bool all) {
+void HintedHandoff::OnBrought(const kv::v1::ScanEntry& hint, uint64_t keyspace_id, bool all) {
   if (!all) {
-    ++pass_->left[keyspace_id];
+    ++pass_.left[keyspace_id];
     return;
   }
-  internal::v1::ForgetCommand::Record& forgotten = *pass_->forget.add_records();
-  forgotten.set_key(record);
+  internal::v1::ForgetCommand::Record& forgotten = *pass_.forget.add_records();
+  forgotten.set_key(hint.key());
   // A later one of the same key, which came meanwhile, stays.
-  forgotten.set_version(version);
-}
-
-void HintedHandoff::CloseOne() {
-  if (--pass_->open == 0) {
-    EndPage();
-  }
-}
-
-void HintedHandoff::EndPage() {
-  const auto next = [this] {
-    if (pass_->begin.empty()) {
-      EndPass(/*complete=*/true);
-    } else {
-      parts_.context->control->PostAt(rate_.free_at(), [this] { NextPage(); });
-    }
-  };
-  const auto count = static_cast<uint64_t>(pass_->forget.records_size());
-  if (count == 0) {
-    next();
-    return;
-  }
-  internal::v1::Command command;
-  *command.mutable_forget() = std::exchange(pass_->forget, {});
-  parts_.host->Write(GroupOfOwner(HintOwnerOf(pass_->view->self())), std::move(command),
-                     {.deadline = clock_->Now() + kBringTimeout},
-                     [this, count, next](const absl::StatusOr<WriteAnswer>& written) {
-                       parts_.context->control->Post([this, count, next, ok = written.ok()] {
-                         if (!ok) {
-                           EndPass(/*complete=*/false);
-                           return;
-                         }
-                         brought_.Add(count);
-                         pass_->hints -= count;
-                         next();
-                       });
-                     });
-}
-
-void HintedHandoff::EndPass(bool complete) {
-  const std::unique_ptr<Pass> pass = std::move(pass_);
-  if (!complete) {
-    // What the last complete look has told stays, so that another one is still due.
-    return;
-  }
-  passed_epoch_ = pass->view->epoch();
-  passed_applied_ = pass->applied;
-  passed_at_ = clock_->Now();
-  passed_alive_ = pass->alive;
-  passed_refused_ = pass->refused;
-  left_ = pass->left;
-  hints_.store(pass->hints, std::memory_order_relaxed);
-  passed_bytes_ = pass->hints == 0 ? 0 : pass->bytes;
-  parts_.store->Settle(pass->bytes_before, passed_bytes_);
-  kept_.Set(static_cast<int64_t>(pass->hints));
+  forgotten.set_version(hint.version());
 }
 
 }  // namespace quorate

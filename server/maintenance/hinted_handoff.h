@@ -18,6 +18,7 @@
 #include "server/quorum/quorum_partition.h"
 #include "server/replication/replica_host.h"
 #include "server/runtime/byte_rate.h"
+#include "server/runtime/coroutine.h"
 #include "server/runtime/metrics.h"
 #include "server/runtime/runtime.h"
 
@@ -63,14 +64,11 @@ class HintedHandoff {
   struct Pass {
     std::shared_ptr<const ClusterView> view;
     uint64_t applied = 0;  // by the hints' group when it began
-    std::string begin{};
-    uint64_t bytes_before = 0;  // HintStore::bytes when it began
     uint64_t hints = 0;
     uint64_t bytes = 0;
     std::map<uint64_t /*keyspace*/, uint64_t> left{};
     std::vector<NodeId> alive{};
     bool refused = false;  // an owner that seems alive did not take something
-    size_t open = 0;       // hints of the page that are on their way
     internal::v1::ForgetCommand forget{};
   };
 
@@ -78,18 +76,17 @@ class HintedHandoff {
   [[nodiscard]] bool IsDue(const ClusterView& view) const;
   [[nodiscard]] uint64_t AppliedHere() const;
   [[nodiscard]] std::vector<NodeId> AliveNodes(const ClusterView& view) const;
-  void NextPage();
-  void OnPage(absl::StatusOr<PageAnswer> page);
-  void Bring(kv::v1::ScanEntry entry, bool deleted);
+  // A pass that fails changes nothing in last_, so another one stays due.
+  Coroutine<> RunPass(std::shared_ptr<const ClusterView> view);
+  // Delivers the hints of one page in parallel, and deletes those that are no longer needed.
+  Coroutine<> DeliverPage(PageAnswer page);
+  Coroutine<> Bring(kv::v1::ScanEntry entry, bool deleted);
   // Leaves those that may lack it. True: nobody is out of reach, and all are left.
   bool RemoveOthers(const kv::v1::ScanEntry& entry,
                     std::vector<QuorumPartition::Owner>* owners) const;
   void Remember(const std::string& record, const std::string& version, const OwnerVoices& voices);
-  void OnBrought(const std::string& record, const std::string& version, uint64_t keyspace_id,
-                 bool all);
-  void CloseOne();
-  void EndPage();
-  void EndPass(bool complete);
+  // Marks the hint for deletion, or counts it as left.
+  void OnBrought(const kv::v1::ScanEntry& hint, uint64_t keyspace_id, bool all);
 
   const Parts parts_;
   const Clock* const clock_;
@@ -98,18 +95,14 @@ class HintedHandoff {
   ByteRate rate_;
   std::atomic<uint64_t> hints_{0};
 
-  std::unique_ptr<Pass> pass_;  // null: none is under way
-  // Of the last complete one.
+  Pass pass_;  // in progress
+  Pass last_;  // the last complete one
   std::atomic<uint64_t> passed_epoch_ = 0;
-  uint64_t passed_applied_ = 0;
-  uint64_t passed_bytes_ = 0;
   MonotonicTime passed_at_{};
-  std::vector<NodeId> passed_alive_;
-  bool passed_refused_ = false;
-  std::map<uint64_t, uint64_t> left_;
   // Who has which hint, by a hash of both: a few MB at most. It only spares questions.
   static constexpr size_t kRememberedMax = size_t{1} << 20;
   absl::flat_hash_set<uint64_t> have_;
+  CoroutineScope scope_{parts_.context->control};
 };
 
 }  // namespace quorate

@@ -1,6 +1,8 @@
 #include "server/maintenance/owner_stream.h"
 
 #include <algorithm>
+#include <string>
+#include <utility>
 
 #include "server/cluster/state/cluster_state_moves.h"
 #include "server/cluster/state/former_owners.h"
@@ -29,16 +31,34 @@ bool IsIn(const Replicas& replicas, uint64_t owner) {
   });
 }
 
+// A page is one command, because a short queue would never admit that many single writes.
+internal::v1::Command MergesOfPage(ReadPageResponse page, uint64_t epoch, bool siblings) {
+  internal::v1::Command command;
+  for (int i = 0; i < page.entries_size(); ++i) {
+    kv::v1::ScanEntry& entry = *page.mutable_entries(i);
+    internal::v1::MergeCommand& merge = *command.mutable_merges()->add_merges();
+    merge.set_key(std::move(*entry.mutable_key()));
+    merge.set_value(std::move(*entry.mutable_value()));
+    merge.set_version(std::move(*entry.mutable_version()));
+    merge.set_deleted(
+        std::binary_search(page.deleted().begin(), page.deleted().end(), static_cast<uint32_t>(i)));
+    merge.set_expiry_us(entry.expiry_us());
+    merge.set_siblings(siblings);
+    merge.set_placement_epoch(epoch);
+  }
+  return command;
+}
+
 }  // namespace
 
 void OwnerStream::OnView(std::shared_ptr<const ClusterView> view) {
-  std::map<uint64_t, SharedTask> before = std::exchange(tasks_, {});
+  auto before = std::exchange(tasks_, {});  // those that stay in it are cancelled
   for (const kv::v1::Keyspace& keyspace : view->state().keyspaces()) {
     if (!IsQuorum(keyspace)) {
       continue;
     }
     for (const kv::v1::PartitionPlacement& placement : keyspace.partitions()) {
-      SharedTask task = TaskOf(*view, keyspace, placement);
+      std::unique_ptr<Task> task = TaskOf(*view, keyspace, placement);
       if (task == nullptr) {
         continue;
       }
@@ -49,23 +69,20 @@ void OwnerStream::OnView(std::shared_ptr<const ClusterView> view) {
         tasks_.insert(before.extract(old));
         continue;
       }
-      tasks_.emplace(task->group, task);
-      Go(task);
+      task->scope.Spawn(Run(task.get()));
+      tasks_.emplace(placement.group_id(), std::move(task));
     }
-  }
-  for (const auto& [group, task] : before) {
-    task->replaced = true;
   }
 }
 
-OwnerStream::SharedTask OwnerStream::TaskOf(const ClusterView& view,
-                                            const kv::v1::Keyspace& keyspace,
-                                            const kv::v1::PartitionPlacement& placement) {
+std::unique_ptr<OwnerStream::Task> OwnerStream::TaskOf(
+    const ClusterView& view, const kv::v1::Keyspace& keyspace,
+    const kv::v1::PartitionPlacement& placement) const {
   // Each change of the state asks this of all partitions, and few of them move.
   if (placement.coming().empty()) {
     return nullptr;
   }
-  auto task = std::make_shared<Task>();
+  auto task = std::make_unique<Task>(Task{.scope = CoroutineScope(parts_.control)});
   for (const kv::v1::ReplicaRef& replica : placement.coming()) {
     task->coming.emplace_back(replica.incarnation());
     if (NodeId(replica.node_id()) == view.self() &&
@@ -104,149 +121,89 @@ bool OwnerStream::IsEnough(const Task& task) {
          task.fenced.size() + static_cast<size_t>(only_quarantined) >= task.to_refuse;
 }
 
-void OwnerStream::OnControl(const SharedTask& task, absl::AnyInvocable<void()> call) {
-  parts_.control->Post([task, call = std::move(call)]() mutable {
-    if (!task->replaced) {
-      call();
+Coroutine<> OwnerStream::Run(Task* task) {
+  size_t next = 0;
+  while (!IsEnough(*task)) {
+    if (task->read.size() + task->quarantined.size() == task->sources.size()) {
+      // Retry until a quarantined source is rebuilt, or its node is removed.
+      task->quarantined.clear();
+      co_await SleepUntil(After(kPauseAfterFailure));
+      continue;
     }
-  });
-}
-
-void OwnerStream::Later(const SharedTask& task, Duration pause,
-                        void (OwnerStream::*call)(const SharedTask&)) {
-  parts_.control->PostAt(parts_.clock->Now() + pause, [this, task, call] {
-    if (!task->replaced) {
-      (this->*call)(task);
+    const Source source = task->sources[next++ % task->sources.size()];
+    if (task->read.contains(source.owner) || task->quarantined.contains(source.owner)) {
+      continue;
     }
-  });
+    const absl::Status copied = co_await CopyFrom(task, source);
+    if (copied.ok()) {
+      task->read.insert(source.owner);
+    } else {
+      co_await SleepUntil(After(kPauseAfterFailure));
+    }
+  }
+  // The next placement relies on the copied records, so they must be durable.
+  while (true) {
+    const auto synced = co_await Await([&](auto done) { parts_.log->Sync(std::move(done)); });
+    if (synced.ok()) {
+      break;
+    }
+    co_await SleepUntil(After(kPauseAfterFailure));
+  }
+  while (true) {
+    LogInfo("owner_stream/complete", {{"group", task->group}, {"owner", task->self.value()}});
+    parts_.listener->OnSettled(GroupId(task->group), task->epoch, task->coming);
+    co_await SleepUntil(After(kSettledEvery));
+  }
 }
 
-void OwnerStream::Go(const SharedTask& task) {
-  if (IsEnough(*task)) {
-    // The placement after this one rests on what was fetched.
-    parts_.log->Sync([this, task](const absl::Status& synced) {
-      OnControl(task, [this, task, ok = synced.ok()] {
-        ok ? Settle(task) : Later(task, kPauseAfterFailure, &OwnerStream::Go);
-      });
-    });
-    return;
-  }
-  if (task->read.size() + task->quarantined.size() == task->sources.size()) {
-    // Until one of them is made whole, or given up with its node.
-    task->quarantined.clear();
-    Later(task, kPauseAfterFailure, &OwnerStream::Go);
-    return;
-  }
-  const auto is_known = [&task](uint64_t owner) {
-    return task->read.contains(owner) || task->quarantined.contains(owner);
-  };
-  while (is_known(task->sources[task->next].owner)) {
-    task->next = (task->next + 1) % task->sources.size();
-  }
-  // How far another source was read says nothing of this one.
-  task->begin.clear();
-  Fence(task);
-}
-
-void OwnerStream::Skip(const SharedTask& task) {
-  task->next = (task->next + 1) % task->sources.size();
-  Later(task, kPauseAfterFailure, &OwnerStream::Go);
-}
-
-void OwnerStream::Fence(const SharedTask& task) {
-  const Source& source = task->sources[task->next];
+Coroutine<> OwnerStream::Fence(Task* task, Source source) {
   OwnerRequest request;
   request.mutable_fence();
   request.set_owner(source.owner);
   request.set_group_id(task->group);
   request.set_placement_epoch(task->epoch);
-  parts_.owners->Ask(source.node, std::move(request), parts_.clock->Now() + kAnswerTimeout,
-                     [this, task](const absl::StatusOr<OwnerAnswer>& answer) {
-                       const bool fenced = answer.ok() && answer->code() == 0;
-                       const bool quarantined = answer.ok() && answer->out();
-                       OnControl(task, [this, task, fenced, quarantined] {
-                         const uint64_t owner = task->sources[task->next].owner;
-                         if (quarantined) {
-                           task->quarantined.insert(owner);
-                         }
-                         if (fenced) {
-                           task->fenced.insert(owner);
-                           ReadPage(task);
-                         } else {
-                           Skip(task);
-                         }
-                       });
-                     });
+  CO_ASSIGN(const OwnerAnswer answer, Await<OwnerAnswer>([&](auto done) {
+              parts_.owners->Ask(source.node, request, After(kAnswerTimeout), std::move(done));
+            }));
+  if (answer.out()) {
+    task->quarantined.insert(source.owner);
+  }
+  co_return absl::Status(static_cast<absl::StatusCode>(answer.code()), answer.message());
 }
 
-void OwnerStream::ReadPage(const SharedTask& task) {
-  const Source& source = task->sources[task->next];
+Coroutine<> OwnerStream::CopyFrom(Task* task, Source source) {
+  CO_TRY(Fence(task, source));
+  task->fenced.insert(source.owner);
   ReadPageRequest request;
   request.set_group_id(GroupOfOwner(ReplicaId(source.owner)).value());
   request.set_partition_group_id(task->group);
   request.set_placement_epoch(task->epoch);
-  request.set_begin(task->begin);
   request.set_limit(kPageEntries);
   request.set_page_bytes(kPageBytes);
-  parts_.pages->Ask(source.node, std::move(request), parts_.clock->Now() + kAnswerTimeout,
-                    [this, task](absl::StatusOr<ReadPageResponse> page) {
-                      const bool served = page.ok() && page->served();
-                      OnControl(task, [this, task, served, page = std::move(page)]() mutable {
-                        served ? Merge(task, *std::move(page)) : Skip(task);
-                      });
-                    });
-}
-
-void OwnerStream::Merge(const SharedTask& task, ReadPageResponse page) {
-  if (page.entries().empty()) {
-    OnMerged(task, "", false);
-    return;
+  while (true) {
+    CO_ASSIGN(ReadPageResponse page, Await<ReadPageResponse>([&](auto done) {
+                parts_.pages->Ask(source.node, request, After(kAnswerTimeout), std::move(done));
+              }));
+    if (!page.served()) {
+      co_return absl::UnavailableError("the source did not serve the page");
+    }
+    if (page.entries().empty()) {
+      co_return absl::OkStatus();
+    }
+    const std::string next = page.more() ? page.entries().rbegin()->key() + '\0' : "";
+    internal::v1::Command merges = MergesOfPage(std::move(page), task->epoch, task->siblings);
+    const auto written = co_await Await<WriteAnswer>([&](auto done) {
+      parts_.host->Write(GroupOfOwner(task->self), std::move(merges),
+                         {.deadline = After(kAnswerTimeout)}, std::move(done));
+    });
+    if (!written.ok() || written->result.fenced()) {
+      co_await SleepUntil(After(kPauseAfterFailure));  // then fetch the same page again
+    } else if (next.empty()) {
+      co_return absl::OkStatus();
+    } else {
+      request.set_begin(next);
+    }
   }
-  // Before the keys go into the command.
-  const std::string last_key = page.entries().rbegin()->key();
-  // One command for the page: where the queue is short so many writes would never all get in.
-  internal::v1::Command command;
-  for (int i = 0; i < page.entries_size(); ++i) {
-    kv::v1::ScanEntry& entry = *page.mutable_entries(i);
-    internal::v1::MergeCommand& merge = *command.mutable_merges()->add_merges();
-    merge.set_key(std::move(*entry.mutable_key()));
-    merge.set_value(std::move(*entry.mutable_value()));
-    merge.set_version(std::move(*entry.mutable_version()));
-    merge.set_deleted(
-        std::binary_search(page.deleted().begin(), page.deleted().end(), static_cast<uint32_t>(i)));
-    merge.set_expiry_us(entry.expiry_us());
-    merge.set_siblings(task->siblings);
-    merge.set_placement_epoch(task->epoch);
-  }
-  parts_.host->Write(
-      GroupOfOwner(task->self), std::move(command),
-      {.deadline = parts_.clock->Now() + kAnswerTimeout},
-      [this, task, last_key, more = page.more()](const absl::StatusOr<WriteAnswer>& written) {
-        const bool stored = written.ok() && !written->result.fenced();
-        OnControl(task, [this, task, stored, last_key, more] {
-          if (stored) {
-            OnMerged(task, last_key, more);
-          } else {
-            Later(task, kPauseAfterFailure, &OwnerStream::ReadPage);  // the same page
-          }
-        });
-      });
-}
-
-void OwnerStream::OnMerged(const SharedTask& task, const std::string& last_key, bool more) {
-  if (more) {
-    task->begin = last_key + '\0';
-    ReadPage(task);
-    return;
-  }
-  task->read.insert(task->sources[task->next].owner);
-  Go(task);
-}
-
-void OwnerStream::Settle(const SharedTask& task) {
-  LogInfo("owner_stream/complete", {{"group", task->group}, {"owner", task->self.value()}});
-  parts_.listener->OnSettled(GroupId(task->group), task->epoch, task->coming);
-  Later(task, kSettledEvery, &OwnerStream::Settle);
 }
 
 }  // namespace quorate

@@ -7,16 +7,14 @@
 #include <map>
 #include <memory>
 #include <set>
-#include <string>
-#include <utility>
 #include <vector>
 
-#include "internal/v1/peer.pb.h"
 #include "server/cluster/state/cluster_view.h"
 #include "server/exchange/page_exchange.h"
 #include "server/quorum/owner_client.h"
 #include "server/replication/replica_host.h"
 #include "server/replication/replica_listener.h"
+#include "server/runtime/coroutine.h"
 #include "server/runtime/runtime.h"
 
 namespace quorate {
@@ -73,31 +71,23 @@ class OwnerStream : public ViewListener {
     std::set<uint64_t> fenced{};  // owners that refuse the placement before, durably
     std::set<uint64_t> read{};    // and were read to the end
     std::set<uint64_t> quarantined{};
-    size_t next = 0;        // the source that is being read
-    std::string begin{};    // from there
-    bool replaced = false;  // by a later placement
+    CoroutineScope scope;
   };
-  using SharedTask = std::shared_ptr<Task>;
 
-  // Null: this node has nothing to do for the partition.
-  static SharedTask TaskOf(const ClusterView& view, const kv::v1::Keyspace& keyspace,
-                           const kv::v1::PartitionPlacement& placement);
-  // What comes next: another source, or the end.
-  void Go(const SharedTask& task);
-  void Fence(const SharedTask& task);
-  void ReadPage(const SharedTask& task);
-  void Merge(const SharedTask& task, internal::v1::ReadPageResponse page);
-  void OnMerged(const SharedTask& task, const std::string& last_key, bool more);
+  // Returns null if this node has nothing to do for the partition.
+  [[nodiscard]] std::unique_ptr<Task> TaskOf(const ClusterView& view,
+                                             const kv::v1::Keyspace& keyspace,
+                                             const kv::v1::PartitionPlacement& placement) const;
   [[nodiscard]] static bool IsEnough(const Task& task);
-  // The source does not answer as it should: goes on with the next one.
-  void Skip(const SharedTask& task);
-  void Settle(const SharedTask& task);
-  void Later(const SharedTask& task, Duration pause, void (OwnerStream::*call)(const SharedTask&));
-  // Runs there unless the task was replaced.
-  void OnControl(const SharedTask& task, absl::AnyInvocable<void()> call);
+  // Runs until a new view cancels it.
+  Coroutine<> Run(Task* task);
+  Coroutine<> Fence(Task* task, Source source);
+  // Fences the source and copies all its records. Fails if the source does not answer properly.
+  Coroutine<> CopyFrom(Task* task, Source source);
+  [[nodiscard]] MonotonicTime After(Duration delay) const { return parts_.clock->Now() + delay; }
 
   const Parts parts_;
-  std::map<uint64_t /*group*/, SharedTask> tasks_;
+  std::map<uint64_t /*group*/, std::unique_ptr<Task>> tasks_;
 };
 
 }  // namespace quorate

@@ -1,6 +1,5 @@
 #include "server/maintenance/policy_changer.h"
 
-#include <atomic>
 #include <utility>
 #include <vector>
 
@@ -35,6 +34,22 @@ const kv::v1::Keyspace* Changing(const ClusterView& view, uint64_t keyspace_id) 
   return nullptr;
 }
 
+// The current and coming owners on `node`, each with the placement epoch of its partition.
+std::vector<std::pair<ReplicaId, uint64_t>> OwnersToFence(NodeId node,
+                                                          const kv::v1::Keyspace& keyspace) {
+  std::map<ReplicaId, uint64_t> owners;
+  for (const kv::v1::PartitionPlacement& placement : keyspace.partitions()) {
+    for (const auto* replicas : {&placement.replicas(), &placement.coming()}) {
+      for (const kv::v1::ReplicaRef& replica : *replicas) {
+        if (NodeId(replica.node_id()) == node) {
+          owners.emplace(ReplicaId(replica.incarnation()), placement.epoch());
+        }
+      }
+    }
+  }
+  return {owners.begin(), owners.end()};
+}
+
 }  // namespace
 
 void PolicyChanger::Start() { Tick(); }
@@ -46,13 +61,25 @@ void PolicyChanger::Tick() {
       if (!keyspace.has_change()) {
         continue;
       }
-      Step& step = steps_[keyspace.keyspace_id()];
-      if (const auto old = before.find(keyspace.keyspace_id());
-          old != before.end() && old->second.policy_epoch == keyspace.policy_epoch()) {
-        step = old->second;
+      const uint64_t id = keyspace.keyspace_id();
+      if (auto old = before.extract(id);
+          old && old.mapped().policy_epoch == keyspace.policy_epoch()) {
+        steps_.insert(std::move(old));
+      } else {
+        steps_.emplace(id, Step{.policy_epoch = keyspace.policy_epoch(),
+                                .scope = CoroutineScope(parts_.control)});
       }
-      step.policy_epoch = keyspace.policy_epoch();
-      Work(*view, keyspace, &step);
+      Step& step = steps_.at(id);
+      if (!step.done && step.scope.empty() && IsReady(*view, keyspace)) {
+        step.scope.Spawn(TryStep(view->self(), keyspace, &step));
+      }
+      if (step.done) {
+        const internal::v1::PolicyReport report = ReportOf(keyspace);
+        Hear(view->self(), report);
+        internal::v1::Envelope envelope;
+        *envelope.mutable_policy_report() = report;
+        parts_.meta->Tell(std::move(envelope));
+      }
       Advance(*view, keyspace);
     }
     std::erase_if(heard_, [this](const auto& heard) { return !steps_.contains(heard.first); });
@@ -60,93 +87,42 @@ void PolicyChanger::Tick() {
   parts_.control->PostAt(parts_.clock->Now() + kPolicyTick, [this] { Tick(); });
 }
 
-void PolicyChanger::Work(const ClusterView& view, const kv::v1::Keyspace& keyspace, Step* step) {
-  if (!step->done && !step->asked) {
-    if (keyspace.change().catching_up()) {
-      if (!IsQuorum(keyspace) || parts_.repair->IsMadeEqual(keyspace)) {
-        step->asked = true;
-        SyncLog(keyspace.keyspace_id(), keyspace.policy_epoch(), /*ok=*/true);
-      }
-    } else if (!IsQuorum(keyspace)) {
-      step->asked = true;
-      AskReplicas(keyspace.keyspace_id(), keyspace.policy_epoch());
-    } else if (!IsSloppy(keyspace.change().from()) ||
-               parts_.hints->HasNone(keyspace.keyspace_id(), view.epoch())) {
-      step->asked = true;
-      FenceOwners(view, keyspace);
-    }
+bool PolicyChanger::IsReady(const ClusterView& view, const kv::v1::Keyspace& keyspace) const {
+  if (keyspace.change().catching_up()) {
+    return !IsQuorum(keyspace) || parts_.repair->IsMadeEqual(keyspace);
   }
-  if (step->done) {
-    const internal::v1::PolicyReport report = ReportOf(keyspace);
-    Hear(view.self(), report);
-    internal::v1::Envelope envelope;
-    *envelope.mutable_policy_report() = report;
-    parts_.meta->Tell(std::move(envelope));
-  }
+  return !IsQuorum(keyspace) || !IsSloppy(keyspace.change().from()) ||
+         parts_.hints->HasNone(keyspace.keyspace_id(), view.epoch());
 }
 
-// Their workers were given the new specs before the view was published, and answer in order:
-// whoever has answered goes by the new policy.
-void PolicyChanger::AskReplicas(uint64_t keyspace_id, uint64_t policy_epoch) {
-  parts_.host->ListReplicas(
-      /*checksum=*/false, [this, keyspace_id, policy_epoch](const auto& all) {
-        SyncLog(keyspace_id, policy_epoch, all.ok());
-      });
-}
-
-void PolicyChanger::SyncLog(uint64_t keyspace_id, uint64_t policy_epoch, bool ok) {
-  parts_.log->Sync([this, keyspace_id, policy_epoch, ok](const absl::Status& synced) {
-    parts_.control->Post([this, keyspace_id, policy_epoch, ok = ok && synced.ok()] {
-      OnAsked(keyspace_id, policy_epoch, ok);
-    });
-  });
-}
-
-void PolicyChanger::FenceOwners(const ClusterView& view, const kv::v1::Keyspace& keyspace) {
-  struct Open {
-    // One is for the loop below: fences may be answered before all are sent.
-    std::atomic<size_t> left{1};
-    std::atomic<bool> ok{true};
-  };
-  const auto open = std::make_shared<Open>();
-  const auto end = [this, open, id = keyspace.keyspace_id(), epoch = keyspace.policy_epoch()] {
-    if (open->left.fetch_sub(1) == 1) {
-      // Without SyncLog: a fence is synced whatever the keyspace's durability.
-      parts_.control->Post([this, open, id, epoch] { OnAsked(id, epoch, open->ok); });
-    }
-  };
-  for (const kv::v1::PartitionPlacement& placement : keyspace.partitions()) {
-    std::set<uint64_t> owners;
-    for (const auto* replicas : {&placement.replicas(), &placement.coming()}) {
-      for (const kv::v1::ReplicaRef& replica : *replicas) {
-        if (NodeId(replica.node_id()) == view.self()) {
-          owners.insert(replica.incarnation());
-        }
-      }
-    }
-    for (const uint64_t owner : owners) {
-      internal::v1::Command command;
-      command.mutable_fence()->set_placement_epoch(placement.epoch());
-      open->left.fetch_add(1);
-      parts_.host->Write(GroupOfOwner(ReplicaId(owner)), std::move(command),
-                         {.deadline = parts_.clock->Now() + kAskTimeout},
-                         [open, end](const absl::StatusOr<WriteAnswer>& written) {
-                           if (!written.ok()) {
-                             open->ok = false;
-                           }
-                           end();
-                         });
-    }
+Coroutine<> PolicyChanger::TryStep(NodeId self, kv::v1::Keyspace keyspace, Step* step) {
+  const auto sync_log = [&](auto done) { parts_.log->Sync(std::move(done)); };
+  if (keyspace.change().catching_up()) {
+    CO_TRY(Await(sync_log));
+  } else if (IsQuorum(keyspace)) {
+    // A fence is synced whatever the keyspace's durability.
+    const auto owners = OwnersToFence(self, keyspace);
+    CO_TRY(ForEachIndex(owners.size(), owners.size(),
+                        [&](size_t i) { return Fence(owners[i].first, owners[i].second); }));
+  } else {
+    // The workers got the new specs before the view was published, and they answer in order. So a
+    // replica that has answered uses the new policy.
+    CO_TRY(Await<std::vector<kv::v1::ReplicaStatus>>(
+        [&](auto done) { parts_.host->ListReplicas(/*checksum=*/false, std::move(done)); }));
+    CO_TRY(Await(sync_log));
   }
-  end();
+  step->done = true;
+  co_return absl::OkStatus();
 }
 
-void PolicyChanger::OnAsked(uint64_t keyspace_id, uint64_t policy_epoch, bool ok) {
-  const auto step = steps_.find(keyspace_id);
-  if (step != steps_.end() && step->second.policy_epoch == policy_epoch) {
-    step->second.asked = false;
-    step->second.done = ok;
-  }
+Coroutine<> PolicyChanger::Fence(ReplicaId owner, uint64_t placement_epoch) {
+  internal::v1::Command command;
+  command.mutable_fence()->set_placement_epoch(placement_epoch);
+  CO_TRY(Await<WriteAnswer>([&](auto done) {
+    parts_.host->Write(GroupOfOwner(owner), std::move(command),
+                       {.deadline = parts_.clock->Now() + kAskTimeout}, std::move(done));
+  }));
+  co_return absl::OkStatus();
 }
 
 void PolicyChanger::OnEnvelope(internal::v1::Envelope envelope) {

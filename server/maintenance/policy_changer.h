@@ -6,7 +6,6 @@
 #include <map>
 #include <memory>
 #include <set>
-#include <string>
 
 #include "absl/functional/any_invocable.h"
 #include "internal/v1/peer.pb.h"
@@ -14,6 +13,7 @@
 #include "server/cluster/peers/peer_messenger.h"
 #include "server/cluster/state/cluster_view.h"
 #include "server/replication/replica_host.h"
+#include "server/runtime/coroutine.h"
 #include "server/runtime/runtime.h"
 
 namespace quorate {
@@ -66,8 +66,8 @@ class PolicyChanger : public EnvelopeReceiver {
   // This node's part in one step of one keyspace's change.
   struct Step {
     uint64_t policy_epoch = 0;
-    bool asked = false;  // its replicas and owners, which have not all answered
     bool done = false;
+    CoroutineScope scope;  // holds the attempt in progress
   };
   struct Heard {
     uint64_t policy_epoch = 0;
@@ -75,13 +75,11 @@ class PolicyChanger : public EnvelopeReceiver {
   };
 
   void Tick();
-  void Work(const ClusterView& view, const kv::v1::Keyspace& keyspace, Step* step);
-  // Asks once; the answer sets the step done, or lets it be asked again.
-  void AskReplicas(uint64_t keyspace_id, uint64_t policy_epoch);
-  // The end of a step: what this node has by now is on its disk.
-  void SyncLog(uint64_t keyspace_id, uint64_t policy_epoch, bool ok);
-  void FenceOwners(const ClusterView& view, const kv::v1::Keyspace& keyspace);
-  void OnAsked(uint64_t keyspace_id, uint64_t policy_epoch, bool ok);
+  // Whether repair and hinted handoff have done what the step needs of them.
+  [[nodiscard]] bool IsReady(const ClusterView& view, const kv::v1::Keyspace& keyspace) const;
+  // Makes one attempt at the step. After a failure, the next tick makes another.
+  Coroutine<> TryStep(NodeId self, kv::v1::Keyspace keyspace, Step* step);
+  Coroutine<> Fence(ReplicaId owner, uint64_t placement_epoch);
   void Hear(NodeId from_node, const internal::v1::PolicyReport& report);
   void Advance(const ClusterView& view, const kv::v1::Keyspace& keyspace);
 

@@ -43,8 +43,8 @@ void RepairScheduler::Start() { Tick(); }
 
 void RepairScheduler::Tick() {
   TakeView();
-  if (sweep_ == nullptr && !pairs_.empty()) {
-    StartNext();
+  if (scope_.empty() && !pairs_.empty()) {
+    scope_.Spawn(SweepDuePairs());
   }
   parts_.tools.context->control->PostAt(clock_->Now() + kTick, [this] { Tick(); });
 }
@@ -127,38 +127,40 @@ bool RepairScheduler::IsDue(const Pair& pair, uint64_t applied, MonotonicTime no
          parts_.tools.context->owners->SeemsAlive(pair.partition.owners[1].node);
 }
 
-void RepairScheduler::StartNext() {
-  // As of before the comparison: what is written during it is compared once more.
-  const std::map<uint64_t, uint64_t> applied = AppliedHere();
-  const MonotonicTime now = clock_->Now();
-  auto next = pairs_.end();
-  for (auto pair = pairs_.begin(); pair != pairs_.end(); ++pair) {
-    if (IsDue(pair->second, AppliedBy(pair->first.first, applied), now) &&
-        (next == pairs_.end() || pair->second.next_look < next->second.next_look)) {
-      next = pair;
+Coroutine<> RepairScheduler::SweepDuePairs() {
+  while (true) {
+    // As of before the comparison: what is written during it is compared once more.
+    const std::map<uint64_t, uint64_t> applied = AppliedHere();
+    const MonotonicTime now = clock_->Now();
+    auto next = pairs_.end();
+    for (auto pair = pairs_.begin(); pair != pairs_.end(); ++pair) {
+      if (IsDue(pair->second, AppliedBy(pair->first.first, applied), now) &&
+          (next == pairs_.end() || pair->second.next_look < next->second.next_look)) {
+        next = pair;
+      }
     }
+    if (next == pairs_.end()) {
+      co_return absl::OkStatus();
+    }
+    CO_TRY(Sweep(next->first, AppliedBy(next->first.first, applied)));
   }
-  if (next == pairs_.end()) {
-    return;
-  }
-  swept_ = next->first;
-  Pair& pair = next->second;
-  const Begun begun{.applied = AppliedBy(next->first.first, applied),
-                    .policy_epoch = pair.policy_epoch,
-                    .placement_epoch = pair.partition.placement_epoch,
-                    .hurried = std::exchange(pair.hurried, false)};
-  pair.watched_from = pair.watched_from.value_or(begun.applied);
-  sweep_ = RepairSweep::Start(
-      parts_.tools, pair.partition, begun.hurried ? nullptr : pair.watch,
-      [this, key = next->first, begun](const auto& result) { OnSwept(key, begun, result); });
 }
 
-void RepairScheduler::OnSwept(const Key& key, const Begun& begun,
-                              const RepairSweep::Result& result) {
-  sweep_ = nullptr;
+Coroutine<> RepairScheduler::Sweep(Key key, uint64_t applied) {
+  swept_ = key;
+  Pair& pair = pairs_.at(key);  // a new view may remove it during the sweep
+  const Begun begun{.policy_epoch = pair.policy_epoch,
+                    .placement_epoch = pair.partition.placement_epoch,
+                    .hurried = std::exchange(pair.hurried, false)};
+  pair.watched_from = pair.watched_from.value_or(applied);
+  sweep_.emplace(parts_.tools, pair.partition, begun.hurried ? nullptr : pair.watch);
+  const absl::Status status = co_await sweep_->Run();
+  const RepairSweep::Result result = sweep_->result();
+  sweep_.reset();
   keys_mended_.Add(result.keys);
   bytes_.Add(result.bytes);
   if (const auto found = pairs_.find(key); found != pairs_.end()) {
+    found->second.status = status;
     Judge(begun, result, &found->second);
     if (result.keys > 0) {
       const QuorumPartition& partition = found->second.partition;
@@ -169,18 +171,17 @@ void RepairScheduler::OnSwept(const Key& key, const Begun& begun,
                                 {"bytes", result.bytes}});
     }
   }
-  StartNext();
+  co_return absl::OkStatus();
 }
 
 void RepairScheduler::Judge(const Begun& begun, const RepairSweep::Result& result, Pair* pair) {
-  pair->total.status = result.status;
   pair->total.keys += result.keys;
   pair->total.bytes += result.bytes;
   // A policy's change may have asked for a comparison since this one began.
   const bool asked_since = pair->policy_epoch != begun.policy_epoch;
   // Where the partition was placed anew meanwhile, others than these two may have answered.
   const ClusterView::Group group = parts_.view->Get()->group(pair->partition.group);
-  const bool sound = result.status.ok() && group.placement != nullptr &&
+  const bool sound = pair->status.ok() && group.placement != nullptr &&
                      group.placement->epoch() == begun.placement_epoch;
   // All that one of them lacked when it began, the other has brought.
   const bool made_equal = sound && (result.equal || begun.hurried);
@@ -258,7 +259,7 @@ void RepairScheduler::ListProgress(std::string keyspace, absl::AnyInvocable<void
           progress.set_keyspace(pair.partition.keyspace);
           progress.set_partition(pair.partition.partition);
           progress.set_peer_node(pair.partition.owners[1].node.value());
-          progress.set_running(sweep_ != nullptr && swept_ == key);
+          progress.set_running(sweep_.has_value() && swept_ == key);
           progress.set_due(!progress.running() &&
                            (pair.wanted || AppliedBy(key.first, applied) != pair.equal_at));
           if (pair.equal_since) {
@@ -267,7 +268,7 @@ void RepairScheduler::ListProgress(std::string keyspace, absl::AnyInvocable<void
           progress.set_keys_mended(pair.total.keys);
           progress.set_bytes(pair.total.bytes);
           progress.set_percent(progress.running() ? sweep_->percent() : 0);
-          progress.set_failure(std::string(pair.total.status.message()));
+          progress.set_failure(std::string(pair.status.message()));
         }
         std::sort(all.begin(), all.end(), [](const auto& a, const auto& b) {
           return std::forward_as_tuple(a.keyspace(), a.partition(), a.peer_node()) <

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -13,6 +14,7 @@
 #include "kv/v1/admin.pb.h"
 #include "server/cluster/state/cluster_view.h"
 #include "server/quorum/repair_sweep.h"
+#include "server/runtime/coroutine.h"
 #include "server/runtime/metrics.h"
 #include "server/runtime/runtime.h"
 
@@ -74,7 +76,8 @@ class RepairScheduler {
     // Of the policy for whose change it is to be made equal, and of the last for which it was.
     uint64_t policy_epoch = 0;
     uint64_t made_equal_for = 0;
-    RepairSweep::Result total{};  // status: the last one's
+    RepairSweep::Result total{};
+    absl::Status status{};  // of the last sweep
   };
   using Key = std::pair<uint64_t /*owner here*/, uint64_t /*the other*/>;
   using Pairs = std::map<Key, Pair>;
@@ -83,15 +86,14 @@ class RepairScheduler {
   void TakeView();
   void AddPairs(const ClusterView& view, const kv::v1::Keyspace& keyspace,
                 const kv::v1::PartitionPlacement& placement, Pairs* pairs) const;
-  void StartNext();
+  Coroutine<> SweepDuePairs();
+  Coroutine<> Sweep(Key key, uint64_t applied);
   // How things were when the comparison began.
   struct Begun {
-    uint64_t applied = 0;
     uint64_t policy_epoch = 0;
     uint64_t placement_epoch = 0;
     bool hurried = false;
   };
-  void OnSwept(const Key& key, const Begun& begun, const RepairSweep::Result& result);
   // What the comparison says of the two, and when they are looked at again.
   void Judge(const Begun& begun, const RepairSweep::Result& result, Pair* pair);
   [[nodiscard]] bool IsDue(const Pair& pair, uint64_t applied, MonotonicTime now) const;
@@ -105,8 +107,9 @@ class RepairScheduler {
   Counter& bytes_;
   uint64_t epoch_ = 0;  // of the view that pairs_ are by
   Pairs pairs_;
-  std::shared_ptr<RepairSweep> sweep_;  // null: none is under way
+  std::optional<RepairSweep> sweep_;  // the one in progress
   Key swept_{};
+  CoroutineScope scope_{parts_.tools.context->control};
 };
 
 }  // namespace quorate

@@ -63,8 +63,8 @@ void TombstonePurger::Tick() {
       }
       Lead(*view, keyspace);
     }
-    if (pass_ == nullptr) {
-      BeginPass();
+    if (scope_.empty()) {
+      scope_.Spawn(PurgeOwners());
     }
   }
   parts_.control->PostAt(parts_.clock->Now() + options_.look_every, [this] { Tick(); });
@@ -102,7 +102,8 @@ bool TombstonePurger::Look(const ClusterView& view, const kv::v1::Keyspace& keys
   return wanted;
 }
 
-void TombstonePurger::BeginPass() {
+std::optional<TombstonePurger::Pass> TombstonePurger::NextPass() {
+  std::optional<Pass> pass;
   const auto view = parts_.view->Get();
   Owned* next = nullptr;
   for (const kv::v1::Keyspace& keyspace : view->state().keyspaces()) {
@@ -116,18 +117,18 @@ void TombstonePurger::BeginPass() {
         }
         next = &owned->second;
         // Deletions as of before the pass: tombstones that come during it are new.
-        pass_ = std::make_unique<Pass>(Pass{.owner = ReplicaId(replica.incarnation()),
-                                            .placement_epoch = placement.epoch(),
-                                            .floor = keyspace.purge_floor(),
-                                            .siblings = KeepsSiblings(keyspace.policy()),
-                                            .deletions = next->stored_now});
+        pass = Pass{.owner = ReplicaId(replica.incarnation()),
+                    .placement_epoch = placement.epoch(),
+                    .floor = keyspace.purge_floor(),
+                    .siblings = KeepsSiblings(keyspace.policy()),
+                    .deletions = next->stored_now};
       }
     }
   }
   if (next != nullptr) {
     next->tried = parts_.clock->Now();
-    Fence();
   }
+  return pass;
 }
 
 void TombstonePurger::OnEnvelope(internal::v1::Envelope envelope) {
@@ -174,102 +175,78 @@ void TombstonePurger::Lead(const ClusterView& view, const kv::v1::Keyspace& keys
                        });
 }
 
-// What is still on its way from before the floor was in force finds no tombstone to stop it later.
-void TombstonePurger::Fence() {
-  internal::v1::Command command;
-  command.mutable_fence()->set_placement_epoch(pass_->placement_epoch);
-  parts_.host->Write(GroupOfOwner(pass_->owner), std::move(command),
-                     {.deadline = parts_.clock->Now() + kPageTimeout},
-                     [this](const absl::StatusOr<WriteAnswer>& written) {
-                       parts_.control->Post([this, ok = written.ok()] {
-                         if (ok) {
-                           NextPage();
-                         } else {
-                           EndPass(/*complete=*/false);
-                         }
-                       });
-                     });
-}
-
-void TombstonePurger::NextPage() {
-  parts_.host->ReadPage(
-      GroupOfOwner(pass_->owner),
-      {.begin = pass_->begin,
-       .end = "",
-       .limit = kMarksInPage,
-       .bytes_max = kMarkPageBytes,
-       // When siblings were written last only the record tells.
-       .keys_only = !pass_->siblings},
-      {.deadline = parts_.clock->Now() + kPageTimeout}, [this](absl::StatusOr<PageAnswer> page) {
-        parts_.control->Post([this, page = std::move(page)]() mutable { OnPage(std::move(page)); });
-      });
-}
-
-void TombstonePurger::OnPage(absl::StatusOr<PageAnswer> page) {
-  if (!page.ok()) {
-    EndPass(/*complete=*/false);
-    return;
+Coroutine<> TombstonePurger::PurgeOwners() {
+  for (std::optional<Pass> pass = NextPass(); pass; pass = NextPass()) {
+    CO_TRY(Purge(&*pass));
+    const auto owned = owned_.find(pass->owner.value());
+    if (owned == owned_.end()) {
+      break;
+    }
+    owned->second.floor = pass->floor;
+    owned->second.deletions = pass->deletions;
+    owned->second.left = pass->left;
+    owned->second.expiry_us = pass->expiry_us;
+    owned->second.since.reset();
   }
+  co_return absl::OkStatus();
+}
+
+Coroutine<> TombstonePurger::Purge(Pass* pass) {
+  // Fence first: a delayed write from before the floor would find no tombstone to stop it.
+  internal::v1::Command fence;
+  fence.mutable_fence()->set_placement_epoch(pass->placement_epoch);
+  CO_TRY(Write(pass->owner, std::move(fence)));
+  PageQuery query{.begin = "", .end = "", .limit = kMarksInPage, .bytes_max = kMarkPageBytes};
+  query.keys_only = !pass->siblings;  // the latest stamp of siblings is in the value
+  while (true) {
+    CO_ASSIGN(const PageAnswer page, Await<PageAnswer>([&](auto done) {
+                parts_.host->ReadPage(GroupOfOwner(pass->owner), query,
+                                      {.deadline = parts_.clock->Now() + kPageTimeout},
+                                      std::move(done));
+              }));
+    internal::v1::Command command = SelectPurgeable(page, pass);
+    if (const auto count = static_cast<uint64_t>(command.forget().records_size()); count > 0) {
+      CO_TRY(Write(pass->owner, std::move(command)));
+      purged_.Add(count);
+    }
+    if (!page.more) {
+      co_return absl::OkStatus();
+    }
+    query.begin = page.entries.back().key() + '\0';
+    co_await SleepUntil(parts_.clock->Now() + kPagePause);
+  }
+}
+
+Coroutine<WriteAnswer> TombstonePurger::Write(ReplicaId owner, internal::v1::Command command) {
+  co_return co_await Await<WriteAnswer>([&](auto done) {
+    parts_.host->Write(GroupOfOwner(owner), std::move(command),
+                       {.deadline = parts_.clock->Now() + kPageTimeout}, std::move(done));
+  });
+}
+
+internal::v1::Command TombstonePurger::SelectPurgeable(const PageAnswer& page, Pass* pass) {
   internal::v1::Command command;
-  for (uint32_t position = 0; position < page->entries.size(); ++position) {
-    const kv::v1::ScanEntry& mark = page->entries[position];
-    const bool deleted = std::binary_search(page->deleted.begin(), page->deleted.end(), position);
+  for (uint32_t position = 0; position < page.entries.size(); ++position) {
+    const kv::v1::ScanEntry& mark = page.entries[position];
+    const bool deleted = std::binary_search(page.deleted.begin(), page.deleted.end(), position);
     if (!deleted && mark.expiry_us() == 0) {
       continue;
     }
     // Not by this node's clock too: it would keep what the other owners have removed.
-    if (!deleted && mark.expiry_us() > StampToMicros(pass_->floor)) {
-      pass_->expiry_us = std::min(pass_->expiry_us, mark.expiry_us());
+    if (!deleted && mark.expiry_us() > StampToMicros(pass->floor)) {
+      pass->expiry_us = std::min(pass->expiry_us, mark.expiry_us());
       continue;
     }
-    const uint64_t stamp = LatestStampIn(mark.version(), mark.value(), pass_->siblings);
-    if (stamp > pass_->floor) {
-      pass_->left = true;
+    const uint64_t stamp = LatestStampIn(mark.version(), mark.value(), pass->siblings);
+    if (stamp > pass->floor) {
+      pass->left = true;
       continue;
     }
     internal::v1::ForgetCommand::Record& record = *command.mutable_forget()->add_records();
     record.set_key(mark.key());
     record.set_version(mark.version());
   }
-  pass_->begin = page->more ? page->entries.back().key() + '\0' : "";
-  const auto next = [this] {
-    if (pass_->begin.empty()) {
-      EndPass(/*complete=*/true);
-    } else {
-      parts_.control->PostAt(parts_.clock->Now() + kPagePause, [this] { NextPage(); });
-    }
-  };
-  const auto count = static_cast<uint64_t>(command.forget().records_size());
-  if (count == 0) {
-    next();
-    return;
-  }
-  parts_.host->Write(GroupOfOwner(pass_->owner), std::move(command),
-                     {.deadline = parts_.clock->Now() + kPageTimeout},
-                     [this, count, next](const absl::StatusOr<WriteAnswer>& written) {
-                       parts_.control->Post([this, count, next, ok = written.ok()] {
-                         if (!ok) {
-                           EndPass(/*complete=*/false);
-                           return;
-                         }
-                         purged_.Add(count);
-                         next();
-                       });
-                     });
-}
-
-void TombstonePurger::EndPass(bool complete) {
-  const std::unique_ptr<Pass> pass = std::move(pass_);
-  const auto owned = owned_.find(pass->owner.value());
-  // After a failure the next tick goes on: begun again at once it would fail without a pause.
-  if (complete && owned != owned_.end()) {
-    owned->second.floor = pass->floor;
-    owned->second.deletions = pass->deletions;
-    owned->second.left = pass->left;
-    owned->second.expiry_us = pass->expiry_us;
-    owned->second.since.reset();
-    BeginPass();
-  }
+  return command;
 }
 
 }  // namespace quorate

@@ -2,12 +2,9 @@
 #ifndef SERVER_MAINTENANCE_TOMBSTONE_PURGER_H_
 #define SERVER_MAINTENANCE_TOMBSTONE_PURGER_H_
 
-#include <cstddef>
 #include <cstdint>
 #include <map>
-#include <memory>
 #include <optional>
-#include <string>
 
 #include "internal/v1/peer.pb.h"
 #include "server/cluster/meta_client.h"
@@ -16,6 +13,7 @@
 #include "server/cluster/state/cluster_view.h"
 #include "server/maintenance/purge_requests.h"
 #include "server/replication/replica_host.h"
+#include "server/runtime/coroutine.h"
 #include "server/runtime/metrics.h"
 #include "server/runtime/runtime.h"
 
@@ -86,7 +84,6 @@ class TombstonePurger : public EnvelopeReceiver {
     uint64_t deletions = 0;
     bool left = false;
     uint64_t expiry_us = UINT64_MAX;
-    std::string begin{};
   };
 
   void Tick();
@@ -94,24 +91,26 @@ class TombstonePurger : public EnvelopeReceiver {
   bool Look(const ClusterView& view, const kv::v1::Keyspace& keyspace,
             const std::map<uint64_t, uint64_t>& deletions, std::map<uint64_t, Owned>* before);
   // Of the owners whose tombstones are to go the one that was not tried for longest.
-  void BeginPass();
+  std::optional<Pass> NextPass();
   void Lead(const ClusterView& view, const kv::v1::Keyspace& keyspace);
   [[nodiscard]] uint64_t FloorNow() const;
 
-  void Fence();
-  void NextPage();
-  void OnPage(absl::StatusOr<PageAnswer> page);
-  void EndPass(bool complete);
+  // Purges one owner after another. A failure ends it, so that the retry waits for the next tick.
+  Coroutine<> PurgeOwners();
+  Coroutine<> Purge(Pass* pass);
+  Coroutine<WriteAnswer> Write(ReplicaId owner, internal::v1::Command command);
+  // Returns the command that removes the page's purgeable records, and notes the rest in `pass`.
+  static internal::v1::Command SelectPurgeable(const PageAnswer& page, Pass* pass);
 
   const Parts parts_;
   const PurgeOptions options_;
   Counter& purged_;
   std::map<uint64_t /*incarnation*/, Owned> owned_;
-  std::unique_ptr<Pass> pass_;
   // On the leader of the meta group. Where there are two owners two nodes must have asked: a clock
   // that is ahead would raise the floor for good.
   PurgeRequests wishes_;
   bool proposing_ = false;
+  CoroutineScope scope_{parts_.control};
 };
 
 }  // namespace quorate

@@ -1,10 +1,10 @@
 #include "server/quorum/repair_sweep.h"
 
 #include <algorithm>
-#include <utility>
+#include <vector>
 
-#include "fmt/format.h"
 #include "server/quorum/owner_client.h"
+#include "server/quorum/record_range.h"
 #include "server/replication/applying/record_digest.h"
 
 namespace quorate {
@@ -18,32 +18,112 @@ using internal::v1::OwnerRequest;
 constexpr Duration kAnswerTimeout = std::chrono::seconds(2);
 constexpr size_t kMendingMax = 32;
 
+OwnerRequest CompareRequest(const RecordQuery& query, const RecordRange& range) {
+  OwnerRequest request;
+  internal::v1::OwnerCompare& compare = *request.mutable_compare();
+  compare.set_begin(query.begin);
+  // Stop where the local read stopped, or later keys would seem to be missing here.
+  compare.set_end(range.next);
+  compare.set_parts(query.parts);
+  compare.set_purged(query.purged);
+  for (const RecordRange::Record& record : range.records) {
+    compare.add_fingerprints(record.fingerprint);
+  }
+  return request;
+}
+
+std::vector<std::string> DifferingKeys(const RecordRange& range, const OwnerAnswer& answer) {
+  std::vector<std::string> keys(answer.keys().begin(), answer.keys().end());
+  for (const uint32_t position : answer.unmatched()) {
+    // The answer says nothing about keys beyond the point where the other owner stopped.
+    if (position < range.records.size() &&
+        (answer.next().empty() || range.records[position].key < answer.next())) {
+      keys.push_back(range.records[position].key);
+    }
+  }
+  // A key with two versions is in both lists.
+  std::sort(keys.rbegin(), keys.rend());
+  keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
+  return keys;
+}
+
 }  // namespace
 
-std::shared_ptr<RepairSweep> RepairSweep::Start(const Tools& tools, QuorumPartition pair,
-                                                std::shared_ptr<DigestTracker> watch,
-                                                std::function<void(const Result&)> done) {
-  std::shared_ptr<RepairSweep> sweep(
-      new RepairSweep(tools, std::move(pair), std::move(watch), std::move(done)));
-  tools.host->Digest(GroupOfOwner(sweep->pair_.owners[0].replica),
-                     {.deadline = tools.context->clock->Now() + kAnswerTimeout},
-                     [sweep](absl::StatusOr<DigestAnswer> digest) {
-                       sweep->OnControl([sweep, digest = std::move(digest)]() mutable {
-                         sweep->OnOwnDigest(std::move(digest));
-                       });
-                     });
-  return sweep;
+Coroutine<> RepairSweep::Run() {
+  RecordQuery query;
+  query.purged = pair_.siblings ? 0 : pair_.purged;  // the versions of siblings are not stamps
+  CO_ASSIGN(query.parts, CompareDigests());
+  result_.searched = !query.parts.empty();
+  if (!result_.searched) {
+    co_return absl::OkStatus();
+  }
+  while (true) {
+    CO_ASSIGN(const RecordRange range, Await<RecordRange>([&](auto done) {
+                ReadRecords(tools_.host, pair_.owners[0].replica, query, Deadline(),
+                            std::move(done));
+              }));
+    looked_at_ += range.looked_at;
+    CO_ASSIGN(const OwnerAnswer answer, AskOther(CompareRequest(query, range)));
+    const std::vector<std::string> keys = DifferingKeys(range, answer);
+    CO_TRY(ForEachIndex(keys.size(), kMendingMax, [&](size_t i) { return RepairKey(keys[i]); }));
+    query.begin = answer.next().empty() ? range.next : answer.next();
+    if (query.begin.empty()) {
+      co_return absl::OkStatus();
+    }
+    co_await SleepUntil(rate_.free_at());
+  }
 }
 
-uint32_t RepairSweep::percent() const {
-  const uint64_t of = std::max<uint64_t>(digest_.records, 1);
-  return static_cast<uint32_t>(std::min(looked_at_, of) * 100 / of);
+Coroutine<std::string> RepairSweep::CompareDigests() {
+  const GroupId group = GroupOfOwner(pair_.owners[0].replica);
+  CO_ASSIGN(const DigestAnswer own, Await<DigestAnswer>([&](auto done) {
+              tools_.host->Digest(group, {.deadline = Deadline()}, std::move(done));
+            }));
+  records_ = own.records;
+  OwnerRequest request;
+  request.mutable_digest();
+  CO_ASSIGN(const OwnerAnswer answer, AskOther(std::move(request)));
+  const std::vector<uint64_t> other(answer.parts().begin(), answer.parts().end());
+  if (other.size() != own.parts.size()) {
+    co_return absl::InternalError("the other owner's digest has a different number of parts");
+  }
+  if (watch_ == nullptr) {
+    result_.equal = own.parts == other;
+    co_return DifferingParts(own.parts, other);
+  }
+  watch_->Look(tools_.context->clock->Now(), own.parts, other);
+  result_.equal = watch_->AllEqual();
+  co_return watch_->lasting();
 }
 
-void RepairSweep::OnControl(absl::AnyInvocable<void()> call) {
-  // From the control loop, too: an answer that comes at once must not end the sweep before Start
-  // has returned it.
-  tools_.context->control->Post(std::move(call));
+Coroutine<> RepairSweep::RepairKey(std::string key) {
+  CO_ASSIGN(const QuorumRead read, Await<QuorumRead>([&](auto done) {
+              tools_.coordinator->Read(pair_, std::move(key), Deadline(), std::move(done));
+            }));
+  ++result_.keys;
+  Spend(read.value.size());
+  co_return absl::OkStatus();
+}
+
+Coroutine<OwnerAnswer> RepairSweep::AskOther(OwnerRequest request) {
+  const QuorumPartition::Owner& other = pair_.owners[1];
+  request.set_owner(other.replica.value());
+  request.set_group_id(pair_.group);
+  request.set_placement_epoch(pair_.placement_epoch);
+  Spend(request.ByteSizeLong());
+  CO_ASSIGN(OwnerAnswer answer, Await<OwnerAnswer>([&](auto done) {
+              tools_.context->owners->Ask(other.node, std::move(request), Deadline(),
+                                          std::move(done));
+            }));
+  if (answer.code() != 0) {
+    co_return absl::Status(static_cast<absl::StatusCode>(answer.code()), answer.message());
+  }
+  Spend(answer.ByteSizeLong());
+  co_return answer;
+}
+
+MonotonicTime RepairSweep::Deadline() const {
+  return tools_.context->clock->Now() + kAnswerTimeout;
 }
 
 void RepairSweep::Spend(uint64_t bytes) {
@@ -51,149 +131,9 @@ void RepairSweep::Spend(uint64_t bytes) {
   rate_.Spend(bytes, tools_.context->clock->Now());
 }
 
-void RepairSweep::AskOther(OwnerRequest request, Take take) {
-  const QuorumPartition::Owner& other = pair_.owners[1];
-  request.set_owner(other.replica.value());
-  request.set_group_id(pair_.group);
-  request.set_placement_epoch(pair_.placement_epoch);
-  Spend(request.ByteSizeLong());
-  tools_.context->owners->Ask(
-      other.node, std::move(request), tools_.context->clock->Now() + kAnswerTimeout,
-      [self = shared_from_this(), take](absl::StatusOr<OwnerAnswer> answer) {
-        self->OnControl([self, take, answer = std::move(answer)]() mutable {
-          if (!answer.ok()) {
-            self->Finish(answer.status());
-          } else if (answer->code() != 0) {
-            self->Finish(
-                absl::Status(static_cast<absl::StatusCode>(answer->code()), answer->message()));
-          } else {
-            self->Spend(answer->ByteSizeLong());
-            ((*self).*take)(*std::move(answer));
-          }
-        });
-      });
-}
-
-void RepairSweep::OnOwnDigest(absl::StatusOr<DigestAnswer> digest) {
-  if (!digest.ok()) {
-    Finish(digest.status());
-    return;
-  }
-  digest_ = *std::move(digest);
-  OwnerRequest request;
-  request.mutable_digest();
-  AskOther(std::move(request), &RepairSweep::OnOtherDigest);
-}
-
-void RepairSweep::OnOtherDigest(OwnerAnswer answer) {
-  const std::vector<uint64_t> other(answer.parts().begin(), answer.parts().end());
-  if (other.size() != digest_.parts.size()) {
-    Finish(absl::InternalError("the other owner's digest has another number of parts"));
-    return;
-  }
-  if (watch_ == nullptr) {
-    parts_ = DifferingParts(digest_.parts, other);
-    result_.equal = parts_.empty();
-  } else {
-    watch_->Look(tools_.context->clock->Now(), digest_.parts, other);
-    parts_ = watch_->lasting();
-    result_.equal = watch_->AllEqual();
-  }
-  if (parts_.empty()) {
-    Finish(absl::OkStatus());
-    return;
-  }
-  result_.searched = true;
-  NextRange();
-}
-
-void RepairSweep::NextRange() {
-  ReadRecords(tools_.host, pair_.owners[0].replica,
-              {.begin = begin_, .end = "", .parts = parts_, .purged = PurgedByVersion()},
-              tools_.context->clock->Now() + kAnswerTimeout,
-              [self = shared_from_this()](absl::StatusOr<RecordRange> range) {
-                self->OnControl([self, range = std::move(range)]() mutable {
-                  self->OnOwnRecords(std::move(range));
-                });
-              });
-}
-
-void RepairSweep::OnOwnRecords(absl::StatusOr<RecordRange> range) {
-  if (!range.ok()) {
-    Finish(range.status());
-    return;
-  }
-  range_ = *std::move(range);
-  looked_at_ += range_.looked_at;
-  OwnerRequest request;
-  internal::v1::OwnerCompare& compare = *request.mutable_compare();
-  compare.set_begin(begin_);
-  // No further than was looked here: what follows there would seem to be missing here.
-  compare.set_end(range_.next);
-  compare.set_parts(parts_);
-  compare.set_purged(PurgedByVersion());
-  for (const RecordRange::Record& record : range_.records) {
-    compare.add_fingerprints(record.fingerprint);
-  }
-  AskOther(std::move(request), &RepairSweep::OnCompared);
-}
-
-void RepairSweep::OnCompared(OwnerAnswer answer) {
-  differing_.assign(std::make_move_iterator(answer.mutable_keys()->begin()),
-                    std::make_move_iterator(answer.mutable_keys()->end()));
-  for (const uint32_t position : answer.unmatched()) {
-    if (position >= range_.records.size()) {
-      continue;
-    }
-    std::string& key = range_.records[position].key;
-    // Of keys behind the place where it stopped the other one has said nothing.
-    if (answer.next().empty() || key < answer.next()) {
-      differing_.push_back(std::move(key));
-    }
-  }
-  // A key with two versions is in both.
-  std::sort(differing_.begin(), differing_.end());
-  differing_.erase(std::unique(differing_.begin(), differing_.end()), differing_.end());
-  begin_ = answer.next().empty() ? std::move(range_.next) : std::move(*answer.mutable_next());
-  MendMore();
-}
-
-void RepairSweep::MendMore() {
-  while (mending_ < kMendingMax && !differing_.empty() && mend_error_.ok()) {
-    ++mending_;
-    tools_.coordinator->Read(
-        pair_, std::move(differing_.back()), tools_.context->clock->Now() + kAnswerTimeout,
-        [self = shared_from_this()](absl::StatusOr<QuorumRead> read) {
-          self->OnControl([self, read = std::move(read)] { self->OnMended(read); });
-        });
-    differing_.pop_back();
-  }
-  // After an error, too: each of them comes back here, and the sweep ends once.
-  if (mending_ > 0) {
-    return;
-  }
-  if (!mend_error_.ok() || begin_.empty()) {
-    Finish(mend_error_);
-    return;
-  }
-  tools_.context->control->PostAt(rate_.free_at(),
-                                  [self = shared_from_this()] { self->NextRange(); });
-}
-
-void RepairSweep::OnMended(const absl::StatusOr<QuorumRead>& read) {
-  --mending_;
-  if (read.ok()) {
-    ++result_.keys;
-    Spend(read->value.size());
-  } else {
-    mend_error_ = read.status();
-  }
-  MendMore();
-}
-
-void RepairSweep::Finish(absl::Status status) {
-  result_.status = std::move(status);
-  done_(result_);
+uint32_t RepairSweep::percent() const {
+  const uint64_t of = std::max<uint64_t>(records_, 1);
+  return static_cast<uint32_t>(std::min(looked_at_, of) * 100 / of);
 }
 
 }  // namespace quorate

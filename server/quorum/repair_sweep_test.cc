@@ -96,16 +96,20 @@ class RepairSweepTest : public ::testing::Test {
     ASSERT_EQ(answer->code(), 0) << answer->message();
   }
   RepairSweep::Result Sweep(uint64_t bytes_per_second = uint64_t{1} << 40) {
-    std::optional<RepairSweep::Result> result;
-    RepairSweep::Start({.context = &context_,
-                        .host = cluster_.node(1).host.get(),
-                        .coordinator = &coordinator_,
-                        .bytes_per_second = bytes_per_second},
-                       pair_, /*watch=*/nullptr,
-                       [&result](const RepairSweep::Result& given) { result = given; });
-    cluster_.scheduler.RunUntil([&] { return result.has_value(); });
-    EXPECT_TRUE(result->status.ok()) << result->status;
-    return *result;
+    RepairSweep sweep({.context = &context_,
+                       .host = cluster_.node(1).host.get(),
+                       .coordinator = &coordinator_,
+                       .bytes_per_second = bytes_per_second},
+                      pair_, /*watch=*/nullptr);
+    CoroutineScope scope(&loop_);
+    scope.Spawn(ExpectSuccess(sweep.Run()));
+    EXPECT_TRUE(cluster_.scheduler.RunUntil([&] { return scope.empty(); }));
+    return sweep.result();
+  }
+  static Coroutine<> ExpectSuccess(Coroutine<> coroutine) {
+    const absl::Status status = co_await coroutine;
+    EXPECT_TRUE(status.ok()) << status;
+    co_return status;
   }
   ReplicaChecksum ChecksumOf(uint64_t node) {
     const DataStore& data = *cluster_.node(node).data;
