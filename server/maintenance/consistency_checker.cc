@@ -10,8 +10,8 @@
 namespace quorate {
 namespace {
 
-constexpr size_t kBegunAtOnce = 4;
-constexpr Duration kBeginTimeout = std::chrono::seconds(2);
+constexpr size_t kChecksPerPollMax = 4;
+constexpr Duration kCheckTimeout = std::chrono::seconds(2);
 
 }  // namespace
 
@@ -21,7 +21,7 @@ ConsistencyChecker::ConsistencyChecker(const Parts& parts, const DataCheckOption
       checked_(parts_.metrics->GetCounter(
           {.name = "quorate_data_checks_total",
            .help = "Replicas of raft partitions here that were summed up to be compared."})),
-      told_(parts_.metrics->AddCollector(
+      collector_(parts_.metrics->AddCollector(
           {.name = "quorate_differing_replicas",
            .help = "Replicas of partitions led here whose data is not what the others have."},
           "gauge", [this] {
@@ -33,13 +33,13 @@ void ConsistencyChecker::Start() { Tick(); }
 void ConsistencyChecker::Tick() {
   if (const auto view = parts_.view->Get(); view != nullptr) {
     for (const uint64_t group : TakeDue(*view)) {
-      Begin(group);
+      ProposeCheck(group);
     }
   }
   parts_.control->PostAt(parts_.clock->Now() + options_.look_every, [this] { Tick(); });
 }
 
-void ConsistencyChecker::TakeView(const ClusterView& view) {
+void ConsistencyChecker::RefreshGroups(const ClusterView& view) {
   if (epoch_ == view.epoch()) {
     return;
   }
@@ -71,9 +71,9 @@ std::vector<uint64_t> ConsistencyChecker::TakeDue(const ClusterView& view) {
   const MonotonicTime now = parts_.clock->Now();
   std::vector<uint64_t> due;
   const MutexLock lock(&mutex_);
-  TakeView(view);
+  RefreshGroups(view);
   for (auto& [id, group] : groups_) {
-    if (due.size() < kBegunAtOnce && group.due <= now &&
+    if (due.size() < kChecksPerPollMax && group.due <= now &&
         parts_.host->LeaderOf(GroupId(id)) == view.self()) {
       due.push_back(id);
       group.due = now + options_.interval;
@@ -93,11 +93,11 @@ std::vector<uint64_t> ConsistencyChecker::TakeDue(const ClusterView& view) {
   return due;
 }
 
-void ConsistencyChecker::Begin(uint64_t group) {
+void ConsistencyChecker::ProposeCheck(uint64_t group) {
   internal::v1::Command command;
   command.mutable_check();
   parts_.host->Write(
-      GroupId(group), std::move(command), {.deadline = parts_.clock->Now() + kBeginTimeout},
+      GroupId(group), std::move(command), {.deadline = parts_.clock->Now() + kCheckTimeout},
       [this, group](const absl::StatusOr<WriteAnswer>& written) {
         const MutexLock lock(&mutex_);
         if (const auto found = groups_.find(group); !written.ok() && found != groups_.end()) {

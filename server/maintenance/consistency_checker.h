@@ -74,10 +74,10 @@ class ConsistencyChecker : public EnvelopeReceiver, public ReplicaListener {
   };
 
   void Tick();
-  void TakeView(const ClusterView& view) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void RefreshGroups(const ClusterView& view) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Led here, and not checked for long; the next few.
   [[nodiscard]] std::vector<uint64_t> TakeDue(const ClusterView& view);
-  void Begin(uint64_t group);
+  void ProposeCheck(uint64_t group);
   // Its replicas.
   [[nodiscard]] static std::vector<uint64_t> DifferingIn(const Group& group);
 
@@ -87,7 +87,7 @@ class ConsistencyChecker : public EnvelopeReceiver, public ReplicaListener {
   uint64_t epoch_ = 0;
   mutable Mutex mutex_;
   std::map<uint64_t /*group*/, Group> groups_ ABSL_GUARDED_BY(mutex_);
-  std::shared_ptr<void> told_;  // the metric; asks for what stands above
+  std::shared_ptr<void> collector_;  // the metric; asks for what stands above
 };
 
 }  // namespace quorate

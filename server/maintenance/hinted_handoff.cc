@@ -22,18 +22,18 @@ using internal::v1::OwnerRequest;
 
 constexpr Duration kHintTick = std::chrono::milliseconds(500);
 // Again, when owners that seem alive did not take what is for them.
-constexpr Duration kAgainAfter = std::chrono::seconds(5);
-constexpr Duration kBringTimeout = std::chrono::seconds(2);
+constexpr Duration kRetryDelay = std::chrono::seconds(5);
+constexpr Duration kDeliveryTimeout = std::chrono::seconds(2);
 constexpr uint64_t kHintsInPage = 64;
 constexpr size_t kHintPageBytes = size_t{256} << 10;
 
 struct HandoffRound {
-  OwnerVoices voices;
+  OwnerVoices replies;
   bool taken = false;  // by all owners that were asked
 };
 
 // Of a hint that an owner has.
-uint64_t NameOf(const std::string& record, const std::string& version, ReplicaId owner) {
+uint64_t DeliveryHash(const std::string& record, const std::string& version, ReplicaId owner) {
   std::string name = record + version;
   AppendBigEndian<8>(&name, owner.value());
   return XXH3_64bits(name.data(), name.size());
@@ -44,10 +44,10 @@ uint64_t NameOf(const std::string& record, const std::string& version, ReplicaId
 HintedHandoff::HintedHandoff(const Parts& parts, const HintOptions& options)
     : parts_(parts),
       clock_(parts.context->clock),
-      kept_(parts.metrics->GetGauge(
+      stored_(parts.metrics->GetGauge(
           {.name = "quorate_hints",
            .help = "Writes of sloppy keyspaces kept here for owners that could not be reached."})),
-      brought_(parts.metrics->GetCounter(
+      delivered_(parts.metrics->GetCounter(
           {.name = "quorate_hints_brought_total",
            .help = "Hints that all owners have by now, and that were forgotten here."})),
       rate_(options.bytes_per_second) {}
@@ -55,12 +55,12 @@ HintedHandoff::HintedHandoff(const Parts& parts, const HintOptions& options)
 void HintedHandoff::Start() { Tick(); }
 
 bool HintedHandoff::HasNone(uint64_t keyspace_id, uint64_t epoch) const {
-  return passed_epoch_ >= epoch && !last_.left.contains(keyspace_id);
+  return last_epoch_ >= epoch && !last_.left.contains(keyspace_id);
 }
 
 bool HintedHandoff::AreCounted() const {
   const auto view = parts_.view->Get();
-  return passed_epoch_ > 0 || view == nullptr || !KeepsHints(view->state());
+  return last_epoch_ > 0 || view == nullptr || !KeepsHints(view->state());
 }
 
 uint64_t HintedHandoff::AppliedHere() const {
@@ -87,12 +87,12 @@ std::vector<NodeId> HintedHandoff::AliveNodes(const ClusterView& view) const {
 
 // Cheap where there are no hints: nothing was written since the last look, and it left none.
 bool HintedHandoff::IsDue(const ClusterView& view) const {
-  if (passed_epoch_ != view.epoch() || AppliedHere() != last_.applied ||
+  if (last_epoch_ != view.epoch() || AppliedHere() != last_.applied ||
       parts_.store->bytes() != last_.bytes) {  // some were counted that the store then refused
     return true;
   }
   // What is for others that are down costs nothing until one of them is back.
-  return !last_.left.empty() && ((last_.refused && clock_->Now() >= passed_at_ + kAgainAfter) ||
+  return !last_.left.empty() && ((last_.refused && clock_->Now() >= last_ended_ + kRetryDelay) ||
                                  AliveNodes(view) != last_.alive);
 }
 
@@ -112,7 +112,8 @@ Coroutine<> HintedHandoff::RunPass(std::shared_ptr<const ClusterView> view) {
   while (true) {
     CO_ASSIGN(PageAnswer page, Await<PageAnswer>([&](auto done) {
                 parts_.host->ReadPage(GroupOfOwner(HintOwnerOf(view->self())), query,
-                                      {.deadline = clock_->Now() + kBringTimeout}, std::move(done));
+                                      {.deadline = clock_->Now() + kDeliveryTimeout},
+                                      std::move(done));
               }));
     query.begin = page.more ? page.entries.back().key() + '\0' : "";
     CO_TRY(DeliverPage(std::move(page)));
@@ -124,11 +125,11 @@ Coroutine<> HintedHandoff::RunPass(std::shared_ptr<const ClusterView> view) {
   last_ = std::move(pass_);
   last_.view = nullptr;
   last_.bytes = last_.hints == 0 ? 0 : last_.bytes;
-  passed_epoch_ = view->epoch();
-  passed_at_ = clock_->Now();
+  last_epoch_ = view->epoch();
+  last_ended_ = clock_->Now();
   hints_.store(last_.hints, std::memory_order_relaxed);
   parts_.store->Settle(bytes_before, last_.bytes);
-  kept_.Set(static_cast<int64_t>(last_.hints));
+  stored_.Set(static_cast<int64_t>(last_.hints));
   co_return absl::OkStatus();
 }
 
@@ -139,17 +140,17 @@ Coroutine<> HintedHandoff::DeliverPage(PageAnswer page) {
     pass_.hints += 1;
     pass_.bytes += bytes;
     rate_.Spend(bytes, clock_->Now());
-    return Bring(std::move(entry), std::binary_search(page.deleted.begin(), page.deleted.end(),
-                                                      static_cast<uint32_t>(i)));
+    return Deliver(std::move(entry), std::binary_search(page.deleted.begin(), page.deleted.end(),
+                                                        static_cast<uint32_t>(i)));
   }));
   if (const auto count = static_cast<uint64_t>(pass_.forget.records_size()); count > 0) {
     internal::v1::Command command;
     *command.mutable_forget() = std::exchange(pass_.forget, {});
     CO_TRY(Await<WriteAnswer>([&](auto done) {
       parts_.host->Write(GroupOfOwner(HintOwnerOf(pass_.view->self())), std::move(command),
-                         {.deadline = clock_->Now() + kBringTimeout}, std::move(done));
+                         {.deadline = clock_->Now() + kDeliveryTimeout}, std::move(done));
     }));
-    brought_.Add(count);
+    delivered_.Add(count);
     pass_.hints -= count;
   }
   co_return absl::OkStatus();
@@ -157,7 +158,7 @@ Coroutine<> HintedHandoff::DeliverPage(PageAnswer page) {
 
 // To all owners that seem alive and are not known to have it. When all are there, each is asked
 // whether it has it before it is forgotten.
-Coroutine<> HintedHandoff::Bring(kv::v1::ScanEntry entry, bool deleted) {
+Coroutine<> HintedHandoff::Deliver(kv::v1::ScanEntry entry, bool deleted) {
   uint64_t group_id = 0;
   ByteReader reader(entry.key());
   const bool readable = reader.Read<kHintPrefixBytes>(&group_id);
@@ -167,21 +168,21 @@ Coroutine<> HintedHandoff::Bring(kv::v1::ScanEntry entry, bool deleted) {
     // Its keyspace is gone, unless it came while this pass goes on.
     const bool gone =
         !readable || !version || parts_.view->Get()->group(group_id).placement == nullptr;
-    OnBrought(entry, 0, /*all=*/gone);
+    RecordOutcome(entry, 0, /*obsolete=*/gone);
     co_return absl::OkStatus();
   }
   QuorumPartition partition = QuorumPartitionIn(*pass_.view, *group.keyspace, *group.placement,
                                                 kv::v1::QUORUM_SIZE_UNSPECIFIED);
   // To the owners alone: whoever stood in for them would make another hint of it.
   partition.sloppy = false;
-  const bool reaches_all = RemoveOthers(entry, &partition.owners);
+  const bool reaches_all = SelectRecipients(entry, &partition.owners);
   const size_t asked = partition.owners.size();
   const uint64_t keyspace_id = group.keyspace->keyspace_id();
   // Nobody counts on one below the floor, since there was no hint when that rose: it came late.
   const bool late =
       LatestStampIn(entry.version(), entry.value(), partition.siblings) <= partition.purged;
   if (late || asked == 0) {
-    OnBrought(entry, keyspace_id, /*all=*/late);
+    RecordOutcome(entry, keyspace_id, /*obsolete=*/late);
     co_return absl::OkStatus();
   }
   OwnerRequest request = MergeOf({.key = entry.key().substr(kHintPrefixBytes),
@@ -190,10 +191,10 @@ Coroutine<> HintedHandoff::Bring(kv::v1::ScanEntry entry, bool deleted) {
                                   .siblings = partition.siblings,
                                   .expiry_us = entry.expiry_us()},
                                  *version);
-  const auto enough = [version = *version, asked](const OwnerVoices& voices) {
+  const auto enough = [version = *version, asked](const OwnerVoices& replies) {
     return static_cast<size_t>(
-               std::count_if(voices.begin(), voices.end(), [&version](const OwnerReply& voice) {
-                 return HasAnswered(voice) && voice.version >= version;
+               std::count_if(replies.begin(), replies.end(), [&version](const OwnerReply& reply) {
+                 return HasAnswered(reply) && reply.version >= version;
                })) >= asked;
   };
   CO_ASSIGN(const HandoffRound round, Await<HandoffRound>([&](auto done) {
@@ -202,20 +203,20 @@ Coroutine<> HintedHandoff::Bring(kv::v1::ScanEntry entry, bool deleted) {
                                .needed = 1,
                                .ask_all = true,
                                .likely_there = true,
-                               .deadline = clock_->Now() + kBringTimeout,
+                               .deadline = clock_->Now() + kDeliveryTimeout,
                                .enough = enough},
-                              [done](OwnerVoices voices, bool taken) {
-                                done(HandoffRound{std::move(voices), taken});
+                              [done](OwnerVoices replies, bool taken) {
+                                done(HandoffRound{std::move(replies), taken});
                               });
             }));
   pass_.refused = pass_.refused || !round.taken;
-  Remember(entry.key(), entry.version(), round.voices);
-  OnBrought(entry, keyspace_id, round.taken && reaches_all);
+  Remember(entry.key(), entry.version(), round.replies);
+  RecordOutcome(entry, keyspace_id, round.taken && reaches_all);
   co_return absl::OkStatus();
 }
 
-bool HintedHandoff::RemoveOthers(const kv::v1::ScanEntry& entry,
-                                 std::vector<QuorumPartition::Owner>* owners) const {
+bool HintedHandoff::SelectRecipients(const kv::v1::ScanEntry& entry,
+                                     std::vector<QuorumPartition::Owner>* owners) const {
   const size_t absent = std::erase_if(*owners, [this](const QuorumPartition::Owner& owner) {
     return !std::binary_search(pass_.alive.begin(), pass_.alive.end(), owner.node);
   });
@@ -223,25 +224,26 @@ bool HintedHandoff::RemoveOthers(const kv::v1::ScanEntry& entry,
     return true;
   }
   std::erase_if(*owners, [&](const QuorumPartition::Owner& owner) {
-    return have_.contains(NameOf(entry.key(), entry.version(), owner.replica));
+    return acknowledged_.contains(DeliveryHash(entry.key(), entry.version(), owner.replica));
   });
   return false;
 }
 
 void HintedHandoff::Remember(const std::string& record, const std::string& version,
-                             const OwnerVoices& voices) {
-  for (const OwnerReply& voice : voices) {
-    if (have_.size() >= kRememberedMax) {
-      have_.clear();  // they are asked once more
+                             const OwnerVoices& replies) {
+  for (const OwnerReply& reply : replies) {
+    if (acknowledged_.size() >= kRememberedMax) {
+      acknowledged_.clear();  // they are asked once more
     }
-    if (voice.answer && voice.answer->version() >= version) {
-      have_.insert(NameOf(record, version, voice.owner.replica));
+    if (reply.answer && reply.answer->version() >= version) {
+      acknowledged_.insert(DeliveryHash(record, version, reply.owner.replica));
     }
   }
 }
 
-void HintedHandoff::OnBrought(const kv::v1::ScanEntry& hint, uint64_t keyspace_id, bool all) {
-  if (!all) {
+void HintedHandoff::RecordOutcome(const kv::v1::ScanEntry& hint, uint64_t keyspace_id,
+                                  bool obsolete) {
+  if (!obsolete) {
     ++pass_.left[keyspace_id];
     return;
   }

@@ -80,28 +80,28 @@ class HintedHandoff {
   Coroutine<> RunPass(std::shared_ptr<const ClusterView> view);
   // Delivers the hints of one page in parallel, and deletes those that are no longer needed.
   Coroutine<> DeliverPage(PageAnswer page);
-  Coroutine<> Bring(kv::v1::ScanEntry entry, bool deleted);
+  Coroutine<> Deliver(kv::v1::ScanEntry entry, bool deleted);
   // Leaves those that may lack it. True: nobody is out of reach, and all are left.
-  bool RemoveOthers(const kv::v1::ScanEntry& entry,
-                    std::vector<QuorumPartition::Owner>* owners) const;
-  void Remember(const std::string& record, const std::string& version, const OwnerVoices& voices);
+  bool SelectRecipients(const kv::v1::ScanEntry& entry,
+                        std::vector<QuorumPartition::Owner>* owners) const;
+  void Remember(const std::string& record, const std::string& version, const OwnerVoices& replies);
   // Marks the hint for deletion, or counts it as left.
-  void OnBrought(const kv::v1::ScanEntry& hint, uint64_t keyspace_id, bool all);
+  void RecordOutcome(const kv::v1::ScanEntry& hint, uint64_t keyspace_id, bool obsolete);
 
   const Parts parts_;
   const Clock* const clock_;
-  Gauge& kept_;
-  Counter& brought_;
+  Gauge& stored_;
+  Counter& delivered_;
   ByteRate rate_;
   std::atomic<uint64_t> hints_{0};
 
   Pass pass_;  // in progress
   Pass last_;  // the last complete one
-  std::atomic<uint64_t> passed_epoch_ = 0;
-  MonotonicTime passed_at_{};
+  std::atomic<uint64_t> last_epoch_ = 0;
+  MonotonicTime last_ended_{};
   // Who has which hint, by a hash of both: a few MB at most. It only spares questions.
   static constexpr size_t kRememberedMax = size_t{1} << 20;
-  absl::flat_hash_set<uint64_t> have_;
+  absl::flat_hash_set<uint64_t> acknowledged_;
   CoroutineScope scope_{parts_.context->control};
 };
 

@@ -52,91 +52,92 @@ internal::v1::Command MergesOfPage(ReadPageResponse page, uint64_t epoch, bool s
 }  // namespace
 
 void OwnerStream::OnView(std::shared_ptr<const ClusterView> view) {
-  auto before = std::exchange(tasks_, {});  // those that stay in it are cancelled
+  auto before = std::exchange(transfers_, {});  // those that stay in it are cancelled
   for (const kv::v1::Keyspace& keyspace : view->state().keyspaces()) {
     if (!IsQuorum(keyspace)) {
       continue;
     }
     for (const kv::v1::PartitionPlacement& placement : keyspace.partitions()) {
-      std::unique_ptr<Task> task = TaskOf(*view, keyspace, placement);
-      if (task == nullptr) {
+      std::unique_ptr<Transfer> transfer = PlanTransfer(*view, keyspace, placement);
+      if (transfer == nullptr) {
         continue;
       }
-      const auto old = before.find(task->group);
+      const auto old = before.find(transfer->group);
       // As many sources: none of them was removed since.
-      if (old != before.end() && old->second->epoch == task->epoch &&
-          old->second->sources.size() == task->sources.size()) {
-        tasks_.insert(before.extract(old));
+      if (old != before.end() && old->second->epoch == transfer->epoch &&
+          old->second->sources.size() == transfer->sources.size()) {
+        transfers_.insert(before.extract(old));
         continue;
       }
-      task->scope.Spawn(Run(task.get()));
-      tasks_.emplace(placement.group_id(), std::move(task));
+      transfer->scope.Spawn(Run(transfer.get()));
+      transfers_.emplace(placement.group_id(), std::move(transfer));
     }
   }
 }
 
-std::unique_ptr<OwnerStream::Task> OwnerStream::TaskOf(
+std::unique_ptr<OwnerStream::Transfer> OwnerStream::PlanTransfer(
     const ClusterView& view, const kv::v1::Keyspace& keyspace,
     const kv::v1::PartitionPlacement& placement) const {
   // Each change of the state asks this of all partitions, and few of them move.
   if (placement.coming().empty()) {
     return nullptr;
   }
-  auto task = std::make_unique<Task>(Task{.scope = CoroutineScope(parts_.control)});
+  auto transfer = std::make_unique<Transfer>(Transfer{.scope = CoroutineScope(parts_.control)});
   for (const kv::v1::ReplicaRef& replica : placement.coming()) {
-    task->coming.emplace_back(replica.incarnation());
+    transfer->coming.emplace_back(replica.incarnation());
     if (NodeId(replica.node_id()) == view.self() &&
         !IsIn(placement.replicas(), replica.incarnation())) {
-      task->self = ReplicaId(replica.incarnation());
+      transfer->self = ReplicaId(replica.incarnation());
     }
   }
-  if (task->self.IsZero()) {
+  if (transfer->self.IsZero()) {
     return nullptr;
   }
-  std::sort(task->coming.begin(), task->coming.end());
-  task->group = placement.group_id();
-  task->epoch = placement.epoch();
-  task->siblings = KeepsSiblings(keyspace.policy());
+  std::sort(transfer->coming.begin(), transfer->coming.end());
+  transfer->group = placement.group_id();
+  transfer->epoch = placement.epoch();
+  transfer->siblings = KeepsSiblings(keyspace.policy());
   for (const kv::v1::ReplicaRef& replica : placement.replicas()) {
     // One on a node that was removed counts as having refused, and what it alone had is lost.
     const internal::v1::NodeRecord* node = view.node(NodeId(replica.node_id()));
     if (node == nullptr || !node->node().removed()) {
-      task->sources.push_back({.node = NodeId(replica.node_id()), .owner = replica.incarnation()});
+      transfer->sources.push_back(
+          {.node = NodeId(replica.node_id()), .owner = replica.incarnation()});
     }
   }
   if (!WasCancelled(placement)) {
     const FormerOwnersNeeded needed =
-        FormerOwnersNeededBy(keyspace, placement, task->sources.size());
-    task->to_read = needed.to_read;
-    task->to_refuse = needed.to_refuse;
+        FormerOwnersNeededBy(keyspace, placement, transfer->sources.size());
+    transfer->to_read = needed.to_read;
+    transfer->to_refuse = needed.to_refuse;
   }
-  return task;
+  return transfer;
 }
 
-bool OwnerStream::IsEnough(const Task& task) {
+bool OwnerStream::IsComplete(const Transfer& transfer) {
   const auto only_quarantined =
-      std::count_if(task.quarantined.begin(), task.quarantined.end(),
-                    [&task](uint64_t owner) { return !task.fenced.contains(owner); });
-  return task.read.size() >= task.to_read &&
-         task.fenced.size() + static_cast<size_t>(only_quarantined) >= task.to_refuse;
+      std::count_if(transfer.quarantined.begin(), transfer.quarantined.end(),
+                    [&transfer](uint64_t owner) { return !transfer.fenced.contains(owner); });
+  return transfer.read.size() >= transfer.to_read &&
+         transfer.fenced.size() + static_cast<size_t>(only_quarantined) >= transfer.to_refuse;
 }
 
-Coroutine<> OwnerStream::Run(Task* task) {
+Coroutine<> OwnerStream::Run(Transfer* transfer) {
   size_t next = 0;
-  while (!IsEnough(*task)) {
-    if (task->read.size() + task->quarantined.size() == task->sources.size()) {
+  while (!IsComplete(*transfer)) {
+    if (transfer->read.size() + transfer->quarantined.size() == transfer->sources.size()) {
       // Retry until a quarantined source is rebuilt, or its node is removed.
-      task->quarantined.clear();
+      transfer->quarantined.clear();
       co_await SleepUntil(After(kPauseAfterFailure));
       continue;
     }
-    const Source source = task->sources[next++ % task->sources.size()];
-    if (task->read.contains(source.owner) || task->quarantined.contains(source.owner)) {
+    const Source source = transfer->sources[next++ % transfer->sources.size()];
+    if (transfer->read.contains(source.owner) || transfer->quarantined.contains(source.owner)) {
       continue;
     }
-    const absl::Status copied = co_await CopyFrom(task, source);
+    const absl::Status copied = co_await CopyFrom(transfer, source);
     if (copied.ok()) {
-      task->read.insert(source.owner);
+      transfer->read.insert(source.owner);
     } else {
       co_await SleepUntil(After(kPauseAfterFailure));
     }
@@ -150,34 +151,35 @@ Coroutine<> OwnerStream::Run(Task* task) {
     co_await SleepUntil(After(kPauseAfterFailure));
   }
   while (true) {
-    LogInfo("owner_stream/complete", {{"group", task->group}, {"owner", task->self.value()}});
-    parts_.listener->OnSettled(GroupId(task->group), task->epoch, task->coming);
+    LogInfo("owner_stream/complete",
+            {{"group", transfer->group}, {"owner", transfer->self.value()}});
+    parts_.listener->OnSettled(GroupId(transfer->group), transfer->epoch, transfer->coming);
     co_await SleepUntil(After(kSettledEvery));
   }
 }
 
-Coroutine<> OwnerStream::Fence(Task* task, Source source) {
+Coroutine<> OwnerStream::Fence(Transfer* transfer, Source source) {
   OwnerRequest request;
   request.mutable_fence();
   request.set_owner(source.owner);
-  request.set_group_id(task->group);
-  request.set_placement_epoch(task->epoch);
+  request.set_group_id(transfer->group);
+  request.set_placement_epoch(transfer->epoch);
   CO_ASSIGN(const OwnerAnswer answer, Await<OwnerAnswer>([&](auto done) {
               parts_.owners->Ask(source.node, request, After(kAnswerTimeout), std::move(done));
             }));
   if (answer.out()) {
-    task->quarantined.insert(source.owner);
+    transfer->quarantined.insert(source.owner);
   }
   co_return absl::Status(static_cast<absl::StatusCode>(answer.code()), answer.message());
 }
 
-Coroutine<> OwnerStream::CopyFrom(Task* task, Source source) {
-  CO_TRY(Fence(task, source));
-  task->fenced.insert(source.owner);
+Coroutine<> OwnerStream::CopyFrom(Transfer* transfer, Source source) {
+  CO_TRY(Fence(transfer, source));
+  transfer->fenced.insert(source.owner);
   ReadPageRequest request;
   request.set_group_id(GroupOfOwner(ReplicaId(source.owner)).value());
-  request.set_partition_group_id(task->group);
-  request.set_placement_epoch(task->epoch);
+  request.set_partition_group_id(transfer->group);
+  request.set_placement_epoch(transfer->epoch);
   request.set_limit(kPageEntries);
   request.set_page_bytes(kPageBytes);
   while (true) {
@@ -191,9 +193,10 @@ Coroutine<> OwnerStream::CopyFrom(Task* task, Source source) {
       co_return absl::OkStatus();
     }
     const std::string next = page.more() ? page.entries().rbegin()->key() + '\0' : "";
-    internal::v1::Command merges = MergesOfPage(std::move(page), task->epoch, task->siblings);
+    internal::v1::Command merges =
+        MergesOfPage(std::move(page), transfer->epoch, transfer->siblings);
     const auto written = co_await Await<WriteAnswer>([&](auto done) {
-      parts_.host->Write(GroupOfOwner(task->self), std::move(merges),
+      parts_.host->Write(GroupOfOwner(transfer->self), std::move(merges),
                          {.deadline = After(kAnswerTimeout)}, std::move(done));
     });
     if (!written.ok() || written->result.fenced()) {

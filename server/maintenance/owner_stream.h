@@ -59,7 +59,7 @@ class OwnerStream : public ViewListener {
     uint64_t owner = 0;
   };
   // One partition's.
-  struct Task {
+  struct Transfer {
     uint64_t group = 0;
     uint64_t epoch = 0;
     ReplicaId self{};
@@ -75,19 +75,19 @@ class OwnerStream : public ViewListener {
   };
 
   // Returns null if this node has nothing to do for the partition.
-  [[nodiscard]] std::unique_ptr<Task> TaskOf(const ClusterView& view,
-                                             const kv::v1::Keyspace& keyspace,
-                                             const kv::v1::PartitionPlacement& placement) const;
-  [[nodiscard]] static bool IsEnough(const Task& task);
+  [[nodiscard]] std::unique_ptr<Transfer> PlanTransfer(
+      const ClusterView& view, const kv::v1::Keyspace& keyspace,
+      const kv::v1::PartitionPlacement& placement) const;
+  [[nodiscard]] static bool IsComplete(const Transfer& transfer);
   // Runs until a new view cancels it.
-  Coroutine<> Run(Task* task);
-  Coroutine<> Fence(Task* task, Source source);
+  Coroutine<> Run(Transfer* transfer);
+  Coroutine<> Fence(Transfer* transfer, Source source);
   // Fences the source and copies all its records. Fails if the source does not answer properly.
-  Coroutine<> CopyFrom(Task* task, Source source);
+  Coroutine<> CopyFrom(Transfer* transfer, Source source);
   [[nodiscard]] MonotonicTime After(Duration delay) const { return parts_.clock->Now() + delay; }
 
   const Parts parts_;
-  std::map<uint64_t /*group*/, std::unique_ptr<Task>> tasks_;
+  std::map<uint64_t /*group*/, std::unique_ptr<Transfer>> transfers_;
 };
 
 }  // namespace quorate

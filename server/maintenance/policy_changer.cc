@@ -15,7 +15,7 @@ namespace quorate {
 namespace {
 
 constexpr Duration kPolicyTick = std::chrono::milliseconds(250);
-constexpr Duration kAskTimeout = std::chrono::seconds(2);
+constexpr Duration kFenceTimeout = std::chrono::seconds(2);
 constexpr Duration kProposalTimeout = std::chrono::seconds(2);
 
 internal::v1::PolicyReport ReportOf(const kv::v1::Keyspace& keyspace) {
@@ -25,7 +25,7 @@ internal::v1::PolicyReport ReportOf(const kv::v1::Keyspace& keyspace) {
   return report;
 }
 
-const kv::v1::Keyspace* Changing(const ClusterView& view, uint64_t keyspace_id) {
+const kv::v1::Keyspace* FindChangingKeyspace(const ClusterView& view, uint64_t keyspace_id) {
   for (const kv::v1::Keyspace& keyspace : view.state().keyspaces()) {
     if (keyspace.keyspace_id() == keyspace_id && keyspace.has_change()) {
       return &keyspace;
@@ -75,14 +75,15 @@ void PolicyChanger::Tick() {
       }
       if (step.done) {
         const internal::v1::PolicyReport report = ReportOf(keyspace);
-        Hear(view->self(), report);
+        RecordReport(view->self(), report);
         internal::v1::Envelope envelope;
         *envelope.mutable_policy_report() = report;
         parts_.meta->Tell(std::move(envelope));
       }
       Advance(*view, keyspace);
     }
-    std::erase_if(heard_, [this](const auto& heard) { return !steps_.contains(heard.first); });
+    std::erase_if(reports_,
+                  [this](const auto& reports) { return !steps_.contains(reports.first); });
   }
   parts_.control->PostAt(parts_.clock->Now() + kPolicyTick, [this] { Tick(); });
 }
@@ -120,35 +121,36 @@ Coroutine<> PolicyChanger::Fence(ReplicaId owner, uint64_t placement_epoch) {
   command.mutable_fence()->set_placement_epoch(placement_epoch);
   CO_TRY(Await<WriteAnswer>([&](auto done) {
     parts_.host->Write(GroupOfOwner(owner), std::move(command),
-                       {.deadline = parts_.clock->Now() + kAskTimeout}, std::move(done));
+                       {.deadline = parts_.clock->Now() + kFenceTimeout}, std::move(done));
   }));
   co_return absl::OkStatus();
 }
 
 void PolicyChanger::OnEnvelope(internal::v1::Envelope envelope) {
   parts_.control->Post([this, envelope = std::move(envelope)] {
-    Hear(NodeId(envelope.from_node()), envelope.policy_report());
+    RecordReport(NodeId(envelope.from_node()), envelope.policy_report());
   });
 }
 
-void PolicyChanger::Hear(NodeId from_node, const internal::v1::PolicyReport& report) {
+void PolicyChanger::RecordReport(NodeId from_node, const internal::v1::PolicyReport& report) {
   const auto step = steps_.find(report.keyspace_id());
   if (step == steps_.end() || step->second.policy_epoch != report.policy_epoch()) {
     return;  // of another step: it is told again while it counts
   }
-  Heard& heard = heard_[report.keyspace_id()];
-  if (heard.policy_epoch != report.policy_epoch()) {
-    heard = {.policy_epoch = report.policy_epoch()};
+  Reports& reports = reports_[report.keyspace_id()];
+  if (reports.policy_epoch != report.policy_epoch()) {
+    reports = {.policy_epoch = report.policy_epoch()};
   }
-  heard.nodes.insert(from_node);
+  reports.nodes.insert(from_node);
 }
 
 std::set<NodeId> PolicyChanger::Waiting(const ClusterView& view,
                                         const kv::v1::Keyspace& keyspace) const {
   std::set<NodeId> waiting = NodesOfChange(view.state(), keyspace);
-  const auto heard = heard_.find(keyspace.keyspace_id());
-  if (heard != heard_.end() && heard->second.policy_epoch == keyspace.policy_epoch()) {
-    std::erase_if(waiting, [&heard](NodeId node) { return heard->second.nodes.contains(node); });
+  const auto reports = reports_.find(keyspace.keyspace_id());
+  if (reports != reports_.end() && reports->second.policy_epoch == keyspace.policy_epoch()) {
+    std::erase_if(waiting,
+                  [&reports](NodeId node) { return reports->second.nodes.contains(node); });
   }
   return waiting;
 }
@@ -174,7 +176,8 @@ void PolicyChanger::ListWaiting(uint64_t keyspace_id,
                                 absl::AnyInvocable<void(std::set<NodeId>)> done) {
   parts_.control->Post([this, keyspace_id, done = std::move(done)]() mutable {
     const auto view = parts_.view->Get();
-    const kv::v1::Keyspace* keyspace = view == nullptr ? nullptr : Changing(*view, keyspace_id);
+    const kv::v1::Keyspace* keyspace =
+        view == nullptr ? nullptr : FindChangingKeyspace(*view, keyspace_id);
     done(keyspace == nullptr ? std::set<NodeId>() : Waiting(*view, *keyspace));
   });
 }

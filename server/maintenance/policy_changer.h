@@ -69,7 +69,7 @@ class PolicyChanger : public EnvelopeReceiver {
     bool done = false;
     CoroutineScope scope;  // holds the attempt in progress
   };
-  struct Heard {
+  struct Reports {
     uint64_t policy_epoch = 0;
     std::set<NodeId> nodes{};
   };
@@ -80,13 +80,13 @@ class PolicyChanger : public EnvelopeReceiver {
   // Makes one attempt at the step. After a failure, the next tick makes another.
   Coroutine<> TryStep(NodeId self, kv::v1::Keyspace keyspace, Step* step);
   Coroutine<> Fence(ReplicaId owner, uint64_t placement_epoch);
-  void Hear(NodeId from_node, const internal::v1::PolicyReport& report);
+  void RecordReport(NodeId from_node, const internal::v1::PolicyReport& report);
   void Advance(const ClusterView& view, const kv::v1::Keyspace& keyspace);
 
   const Parts parts_;
   std::map<uint64_t /*keyspace*/, Step> steps_;
   // On the leader of the meta group.
-  std::map<uint64_t /*keyspace*/, Heard> heard_;
+  std::map<uint64_t /*keyspace*/, Reports> reports_;
   bool proposing_ = false;
 };
 

@@ -21,37 +21,37 @@ class PurgeRequests {
  public:
   // A report with a purge floor.
   void Hear(NodeId from_node, const internal::v1::PolicyReport& report, MonotonicTime now) {
-    wishes_[report.keyspace_id()][from_node] = {.floor = report.purge_floor(), .when = now};
+    requests_[report.keyspace_id()][from_node] = {.floor = report.purge_floor(), .when = now};
   }
   // What was said last before `when`.
   void ForgetBefore(MonotonicTime when) {
-    for (auto& [keyspace, wishes] : wishes_) {
-      std::erase_if(wishes, [when](const auto& each) { return each.second.when < when; });
+    for (auto& [keyspace, requests] : requests_) {
+      std::erase_if(requests, [when](const auto& each) { return each.second.when < when; });
     }
-    std::erase_if(wishes_, [](const auto& each) { return each.second.empty(); });
+    std::erase_if(requests_, [](const auto& each) { return each.second.empty(); });
   }
 
   // The lowest floor counts. Nothing: fewer than `nodes_min` nodes have one.
   [[nodiscard]] std::optional<uint64_t> Floor(uint64_t keyspace_id, size_t nodes_min) const {
-    const auto found = wishes_.find(keyspace_id);
-    if (found == wishes_.end() || found->second.size() < nodes_min) {
+    const auto found = requests_.find(keyspace_id);
+    if (found == requests_.end() || found->second.size() < nodes_min) {
       return std::nullopt;
     }
     uint64_t floor = UINT64_MAX;
-    for (const auto& [node, wish] : found->second) {
-      floor = std::min(floor, wish.floor);
+    for (const auto& [node, request] : found->second) {
+      floor = std::min(floor, request.floor);
     }
     return floor;
   }
   // Of which anything is known.
-  [[nodiscard]] size_t keyspaces() const { return wishes_.size(); }
+  [[nodiscard]] size_t keyspaces() const { return requests_.size(); }
 
  private:
-  struct Wish {
+  struct Request {
     uint64_t floor = 0;
     MonotonicTime when{};
   };
-  std::map<uint64_t /*keyspace*/, std::map<NodeId, Wish>> wishes_;
+  std::map<uint64_t /*keyspace*/, std::map<NodeId, Request>> requests_;
 };
 
 }  // namespace quorate

@@ -32,7 +32,7 @@ RepairScheduler::RepairScheduler(Parts parts, const RepairOptions& options)
     : parts_(std::move(parts)),
       options_(options),
       clock_(parts_.tools.context->clock),
-      keys_mended_(parts_.metrics->GetCounter(
+      keys_repaired_(parts_.metrics->GetCounter(
           {.name = "quorate_repair_keys_total",
            .help = "Keys of quorum keyspaces that two owners held differently, made equal."})),
       bytes_(parts_.metrics->GetCounter(
@@ -42,14 +42,14 @@ RepairScheduler::RepairScheduler(Parts parts, const RepairOptions& options)
 void RepairScheduler::Start() { Tick(); }
 
 void RepairScheduler::Tick() {
-  TakeView();
+  RefreshPairs();
   if (scope_.empty() && !pairs_.empty()) {
     scope_.Spawn(SweepDuePairs());
   }
   parts_.tools.context->control->PostAt(clock_->Now() + kTick, [this] { Tick(); });
 }
 
-void RepairScheduler::TakeView() {
+void RepairScheduler::RefreshPairs() {
   const auto view = parts_.view->Get();
   if (view == nullptr || view->epoch() == epoch_) {
     return;
@@ -102,13 +102,13 @@ void RepairScheduler::AddPairs(const ClusterView& view, const kv::v1::Keyspace& 
       } else {
         // Spread, so that a start does not read all data at once.
         const auto share = (here.incarnation() * 7919 + other.incarnation() * 104729) % 1000;
-        pair.next_look = clock_->Now() + options_.interval * share / 1000;
+        pair.next_sweep = clock_->Now() + options_.interval * share / 1000;
       }
       pair.partition = std::move(partition);
       if (keyspace.change().catching_up() && pair.policy_epoch < keyspace.policy_epoch()) {
         pair.policy_epoch = keyspace.policy_epoch();
-        pair.wanted = pair.hurried = true;
-        pair.next_look = clock_->Now();
+        pair.forced = pair.urgent = true;
+        pair.next_sweep = clock_->Now();
       }
     }
   }
@@ -123,7 +123,7 @@ std::map<uint64_t, uint64_t> RepairScheduler::AppliedHere() const {
 }
 
 bool RepairScheduler::IsDue(const Pair& pair, uint64_t applied, MonotonicTime now) const {
-  return now >= pair.next_look && (pair.wanted || applied != pair.equal_at) &&
+  return now >= pair.next_sweep && (pair.forced || applied != pair.equal_at) &&
          parts_.tools.context->owners->SeemsAlive(pair.partition.owners[1].node);
 }
 
@@ -135,7 +135,7 @@ Coroutine<> RepairScheduler::SweepDuePairs() {
     auto next = pairs_.end();
     for (auto pair = pairs_.begin(); pair != pairs_.end(); ++pair) {
       if (IsDue(pair->second, AppliedBy(pair->first.first, applied), now) &&
-          (next == pairs_.end() || pair->second.next_look < next->second.next_look)) {
+          (next == pairs_.end() || pair->second.next_sweep < next->second.next_sweep)) {
         next = pair;
       }
     }
@@ -147,21 +147,21 @@ Coroutine<> RepairScheduler::SweepDuePairs() {
 }
 
 Coroutine<> RepairScheduler::Sweep(Key key, uint64_t applied) {
-  swept_ = key;
+  sweep_key_ = key;
   Pair& pair = pairs_.at(key);  // a new view may remove it during the sweep
-  const Begun begun{.policy_epoch = pair.policy_epoch,
-                    .placement_epoch = pair.partition.placement_epoch,
-                    .hurried = std::exchange(pair.hurried, false)};
-  pair.watched_from = pair.watched_from.value_or(applied);
-  sweep_.emplace(parts_.tools, pair.partition, begun.hurried ? nullptr : pair.watch);
+  const SweepStart start{.policy_epoch = pair.policy_epoch,
+                         .placement_epoch = pair.partition.placement_epoch,
+                         .urgent = std::exchange(pair.urgent, false)};
+  pair.tracked_from = pair.tracked_from.value_or(applied);
+  sweep_.emplace(parts_.tools, pair.partition, start.urgent ? nullptr : pair.tracker);
   const absl::Status status = co_await sweep_->Run();
   const RepairSweep::Result result = sweep_->result();
   sweep_.reset();
-  keys_mended_.Add(result.keys);
+  keys_repaired_.Add(result.keys);
   bytes_.Add(result.bytes);
   if (const auto found = pairs_.find(key); found != pairs_.end()) {
     found->second.status = status;
-    Judge(begun, result, &found->second);
+    RecordSweep(start, result, &found->second);
     if (result.keys > 0) {
       const QuorumPartition& partition = found->second.partition;
       LogInfo("repair/mended", {{"keyspace", partition.keyspace},
@@ -174,41 +174,42 @@ Coroutine<> RepairScheduler::Sweep(Key key, uint64_t applied) {
   co_return absl::OkStatus();
 }
 
-void RepairScheduler::Judge(const Begun& begun, const RepairSweep::Result& result, Pair* pair) {
+void RepairScheduler::RecordSweep(const SweepStart& start, const RepairSweep::Result& result,
+                                  Pair* pair) {
   pair->total.keys += result.keys;
   pair->total.bytes += result.bytes;
   // A policy's change may have asked for a comparison since this one began.
-  const bool asked_since = pair->policy_epoch != begun.policy_epoch;
+  const bool asked_since = pair->policy_epoch != start.policy_epoch;
   // Where the partition was placed anew meanwhile, others than these two may have answered.
   const ClusterView::Group group = parts_.view->Get()->group(pair->partition.group);
-  const bool sound = pair->status.ok() && group.placement != nullptr &&
-                     group.placement->epoch() == begun.placement_epoch;
+  const bool valid = pair->status.ok() && group.placement != nullptr &&
+                     group.placement->epoch() == start.placement_epoch;
   // All that one of them lacked when it began, the other has brought.
-  const bool made_equal = sound && (result.equal || begun.hurried);
-  pair->wanted = !result.equal || asked_since || !sound;
-  pair->hurried = pair->hurried || (begun.hurried && !made_equal);
+  const bool made_equal = valid && (result.equal || start.urgent);
+  pair->forced = !result.equal || asked_since || !valid;
+  pair->urgent = pair->urgent || (start.urgent && !made_equal);
   // Equal under a placement of the past is worth nothing to a policy's change, which must not wait
   // a whole interval for the next comparison.
-  pair->next_look = clock_->Now() + (asked_since    ? Duration(0)
-                                     : pair->wanted ? options_.again_after
-                                                    : options_.interval);
+  pair->next_sweep = clock_->Now() + (asked_since    ? Duration(0)
+                                      : pair->forced ? options_.again_after
+                                                     : options_.interval);
   if (result.equal) {
     pair->equal_since = clock_->Now();
     // What came later may have been missing at the looks after the one that its part was equal in.
-    pair->equal_at = *pair->watched_from;
+    pair->equal_at = *pair->tracked_from;
   }
   if (made_equal) {
-    pair->made_equal_for = begun.policy_epoch;
+    pair->made_equal_for = start.policy_epoch;
   }
   if (result.equal || result.searched) {
-    pair->watch = std::make_shared<DigestTracker>();
-    pair->watched_from.reset();
+    pair->tracker = std::make_shared<DigestTracker>();
+    pair->tracked_from.reset();
   }
 }
 
 bool RepairScheduler::IsMadeEqual(const kv::v1::Keyspace& keyspace) {
   // Owners that this keeper has not heard of yet would count as equal.
-  TakeView();
+  RefreshPairs();
   const auto view = parts_.view->Get();
   for (const kv::v1::PartitionPlacement& placement : keyspace.partitions()) {
     const kv::v1::ReplicaRef* here = ReplicaOn(view->self(), placement.replicas());
@@ -231,12 +232,12 @@ bool RepairScheduler::IsMadeEqual(const kv::v1::Keyspace& keyspace) {
 void RepairScheduler::RunNow(std::string keyspace, absl::AnyInvocable<void(uint32_t due)> done) {
   parts_.tools.context->control->Post(
       [this, keyspace = std::move(keyspace), done = std::move(done)]() mutable {
-        TakeView();
+        RefreshPairs();
         uint32_t due = 0;
         for (auto& [key, pair] : pairs_) {
           if (keyspace.empty() || pair.partition.keyspace == keyspace) {
-            pair.wanted = pair.hurried = true;
-            pair.next_look = clock_->Now();
+            pair.forced = pair.urgent = true;
+            pair.next_sweep = clock_->Now();
             ++due;
           }
         }
@@ -247,7 +248,7 @@ void RepairScheduler::RunNow(std::string keyspace, absl::AnyInvocable<void(uint3
 void RepairScheduler::ListProgress(std::string keyspace, absl::AnyInvocable<void(Progress)> done) {
   parts_.tools.context->control->Post(
       [this, keyspace = std::move(keyspace), done = std::move(done)]() mutable {
-        TakeView();
+        RefreshPairs();
         const std::map<uint64_t, uint64_t> applied = AppliedHere();
         const MonotonicTime now = clock_->Now();
         Progress all;
@@ -259,9 +260,9 @@ void RepairScheduler::ListProgress(std::string keyspace, absl::AnyInvocable<void
           progress.set_keyspace(pair.partition.keyspace);
           progress.set_partition(pair.partition.partition);
           progress.set_peer_node(pair.partition.owners[1].node.value());
-          progress.set_running(sweep_.has_value() && swept_ == key);
+          progress.set_running(sweep_.has_value() && sweep_key_ == key);
           progress.set_due(!progress.running() &&
-                           (pair.wanted || AppliedBy(key.first, applied) != pair.equal_at));
+                           (pair.forced || AppliedBy(key.first, applied) != pair.equal_at));
           if (pair.equal_since) {
             progress.set_equal_since_ms(MillisSince(*pair.equal_since, now));
           }

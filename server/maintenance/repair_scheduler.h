@@ -63,13 +63,13 @@ class RepairScheduler {
   // One partition that this node owns, beside one other owner.
   struct Pair {
     QuorumPartition partition;
-    MonotonicTime next_look;
-    bool wanted = true;    // whatever was written
-    bool hurried = false;  // somebody waits for it
+    MonotonicTime next_sweep;
+    bool forced = true;   // whatever was written
+    bool urgent = false;  // somebody waits for it
     // Since the last time that both were equal or were searched, and what this node had applied
     // when it began.
-    std::shared_ptr<DigestTracker> watch = std::make_shared<DigestTracker>();
-    std::optional<uint64_t> watched_from{};
+    std::shared_ptr<DigestTracker> tracker = std::make_shared<DigestTracker>();
+    std::optional<uint64_t> tracked_from{};
     // Since when both are equal, and what this node had applied by then.
     std::optional<MonotonicTime> equal_since{};
     uint64_t equal_at = 0;
@@ -83,19 +83,19 @@ class RepairScheduler {
   using Pairs = std::map<Key, Pair>;
 
   void Tick();
-  void TakeView();
+  void RefreshPairs();
   void AddPairs(const ClusterView& view, const kv::v1::Keyspace& keyspace,
                 const kv::v1::PartitionPlacement& placement, Pairs* pairs) const;
   Coroutine<> SweepDuePairs();
   Coroutine<> Sweep(Key key, uint64_t applied);
   // How things were when the comparison began.
-  struct Begun {
+  struct SweepStart {
     uint64_t policy_epoch = 0;
     uint64_t placement_epoch = 0;
-    bool hurried = false;
+    bool urgent = false;
   };
   // What the comparison says of the two, and when they are looked at again.
-  void Judge(const Begun& begun, const RepairSweep::Result& result, Pair* pair);
+  void RecordSweep(const SweepStart& start, const RepairSweep::Result& result, Pair* pair);
   [[nodiscard]] bool IsDue(const Pair& pair, uint64_t applied, MonotonicTime now) const;
   // Of the owners here, by group.
   [[nodiscard]] std::map<uint64_t, uint64_t> AppliedHere() const;
@@ -103,12 +103,12 @@ class RepairScheduler {
   const Parts parts_;
   const RepairOptions options_;
   const Clock* const clock_;
-  Counter& keys_mended_;
+  Counter& keys_repaired_;
   Counter& bytes_;
   uint64_t epoch_ = 0;  // of the view that pairs_ are by
   Pairs pairs_;
   std::optional<RepairSweep> sweep_;  // the one in progress
-  Key swept_{};
+  Key sweep_key_{};
   CoroutineScope scope_{parts_.tools.context->control};
 };
 

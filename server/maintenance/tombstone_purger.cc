@@ -14,13 +14,13 @@
 namespace quorate {
 namespace {
 
-constexpr uint64_t kMarksInPage = 1024;
-constexpr size_t kMarkPageBytes = size_t{1} << 20;
+constexpr uint64_t kPurgePageEntries = 1024;
+constexpr size_t kPurgePageBytes = size_t{1} << 20;
 constexpr Duration kPageTimeout = std::chrono::seconds(5);
 // Between two pages, so that others get their turn.
 constexpr Duration kPagePause = std::chrono::milliseconds(2);
 // So many looks a node's wish counts.
-constexpr int kHeardFor = 3;
+constexpr int kRequestLifetimePolls = 3;
 constexpr Duration kPurgeBeginTimeout = std::chrono::seconds(2);
 
 }  // namespace
@@ -40,28 +40,28 @@ uint64_t TombstonePurger::FloorNow() const {
 }
 
 void TombstonePurger::Tick() {
-  wishes_.ForgetBefore(parts_.clock->Now() - kHeardFor * options_.look_every);
+  requests_.ForgetBefore(parts_.clock->Now() - kRequestLifetimePolls * options_.look_every);
   if (const auto view = parts_.view->Get(); view != nullptr) {
     std::map<uint64_t, uint64_t> deletions;
     for (const ReplicaStats& replica : parts_.host->Figures().replicas) {
       deletions.emplace(replica.group.value(), replica.deletions);
     }
-    std::map<uint64_t, Owned> before = std::exchange(owned_, {});
+    std::map<uint64_t, LocalOwner> before = std::exchange(owned_, {});
     for (const kv::v1::Keyspace& keyspace : view->state().keyspaces()) {
       if (!IsQuorum(keyspace)) {
         continue;
       }
       // Look in any case: it takes along what is known of the owners.
-      if (Look(*view, keyspace, deletions, &before) && !keyspace.has_change()) {
+      if (NeedsPurge(*view, keyspace, deletions, &before) && !keyspace.has_change()) {
         internal::v1::PolicyReport report;
         report.set_keyspace_id(keyspace.keyspace_id());
         report.set_purge_floor(FloorNow());
-        wishes_.Hear(view->self(), report, parts_.clock->Now());
+        requests_.Hear(view->self(), report, parts_.clock->Now());
         internal::v1::Envelope envelope;
         *envelope.mutable_policy_report() = report;
         parts_.meta->Tell(std::move(envelope));
       }
-      Lead(*view, keyspace);
+      MaybeProposePurge(*view, keyspace);
     }
     if (scope_.empty()) {
       scope_.Spawn(PurgeOwners());
@@ -70,9 +70,9 @@ void TombstonePurger::Tick() {
   parts_.control->PostAt(parts_.clock->Now() + options_.look_every, [this] { Tick(); });
 }
 
-bool TombstonePurger::Look(const ClusterView& view, const kv::v1::Keyspace& keyspace,
-                           const std::map<uint64_t, uint64_t>& deletions,
-                           std::map<uint64_t, Owned>* before) {
+bool TombstonePurger::NeedsPurge(const ClusterView& view, const kv::v1::Keyspace& keyspace,
+                                 const std::map<uint64_t, uint64_t>& deletions,
+                                 std::map<uint64_t, LocalOwner>* before) {
   const MonotonicTime now = parts_.clock->Now();
   bool wanted = false;
   for (const kv::v1::PartitionPlacement& placement : keyspace.partitions()) {
@@ -80,17 +80,17 @@ bool TombstonePurger::Look(const ClusterView& view, const kv::v1::Keyspace& keys
       if (NodeId(replica.node_id()) != view.self()) {
         continue;
       }
-      Owned& owned = owned_[replica.incarnation()] = (*before)[replica.incarnation()];
+      LocalOwner& owned = owned_[replica.incarnation()] = (*before)[replica.incarnation()];
       const ReplicaId owner(replica.incarnation());
-      const auto marks = deletions.find(GroupOfOwner(owner).value());
-      if (marks == deletions.end()) {
+      const auto count = deletions.find(GroupOfOwner(owner).value());
+      if (count == deletions.end()) {
         continue;  // it is still starting
       }
-      owned.stored_now = marks->second;
+      owned.deletions_now = count->second;
       if (keyspace.purge_floor() > owned.floor) {
         continue;  // they are about to go
       }
-      if (!owned.left && marks->second == owned.deletions &&
+      if (!owned.left && count->second == owned.deletions &&
           owned.expiry_us > StampToMicros(FloorNow())) {
         owned.since.reset();
       } else {
@@ -105,7 +105,7 @@ bool TombstonePurger::Look(const ClusterView& view, const kv::v1::Keyspace& keys
 std::optional<TombstonePurger::Pass> TombstonePurger::NextPass() {
   std::optional<Pass> pass;
   const auto view = parts_.view->Get();
-  Owned* next = nullptr;
+  LocalOwner* next = nullptr;
   for (const kv::v1::Keyspace& keyspace : view->state().keyspaces()) {
     for (const kv::v1::PartitionPlacement& placement : keyspace.partitions()) {
       for (const kv::v1::ReplicaRef& replica : placement.replicas()) {
@@ -121,7 +121,7 @@ std::optional<TombstonePurger::Pass> TombstonePurger::NextPass() {
                     .placement_epoch = placement.epoch(),
                     .floor = keyspace.purge_floor(),
                     .siblings = KeepsSiblings(keyspace.policy()),
-                    .deletions = next->stored_now};
+                    .deletions = next->deletions_now};
       }
     }
   }
@@ -133,19 +133,19 @@ std::optional<TombstonePurger::Pass> TombstonePurger::NextPass() {
 
 void TombstonePurger::OnEnvelope(internal::v1::Envelope envelope) {
   parts_.control->Post([this, envelope = std::move(envelope)] {
-    wishes_.Hear(NodeId(envelope.from_node()), envelope.policy_report(), parts_.clock->Now());
+    requests_.Hear(NodeId(envelope.from_node()), envelope.policy_report(), parts_.clock->Now());
   });
 }
 
-void TombstonePurger::Lead(const ClusterView& view, const kv::v1::Keyspace& keyspace) {
+void TombstonePurger::MaybeProposePurge(const ClusterView& view, const kv::v1::Keyspace& keyspace) {
   const std::optional<uint64_t> wanted =
-      wishes_.Floor(keyspace.keyspace_id(), std::min<size_t>(keyspace.policy().replicas(), 2));
+      requests_.Floor(keyspace.keyspace_id(), std::min<size_t>(keyspace.policy().replicas(), 2));
   if (!wanted) {
     return;
   }
   const uint64_t floor = std::min(FloorNow(), *wanted);
   const std::set<NodeId> nodes = NodesOfChange(view.state(), keyspace);
-  const bool all_there = std::all_of(nodes.begin(), nodes.end(), [this](NodeId node_id) {
+  const bool all_alive = std::all_of(nodes.begin(), nodes.end(), [this](NodeId node_id) {
     return parts_.liveness->SeemsAlive(node_id);
   });
   const auto& partitions = keyspace.partitions();
@@ -158,7 +158,7 @@ void TombstonePurger::Lead(const ClusterView& view, const kv::v1::Keyspace& keys
                            StampToMicros(keyspace.purge_floor())));
   // With a node away, or an owner on its way, a purge would not get through, and clients would
   // fetch the placement anew for nothing.
-  if (proposing_ || !parts_.meta->IsLedHere() || keyspace.has_change() || moving || !all_there ||
+  if (proposing_ || !parts_.meta->IsLedHere() || keyspace.has_change() || moving || !all_alive ||
       risen < options_.interval) {
     return;
   }
@@ -196,7 +196,7 @@ Coroutine<> TombstonePurger::Purge(Pass* pass) {
   internal::v1::Command fence;
   fence.mutable_fence()->set_placement_epoch(pass->placement_epoch);
   CO_TRY(Write(pass->owner, std::move(fence)));
-  PageQuery query{.begin = "", .end = "", .limit = kMarksInPage, .bytes_max = kMarkPageBytes};
+  PageQuery query{.begin = "", .end = "", .limit = kPurgePageEntries, .bytes_max = kPurgePageBytes};
   query.keys_only = !pass->siblings;  // the latest stamp of siblings is in the value
   while (true) {
     CO_ASSIGN(const PageAnswer page, Await<PageAnswer>([&](auto done) {
@@ -227,24 +227,24 @@ Coroutine<WriteAnswer> TombstonePurger::Write(ReplicaId owner, internal::v1::Com
 internal::v1::Command TombstonePurger::SelectPurgeable(const PageAnswer& page, Pass* pass) {
   internal::v1::Command command;
   for (uint32_t position = 0; position < page.entries.size(); ++position) {
-    const kv::v1::ScanEntry& mark = page.entries[position];
+    const kv::v1::ScanEntry& entry = page.entries[position];
     const bool deleted = std::binary_search(page.deleted.begin(), page.deleted.end(), position);
-    if (!deleted && mark.expiry_us() == 0) {
+    if (!deleted && entry.expiry_us() == 0) {
       continue;
     }
     // Not by this node's clock too: it would keep what the other owners have removed.
-    if (!deleted && mark.expiry_us() > StampToMicros(pass->floor)) {
-      pass->expiry_us = std::min(pass->expiry_us, mark.expiry_us());
+    if (!deleted && entry.expiry_us() > StampToMicros(pass->floor)) {
+      pass->expiry_us = std::min(pass->expiry_us, entry.expiry_us());
       continue;
     }
-    const uint64_t stamp = LatestStampIn(mark.version(), mark.value(), pass->siblings);
+    const uint64_t stamp = LatestStampIn(entry.version(), entry.value(), pass->siblings);
     if (stamp > pass->floor) {
       pass->left = true;
       continue;
     }
     internal::v1::ForgetCommand::Record& record = *command.mutable_forget()->add_records();
-    record.set_key(mark.key());
-    record.set_version(mark.version());
+    record.set_key(entry.key());
+    record.set_version(entry.version());
   }
   return command;
 }

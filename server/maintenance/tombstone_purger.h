@@ -66,13 +66,13 @@ class TombstonePurger : public EnvelopeReceiver {
 
  private:
   // An owner on this node.
-  struct Owned {
+  struct LocalOwner {
     uint64_t floor = 0;                    // tombstones up to there are gone
     uint64_t deletions = 0;                // ReplicaStats::deletions when they went
     bool left = false;                     // there were younger ones
     uint64_t expiry_us = UINT64_MAX;       // the first of the values that were left to expire
     MonotonicTime tried{};                 // when the last pass began
-    uint64_t stored_now = 0;               // ReplicaStats::deletions as of the last look
+    uint64_t deletions_now = 0;            // ReplicaStats::deletions as of the last look
     std::optional<MonotonicTime> since{};  // there is something to remove
   };
   // Tombstones of one owner being removed.
@@ -88,11 +88,12 @@ class TombstonePurger : public EnvelopeReceiver {
 
   void Tick();
   // Whether the keyspace has tombstones here that are worth a purge.
-  bool Look(const ClusterView& view, const kv::v1::Keyspace& keyspace,
-            const std::map<uint64_t, uint64_t>& deletions, std::map<uint64_t, Owned>* before);
+  bool NeedsPurge(const ClusterView& view, const kv::v1::Keyspace& keyspace,
+                  const std::map<uint64_t, uint64_t>& deletions,
+                  std::map<uint64_t, LocalOwner>* before);
   // Of the owners whose tombstones are to go the one that was not tried for longest.
   std::optional<Pass> NextPass();
-  void Lead(const ClusterView& view, const kv::v1::Keyspace& keyspace);
+  void MaybeProposePurge(const ClusterView& view, const kv::v1::Keyspace& keyspace);
   [[nodiscard]] uint64_t FloorNow() const;
 
   // Purges one owner after another. A failure ends it, so that the retry waits for the next tick.
@@ -105,10 +106,10 @@ class TombstonePurger : public EnvelopeReceiver {
   const Parts parts_;
   const PurgeOptions options_;
   Counter& purged_;
-  std::map<uint64_t /*incarnation*/, Owned> owned_;
+  std::map<uint64_t /*incarnation*/, LocalOwner> owned_;
   // On the leader of the meta group. Where there are two owners two nodes must have asked: a clock
   // that is ahead would raise the floor for good.
-  PurgeRequests wishes_;
+  PurgeRequests requests_;
   bool proposing_ = false;
   CoroutineScope scope_{parts_.control};
 };

@@ -14,7 +14,7 @@ namespace {
 
 constexpr size_t kRecordsMax = 4096;
 // Of those parts there may be few: then it stops after so many others.
-constexpr uint64_t kLookedAtMax = 65536;
+constexpr uint64_t kScannedMax = 65536;
 constexpr uint64_t kPageEntries = 4096;
 constexpr size_t kPageBytes = size_t{1} << 20;
 // Of pages that end early, since their values are large: who asked waits for two seconds.
@@ -68,14 +68,14 @@ class RangeRead : public std::enable_shared_from_this<RangeRead> {
       range_.records.push_back(
           {.key = entry.key(), .fingerprint = RecordDigest::Fingerprint(entry.key(), *version)});
     }
-    range_.looked_at += page->entries.size();
+    range_.scanned += page->entries.size();
     if (!page->more || page->entries.empty()) {
       done_(std::move(range_));
       return;
     }
     query_.begin = page->entries.back().key() + '\0';
     early_pages_ += page->entries.size() < kPageEntries ? 1 : 0;
-    if (range_.records.size() >= kRecordsMax || range_.looked_at >= kLookedAtMax ||
+    if (range_.records.size() >= kRecordsMax || range_.scanned >= kScannedMax ||
         early_pages_ >= kEarlyPagesMax) {
       range_.next = std::move(query_.begin);
       done_(std::move(range_));

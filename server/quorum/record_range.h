@@ -27,7 +27,7 @@ struct RecordRange {
     uint64_t fingerprint = 0;
   };
   std::vector<Record> records;  // in key order
-  uint64_t looked_at = 0;       // records, those of other parts too
+  uint64_t scanned = 0;         // records, those of other parts too
   // Where it stopped, since there was much; empty: it went to the end.
   std::string next;
 };

@@ -16,7 +16,7 @@ using internal::v1::OwnerRequest;
 // Others wait for this one. A digest that takes longer, the first in a life, is complete when it is
 // asked for again.
 constexpr Duration kAnswerTimeout = std::chrono::seconds(2);
-constexpr size_t kMendingMax = 32;
+constexpr size_t kRepairsMax = 32;
 
 OwnerRequest CompareRequest(const RecordQuery& query, const RecordRange& range) {
   OwnerRequest request;
@@ -62,10 +62,10 @@ Coroutine<> RepairSweep::Run() {
                 ReadRecords(tools_.host, pair_.owners[0].replica, query, Deadline(),
                             std::move(done));
               }));
-    looked_at_ += range.looked_at;
+    scanned_ += range.scanned;
     CO_ASSIGN(const OwnerAnswer answer, AskOther(CompareRequest(query, range)));
     const std::vector<std::string> keys = DifferingKeys(range, answer);
-    CO_TRY(ForEachIndex(keys.size(), kMendingMax, [&](size_t i) { return RepairKey(keys[i]); }));
+    CO_TRY(ForEachIndex(keys.size(), kRepairsMax, [&](size_t i) { return RepairKey(keys[i]); }));
     query.begin = answer.next().empty() ? range.next : answer.next();
     if (query.begin.empty()) {
       co_return absl::OkStatus();
@@ -87,13 +87,13 @@ Coroutine<std::string> RepairSweep::CompareDigests() {
   if (other.size() != own.parts.size()) {
     co_return absl::InternalError("the other owner's digest has a different number of parts");
   }
-  if (watch_ == nullptr) {
+  if (tracker_ == nullptr) {
     result_.equal = own.parts == other;
     co_return DifferingParts(own.parts, other);
   }
-  watch_->Look(tools_.context->clock->Now(), own.parts, other);
-  result_.equal = watch_->AllEqual();
-  co_return watch_->lasting();
+  tracker_->Look(tools_.context->clock->Now(), own.parts, other);
+  result_.equal = tracker_->AllEqual();
+  co_return tracker_->lasting();
 }
 
 Coroutine<> RepairSweep::RepairKey(std::string key) {
@@ -133,7 +133,7 @@ void RepairSweep::Spend(uint64_t bytes) {
 
 uint32_t RepairSweep::percent() const {
   const uint64_t of = std::max<uint64_t>(records_, 1);
-  return static_cast<uint32_t>(std::min(looked_at_, of) * 100 / of);
+  return static_cast<uint32_t>(std::min(scanned_, of) * 100 / of);
 }
 
 }  // namespace quorate

@@ -46,10 +46,10 @@ class RepairSweep {
 
   // `pair`: the partition with two owners, the one on this node first, and quorums of both.
   // `watch`: of earlier comparisons of the two; null: whatever differs is searched for at once.
-  RepairSweep(const Tools& tools, QuorumPartition pair, std::shared_ptr<DigestTracker> watch)
+  RepairSweep(const Tools& tools, QuorumPartition pair, std::shared_ptr<DigestTracker> tracker)
       : tools_(tools),
         pair_(std::move(pair)),
-        watch_(std::move(watch)),
+        tracker_(std::move(tracker)),
         rate_(tools.bytes_per_second) {}
 
   // Call it once. After an error, the keys repaired so far stay repaired, and result() counts them.
@@ -68,11 +68,11 @@ class RepairSweep {
 
   const Tools tools_;
   const QuorumPartition pair_;
-  const std::shared_ptr<DigestTracker> watch_;
+  const std::shared_ptr<DigestTracker> tracker_;
   Result result_;
   ByteRate rate_;         // of questions and answers
   uint64_t records_ = 0;  // in the local replica
-  uint64_t looked_at_ = 0;
+  uint64_t scanned_ = 0;
 };
 
 }  // namespace quorate

@@ -100,7 +100,7 @@ class RepairSweepTest : public ::testing::Test {
                        .host = cluster_.node(1).host.get(),
                        .coordinator = &coordinator_,
                        .bytes_per_second = bytes_per_second},
-                      pair_, /*watch=*/nullptr);
+                      pair_, /*tracker=*/nullptr);
     CoroutineScope scope(&loop_);
     scope.Spawn(ExpectSuccess(sweep.Run()));
     EXPECT_TRUE(cluster_.scheduler.RunUntil([&] { return scope.empty(); }));
