@@ -57,8 +57,8 @@ void ConsistencyChecker::RefreshGroups(const ClusterView& view) {
       if (const auto known = before.find(placement.group_id()); known != before.end()) {
         group = std::move(known->second);
       } else {
-        // Spread over the interval, but for its beginning: a cluster that has just been filled may
-        // go quiet.
+        // Spread the checks over the interval. Skip its first tenth, so that the groups of a
+        // freshly loaded cluster can quiesce.
         group.due = parts_.clock->Now() +
                     options_.interval * (100 + placement.group_id() * 7919 % 900) / 1000;
       }
@@ -82,7 +82,7 @@ std::vector<uint64_t> ConsistencyChecker::TakeDue(const ClusterView& view) {
   if (due.empty()) {
     return due;
   }
-  // Nothing new since the last one, of which all have told: let it sleep.
+  // Do not wake a group if all replicas reported its last check and nothing was written since.
   for (const ReplicaStats& replica : parts_.host->Figures().replicas) {
     const auto group = groups_.find(replica.group.value());
     if (group != groups_.end() && group->second.index == replica.applied_index &&
@@ -101,7 +101,7 @@ void ConsistencyChecker::ProposeCheck(uint64_t group) {
       [this, group](const absl::StatusOr<WriteAnswer>& written) {
         const MutexLock lock(&mutex_);
         if (const auto found = groups_.find(group); !written.ok() && found != groups_.end()) {
-          found->second.due = parts_.clock->Now();  // at the next look
+          found->second.due = parts_.clock->Now();  // retry at the next poll
         }
       });
 }

@@ -1,4 +1,3 @@
-// Compares the replicas of raft partitions, which should never differ.
 #ifndef SERVER_MAINTENANCE_CONSISTENCY_CHECKER_H_
 #define SERVER_MAINTENANCE_CONSISTENCY_CHECKER_H_
 
@@ -22,18 +21,16 @@ namespace quorate {
 struct DataCheckOptions {
   // How often each partition that was written to is checked.
   Duration interval = std::chrono::hours(24);
-  // How often to look which are due. Each time a few begin, so that nobody's disk has to read all
-  // of them at once.
+  // How often to poll for due partitions. Each poll starts only a few, to spread the disk reads.
   Duration look_every = std::chrono::seconds(10);
 };
 
-// Replicas are equal by their log, unless a fault of the program, or of a machine, made one apply
-// something else: no checksum of a record shows that. So who leads a partition has an entry written
-// now and then (CheckCommand) as of which every replica sums up what it holds. All members hear
-// all sums, so whoever leads knows which of them differ; an operator is to be told, since nobody
-// can tell what else is wrong with such a node. (etcd does the same at one revision of all.)
+// Detects replicas of a Raft partition that diverged through a bug or a hardware fault, which
+// record checksums cannot show. The leader periodically proposes a CheckCommand. Each replica
+// checksums its data at that entry and reports to all members, so any leader knows which differ. It
+// only alerts the operator, since more may be wrong with such a node. etcd has a similar check.
 //
-// Owned by the node. Control loop, but for what says otherwise.
+// The node owns it. Methods run on the control loop unless noted.
 class ConsistencyChecker : public EnvelopeReceiver, public ReplicaListener {
  public:
   struct Parts {
@@ -47,38 +44,36 @@ class ConsistencyChecker : public EnvelopeReceiver, public ReplicaListener {
   struct Differing {
     uint64_t group = 0;
     NodeId node{};
-    uint64_t index = 0;  // of the entry as of which
+    uint64_t index = 0;  // the log index of the check
   };
 
   ConsistencyChecker(const Parts& parts, const DataCheckOptions& options);
 
-  // Goes on for as long as the loop runs.
+  // Polls until the loop stops.
   void Start();
 
-  // Any thread. A replica here has summed up its data.
+  // Sends a local replica's checksum to all members of its group. Any thread.
   void OnChecked(const internal::v1::CheckReport& report) override;
-  // Any thread. A replica somewhere has.
+  // Records the checksum of a local or remote replica. Any thread.
   void OnReport(const internal::v1::CheckReport& report);
-  // A CheckReport from another node.
   void OnEnvelope(internal::v1::Envelope envelope) override { OnReport(envelope.check_report()); }
-  // Any thread. Of the groups led here, those replicas whose sum is not that of most; all of a
-  // group where no sum has a majority.
+  // Returns the replicas that disagree with the majority, in groups that this node leads. If no
+  // checksum has a majority, returns all replicas of that group. Any thread.
   [[nodiscard]] std::vector<Differing> ListDiffering() const;
 
  private:
   struct Group {
     MonotonicTime due{};
     size_t replicas = 0;
-    uint64_t index = 0;  // of the newest check that anybody told of
+    uint64_t index = 0;  // the log index of the newest reported check
     std::map<uint64_t /*replica*/, std::pair<uint64_t /*checksum*/, uint64_t /*records*/>> sums{};
   };
 
   void Tick();
   void RefreshGroups(const ClusterView& view) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  // Led here, and not checked for long; the next few.
+  // Returns a few groups that this node leads and that are due, and schedules their next check.
   [[nodiscard]] std::vector<uint64_t> TakeDue(const ClusterView& view);
   void ProposeCheck(uint64_t group);
-  // Its replicas.
   [[nodiscard]] static std::vector<uint64_t> DifferingIn(const Group& group);
 
   const Parts parts_;
@@ -87,7 +82,7 @@ class ConsistencyChecker : public EnvelopeReceiver, public ReplicaListener {
   uint64_t epoch_ = 0;
   mutable Mutex mutex_;
   std::map<uint64_t /*group*/, Group> groups_ ABSL_GUARDED_BY(mutex_);
-  std::shared_ptr<void> collector_;  // the metric; asks for what stands above
+  std::shared_ptr<void> collector_;  // last, because the metric reads the members above
 };
 
 }  // namespace quorate

@@ -21,7 +21,7 @@ namespace {
 using internal::v1::OwnerRequest;
 
 constexpr Duration kHintTick = std::chrono::milliseconds(500);
-// Again, when owners that seem alive did not take what is for them.
+// The pause before another pass, after a live owner failed to take a hint.
 constexpr Duration kRetryDelay = std::chrono::seconds(5);
 constexpr Duration kDeliveryTimeout = std::chrono::seconds(2);
 constexpr uint64_t kHintsInPage = 64;
@@ -32,7 +32,6 @@ struct HandoffRound {
   bool taken = false;  // by all owners that were asked
 };
 
-// Of a hint that an owner has.
 uint64_t DeliveryHash(const std::string& record, const std::string& version, ReplicaId owner) {
   std::string name = record + version;
   AppendBigEndian<8>(&name, owner.value());
@@ -85,13 +84,13 @@ std::vector<NodeId> HintedHandoff::AliveNodes(const ClusterView& view) const {
   return alive;
 }
 
-// Cheap where there are no hints: nothing was written since the last look, and it left none.
+// Without hints no pass is due: the last one left none, and nothing was written since.
 bool HintedHandoff::IsDue(const ClusterView& view) const {
   if (last_epoch_ != view.epoch() || AppliedHere() != last_.applied ||
-      parts_.store->bytes() != last_.bytes) {  // some were counted that the store then refused
+      parts_.store->bytes() != last_.bytes) {  // the store may have counted a failed write
     return true;
   }
-  // What is for others that are down costs nothing until one of them is back.
+  // Hints for nodes that are down cause no pass until one of them is back.
   return !last_.left.empty() && ((last_.refused && clock_->Now() >= last_ended_ + kRetryDelay) ||
                                  AliveNodes(view) != last_.alive);
 }
@@ -156,8 +155,8 @@ Coroutine<> HintedHandoff::DeliverPage(PageAnswer page) {
   co_return absl::OkStatus();
 }
 
-// To all owners that seem alive and are not known to have it. When all are there, each is asked
-// whether it has it before it is forgotten.
+// Sends the hint to the live owners that may lack it. It is deleted only after all owners have
+// confirmed it in one round.
 Coroutine<> HintedHandoff::Deliver(kv::v1::ScanEntry entry, bool deleted) {
   uint64_t group_id = 0;
   ByteReader reader(entry.key());
@@ -165,7 +164,7 @@ Coroutine<> HintedHandoff::Deliver(kv::v1::ScanEntry entry, bool deleted) {
   const ClusterView::Group group = pass_.view->group(group_id);
   const auto version = Version::FromBytes(entry.version());
   if (!readable || group.placement == nullptr || !version) {
-    // Its keyspace is gone, unless it came while this pass goes on.
+    // Its keyspace was dropped, unless it was created during this pass.
     const bool gone =
         !readable || !version || parts_.view->Get()->group(group_id).placement == nullptr;
     RecordOutcome(entry, 0, /*obsolete=*/gone);
@@ -173,12 +172,12 @@ Coroutine<> HintedHandoff::Deliver(kv::v1::ScanEntry entry, bool deleted) {
   }
   QuorumPartition partition = QuorumPartitionIn(*pass_.view, *group.keyspace, *group.placement,
                                                 kv::v1::QUORUM_SIZE_UNSPECIFIED);
-  // To the owners alone: whoever stood in for them would make another hint of it.
+  // Use no stand-ins: they would store another hint.
   partition.sloppy = false;
   const bool reaches_all = SelectRecipients(entry, &partition.owners);
   const size_t asked = partition.owners.size();
   const uint64_t keyspace_id = group.keyspace->keyspace_id();
-  // Nobody counts on one below the floor, since there was no hint when that rose: it came late.
+  // No hints existed when the purge floor rose, so one below it came late and nobody relies on it.
   const bool late =
       LatestStampIn(entry.version(), entry.value(), partition.siblings) <= partition.purged;
   if (late || asked == 0) {
@@ -233,7 +232,7 @@ void HintedHandoff::Remember(const std::string& record, const std::string& versi
                              const OwnerVoices& replies) {
   for (const OwnerReply& reply : replies) {
     if (acknowledged_.size() >= kRememberedMax) {
-      acknowledged_.clear();  // they are asked once more
+      acknowledged_.clear();  // costs only repeated requests
     }
     if (reply.answer && reply.answer->version() >= version) {
       acknowledged_.insert(DeliveryHash(record, version, reply.owner.replica));
@@ -249,7 +248,7 @@ void HintedHandoff::RecordOutcome(const kv::v1::ScanEntry& hint, uint64_t keyspa
   }
   internal::v1::ForgetCommand::Record& forgotten = *pass_.forget.add_records();
   forgotten.set_key(hint.key());
-  // A later one of the same key, which came meanwhile, stays.
+  // A newer hint for the same key, stored meanwhile, must stay.
   forgotten.set_version(hint.version());
 }
 

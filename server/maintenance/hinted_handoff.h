@@ -1,4 +1,3 @@
-// Brings what a node keeps for owners that could not be reached to them.
 #ifndef SERVER_MAINTENANCE_HINTED_HANDOFF_H_
 #define SERVER_MAINTENANCE_HINTED_HANDOFF_H_
 
@@ -25,17 +24,16 @@
 namespace quorate {
 
 struct HintOptions {
-  // A node that keeps more takes no further hints: none that was acknowledged is ever dropped.
+  // A node refuses hints beyond this size. It never drops one that it has acknowledged.
   uint64_t bytes_max = uint64_t{1} << 30;
-  // What bringing hints to their owners may take of the network; not 0.
+  // The network budget for delivering hints. Must not be 0.
   uint64_t bytes_per_second = uint64_t{8} << 20;
 };
 
-// Hinted handoff (DeCandia et al., "Dynamo", SOSP 2007, section 4.6). A hint (HintStore) is brought
-// to all owners of its partition as they are by then, and forgotten when all have it or something
-// newer.
+// Delivers each hint in the HintStore to all current owners of its partition, and deletes it once
+// they all have it or a newer version (DeCandia et al., "Dynamo", SOSP 2007, section 4.6).
 //
-// Owned by the node. Control loop, but for what says otherwise.
+// The node owns it. Methods run on the control loop unless noted.
 class HintedHandoff {
  public:
   struct Parts {
@@ -48,27 +46,26 @@ class HintedHandoff {
 
   HintedHandoff(const Parts& parts, const HintOptions& options);
 
-  // Goes on for as long as the loop runs.
+  // Polls until the loop stops.
   void Start();
 
-  // Any thread. As of the last look.
+  // The number of hints that the last complete pass left. Any thread.
   [[nodiscard]] uint64_t hints() const { return hints_.load(std::memory_order_relaxed); }
-  // Any thread. It has looked through them since its start, or none are kept.
+  // Whether hints() is valid: a pass has completed, or no keyspace uses hints. Any thread.
   [[nodiscard]] bool AreCounted() const;
-  // Nothing is kept for the keyspace, as of a look that was begun by a cluster state of at least
-  // this epoch.
+  // Whether the last complete pass began at `epoch` or later, and left no hint for the keyspace.
   [[nodiscard]] bool HasNone(uint64_t keyspace_id, uint64_t epoch) const;
 
  private:
-  // One look at all hints.
+  // One scan of all hints.
   struct Pass {
     std::shared_ptr<const ClusterView> view;
-    uint64_t applied = 0;  // by the hints' group when it began
+    uint64_t applied = 0;  // the hint group's applied index at the start
     uint64_t hints = 0;
     uint64_t bytes = 0;
     std::map<uint64_t /*keyspace*/, uint64_t> left{};
     std::vector<NodeId> alive{};
-    bool refused = false;  // an owner that seems alive did not take something
+    bool refused = false;  // a live owner failed to take a hint
     internal::v1::ForgetCommand forget{};
   };
 
@@ -81,7 +78,7 @@ class HintedHandoff {
   // Delivers the hints of one page in parallel, and deletes those that are no longer needed.
   Coroutine<> DeliverPage(PageAnswer page);
   Coroutine<> Deliver(kv::v1::ScanEntry entry, bool deleted);
-  // Leaves those that may lack it. True: nobody is out of reach, and all are left.
+  // Returns true if all owners seem alive. Otherwise keeps only live ones that may lack the hint.
   bool SelectRecipients(const kv::v1::ScanEntry& entry,
                         std::vector<QuorumPartition::Owner>* owners) const;
   void Remember(const std::string& record, const std::string& version, const OwnerVoices& replies);
@@ -99,7 +96,7 @@ class HintedHandoff {
   Pass last_;  // the last complete one
   std::atomic<uint64_t> last_epoch_ = 0;
   MonotonicTime last_ended_{};
-  // Who has which hint, by a hash of both: a few MB at most. It only spares questions.
+  // Hashes of (hint, owner) for confirmed deliveries. This cache of a few MB only saves requests.
   static constexpr size_t kRememberedMax = size_t{1} << 20;
   absl::flat_hash_set<uint64_t> acknowledged_;
   CoroutineScope scope_{parts_.context->control};

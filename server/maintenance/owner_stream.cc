@@ -63,7 +63,7 @@ void OwnerStream::OnView(std::shared_ptr<const ClusterView> view) {
         continue;
       }
       const auto old = before.find(transfer->group);
-      // As many sources: none of them was removed since.
+      // A transfer restarts if the placement changed or a source's node was removed.
       if (old != before.end() && old->second->epoch == transfer->epoch &&
           old->second->sources.size() == transfer->sources.size()) {
         transfers_.insert(before.extract(old));
@@ -78,7 +78,7 @@ void OwnerStream::OnView(std::shared_ptr<const ClusterView> view) {
 std::unique_ptr<OwnerStream::Transfer> OwnerStream::PlanTransfer(
     const ClusterView& view, const kv::v1::Keyspace& keyspace,
     const kv::v1::PartitionPlacement& placement) const {
-  // Each change of the state asks this of all partitions, and few of them move.
+  // Return early: every new view asks this of all partitions, and few of them move.
   if (placement.coming().empty()) {
     return nullptr;
   }
@@ -98,7 +98,7 @@ std::unique_ptr<OwnerStream::Transfer> OwnerStream::PlanTransfer(
   transfer->epoch = placement.epoch();
   transfer->siblings = KeepsSiblings(keyspace.policy());
   for (const kv::v1::ReplicaRef& replica : placement.replicas()) {
-    // One on a node that was removed counts as having refused, and what it alone had is lost.
+    // An owner on a removed node counts as fenced. Records that only it had are lost.
     const internal::v1::NodeRecord* node = view.node(NodeId(replica.node_id()));
     if (node == nullptr || !node->node().removed()) {
       transfer->sources.push_back(

@@ -1,4 +1,3 @@
-// Brings new owners of quorum partitions up to date.
 #ifndef SERVER_MAINTENANCE_OWNER_STREAM_H_
 #define SERVER_MAINTENANCE_OWNER_STREAM_H_
 
@@ -21,20 +20,17 @@ namespace quorate {
 
 class LogWriter;
 
-// What a new owner on this node does while its partition moves. Since the move began every write
-// also goes to W of the coming owners; what was written before, it fetches from the owners that
-// were there: each of them first refuses, durably, whoever still goes by the placement before the
-// move, and is then read from end to end, deletions included. So many of them are read that every
-// earlier write needed one (N-W+1): what was acknowledged is here then. And so many refuse that
-// every earlier read needed one, too (max(N-W, N-R)+1): then nobody can go by that placement any
-// more. An owner that is quarantined refuses everybody, but has nothing to read; one whose data is
-// damaged may refuse and yet not be read to the end. Only then the move may end.
+// Copies a moving quorum partition to its new owner on this node. Writes since the start of the
+// move already reach W of the coming owners. For earlier writes, it fences an old owner, which then
+// durably rejects requests under the old placement, and reads all its records and tombstones.
 //
-// An owner that takes its old place again, since the move was cancelled, was asked for every
-// write meanwhile: it has nothing to fetch.
+// The move may end once N-W+1 old owners are read, which covers every acknowledged write, and
+// max(N-W, N-R)+1 are fenced, which leaves the old placement no quorum. A quarantined owner counts
+// as fenced but cannot be read, and the same may hold for a damaged one. An owner that returns
+// because a move was cancelled was sent every write meanwhile, and copies nothing.
 //
-// Remembers nothing: after a crash it begins anew, and merges do no harm twice. Owned by the node;
-// control loop only, and its callbacks run there.
+// Progress is not stored: after a crash the copy restarts, and merges are idempotent. The node owns
+// it. All methods and calls to the listener run on the control loop.
 class OwnerStream : public ViewListener {
  public:
   struct Parts {
@@ -44,8 +40,7 @@ class OwnerStream : public ViewListener {
     OwnerClient* owners = nullptr;
     PageClient* pages = nullptr;
     LogWriter* log = nullptr;
-    // Told, once a second until the cluster state says so, that a partition's new owners have
-    // everything.
+    // Is notified of a complete copy once a second, until the cluster state reflects it.
     ReplicaListener* listener = nullptr;
   };
 
@@ -58,18 +53,18 @@ class OwnerStream : public ViewListener {
     NodeId node{};
     uint64_t owner = 0;
   };
-  // One partition's.
+  // The copy of one partition.
   struct Transfer {
     uint64_t group = 0;
     uint64_t epoch = 0;
     ReplicaId self{};
     std::vector<ReplicaId> coming{};
     std::vector<Source> sources{};
-    size_t to_read = 0;           // sources; 0: nothing to fetch
-    size_t to_refuse = 0;         // sources, those that are read included
+    size_t to_read = 0;           // how many sources must be read; may be 0
+    size_t to_refuse = 0;         // how many must be fenced, including those read
     bool siblings = false;        // QuorumPartition::siblings
-    std::set<uint64_t> fenced{};  // owners that refuse the placement before, durably
-    std::set<uint64_t> read{};    // and were read to the end
+    std::set<uint64_t> fenced{};  // sources that durably reject the old placement
+    std::set<uint64_t> read{};    // sources that were read to the end
     std::set<uint64_t> quarantined{};
     CoroutineScope scope;
   };

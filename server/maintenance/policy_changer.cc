@@ -135,7 +135,7 @@ void PolicyChanger::OnEnvelope(internal::v1::Envelope envelope) {
 void PolicyChanger::RecordReport(NodeId from_node, const internal::v1::PolicyReport& report) {
   const auto step = steps_.find(report.keyspace_id());
   if (step == steps_.end() || step->second.policy_epoch != report.policy_epoch()) {
-    return;  // of another step: it is told again while it counts
+    return;  // the sender repeats its report while that step is current
   }
   Reports& reports = reports_[report.keyspace_id()];
   if (reports.policy_epoch != report.policy_epoch()) {

@@ -1,4 +1,3 @@
-// A node's part in changes of keyspaces' policies (cluster_state_policy.h).
 #ifndef SERVER_MAINTENANCE_POLICY_CHANGER_H_
 #define SERVER_MAINTENANCE_POLICY_CHANGER_H_
 
@@ -22,19 +21,18 @@ class HintedHandoff;
 class LogWriter;
 class RepairScheduler;
 
-// For each keyspace that is being altered the node does what the step asks of it:
+// Does this node's part in each step of a policy change (cluster_state_policy.h):
 //
-//   begun         raft: its replicas go by the new policy, and what they wrote before is synced.
-//                 Quorum: its owners refuse, durably, whoever goes by a placement from before the
-//                 change; and it keeps no hint for the keyspace if that was sloppy.
-//   catching up   what it owns was compared with every other owner since, made equal, and synced.
-//                 Raft: nothing but to have stored the state that says so.
+//    begun         Raft: its replicas use the new policy, and their earlier writes are synced.
+//                  Quorum: its owners durably reject placements from before the change. If the
+//                  keyspace was sloppy, the node has no hints left for it.
+//    catching up   Quorum: its owners are repaired against all other owners, and synced.
+//                  Raft: the node has stored the cluster state with this step.
 //
-// Then it says so to the leader of the meta group, again and again until the state goes on, so
-// nothing need be remembered. There it gathers what the nodes say, and proposes the next step when
-// all that matter are through.
+// The node then reports to the meta leader until the step advances, so no progress is stored. The
+// leader proposes the next step once all nodes involved have reported.
 //
-// Owned by the node. Control loop, but for what says otherwise.
+// The node owns it. Methods run on the control loop unless noted.
 class PolicyChanger : public EnvelopeReceiver {
  public:
   struct Parts {
@@ -50,15 +48,14 @@ class PolicyChanger : public EnvelopeReceiver {
 
   explicit PolicyChanger(Parts parts) : parts_(std::move(parts)) {}
 
-  // Goes on for as long as the loop runs.
+  // Polls until the loop stops.
   void Start();
 
-  // Any thread. A PolicyReport of a step.
+  // Receives a PolicyReport that a node has completed a step. Any thread.
   void OnEnvelope(internal::v1::Envelope envelope) override;
-  // Any thread; `done` comes on the control loop. What the change waits for, as far as this node,
-  // the leader of the meta group, has heard.
+  // Calls `done` on the control loop with the result of Waiting. Any thread.
   void ListWaiting(uint64_t keyspace_id, absl::AnyInvocable<void(std::set<NodeId> nodes)> done);
-  // The same at once, of a keyspace of `view`.
+  // Returns the nodes that have not reported the current step. Only the meta leader knows them.
   [[nodiscard]] std::set<NodeId> Waiting(const ClusterView& view,
                                          const kv::v1::Keyspace& keyspace) const;
 
@@ -85,7 +82,7 @@ class PolicyChanger : public EnvelopeReceiver {
 
   const Parts parts_;
   std::map<uint64_t /*keyspace*/, Step> steps_;
-  // On the leader of the meta group.
+  // Only the meta leader uses these.
   std::map<uint64_t /*keyspace*/, Reports> reports_;
   bool proposing_ = false;
 };

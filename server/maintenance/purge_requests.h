@@ -1,4 +1,3 @@
-// Up to which stamp nodes would have tombstones removed.
 #ifndef SERVER_MAINTENANCE_PURGE_REQUESTS_H_
 #define SERVER_MAINTENANCE_PURGE_REQUESTS_H_
 
@@ -13,17 +12,17 @@
 
 namespace quorate {
 
-// A node repeats its wish for as long as it has it. So what was not repeated is forgotten, and of a
-// keyspace that was dropped nothing is left.
+// The purge floors that nodes have requested. A node repeats its request while it applies, so old
+// requests can expire, including those for dropped keyspaces.
 //
-// Pure; owned by the purge keeper, on the control loop.
+// TombstonePurger owns it and uses it on the control loop.
 class PurgeRequests {
  public:
-  // A report with a purge floor.
+  // Records the report's purge floor as the node's current request.
   void Hear(NodeId from_node, const internal::v1::PolicyReport& report, MonotonicTime now) {
     requests_[report.keyspace_id()][from_node] = {.floor = report.purge_floor(), .when = now};
   }
-  // What was said last before `when`.
+  // Drops the requests that were last repeated before `when`.
   void ForgetBefore(MonotonicTime when) {
     for (auto& [keyspace, requests] : requests_) {
       std::erase_if(requests, [when](const auto& each) { return each.second.when < when; });
@@ -31,7 +30,7 @@ class PurgeRequests {
     std::erase_if(requests_, [](const auto& each) { return each.second.empty(); });
   }
 
-  // The lowest floor counts. Nothing: fewer than `nodes_min` nodes have one.
+  // Returns the lowest requested floor, or nothing if fewer than `nodes_min` nodes have asked.
   [[nodiscard]] std::optional<uint64_t> Floor(uint64_t keyspace_id, size_t nodes_min) const {
     const auto found = requests_.find(keyspace_id);
     if (found == requests_.end() || found->second.size() < nodes_min) {
@@ -43,7 +42,7 @@ class PurgeRequests {
     }
     return floor;
   }
-  // Of which anything is known.
+  // The number of keyspaces with a request.
   [[nodiscard]] size_t keyspaces() const { return requests_.size(); }
 
  private:

@@ -15,7 +15,6 @@ namespace {
 
 constexpr Duration kTick = std::chrono::milliseconds(500);
 
-// Of all that was applied here, by group, what the owner has.
 uint64_t AppliedBy(uint64_t owner, const std::map<uint64_t, uint64_t>& applied) {
   const auto found = applied.find(GroupOfOwner(ReplicaId(owner)).value());
   return found == applied.end() ? 0 : found->second;
@@ -100,7 +99,7 @@ void RepairScheduler::AddPairs(const ClusterView& view, const kv::v1::Keyspace& 
       if (const auto known = pairs_.find(key); known != pairs_.end()) {
         pair = known->second;
       } else {
-        // Spread, so that a start does not read all data at once.
+        // Spread the first sweeps, so that a starting node does not read all its data at once.
         const auto share = (here.incarnation() * 7919 + other.incarnation() * 104729) % 1000;
         pair.next_sweep = clock_->Now() + options_.interval * share / 1000;
       }
@@ -129,7 +128,7 @@ bool RepairScheduler::IsDue(const Pair& pair, uint64_t applied, MonotonicTime no
 
 Coroutine<> RepairScheduler::SweepDuePairs() {
   while (true) {
-    // As of before the comparison: what is written during it is compared once more.
+    // Read before the sweep, so that writes during it cause another one.
     const std::map<uint64_t, uint64_t> applied = AppliedHere();
     const MonotonicTime now = clock_->Now();
     auto next = pairs_.end();
@@ -178,24 +177,24 @@ void RepairScheduler::RecordSweep(const SweepStart& start, const RepairSweep::Re
                                   Pair* pair) {
   pair->total.keys += result.keys;
   pair->total.bytes += result.bytes;
-  // A policy's change may have asked for a comparison since this one began.
+  // A policy change may have requested a sweep since this one began.
   const bool asked_since = pair->policy_epoch != start.policy_epoch;
-  // Where the partition was placed anew meanwhile, others than these two may have answered.
+  // If the placement changed meanwhile, other owners than these two may have answered.
   const ClusterView::Group group = parts_.view->Get()->group(pair->partition.group);
   const bool valid = pair->status.ok() && group.placement != nullptr &&
                      group.placement->epoch() == start.placement_epoch;
-  // All that one of them lacked when it began, the other has brought.
+  // Each owner now has all that the other had when the sweep began.
   const bool made_equal = valid && (result.equal || start.urgent);
   pair->forced = !result.equal || asked_since || !valid;
   pair->urgent = pair->urgent || (start.urgent && !made_equal);
-  // Equal under a placement of the past is worth nothing to a policy's change, which must not wait
-  // a whole interval for the next comparison.
+  // A sweep under an old placement does not count for a policy change, which must not wait a whole
+  // interval for the next one.
   pair->next_sweep = clock_->Now() + (asked_since    ? Duration(0)
                                       : pair->forced ? options_.again_after
                                                      : options_.interval);
   if (result.equal) {
     pair->equal_since = clock_->Now();
-    // What came later may have been missing at the looks after the one that its part was equal in.
+    // A part counts as equal from its first match, so later writes to it were not compared.
     pair->equal_at = *pair->tracked_from;
   }
   if (made_equal) {
@@ -208,7 +207,7 @@ void RepairScheduler::RecordSweep(const SweepStart& start, const RepairSweep::Re
 }
 
 bool RepairScheduler::IsMadeEqual(const kv::v1::Keyspace& keyspace) {
-  // Owners that this keeper has not heard of yet would count as equal.
+  // Refresh first, or owners that are missing from pairs_ would count as equal.
   RefreshPairs();
   const auto view = parts_.view->Get();
   for (const kv::v1::PartitionPlacement& placement : keyspace.partitions()) {
@@ -217,7 +216,7 @@ bool RepairScheduler::IsMadeEqual(const kv::v1::Keyspace& keyspace) {
       continue;
     }
     if (!placement.coming().empty()) {
-      return false;  // what comes fetches all there is, and is compared afterwards
+      return false;  // a coming owner first copies the data, and is compared afterwards
     }
     for (auto pair = pairs_.lower_bound(Key(here->incarnation(), 0));
          pair != pairs_.end() && pair->first.first == here->incarnation(); ++pair) {

@@ -1,4 +1,3 @@
-// Keeps the owners of quorum partitions equal, whatever writes, messages and disks did.
 #ifndef SERVER_MAINTENANCE_REPAIR_SCHEDULER_H_
 #define SERVER_MAINTENANCE_REPAIR_SCHEDULER_H_
 
@@ -23,20 +22,19 @@ namespace quorate {
 struct RepairOptions {
   // A partition that changed here is compared with each other owner this often.
   Duration interval = std::chrono::seconds(30);
-  // And so soon again after something differed, or when the other owner did not answer.
+  // The shorter interval after a sweep that found a difference or failed.
   Duration again_after = std::chrono::seconds(5);
-  // What the comparisons of this node may take of the network; not 0.
+  // The network budget for this node's sweeps. Must not be 0.
   uint64_t bytes_per_second = uint64_t{8} << 20;
 };
 
-// Compares each partition that this node owns with each other owner (repair_sweep.h), one at a
-// time. One in which nothing was written here since both were equal is left alone: what it lacks,
-// the other one has got by a write, and compares in its turn. So partitions at rest cost nothing
-// but one look after each start. What differs is looked at again before its keys are searched for,
-// since it may only be on its way (DigestTracker); where somebody waits for the two to be equal,
-// it is searched for at once. Moves have their own way (owner_stream.h).
+// Schedules anti-entropy repair: one RepairSweep at a time between a local owner and another owner
+// of its partition. It skips a pair with no local writes since the two were equal, because an owner
+// that did get a write starts its own sweep. An idle pair thus costs one sweep per restart. A
+// difference must persist before its keys are searched (DigestTracker), unless an operator or a
+// policy change is waiting. Moves use OwnerStream instead.
 //
-// Owned by the node. Control loop, but for what says otherwise.
+// The node owns it. Methods run on the control loop unless noted.
 class RepairScheduler {
  public:
   struct Parts {
@@ -48,32 +46,31 @@ class RepairScheduler {
 
   RepairScheduler(Parts parts, const RepairOptions& options);
 
-  // Goes on for as long as the loop runs.
+  // Polls until the loop stops.
   void Start();
 
-  // Everything that this node owns of the keyspace was compared with each other owner, and made
-  // equal, since its policy got this epoch (PolicyChange::catching_up).
+  // Whether all local owners of the keyspace were repaired against all other owners since its
+  // current policy epoch began (PolicyChange::catching_up).
   [[nodiscard]] bool IsMadeEqual(const kv::v1::Keyspace& keyspace);
 
-  // Any thread; `done` comes on the control loop. Of one keyspace, or all: name empty.
+  // An empty name means all keyspaces. Any thread; `done` runs on the control loop.
   void RunNow(std::string keyspace, absl::AnyInvocable<void(uint32_t due)> done);
   void ListProgress(std::string keyspace, absl::AnyInvocable<void(Progress progress)> done);
 
  private:
-  // One partition that this node owns, beside one other owner.
+  // A local owner and one other owner of the same partition.
   struct Pair {
     QuorumPartition partition;
     MonotonicTime next_sweep;
-    bool forced = true;   // whatever was written
-    bool urgent = false;  // somebody waits for it
-    // Since the last time that both were equal or were searched, and what this node had applied
-    // when it began.
+    bool forced = true;   // sweep even without local writes
+    bool urgent = false;  // an operator or a policy change is waiting
+    // The digests since the pair was last equal or searched, and the applied index at the first.
     std::shared_ptr<DigestTracker> tracker = std::make_shared<DigestTracker>();
     std::optional<uint64_t> tracked_from{};
-    // Since when both are equal, and what this node had applied by then.
+    // When the pair was last found equal, and up to which local applied index.
     std::optional<MonotonicTime> equal_since{};
     uint64_t equal_at = 0;
-    // Of the policy for whose change it is to be made equal, and of the last for which it was.
+    // The last policy epoch that requested a repair, and the last one whose repair is complete.
     uint64_t policy_epoch = 0;
     uint64_t made_equal_for = 0;
     RepairSweep::Result total{};
@@ -88,16 +85,15 @@ class RepairScheduler {
                 const kv::v1::PartitionPlacement& placement, Pairs* pairs) const;
   Coroutine<> SweepDuePairs();
   Coroutine<> Sweep(Key key, uint64_t applied);
-  // How things were when the comparison began.
   struct SweepStart {
     uint64_t policy_epoch = 0;
     uint64_t placement_epoch = 0;
     bool urgent = false;
   };
-  // What the comparison says of the two, and when they are looked at again.
+  // Updates the pair from the result, and schedules its next sweep.
   void RecordSweep(const SweepStart& start, const RepairSweep::Result& result, Pair* pair);
   [[nodiscard]] bool IsDue(const Pair& pair, uint64_t applied, MonotonicTime now) const;
-  // Of the owners here, by group.
+  // Returns the applied index of each local replica, by group.
   [[nodiscard]] std::map<uint64_t, uint64_t> AppliedHere() const;
 
   const Parts parts_;
@@ -105,7 +101,7 @@ class RepairScheduler {
   const Clock* const clock_;
   Counter& keys_repaired_;
   Counter& bytes_;
-  uint64_t epoch_ = 0;  // of the view that pairs_ are by
+  uint64_t epoch_ = 0;  // of the view that pairs_ was built from
   Pairs pairs_;
   std::optional<RepairSweep> sweep_;  // the one in progress
   Key sweep_key_{};

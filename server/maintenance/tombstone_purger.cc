@@ -19,7 +19,7 @@ constexpr size_t kPurgePageBytes = size_t{1} << 20;
 constexpr Duration kPageTimeout = std::chrono::seconds(5);
 // Between two pages, so that others get their turn.
 constexpr Duration kPagePause = std::chrono::milliseconds(2);
-// So many looks a node's wish counts.
+// A node's purge request expires after this many polls.
 constexpr int kRequestLifetimePolls = 3;
 constexpr Duration kPurgeBeginTimeout = std::chrono::seconds(2);
 
@@ -51,7 +51,7 @@ void TombstonePurger::Tick() {
       if (!IsQuorum(keyspace)) {
         continue;
       }
-      // Look in any case: it takes along what is known of the owners.
+      // NeedsPurge must always run, because it carries the owners' state over.
       if (NeedsPurge(*view, keyspace, deletions, &before) && !keyspace.has_change()) {
         internal::v1::PolicyReport report;
         report.set_keyspace_id(keyspace.keyspace_id());
@@ -88,7 +88,7 @@ bool TombstonePurger::NeedsPurge(const ClusterView& view, const kv::v1::Keyspace
       }
       owned.deletions_now = count->second;
       if (keyspace.purge_floor() > owned.floor) {
-        continue;  // they are about to go
+        continue;  // its purge is already due
       }
       if (!owned.left && count->second == owned.deletions &&
           owned.expiry_us > StampToMicros(FloorNow())) {
@@ -110,13 +110,13 @@ std::optional<TombstonePurger::Pass> TombstonePurger::NextPass() {
     for (const kv::v1::PartitionPlacement& placement : keyspace.partitions()) {
       for (const kv::v1::ReplicaRef& replica : placement.replicas()) {
         const auto owned = owned_.find(replica.incarnation());
-        // By turns: an owner that cannot be read must not hold up the others.
+        // Take turns, so that an unreadable owner does not block the others.
         if (owned == owned_.end() || keyspace.purge_floor() <= owned->second.floor ||
             (next != nullptr && next->tried <= owned->second.tried)) {
           continue;
         }
         next = &owned->second;
-        // Deletions as of before the pass: tombstones that come during it are new.
+        // Count deletions before the pass, so that those during it count as new.
         pass = Pass{.owner = ReplicaId(replica.incarnation()),
                     .placement_epoch = placement.epoch(),
                     .floor = keyspace.purge_floor(),
@@ -152,12 +152,12 @@ void TombstonePurger::MaybeProposePurge(const ClusterView& view, const kv::v1::K
   const bool moving = std::any_of(partitions.begin(), partitions.end(), [](const auto& placement) {
     return placement.coming_size() > 0;
   });
-  // By the floors and not by when it was done last: whoever leads next knows them, too.
+  // Measure the interval between floors, because the next leader knows those too.
   const std::chrono::microseconds risen(
       static_cast<int64_t>(StampToMicros(std::max(floor, keyspace.purge_floor())) -
                            StampToMicros(keyspace.purge_floor())));
-  // With a node away, or an owner on its way, a purge would not get through, and clients would
-  // fetch the placement anew for nothing.
+  // With a node down or a move in progress the purge could not complete, and clients would refetch
+  // the placement for nothing.
   if (proposing_ || !parts_.meta->IsLedHere() || keyspace.has_change() || moving || !all_alive ||
       risen < options_.interval) {
     return;
@@ -232,7 +232,7 @@ internal::v1::Command TombstonePurger::SelectPurgeable(const PageAnswer& page, P
     if (!deleted && entry.expiry_us() == 0) {
       continue;
     }
-    // Not by this node's clock too: it would keep what the other owners have removed.
+    // Ignore the local clock, or this owner might keep what the others have removed.
     if (!deleted && entry.expiry_us() > StampToMicros(pass->floor)) {
       pass->expiry_us = std::min(pass->expiry_us, entry.expiry_us());
       continue;

@@ -1,4 +1,3 @@
-// Removes tombstones in quorum keyspaces, once nothing is left that they stand against.
 #ifndef SERVER_MAINTENANCE_TOMBSTONE_PURGER_H_
 #define SERVER_MAINTENANCE_TOMBSTONE_PURGER_H_
 
@@ -20,31 +19,26 @@
 namespace quorate {
 
 struct PurgeOptions {
-  // A keyspace's tombstones go at most so often: each time its owners are compared as a whole.
+  // The minimum time between purges of a keyspace. Each one repairs all its owners.
   Duration interval = std::chrono::hours(1);
-  // Younger tombstones stay. Nothing but cost hangs on it: no timer decides whether one may go.
+  // Younger tombstones are kept. This affects only cost: safety never depends on a timer.
   Duration keep = std::chrono::minutes(10);
   Duration look_every = std::chrono::seconds(10);
 };
 
-// A tombstone may go when no copy of what was removed is left anywhere that could come back. That
-// is brought about by a change of the keyspace (cluster_state_policy.h) that changes nothing but
-// its purge floor, a stamp F:
+// Removes tombstones from quorum keyspaces once no copy of the deleted value can come back. Nodes
+// with tombstones request a purge, and the meta leader starts a policy change
+// (cluster_state_policy.h) that only raises the purge floor, a stamp F:
 //
-//   begun         whoever coordinates gives only stamps above F, and owners refuse, durably, who
-//                 does not know of it. No hints are left.
-//   catching up   all owners are made equal: what F is above is on all of them, or on none.
-//   through       the floor is in force, and owners refuse once more who comes from before.
-//                 Tombstones up to F go, on each node by itself.
+//    begun         Coordinators issue only stamps above F, and owners durably reject those that
+//                  do not know of the change. No hints are left.
+//    catching up   All owners are repaired, so a record below F is on all of them or on none.
+//    complete      Each node fences its owners again, and removes their tombstones up to F.
 //
-// A node that is down holds it up, for however long; one that was given up does not (kvctl node
-// remove).
+// A value that expired before F counts as a tombstone. A node that is down blocks the purge until
+// it returns or is removed (kvctl node remove).
 //
-// A value that expired before F counts as its own tombstone.
-//
-// Each node says when it has tombstones to remove; the leader of the meta group begins.
-//
-// Owned by the node. Control loop, but for what says otherwise.
+// The node owns it. Methods run on the control loop unless noted.
 class TombstonePurger : public EnvelopeReceiver {
  public:
   struct Parts {
@@ -59,23 +53,22 @@ class TombstonePurger : public EnvelopeReceiver {
 
   TombstonePurger(Parts parts, const PurgeOptions& options);
 
-  // Goes on for as long as the loop runs.
+  // Polls until the loop stops.
   void Start();
-  // Any thread. A PolicyReport with a purge floor.
+  // Receives a PolicyReport that requests a purge floor. Any thread.
   void OnEnvelope(internal::v1::Envelope envelope) override;
 
  private:
-  // An owner on this node.
   struct LocalOwner {
-    uint64_t floor = 0;                    // tombstones up to there are gone
-    uint64_t deletions = 0;                // ReplicaStats::deletions when they went
-    bool left = false;                     // there were younger ones
-    uint64_t expiry_us = UINT64_MAX;       // the first of the values that were left to expire
+    uint64_t floor = 0;                    // tombstones up to this stamp are purged
+    uint64_t deletions = 0;                // ReplicaStats::deletions before the last pass
+    bool left = false;                     // that pass left younger tombstones
+    uint64_t expiry_us = UINT64_MAX;       // the earliest expiry among the values it left
     MonotonicTime tried{};                 // when the last pass began
-    uint64_t deletions_now = 0;            // ReplicaStats::deletions as of the last look
-    std::optional<MonotonicTime> since{};  // there is something to remove
+    uint64_t deletions_now = 0;            // ReplicaStats::deletions at the last poll
+    std::optional<MonotonicTime> since{};  // since when it has had something to purge
   };
-  // Tombstones of one owner being removed.
+  // One scan that purges an owner. Its results go to the LocalOwner when it completes.
   struct Pass {
     ReplicaId owner{};
     uint64_t placement_epoch = 0;
@@ -91,7 +84,7 @@ class TombstonePurger : public EnvelopeReceiver {
   bool NeedsPurge(const ClusterView& view, const kv::v1::Keyspace& keyspace,
                   const std::map<uint64_t, uint64_t>& deletions,
                   std::map<uint64_t, LocalOwner>* before);
-  // Of the owners whose tombstones are to go the one that was not tried for longest.
+  // Picks the least recently tried owner whose floor is behind its keyspace's.
   std::optional<Pass> NextPass();
   void MaybeProposePurge(const ClusterView& view, const kv::v1::Keyspace& keyspace);
   [[nodiscard]] uint64_t FloorNow() const;
@@ -107,8 +100,8 @@ class TombstonePurger : public EnvelopeReceiver {
   const PurgeOptions options_;
   Counter& purged_;
   std::map<uint64_t /*incarnation*/, LocalOwner> owned_;
-  // On the leader of the meta group. Where there are two owners two nodes must have asked: a clock
-  // that is ahead would raise the floor for good.
+  // Only the meta leader uses these. With two or more owners, two nodes must request a purge,
+  // because one fast clock would otherwise raise the floor for good.
   PurgeRequests requests_;
   bool proposing_ = false;
   CoroutineScope scope_{parts_.control};

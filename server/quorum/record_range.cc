@@ -13,11 +13,11 @@ namespace quorate {
 namespace {
 
 constexpr size_t kRecordsMax = 4096;
-// Of those parts there may be few: then it stops after so many others.
+// Bounds the scan when few records belong to the requested parts.
 constexpr uint64_t kScannedMax = 65536;
 constexpr uint64_t kPageEntries = 4096;
 constexpr size_t kPageBytes = size_t{1} << 20;
-// Of pages that end early, since their values are large: who asked waits for two seconds.
+// Bounds the pages that large values cut short, because the caller waits only two seconds.
 constexpr int kEarlyPagesMax = 2;
 
 bool IsSet(const std::string& bits, size_t part) {

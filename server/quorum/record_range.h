@@ -1,4 +1,4 @@
-// Records of one owner between two keys, as they are compared with another owner's.
+// Reads and compares the record fingerprints of a key range, for repair.
 #ifndef SERVER_QUORUM_RECORD_RANGE_H_
 #define SERVER_QUORUM_RECORD_RANGE_H_
 
@@ -27,17 +27,17 @@ struct RecordRange {
     uint64_t fingerprint = 0;
   };
   std::vector<Record> records;  // in key order
-  uint64_t scanned = 0;         // records, those of other parts too
-  // Where it stopped, since there was much; empty: it went to the end.
+  uint64_t scanned = 0;         // includes records of other digest parts
+  // The key to continue from if a limit ended the read. Empty if the range is complete.
   std::string next;
 };
 
-// Reads what the owner, on this node, has of the parts asked for, page by page. `host` outlives it.
-// `done` comes on any thread.
+// Reads a local owner's records in the requested digest parts. `host` must outlive the read. `done`
+// runs on any thread.
 void ReadRecords(ReplicaHost* host, ReplicaId owner, RecordQuery query, MonotonicTime deadline,
                  Callback<RecordRange> done);
 
-// What an owner with these records answers to another one's fingerprints. Pure.
+// Returns the local keys and the remote fingerprints that have no match on the other side.
 [[nodiscard]] internal::v1::OwnerAnswer CompareRecords(RecordRange here,
                                                        const internal::v1::OwnerCompare& there);
 

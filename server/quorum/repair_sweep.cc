@@ -13,8 +13,8 @@ namespace {
 using internal::v1::OwnerAnswer;
 using internal::v1::OwnerRequest;
 
-// Others wait for this one. A digest that takes longer, the first in a life, is complete when it is
-// asked for again.
+// Short, because other sweeps wait. The first digest after a restart may take longer, but it
+// continues in the background and is ready for the retry.
 constexpr Duration kAnswerTimeout = std::chrono::seconds(2);
 constexpr size_t kRepairsMax = 32;
 

@@ -1,4 +1,3 @@
-// One comparison of what an owner on this node holds with another owner's copy.
 #ifndef SERVER_QUORUM_REPAIR_SWEEP_H_
 #define SERVER_QUORUM_REPAIR_SWEEP_H_
 
@@ -19,33 +18,30 @@
 
 namespace quorate {
 
-// First the digests (record_digest.h). Where they differ, a sweep in key order over the parts that
-// do: each side's fingerprints show the keys whose records are not the same, and an atomic read of
-// such a key on both owners leaves both with the newer one. So what goes over the network grows
-// with what differs, and with the size of the parts that hold it, not with the data.
+// Repairs a local owner against one other owner. It compares their digests (record_digest.h), then
+// the record fingerprints of the parts that differ, in key order. An atomic read of each differing
+// key leaves both owners with the newer record. Traffic thus grows with the differences and the
+// size of their parts, not with all the data.
 //
-// With a DigestTracker only those parts are searched whose difference lasts: what is being written
-// meanwhile is none.
-//
-// Control loop.
+// RepairScheduler owns it and runs it on the control loop.
 class RepairSweep {
  public:
-  // All outlive it.
+  // These must outlive the sweep.
   struct Tools {
     const QuorumContext* context = nullptr;
     ReplicaHost* host = nullptr;
     Coordinator* coordinator = nullptr;
-    uint64_t bytes_per_second = 0;  // about what it may send and receive
+    uint64_t bytes_per_second = 0;  // the approximate budget for sending and receiving
   };
   struct Result {
-    bool equal = false;     // nothing differed, or nothing that was not on its way
-    bool searched = false;  // for the keys that differ
-    uint64_t keys = 0;      // were mended
-    uint64_t bytes = 0;     // went over the network, about
+    bool equal = false;     // nothing differed, apart from writes in flight
+    bool searched = false;  // it went on from digests to keys
+    uint64_t keys = 0;      // keys repaired
+    uint64_t bytes = 0;     // approximate network traffic
   };
 
-  // `pair`: the partition with two owners, the one on this node first, and quorums of both.
-  // `watch`: of earlier comparisons of the two; null: whatever differs is searched for at once.
+  // `pair` has two owners, the local one first, and quorums of two. `tracker` holds their earlier
+  // digests, to tell lasting differences from writes in flight. If null, all are searched.
   RepairSweep(const Tools& tools, QuorumPartition pair, std::shared_ptr<DigestTracker> tracker)
       : tools_(tools),
         pair_(std::move(pair)),
@@ -55,7 +51,7 @@ class RepairSweep {
   // Call it once. After an error, the keys repaired so far stay repaired, and result() counts them.
   Coroutine<> Run();
   [[nodiscard]] const Result& result() const { return result_; }
-  // How far through the keys it is.
+  // The share of the local records scanned so far.
   [[nodiscard]] uint32_t percent() const;
 
  private:
@@ -70,7 +66,7 @@ class RepairSweep {
   const QuorumPartition pair_;
   const std::shared_ptr<DigestTracker> tracker_;
   Result result_;
-  ByteRate rate_;         // of questions and answers
+  ByteRate rate_;         // counts requests and answers
   uint64_t records_ = 0;  // in the local replica
   uint64_t scanned_ = 0;
 };
