@@ -9,17 +9,17 @@ set(kvctl ${PROJECT_SOURCE_DIR}/tools/kvctl)
 set(raft ${PROJECT_SOURCE_DIR}/raft)
 set(client ${PROJECT_SOURCE_DIR}/client)
 
-quorate_fuzz(client_text SOURCES client_text_fuzz.cc ${client}/src/result.cc ${kvctl}/duration.cc
+quorate_fuzz(client_text SOURCES client_text_fuzz.cc ${client}/src/result.cc ${kvctl}/cli/duration.cc
   DEPENDS absl::status fmt::fmt quorate_errors quorate_runtime)
 target_include_directories(client_text_fuzz PRIVATE ${client}/include)
 quorate_fuzz(envelope SOURCES envelope_fuzz.cc DEPENDS quorate_storage)
 quorate_fuzz(key_format SOURCES key_format_fuzz.cc DEPENDS quorate_storage)
 quorate_fuzz(kvctl_encoding
-  SOURCES kvctl_encoding_fuzz.cc ${kvctl}/encoding.cc ${kvctl}/record.cc ${kvctl}/ttl_text.cc
-          ${kvctl}/byte_source.cc ${kvctl}/csv_row.cc ${kvctl}/import_input.cc ${kvctl}/json_pieces.cc
-          ${kvctl}/record_reader_env.cc ${kvctl}/record_reader_json.cc ${kvctl}/record_reader_redis.cc
-          ${kvctl}/record_reader_table.cc ${kvctl}/text_stream.cc ${kvctl}/byte_filter.cc
-          ${kvctl}/prose.cc ${kvctl}/table.cc
+  SOURCES kvctl_encoding_fuzz.cc ${kvctl}/output/encoding.cc ${kvctl}/output/record.cc ${kvctl}/output/ttl_text.cc
+          ${kvctl}/import/byte_source.cc ${kvctl}/import/csv_row.cc ${kvctl}/import/import_input.cc ${kvctl}/import/json_splitter.cc
+          ${kvctl}/import/record_reader_env.cc ${kvctl}/import/record_reader_json.cc ${kvctl}/import/record_reader_redis.cc
+          ${kvctl}/import/record_reader_table.cc ${kvctl}/import/text_stream.cc ${kvctl}/import/byte_filter.cc
+          ${kvctl}/output/text_format.cc ${kvctl}/output/table.cc
   DEPENDS quorate_runtime absl::flat_hash_map nlohmann_json::nlohmann_json PkgConfig::XXHASH
           PkgConfig::UNPACKERS BZip2::BZip2)
 target_include_directories(kvctl_encoding_fuzz PRIVATE ${client}/include)

@@ -3,7 +3,7 @@
 
 #include "quorate/result.h"
 #include "raft/check.h"
-#include "tools/kvctl/duration.h"
+#include "tools/kvctl/cli/duration.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using quorate::client::RequestId;

@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "raft/check.h"
-#include "tools/kvctl/encoding.h"
-#include "tools/kvctl/import_input.h"
+#include "tools/kvctl/import/import_input.h"
+#include "tools/kvctl/output/encoding.h"
 
 namespace quorate::kvctl {
 namespace {

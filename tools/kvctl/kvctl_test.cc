@@ -6,15 +6,15 @@
 
 #include "gtest/gtest.h"
 #include "nlohmann/json.hpp"
-#include "tools/kvctl/byte_argument.h"
-#include "tools/kvctl/context.h"
-#include "tools/kvctl/duration.h"
-#include "tools/kvctl/encoding.h"
-#include "tools/kvctl/entry_printer.h"
-#include "tools/kvctl/exit_code.h"
-#include "tools/kvctl/progress.h"
-#include "tools/kvctl/receipt_text.h"
-#include "tools/kvctl/table.h"
+#include "tools/kvctl/cli/byte_argument.h"
+#include "tools/kvctl/cli/context.h"
+#include "tools/kvctl/cli/duration.h"
+#include "tools/kvctl/cli/exit_code.h"
+#include "tools/kvctl/import/progress.h"
+#include "tools/kvctl/output/encoding.h"
+#include "tools/kvctl/output/entry_printer.h"
+#include "tools/kvctl/output/receipt_text.h"
+#include "tools/kvctl/output/table.h"
 
 namespace quorate::kvctl {
 namespace {

@@ -3,8 +3,8 @@
 
 #include "absl/synchronization/mutex.h"
 #include "common/grpc_log.h"
-#include "tools/kvctl/cli.h"
-#include "tools/kvctl/exit_code.h"
+#include "tools/kvctl/cli/cli.h"
+#include "tools/kvctl/cli/exit_code.h"
 
 int main(int argc, char** argv) {
   // gRPC uses absl::Mutex; Debian builds its deadlock detection in, which is slow and aborts.

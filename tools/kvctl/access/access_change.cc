@@ -1,0 +1,248 @@
+// What changes users, tokens, grants and the rules of keyspaces.
+#include <algorithm>
+#include <cerrno>
+#include <chrono>
+#include <cstdio>
+#include <filesystem>
+#include <string>
+#include <system_error>
+#include <thread>
+#include <utility>
+
+#include "common/tls/token.h"
+#include "fmt/format.h"
+#include "nlohmann/json.hpp"
+#include "tools/kvctl/access/access_text.h"
+#include "tools/kvctl/cli/commands.h"
+#include "tools/kvctl/cli/config_file.h"
+
+namespace quorate::kvctl {
+namespace {
+
+constexpr std::chrono::milliseconds kTokenTakenUpWithin(1100);
+
+template <class Enum, size_t kCount>
+Enum EnumNamed(const std::array<const char*, kCount>& names, const std::string& name) {
+  return static_cast<Enum>(std::find(names.begin(), names.end(), name) - names.begin());
+}
+
+// A token that is overwritten by mistake cannot be shown again.
+absl::Status CheckTokenMayGoTo(const std::string& path, const std::string& user) {
+  std::error_code error;
+  if (!std::filesystem::is_directory(std::filesystem::absolute(path, error).parent_path(), error)) {
+    return absl::InvalidArgumentError(
+        fmt::format("--save: the directory of {} does not exist", path));
+  }
+  const bool is_free =
+      !std::filesystem::exists(path, error) ||
+      (std::filesystem::is_regular_file(path, error) && std::filesystem::is_empty(path, error));
+  return is_free || UserOfToken(ReadTokenFile(path).value_or("")) == user
+             ? absl::OkStatus()
+             : absl::InvalidArgumentError(fmt::format(
+                   "--save: {} holds something else than a token of {}, and is left alone", path,
+                   user));
+}
+
+// One run of one such command.
+class AccessChanger {
+ public:
+  AccessChanger(Context& context, const char* command, const AccessFlags& flags)
+      : context_(context), command_(command), flags_(flags) {}
+
+  // `absent`: said where nothing had to be changed, since a typing error must not look like a
+  // right taken away. Empty: that is as good as done.
+  int Run(const client::AccessChange& change, const std::string& absent = "") {
+    if (const int code = Send(change); code != kExitDone) {
+      return code;
+    }
+    if (!result_.changed && !absent.empty()) {
+      (void)TellBehind();
+      return context_.FailAs(command_, kExitNotFound, "not-found", absent);
+    }
+    const char* const changed = !result_.changed ? "no" : flags_.dry_run ? "would be" : "yes";
+    Table table({"changed"});
+    table.Add({changed});
+    if (result_.user) {
+      table = table.WithFirst("grants", GrantsText(*result_.user)).WithFirst("user", flags_.user);
+    }
+    context_.Print(table, Json());
+    if (Lifts()) {
+      context_.Remark("the rules of other patterns that match still hold: see `kvctl quota list`");
+    }
+    return TellBehind();
+  }
+
+  // A file that programs follow gets the token only once it counts.
+  int RunWithToken(const client::AccessChange& change, const std::string& token) {
+    const bool saves = !flags_.save.empty() && !flags_.dry_run;
+    const std::string id = client::IdOfToken(token);
+    const std::string fresh = fmt::format("{}.{}", flags_.save, id);
+    absl::Status status = saves ? CheckTokenMayGoTo(flags_.save, flags_.user) : absl::OkStatus();
+    status = saves && status.ok() ? WriteWhole(token + "\n", fresh) : status;
+    if (!status.ok()) {
+      return context_.FailUsage(command_, std::string(status.message()));
+    }
+    if (const int code = Send(change); code != kExitDone) {
+      if (code == kExitUnknown) {
+        context_.Notify(
+            command_, "token",
+            fmt::format("`kvctl user list` shows whether {} has got token {}{}", flags_.user, id,
+                        saves ? ", which is in " + fresh : "; drop it then"));
+      } else if (saves) {
+        std::remove(fresh.c_str());
+      }
+      return code;
+    }
+    if (!saves || !result_.behind.busy.empty()) {
+      ShowToken(token, saves ? fresh : "");
+      return TellBehind();
+    }
+    if (std::rename(fresh.c_str(), flags_.save.c_str()) != 0) {
+      const std::string why = std::generic_category().message(errno);
+      ShowToken(token, fresh);
+      return context_.FailAs(
+          command_, kExitRefused, "refused",
+          fmt::format("the token counts, and is not in {}: {}", flags_.save, why));
+    }
+    if (std::holds_alternative<client::AddToken>(change)) {
+      std::this_thread::sleep_for(kTokenTakenUpWithin);  // the next command may drop the old one
+    }
+    ShowToken(token, flags_.save);
+    return TellBehind();
+  }
+
+ private:
+  [[nodiscard]] bool Lifts() const {
+    return flags_.operations == 0U || flags_.bytes == 0U || flags_.stored == 0U ||
+           flags_.audit == "none";
+  }
+
+  int Send(const client::AccessChange& change) {
+    client::Client* client = context_.Connect(command_);
+    if (client == nullptr) {
+      return kExitUsage;
+    }
+    client::AdminOptions options = context_.admin_options();
+    options.dry_run = flags_.dry_run;
+    result_ = client->ChangeAccess(change, options);
+    return result_.ok() ? kExitDone : context_.Fail(command_, result_);
+  }
+
+  [[nodiscard]] nlohmann::ordered_json Json() const {
+    auto json = result_.user ? UserJson(*result_.user) : nlohmann::ordered_json::object();
+    json["changed"] = result_.changed;
+    json["dry_run"] = flags_.dry_run;
+    AddBehind(result_.behind, &json);
+    return json;
+  }
+
+  // Alone on standard output, so that `> FILE` makes a token file.
+  void ShowToken(const std::string& token, const std::string& file) {
+    nlohmann::ordered_json json = Json();
+    const std::string id = client::IdOfToken(token);
+    if (!flags_.dry_run) {
+      json["token_id"] = id;
+      json[file.empty() ? "token" : "token_file"] = file.empty() ? token : file;
+    }
+    if (context_.json()) {
+      context_.Print(Table({}), json);
+    } else if (flags_.dry_run) {
+      context_.Remark(fmt::format("{} would get a token", flags_.user));
+    } else {
+      context_.Write(file.empty() ? token + "\n" : "");
+      context_.Notify(command_, "token",
+                      fmt::format("token {} of {} {}", id, flags_.user,
+                                  file.empty() ? "is shown this once" : "is in " + file));
+    }
+  }
+
+  int TellBehind() {
+    const std::string behind = BehindText(result_.behind);
+    if (!result_.behind.busy.empty()) {
+      PrintError(context_.json(), {.command = command_,
+                                   .code = kExitUnknown,
+                                   .reason = "not-everywhere",
+                                   .outcome = "unknown",
+                                   .message = fmt::format(
+                                       "it is written down, and does not hold yet: {}; `kvctl user "
+                                       "list` shows until it does",
+                                       behind)});
+      return kExitUnknown;
+    }
+    if (!behind.empty()) {
+      context_.Notify(command_, "unreached", behind);
+    }
+    return kExitDone;
+  }
+
+  Context& context_;
+  const char* const command_;
+  const AccessFlags& flags_;
+  client::ChangeAccessResult result_;
+};
+
+}  // namespace
+
+int RunUserCreate(Context& context, const AccessFlags& flags) {
+  AccessChanger changer(context, "user create", flags);
+  const client::CreateUser user{.name = flags.user,
+                                .token = flags.no_token ? "" : client::NewToken(flags.user)};
+  return flags.no_token ? changer.Run(user) : changer.RunWithToken(user, user.token);
+}
+
+int RunUserDrop(Context& context, const AccessFlags& flags) {
+  return AccessChanger(context, "user drop", flags)
+      .Run(client::DropUser{flags.user}, "there is no user " + flags.user);
+}
+
+int RunTokenCreate(Context& context, const AccessFlags& flags) {
+  const std::string token = client::NewToken(flags.user);
+  return AccessChanger(context, "token create", flags).RunWithToken(client::AddToken{token}, token);
+}
+
+int RunTokenDrop(Context& context, const AccessFlags& flags) {
+  return AccessChanger(context, "token drop", flags)
+      .Run(client::DropToken{.user = flags.user, .token_id = flags.token_id},
+           fmt::format("{} has no token {}", flags.user, flags.token_id));
+}
+
+int RunGrant(Context& context, const AccessFlags& flags) {
+  const client::Grant grant{.keyspaces = flags.keyspaces,
+                            .right = EnumNamed<client::Right>(kRightNames, flags.right)};
+  return AccessChanger(context, "grant", flags).Run(client::SetGrant{flags.user, grant});
+}
+
+int RunRevoke(Context& context, const AccessFlags& flags) {
+  return AccessChanger(context, "revoke", flags)
+      .Run(client::SetGrant{flags.user, {.keyspaces = flags.keyspaces}},
+           fmt::format("{} has no grant on exactly {}; `kvctl user list` shows its grants",
+                       flags.user, flags.keyspaces));
+}
+
+int RunNamesRequire(Context& context, const AccessFlags& flags) {
+  return AccessChanger(context, "names require", flags).Run(client::RequireNames{true});
+}
+
+int RunNamesWaive(Context& context, const AccessFlags& flags) {
+  return AccessChanger(context, "names waive", flags).Run(client::RequireNames{false});
+}
+
+int RunQuotaSet(Context& context, const AccessFlags& flags) {
+  if (!flags.operations && !flags.bytes && !flags.stored) {
+    return context.FailUsage("quota set",
+                             "name one of --operations, --bytes and --stored at least");
+  }
+  return AccessChanger(context, "quota set", flags)
+      .Run(client::KeyspaceRule{.keyspaces = flags.keyspaces,
+                                .operations_per_second = flags.operations,
+                                .bytes_per_second = flags.bytes,
+                                .stored_bytes = flags.stored});
+}
+
+int RunAudit(Context& context, const AccessFlags& flags) {
+  return AccessChanger(context, "audit", flags)
+      .Run(client::KeyspaceRule{.keyspaces = flags.keyspaces,
+                                .audit = EnumNamed<client::Audit>(kAuditNames, flags.audit)});
+}
+
+}  // namespace quorate::kvctl

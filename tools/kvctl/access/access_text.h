@@ -1,0 +1,34 @@
+// Users, rules and nodes that are behind, as they are typed and shown. Pure.
+#ifndef TOOLS_KVCTL_ACCESS_ACCESS_TEXT_H_
+#define TOOLS_KVCTL_ACCESS_ACCESS_TEXT_H_
+
+#include <array>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "nlohmann/json_fwd.hpp"
+#include "quorate/access.h"
+
+namespace quorate::kvctl {
+
+// In the order of client::Right and client::Audit.
+inline constexpr std::array<const char*, 4> kRightNames = {"none", "read", "write", "admin"};
+inline constexpr std::array<const char*, 3> kAuditNames = {"none", "writes", "all"};
+
+// "1500"; a size also "500KB" or "20GiB". Nothing: it is none, or too large.
+[[nodiscard]] std::optional<uint64_t> ParseAmount(std::string_view text, bool is_size);
+
+// "write on shop-*, read on stock"; "-" for none.
+[[nodiscard]] std::string GrantsText(const client::UserInfo& user);
+[[nodiscard]] nlohmann::ordered_json UserJson(const client::UserInfo& user);
+[[nodiscard]] nlohmann::ordered_json RuleJson(const client::KeyspaceRule& rule);
+
+// Empty: none is.
+[[nodiscard]] std::string BehindText(const client::NodesBehind& behind);
+void AddBehind(const client::NodesBehind& behind, nlohmann::ordered_json* json);
+
+}  // namespace quorate::kvctl
+
+#endif  // TOOLS_KVCTL_ACCESS_ACCESS_TEXT_H_

@@ -1,0 +1,158 @@
+#include "tools/kvctl/admin/cluster_survivor.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "fmt/format.h"
+#include "fmt/ranges.h"
+#include "tools/kvctl/output/text_format.h"
+
+namespace quorate::kvctl {
+namespace {
+
+// 0: none says so.
+uint64_t NodeThatLeadsMeta(const NodeAnswers& answers) {
+  for (const client::NodeStatusResult& answer : answers.statuses) {
+    if (answer.ok() && answer.node.leads_meta) {
+      return answer.node.node_id;
+    }
+  }
+  return 0;
+}
+
+// Those that do not answer, if the others are no majority.
+std::vector<uint64_t> LostVoters(const NodeAnswers& answers) {
+  // While voters change the group may need a majority of both.
+  for (const auto* voters : {&answers.state.meta.replicas, &answers.state.meta.coming}) {
+    std::vector<uint64_t> silent;
+    for (const client::ReplicaRef& voter : *voters) {
+      if (answers.StatusOf(voter.node_id) == nullptr) {
+        silent.push_back(voter.node_id);
+      }
+    }
+    if (!silent.empty() && 2 * silent.size() >= voters->size()) {
+      std::sort(silent.begin(), silent.end());
+      return silent;
+    }
+  }
+  return {};
+}
+
+// By node: those that do not take its state. Nobody cares what a removed one holds.
+std::map<uint64_t, std::set<uint64_t>> RefusedBy(const NodeAnswers& answers) {
+  std::map<uint64_t, std::set<uint64_t>> refused;
+  for (const client::NodeStatusResult& answer : answers.statuses) {
+    for (const client::PeerView& peer : answer.node.peers) {
+      if (answer.ok() && peer.other_history) {
+        refused[peer.node_id].insert(answer.node.node_id);
+      }
+    }
+  }
+  for (const client::Node& node : answers.state.nodes) {
+    if (node.removed) {
+      refused.erase(node.id);
+    }
+  }
+  return refused;
+}
+
+std::vector<std::string> OtherHistoryNotes(const NodeAnswers& answers) {
+  std::vector<std::string> notes;
+  for (const auto& [node_id, others] : RefusedBy(answers)) {
+    notes.push_back(
+        fmt::format("OTHER HISTORY: the cluster state of node {} does not fit that of node {}",
+                    node_id, fmt::join(others, ", ")));
+  }
+  return notes;
+}
+
+std::string WhoHoldsWhat(const NodeAnswers& answers) {
+  std::string text = "\n";
+  for (const std::string& note : OtherHistoryNotes(answers)) {
+    text += Wrapped(note);
+  }
+  text.pop_back();
+  for (const client::NodeStatusResult& answer : answers.statuses) {
+    if (answer.ok()) {
+      text += fmt::format("\nnode {} holds line {}, epoch {}", answer.node.node_id,
+                          answer.node.line, answer.node.epoch);
+    }
+  }
+  return text;
+}
+
+}  // namespace
+
+std::string WhyNoMetaMajority(const NodeAnswers& answers) {
+  const std::vector<uint64_t> lost = LostVoters(answers);
+  if (lost.empty() || NodeThatLeadsMeta(answers) != 0) {
+    return "";
+  }
+  return fmt::format(
+      "the cluster state cannot be changed: its voters have no majority without node {}. Bring "
+      "them back, or where they are gone for good see kvctl cluster recover",
+      fmt::join(lost, ", "));
+}
+
+std::vector<std::string> ClusterStateNotes(const NodeAnswers& answers) {
+  std::vector<std::string> notes = OtherHistoryNotes(answers);
+  if (std::string why = WhyNoMetaMajority(answers); !why.empty()) {
+    notes.push_back(std::move(why));
+  }
+  return notes;
+}
+
+Survivor ChooseSurvivor(const NodeAnswers& answers, uint64_t wished) {
+  // Between histories a leader may be of the wrong one: the named node judges that itself.
+  if (const uint64_t leader = NodeThatLeadsMeta(answers);
+      leader != 0 && RefusedBy(answers).empty()) {
+    return {.code = kExitRefused,
+            .reason = "NOT_LOST",
+            .why_not = fmt::format("node {} leads the meta group: it has a majority", leader)};
+  }
+  if (wished != 0 && answers.StatusOf(wished) == nullptr) {
+    return {.code = kExitUnreachable,
+            .reason = "unreachable",
+            .why_not = fmt::format("node {} does not answer, was removed, or is none", wished)};
+  }
+  if (wished != 0) {
+    return {.node_id = wished};
+  }
+  // Epochs of two histories say nothing of which is the better one.
+  if (!RefusedBy(answers).empty()) {
+    return {.code = kExitRefused,
+            .reason = "OTHER_HISTORY",
+            .why_not =
+                "the nodes hold different histories: --node names one that holds the "
+                "history to go on from" +
+                WhoHoldsWhat(answers)};
+  }
+  if (LostVoters(answers).empty()) {
+    return {.code = kExitRefused,
+            .reason = "NOT_LOST",
+            .why_not =
+                "a majority of the meta group's voters answers: they will elect a leader; "
+                "if they never do, --node names the node to go on from"};
+  }
+  const auto rank = [](const client::NodeStatus& status) {
+    return std::tuple(status.line, status.epoch, status.ready);
+  };
+  const client::NodeStatus* best = nullptr;
+  for (const client::NodeStatusResult& answer : answers.statuses) {
+    if (answer.ok() && (best == nullptr || rank(answer.node) > rank(*best))) {
+      best = &answer.node;
+    }
+  }
+  if (best == nullptr) {
+    return {.code = kExitUnreachable,
+            .reason = "unreachable",
+            .why_not = "no node answers at the address that it announces"};
+  }
+  return {.node_id = best->node_id};
+}
+
+}  // namespace quorate::kvctl

@@ -1,0 +1,133 @@
+// conflicts: writes of which neither writer knew of the other.
+#include <algorithm>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "fmt/format.h"
+#include "fmt/ranges.h"
+#include "nlohmann/json.hpp"
+#include "tools/kvctl/admin/replica_statuses.h"
+#include "tools/kvctl/cli/commands.h"
+#include "tools/kvctl/cli/fan_out.h"
+#include "tools/kvctl/output/encoding.h"
+#include "tools/kvctl/output/record.h"
+
+namespace quorate::kvctl {
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+constexpr std::string_view kConflicts = "conflicts";
+
+std::string Shown(const Context& context, const std::string& bytes) {
+  const Encoding encoding = context.options().encoding;
+  return encoding == Encoding::kText && context.format() == Format::kTable
+             ? Printable(bytes)
+             : Encode(bytes, encoding);
+}
+
+// Keys that hold several values.
+int ListSiblings(Context& context, client::Client* client, const std::string& name) {
+  const client::Keyspace keyspace = client->UncheckedKeyspace(name);
+  const bool base64 = context.options().encoding == Encoding::kBase64;
+  client::ScanOptions options;
+  options.timeout = context.options().timeout;
+  Table table({"key", "values"});
+  Json rows = Json::array();
+  do {
+    client::ScanPage page = keyspace.Scan({}, options);
+    if (!page.ok()) {
+      return context.Fail(kConflicts, page);
+    }
+    for (client::ScanEntry& entry : page.entries) {
+      if (entry.siblings.empty()) {
+        continue;
+      }
+      entry.siblings.insert(entry.siblings.begin(), std::move(entry.value));
+      table.Add({Shown(context, entry.key), fmt::to_string(entry.siblings.size())});
+      Json& row = rows.emplace_back(Json::object());
+      SetBytes(row, "key", entry.key, base64);
+      row["values"] = Json::array();
+      for (const std::string& value : entry.siblings) {
+        SetBytes(row["values"].emplace_back(Json::object()), "value", value, base64);
+      }
+    }
+    options.page_token = std::move(page.next_page_token);
+  } while (!options.page_token.empty());
+  context.Print(table, {{"conflicts", std::move(rows)}}, "conflicts");
+  return kExitDone;
+}
+
+// By key and version: several owners see the same.
+using LostValues = std::map<std::pair<std::string, client::Version>, client::LostValue>;
+
+Json PrintableLost(const Context& context, const LostValues& all, Table* table) {
+  const bool base64 = context.options().encoding == Encoding::kBase64;
+  Json rows = Json::array();
+  for (const auto& [name, lost] : all) {
+    table->Add({Shown(context, lost.key), lost.deleted ? "(removed)" : Shown(context, lost.value),
+                fmt::format("{} s ago", lost.age.count() / 1000), lost.kept_version.ToHex()});
+    Json& row = rows.emplace_back(Json::object());
+    SetBytes(row, "key", lost.key, base64);
+    SetBytes(row, "value", lost.value, base64);
+    row["deleted"] = lost.deleted;
+    row["version"] = lost.version.ToHex();
+    row["kept_version"] = lost.kept_version.ToHex();
+    row["age_ms"] = lost.age.count();
+  }
+  return rows;
+}
+
+}  // namespace
+
+int RunConflicts(Context& context, const ConflictsFlags& flags) {
+  client::Client* client = context.Connect(kConflicts);
+  if (client == nullptr) {
+    return kExitUsage;
+  }
+  auto state = client->GetClusterState(context.admin_options());
+  if (!state.ok()) {
+    return context.Fail(kConflicts, state);
+  }
+  const client::KeyspaceInfo* const keyspace = FindKeyspace(state.state, flags.keyspace);
+  if (keyspace != nullptr && keyspace->policy.conflict == client::Conflict::kSiblings) {
+    return ListSiblings(context, client, flags.keyspace);
+  }
+  std::erase_if(state.state.nodes, [](const client::Node& node) { return node.removed; });
+  const auto& nodes = state.state.nodes;
+  const auto answers =
+      AskAll<client::ListConflictsResult>(nodes.size(), [&](size_t i, auto handler) {
+        client->ListConflictsAsync(nodes[i].address, flags.keyspace, context.admin_options(),
+                                   std::move(handler));
+      });
+  LostValues all;
+  uint64_t dropped = 0;
+  std::vector<uint64_t> silent;
+  for (size_t i = 0; i < answers.size(); ++i) {
+    const client::ListConflictsResult& answer = answers[i];
+    if (!answer.ok()) {
+      silent.push_back(nodes[i].id);
+      if (silent.size() == nodes.size()) {
+        return context.Fail(kConflicts, answer);
+      }
+      continue;
+    }
+    dropped += answer.dropped;
+    for (const client::LostValue& lost : answer.lost) {
+      all.emplace(std::pair(lost.key, lost.version), lost);
+    }
+  }
+  Table table({"key", "lost value", "seen", "kept version"});
+  Json rows = PrintableLost(context, all, &table);
+  if (!silent.empty() && !context.json()) {
+    fmt::print(stderr, "without what nodes {} have seen: they do not answer\n",
+               fmt::join(silent, ", "));
+  }
+  context.Print(table, {{"conflicts", std::move(rows)}, {"dropped", dropped}, {"silent", silent}},
+                "conflicts");
+  return kExitDone;
+}
+
+}  // namespace quorate::kvctl

@@ -1,0 +1,287 @@
+#include "tools/kvctl/admin/health.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "fmt/format.h"
+#include "nlohmann/json.hpp"
+#include "tools/kvctl/admin/cluster_survivor.h"
+#include "tools/kvctl/admin/task_rows.h"
+#include "tools/kvctl/output/encoding.h"
+#include "tools/kvctl/output/text_format.h"
+
+namespace quorate::kvctl {
+namespace {
+
+constexpr size_t kPartitionsNamed = 5;
+constexpr size_t kTasksNamed = 3;
+// A disk with less than a tenth free is reported, as by the alert QuorateDiskNearlyFull. A large
+// one may last long even so, and degrades the cluster only below this.
+constexpr uint64_t kDiskFreeBytesMin = uint64_t{1} << 30;
+// As the alert QuorateClockOff.
+constexpr std::chrono::milliseconds kClockOffsetMax{1000};
+
+// What the nodes that answer hold.
+class Holdings {
+ public:
+  explicit Holdings(const NodeAnswers& answers) : answers_(answers) {
+    for (const auto& [node, listed] : answers.replicas) {
+      for (const client::ReplicaStatus& replica : listed.replicas) {
+        if (!replica.fault.empty() || replica.returning) {
+          unsound_.insert(replica.incarnation);
+        } else if (replica.role == client::ReplicaRole::kLeader) {
+          led_.insert(replica.group_id);
+        }
+      }
+    }
+  }
+
+  [[nodiscard]] size_t SoundOf(const client::Partition& partition) const {
+    return static_cast<size_t>(
+        std::count_if(partition.replicas.begin(), partition.replicas.end(), [this](auto replica) {
+          const client::NodeStatus* status = answers_.StatusOf(replica.node_id);
+          return status != nullptr && !status->store_failed &&
+                 !unsound_.contains(replica.incarnation);
+        }));
+  }
+
+  // A node that did not list its replicas may lead.
+  [[nodiscard]] bool LacksLeader(const client::Partition& partition) const {
+    return !led_.contains(partition.group_id) &&
+           std::all_of(partition.replicas.begin(), partition.replicas.end(), [this](auto replica) {
+             const auto listed = answers_.replicas.find(replica.node_id);
+             return answers_.StatusOf(replica.node_id) == nullptr ||
+                    (listed != answers_.replicas.end() && listed->second.ok());
+           });
+  }
+
+ private:
+  const NodeAnswers& answers_;
+  std::set<uint64_t> unsound_;  // incarnations
+  std::set<uint64_t> led_;      // groups
+};
+
+size_t OwnersFor(client::QuorumSize size, size_t replicas) {
+  if (size == client::QuorumSize::kDefault || size == client::QuorumSize::kQuorum) {
+    return replicas / 2 + 1;
+  }
+  return size == client::QuorumSize::kAll ? replicas : static_cast<size_t>(size);
+}
+
+// The worst first.
+enum class Lack : uint8_t { kAll, kMajority, kOwners, kLeader, kSome, kNothing };
+
+Lack LackOf(const client::Policy& policy, const client::Partition& partition,
+            const Holdings& holdings) {
+  const size_t sound = holdings.SoundOf(partition);
+  if (sound == 0) {
+    return Lack::kAll;
+  }
+  if (policy.replication == client::Replication::kRaft) {
+    if (2 * sound <= partition.replicas.size()) {
+      return Lack::kMajority;
+    }
+    if (holdings.LacksLeader(partition)) {
+      return Lack::kLeader;
+    }
+  } else if (policy.on_partition != client::OnPartition::kSloppy &&
+             sound < std::max(OwnersFor(policy.read_quorum, policy.replicas),
+                              OwnersFor(policy.write_quorum, policy.replicas))) {
+    return Lack::kOwners;
+  }
+  return sound < policy.replicas ? Lack::kSome : Lack::kNothing;
+}
+
+std::string LackText(Lack lack, size_t count) {
+  const std::string partitions = Counted(count, "partition");
+  switch (lack) {
+    case Lack::kAll:
+      return fmt::format("NO REPLICA answers for {}", partitions);
+    case Lack::kMajority:
+      return fmt::format("NO MAJORITY, and so no leader, for {}", partitions);
+    case Lack::kOwners:
+      return fmt::format("TOO FEW OWNERS for the quorums of {}", partitions);
+    case Lack::kLeader:
+      return fmt::format("NO LEADER just now for {}", partitions);
+    case Lack::kSome:
+    case Lack::kNothing:
+      break;
+  }
+  return partitions + " short of replicas";
+}
+
+void AddPartitionFindings(const NodeAnswers& answers, std::vector<Finding>* findings) {
+  const Holdings holdings(answers);
+  std::map<Lack, std::vector<std::string>> lacking;
+  for (const auto& keyspace : answers.state.keyspaces) {
+    for (const auto& partition : keyspace.partitions) {
+      if (const Lack lack = LackOf(keyspace.policy, partition, holdings); lack != Lack::kNothing) {
+        lacking[lack].push_back(fmt::format("{}/{}", keyspace.name, partition.partition));
+      }
+    }
+  }
+  for (const auto& [lack, names] : lacking) {
+    findings->push_back({lack == Lack::kSome ? Health::kDegraded : Health::kUnavailable,
+                         fmt::format("{}: {}", LackText(lack, names.size()),
+                                     FirstOf(names, kPartitionsNamed, names.size()))});
+  }
+}
+
+// A drained node that holds nothing may be switched off.
+bool IsNeeded(const NodeAnswers& answers, const client::Node& node) {
+  return !node.removed && (!node.drained || ReplicasAt(answers.state, node.id) > 0);
+}
+
+void AddNodeFindings(const NodeAnswers& answers, size_t index, std::vector<Finding>* findings) {
+  const client::Node& node = answers.state.nodes[index];
+  const client::NodeStatusResult& answer = answers.statuses[index];
+  const auto add = [&](Health health, const std::string& text) {
+    findings->push_back({health, fmt::format("node {}{}", node.id, text)});
+  };
+  if (!IsNeeded(answers, node)) {
+    return;
+  }
+  if (!answer.ok()) {
+    add(Health::kDegraded, ": " + Printable(std::string(answer.status.message())));
+    return;
+  }
+  const client::NodeStatus& status = answer.node;
+  if (!status.ready) {
+    add(Health::kDegraded, " is not ready: " + Printable(status.not_ready_reason));
+  }
+  if (status.clock_offset && std::chrono::abs(*status.clock_offset) > kClockOffsetMax) {
+    const double seconds = std::chrono::duration<double>(*status.clock_offset).count();
+    add(Health::kDegraded, fmt::format(": its clock is {:.1f} s {} the others'", std::abs(seconds),
+                                       seconds > 0 ? "ahead of" : "behind"));
+  }
+  if (status.disk_free_bytes < status.disk_total_bytes / 10) {
+    add(status.disk_free_bytes < kDiskFreeBytesMin ? Health::kDegraded : Health::kHealthy,
+        fmt::format(": its disk is nearly full, with {} of {} free",
+                    BytesText(status.disk_free_bytes), BytesText(status.disk_total_bytes)));
+  }
+  if (status.epoch != answers.state.epoch) {
+    add(Health::kHealthy, fmt::format(" is at epoch {} of the cluster state", status.epoch));
+  }
+  for (const client::DifferingReplica& replica : status.differing) {
+    findings->push_back(
+        {Health::kDegraded,
+         fmt::format(
+             "DATA DIFFERS: {}/{} on node {} is not what the other replicas have as of entry {}",
+             replica.keyspace, replica.partition, replica.node_id, replica.index)});
+  }
+}
+
+// For a moment in a new cluster: the meta group grows by itself.
+bool IsClusterStateOnOneNode(const NodeAnswers& answers) {
+  const auto& nodes = answers.state.nodes;
+  return answers.state.meta.replicas.size() == 1 &&
+         std::count_if(nodes.begin(), nodes.end(),
+                       [](const auto& node) { return !node.drained && !node.removed; }) >= 3;
+}
+
+void AddTaskFindings(const NodeAnswers& answers, std::vector<Finding>* findings) {
+  std::vector<std::string> stuck;
+  for (const client::ClusterTask& task : answers.tasks) {
+    if (task.stuck) {
+      stuck.push_back(TaskName(task));
+    }
+  }
+  if (!stuck.empty()) {
+    findings->push_back(
+        {Health::kDegraded, fmt::format("stuck: {}; kvctl tasks says why",
+                                        FirstOf(stuck, kTasksNamed, stuck.size()))});
+  }
+}
+
+// Ids of those that know less than others do; empty: all know the same.
+std::string NodesBehind(const std::vector<client::Node>& nodes) {
+  uint32_t highest = 0;
+  for (const client::Node& node : nodes) {
+    highest = std::max(highest, node.feature_level);
+  }
+  std::string behind;
+  for (const client::Node& node : nodes) {
+    if (!node.removed && node.feature_level < highest) {
+      behind += fmt::format("{}{}", behind.empty() ? "" : ", ", node.id);
+    }
+  }
+  return behind;
+}
+
+}  // namespace
+
+std::string_view NameOf(Health health) {
+  return health == Health::kHealthy    ? "healthy"
+         : health == Health::kDegraded ? "degraded"
+                                       : "unavailable";
+}
+
+std::vector<Finding> FindingsOf(const NodeAnswers& answers) {
+  std::vector<Finding> findings;
+  AddPartitionFindings(answers, &findings);
+  for (std::string& note : ClusterStateNotes(answers)) {
+    findings.push_back({Health::kDegraded, std::move(note)});
+  }
+  if (IsClusterStateOnOneNode(answers)) {
+    findings.push_back({Health::kDegraded, "the cluster state has only one voter so far"});
+  }
+  uint64_t hints = 0;
+  for (size_t i = 0; i < answers.statuses.size(); ++i) {
+    AddNodeFindings(answers, i, &findings);
+    hints += answers.statuses[i].node.hints;
+  }
+  AddTaskFindings(answers, &findings);
+  if (const std::string behind = NodesBehind(answers.state.nodes); !behind.empty()) {
+    findings.push_back({Health::kHealthy, fmt::format("node {} runs an earlier version: what that "
+                                                      "does not know waits until it is upgraded",
+                                                      behind)});
+  }
+  if (hints > 0) {
+    findings.push_back(
+        {Health::kHealthy,
+         fmt::format("{} writes are kept for owners that cannot be reached", hints)});
+  }
+  std::vector<Finding> sorted;
+  for (const Health health : {Health::kUnavailable, Health::kDegraded, Health::kHealthy}) {
+    std::copy_if(findings.begin(), findings.end(), std::back_inserter(sorted),
+                 [health](const Finding& each) { return each.health == health; });
+  }
+  return sorted;
+}
+
+Health HealthOf(const std::vector<Finding>& findings) {
+  return findings.empty() ? Health::kHealthy : findings.front().health;
+}
+
+std::string HealthLine(const NodeAnswers& answers, Health health) {
+  size_t ready = 0;
+  size_t needed = 0;
+  for (size_t i = 0; i < answers.statuses.size(); ++i) {
+    if (IsNeeded(answers, answers.state.nodes[i])) {
+      ++needed;
+      ready += answers.statuses[i].ok() && answers.statuses[i].node.ready ? 1 : 0;
+    }
+  }
+  return fmt::format("{}: {} of {} nodes ready", NameOf(health), ready, needed);
+}
+
+std::string FindingsText(const std::vector<Finding>& findings) {
+  std::string text;
+  for (const Finding& finding : findings) {
+    text += Wrapped(finding.text);
+  }
+  return text;
+}
+
+nlohmann::ordered_json HealthJson(const std::vector<Finding>& findings) {
+  auto all = nlohmann::ordered_json::array();
+  for (const Finding& finding : findings) {
+    all.push_back({{"health", NameOf(finding.health)}, {"message", finding.text}});
+  }
+  return {{"health", NameOf(HealthOf(findings))}, {"findings", std::move(all)}};
+}
+
+}  // namespace quorate::kvctl

@@ -1,0 +1,38 @@
+// What is amiss in a cluster, by what its nodes say. Pure.
+#ifndef TOOLS_KVCTL_ADMIN_HEALTH_H_
+#define TOOLS_KVCTL_ADMIN_HEALTH_H_
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "tools/kvctl/admin/node_statuses.h"
+
+namespace quorate::kvctl {
+
+enum class Health : uint8_t {
+  kHealthy,
+  kDegraded,     // all keys are served, but something needs attention
+  kUnavailable,  // some are not
+};
+[[nodiscard]] std::string_view NameOf(Health health);
+
+struct Finding {
+  Health health = Health::kHealthy;  // kHealthy: worth knowing, and no fault
+  std::string text;
+};
+
+// The worst first.
+[[nodiscard]] std::vector<Finding> FindingsOf(const NodeAnswers& answers);
+[[nodiscard]] Health HealthOf(const std::vector<Finding>& findings);
+
+// "degraded: 2 of 3 nodes ready".
+[[nodiscard]] std::string HealthLine(const NodeAnswers& answers, Health health);
+// Whole lines, for 80 columns.
+[[nodiscard]] std::string FindingsText(const std::vector<Finding>& findings);
+[[nodiscard]] nlohmann::ordered_json HealthJson(const std::vector<Finding>& findings);
+
+}  // namespace quorate::kvctl
+
+#endif  // TOOLS_KVCTL_ADMIN_HEALTH_H_

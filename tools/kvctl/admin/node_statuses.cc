@@ -1,0 +1,329 @@
+#include "tools/kvctl/admin/node_statuses.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "common/address.h"
+#include "fmt/format.h"
+#include "nlohmann/json.hpp"
+#include "tools/kvctl/cli/fan_out.h"
+#include "tools/kvctl/output/text_format.h"
+
+namespace quorate::kvctl {
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+// A node that answers nothing must not keep the others' answers from being shown.
+constexpr std::chrono::seconds kStatusTimeoutMax(2);
+// The resolver waits so long for a name server that is down, also if the hosts file has the name.
+constexpr std::chrono::milliseconds kResolveTimeMax(2500);
+
+// "-" for 0, which a node says that does not know.
+std::string Bytes(uint64_t bytes) { return bytes == 0 ? "-" : BytesText(bytes); }
+
+// In requests a second.
+struct Rates {
+  double requests = 0;
+  double errors = 0;
+};
+
+// Unset: one of the two answers is missing or does not say, or the node has started anew between.
+std::optional<Rates> RatesOf(uint64_t node_id, const NodeAnswers& answers,
+                             const NodeAnswers* before) {
+  const client::NodeStatus* now = answers.StatusOf(node_id);
+  const client::NodeStatus* then = before == nullptr ? nullptr : before->StatusOf(node_id);
+  const double seconds =
+      before == nullptr ? 0 : std::chrono::duration<double>(answers.when - before->when).count();
+  if (now == nullptr || then == nullptr || now->boot != then->boot || seconds <= 0 ||
+      now->requests_total == 0 || now->requests_total < then->requests_total ||
+      now->failures_total < then->failures_total) {
+    return std::nullopt;
+  }
+  return Rates{
+      .requests = static_cast<double>(now->requests_total - then->requests_total) / seconds,
+      .errors = static_cast<double>(now->failures_total - then->failures_total) / seconds};
+}
+
+constexpr std::string_view kStrangerWords = " answers at this address";
+
+// `with_reason`: in the place of "not ready", and of "no answer" where another node does.
+std::string StateOf(const client::Node& node, const client::NodeStatusResult& answer, bool is_empty,
+                    bool with_reason) {
+  if (node.removed) {
+    return "removed";
+  }
+  if (node.drained && is_empty) {
+    return "drained";
+  }
+  if (!answer.ok()) {
+    const std::string why(answer.status.message());
+    return with_reason && why.ends_with(kStrangerWords) ? why : "no answer";
+  }
+  const client::NodeStatus& status = answer.node;
+  if (status.ready) {
+    return node.drained ? "draining" : "ready";
+  }
+  return with_reason && !status.not_ready_reason.empty() ? status.not_ready_reason : "not ready";
+}
+
+// A node that is gone for good may have left its address to a new one, whose word is not its own.
+void RefuseStranger(uint64_t node_id, client::NodeStatusResult* answer) {
+  if (!answer->ok() || answer->node.node_id == node_id) {
+    return;
+  }
+  answer->outcome = client::Outcome::kNotDone;
+  answer->reason = client::Reason::kUnreachable;
+  answer->status =
+      absl::UnavailableError(fmt::format("node {}{}", answer->node.node_id, kStrangerWords));
+}
+
+std::vector<uint64_t> PeersOfOtherHistory(const client::NodeStatus& status) {
+  std::vector<uint64_t> peers;
+  for (const client::PeerView& peer : status.peers) {
+    if (peer.other_history) {
+      peers.push_back(peer.node_id);
+    }
+  }
+  return peers;
+}
+
+Json NodeJson(const client::Node& node, const client::NodeStatusResult& answer) {
+  const client::NodeStatus& status = answer.node;
+  return {{"id", node.id},
+          {"address", node.address},
+          {"peer_address", node.peer_address},
+          {"http_address", node.http_address},
+          {"zone", node.zone},
+          {"weight", node.weight},
+          {"drained", node.drained},
+          {"removed", node.removed},
+          {"feature_level", node.feature_level},
+          {"alive", answer.ok()},
+          {"ready", answer.ok() && status.ready},
+          {"not_ready_reason",
+           answer.ok() ? status.not_ready_reason : std::string(answer.status.message())},
+          {"version", status.version},
+          {"boot", status.boot},
+          {"uptime_ms", status.uptime_ms},
+          {"epoch", status.epoch},
+          {"replicas", status.replicas},
+          {"leaders", status.leaders},
+          {"requests_total", status.requests_total},
+          {"errors_total", status.errors_total},
+          {"memory_bytes", status.memory_bytes},
+          {"disk_bytes", status.disk_bytes},
+          {"disk_total_bytes", status.disk_total_bytes},
+          {"disk_free_bytes", status.disk_free_bytes},
+          {"failures_total", status.failures_total},
+          {"hints", status.hints},
+          {"clock_offset_ms", status.clock_offset ? Json(status.clock_offset->count()) : Json()},
+          {"line", status.line},
+          {"leads_meta", status.leads_meta},
+          {"other_history", PeersOfOtherHistory(status)}};
+}
+
+Table NodeRows(const NodeAnswers& answers, const NodeAnswers* before, bool for_terminal,
+               bool with_removed) {
+  std::vector<std::string> columns = {"id",   "address", "state", "leaders", "replicas",
+                                      "zone", "weight",  "epoch", "uptime",  "version"};
+  if (before != nullptr) {
+    columns.insert(columns.end(), {for_terminal ? "req/s" : "requests_per_second",
+                                   for_terminal ? "err/s" : "errors_per_second", "memory", "disk"});
+  }
+  Table table(columns);
+  for (size_t i = 0; i < answers.statuses.size(); ++i) {
+    const client::Node& node = answers.state.nodes[i];
+    const client::NodeStatusResult& answer = answers.statuses[i];
+    const client::NodeStatus& status = answer.node;
+    if (node.removed && !with_removed) {
+      continue;
+    }
+    const bool is_empty = node.drained && ReplicasAt(answers.state, node.id) == 0;
+    std::vector<std::string> row = {fmt::to_string(node.id), node.address,
+                                    StateOf(node, answer, is_empty, !for_terminal)};
+    const auto add = [&](const std::string& cell) { row.push_back(answer.ok() ? cell : "-"); };
+    add(fmt::to_string(status.leaders));
+    add(fmt::to_string(status.replicas));
+    row.insert(row.end(), {node.zone, fmt::to_string(node.weight)});
+    add(fmt::to_string(status.epoch));
+    add(DurationText(status.uptime_ms));
+    add(status.version);
+    if (before != nullptr) {
+      const auto rates = RatesOf(node.id, answers, before);
+      add(rates ? fmt::format("{:.1f}", rates->requests) : "-");
+      add(rates ? fmt::format("{:.1f}", rates->errors) : "-");
+      add(Bytes(status.memory_bytes));
+      add(Bytes(status.disk_bytes));
+    }
+    table.Add(std::move(row), node.removed || is_empty ? Table::Mark::kNone
+                              : !answer.ok()           ? Table::Mark::kBad
+                              : !status.ready          ? Table::Mark::kWarning
+                                                       : Table::Mark::kNone);
+  }
+  return table;
+}
+
+}  // namespace
+
+size_t ReplicasAt(const client::ClusterState& state, uint64_t node_id) {
+  size_t count = Holds(state.meta.replicas, node_id) || Holds(state.meta.coming, node_id) ? 1 : 0;
+  for (const auto& keyspace : state.keyspaces) {
+    for (const auto& partition : keyspace.partitions) {
+      count += Holds(partition.replicas, node_id) || Holds(partition.coming, node_id) ? 1 : 0;
+    }
+  }
+  return count;
+}
+
+const client::NodeStatus* NodeAnswers::StatusOf(uint64_t node_id) const {
+  for (size_t i = 0; i < statuses.size(); ++i) {
+    if (state.nodes[i].id == node_id && statuses[i].ok()) {
+      return &statuses[i].node;
+    }
+  }
+  return nullptr;
+}
+
+client::AdminOptions OptionsForEachNode(const Context& context) {
+  client::AdminOptions options = context.admin_options();
+  options.timeout = std::min<std::chrono::nanoseconds>(options.timeout, kStatusTimeoutMax);
+  return options;
+}
+
+client::AdminOptions OptionsForStatus(const Context& context, const std::string& address) {
+  client::AdminOptions options = OptionsForEachNode(context);
+  if (!IsLoopback(address) && !IsNumericHost(HostAndPortOf(address).host)) {
+    options.timeout = std::min<std::chrono::nanoseconds>(options.timeout + kResolveTimeMax,
+                                                         context.options().timeout);
+  }
+  return options;
+}
+
+bool AskNodes(Context& context, std::string_view command, NodeAnswers* answers, int* code) {
+  client::Client* client = context.Connect(command);
+  if (client == nullptr) {
+    *code = kExitUsage;
+    return false;
+  }
+  auto state = client->GetClusterState(context.admin_options());
+  if (!state.ok()) {
+    *code = context.Fail(command, state);
+    return false;
+  }
+  *answers = AskNodesOf(context, client, std::move(state.state));
+  return true;
+}
+
+NodeAnswers AskNodesOf(const Context& context, client::Client* client, client::ClusterState state) {
+  NodeAnswers answers;
+  answers.state = std::move(state);
+  const auto& nodes = answers.state.nodes;
+  answers.statuses = AskAll<client::NodeStatusResult>(nodes.size(), [&](size_t i, auto handler) {
+    if (nodes[i].removed) {
+      client::NodeStatusResult answer;
+      answer.outcome = client::Outcome::kNotDone;
+      answer.reason = client::Reason::kUnreachable;
+      answer.status = absl::UnavailableError("given up by kvctl node remove");
+      handler(std::move(answer));
+      return;
+    }
+    client->NodeStatusAsync(nodes[i].address, OptionsForStatus(context, nodes[i].address),
+                            std::move(handler));
+  });
+  answers.when = std::chrono::steady_clock::now();
+  for (size_t i = 0; i < nodes.size(); ++i) {
+    RefuseStranger(nodes[i].id, &answers.statuses[i]);
+  }
+  return answers;
+}
+
+std::vector<client::Node> NodesThatAnswer(const NodeAnswers& answers) {
+  std::vector<client::Node> nodes = answers.state.nodes;
+  std::erase_if(nodes,
+                [&answers](const auto& node) { return answers.StatusOf(node.id) == nullptr; });
+  return nodes;
+}
+
+void AskForHealth(Context& context, NodeAnswers* answers) {
+  client::Client* client = context.Connect("");
+  answers->replicas =
+      AskReplicas(context, client, NodesThatAnswer(*answers), "", /*checksum=*/false);
+  if (std::any_of(answers->statuses.begin(), answers->statuses.end(),
+                  [](const auto& answer) { return answer.ok() && answer.node.leads_meta; })) {
+    answers->tasks = client->ListTasks(OptionsForEachNode(context)).tasks;
+  }
+}
+
+int FailAtMetaLeader(Context& context, std::string_view command, client::Result result) {
+  if (result.reason == client::Reason::kCannotServe) {
+    result.status = absl::Status(
+        result.status.code(),
+        fmt::format(
+            "{}; where the meta group has lost its majority for good, see kvctl cluster recover",
+            std::string(result.status.message())));
+  }
+  return context.Fail(command, result);
+}
+
+uint64_t MetaLeader(const client::ClusterState& state) {
+  const auto leader = state.leaders.find(0);
+  return leader == state.leaders.end() ? 0 : leader->second;
+}
+
+Table NodeTable(const NodeAnswers& answers, const NodeAnswers* before) {
+  return NodeRows(answers, before, /*for_terminal=*/false, /*with_removed=*/true);
+}
+
+Table NodeTableForTerminal(const NodeAnswers& answers, const NodeAnswers* before,
+                           bool with_removed) {
+  Table table = NodeRows(answers, before, /*for_terminal=*/true, with_removed).Without("epoch");
+  const auto& nodes = answers.state.nodes;
+  if (std::all_of(nodes.begin(), nodes.end(), [](const auto& node) { return node.zone.empty(); })) {
+    table = table.Without("zone");
+  }
+  if (std::all_of(nodes.begin(), nodes.end(), [](const auto& node) { return node.weight == 1; })) {
+    table = table.Without("weight");
+  }
+  return table.Fitted({"version", "uptime", "weight", "zone", "disk", "memory", "replicas"});
+}
+
+Json NodesJson(const NodeAnswers& answers, const NodeAnswers* before) {
+  Json nodes = Json::array();
+  for (size_t i = 0; i < answers.statuses.size(); ++i) {
+    const client::Node& node = answers.state.nodes[i];
+    Json json = NodeJson(node, answers.statuses[i]);
+    if (before != nullptr) {
+      const auto rates = RatesOf(node.id, answers, before);
+      json["requests_per_second"] = rates ? Json(rates->requests) : Json();
+      json["errors_per_second"] = rates ? Json(rates->errors) : Json();
+    }
+    nodes.push_back(std::move(json));
+  }
+  return nodes;
+}
+
+bool Holds(const std::vector<client::ReplicaRef>& replicas, uint64_t node_id) {
+  return std::any_of(replicas.begin(), replicas.end(),
+                     [node_id](const auto& replica) { return replica.node_id == node_id; });
+}
+
+std::string LeftAt(const NodeAnswers& answers, uint64_t node_id) {
+  const size_t replicas = ReplicasAt(answers.state, node_id);
+  const client::NodeStatus* status = answers.StatusOf(node_id);
+  if (replicas > 0) {
+    return fmt::format("{} replicas left", replicas);
+  }
+  if (status == nullptr) {
+    return std::string(kSilentNode);
+  }
+  if (status->hints_uncounted) {
+    return "no replicas left; it still counts the writes that it keeps for others";
+  }
+  return status->hints == 0 ? ""
+                            : fmt::format("{} writes left that it keeps for others", status->hints);
+}
+
+}  // namespace quorate::kvctl

@@ -1,0 +1,263 @@
+// partition recover: a partition that lost its majority for good goes on from one replica.
+#include <algorithm>
+#include <chrono>
+#include <iterator>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <vector>
+
+#include "common/routing_key.h"
+#include "fmt/format.h"
+#include "nlohmann/json.hpp"
+#include "tools/kvctl/admin/cluster_survivor.h"
+#include "tools/kvctl/admin/node_statuses.h"
+#include "tools/kvctl/admin/policy_text.h"
+#include "tools/kvctl/admin/replica_statuses.h"
+#include "tools/kvctl/cli/commands.h"
+
+namespace quorate::kvctl {
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+constexpr std::string_view kCommand = "partition recover";
+
+// A replica of the partition, and what its node says of it; null: no answer, or of another one.
+struct Contender {
+  client::ReplicaRef ref;
+  const client::ReplicaStatus* status = nullptr;
+};
+
+std::vector<Contender> ContendersOf(const client::Partition& partition,
+                                    const ReplicaAnswers& answers) {
+  std::vector<Contender> contenders;
+  for (const client::ReplicaRef& ref : AllReplicas(partition)) {
+    const client::ReplicaStatus* status = StatusOf(answers, ref.node_id, partition.group_id);
+    const bool is_this = status != nullptr && status->incarnation == ref.incarnation;
+    contenders.push_back({.ref = ref, .status = is_this ? status : nullptr});
+  }
+  return contenders;
+}
+
+bool IsSound(const Contender& contender) {
+  return contender.status != nullptr && contender.status->fault.empty();
+}
+
+// Its node was started, and asks in vain what the others remember of it.
+bool IsHeld(const Contender& contender) {
+  return IsSound(contender) && contender.status->role == client::ReplicaRole::kUnspecified;
+}
+
+bool Leads(const Contender& contender) {
+  return IsSound(contender) && contender.status->role == client::ReplicaRole::kLeader;
+}
+
+// The more of what was committed its log holds, the better; of equals, one that lost nothing. One
+// that was still to come by a move may have learned a part of it only: it must be named, as `from`.
+const Contender* BestOf(const client::Partition& partition,
+                        const std::vector<Contender>& contenders, uint64_t from) {
+  const auto rank = [](const Contender& contender) {
+    return std::tuple(contender.status->last_term, contender.status->last_index,
+                      !contender.status->returning, !IsHeld(contender));
+  };
+  const Contender* best = nullptr;
+  for (const Contender& contender : contenders) {
+    const bool eligible =
+        from == 0 ? HasReplica(partition.replicas, contender.ref) : contender.ref.node_id == from;
+    if (IsSound(contender) && eligible && contender.status->last_index > 0 &&
+        (best == nullptr || rank(contender) > rank(*best))) {
+      best = &contender;
+    }
+  }
+  return best;
+}
+
+std::string StateOf(const Contender& contender) {
+  if (contender.status == nullptr) {
+    return "unreachable";
+  }
+  if (!contender.status->fault.empty()) {
+    return "damaged: " + contender.status->fault;
+  }
+  if (IsHeld(contender)) {
+    return "held";
+  }
+  return contender.status->returning ? "returning" : "sound";
+}
+
+// Why nothing should be given up; empty: nothing speaks against it.
+std::string WhyNot(const client::Partition& partition, const std::vector<Contender>& contenders,
+                   const MoveFlags& flags) {
+  const auto leader = std::find_if(contenders.begin(), contenders.end(), Leads);
+  if (leader != contenders.end()) {
+    return fmt::format("node {} leads the partition: it has a majority", leader->ref.node_id);
+  }
+  const auto whole =
+      std::count_if(contenders.begin(), contenders.end(), [&partition](const Contender& contender) {
+        return IsSound(contender) && !IsHeld(contender) && !contender.status->returning &&
+               HasReplica(partition.replicas, contender.ref);
+      });
+  if (static_cast<size_t>(whole) > partition.replicas.size() / 2 && flags.from == 0) {
+    return fmt::format(
+        "{} of {} replicas are sound, a majority: they will elect a leader; if they never do, "
+        "--from names the one to go on from",
+        whole, partition.replicas.size());
+  }
+  return "";
+}
+
+// Some key of the partition; hashes are even, so one of the first few thousand is.
+std::string SomeKeyOf(uint32_t partition, uint32_t partitions) {
+  constexpr uint32_t kTriesMax = 1'000'000;
+  uint32_t number = 0;
+  while (number < kTriesMax &&
+         PartitionOfKey(fmt::to_string(number), RoutingRule::kWhole, partitions) != partition) {
+    ++number;
+  }
+  return fmt::to_string(number);
+}
+
+// A leader that nobody asks anything does not notice that its followers are gone, and would stand
+// in the way for ever. A read makes it look: it answers, or steps down.
+ReplicaAnswers AskReplicasAwake(Context& context, client::Client* client,
+                                const client::ClusterState& state, const std::string& keyspace,
+                                const client::Partition& partition) {
+  constexpr int kReadsMax = 5;
+  constexpr std::chrono::seconds kReadTimeout(2);
+  const auto partitions = static_cast<uint32_t>(FindKeyspace(state, keyspace)->partitions.size());
+  for (int reads = 0;; ++reads) {
+    ReplicaAnswers answers =
+        AskReplicas(context, client, state.nodes, keyspace, /*checksum=*/false);
+    const std::vector<Contender> contenders = ContendersOf(partition, answers);
+    const auto sound =
+        static_cast<size_t>(std::count_if(contenders.begin(), contenders.end(), IsSound));
+    if (reads == kReadsMax || 2 * sound > contenders.size() ||
+        std::none_of(contenders.begin(), contenders.end(), Leads)) {
+      return answers;
+    }
+    const client::GetResult read = client->UncheckedKeyspace(keyspace).Get(
+        SomeKeyOf(partition.partition, partitions),
+        {.timeout = kReadTimeout, .read = client::ReadMode::kLinearizable});
+    if (read.ok() || read.reason == client::Reason::kKeyNotFound) {
+      return answers;
+    }
+  }
+}
+
+// The others go as soon as it is chosen, so it is read from end to end before. Empty: it was.
+std::string WhyNotReadable(Context& context, client::Client* client,
+                           const client::ClusterState& state, const MoveFlags& flags,
+                           const Contender& survivor) {
+  const uint64_t node_id = survivor.ref.node_id;
+  std::vector<client::Node> nodes;
+  std::copy_if(state.nodes.begin(), state.nodes.end(), std::back_inserter(nodes),
+               [node_id](const client::Node& node) { return node.id == node_id; });
+  const ReplicaAnswers answers =
+      AskReplicas(context, client, nodes, flags.keyspace, /*checksum=*/true);
+  const client::ReplicaStatus* read = StatusOf(answers, node_id, survivor.status->group_id);
+  if (read == nullptr) {
+    return fmt::format(
+        "node {} did not read all its replicas of the keyspace in time: --timeout gives it more",
+        node_id);
+  }
+  return read->fault.empty() ? ""
+                             : fmt::format(
+                                   "the replica on node {} is damaged ({}): --from names "
+                                   "another",
+                                   node_id, read->fault);
+}
+
+void PrintRecovery(Context& context, const MoveFlags& flags,
+                   const std::vector<Contender>& contenders, const Contender& survivor,
+                   const client::RecoverPartitionResult& result) {
+  const std::string state = !result.changed ? "was recovered before"
+                            : flags.dry_run ? "would be recovered"
+                                            : "recovered";
+  Table table({"node", "incarnation", "was", "log ends at", "term", "becomes"});
+  Json replicas = Json::array();
+  for (const Contender& contender : contenders) {
+    const bool survives = contender.ref.incarnation == survivor.ref.incarnation;
+    const std::string becomes = survives ? "the only one" : "removed";
+    const client::ReplicaStatus none;
+    const client::ReplicaStatus& status = contender.status != nullptr ? *contender.status : none;
+    table.Add({fmt::to_string(contender.ref.node_id), fmt::to_string(contender.ref.incarnation),
+               StateOf(contender), fmt::to_string(status.last_index),
+               fmt::to_string(status.last_term), becomes});
+    replicas.push_back({{"node", contender.ref.node_id},
+                        {"incarnation", contender.ref.incarnation},
+                        {"was", StateOf(contender)},
+                        {"last_index", status.last_index},
+                        {"last_term", status.last_term},
+                        {"survives", survives}});
+  }
+  context.Print(table,
+                {{"keyspace", flags.keyspace},
+                 {"partition", result.partition.partition},
+                 {"group", result.partition.group_id},
+                 {"epoch", result.partition.epoch},
+                 {"from_node", survivor.ref.node_id},
+                 {"state", state},
+                 {"changed", result.changed && !flags.dry_run},
+                 {"replicas", std::move(replicas)}},
+                "replicas");
+}
+
+}  // namespace
+
+int RunPartitionRecover(Context& context, const MoveFlags& flags) {
+  if (!flags.accept_loss && !flags.dry_run) {
+    return context.FailUsage(
+        kCommand,
+        "writes that only the other replicas have are lost for good: --dry-run says from which "
+        "replica the partition would go on, --accept-loss does it");
+  }
+  NodeAnswers nodes;
+  if (int code = kExitDone; !AskNodes(context, kCommand, &nodes, &code)) {
+    return code;
+  }
+  client::Client* client = context.Connect(kCommand);
+  const client::Partition* partition = FindPartition(nodes.state, flags.keyspace, flags.partition);
+  if (partition == nullptr) {
+    return context.FailAs(
+        kCommand, kExitNotFound, "KEYSPACE_NOT_FOUND",
+        fmt::format("no partition {} of a keyspace {}", flags.partition, flags.keyspace));
+  }
+  const ReplicaAnswers answers =
+      AskReplicasAwake(context, client, nodes.state, flags.keyspace, *partition);
+  const std::vector<Contender> contenders = ContendersOf(*partition, answers);
+  if (const std::string why = WhyNot(*partition, contenders, flags); !why.empty()) {
+    return context.FailAs(kCommand, kExitRefused, "NOT_LOST", why);
+  }
+  if (const std::string why = WhyNoMetaMajority(nodes); !why.empty()) {
+    return context.FailAs(kCommand, kExitCannotServe, "cannot-serve", why);
+  }
+  const Contender* survivor = BestOf(*partition, contenders, flags.from);
+  if (survivor == nullptr) {
+    return context.FailAs(
+        kCommand, kExitCannotServe, "NO_REPLICA",
+        flags.from == 0 ? "no node with a sound replica of the partition answers: start one"
+                        : fmt::format("node {} has no sound replica of the partition, or does not "
+                                      "answer",
+                                      flags.from));
+  }
+  if (const std::string why = WhyNotReadable(context, client, nodes.state, flags, *survivor);
+      !why.empty()) {
+    return context.FailAs(kCommand, kExitCannotServe, "NO_REPLICA", why);
+  }
+  client::AdminOptions options = context.admin_options();
+  options.dry_run = flags.dry_run;
+  const auto result = client->RecoverPartition({.keyspace = flags.keyspace,
+                                                .partition = flags.partition,
+                                                .from_node = survivor->ref.node_id,
+                                                .incarnation = survivor->ref.incarnation,
+                                                .accept_loss = flags.accept_loss},
+                                               options);
+  if (!result.ok()) {
+    return FailAtMetaLeader(context, kCommand, result);
+  }
+  PrintRecovery(context, flags, contenders, *survivor, result);
+  return kExitDone;
+}
+
+}  // namespace quorate::kvctl

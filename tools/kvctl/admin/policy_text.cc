@@ -1,0 +1,206 @@
+#include "tools/kvctl/admin/policy_text.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "fmt/format.h"
+#include "nlohmann/json.hpp"
+#include "tools/kvctl/cli/duration.h"
+#include "tools/kvctl/output/ttl_text.h"
+
+namespace quorate::kvctl {
+namespace {
+
+constexpr std::string_view kQuorumNumbers = "1234567";
+
+}  // namespace
+
+std::string_view NameOf(client::Replication replication) {
+  switch (replication) {
+    case client::Replication::kQuorum:
+      return "quorum";
+    case client::Replication::kDefault:
+    case client::Replication::kRaft:
+      break;
+  }
+  return "raft";
+}
+
+std::string_view NameOf(client::Routing routing) {
+  return routing == client::Routing::kWhole ? "whole" : "tag";
+}
+
+std::string_view NameOf(client::Durability durability) {
+  return durability == client::Durability::kBuffered ? "buffered" : "fsync";
+}
+
+std::string_view NameOf(client::ReadMode read) {
+  switch (read) {
+    case client::ReadMode::kBounded:
+      return "bounded";
+    case client::ReadMode::kSession:
+      return "session";
+    case client::ReadMode::kAny:
+      return "any";
+    case client::ReadMode::kDefault:
+    case client::ReadMode::kLinearizable:
+      break;
+  }
+  return "linearizable";
+}
+
+std::optional<client::ReadMode> ReadModeOf(std::string_view text) {
+  for (const client::ReadMode mode : {client::ReadMode::kLinearizable, client::ReadMode::kBounded,
+                                      client::ReadMode::kSession, client::ReadMode::kAny}) {
+    if (text == NameOf(mode)) {
+      return mode;
+    }
+  }
+  return std::nullopt;
+}
+
+absl::StatusOr<std::chrono::milliseconds> StalenessBoundOf(std::string_view text) {
+  const auto bound = ParseDuration(text);
+  if (!bound || *bound < std::chrono::milliseconds(1) || *bound > std::chrono::hours(1)) {
+    return absl::InvalidArgumentError("--staleness-bound: a time such as 500ms or 5s, 1ms to 1h");
+  }
+  return std::chrono::floor<std::chrono::milliseconds>(*bound);
+}
+
+std::string_view NameOf(client::QuorumSize size) {
+  switch (size) {
+    case client::QuorumSize::kDefault:
+    case client::QuorumSize::kQuorum:
+      return "quorum";
+    case client::QuorumSize::kAll:
+      return "all";
+    default:
+      return kQuorumNumbers.substr(static_cast<size_t>(size) - 1, 1);
+  }
+}
+
+std::optional<client::QuorumSize> QuorumSizeOf(std::string_view text) {
+  if (text == "one") {
+    return client::QuorumSize::kOne;
+  }
+  if (text == "quorum") {
+    return client::QuorumSize::kQuorum;
+  }
+  if (text == "all") {
+    return client::QuorumSize::kAll;
+  }
+  const size_t number = text.size() == 1 ? kQuorumNumbers.find(text) : std::string_view::npos;
+  if (number == std::string_view::npos) {
+    return std::nullopt;
+  }
+  return static_cast<client::QuorumSize>(number + 1);
+}
+
+std::string_view NameOf(client::LeaseUse lease) {
+  return lease == client::LeaseUse::kOff ? "off" : "on";
+}
+
+std::string_view NameOf(client::ReplicaRole role) {
+  switch (role) {
+    case client::ReplicaRole::kFollower:
+      return "follower";
+    case client::ReplicaRole::kCandidate:
+      return "candidate";
+    case client::ReplicaRole::kLeader:
+      return "leader";
+    case client::ReplicaRole::kOwner:
+      return "owner";
+    case client::ReplicaRole::kUnspecified:
+      break;
+  }
+  return "none";
+}
+
+namespace {
+
+int64_t TtlMsOf(const client::KeyspaceInfo& keyspace) {
+  return keyspace.policy.ttl.value_or(client::kNeverExpires).count();
+}
+
+nlohmann::ordered_json JsonWithoutTtl(const client::KeyspaceInfo& keyspace) {
+  const client::Policy& policy = keyspace.policy;
+  if (policy.replication == client::Replication::kQuorum) {
+    return {
+        {"name", keyspace.name},
+        {"id", keyspace.id},
+        {"replication", NameOf(policy.replication)},
+        {"replicas", policy.replicas},
+        {"read_quorum", NameOf(policy.read_quorum)},
+        {"write_quorum", NameOf(policy.write_quorum)},
+        {"atomic", policy.atomic},
+        {"on_partition", policy.on_partition == client::OnPartition::kSloppy ? "sloppy" : "strict"},
+        {"conflict", policy.conflict == client::Conflict::kSiblings ? "siblings" : "lww"},
+        {"partitions", policy.partitions},
+        {"routing", NameOf(policy.routing)},
+        {"durability", NameOf(policy.durability)},
+        {"value_bytes_max", policy.value_bytes_max},
+        {"policy_epoch", keyspace.policy_epoch},
+        {"era", keyspace.era}};
+  }
+  nlohmann::ordered_json json = {{"name", keyspace.name},
+                                 {"id", keyspace.id},
+                                 {"replication", NameOf(policy.replication)},
+                                 {"replicas", policy.replicas},
+                                 {"partitions", policy.partitions},
+                                 {"routing", NameOf(policy.routing)},
+                                 {"read", NameOf(policy.read)}};
+  if (policy.read == client::ReadMode::kBounded) {
+    json["staleness_bound_ms"] = policy.staleness_bound_ms;
+  }
+  json["durability"] = NameOf(policy.durability);
+  json["lease"] = NameOf(policy.lease);
+  json["value_bytes_max"] = policy.value_bytes_max;
+  json["policy_epoch"] = keyspace.policy_epoch;
+  json["era"] = keyspace.era;
+  return json;
+}
+
+}  // namespace
+
+nlohmann::ordered_json KeyspaceJson(const client::KeyspaceInfo& keyspace) {
+  nlohmann::ordered_json json = JsonWithoutTtl(keyspace);
+  if (TtlMsOf(keyspace) > 0) {
+    json["ttl_ms"] = TtlMsOf(keyspace);
+  }
+  if (keyspace.policy.changes && keyspace.policy.changes->count() > 0) {
+    json["changes_ms"] = keyspace.policy.changes->count();
+  }
+  return json;
+}
+
+Table KeyspaceTable(const std::vector<client::KeyspaceInfo>& keyspaces) {
+  const bool with_ttl = std::any_of(keyspaces.begin(), keyspaces.end(),
+                                    [](const auto& keyspace) { return TtlMsOf(keyspace) > 0; });
+  std::vector<std::string> columns = {"keyspace", "replication", "replicas", "partitions",
+                                      "read",     "durability",  "lease"};
+  if (with_ttl) {
+    columns.emplace_back("ttl");
+  }
+  Table table(std::move(columns));
+  for (const auto& keyspace : keyspaces) {
+    const client::Policy& policy = keyspace.policy;
+    const bool quorum = policy.replication == client::Replication::kQuorum;
+    const std::string_view read = quorum && policy.atomic ? "linearizable"
+                                  : quorum                ? NameOf(policy.read_quorum)
+                                                          : NameOf(policy.read);
+    std::vector<std::string> row = {keyspace.name,
+                                    std::string(NameOf(policy.replication)),
+                                    fmt::to_string(policy.replicas),
+                                    fmt::to_string(policy.partitions),
+                                    std::string(read),
+                                    std::string(NameOf(policy.durability)),
+                                    std::string(quorum ? "-" : NameOf(policy.lease))};
+    if (with_ttl) {
+      row.push_back(TtlText(policy.ttl));
+    }
+    table.Add(std::move(row));
+  }
+  return table;
+}
+
+}  // namespace quorate::kvctl

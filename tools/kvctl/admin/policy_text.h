@@ -1,0 +1,39 @@
+// Keyspaces and their policies in words and JSON; how their knobs are spelled on the command line.
+#ifndef TOOLS_KVCTL_ADMIN_POLICY_TEXT_H_
+#define TOOLS_KVCTL_ADMIN_POLICY_TEXT_H_
+
+#include <chrono>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "nlohmann/json_fwd.hpp"
+#include "quorate/cluster.h"
+#include "tools/kvctl/output/table.h"
+
+namespace quorate::kvctl {
+
+std::string_view NameOf(client::Replication replication);
+std::string_view NameOf(client::Routing routing);
+std::string_view NameOf(client::Durability durability);
+std::string_view NameOf(client::QuorumSize size);
+// "one", "quorum", "all" or a number up to 7.
+std::optional<client::QuorumSize> QuorumSizeOf(std::string_view text);
+std::string_view NameOf(client::ReadMode read);
+// "linearizable", "bounded", "session" or "any".
+std::optional<client::ReadMode> ReadModeOf(std::string_view text);
+// --staleness-bound; an error says what it may be.
+absl::StatusOr<std::chrono::milliseconds> StalenessBoundOf(std::string_view text);
+std::string_view NameOf(client::LeaseUse lease);
+std::string_view NameOf(client::ReplicaRole role);
+
+// name, id, the policy's knobs, and the counts of partitions.
+nlohmann::ordered_json KeyspaceJson(const client::KeyspaceInfo& keyspace);
+// With a last column for the ttl where any of them has one.
+Table KeyspaceTable(const std::vector<client::KeyspaceInfo>& keyspaces);
+
+}  // namespace quorate::kvctl
+
+#endif  // TOOLS_KVCTL_ADMIN_POLICY_TEXT_H_

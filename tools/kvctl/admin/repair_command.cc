@@ -1,0 +1,187 @@
+// repair run, repair status.
+#include <algorithm>
+#include <chrono>
+#include <string>
+#include <thread>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "fmt/format.h"
+#include "nlohmann/json.hpp"
+#include "tools/kvctl/cli/commands.h"
+#include "tools/kvctl/cli/fan_out.h"
+#include "tools/kvctl/output/wait_notice.h"
+
+namespace quorate::kvctl {
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+constexpr std::chrono::milliseconds kLookInterval(500);
+
+// What each node says, in the order of the nodes; the first failure ends it.
+struct Answers {
+  std::vector<client::Node> nodes;
+  std::vector<client::RepairStatusResult> statuses;
+  client::Result failure;  // of a node that did not answer
+};
+
+Answers AskAllNodes(Context& context, client::Client* client, const std::string& keyspace) {
+  Answers answers;
+  const auto state = client->GetClusterState(context.admin_options());
+  if (!state.ok()) {
+    answers.failure = state;
+    return answers;
+  }
+  answers.nodes = state.state.nodes;
+  // One that was drained may be gone.
+  std::erase_if(answers.nodes, [](const client::Node& node) { return node.drained; });
+  answers.statuses =
+      AskAll<client::RepairStatusResult>(answers.nodes.size(), [&](size_t i, auto handler) {
+        client->RepairStatusAsync(answers.nodes[i].address, keyspace, context.admin_options(),
+                                  std::move(handler));
+      });
+  for (const client::RepairStatusResult& status : answers.statuses) {
+    if (!status.ok()) {
+      answers.failure = status;
+    }
+  }
+  return answers;
+}
+
+std::string StateOf(const client::RepairProgress& progress) {
+  if (progress.running) {
+    return fmt::format("comparing, {} %", progress.percent);
+  }
+  if (!progress.failure.empty()) {
+    return "failed: " + progress.failure;
+  }
+  return progress.due ? "due" : "equal";
+}
+
+std::string Ago(const client::RepairProgress& progress) {
+  if (!progress.equal_since) {
+    return "not yet";
+  }
+  return fmt::format(
+      "{} s ago", std::chrono::duration_cast<std::chrono::seconds>(*progress.equal_since).count());
+}
+
+Json JsonOf(uint64_t node, const client::RepairProgress& progress) {
+  return {{"keyspace", progress.keyspace},
+          {"partition", progress.partition},
+          {"node", node},
+          {"peer_node", progress.peer_node},
+          {"running", progress.running},
+          {"due", progress.due},
+          {"equal_since_ms", progress.equal_since ? Json(progress.equal_since->count()) : Json()},
+          {"percent", progress.percent},
+          {"keys_mended", progress.keys_mended},
+          {"bytes", progress.bytes},
+          {"failure", progress.failure}};
+}
+
+void PrintAnswers(Context& context, const Answers& answers) {
+  std::vector<std::pair<uint64_t /*node*/, const client::RepairProgress*>> all;
+  for (size_t i = 0; i < answers.statuses.size(); ++i) {
+    for (const client::RepairProgress& progress : answers.statuses[i].progress) {
+      all.emplace_back(answers.nodes[i].id, &progress);
+    }
+  }
+  std::sort(all.begin(), all.end(), [](const auto& a, const auto& b) {
+    return std::tie(a.second->keyspace, a.second->partition, a.first, a.second->peer_node) <
+           std::tie(b.second->keyspace, b.second->partition, b.first, b.second->peer_node);
+  });
+  Table table({"keyspace", "partition", "nodes", "state", "last equal", "keys mended", "bytes"});
+  Json rows = Json::array();
+  for (const auto& [node, progress] : all) {
+    table.Add({progress->keyspace, fmt::to_string(progress->partition),
+               fmt::format("{} with {}", node, progress->peer_node), StateOf(*progress),
+               Ago(*progress), fmt::to_string(progress->keys_mended),
+               fmt::to_string(progress->bytes)});
+    rows.push_back(JsonOf(node, *progress));
+  }
+  context.Print(table, {{"comparisons", std::move(rows)}}, "comparisons");
+}
+
+struct Sum {
+  size_t comparisons = 0;
+  size_t open = 0;
+  uint64_t keys = 0;
+  std::string failure;  // of one of them
+};
+
+Sum SumOf(const Answers& answers) {
+  Sum sum;
+  for (const client::RepairStatusResult& status : answers.statuses) {
+    for (const client::RepairProgress& progress : status.progress) {
+      ++sum.comparisons;
+      sum.open += progress.due || progress.running ? 1 : 0;
+      sum.keys += progress.keys_mended;
+      sum.failure = sum.failure.empty() ? progress.failure : sum.failure;
+    }
+  }
+  return sum;
+}
+
+}  // namespace
+
+int RunRepairStatus(Context& context, const RepairFlags& flags) {
+  client::Client* client = context.Connect("repair status");
+  if (client == nullptr) {
+    return kExitUsage;
+  }
+  const Answers answers = AskAllNodes(context, client, flags.keyspace);
+  if (!answers.failure.ok()) {
+    return context.Fail("repair status", answers.failure);
+  }
+  PrintAnswers(context, answers);
+  return kExitDone;
+}
+
+int RunRepairRun(Context& context, const RepairFlags& flags) {
+  client::Client* client = context.Connect("repair run");
+  if (client == nullptr) {
+    return kExitUsage;
+  }
+  Answers answers = AskAllNodes(context, client, flags.keyspace);
+  if (!answers.failure.ok()) {
+    return context.Fail("repair run", answers.failure);
+  }
+  const uint64_t mended_before = SumOf(answers).keys;
+  const auto begun =
+      AskAll<client::RunRepairResult>(answers.nodes.size(), [&](size_t i, auto handler) {
+        client->RunRepairAsync(answers.nodes[i].address, flags.keyspace, context.admin_options(),
+                               std::move(handler));
+      });
+  for (const client::RunRepairResult& each : begun) {
+    if (!each.ok()) {
+      return context.Fail("repair run", each);
+    }
+  }
+  Sum sum = SumOf(answers);
+  sum.open = sum.comparisons;
+  WaitNotice notice(context, "repair run");
+  while (flags.wait && sum.open > 0) {
+    notice.Tell([&sum] {
+      return fmt::format("{} of {} comparisons are open{}", sum.open, sum.comparisons,
+                         sum.failure.empty() ? "" : "; one is tried again: " + sum.failure);
+    });
+    std::this_thread::sleep_for(kLookInterval);
+    answers = AskAllNodes(context, client, flags.keyspace);
+    if (!answers.failure.ok()) {
+      return context.Fail("repair run", answers.failure);
+    }
+    sum = SumOf(answers);
+  }
+  Table table({"comparisons", "still open", "keys mended"});
+  table.Add({fmt::to_string(sum.comparisons), fmt::to_string(sum.open),
+             fmt::to_string(sum.keys - mended_before)});
+  context.Print(table, {{"comparisons", sum.comparisons},
+                        {"open", sum.open},
+                        {"keys_mended", sum.keys - mended_before}});
+  return kExitDone;
+}
+
+}  // namespace quorate::kvctl

@@ -1,0 +1,164 @@
+// status, once or again and again.
+#include <unistd.h>
+
+#include <chrono>
+#include <ctime>
+#include <string>
+#include <thread>
+#include <utility>
+
+#include "fmt/chrono.h"
+#include "fmt/format.h"
+#include "nlohmann/json.hpp"
+#include "tools/kvctl/admin/health.h"
+#include "tools/kvctl/admin/node_statuses.h"
+#include "tools/kvctl/admin/policy_text.h"
+#include "tools/kvctl/admin/replica_statuses.h"
+#include "tools/kvctl/cli/commands.h"
+#include "tools/kvctl/cli/duration.h"
+
+namespace quorate::kvctl {
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+Json StatusJson(const NodeAnswers& answers, const NodeAnswers* before) {
+  Json keyspaces = Json::array();
+  for (const auto& keyspace : answers.state.keyspaces) {
+    keyspaces.push_back(KeyspaceJson(keyspace));
+  }
+  Json json = {{"cluster_id", answers.state.cluster_id},
+               {"epoch", answers.state.epoch},
+               {"meta_leader", MetaLeader(answers.state)},
+               {"meta_nodes", NodesOf(answers.state.meta.replicas)},
+               {"nodes", NodesJson(answers, before)},
+               {"keyspaces", std::move(keyspaces)}};
+  json.update(HealthJson(FindingsOf(answers)));
+  return json;
+}
+
+// What a terminal shows.
+std::string StatusText(const Context& context, const NodeAnswers& answers,
+                       const NodeAnswers* before) {
+  const uint64_t leader = MetaLeader(answers.state);
+  const std::vector<Finding> findings = FindingsOf(answers);
+  return fmt::format(
+      "cluster {}, epoch {}, meta leader {}\n{}\n\n{}\n{}{}{}", answers.state.cluster_id,
+      answers.state.epoch, leader == 0 ? "unknown" : fmt::to_string(leader),
+      HealthLine(answers, HealthOf(findings)),
+      NodeTableForTerminal(answers, before, /*with_removed=*/false).Aligned(context.colour()),
+      FindingsText(findings), findings.empty() ? "" : "\n",
+      KeyspaceTable(answers.state.keyspaces)
+          .Fitted({"lease", "durability", "ttl", "read", "partitions", "replication"})
+          .Aligned(false));
+}
+
+std::string Now() { return fmt::format("{:%Y-%m-%dT%H:%M:%SZ}", fmt::gmtime(std::time(nullptr))); }
+
+// One answer after the other.
+class Watch {
+ public:
+  Watch(Context& context, std::chrono::nanoseconds interval)
+      : context_(context),
+        interval_(interval),
+        in_place_(context.format() == Format::kTable && isatty(STDOUT_FILENO) != 0) {}
+
+  // Without a count until the process is ended. The exit code of the last answer, or of the first
+  // when there was none.
+  int Run(uint64_t count);
+
+ private:
+  void Show(const NodeAnswers& answers, const NodeAnswers& before);
+  // From the upper left corner; each line and what is below clears what was there.
+  void Redraw(const std::string& text);
+
+  Context& context_;
+  const std::chrono::nanoseconds interval_;
+  const bool in_place_;
+  bool first_ = true;
+};
+
+void Watch::Redraw(const std::string& text) {
+  std::string screen = first_ ? "\x1b[2J\x1b[H" : "\x1b[H";
+  for (const char byte : text) {
+    screen += byte == '\n' ? "\x1b[K\n" : std::string(1, byte);
+  }
+  context_.Write(screen + "\x1b[J");
+}
+
+void Watch::Show(const NodeAnswers& answers, const NodeAnswers& before) {
+  if (context_.json()) {
+    Json json = {{"time", Now()}};
+    json.update(StatusJson(answers, &before));
+    context_.WriteLine(json);
+  } else if (context_.format() == Format::kTable) {
+    const std::string text =
+        fmt::format("{}, every {:g} s\n{}", Now(), std::chrono::duration<double>(interval_).count(),
+                    StatusText(context_, answers, &before));
+    if (in_place_) {
+      Redraw(text);
+    } else {
+      context_.Write((first_ ? "" : "\n") + text);
+    }
+  } else if (context_.format() == Format::kCsv) {
+    context_.PrintCsv(NodeTable(answers, &before).WithFirst("time", Now()), /*head=*/first_);
+  } else {
+    context_.Write(first_ ? "" : "\n");
+    context_.Print(NodeTable(answers, &before), {});
+  }
+  std::fflush(stdout);
+}
+
+int Watch::Run(uint64_t count) {
+  NodeAnswers before;
+  int code = kExitDone;
+  for (uint64_t number = 1; std::ferror(stdout) == 0; ++number) {
+    NodeAnswers answers;
+    code = kExitDone;
+    if (AskNodes(context_, "status", &answers, &code)) {
+      AskForHealth(context_, &answers);
+      Show(answers, before);
+      before = std::move(answers);
+      first_ = false;
+    } else if (first_) {
+      return code;
+    }
+    if (number == count) {
+      break;
+    }
+    std::this_thread::sleep_for(interval_);
+  }
+  return code;
+}
+
+}  // namespace
+
+int RunStatus(Context& context, const StatusFlags& flags) {
+  if (flags.watch) {
+    const auto interval = ParseDuration(flags.interval);
+    if (!interval) {
+      return context.FailUsage(
+          "status",
+          fmt::format("--watch: '{}' is not a time such as 2s, 500ms or 1m", flags.interval));
+    }
+    return Watch(context, *interval).Run(flags.count);
+  }
+  NodeAnswers answers;
+  int code = kExitDone;
+  if (!AskNodes(context, "status", &answers, &code)) {
+    return code;
+  }
+  AskForHealth(context, &answers);
+  if (context.format() == Format::kTable) {
+    context.Write(StatusText(context, answers, nullptr));
+    return kExitDone;
+  }
+  context.Print(NodeTable(answers), StatusJson(answers, nullptr));
+  std::fflush(stdout);
+  for (const Finding& finding : FindingsOf(answers)) {
+    context.Remark(finding.text);
+  }
+  return kExitDone;
+}
+
+}  // namespace quorate::kvctl

@@ -1,0 +1,230 @@
+#include "tools/kvctl/admin/task_rows.h"
+
+#include <algorithm>
+#include <iterator>
+#include <map>
+#include <utility>
+
+#include "fmt/format.h"
+#include "fmt/ranges.h"
+#include "nlohmann/json.hpp"
+#include "tools/kvctl/output/encoding.h"
+#include "tools/kvctl/output/text_format.h"
+
+namespace quorate::kvctl {
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+// With the other columns at their widest these make 80.
+constexpr size_t kSubjectWidth = 19;
+constexpr size_t kNodesWidth = 10;
+// Of tasks that wait for the same, so many are named.
+constexpr size_t kSubjectsNamed = 3;
+
+std::string KindName(client::ClusterTaskKind kind) {
+  switch (kind) {
+    case client::ClusterTaskKind::kMove:
+      return "move";
+    case client::ClusterTaskKind::kRebuild:
+      return "rebuild";
+    case client::ClusterTaskKind::kDrain:
+      return "drain";
+    case client::ClusterTaskKind::kPolicyChange:
+      return "policy";
+    case client::ClusterTaskKind::kPurge:
+      return "purge";
+    case client::ClusterTaskKind::kHeldUp:
+      return "held-up";
+    case client::ClusterTaskKind::kUnspecified:
+      break;
+  }
+  return "unknown";
+}
+
+// `width`: the keyspace's name is cut so that all fits; the partition never is.
+std::string SubjectOf(const client::ClusterTask& task, size_t width = std::string::npos) {
+  if (task.kind == client::ClusterTaskKind::kDrain) {
+    return fmt::format("node {}", fmt::join(task.from_nodes, ","));
+  }
+  if (task.keyspace.empty()) {
+    return "(meta)";
+  }
+  const std::string partition = task.partition ? fmt::format("/{}", *task.partition) : "";
+  return Cut(Printable(task.keyspace), width - partition.size()) + partition;
+}
+
+std::string NodesCell(const client::ClusterTask& task) {
+  if (task.to_nodes.empty()) {
+    return task.from_nodes.empty() ? "-" : fmt::format("{}", fmt::join(task.from_nodes, ","));
+  }
+  return fmt::format("{}>{}", fmt::join(task.from_nodes, ","), fmt::join(task.to_nodes, ","));
+}
+
+std::string LeftCell(const client::ClusterTask& task) {
+  if (task.unit.empty()) {
+    return "-";
+  }
+  if (task.unit == "bytes") {
+    return BytesText(task.left);
+  }
+  return fmt::format("{} {}", task.left, Printable(task.unit));
+}
+
+std::string ShareCell(const client::ClusterTask& task) {
+  const uint64_t whole = task.done + task.left;
+  return task.unit.empty() || whole == 0 ? "-" : fmt::format("{} %", task.done * 100 / whole);
+}
+
+// Each reason once, with who has it.
+std::string ReasonsText(const std::vector<TaskRow>& rows) {
+  std::vector<std::pair<std::string, std::vector<std::string>>> reasons;
+  std::map<std::string, size_t> places;
+  for (const TaskRow& row : rows) {
+    if (row.task.waits_for.empty()) {
+      continue;
+    }
+    const auto [place, is_new] = places.try_emplace(row.task.waits_for, reasons.size());
+    if (is_new) {
+      reasons.push_back({row.task.waits_for, {}});
+    }
+    // The repairs of several nodes have one name.
+    std::vector<std::string>& subjects = reasons[place->second].second;
+    std::string subject = row.kind + " " + SubjectOf(row.task);
+    if (std::find(subjects.begin(), subjects.end(), subject) == subjects.end()) {
+      subjects.push_back(std::move(subject));
+    }
+  }
+  std::string text;
+  for (const auto& [why, subjects] : reasons) {
+    text += Wrapped(
+        fmt::format("{}: {}", FirstOf(subjects, kSubjectsNamed, subjects.size()), Printable(why)));
+  }
+  return text;
+}
+
+// One node's comparisons of one keyspace.
+struct RepairSum {
+  uint64_t equal = 0;
+  uint64_t open = 0;
+  uint64_t running = 0;
+  std::set<uint64_t> silent{};
+  std::string failure{};
+};
+
+std::string WhatRepairWaitsFor(uint64_t node_id, const RepairSum& sum) {
+  if (!sum.silent.empty()) {
+    return fmt::format("owners on node {} do not answer", fmt::join(sum.silent, ", "));
+  }
+  if (!sum.failure.empty()) {
+    return fmt::format("a comparison of node {} failed, and is tried again: {}", node_id,
+                       sum.failure);
+  }
+  return sum.running > 0 ? "owners are compared, pair by pair" : "pairs of owners wait their turn";
+}
+
+}  // namespace
+
+TaskRow RowOf(client::ClusterTask task) {
+  std::string kind = KindName(task.kind);
+  return {.kind = std::move(kind), .task = std::move(task)};
+}
+
+std::string TaskName(const client::ClusterTask& task) {
+  return KindName(task.kind) + " " + SubjectOf(task);
+}
+
+std::vector<TaskRow> RepairRows(uint64_t node_id,
+                                const std::vector<client::RepairProgress>& progress,
+                                const std::set<uint64_t>& answering) {
+  std::map<std::string, RepairSum> sums;
+  for (const client::RepairProgress& pair : progress) {
+    RepairSum& sum = sums[pair.keyspace];
+    if (!pair.running && !pair.due) {
+      ++sum.equal;
+      continue;
+    }
+    ++sum.open;
+    if (pair.running) {
+      ++sum.running;
+    } else if (!answering.contains(pair.peer_node)) {
+      sum.silent.insert(pair.peer_node);
+    } else if (sum.failure.empty()) {
+      sum.failure = pair.failure;
+    }
+  }
+  std::vector<TaskRow> rows;
+  for (const auto& [keyspace, sum] : sums) {
+    if (sum.open > 0) {
+      rows.push_back({.kind = "repair",
+                      .task = {.keyspace = keyspace,
+                               .from_nodes = {node_id},
+                               .done = sum.equal,
+                               .left = sum.open,
+                               .unit = "pairs",
+                               .waits_for = WhatRepairWaitsFor(node_id, sum),
+                               .stuck = !sum.silent.empty()},
+                      .timed = false});
+    }
+  }
+  return rows;
+}
+
+std::vector<TaskRow> StuckFirst(const std::vector<TaskRow>& rows) {
+  std::vector<TaskRow> sorted;
+  for (const bool stuck : {true, false}) {
+    std::copy_if(rows.begin(), rows.end(), std::back_inserter(sorted),
+                 [stuck](const TaskRow& row) { return row.task.stuck == stuck; });
+  }
+  return sorted;
+}
+
+std::string TasksText(const std::vector<TaskRow>& rows, bool colour) {
+  if (rows.empty()) {
+    return "nothing is under way, and nothing waits\n";
+  }
+  Table table({"kind", "of", "nodes", "done", "left", "for", "stuck"});
+  for (const auto& [kind, task, timed] : rows) {
+    table.Add(
+        {kind, SubjectOf(task, kSubjectWidth), Cut(NodesCell(task), kNodesWidth), ShareCell(task),
+         LeftCell(task), timed ? DurationText(static_cast<uint64_t>(task.age.count())) : "-",
+         task.stuck ? "yes" : "no"},
+        task.stuck ? Table::Mark::kBad : Table::Mark::kNone);
+  }
+  return table.Aligned(colour) + "\n" + ReasonsText(rows);
+}
+
+Table TasksTable(const std::vector<TaskRow>& rows) {
+  Table table({"kind", "keyspace", "partition", "from", "to", "done", "left", "unit", "age_ms",
+               "idle_ms", "stuck", "waits_for"});
+  for (const auto& [kind, task, timed] : rows) {
+    table.Add({kind, task.keyspace, task.partition ? fmt::to_string(*task.partition) : "",
+               fmt::format("{}", fmt::join(task.from_nodes, ",")),
+               fmt::format("{}", fmt::join(task.to_nodes, ",")), fmt::to_string(task.done),
+               fmt::to_string(task.left), task.unit, timed ? fmt::to_string(task.age.count()) : "",
+               timed ? fmt::to_string(task.idle.count()) : "", task.stuck ? "yes" : "no",
+               task.waits_for});
+  }
+  return table;
+}
+
+nlohmann::ordered_json TasksJson(const std::vector<TaskRow>& rows) {
+  Json tasks = Json::array();
+  for (const auto& [kind, task, timed] : rows) {
+    tasks.push_back({{"kind", kind},
+                     {"keyspace", task.keyspace},
+                     {"partition", task.partition ? Json(*task.partition) : Json()},
+                     {"from_nodes", task.from_nodes},
+                     {"to_nodes", task.to_nodes},
+                     {"done", task.done},
+                     {"left", task.left},
+                     {"unit", task.unit},
+                     {"age_ms", timed ? Json(task.age.count()) : Json()},
+                     {"idle_ms", timed ? Json(task.idle.count()) : Json()},
+                     {"stuck", task.stuck},
+                     {"waits_for", task.waits_for}});
+  }
+  return tasks;
+}
+
+}  // namespace quorate::kvctl

@@ -1,0 +1,44 @@
+// What `kvctl tasks` shows: the meta leader's tasks and the nodes' repairs, alike. Pure.
+#ifndef TOOLS_KVCTL_ADMIN_TASK_ROWS_H_
+#define TOOLS_KVCTL_ADMIN_TASK_ROWS_H_
+
+#include <cstdint>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "nlohmann/json_fwd.hpp"
+#include "quorate/cluster.h"
+#include "tools/kvctl/output/table.h"
+
+namespace quorate::kvctl {
+
+struct TaskRow {
+  std::string kind;
+  client::ClusterTask task;
+  bool timed = true;  // false: nobody knows its age
+};
+
+[[nodiscard]] TaskRow RowOf(client::ClusterTask task);
+
+// One for each keyspace of which the node has comparisons that run or are due. `answering`: nodes
+// that kvctl reached.
+[[nodiscard]] std::vector<TaskRow> RepairRows(uint64_t node_id,
+                                              const std::vector<client::RepairProgress>& progress,
+                                              const std::set<uint64_t>& answering);
+
+// Otherwise in their order.
+[[nodiscard]] std::vector<TaskRow> StuckFirst(const std::vector<TaskRow>& rows);
+
+// As in "move orders/3".
+[[nodiscard]] std::string TaskName(const client::ClusterTask& task);
+
+// For a terminal of 80 columns: a table, and below it what each waits for.
+[[nodiscard]] std::string TasksText(const std::vector<TaskRow>& rows, bool colour);
+// For programs: nothing is cut or rounded.
+[[nodiscard]] Table TasksTable(const std::vector<TaskRow>& rows);
+[[nodiscard]] nlohmann::ordered_json TasksJson(const std::vector<TaskRow>& rows);
+
+}  // namespace quorate::kvctl
+
+#endif  // TOOLS_KVCTL_ADMIN_TASK_ROWS_H_

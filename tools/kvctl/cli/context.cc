@@ -1,0 +1,305 @@
+#include "tools/kvctl/cli/context.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <cstdio>
+#include <cstdlib>
+#include <utility>
+
+#include "common/text_parsing.h"
+#include "fmt/format.h"
+#include "nlohmann/json.hpp"
+#include "proto/error_detail.h"
+#include "tools/kvctl/output/receipt_text.h"
+#include "tools/kvctl/output/record.h"
+#include "tools/kvctl/output/retry_notice.h"
+#include "tools/kvctl/output/text_format.h"
+
+namespace quorate::kvctl {
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+// Names from the outside may hold any bytes; a report must not fail over them.
+std::string Dump(const Json& json, int indent) {
+  return json.dump(indent, ' ', false, Json::error_handler_t::replace);
+}
+
+// Advice to append to the error that the keyspace `typed` does not exist.
+std::string OtherKeyspaces(std::string_view typed, client::Client* client) {
+  const auto state = client->GetClusterState({.timeout = std::chrono::milliseconds(300)});
+  std::vector<std::string> names;
+  for (const client::KeyspaceInfo& keyspace : state.state.keyspaces) {
+    names.push_back(keyspace.name);
+  }
+  if (!state.ok() || typed.empty() || std::find(names.begin(), names.end(), typed) != names.end()) {
+    return "";
+  }
+  if (const std::string nearest = NearestWord(typed, names); !nearest.empty()) {
+    return fmt::format("; did you mean {}?", nearest);
+  }
+  return names.empty() ? "; kvctl keyspace create NAME makes the first"
+                       : "; the cluster has " + FirstOf(names, 5, names.size());
+}
+
+// A pipe gets one line.
+std::string ForStandardError(const std::string& text) {
+  return isatty(STDERR_FILENO) != 0 ? Wrapped(text) : text + "\n";
+}
+
+void AddReceipt(bool wanted, const client::Receipt& receipt, ErrorReport* report) {
+  if (wanted && receipt.served_by != client::ServedBy::kUnspecified) {
+    report->receipt = receipt;
+  }
+}
+
+}  // namespace
+
+Context::Context(GlobalOptions options) : options_(std::move(options)) {
+  if (options_.format == Format::kAuto) {
+    brief_ = isatty(STDOUT_FILENO) != 0;
+    options_.format = brief_ ? Format::kTable : Format::kPlain;
+  }
+}
+
+bool Context::json() const { return format() == Format::kJson || format() == Format::kJsonl; }
+
+bool Context::colour() const {
+  const auto variable = [](const char* name) {
+    const char* value = std::getenv(name);
+    return std::string_view(value == nullptr ? "" : value);
+  };
+  return isatty(STDOUT_FILENO) != 0 && variable("NO_COLOR").empty() && variable("TERM") != "dumb";
+}
+
+client::AdminOptions Context::admin_options() const {
+  return {.timeout = options_.timeout, .dry_run = false};
+}
+
+client::Client* Context::Connect(std::string_view command, Use use) {
+  if (client_ == nullptr) {
+    const auto say = [this, name = std::string(command)](std::string_view text) {
+      Notify(name, "waiting", text);
+    };
+    auto client = client::Client::Connect(
+        {.endpoints = options_.endpoints,
+         .on_breach = [json = json()](const client::Breach& found) { PrintBreach(json, found); },
+         .short_lived = use == Use::kOneRead,
+         .default_timeout = options_.timeout,
+         .on_retry = json() || use == Use::kOwnWaits ? nullptr : RetryNotice(say)},
+        options_.credentials);
+    if (!client.ok()) {
+      FailUsage(command, std::string(client.status().message()));
+      return nullptr;
+    }
+    client_ = *std::move(client);
+  }
+  return client_.get();
+}
+
+void Context::Print(const Table& table, const Json& json, std::string_view list) {
+  switch (format()) {
+    case Format::kAuto:
+    case Format::kTable:
+      Write(table.Aligned(colour()));
+      return;
+    case Format::kPlain:
+      Write(table.Tabbed(/*head=*/true));
+      return;
+    case Format::kRaw:
+      Write(table.Tabbed(/*head=*/false));
+      return;
+    case Format::kCsv:
+      PrintCsv(table, /*head=*/true);
+      return;
+    case Format::kJson:
+      Write(Dump(json, 2) + "\n");
+      return;
+    case Format::kJsonl:
+      break;
+  }
+  if (list.empty()) {
+    Write(Dump(json, -1) + "\n");
+    return;
+  }
+  for (const auto& row : json[std::string(list)]) {
+    Write(Dump(row, -1) + "\n");
+  }
+}
+
+void Context::PrintCsv(Table table, bool head) {
+  if (!options_.raw_csv && table.GuardFormulas() && !std::exchange(has_guarded_cells_, true)) {
+    Remark(
+        "kvctl: an apostrophe stands before each cell that a spreadsheet would run as a formula; "
+        "--raw-csv prints the bytes as they are");
+  }
+  Write(table.Csv(head));
+}
+
+void Context::Write(std::string_view bytes) { std::fwrite(bytes.data(), 1, bytes.size(), stdout); }
+
+void Context::WriteLine(const Json& json) { Write(Dump(json, -1) + "\n"); }
+
+void Context::Remark(std::string_view text) {
+  if (format() == Format::kTable) {
+    Write(Wrapped(text));
+  } else if (!json()) {
+    fmt::print(stderr, "{}", Wrapped(text));
+  }
+}
+
+void Context::Notify(std::string_view command, std::string_view state,
+                     std::string_view message) const {
+  const Json notice = {{"command", command}, {"state", state}, {"message", message}};
+  const std::string line = json() ? Dump({{"notice", notice}}, -1) + "\n"
+                                  : ForStandardError(fmt::format("kvctl {}: {}", command, message));
+  // Not fmt::print, which throws where nobody reads any more.
+  std::fwrite(line.data(), 1, line.size(), stderr);
+}
+
+void Context::Warn(std::string_view command, std::string_view message) const {
+  if (!json()) {
+    Notify(command, "", message);
+  }
+}
+
+void Context::WarnOfUnusedKeyspace(std::string_view command) const {
+  const std::string& used = options_.keyspace_argument;
+  if (options_.typed_flags.contains("--keyspace") && !used.empty() && used != options_.keyspace) {
+    Warn(command, fmt::format("--keyspace is ignored: the first argument, {}, is the keyspace",
+                              Printable(used)));
+  }
+}
+
+ErrorReport Context::ReportOf(std::string_view command, const client::Result& result) {
+  std::string message(result.status.message());
+  if (result.reason == client::Reason::kKeyspaceNotFound && client_ != nullptr && !json()) {
+    message += OtherKeyspaces(options_.keyspace_argument, client_.get());
+  }
+  // The message begins with the name of the API's field, which here is an argument.
+  if (const auto detail = DetailOf(result.status);
+      detail && detail->field() == "node_id" && !json()) {
+    message.erase(0, message.find(' ') + 1);
+  }
+  return {.command = command,
+          .code = ExitCodeOf(result),
+          .reason = ReasonName(result.reason),
+          .outcome = OutcomeName(result.outcome),
+          .message = std::move(message),
+          .attempts = result.attempts};
+}
+
+int Context::Fail(std::string_view command, const client::Result& result) {
+  const ErrorReport report = ReportOf(command, result);
+  PrintError(json(), report);
+  return report.code;
+}
+
+int Context::Fail(std::string_view command, const client::GetResult& result, bool receipt) {
+  ErrorReport report = ReportOf(command, result);
+  AddReceipt(receipt, result.receipt, &report);
+  PrintError(json(), report);
+  return report.code;
+}
+
+int Context::Fail(std::string_view command, const client::WriteResult& result, bool receipt) {
+  ErrorReport report = ReportOf(command, result);
+  if (result.outcome == client::Outcome::kUnknown && result.request_id) {
+    report.request_id = result.request_id->ToString();
+  }
+  if (result.reason == client::Reason::kConditionFalse) {
+    report.current_version = result.current_version;
+    report.current_value = result.current_value;
+    report.encoding = options_.encoding;
+  }
+  AddReceipt(receipt, result.receipt, &report);
+  PrintError(json(), report);
+  return report.code;
+}
+
+int Context::FailUsage(std::string_view command, std::string_view message) {
+  return FailAs(command, kExitUsage, "usage", message);
+}
+
+int Context::FailAs(std::string_view command, ExitCode code, std::string_view reason,
+                    std::string_view message) {
+  PrintError(json(),
+             {.command = command, .code = code, .reason = reason, .message = std::string(message)});
+  return code;
+}
+
+void PrintBreach(bool as_json, const client::Breach& breach) {
+  const auto answer = [](const client::Receipt& receipt) {
+    return Json{{"served_by", ServedByName(receipt.served_by)},
+                {"node", receipt.node_id},
+                {"position", receipt.position ? receipt.position->applied_index : 0}};
+  };
+  if (as_json) {
+    fmt::print(stderr, "{}\n",
+               Dump({{"breach",
+                      {{"keyspace", breach.keyspace},
+                       {"partition", breach.partition},
+                       {"earlier", answer(breach.earlier)},
+                       {"later", answer(breach.later)},
+                       {"count", breach.count},
+                       {"message", BreachText(breach)}}}},
+                    -1));
+    return;
+  }
+  fmt::print(
+      stderr,
+      "kvctl: the store broke its promise: {}; keep this line and both nodes' logs, and go by "
+      "docs/operating/operations.md, \"a client says that the store broke its promise\"\n",
+      BreachText(breach));
+}
+
+void PrintError(bool as_json, const ErrorReport& report) {
+  if (as_json) {
+    Json error = {{"command", report.command},
+                  {"exit_code", static_cast<int>(report.code)},
+                  {"reason", report.reason},
+                  {"outcome", report.outcome},
+                  {"message", report.message}};
+    if (!report.request_id.empty()) {
+      error["request_id"] = report.request_id;
+    }
+    if (report.current_version) {
+      error["current_version"] = report.current_version->ToHex();
+    }
+    if (report.current_value) {
+      SetBytes(error, "current_value", *report.current_value, report.encoding == Encoding::kBase64);
+    }
+    if (report.receipt) {
+      error["receipt"] = ReceiptJson(*report.receipt);
+      error["attempts"] = report.attempts;
+    }
+    fmt::print(stderr, "{}\n", Dump({{"error", error}}, -1));
+    return;
+  }
+  fmt::print(stderr, "{}",
+             ForStandardError(fmt::format("kvctl{}{}: {}", report.command.empty() ? "" : " ",
+                                          report.command, report.message)));
+  if (report.current_version) {
+    fmt::print(stderr, "the key has version {}\n", report.current_version->ToHex());
+  }
+  if (report.current_value) {
+    const std::string& value = *report.current_value;
+    fmt::print(stderr, "its value{}{}\n", value.empty() ? " is empty" : ": ",
+               Printable(Encode(value, report.encoding)));
+  }
+  if (report.code == kExitUnknown) {
+    fmt::print(stderr, "outcome unknown: it may have been applied, or may be applied later\n");
+  }
+  if (report.code == kExitCannotServe) {
+    fmt::print(stderr, "kvctl status shows what is missing\n");
+  }
+  if (!report.request_id.empty()) {
+    fmt::print(stderr, "repeat it safely with: --request-id {}\n", report.request_id);
+  }
+  if (report.receipt) {
+    fmt::print(stderr, "{}\n", ReceiptText(*report.receipt, report.attempts));
+  }
+}
+
+}  // namespace quorate::kvctl

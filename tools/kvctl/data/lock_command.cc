@@ -1,0 +1,267 @@
+// lock.
+#include <unistd.h>
+
+#include <algorithm>
+#include <chrono>
+#include <csignal>
+#include <future>
+#include <stop_token>
+#include <string>
+#include <utility>
+
+#include "fmt/format.h"
+#include "fmt/ranges.h"
+#include "quorate/lock.h"
+#include "tools/kvctl/cli/byte_argument.h"
+#include "tools/kvctl/cli/commands.h"
+#include "tools/kvctl/cli/duration.h"
+#include "tools/kvctl/output/ttl_text.h"
+#include "tools/kvctl/process/signals.h"
+#include "tools/kvctl/process/supervisor.h"
+
+namespace quorate::kvctl {
+namespace {
+
+constexpr std::chrono::milliseconds kLockTick(100);
+// Below it kvctl's own pauses would lose the lock.
+constexpr std::chrono::seconds kLockCommandTtlMin(1);
+
+// What was typed, read.
+struct LockOrder {
+  std::string name{};
+  std::string value{};
+  std::chrono::milliseconds ttl{};
+  std::chrono::milliseconds kill_after{};
+  std::optional<std::chrono::nanoseconds> wait_max{};
+};
+
+std::string HostAndPid() {
+  char host[256] = {};
+  gethostname(host, sizeof(host) - 1);
+  return fmt::format("{}:{}", static_cast<const char*>(host), getpid());
+}
+
+absl::StatusOr<LockOrder> LockOrderOf(const LockFlags& flags, Encoding encoding) {
+  const auto ttl = ParseTtl(flags.ttl);
+  if (!ttl.ok() || *ttl < kLockCommandTtlMin || *ttl > client::kLockTtlMax) {
+    return absl::InvalidArgumentError("--ttl: a time with a unit, such as 15s or 2m; 1s to 1d");
+  }
+  const auto kill_after = ParseDuration(flags.kill_after);
+  if (!kill_after) {
+    return absl::InvalidArgumentError("--kill-after: a time such as 500ms or 5s, at most 24h");
+  }
+  LockOrder order{.value = HostAndPid(),
+                  .ttl = *ttl,
+                  .kill_after = std::chrono::ceil<std::chrono::milliseconds>(*kill_after)};
+  if (flags.no_wait) {
+    order.wait_max = std::chrono::nanoseconds(0);
+  } else if (flags.wait) {
+    order.wait_max = ParseDuration(*flags.wait);
+    if (!order.wait_max) {
+      return absl::InvalidArgumentError(
+          "--wait: a time such as 30s or 5m, at most 24h; --no-wait tries once");
+    }
+  }
+  if (absl::Status read = ReadNamedBytes("NAME", flags.name, encoding, &order.name); !read.ok()) {
+    return read;
+  }
+  const absl::Status read = flags.value
+                                ? ReadNamedBytes("--value", *flags.value, encoding, &order.value)
+                                : absl::OkStatus();
+  if (!read.ok()) {
+    return read;
+  }
+  return order;
+}
+
+// The clock is read first, so that a pause in between makes it earlier.
+std::chrono::milliseconds DeadlineOf(const client::Lock& lock) {
+  const std::chrono::milliseconds now = BootTimeNow();
+  return now + std::chrono::floor<std::chrono::milliseconds>(lock.held_for());
+}
+
+// One run of `kvctl lock`, from the moment at which signals are caught.
+class LockedRun {
+ public:
+  LockedRun(Context& context, const LockFlags& flags, LockOrder order, client::Keyspace keyspace)
+      : context_(context),
+        flags_(flags),
+        order_(std::move(order)),
+        keyspace_(std::move(keyspace)) {}
+
+  int Run() {
+    client::LockResult taken = Take();
+    int code = 128 + signal_;
+    if (signal_ == 0) {
+      code = taken.ok() ? Hold(taken.lock) : FailToTake(taken);
+    }
+    const client::Result released = taken.lock.Release();
+    if (has_run_ && code != kExitLockLost && taken.lock.lost()) {
+      code = FailAsLost("the command has ended meanwhile", "unknown");
+    }
+    if (!released.ok() && code != kExitLockLost) {
+      context_.Notify("lock", "not-released",
+                      fmt::format("{} may stay taken for {}: {}", Name(), TtlText(order_.ttl),
+                                  std::string(released.status.message())));
+    }
+    if (signal_ != 0 && signal_ != SIGQUIT && code == 128 + signal_) {
+      EndBySignal(signal_);
+    }
+    return code;
+  }
+
+ private:
+  [[nodiscard]] std::string Name() const {
+    return Printable(Encode(order_.name, context_.options().encoding));
+  }
+
+  [[nodiscard]] std::string HeldBy(const std::string& holder) const {
+    return holder.empty() ? fmt::format("{} is another's, or others wait for it", Name())
+                          : fmt::format("{} is held by {}", Name(), Printable(holder));
+  }
+
+  // On another thread, so that a signal takes this one out of the queue.
+  client::LockResult Take() {
+    std::stop_source stop;
+    bool waited = false;
+    const auto on_wait = [&](const client::Result& cause, const std::string& holder) {
+      waited = true;
+      const bool is_held = cause.reason == client::Reason::kConditionFalse;
+      context_.Notify(
+          "lock", "waiting",
+          (is_held ? HeldBy(holder) : std::string(cause.status.message())) + "; waiting");
+    };
+    const client::LockOptions options{.value = order_.value,
+                                      .wait_max = order_.wait_max,
+                                      .on_lost = WakeSignalWait,
+                                      .stop = stop.get_token(),
+                                      .on_wait = on_wait};
+    auto result = std::async(std::launch::async, [&] {
+      return client::Lock::Acquire(keyspace_, order_.name, order_.ttl, options);
+    });
+    bool ended = false;
+    while (!ended) {
+      ended = result.wait_for(kLockTick) == std::future_status::ready;
+      if (const auto caught = NextSignal(std::chrono::milliseconds(0))) {
+        signal_ = caught->number;
+        stop.request_stop();
+      }
+    }
+    client::LockResult taken = result.get();
+    if (taken.ok() && waited && signal_ == 0) {
+      context_.Notify("lock", "taken", fmt::format("took {}", Name()));
+    }
+    return taken;
+  }
+
+  int FailToTake(const client::LockResult& taken) {
+    if (taken.reason == client::Reason::kConditionFalse) {
+      return context_.FailAs("lock", kExitLockHeld, "lock-held",
+                             HeldBy(taken.holder) + "; the command was not run");
+    }
+    return context_.Fail("lock", taken);
+  }
+
+  [[nodiscard]] ChildOptions CommandOf(const client::Lock& lock) const {
+    ChildOptions command{.command = flags_.program,
+                         .environment = VariablesOfProgram(context_.options().endpoints,
+                                                           context_.options().credentials),
+                         .dropped = "KVCTL_LOCK_"};
+    command.environment["KVCTL_LOCK_KEYSPACE"] = flags_.keyspace;
+    command.environment["KVCTL_LOCK_TOKEN"] = lock.token().ToHex();
+    SetBytesVariable("KVCTL_LOCK_KEY", lock.key(), &command.environment);
+    SetBytesVariable("KVCTL_LOCK_PREFIX", lock.KeyBeside(""), &command.environment);
+    return command;
+  }
+
+  int Hold(const client::Lock& lock) {
+    if (!lock.held()) {
+      return FailAsLost("the command was not run", "not-done");
+    }
+    // Renewals come each third of the ttl, so a lock that is well has more left than the warning.
+    const auto started =
+        Keeper::Start(CommandOf(lock), {.deadline = DeadlineOf(lock),
+                                        .warning = std::min(order_.kill_after, order_.ttl / 3),
+                                        .kill_after = order_.kill_after});
+    if (!started.ok()) {
+      return context_.FailAs("lock", kExitCannotRun, "cannot-run",
+                             std::string(started.status().message()));
+    }
+    Keeper& keeper = **started;
+    std::optional<KeptEnd> end;
+    while (!(end = keeper.End())) {
+      if (lock.held()) {
+        keeper.SetDeadline(DeadlineOf(lock));
+      } else {
+        keeper.Stop();
+      }
+      if (const auto caught = NextSignal(kLockTick)) {
+        signal_ = caught->number;
+        if (!caught->typed) {
+          keeper.PassOn(caught->number);
+        }
+      }
+    }
+    // What was typed may have ended the command before it was read here.
+    if (const auto caught = NextSignal(std::chrono::milliseconds::zero())) {
+      signal_ = caught->number;
+    }
+    if (!end->cannot_run.empty()) {
+      return context_.FailAs("lock", kExitCannotRun, "cannot-run", end->cannot_run);
+    }
+    has_run_ = true;
+    if (end->late || !lock.held()) {
+      return FailAsLost("the command was stopped, or has ended meanwhile", "unknown");
+    }
+    return end->exit_code;
+  }
+
+  int FailAsLost(std::string_view what, std::string_view outcome) {
+    PrintError(context_.json(),
+               {.command = "lock",
+                .code = kExitLockLost,
+                .reason = "lock-lost",
+                .outcome = outcome,
+                .message = fmt::format("{} may be lost: it was not renewed in time, or its key was "
+                                       "changed; {}",
+                                       Name(), what)});
+    return kExitLockLost;
+  }
+
+  Context& context_;
+  const LockFlags& flags_;
+  const LockOrder order_;
+  const client::Keyspace keyspace_;
+  int signal_ = 0;        // the last that came
+  bool has_run_ = false;  // the command
+};
+
+}  // namespace
+
+int RunLock(Context& context, const LockFlags& flags) {
+  auto order = LockOrderOf(flags, context.options().encoding);
+  if (!order.ok()) {
+    return context.FailUsage("lock", std::string(order.status().message()));
+  }
+  client::Client* client = context.Connect("lock", Use::kOwnWaits);
+  if (client == nullptr) {
+    return kExitUsage;
+  }
+  // Wrong endpoints are not to be waited out.
+  client::AdminOptions options = context.admin_options();
+  if (flags.wait) {
+    // As in the library, even a very short wait allows a request one second.
+    const std::chrono::nanoseconds least = std::chrono::seconds(1);
+    options.timeout = std::min(options.timeout, std::max(order->wait_max.value_or(least), least));
+  }
+  if (const auto state = client->GetClusterState(options); !state.ok()) {
+    return context.Fail("lock", state);
+  }
+  if (!CatchSignals({SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2})) {
+    return context.FailAs("lock", kExitRefused, "internal", "no pipe can be made");
+  }
+  return LockedRun(context, flags, *std::move(order), client->UncheckedKeyspace(flags.keyspace))
+      .Run();
+}
+
+}  // namespace quorate::kvctl

@@ -1,0 +1,352 @@
+// watch.
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <chrono>
+#include <climits>
+#include <csignal>
+#include <string>
+#include <system_error>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "fmt/format.h"
+#include "fmt/ranges.h"
+#include "quorate/watch.h"
+#include "tools/kvctl/cli/byte_argument.h"
+#include "tools/kvctl/cli/commands.h"
+#include "tools/kvctl/data/event_text.h"
+#include "tools/kvctl/data/resume_file.h"
+#include "tools/kvctl/output/text_format.h"
+#include "tools/kvctl/process/child_process.h"
+#include "tools/kvctl/process/signals.h"
+#include "tools/kvctl/process/supervisor.h"
+
+namespace quorate::kvctl {
+namespace {
+
+constexpr std::chrono::milliseconds kWatchTick(100);
+// A node that serves says something every 5 s.
+constexpr std::chrono::seconds kWatchSilenceTold(8);
+// After a signal, for the reader to take the rest of a line that is begun.
+constexpr std::chrono::seconds kLineEndTimeMax(1);
+// From SIGTERM to SIGKILL, for what an interrupted command leaves running.
+constexpr std::chrono::seconds kOrphanKillAfter(1);
+constexpr size_t kStalledNamedMax = 8;
+
+absl::StatusOr<WatchedKeys> WatchedKeysOf(const WatchFlags& flags, Encoding encoding) {
+  WatchedKeys keys{.keyspace = flags.keyspace};
+  const std::string key = flags.key.value_or("");
+  for (const auto& [name, typed, bytes] :
+       std::vector<std::tuple<std::string_view, std::string, std::string*>>{
+           {"KEY", key, &keys.range.key},
+           {"--prefix", flags.prefix, &keys.range.prefix},
+           {"--begin", flags.begin, &keys.range.begin},
+           {"--end", flags.end, &keys.range.end},
+           {"--routing-key", flags.routing_key, &keys.range.routing_key}}) {
+    if (absl::Status read = ReadNamedBytes(name, typed, encoding, bytes); !read.ok()) {
+      return read;
+    }
+  }
+  // A variable of a script that was not set must not mean all keys.
+  if (flags.key && keys.range.key.empty()) {
+    return absl::InvalidArgumentError("KEY is empty; leave it out to watch the whole keyspace");
+  }
+  return keys;
+}
+
+// A file in memory and no pipe, so that a command may leave it unread. Negative: errno says why
+// not.
+int FileWithValue(std::string_view value) {
+  const int file = memfd_create("value", MFD_CLOEXEC);
+  if (file >= 0 &&
+      pwrite(file, value.data(), value.size(), 0) != static_cast<ssize_t>(value.size())) {
+    close(file);
+    errno = ENOSPC;
+    return -1;
+  }
+  return file;
+}
+
+// One run of `kvctl watch`, from the moment at which signals are caught. The steps return an exit
+// code where the watch is to end.
+class WatchRun {
+ public:
+  WatchRun(Context& context, const WatchFlags& flags, WatchedKeys keys, ResumePoint point)
+      : context_(context), flags_(flags), keys_(std::move(keys)), saved_(std::move(point)) {}
+
+  int Run(client::Watch& watch) {
+    std::optional<int> code;
+    while (!code) {
+      const auto asked = std::chrono::steady_clock::now();
+      std::optional<client::WatchUpdate> update;
+      while (!(code = Look()) && !(update = watch.NextFor(kWatchTick))) {
+        if (std::chrono::steady_clock::now() - asked > kWatchSilenceTold &&
+            !std::exchange(waiting_, true)) {
+          context_.Notify("watch", "waiting", "no node serves the watch; waiting");
+        }
+      }
+      if (update) {
+        code = update->ok() ? Take(*std::move(update)) : FailOf(*std::move(update));
+      }
+    }
+    if (signal_ != 0) {
+      EndBySignal(signal_);
+    }
+    return *code;
+  }
+
+ private:
+  std::optional<CaughtSignal> Wait(std::chrono::milliseconds time, pollfd* also) {
+    const auto caught = NextSignal(time, also);
+    if (caught) {
+      signal_ = caught->number;
+    }
+    return caught;
+  }
+
+  // For a signal, and for a reader that has gone: `| head -1` must not need another change.
+  std::optional<int> Look() {
+    pollfd output = {flags_.program.empty() ? STDOUT_FILENO : -1, 0, 0};
+    Wait(std::chrono::milliseconds(0), &output);
+    if (signal_ != 0 || (output.revents & (POLLERR | POLLHUP)) != 0) {
+      return kExitDone;
+    }
+    return std::nullopt;
+  }
+
+  int FailOf(client::WatchUpdate failed) {
+    const bool gone = failed.exact_reason() == client::ExactReason::kChangesGone;
+    std::string message(failed.status.message());
+    if (!saved_.token.empty() && (gone || failed.reason == client::Reason::kInvalidArgument)) {
+      message += fmt::format("; remove {} to start again", flags_.resume_file);
+    }
+    if (gone) {
+      return context_.FailAs("watch", kExitRefused, "changes-gone", message);
+    }
+    failed.status = absl::Status(failed.status.code(), message);
+    return context_.Fail("watch", failed);
+  }
+
+  void TellState(const std::vector<uint32_t>& stalled) {
+    const bool was_held_up = std::exchange(waiting_, false) || !stalled_.empty();
+    if (stalled.empty() && was_held_up) {
+      context_.Notify("watch", "served", "the watch is served again");
+    } else if (stalled != stalled_) {
+      std::vector<std::string> names;
+      for (const uint32_t partition : stalled) {
+        names.push_back(fmt::to_string(partition));
+      }
+      context_.Notify("watch", "stalled",
+                      fmt::format("stalled, their changes come later: partitions {}",
+                                  FirstOf(names, kStalledNamedMax, names.size())));
+    }
+    stalled_ = stalled;
+  }
+
+  std::optional<int> Save(ResumePoint point) {
+    if (flags_.resume_file.empty() || point == saved_) {
+      return std::nullopt;
+    }
+    if (const absl::Status status = SaveResumePoint(flags_.resume_file, keys_, point);
+        !status.ok()) {
+      return context_.FailAs("watch", kExitRefused, "resume-file", std::string(status.message()));
+    }
+    saved_ = std::move(point);
+    return std::nullopt;
+  }
+
+  // Keys of the present state are read anew after a resume, and not repeated as they were.
+  [[nodiscard]] bool MayTear(const std::vector<client::WatchEvent>& events) const {
+    bool ready = saved_.ready;
+    for (const client::WatchEvent& event : events) {
+      if (!IsOfAKey(event)) {
+        ready = ready && event.kind != client::WatchEvent::Kind::kReset;
+      } else if (!ready) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  std::optional<int> Take(client::WatchUpdate update) {
+    using Kind = client::WatchEvent::Kind;
+    TellState(update.stalled_partitions);
+    if (saved_.torn) {
+      update.events.insert(update.events.begin(), client::WatchEvent{.kind = Kind::kReset});
+    }
+    ResumePoint point{.token = update.resume_token, .ready = saved_.ready};
+    if (const auto code = MayTear(update.events) ? Save({.torn = true}) : std::nullopt) {
+      return code;
+    }
+    bool enough = false;
+    for (const client::WatchEvent& event : update.events) {
+      if (const auto code = Hand(event)) {
+        return code;
+      }
+      if (IsOfAKey(event)) {
+        enough = ++told_ == flags_.count || enough;
+      } else {
+        point.ready = event.kind == Kind::kReady;
+        enough = enough || (point.ready && flags_.until_ready);
+      }
+      // No token stands for a part of a message.
+      if (enough && flags_.resume_file.empty()) {
+        return kExitDone;
+      }
+    }
+    if (!flags_.resume_file.empty() && flags_.program.empty() && !update.events.empty()) {
+      fdatasync(STDOUT_FILENO);  // where it is a file, the token must not outlast its lines
+    }
+    if (const auto code = Save(std::move(point))) {
+      return code;
+    }
+    return enough ? std::optional<int>(kExitDone) : std::nullopt;
+  }
+
+  std::optional<int> Hand(const client::WatchEvent& event) {
+    if (signal_ != 0) {
+      return kExitDone;
+    }
+    if (flags_.program.empty() && context_.brief()) {
+      return Print(EventWords(event, flags_.keys_only, context_.options().encoding));
+    }
+    if (flags_.program.empty()) {
+      return Print(EventLine(event, {.keys_only = flags_.keys_only,
+                                     .base64 = context_.options().encoding == Encoding::kBase64}));
+    }
+    return event.kind == client::WatchEvent::Kind::kReady ? std::nullopt : RunProgram(event);
+  }
+
+  // In pieces that cannot block, so that a reader that has stopped keeps no signal waiting.
+  std::optional<int> Print(std::string_view line) {
+    auto unsignalled = std::chrono::steady_clock::now();
+    while (!line.empty()) {
+      if (signal_ == 0) {
+        unsignalled = std::chrono::steady_clock::now();
+      } else if (std::chrono::steady_clock::now() - unsignalled > kLineEndTimeMax) {
+        return kExitDone;
+      }
+      pollfd output = {STDOUT_FILENO, POLLOUT, 0};
+      Wait(kWatchTick, &output);
+      if (output.revents == 0) {
+        continue;
+      }
+      const ssize_t size =
+          write(STDOUT_FILENO, line.data(), std::min<size_t>(line.size(), PIPE_BUF));
+      if (size >= 0) {
+        line.remove_prefix(static_cast<size_t>(size));
+      } else if (errno == EPIPE) {
+        return kExitDone;
+      } else if (errno != EAGAIN && errno != EINTR) {
+        return context_.FailAs("watch", kExitRefused, "output",
+                               "writing failed: " + std::generic_category().message(errno));
+      }
+    }
+    return std::nullopt;
+  }
+
+  std::optional<int> RunProgram(const client::WatchEvent& event) {
+    ChildOptions options{.command = flags_.program,
+                         .environment = EventVariables(event),
+                         .dropped = "KVCTL_EVENT_",
+                         .input = FileWithValue(event.value)};
+    if (options.input < 0) {
+      return context_.FailAs("watch", kExitCannotRun, "cannot-run",
+                             "no room for the value: " + std::generic_category().message(errno));
+    }
+    options.environment["KVCTL_EVENT_KEYSPACE"] = flags_.keyspace;
+    options.environment.merge(
+        VariablesOfProgram(context_.options().endpoints, context_.options().credentials));
+    auto program = ChildProcess::Start(options);
+    close(options.input);
+    if (!program.ok()) {
+      return context_.FailAs("watch", kExitCannotRun, "cannot-run",
+                             std::string(program.status().message()));
+    }
+    std::optional<int> code;
+    while (!(code = program->ExitCode())) {
+      if (const auto caught = Wait(kWatchTick, nullptr)) {
+        AdoptOrphans();  // only now: what earlier commands left running on purpose stays
+        if (!caught->typed) {
+          program->Signal(caught->number);
+        }
+      }
+    }
+    if (signal_ != 0) {
+      StopDescendants(kOrphanKillAfter);
+    }
+    // Whatever the exit code of a command that was interrupted: it may not have done its work.
+    if (const auto ended = Look()) {
+      return ended;
+    }
+    if (*code == 0) {
+      return std::nullopt;
+    }
+    const std::string of = IsOfAKey(event) ? " of " + Printable(event.key) : "";
+    return context_.FailAs(
+        "watch", kExitRefused, "command-failed",
+        fmt::format("{} ended with exit code {} at the event '{}'{}", flags_.program[0], *code,
+                    client::PrintedText(event.kind), of));
+  }
+
+  Context& context_;
+  const WatchFlags& flags_;
+  const WatchedKeys keys_;
+  ResumePoint saved_;  // what the resume file holds
+  uint64_t told_ = 0;  // events of keys
+  int signal_ = 0;
+  // As last told on standard error.
+  bool waiting_ = false;
+  std::vector<uint32_t> stalled_;
+};
+
+}  // namespace
+
+int RunWatch(Context& context, const WatchFlags& flags) {
+  const auto keys = WatchedKeysOf(flags, context.options().encoding);
+  if (!keys.ok()) {
+    return context.FailUsage("watch", std::string(keys.status().message()));
+  }
+  absl::StatusOr<ResumePoint> point = ResumePoint();
+  if (!flags.resume_file.empty()) {
+    point = LoadResumePoint(flags.resume_file, *keys);
+  }
+  if (!point.ok()) {
+    return context.FailUsage("watch", std::string(point.status().message()));
+  }
+  if (point->ready && flags.until_ready) {
+    return context.FailUsage(
+        "watch", fmt::format("--until-ready: the watch of {} was ready before, and would not end",
+                             flags.resume_file));
+  }
+  if (point->torn && flags.fail_on_gap) {
+    return context.FailAs("watch", kExitRefused, "changes-gone",
+                          fmt::format("the last run ended amid the present state; remove {} to "
+                                      "start again",
+                                      flags.resume_file));
+  }
+  client::Client* client = context.Connect("watch", Use::kOwnWaits);
+  if (client == nullptr) {
+    return kExitUsage;
+  }
+  // Wrong endpoints are not to be waited out.
+  if (const auto state = client->GetClusterState(context.admin_options()); !state.ok()) {
+    return context.Fail("watch", state);
+  }
+  if (!CatchSignals({SIGHUP, SIGINT, SIGTERM})) {
+    return context.FailAs("watch", kExitRefused, "internal", "no pipe can be made");
+  }
+  client::WatchOptions options;
+  options.from_now = flags.from_now && !point->torn;
+  options.resume_token = point->token;
+  options.fail_on_gap = flags.fail_on_gap;
+  options.keys_only = flags.keys_only;
+  client::Watch watch = client->UncheckedKeyspace(flags.keyspace).Watch(keys->range, options);
+  return WatchRun(context, flags, *keys, *point).Run(watch);
+}
+
+}  // namespace quorate::kvctl

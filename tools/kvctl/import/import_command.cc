@@ -1,0 +1,406 @@
+// import.
+#include <algorithm>
+#include <chrono>
+#include <cstdio>
+#include <deque>
+#include <filesystem>
+#include <string>
+#include <utility>
+
+#include "fmt/format.h"
+#include "nlohmann/json.hpp"
+#include "tools/kvctl/admin/replica_statuses.h"
+#include "tools/kvctl/cli/byte_argument.h"
+#include "tools/kvctl/cli/commands.h"
+#include "tools/kvctl/import/import_checkpoint.h"
+#include "tools/kvctl/import/import_input.h"
+#include "tools/kvctl/import/importer.h"
+#include "tools/kvctl/import/progress.h"
+#include "tools/kvctl/import/put_batcher.h"
+#include "tools/kvctl/import/sibling_put.h"
+#include "tools/kvctl/output/text_format.h"
+
+namespace quorate::kvctl {
+namespace {
+
+using SteadyClock = std::chrono::steady_clock;
+
+constexpr uint32_t kRequestsUnderWay = 128;
+// Of batches together: enough to keep the disks busy, and half of what a client takes.
+constexpr uint32_t kRecordsUnderWayMax = 8192;
+constexpr uint64_t kRecordsBetweenMarks = 64;
+constexpr std::chrono::seconds kStandstillToldEvery{30};
+
+double SecondsSince(SteadyClock::time_point begin) {
+  return std::chrono::duration<double>(SteadyClock::now() - begin).count();
+}
+
+void PrintSummary(Context& context, const ImportCounts& counts, double seconds, bool if_absent) {
+  const double rate = seconds > 0 ? static_cast<double>(counts.records) / seconds : 0;
+  Table table(
+      {"records", "bytes", "seconds", "records_per_second", "unknown", "refused", "skipped"});
+  table.Add({fmt::to_string(counts.records), fmt::to_string(counts.bytes),
+             fmt::format("{:.1f}", seconds), fmt::format("{:.0f}", rate),
+             fmt::to_string(counts.unknown), fmt::to_string(counts.refused),
+             fmt::to_string(counts.skipped)});
+  nlohmann::ordered_json json = {{"records", counts.records}, {"bytes", counts.bytes},
+                                 {"seconds", seconds},        {"records_per_second", rate},
+                                 {"unknown", counts.unknown}, {"refused", counts.refused}};
+  if (if_absent) {
+    json["skipped"] = counts.skipped;
+  }
+  context.Print(if_absent ? table : table.Without("skipped"), json);
+}
+
+void PrintNotes(const Context& context, const ImportInput& input) {
+  for (const std::string& note : input.left_out()) {
+    context.Notify("import", "left-out", note);
+  }
+}
+
+int FailInput(Context& context, const absl::Status& status, const ImportCounts& counts) {
+  client::Result result;
+  result.outcome = client::Outcome::kNotDone;
+  result.reason = client::Reason::kInvalidArgument;
+  result.status = status;
+  const int code = context.Fail("import", result);
+  if (!context.json()) {
+    fmt::print(stderr, "{} records were imported before it\n", counts.records);
+  }
+  return code;
+}
+
+bool IsNamedAsEnvFile(const std::string& path) {
+  const std::string name = std::filesystem::path(path).filename();
+  return name.ends_with(".env") || name.starts_with(".env.");
+}
+
+absl::StatusOr<ImportForm> FormOf(const ImportFlags& flags, const GlobalOptions& options) {
+  const bool is_tab = flags.delimiter == "\\t" || flags.delimiter == "tab";
+  if (!is_tab && flags.delimiter.size() > 1) {
+    return absl::InvalidArgumentError("--delimiter: one character of ASCII, or tab");
+  }
+  const bool has_columns = !flags.key_column.empty() || !flags.value_column.empty();
+  if (has_columns && (flags.format == "map" || flags.format == "etcd" || flags.format == "redis" ||
+                      flags.format == "consul" || flags.format == "env")) {
+    return absl::InvalidArgumentError(
+        fmt::format("--format {} has no columns to name", flags.format));
+  }
+  ImportForm form{.format = flags.format == "jsonl" ? "json" : flags.format,
+                  .encoding = flags.encoding,
+                  .key_column = flags.key_column,
+                  .value_column = flags.value_column,
+                  .delimiter = is_tab ? "\t" : flags.delimiter,
+                  .has_head = flags.has_head,
+                  .no_quotes = flags.no_quotes,
+                  .skips_headers = flags.skips_headers,
+                  .cell_encoding = options.is_encoding_typed ? options.encoding : Encoding::kText,
+                  .is_named_env = IsNamedAsEnvFile(flags.file) && !has_columns};
+  if (absl::Status read = ReadNamedBytes("--prefix", flags.prefix, options.encoding, &form.prefix);
+      !read.ok()) {
+    return read;
+  }
+  return form;
+}
+
+// Reads all of a regular file, so that a mistake is found before anything is written. Returns the
+// size of the largest value.
+absl::StatusOr<size_t> CheckFile(const Context& context, const std::string& path,
+                                 const ImportForm& form, size_t value_bytes_max) {
+  const auto file = FileSource::Open(path);
+  if (!file.ok()) {
+    return file.status();
+  }
+  ImportInput input(file->get(), form, value_bytes_max);
+  const auto began = SteadyClock::now();
+  Progress progress("checked");
+  for (uint64_t records = 1;; ++records) {
+    const auto record = input.Next();
+    if (!record.ok() || !record->has_value()) {
+      progress.Clear();
+      if (!record.ok()) {
+        PrintNotes(context, input);  // one of them may be the cause
+      }
+      return record.ok() ? absl::StatusOr<size_t>(input.value_bytes_most()) : record.status();
+    }
+    if (records % kRecordsBetweenMarks == 0) {
+      progress.Update({.records = records,
+                       .bytes = (*file)->bytes_read(),
+                       .bytes_total = (*file)->size(),
+                       .seconds = SecondsSince(began)});
+    }
+  }
+}
+
+// Who names how many requests are under way means to spare the nodes.
+uint32_t BatchOf(const ImportFlags& flags) {
+  return flags.batch != 0 ? flags.batch : flags.inflight ? 1 : client::kBatchOperationsMax;
+}
+
+// What of the keyspace concerns an import.
+struct ImportTarget {
+  bool keeps_siblings = false;
+  size_t value_bytes_max = client::kValueBytesMax;
+  std::string mark_path;  // empty: none is kept
+};
+
+// Where nobody knows the keyspace, the first put says why.
+ImportTarget TargetOf(const client::ClusterState& state, const ImportFlags& flags) {
+  const client::KeyspaceInfo* const keyspace = FindKeyspace(state, flags.keyspace);
+  if (keyspace == nullptr) {
+    return {};
+  }
+  return {.keeps_siblings = keyspace->policy.conflict == client::Conflict::kSiblings,
+          .value_bytes_max = keyspace->policy.value_bytes_max,
+          .mark_path = ImportMarkPath(state.cluster_id, keyspace->id, flags.file)};
+}
+
+// One pass that writes.
+class ImportRun {
+ public:
+  ImportRun(Context& context, client::Keyspace keyspace, const ImportFlags& flags,
+            ImportTarget target, FileSource* file, const ImportForm& form)
+      : context_(context),
+        keyspace_(std::move(keyspace)),
+        target_(std::move(target)),
+        if_absent_(flags.if_absent),
+        file_(file),
+        input_(file, form, target_.value_bytes_max),
+        batcher_(std::bind_front(&ImportRun::SendBatch, this), BatchOf(flags)),
+        importer_(std::bind_front(&ImportRun::SendOne, this), OptionsFor(flags)) {}
+
+  int Run(bool resumes);
+
+ private:
+  Importer::Options OptionsFor(const ImportFlags& flags);
+  void SendBatch(const client::BatchOperations& operations,
+                 client::Handler<client::BatchResult> handler) const {
+    keyspace_.BatchAsync(operations, {.timeout = context_.options().timeout}, std::move(handler));
+  }
+  void SendOne(const Record& record, const client::WriteOptions& options,
+               client::Handler<client::WriteResult> handler) const {
+    target_.keeps_siblings
+        ? PutWithSiblings(keyspace_, record, options, std::move(handler))
+        : keyspace_.PutAsync(record.key, record.value, options, std::move(handler));
+  }
+  absl::Status PassOver(const ImportMark& mark);
+  absl::Status PutAll();
+  void Look();
+  void SaveMark();
+
+  Context& context_;
+  const client::Keyspace keyspace_;
+  const ImportTarget target_;
+  const bool if_absent_;
+  FileSource* const file_;
+  const SteadyClock::time_point began_ = SteadyClock::now();
+  ImportInput input_;
+  Progress progress_;
+  PutBatcher batcher_;
+  Importer importer_;
+  uint64_t puts_ = 0;
+  uint64_t siblings_dropped_ = 0;
+  ImportMark put_mark_;                                // of the records that were put
+  std::deque<std::pair<uint64_t, ImportMark>> marks_;  // each holds once so many puts are done
+  ImportMark saved_;
+  SteadyClock::time_point saved_at_ = began_;
+  SteadyClock::time_point quiet_until_ = began_;
+  size_t bytes_passed_over_ = 0;
+};
+
+Importer::Options ImportRun::OptionsFor(const ImportFlags& flags) {
+  const auto stalled = [this](const std::string& why) {
+    // Under a quota there is a standstill between any two records.
+    if (SteadyClock::now() < quiet_until_) {
+      return;
+    }
+    quiet_until_ = SteadyClock::now() + kStandstillToldEvery;
+    progress_.Clear();
+    SaveMark();
+    fmt::print(stderr, "{}\ntried again, for {} minutes at most without any record done\n", why,
+               Importer::kPatience.count());
+  };
+  const auto gather = [this](const Record& record, const client::WriteOptions& options,
+                             client::Handler<client::WriteResult> handler) {
+    record.value.size() >= PutBatcher::kBytesMax
+        ? SendOne(record, options, std::move(handler))
+        : batcher_.Put(record, std::move(handler), options.condition);
+  };
+  const uint32_t requests = flags.inflight.value_or(kRequestsUnderWay);
+  const uint32_t batch = target_.keeps_siblings ? 1 : BatchOf(flags);
+  return {.timeout = context_.options().timeout,
+          .inflight = std::max(requests, std::min(requests * batch, kRecordsUnderWayMax)),
+          .if_absent = flags.if_absent,
+          .stalled = stalled,
+          .gather = batch > 1 ? gather : Importer::PutAsync(),
+          .flush = [this] { batcher_.Flush(); }};
+}
+
+int ImportRun::Run(bool resumes) {
+  const std::optional<ImportMark> earlier = LoadImportMark(target_.mark_path);
+  if (earlier && resumes) {
+    if (const absl::Status status = PassOver(*earlier); !status.ok()) {
+      return FailInput(context_, status, {});
+    }
+  }
+  if (earlier) {
+    context_.Remark(
+        fmt::format("an earlier run was broken off behind {} records; {}", earlier->records,
+                    resumes ? "going on there" : "without --resume all are written again"));
+  }
+  if (earlier && !resumes) {
+    std::remove(target_.mark_path.c_str());
+  }
+  const absl::Status input_status = PutAll();
+  importer_.WaitForAll();
+  progress_.Clear();
+  const ImportCounts counts = importer_.counts();
+  PrintSummary(context_, counts, SecondsSince(began_), if_absent_);
+  std::fflush(stdout);
+  PrintNotes(context_, input_);
+  if (put_mark_.records == 0 && input_status.ok() && importer_.failure().ok()) {
+    context_.Notify("import", "left-out",
+                    "the input has no records; an export that was killed early has none either");
+  }
+  if (siblings_dropped_ > 0) {
+    context_.Notify("import", "left-out",
+                    fmt::format("{} left out: the keyspace keeps only the latest value of a key, "
+                                "unless it is created with --conflict siblings",
+                                Counted(siblings_dropped_, "sibling")));
+  }
+  const client::WriteResult failure = importer_.failure();
+  if (failure.ok() && input_status.ok()) {
+    std::remove(target_.mark_path.c_str());
+    return kExitDone;
+  }
+  marks_.emplace_back(puts_, put_mark_);
+  SaveMark();
+  const int code =
+      failure.ok() ? FailInput(context_, input_status, counts) : context_.Fail("import", failure);
+  if (saved_.records > 0 && !context_.json()) {
+    fmt::print(stderr, "with --resume it goes on behind record {}\n", saved_.records);
+  }
+  return code;
+}
+
+absl::Status ImportRun::PassOver(const ImportMark& mark) {
+  if (mark.if_absent && !if_absent_) {
+    return absl::InvalidArgumentError(
+        "--resume: the earlier run used --if-absent; repeat that flag, or leave out --resume to "
+        "overwrite existing keys");
+  }
+  ImportMark read{.if_absent = mark.if_absent};
+  while (read.records < mark.records) {
+    const auto record = input_.Next();
+    if (!record.ok()) {
+      return record.status();
+    }
+    if (!record->has_value()) {
+      break;
+    }
+    read.Add(**record);
+  }
+  if (read != mark) {
+    return absl::InvalidArgumentError(
+        fmt::format("--resume: the first {} records are not those that the earlier run imported; "
+                    "without it all are written",
+                    mark.records));
+  }
+  saved_ = put_mark_ = mark;
+  bytes_passed_over_ = file_->bytes_read();
+  return absl::OkStatus();
+}
+
+absl::Status ImportRun::PutAll() {
+  // What has come through a slow pipe does not wait for more.
+  file_->WhileWaiting([this] {
+    batcher_.Flush();
+    importer_.SendResting();
+    Look();
+  });
+  while (true) {
+    auto record = input_.Next();
+    if (!record.ok() || !record->has_value()) {
+      return record.status();
+    }
+    ImportMark with_it = put_mark_;
+    with_it.Add(**record);
+    if (!target_.keeps_siblings) {
+      siblings_dropped_ += std::exchange((*record)->siblings, {}).size();
+    }
+    if (!importer_.Put(**std::move(record), input_.line())) {
+      return absl::OkStatus();
+    }
+    ++puts_;
+    put_mark_ = with_it;
+    if (put_mark_.records % kRecordsBetweenMarks == 0) {
+      Look();
+    }
+  }
+}
+
+void ImportRun::Look() {
+  if (marks_.empty() || marks_.back().first != puts_) {
+    marks_.emplace_back(puts_, put_mark_);
+  }
+  if (SteadyClock::now() - saved_at_ >= std::chrono::seconds(1)) {
+    SaveMark();
+  }
+  const ImportCounts counts = importer_.counts();
+  progress_.Update({.records = counts.records + counts.skipped,
+                    .bytes = file_->bytes_read() - bytes_passed_over_,
+                    .bytes_total = file_->size() - std::min(file_->size(), bytes_passed_over_),
+                    .seconds = SecondsSince(began_)});
+}
+
+// Without a place for the mark an import works all the same.
+void ImportRun::SaveMark() {
+  ImportMark mark = saved_;
+  for (const uint64_t done = importer_.done_in_order();
+       !marks_.empty() && marks_.front().first <= done; marks_.pop_front()) {
+    mark = marks_.front().second;
+  }
+  mark.if_absent = if_absent_;
+  if (mark.records != saved_.records && SaveImportMark(target_.mark_path, mark).ok()) {
+    saved_ = mark;
+  }
+  saved_at_ = SteadyClock::now();
+}
+
+}  // namespace
+
+int RunImport(Context& context, const ImportFlags& flags) {
+  const auto form = FormOf(flags, context.options());
+  const auto file = form.ok() ? FileSource::Open(flags.file) : form.status();
+  if (!file.ok()) {
+    return context.FailUsage("import", std::string(file.status().message()));
+  }
+  auto largest =
+      (*file)->size() > 0 ? CheckFile(context, flags.file, *form, client::kValueBytesMax) : 0;
+  if (!largest.ok()) {
+    return FailInput(context, largest.status(), {});
+  }
+  client::Client* client = context.Connect("import", Use::kOwnWaits);
+  if (client == nullptr) {
+    return kExitUsage;
+  }
+  // Without the keyspace's policy, the import would drop siblings and ignore --resume.
+  const auto state = client->GetClusterState(context.admin_options());
+  if (!state.ok()) {
+    PrintSummary(context, {}, 0, flags.if_absent);
+    return context.Fail("import", state);
+  }
+  ImportTarget target = TargetOf(state.state, flags);
+  // Once more, to name the record.
+  if (*largest > target.value_bytes_max) {
+    largest = CheckFile(context, flags.file, *form, target.value_bytes_max);
+  }
+  if (!largest.ok()) {
+    return FailInput(context, largest.status(), {});
+  }
+  return ImportRun(context, client->UncheckedKeyspace(flags.keyspace), flags, std::move(target),
+                   file->get(), *form)
+      .Run(flags.resume);
+}
+
+}  // namespace quorate::kvctl

@@ -1,0 +1,141 @@
+#include "tools/kvctl/output/record.h"
+
+#include <algorithm>
+#include <cstdint>
+
+#include "common/text_parsing.h"
+#include "fmt/format.h"
+#include "nlohmann/json.hpp"
+#include "quorate/options.h"
+#include "tools/kvctl/output/encoding.h"
+#include "tools/kvctl/output/table.h"
+
+namespace quorate::kvctl {
+
+absl::StatusOr<std::string> TakeBytes(nlohmann::ordered_json& json, const std::string& name) {
+  const auto text = json.find(name);
+  const auto base64 = json.find(name + "_b64");
+  if (text != json.end() && base64 != json.end()) {
+    return absl::InvalidArgumentError(
+        fmt::format("both \"{}\" and \"{}_b64\" are given", name, name));
+  }
+  if (text == json.end() && base64 == json.end()) {
+    return absl::InvalidArgumentError(
+        fmt::format("neither \"{}\" nor \"{}_b64\" is given", name, name));
+  }
+  const auto given = text != json.end() ? text : base64;
+  if (!given->is_string()) {
+    return absl::InvalidArgumentError(fmt::format("\"{}\" is not a string", given.key()));
+  }
+  if (text != json.end()) {
+    return std::move(given->get_ref<std::string&>());
+  }
+  auto bytes = FromBase64(given->get_ref<const std::string&>());
+  if (!bytes.ok()) {
+    return absl::InvalidArgumentError(
+        fmt::format("\"{}_b64\" is {}", name, std::string(bytes.status().message())));
+  }
+  return bytes;
+}
+
+void SetBytes(nlohmann::ordered_json& json, const std::string& name, std::string_view bytes,
+              bool base64) {
+  if (!base64 && IsUtf8(bytes)) {
+    json[name] = bytes;
+  } else {
+    json[name + "_b64"] = ToBase64(bytes);
+  }
+}
+
+absl::StatusOr<Ttl> TakeTtl(const nlohmann::ordered_json& json) {
+  const auto text = json.find("ttl");
+  const auto number = json.find("ttl_ms");
+  if (text != json.end() && number != json.end()) {
+    return absl::InvalidArgumentError(R"(both "ttl" and "ttl_ms" are given)");
+  }
+  if (number != json.end()) {
+    if (!number->is_number_unsigned() ||
+        number->get<uint64_t>() > static_cast<uint64_t>(client::kTtlMax.count())) {
+      return absl::InvalidArgumentError(
+          fmt::format(R"("ttl_ms" is not an integer from 0 (never) to {}, which is 100 years)",
+                      client::kTtlMax.count()));
+    }
+    return Ttl(std::chrono::milliseconds(number->get<int64_t>()));
+  }
+  if (text == json.end()) {
+    return Ttl();
+  }
+  if (!text->is_string()) {
+    return absl::InvalidArgumentError(
+        R"("ttl" is not a string such as "30m"; "ttl_ms" takes a number)");
+  }
+  const auto ttl = ParseTtl(text->get_ref<const std::string&>());
+  if (!ttl.ok()) {
+    return absl::InvalidArgumentError("\"ttl\": " + std::string(ttl.status().message()));
+  }
+  return Ttl(*ttl);
+}
+
+std::string RecordLine(const Record& record) {
+  nlohmann::ordered_json json;
+  SetBytes(json, "key", record.key);
+  SetBytes(json, "value", record.value);
+  for (const std::string& sibling : record.siblings) {
+    SetBytes(json["siblings"].emplace_back(nlohmann::ordered_json::object()), "value", sibling);
+  }
+  if (record.ttl) {
+    // The time left is an estimate, which may be longer than any that can be written.
+    json["ttl_ms"] = std::min(*record.ttl, client::kTtlMax).count();
+  }
+  return json.dump();
+}
+
+std::string RecordCsvLine(const Record& record) {
+  const auto is_text = [](const std::string& bytes) {
+    return IsUtf8(bytes) && bytes.find('\0') == std::string::npos;
+  };
+  // More than IsFormula, as released; the last column lets import undo it.
+  const auto is_formula = [](std::string_view text) {
+    const bool is_number = text.starts_with('-') && ParsePlainNumber(text.substr(1));
+    return !is_number && BeginsAsFormula(text);
+  };
+  const bool base64 = !is_text(record.key) || !is_text(record.value);
+  std::vector<std::string> row = {record.key, record.value};
+  // Base64 may begin with a plus.
+  const auto escape = [&](const auto& change) {
+    std::transform(row.begin(), row.end(), row.begin(), change);
+  };
+  if (base64) {
+    escape(ToBase64);
+  }
+  const bool guarded = std::any_of(row.begin(), row.end(), is_formula);
+  if (guarded || base64) {
+    escape([&](const std::string& cell) {
+      return is_formula(cell) || cell.starts_with('\'') ? "'" + cell : cell;
+    });
+  }
+  row.push_back(record.ttl ? fmt::to_string(std::min(*record.ttl, client::kTtlMax).count()) : "");
+  row.emplace_back(base64 ? "base64" : guarded ? "apostrophe" : "");
+  return CsvLine(row);
+}
+
+absl::Status UnescapeCsv(std::string_view escaped, Record* record) {
+  if (escaped.empty()) {
+    return absl::OkStatus();
+  }
+  if (escaped != "base64" && escaped != "apostrophe") {
+    return absl::InvalidArgumentError(
+        fmt::format("\"escaped\" is {}, not base64, apostrophe or empty", Printable(escaped)));
+  }
+  for (std::string* cell : {&record->key, &record->value}) {
+    cell->erase(0, cell->starts_with('\'') ? 1 : 0);
+    auto bytes = escaped == "base64" ? FromBase64(*cell) : std::move(*cell);
+    if (!bytes.ok()) {
+      return bytes.status();
+    }
+    *cell = *std::move(bytes);
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace quorate::kvctl
