@@ -1,8 +1,8 @@
 quorate_library(quorate_common
-  SOURCES address.cc burst.cc clock.cc event_loop.cc lent_thread.cc random.cc routing_key.cc step_pump.cc
-          text_parsing.cc
+  SOURCES address.cc burst.cc clock.cc encoding.cc event_loop.cc lent_thread.cc random.cc routing_key.cc
+          step_pump.cc text_parsing.cc
   DEPENDS absl::flat_hash_map absl::btree absl::any_invocable absl::inlined_vector absl::status
-          absl::statusor PkgConfig::XXHASH fmt::fmt Threads::Threads)
+          absl::statusor absl::strings PkgConfig::XXHASH fmt::fmt Threads::Threads)
 quorate_library(quorate_runtime_testing SOURCES testing/manual_loops.cc DEPENDS quorate_common)
 
 quorate_library(quorate_tls

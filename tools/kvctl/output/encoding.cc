@@ -7,9 +7,6 @@
 namespace quorate::kvctl {
 namespace {
 
-constexpr std::string_view kBase64Digits =
-    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-
 int HexDigit(char digit) {
   if (digit >= '0' && digit <= '9') {
     return digit - '0';
@@ -23,28 +20,6 @@ int HexDigit(char digit) {
   return -1;
 }
 
-// Length of the UTF-8 sequence at the start of `bytes`; 0: none is well-formed.
-size_t SequenceLength(std::string_view bytes) {
-  const auto at = [&](size_t i) { return static_cast<uint8_t>(bytes[i]); };
-  const uint8_t first = at(0);
-  if (first < 0x80) {
-    return 1;
-  }
-  const size_t length = first >= 0xf0 ? 4 : first >= 0xe0 ? 3 : 2;
-  if (first < 0xc2 || first > 0xf4 || bytes.size() < length) {
-    return 0;
-  }
-  for (size_t i = 1; i < length; ++i) {
-    if ((at(i) & 0xc0) != 0x80) {
-      return 0;
-    }
-  }
-  const bool overlong = (first == 0xe0 && at(1) < 0xa0) || (first == 0xf0 && at(1) < 0x90);
-  const bool surrogate = first == 0xed && at(1) >= 0xa0;
-  const bool too_high = first == 0xf4 && at(1) >= 0x90;
-  return overlong || surrogate || too_high ? 0 : length;
-}
-
 }  // namespace
 
 std::string ToHex(std::string_view bytes) {
@@ -54,22 +29,6 @@ std::string ToHex(std::string_view bytes) {
     fmt::format_to(std::back_inserter(hex), "{:02x}", static_cast<uint8_t>(byte));
   }
   return hex;
-}
-
-std::string ToBase64(std::string_view bytes) {
-  std::string out;
-  out.reserve((bytes.size() + 2) / 3 * 4);
-  for (size_t i = 0; i < bytes.size(); i += 3) {
-    uint32_t word = 0;
-    for (size_t j = 0; j < 3; ++j) {
-      word = word << 8 | (i + j < bytes.size() ? static_cast<uint8_t>(bytes[i + j]) : 0u);
-    }
-    for (size_t j = 0; j < 4; ++j) {
-      const bool padding = i + j > bytes.size();
-      out += padding ? '=' : kBase64Digits[word >> (18 - 6 * j) & 63];
-    }
-  }
-  return out;
 }
 
 absl::StatusOr<std::string> FromHex(std::string_view text) {
@@ -85,38 +44,6 @@ absl::StatusOr<std::string> FromHex(std::string_view text) {
           fmt::format("not hexadecimal at character {}", high < 0 ? i + 1 : i + 2));
     }
     bytes += static_cast<char>(high * 16 + low);
-  }
-  return bytes;
-}
-
-absl::StatusOr<std::string> FromBase64(std::string_view text) {
-  const absl::Status malformed = absl::InvalidArgumentError("not base64 (with padding)");
-  if (text.size() % 4 != 0) {
-    return malformed;
-  }
-  size_t digits = text.size();
-  while (digits > 0 && text.size() - digits < 2 && text[digits - 1] == '=') {
-    --digits;
-  }
-  std::string bytes;
-  bytes.reserve(text.size() / 4 * 3);
-  uint32_t word = 0;
-  int bits = 0;
-  for (size_t i = 0; i < digits; ++i) {
-    const size_t digit = kBase64Digits.find(text[i]);
-    if (digit == std::string_view::npos) {
-      return malformed;
-    }
-    word = word << 6 | static_cast<uint32_t>(digit);
-    bits += 6;
-    if (bits >= 8) {
-      bits -= 8;
-      bytes += static_cast<char>(word >> bits & 255);
-    }
-  }
-  // Bits beyond the last byte must be zero, or two texts would mean the same bytes.
-  if ((word & ((1u << bits) - 1)) != 0) {
-    return malformed;
   }
   return bytes;
 }
@@ -143,21 +70,6 @@ absl::StatusOr<std::string> Decode(std::string_view text, Encoding encoding) {
       break;
   }
   return std::string(text);
-}
-
-bool IsUtf8(std::string_view bytes) {
-  uint8_t all = 0;
-  for (const char byte : bytes) {
-    all |= static_cast<uint8_t>(byte);
-  }
-  while (all >= 0x80 && !bytes.empty()) {
-    const size_t length = SequenceLength(bytes);
-    if (length == 0) {
-      return false;
-    }
-    bytes.remove_prefix(length);
-  }
-  return true;
 }
 
 std::string Printable(std::string_view bytes) {

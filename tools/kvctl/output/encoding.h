@@ -7,16 +7,15 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
+#include "common/encoding.h"
 
 namespace quorate::kvctl {
 
 enum class Encoding : uint8_t { kText, kHex, kBase64 };
 
 std::string ToHex(std::string_view bytes);
-std::string ToBase64(std::string_view bytes);
-// INVALID_ARGUMENT when the text is not hexadecimal, or not base64 with padding.
+// INVALID_ARGUMENT when the text is not hexadecimal.
 absl::StatusOr<std::string> FromHex(std::string_view text);
-absl::StatusOr<std::string> FromBase64(std::string_view text);
 
 std::string Encode(std::string_view bytes, Encoding encoding);
 absl::StatusOr<std::string> Decode(std::string_view text, Encoding encoding);
@@ -25,9 +24,6 @@ absl::StatusOr<std::string> Decode(std::string_view text, Encoding encoding);
 constexpr char UnescapedByte(char byte) {
   return byte == 'n' ? '\n' : byte == 'r' ? '\r' : byte == 't' ? '\t' : byte;
 }
-
-// Strict: no overlong forms, no surrogates, nothing above U+10FFFF.
-bool IsUtf8(std::string_view bytes);
 
 // For people: as it is when it is printable text, else quoted with \xNN.
 std::string Printable(std::string_view bytes);
