@@ -1,30 +1,24 @@
-// What changes users, tokens, grants and the rules of keyspaces.
-#include <algorithm>
+#include "tools/kvctl/access/access_change.h"
+
 #include <cerrno>
 #include <chrono>
 #include <cstdio>
 #include <filesystem>
+#include <functional>
 #include <string>
 #include <system_error>
 #include <thread>
-#include <utility>
 
 #include "common/tls/token.h"
 #include "fmt/format.h"
 #include "nlohmann/json.hpp"
 #include "tools/kvctl/access/access_text.h"
-#include "tools/kvctl/cli/commands.h"
 #include "tools/kvctl/cli/config_file.h"
 
 namespace quorate::kvctl {
 namespace {
 
 constexpr std::chrono::milliseconds kTokenTakenUpWithin(1100);
-
-template <class Enum, size_t kCount>
-Enum EnumNamed(const std::array<const char*, kCount>& names, const std::string& name) {
-  return static_cast<Enum>(std::find(names.begin(), names.end(), name) - names.begin());
-}
 
 // A token that is overwritten by mistake cannot be shown again.
 absl::Status CheckTokenMayGoTo(const std::string& path, const std::string& user) {
@@ -46,18 +40,15 @@ absl::Status CheckTokenMayGoTo(const std::string& path, const std::string& user)
 // One run of one such command.
 class AccessChanger {
  public:
-  AccessChanger(Context& context, const char* command, const AccessFlags& flags)
-      : context_(context), command_(command), flags_(flags) {}
+  AccessChanger(Context& context, const AccessFlags& flags) : context_(context), flags_(flags) {}
 
-  // `absent`: said where nothing had to be changed, since a typing error must not look like a
-  // right taken away. Empty: that is as good as done.
-  int Run(const client::AccessChange& change, const std::string& absent = "") {
+  int Run(const client::AccessChange& change, const std::string& absent) {
     if (const int code = Send(change); code != kExitDone) {
       return code;
     }
     if (!result_.changed && !absent.empty()) {
       (void)TellBehind();
-      return context_.FailAs(command_, kExitNotFound, "not-found", absent);
+      return context_.FailAs(kExitNotFound, "not-found", absent);
     }
     const char* const changed = !result_.changed ? "no" : flags_.dry_run ? "would be" : "yes";
     Table table({"changed"});
@@ -80,12 +71,12 @@ class AccessChanger {
     absl::Status status = saves ? CheckTokenMayGoTo(flags_.save, flags_.user) : absl::OkStatus();
     status = saves && status.ok() ? WriteWhole(token + "\n", fresh) : status;
     if (!status.ok()) {
-      return context_.FailUsage(command_, std::string(status.message()));
+      return context_.FailUsage(status);
     }
     if (const int code = Send(change); code != kExitDone) {
       if (code == kExitUnknown) {
         context_.Notify(
-            command_, "token",
+            "token",
             fmt::format("`kvctl user list` shows whether {} has got token {}{}", flags_.user, id,
                         saves ? ", which is in " + fresh : "; drop it then"));
       } else if (saves) {
@@ -101,7 +92,7 @@ class AccessChanger {
       const std::string why = std::generic_category().message(errno);
       ShowToken(token, fresh);
       return context_.FailAs(
-          command_, kExitRefused, "refused",
+          kExitRefused, "refused",
           fmt::format("the token counts, and is not in {}: {}", flags_.save, why));
     }
     if (std::holds_alternative<client::AddToken>(change)) {
@@ -118,14 +109,13 @@ class AccessChanger {
   }
 
   int Send(const client::AccessChange& change) {
-    client::Client* client = context_.Connect(command_);
+    client::Client* client = context_.Connect();
     if (client == nullptr) {
       return kExitUsage;
     }
-    client::AdminOptions options = context_.admin_options();
-    options.dry_run = flags_.dry_run;
+    const client::AdminOptions options = context_.admin_options(flags_.dry_run);
     result_ = client->ChangeAccess(change, options);
-    return result_.ok() ? kExitDone : context_.Fail(command_, result_);
+    return result_.ok() ? kExitDone : context_.Fail(result_);
   }
 
   [[nodiscard]] nlohmann::ordered_json Json() const {
@@ -150,16 +140,15 @@ class AccessChanger {
       context_.Remark(fmt::format("{} would get a token", flags_.user));
     } else {
       context_.Write(file.empty() ? token + "\n" : "");
-      context_.Notify(command_, "token",
-                      fmt::format("token {} of {} {}", id, flags_.user,
-                                  file.empty() ? "is shown this once" : "is in " + file));
+      context_.Notify("token", fmt::format("token {} of {} {}", id, flags_.user,
+                                           file.empty() ? "is shown this once" : "is in " + file));
     }
   }
 
   int TellBehind() {
     const std::string behind = BehindText(result_.behind);
     if (!result_.behind.busy.empty()) {
-      PrintError(context_.json(), {.command = command_,
+      PrintError(context_.json(), {.command = context_.command(),
                                    .code = kExitUnknown,
                                    .reason = "not-everywhere",
                                    .outcome = "unknown",
@@ -170,79 +159,50 @@ class AccessChanger {
       return kExitUnknown;
     }
     if (!behind.empty()) {
-      context_.Notify(command_, "unreached", behind);
+      context_.Notify("unreached", behind);
     }
     return kExitDone;
   }
 
   Context& context_;
-  const char* const command_;
   const AccessFlags& flags_;
   client::ChangeAccessResult result_;
 };
 
 }  // namespace
 
-int RunUserCreate(Context& context, const AccessFlags& flags) {
-  AccessChanger changer(context, "user create", flags);
-  const client::CreateUser user{.name = flags.user,
-                                .token = flags.no_token ? "" : client::NewToken(flags.user)};
-  return flags.no_token ? changer.Run(user) : changer.RunWithToken(user, user.token);
-}
-
-int RunUserDrop(Context& context, const AccessFlags& flags) {
-  return AccessChanger(context, "user drop", flags)
-      .Run(client::DropUser{flags.user}, "there is no user " + flags.user);
-}
-
-int RunTokenCreate(Context& context, const AccessFlags& flags) {
-  const std::string token = client::NewToken(flags.user);
-  return AccessChanger(context, "token create", flags).RunWithToken(client::AddToken{token}, token);
-}
-
-int RunTokenDrop(Context& context, const AccessFlags& flags) {
-  return AccessChanger(context, "token drop", flags)
-      .Run(client::DropToken{.user = flags.user, .token_id = flags.token_id},
-           fmt::format("{} has no token {}", flags.user, flags.token_id));
-}
-
-int RunGrant(Context& context, const AccessFlags& flags) {
-  const client::Grant grant{.keyspaces = flags.keyspaces,
-                            .right = EnumNamed<client::Right>(kRightNames, flags.right)};
-  return AccessChanger(context, "grant", flags).Run(client::SetGrant{flags.user, grant});
-}
-
-int RunRevoke(Context& context, const AccessFlags& flags) {
-  return AccessChanger(context, "revoke", flags)
-      .Run(client::SetGrant{flags.user, {.keyspaces = flags.keyspaces}},
-           fmt::format("{} has no grant on exactly {}; `kvctl user list` shows its grants",
-                       flags.user, flags.keyspaces));
-}
-
-int RunNamesRequire(Context& context, const AccessFlags& flags) {
-  return AccessChanger(context, "names require", flags).Run(client::RequireNames{true});
-}
-
-int RunNamesWaive(Context& context, const AccessFlags& flags) {
-  return AccessChanger(context, "names waive", flags).Run(client::RequireNames{false});
-}
-
-int RunQuotaSet(Context& context, const AccessFlags& flags) {
-  if (!flags.operations && !flags.bytes && !flags.stored) {
-    return context.FailUsage("quota set",
-                             "name one of --operations, --bytes and --stored at least");
+int ShowAccess(Context& context, const std::function<void(const client::AccessResult&)>& show) {
+  client::Client* client = context.Connect();
+  if (client == nullptr) {
+    return kExitUsage;
   }
-  return AccessChanger(context, "quota set", flags)
-      .Run(client::KeyspaceRule{.keyspaces = flags.keyspaces,
-                                .operations_per_second = flags.operations,
-                                .bytes_per_second = flags.bytes,
-                                .stored_bytes = flags.stored});
+  const auto access = client->GetAccess(context.admin_options());
+  if (!access.ok()) {
+    return context.Fail(access);
+  }
+  show(access);
+  if (const std::string behind = BehindText(access.behind); !behind.empty()) {
+    context.Remark("the last change does not hold everywhere: " + behind);
+  }
+  return kExitDone;
 }
 
-int RunAudit(Context& context, const AccessFlags& flags) {
-  return AccessChanger(context, "audit", flags)
-      .Run(client::KeyspaceRule{.keyspaces = flags.keyspaces,
-                                .audit = EnumNamed<client::Audit>(kAuditNames, flags.audit)});
+int ChangeAccess(Context& context, const AccessFlags& flags, const client::AccessChange& change,
+                 const std::string& absent) {
+  return AccessChanger(context, flags).Run(change, absent);
+}
+
+int IssueToken(Context& context, const AccessFlags& flags, const client::AccessChange& change,
+               const std::string& token) {
+  return AccessChanger(context, flags).RunWithToken(change, token);
+}
+
+void AddDryRunFlag(Command& command, AccessFlags& flags) {
+  command.Flag("--dry-run", &flags.dry_run, "only check the change");
+}
+
+void AddPatternArgument(Command& command, AccessFlags& flags) {
+  command.Argument("KEYSPACES", &flags.keyspaces, "a name, 'prefix*', or '*' for all");
 }
 
 }  // namespace quorate::kvctl

@@ -1,4 +1,4 @@
-// cert ca, node, user, show.
+#include <chrono>
 #include <functional>
 #include <string>
 #include <utility>
@@ -16,23 +16,29 @@
 namespace quorate::kvctl {
 namespace {
 
-int FailCert(Context& context, std::string_view command, const absl::Status& status) {
+struct CertFlags {
+  std::string folder = "certs";
+  std::string name;   // show: a file
+  std::string hosts;  // with commas; empty: this machine's loopback
+  std::string valid;  // empty: as is usual
+  bool replace = false;
+};
+
+int FailCert(Context& context, const absl::Status& status) {
   const std::string message(status.message());
-  return absl::IsInvalidArgument(status)
-             ? context.FailUsage(command, message)
-             : context.FailAs(command, kExitRefused, "refused", message);
+  return absl::IsInvalidArgument(status) ? context.FailUsage(message)
+                                         : context.FailAs(kExitRefused, "refused", message);
 }
 
 // `key`: its file, where that is known.
-int ShowCertificates(Context& context, std::string_view command, const std::string& path,
-                     const std::string& key) {
+int ShowCertificates(Context& context, const std::string& path, const std::string& key) {
   const auto text = ReadPemFile(path);
   if (!text.ok()) {
-    return FailCert(context, command, text.status());
+    return FailCert(context, text.status());
   }
   const auto certificates = ParseCertificates(*text);
   if (!certificates.ok()) {
-    return FailCert(context, command, InFile(path, certificates.status()));
+    return FailCert(context, InFile(path, certificates.status()));
   }
   Table table({"file", "kind", "name", "issuer", "hosts", "valid until", "valid"});
   auto rows = nlohmann::ordered_json::array();
@@ -61,38 +67,33 @@ int ShowCertificates(Context& context, std::string_view command, const std::stri
 
 // `wish` has the time that is usual.
 int MakeCertificate(
-    Context& context, std::string_view command, const CertFlags& flags, CertFolder::Wish wish,
+    Context& context, const CertFlags& flags, CertFolder::Wish wish,
     const std::function<absl::Status(const CertFolder&, const CertFolder::Wish&)>& make) {
   if (!flags.valid.empty()) {
     const auto time = ParseTtl(flags.valid);
     if (!time.ok() || time->count() == 0) {
-      return context.FailUsage(
-          command,
-          fmt::format("--valid: '{}' is not a time such as 12h or 90d, of 100 years at most",
-                      flags.valid));
+      return context.FailUsage(fmt::format(
+          "--valid: '{}' is not a time such as 12h or 90d, of 100 years at most", flags.valid));
     }
     wish.valid = std::chrono::ceil<std::chrono::seconds>(*time);
   }
   wish.replace = flags.replace;
   const CertFolder folder(flags.folder);
   if (const absl::Status status = make(folder, wish); !status.ok()) {
-    return FailCert(context, command, status);
+    return FailCert(context, status);
   }
   const TlsPaths paths = folder.PathsOf(wish.name);
-  return ShowCertificates(context, command, paths.cert, paths.key);
+  return ShowCertificates(context, paths.cert, paths.key);
 }
-
-}  // namespace
 
 int RunCertCa(Context& context, const CertFlags& flags) {
   return MakeCertificate(
-      context, "cert ca", flags, {.name = kAuthorityName, .valid = std::chrono::days(3650)},
+      context, flags, {.name = kAuthorityName, .valid = std::chrono::days(3650)},
       [](const auto& folder, const auto& wish) { return folder.MakeAuthority(wish.valid); });
 }
 
 int RunCertNode(Context& context, const CertFlags& flags) {
-  return MakeCertificate(context, "cert node", flags,
-                         {.name = flags.name.empty() ? kNodeName : flags.name},
+  return MakeCertificate(context, flags, {.name = flags.name.empty() ? kNodeName : flags.name},
                          [&](const auto& folder, const auto& wish) {
                            return folder.MakeNode(wish, SplitList(flags.hosts));
                          });
@@ -100,12 +101,48 @@ int RunCertNode(Context& context, const CertFlags& flags) {
 
 int RunCertUser(Context& context, const CertFlags& flags) {
   return MakeCertificate(
-      context, "cert user", flags, {.name = flags.name},
+      context, flags, {.name = flags.name},
       [](const auto& folder, const auto& wish) { return folder.MakeUser(wish); });
 }
 
 int RunCertShow(Context& context, const CertFlags& flags) {
-  return ShowCertificates(context, "cert show", flags.name, "");
+  return ShowCertificates(context, flags.name, "");
+}
+
+}  // namespace
+
+void AddCertCommand(Command& root) {
+  auto& flags = root.NewFlags<CertFlags>();
+  Command& cert = root.Add("cert", "Create and inspect TLS certificates, offline");
+  Command& ca = cert.Add("ca", "Create a certificate authority (CA)", RunCertCa, flags);
+  ca.examples = {{"kvctl cert ca", "distribute certs/ca.crt; keep certs/ca.key secret"}};
+
+  Command& node = cert.Add("node", "Create a node's certificate and key", RunCertNode, flags);
+  node.Argument("[NAME]", &flags.name, "base name of the files; default: node");
+  node.Flag("--host HOST,…", &flags.hosts,
+            "the node's host names and addresses, which curl and plain gRPC clients check")
+      .Default("localhost,127.0.0.1,::1");
+  node.examples = {
+      {"kvctl cert node db1 --host db1.example.com,10.0.0.1", "certs/db1.crt and certs/db1.key"},
+      {"kvctl cert node db1 --host db1.example.com --replace", "renew them"}};
+
+  Command& user = cert.Add("user", "Create a user's certificate and key", RunCertUser, flags);
+  user.Argument("NAME", &flags.name, "the user, and the base name of the files");
+  user.examples = {{"kvctl cert user anna --valid 90d", "certs/anna.crt and certs/anna.key"}};
+
+  Command& show = cert.Add("show", "Show the certificates in a file", RunCertShow, flags);
+  show.Argument("FILE", &flags.name);
+  show.examples = {{"kvctl cert show certs/db1.crt", "print name, issuer, hosts and expiry"}};
+  for (Command* command : {&ca, &node, &user}) {
+    command->Flag("--dir DIR", &flags.folder, "the directory of the CA and the new files")
+        .Default(flags.folder);
+    command->Flag("--valid TIME", &flags.valid, "validity period")
+        .Default(command == &ca ? "3650d" : "365d");
+    if (command != &ca) {
+      command->Flag("--replace", &flags.replace, "overwrite existing files").NoEnvironment();
+    }
+  }
+  ca.offline = node.offline = user.offline = show.offline = true;
 }
 
 }  // namespace quorate::kvctl

@@ -1,7 +1,5 @@
-// cluster recover: a cluster whose meta group lost its majority for good goes on from one node.
 #include <algorithm>
 #include <string>
-#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -17,7 +15,11 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-constexpr std::string_view kClusterRecover = "cluster recover";
+struct ClusterRecoverFlags {
+  uint64_t node = 0;  // 0: that of the newest state
+  bool accept_loss = false;
+  bool dry_run = false;
+};
 
 std::vector<std::string> NextStepsAfter(const client::RecoverClusterResult& result) {
   std::vector<std::string> steps;
@@ -81,39 +83,52 @@ void PrintClusterRecovery(Context& context, const ClusterRecoverFlags& flags,
   }
 }
 
-}  // namespace
-
 int RunClusterRecover(Context& context, const ClusterRecoverFlags& flags) {
   if (!flags.accept_loss && !flags.dry_run) {
     return context.FailUsage(
-        kClusterRecover,
         "changes of the cluster state that the chosen node has not seen are lost for good: "
         "--dry-run says from which node the cluster would go on, --accept-loss does it");
   }
   NodeAnswers answers;
-  if (int code = kExitDone; !AskNodes(context, kClusterRecover, &answers, &code)) {
+  if (int code = kExitDone; !AskNodes(context, &answers, &code)) {
     return code;
   }
   const Survivor survivor = ChooseSurvivor(answers, flags.node);
   if (survivor.node_id == 0) {
-    return context.FailAs(kClusterRecover, survivor.code, survivor.reason, survivor.why_not);
+    return context.FailAs(survivor.code, survivor.reason, survivor.why_not);
   }
   const auto node =
       std::find_if(answers.state.nodes.begin(), answers.state.nodes.end(),
                    [&survivor](const client::Node& each) { return each.id == survivor.node_id; });
-  client::AdminOptions options = context.admin_options();
-  options.dry_run = flags.dry_run;
-  const auto result = context.Connect(kClusterRecover)
-                          ->RecoverCluster(node->address,
-                                           {.node_id = node->id,
-                                            .line = answers.StatusOf(node->id)->line,
-                                            .accept_loss = flags.accept_loss},
-                                           options);
+  const client::AdminOptions options = context.admin_options(flags.dry_run);
+  const auto result = context.Connect()->RecoverCluster(node->address,
+                                                        {.node_id = node->id,
+                                                         .line = answers.StatusOf(node->id)->line,
+                                                         .accept_loss = flags.accept_loss},
+                                                        options);
   if (!result.ok()) {
-    return context.Fail(kClusterRecover, result);
+    return context.Fail(result);
   }
   PrintClusterRecovery(context, flags, answers, node->id, result);
   return kExitDone;
+}
+
+}  // namespace
+
+void AddClusterCommand(Command& root) {
+  auto& flags = root.NewFlags<ClusterRecoverFlags>();
+  Command& cluster = root.Add("cluster", "Recover the cluster state");
+  Command& recover =
+      cluster.Add("recover", "Recover from one node after losing the meta group's majority",
+                  RunClusterRecover, flags);
+  recover.Flag("--node NODE", &flags.node,
+               "the node to recover from; default: the one with the newest state");
+  recover.Flag("--accept-loss", &flags.accept_loss, "accept losing changes that it has not seen");
+  recover.Flag("--dry-run", &flags.dry_run, "only show what would be done");
+  recover.examples = {{"kvctl cluster recover --dry-run",
+                       "show which node has the newest cluster state, and which are missing"},
+                      {"kvctl cluster recover --accept-loss",
+                       "recover from that node; changes that it has not seen are lost"}};
 }
 
 }  // namespace quorate::kvctl

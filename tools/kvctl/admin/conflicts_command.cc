@@ -1,5 +1,5 @@
-// conflicts: writes of which neither writer knew of the other.
 #include <algorithm>
+#include <cstdio>
 #include <map>
 #include <string>
 #include <utility>
@@ -12,6 +12,7 @@
 #include "tools/kvctl/cli/commands.h"
 #include "tools/kvctl/cli/fan_out.h"
 #include "tools/kvctl/output/encoding.h"
+#include "tools/kvctl/output/entry_printer.h"
 #include "tools/kvctl/output/record.h"
 
 namespace quorate::kvctl {
@@ -19,19 +20,14 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-constexpr std::string_view kConflicts = "conflicts";
-
-std::string Shown(const Context& context, const std::string& bytes) {
-  const Encoding encoding = context.options().encoding;
-  return encoding == Encoding::kText && context.format() == Format::kTable
-             ? Printable(bytes)
-             : Encode(bytes, encoding);
-}
+struct ConflictsFlags {
+  std::string keyspace;
+};
 
 // Keys that hold several values.
 int ListSiblings(Context& context, client::Client* client, const std::string& name) {
   const client::Keyspace keyspace = client->UncheckedKeyspace(name);
-  const bool base64 = context.options().encoding == Encoding::kBase64;
+  const bool base64 = context.base64();
   client::ScanOptions options;
   options.timeout = context.options().timeout;
   Table table({"key", "values"});
@@ -39,14 +35,14 @@ int ListSiblings(Context& context, client::Client* client, const std::string& na
   do {
     client::ScanPage page = keyspace.Scan({}, options);
     if (!page.ok()) {
-      return context.Fail(kConflicts, page);
+      return context.Fail(page);
     }
     for (client::ScanEntry& entry : page.entries) {
       if (entry.siblings.empty()) {
         continue;
       }
       entry.siblings.insert(entry.siblings.begin(), std::move(entry.value));
-      table.Add({Shown(context, entry.key), fmt::to_string(entry.siblings.size())});
+      table.Add({BytesCell(context, entry.key), fmt::to_string(entry.siblings.size())});
       Json& row = rows.emplace_back(Json::object());
       SetBytes(row, "key", entry.key, base64);
       row["values"] = Json::array();
@@ -64,10 +60,11 @@ int ListSiblings(Context& context, client::Client* client, const std::string& na
 using LostValues = std::map<std::pair<std::string, client::Version>, client::LostValue>;
 
 Json PrintableLost(const Context& context, const LostValues& all, Table* table) {
-  const bool base64 = context.options().encoding == Encoding::kBase64;
+  const bool base64 = context.base64();
   Json rows = Json::array();
   for (const auto& [name, lost] : all) {
-    table->Add({Shown(context, lost.key), lost.deleted ? "(removed)" : Shown(context, lost.value),
+    table->Add({BytesCell(context, lost.key),
+                lost.deleted ? "(removed)" : BytesCell(context, lost.value),
                 fmt::format("{} s ago", lost.age.count() / 1000), lost.kept_version.ToHex()});
     Json& row = rows.emplace_back(Json::object());
     SetBytes(row, "key", lost.key, base64);
@@ -80,16 +77,10 @@ Json PrintableLost(const Context& context, const LostValues& all, Table* table) 
   return rows;
 }
 
-}  // namespace
-
-int RunConflicts(Context& context, const ConflictsFlags& flags) {
-  client::Client* client = context.Connect(kConflicts);
-  if (client == nullptr) {
-    return kExitUsage;
-  }
+int RunConflicts(Context& context, client::Client* client, const ConflictsFlags& flags) {
   auto state = client->GetClusterState(context.admin_options());
   if (!state.ok()) {
-    return context.Fail(kConflicts, state);
+    return context.Fail(state);
   }
   const client::KeyspaceInfo* const keyspace = FindKeyspace(state.state, flags.keyspace);
   if (keyspace != nullptr && keyspace->policy.conflict == client::Conflict::kSiblings) {
@@ -110,7 +101,7 @@ int RunConflicts(Context& context, const ConflictsFlags& flags) {
     if (!answer.ok()) {
       silent.push_back(nodes[i].id);
       if (silent.size() == nodes.size()) {
-        return context.Fail(kConflicts, answer);
+        return context.Fail(answer);
       }
       continue;
     }
@@ -128,6 +119,16 @@ int RunConflicts(Context& context, const ConflictsFlags& flags) {
   context.Print(table, {{"conflicts", std::move(rows)}, {"dropped", dropped}, {"silent", silent}},
                 "conflicts");
   return kExitDone;
+}
+
+}  // namespace
+
+void AddConflictsCommand(Command& root) {
+  auto& flags = root.NewFlags<ConflictsFlags>();
+  Command& conflicts =
+      root.Add("conflicts", "List concurrent writes to the same key", RunConflicts, flags);
+  conflicts.Argument("KEYSPACE", &flags.keyspace, "a quorum keyspace");
+  conflicts.examples = {{"kvctl conflicts carts --output json", "show lost or unmerged values"}};
 }
 
 }  // namespace quorate::kvctl

@@ -1,10 +1,14 @@
-// health.
 #include <chrono>
+#include <optional>
+#include <string>
 #include <thread>
+#include <utility>
+#include <vector>
 
 #include "fmt/format.h"
-#include "nlohmann/json.hpp"
 #include "tools/kvctl/admin/health.h"
+#include "tools/kvctl/admin/node_statuses.h"
+#include "tools/kvctl/admin/policy_text.h"
 #include "tools/kvctl/cli/commands.h"
 #include "tools/kvctl/cli/duration.h"
 #include "tools/kvctl/output/wait_notice.h"
@@ -12,7 +16,9 @@
 namespace quorate::kvctl {
 namespace {
 
-constexpr std::chrono::milliseconds kHealthLookInterval{300};
+struct HealthFlags {
+  std::optional<std::string> wait{};
+};
 
 int PrintHealth(Context& context, const NodeAnswers& answers,
                 const std::vector<Finding>& findings) {
@@ -29,20 +35,18 @@ int PrintHealth(Context& context, const NodeAnswers& answers,
                                        : kExitCannotServe;
 }
 
-}  // namespace
-
 int RunHealth(Context& context, const HealthFlags& flags) {
   const auto patience = flags.wait ? ParseDuration(*flags.wait) : std::chrono::nanoseconds(0);
   if (!patience) {
     return context.FailUsage(
-        "health", fmt::format("--wait: '{}' is not a time such as 30s or 5m", *flags.wait));
+        fmt::format("--wait: '{}' is not a time such as 30s or 5m", *flags.wait));
   }
-  client::Client* client = context.Connect("health", Use::kOwnWaits);
+  client::Client* client = context.Connect(Use::kOwnWaits);
   if (client == nullptr) {
     return kExitUsage;
   }
   const auto end = std::chrono::steady_clock::now() + *patience;
-  WaitNotice notice(context, "health");
+  WaitNotice notice(context);
   while (true) {
     auto state = client->GetClusterState(context.admin_options());
     std::string lacks(state.status.message());
@@ -56,11 +60,23 @@ int RunHealth(Context& context, const HealthFlags& flags) {
       lacks = findings.front().text;
     } else if (state.reason == client::Reason::kNotAuthorised ||
                std::chrono::steady_clock::now() >= end) {
-      return context.Fail("health", state);
+      return context.Fail(state);
     }
     notice.Tell([&lacks] { return lacks; });
-    std::this_thread::sleep_for(kHealthLookInterval);
+    std::this_thread::sleep_for(kPollInterval);
   }
+}
+
+}  // namespace
+
+void AddHealthCommand(Command& root) {
+  auto& flags = root.NewFlags<HealthFlags>();
+  Command& health =
+      root.Add("health", "Check cluster health; exit with 0, 11 or 8", RunHealth, flags);
+  health.Flag("--wait TIME", &flags.wait, "wait at most this long for the cluster to be healthy")
+      .NoEnvironment();
+  health.examples = {{"kvctl health", "0: healthy, 11: degraded, 8: some keys are not served"},
+                     {"kvctl health --wait 5m", "wait before restarting the next node"}};
 }
 
 }  // namespace quorate::kvctl

@@ -1,21 +1,24 @@
-// keyspace create, alter, describe, list, drop.
 #include <unistd.h>
 
-#include <chrono>
-#include <iostream>
+#include <algorithm>
+#include <cstdio>
+#include <map>
 #include <sstream>
 #include <string>
 #include <thread>
 #include <utility>
 #include <variant>
+#include <vector>
 
 #include "fmt/format.h"
 #include "fmt/ranges.h"
 #include "nlohmann/json.hpp"
 #include "quorate/explain.h"
+#include "tools/kvctl/admin/node_statuses.h"
 #include "tools/kvctl/admin/policy_flags.h"
 #include "tools/kvctl/admin/policy_text.h"
 #include "tools/kvctl/cli/commands.h"
+#include "tools/kvctl/cli/fan_out.h"
 #include "tools/kvctl/output/text_format.h"
 #include "tools/kvctl/output/wait_notice.h"
 
@@ -23,8 +26,6 @@ namespace quorate::kvctl {
 namespace {
 
 using Json = nlohmann::ordered_json;
-
-constexpr std::chrono::milliseconds kAlterLookInterval{300};
 
 // Beside the longest name of a property.
 constexpr size_t kValueWidth = 60;
@@ -56,25 +57,21 @@ void PrintDescription(Context& context, const client::KeyspaceInfo& keyspace, Js
 }
 
 // Or the exit code, when there is none of this name or nobody answered; that was told then.
-std::variant<int, client::KeyspaceInfo> AskForKeyspace(Context& context, const std::string& command,
-                                                       const std::string& name) {
-  client::Client* client = context.Connect(command);
+std::variant<int, client::KeyspaceInfo> AskForKeyspace(Context& context, const std::string& name) {
+  client::Client* client = context.Connect();
   if (client == nullptr) {
     return kExitUsage;
   }
   auto state = client->GetClusterState(context.admin_options());
   if (!state.ok()) {
-    return context.Fail(command, state);
+    return context.Fail(state);
   }
   for (client::KeyspaceInfo& keyspace : state.state.keyspaces) {
     if (keyspace.name == name) {
       return std::move(keyspace);
     }
   }
-  state.outcome = client::Outcome::kNotDone;
-  state.reason = client::Reason::kKeyspaceNotFound;
-  state.status = absl::NotFoundError(fmt::format("no keyspace is named {}", name));
-  return context.Fail(command, state);
+  return FailNoKeyspace(context, name);
 }
 
 std::string WaitingText(const client::KeyspaceInfo& keyspace) {
@@ -118,9 +115,9 @@ bool IsNonAtomicQuorum(const client::Policy& policy) {
   return policy.replication == client::Replication::kQuorum && !policy.atomic;
 }
 
-int RefuseLinearizable(Context& context, std::string_view command) {
+int RefuseLinearizable(Context& context) {
   return context.FailAs(
-      command, kExitRefused, ReasonName(client::Reason::kInvalidArgument),
+      kExitRefused, ReasonName(client::Reason::kInvalidArgument),
       "--read linearizable: a quorum keyspace is linearizable only with --atomic");
 }
 
@@ -128,37 +125,19 @@ const client::Policy& TargetPolicy(const client::KeyspaceInfo& keyspace) {
   return keyspace.change ? keyspace.change->to : keyspace.policy;
 }
 
-// What was typed, or nothing when there is nobody to ask.
-bool Confirmed(const std::string& name) {
-  if (isatty(STDIN_FILENO) == 0) {
-    return false;
-  }
-  fmt::print(stderr, "This removes the keyspace and all its data. Type its name to go on: ");
-  std::string typed;
-  std::getline(std::cin, typed);
-  return typed == name;
-}
-
-}  // namespace
-
-int RunKeyspaceCreate(Context& context, const KeyspaceFlags& flags) {
+int RunKeyspaceCreate(Context& context, client::Client* client, const KeyspaceFlags& flags) {
   const auto knobs = KnobsOf(flags);
   if (!knobs.ok()) {
-    return context.FailUsage("keyspace create", std::string(knobs.status().message()));
+    return context.FailUsage(knobs.status());
   }
   const client::Policy policy = client::Altered({}, *knobs);
   if (AsksForLinearizable(context, flags) && IsNonAtomicQuorum(policy)) {
-    return RefuseLinearizable(context, "keyspace create");
+    return RefuseLinearizable(context);
   }
-  client::Client* client = context.Connect("keyspace create");
-  if (client == nullptr) {
-    return kExitUsage;
-  }
-  client::AdminOptions options = context.admin_options();
-  options.dry_run = flags.dry_run;
+  const client::AdminOptions options = context.admin_options(flags.dry_run);
   const auto result = client->CreateKeyspace(flags.name, policy, options);
   if (!result.ok()) {
-    return context.Fail("keyspace create", result);
+    return context.Fail(result);
   }
   Json json = KeyspaceJson(result.keyspace);
   json["created"] = result.created;
@@ -170,7 +149,7 @@ int RunKeyspaceCreate(Context& context, const KeyspaceFlags& flags) {
 }
 
 int RunKeyspaceDescribe(Context& context, const KeyspaceFlags& flags) {
-  const auto found = AskForKeyspace(context, "keyspace describe", flags.name);
+  const auto found = AskForKeyspace(context, flags.name);
   if (const int* exit_code = std::get_if<int>(&found)) {
     return *exit_code;
   }
@@ -179,56 +158,47 @@ int RunKeyspaceDescribe(Context& context, const KeyspaceFlags& flags) {
   return kExitDone;
 }
 
-namespace {
-
 // Nobody can tell just now, and the change goes on.
 bool IsPassing(client::Reason reason) {
   return reason == client::Reason::kUnreachable || reason == client::Reason::kDeadline ||
          reason == client::Reason::kCannotServe || reason == client::Reason::kOverloaded;
 }
 
-}  // namespace
-
-int RunKeyspaceAlter(Context& context, const KeyspaceFlags& flags) {
-  constexpr char kCommand[] = "keyspace alter";
+int RunKeyspaceAlter(Context& context, client::Client* client, const KeyspaceFlags& flags) {
   const auto knobs = KnobsOf(flags);
   if (!knobs.ok()) {
-    return context.FailUsage(kCommand, std::string(knobs.status().message()));
-  }
-  client::Client* client = context.Connect(kCommand);
-  if (client == nullptr) {
-    return kExitUsage;
+    return context.FailUsage(knobs.status());
   }
   client::AdminOptions options = context.admin_options();
   if (AsksForLinearizable(context, flags)) {
     options.dry_run = true;
     const auto planned = client->AlterKnobs(flags.name, *knobs, options);
     if (!planned.ok()) {
-      return context.Fail(kCommand, planned);
+      return context.Fail(planned);
     }
     if (IsNonAtomicQuorum(TargetPolicy(planned.keyspace))) {
-      return RefuseLinearizable(context, kCommand);
+      return RefuseLinearizable(context);
     }
   }
   options.dry_run = flags.dry_run;
   auto result = client->AlterKnobs(flags.name, *knobs, options);
   const bool changed = result.changed && !flags.dry_run;
   if (!result.ok()) {
-    return context.Fail(kCommand, result);
+    return context.Fail(result);
   }
   const client::Policy from = result.from;
   const client::Policy to = TargetPolicy(result.keyspace);
   options.dry_run = true;
-  WaitNotice notice(context, kCommand);
+  WaitNotice notice(context);
   while (flags.wait && !flags.dry_run && result.keyspace.change) {
     notice.Tell([&] { return flags.name + ": " + WaitingText(result.keyspace); });
-    std::this_thread::sleep_for(kAlterLookInterval);
+    std::this_thread::sleep_for(kPollInterval);
     auto look = client->AlterKeyspace(flags.name, to, 0, options);
     if (!look.ok() && !IsPassing(look.reason)) {
-      return context.Fail(kCommand, look);
+      return context.Fail(look);
     }
     if (look.ok() && look.changed) {
-      return context.FailAs(kCommand, kExitRefused, "CANCELLED",
+      return context.FailAs(kExitRefused, "CANCELLED",
                             "it was altered back, or otherwise, meanwhile");
     }
     if (look.ok()) {
@@ -239,14 +209,10 @@ int RunKeyspaceAlter(Context& context, const KeyspaceFlags& flags) {
   return kExitDone;
 }
 
-int RunKeyspaceList(Context& context) {
-  client::Client* client = context.Connect("keyspace list");
-  if (client == nullptr) {
-    return kExitUsage;
-  }
+int RunKeyspaceList(Context& context, client::Client* client) {
   const auto state = client->GetClusterState(context.admin_options());
   if (!state.ok()) {
-    return context.Fail("keyspace list", state);
+    return context.Fail(state);
   }
   Json keyspaces = Json::array();
   for (const auto& keyspace : state.state.keyspaces) {
@@ -261,29 +227,174 @@ int RunKeyspaceDrop(Context& context, const KeyspaceFlags& flags) {
   const bool asks = !flags.yes && !flags.dry_run;
   // Nobody is asked about what is not there.
   if (asks && isatty(STDIN_FILENO) != 0) {
-    const auto found = AskForKeyspace(context, "keyspace drop", flags.name);
+    const auto found = AskForKeyspace(context, flags.name);
     if (const int* exit_code = std::get_if<int>(&found)) {
       return *exit_code;
     }
   }
-  if (asks && !Confirmed(flags.name)) {
-    return context.FailUsage("keyspace drop",
-                             "not confirmed; nothing was dropped (--yes goes on without asking)");
+  if (asks && !Confirm("This removes the keyspace and all its data. Type its name", flags.name)) {
+    return context.FailUsage("not confirmed; nothing was dropped (--yes goes on without asking)");
   }
-  client::Client* client = context.Connect("keyspace drop");
+  client::Client* client = context.Connect();
   if (client == nullptr) {
     return kExitUsage;
   }
-  client::AdminOptions options = context.admin_options();
-  options.dry_run = flags.dry_run;
+  const client::AdminOptions options = context.admin_options(flags.dry_run);
   const auto result = client->DropKeyspace(flags.name, options);
   if (!result.ok()) {
-    return context.Fail("keyspace drop", result);
+    return context.Fail(result);
   }
   Table table({"keyspace", "dropped"});
   table.Add({flags.name, flags.dry_run ? "no (dry run)" : "yes"});
   context.Print(table, {{"name", flags.name}, {"dropped", !flags.dry_run}});
   return kExitDone;
+}
+
+// By keyspace and partition.
+using SizedReplicas = std::map<std::string, std::map<uint32_t, const client::ReplicaStatus*>>;
+
+// Of a raft partition the one that has applied the most; of owners the fullest.
+SizedReplicas BestReplicas(const std::vector<client::ListReplicasResult>& answers) {
+  const auto rank = [](const client::ReplicaStatus& replica) {
+    return std::pair(replica.role == client::ReplicaRole::kOwner ? 0 : replica.applied_index,
+                     replica.size.value_or(client::ReplicaSize()).keys);
+  };
+  SizedReplicas best;
+  for (const client::ListReplicasResult& answer : answers) {
+    for (const client::ReplicaStatus& replica : answer.replicas) {
+      if (replica.size) {
+        const client::ReplicaStatus*& place = best[replica.keyspace][replica.partition];
+        place = place == nullptr || rank(replica) > rank(*place) ? &replica : place;
+      }
+    }
+  }
+  return best;
+}
+
+// Returns how many partitions nobody told of.
+size_t PrintSizes(Context& context, const std::vector<client::KeyspaceInfo>& keyspaces,
+                  SizedReplicas best) {
+  Table table({"keyspace", "keys", "bytes", "exact"});
+  auto all = nlohmann::ordered_json::array();
+  size_t all_missing = 0;
+  for (const client::KeyspaceInfo& keyspace : keyspaces) {
+    const size_t missing = keyspace.partitions.size() - best[keyspace.name].size();
+    client::ReplicaSize sum{.exact = missing == 0};
+    for (const auto& [partition, replica] : best[keyspace.name]) {
+      const client::ReplicaSize size = replica->size.value_or(client::ReplicaSize());
+      sum = {sum.keys + size.keys, sum.bytes + size.bytes, sum.exact && size.exact};
+    }
+    table.Add(
+        {keyspace.name, fmt::to_string(sum.keys),
+         context.format() == Format::kTable ? BytesText(sum.bytes) : fmt::to_string(sum.bytes),
+         sum.exact ? "yes" : "no"});
+    all.push_back({{"name", keyspace.name},
+                   {"keys", sum.keys},
+                   {"bytes", sum.bytes},
+                   {"exact", sum.exact},
+                   {"partitions_missing", missing}});
+    all_missing += missing;
+  }
+  context.Print(table, {{"keyspaces", std::move(all)}}, "keyspaces");
+  return all_missing;
+}
+
+int RunKeyspaceStats(Context& context, const KeyspaceFlags& flags) {
+  NodeAnswers answers;
+  if (int code = kExitDone; !AskNodes(context, &answers, &code)) {
+    return code;
+  }
+  client::Client* client = context.Connect();
+  const std::vector<client::Node> nodes = NodesThatAnswer(answers);
+  const auto sizes = AskAll<client::ListReplicasResult>(nodes.size(), [&](size_t i, auto handler) {
+    client->ReplicaSizesAsync(nodes[i].address, flags.name, context.admin_options(),
+                              std::move(handler));
+  });
+  const auto failed = [](const client::ListReplicasResult& each) { return !each.ok(); };
+  if (!sizes.empty() && std::all_of(sizes.begin(), sizes.end(), failed)) {
+    return context.Fail(sizes.front());
+  }
+  std::erase_if(answers.state.keyspaces, [&flags](const client::KeyspaceInfo& keyspace) {
+    return !flags.name.empty() && keyspace.name != flags.name;
+  });
+  const size_t missing = PrintSizes(context, answers.state.keyspaces, BestReplicas(sizes));
+  std::fflush(stdout);
+  return missing == 0 ? kExitDone
+                      : context.FailAs(kExitCannotServe, "cannot-serve",
+                                       fmt::format("{} partitions are left out: their nodes do not "
+                                                   "answer, or run an earlier version",
+                                                   missing));
+}
+
+void AddKeyspaceCreate(Command& keyspace, KeyspaceFlags& flags) {
+  Command& create =
+      keyspace.Add("create", "Create a keyspace, unless it exists with the same policy",
+                   RunKeyspaceCreate, flags);
+  create.Argument("NAME", &flags.name, "1..64 of a-z A-Z 0-9 - _ .");
+  create.Flag("--replication", &flags.replication, "raft (linearizable) or quorum")
+      .OneOf({"raft", "quorum"});
+  create.Flag("--replicas", &flags.replicas, "copies: 1, 3, 5 or 7; with quorum 1 to 7")
+      .Default("3");
+  AddPolicyFlags(create, flags);
+  create.Find("--value-bytes-max").Default("1048576");  // alter has no defaults
+  create.Flag("--partitions", &flags.partitions, "a power of two, 1..4096; cannot be altered")
+      .Default("16");
+  create
+      .Flag("--routing", &flags.routing, "partition by hash tag or by whole key; cannot be altered")
+      .OneOf({"tag", "whole"});
+  create
+      .Flag("--conflict", &flags.conflict,
+            "with quorum: keep the last of concurrent writes, or all; cannot be altered")
+      .OneOf({"lww", "siblings"});
+  create.Flag("--dry-run", &flags.dry_run, "only show what would be created");
+  create.examples = {
+      {"kvctl keyspace create orders --replication raft --replicas 3",
+       "keep three copies of each partition, and print the guarantees"},
+      {"kvctl keyspace create orders --partitions 64 --dry-run", "only print them"},
+      {"kvctl keyspace create sessions --ttl 12h", "records expire 12 hours after their write"},
+      {"kvctl keyspace create config --changes 24h", "watches can resume from up to a day ago"}};
+}
+
+}  // namespace
+
+void AddKeyspaceCommand(Command& root) {
+  auto& flags = root.NewFlags<KeyspaceFlags>();
+  Command& keyspace = root.Add("keyspace", "Manage keyspaces and their policies");
+  AddKeyspaceCreate(keyspace, flags);
+  Command& alter =
+      keyspace.Add("alter", "Change a keyspace's policy online", RunKeyspaceAlter, flags);
+  alter.Argument("NAME", &flags.name).CompleteAs("KEYSPACE");
+  AddPolicyFlags(alter, flags);
+  alter.Flag("--dry-run", &flags.dry_run, "only show what clients would gain and lose");
+  alter.Flag("--wait", &flags.wait, "wait until the change is complete");
+  alter.examples = {
+      {"kvctl keyspace alter carts --write quorum --dry-run", "show the effect on clients"},
+      {"kvctl keyspace alter carts --write quorum --wait",
+       "wait until existing data meets the new policy"},
+      {"kvctl keyspace alter carts --on-partition sloppy", "accept writes on any live node"},
+      {"kvctl keyspace alter sessions --ttl never", "later writes never expire; earlier ones do"}};
+
+  Command& describe = keyspace.Add("describe", "Show a keyspace's policy and guarantees",
+                                   RunKeyspaceDescribe, flags);
+  describe.Argument("NAME", &flags.name).CompleteAs("KEYSPACE");
+  describe.examples = {
+      {"kvctl keyspace describe orders", "includes its behaviour in a network partition"}};
+
+  Command& list = keyspace.Add("list", "List all keyspaces", RunKeyspaceList);
+  list.examples = {{"kvctl keyspace list", "print one line per keyspace"}};
+
+  Command& stats =
+      keyspace.Add("stats", "Show key and byte counts; cheap at any size", RunKeyspaceStats, flags);
+  stats.Argument("[NAME]", &flags.name, "default: all").CompleteAs("KEYSPACE");
+  stats.examples = {{"kvctl keyspace stats", "large keyspaces are estimated"}};
+
+  Command& drop =
+      keyspace.Add("drop", "Delete a keyspace and all its data", RunKeyspaceDrop, flags);
+  drop.Argument("NAME", &flags.name).CompleteAs("KEYSPACE");
+  drop.Flag("--yes", &flags.yes, "skip the confirmation");
+  drop.Flag("--dry-run", &flags.dry_run, "only show what would be dropped");
+  drop.examples = {{"kvctl keyspace drop orders", "ask for confirmation first"},
+                   {"kvctl keyspace drop orders --yes", "do not ask; for scripts"}};
 }
 
 }  // namespace quorate::kvctl

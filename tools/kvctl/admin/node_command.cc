@@ -1,5 +1,12 @@
-// init, version, node list, node settings.
+#include <unistd.h>
+
 #include <algorithm>
+#include <cstdio>
+#include <string>
+#include <string_view>
+#include <thread>
+#include <utility>
+#include <vector>
 
 #include "absl/strings/numbers.h"
 #include "fmt/format.h"
@@ -9,33 +16,30 @@
 #include "tools/kvctl/cli/fan_out.h"
 #include "tools/kvctl/output/encoding.h"
 #include "tools/kvctl/output/text_format.h"
+#include "tools/kvctl/output/wait_notice.h"
 
 namespace quorate::kvctl {
+namespace {
 
-int RunInit(Context& context, const InitFlags& flags) {
-  client::Client* client = context.Connect("init");
-  if (client == nullptr) {
-    return kExitUsage;
-  }
-  // Only ever one node: an init without an answer that is carried to another one could make two
-  // clusters.
-  const std::string address = FirstAddress(context.options());
-  const auto result = client->Init(address, flags.force, context.admin_options());
-  if (!result.ok()) {
-    return context.Fail("init", result);
-  }
-  Table table({"cluster", "node", "created"});
-  table.Add({result.cluster_id, fmt::to_string(result.node_id), result.created ? "yes" : "no"});
-  context.Print(table, {{"cluster_id", result.cluster_id},
-                        {"node_id", result.node_id},
-                        {"created", result.created}});
-  return kExitDone;
-}
+using Json = nlohmann::ordered_json;
+
+struct NodeSettingsFlags {
+  std::string node;  // empty: the first endpoint's; alone, what is no number is `part`
+  std::string part;  // of their names
+};
+
+struct DrainFlags {
+  uint64_t node = 0;
+  bool undo = false;
+  bool wait = false;
+  bool dry_run = false;
+  bool yes = false;  // remove
+};
 
 int RunNodeList(Context& context) {
   NodeAnswers answers;
   int code = kExitDone;
-  if (!AskNodes(context, "node list", &answers, &code)) {
+  if (!AskNodes(context, &answers, &code)) {
     return code;
   }
   context.Print(context.format() == Format::kTable
@@ -44,8 +48,6 @@ int RunNodeList(Context& context) {
                 {{"nodes", NodesJson(answers)}}, "nodes");
   return kExitDone;
 }
-
-namespace {
 
 // For a person: a size with its unit, a list or a long path over several lines.
 std::vector<std::string> LinesOf(const client::NodeSetting& setting) {
@@ -86,26 +88,19 @@ int PrintSettings(Context& context, const client::NodeStatus& node, const std::s
     all.push_back({{"setting", setting.name}, {"value", setting.value}, {"from", from}});
   }
   if (all.empty()) {
-    return context.FailAs("node settings", kExitNotFound, "not-found",
+    return context.FailAs(kExitNotFound, "not-found",
                           fmt::format("no setting has '{}' in its name", Printable(part)));
   }
   context.Print(table, {{"node", node.node_id}, {"settings", std::move(all)}}, "settings");
   return kExitDone;
 }
 
-}  // namespace
-
-int RunNodeSettings(Context& context, const NodeSettingsFlags& flags) {
-  constexpr char kSettings[] = "node settings";
+int RunNodeSettings(Context& context, client::Client* client, const NodeSettingsFlags& flags) {
   uint64_t number = 0;
   const bool names_node = absl::SimpleAtoi(flags.node, &number);
   const uint64_t node_id = names_node ? number : 0;
   if (!names_node && (!flags.part.empty() || flags.node.find(':') != std::string::npos)) {
-    return context.FailUsage(kSettings, "NODE is an id from kvctl node list");
-  }
-  client::Client* client = context.Connect(kSettings);
-  if (client == nullptr) {
-    return kExitUsage;
+    return context.FailUsage("NODE is an id from kvctl node list");
   }
   std::string address = FirstAddress(context.options());
   if (node_id != 0) {
@@ -114,9 +109,9 @@ int RunNodeSettings(Context& context, const NodeSettingsFlags& flags) {
     const auto node = std::find_if(nodes.begin(), nodes.end(),
                                    [node_id](const auto& each) { return each.id == node_id; });
     if (node == nodes.end()) {
-      return state.ok() ? context.FailAs(kSettings, kExitNotFound, "not-found",
+      return state.ok() ? context.FailAs(kExitNotFound, "not-found",
                                          fmt::format("there is no node {}", node_id))
-                        : context.Fail(kSettings, state);
+                        : context.Fail(state);
     }
     address = node->address;
   }
@@ -127,28 +122,232 @@ int RunNodeSettings(Context& context, const NodeSettingsFlags& flags) {
     answer.status =
         absl::Status(answer.status.code(),
                      fmt::format("node {}: {}", address, std::string(answer.status.message())));
-    return context.Fail(kSettings, answer);
+    return context.Fail(answer);
   }
   if (node_id != 0 && answer.node.node_id != node_id) {
-    return context.FailAs(kSettings, kExitUnreachable, "unreachable",
+    return context.FailAs(kExitUnreachable, "unreachable",
                           fmt::format("node {} answers at its address", answer.node.node_id));
   }
   if (answer.node.settings.empty()) {
-    return context.FailAs(kSettings, kExitRefused, "not-available-yet",
+    return context.FailAs(kExitRefused, "not-available-yet",
                           "the node runs an earlier version, which does not report them");
   }
   return PrintSettings(context, answer.node, names_node ? flags.part : flags.node);
 }
 
-int RunVersion(Context& context) {
-  Table table({"version"});
-  table.Add({QUORATE_VERSION});
-  if (context.format() == Format::kTable || context.format() == Format::kPlain) {
-    context.Write("kvctl " QUORATE_VERSION "\n");
+// One that other nodes hear, and kvctl does not, is given so many looks.
+constexpr int kSilentLooks = 100;
+
+bool IsHeardByOthers(const NodeAnswers& answers, uint64_t node_id) {
+  return std::any_of(answers.statuses.begin(), answers.statuses.end(), [node_id](const auto& each) {
+    return std::any_of(each.node.peers.begin(), each.node.peers.end(), [node_id](const auto& peer) {
+      return peer.node_id == node_id && peer.alive;
+    });
+  });
+}
+
+// Where a node's replicas go.
+void PrintMoves(Context& context, uint64_t node, const client::DrainNodeResult& result,
+                bool changed, bool last_copies_told = true) {
+  Table table({"node", "drained", "keyspace", "partition", "to"});
+  Json moves = Json::array();
+  const std::string drained = result.node.drained ? "yes" : "no";
+  for (const auto& move : result.moves) {
+    table.Add({fmt::to_string(node), drained, move.keyspace.empty() ? "(meta)" : move.keyspace,
+               fmt::to_string(move.partition), fmt::to_string(move.to_node)});
+    moves.push_back(
+        {{"keyspace", move.keyspace}, {"partition", move.partition}, {"to_node", move.to_node}});
+  }
+  if (result.moves.empty()) {
+    table.Add({fmt::to_string(node), drained, "", "", ""});
+  }
+  Json last_copies = Json::array();
+  for (const client::PartitionName& name : result.last_copies) {
+    last_copies.push_back({{"keyspace", name.keyspace}, {"partition", name.partition}});
+  }
+  context.Print(
+      table, {{"node", node},
+              {"drained", result.node.drained},
+              {"removed", result.node.removed},
+              {"changed", changed},
+              {"moves", std::move(moves)},
+              {"last_copies", last_copies_told ? std::move(last_copies) : Json()},
+              {"last_copies_total", last_copies_told ? Json(result.last_copies_total) : Json()}});
+}
+
+// For a person, in the place of PrintMoves.
+std::string DrainText(const DrainFlags& flags, const client::DrainNodeResult& result) {
+  const std::string replicas = Counted(result.moves.size(), "replica");
+  if (flags.undo) {
+    return fmt::format("node {} {} replicas again", flags.node,
+                       flags.dry_run ? "would take" : "takes");
+  }
+  if (flags.dry_run) {
+    return fmt::format("draining node {} would move {}; -o table lists them", flags.node, replicas);
+  }
+  return flags.wait
+             ? fmt::format("node {0} is drained; stop it, then: kvctl node remove {0}", flags.node)
+             : fmt::format("node {} is draining; kvctl tasks shows how far it is", flags.node);
+}
+
+std::string RemovalText(const DrainFlags& flags, const client::DrainNodeResult& result) {
+  const bool would = flags.dry_run && result.changed;
+  std::string text = fmt::format("node {} {} removed", flags.node, would ? "would be" : "is");
+  const auto rebuilt =
+      result.moves.size() - std::min<size_t>(result.moves.size(), result.last_copies_total);
+  if (rebuilt > 0) {
+    text += fmt::format("; {} to rebuild on other nodes{}", Counted(rebuilt, "replica"),
+                        would ? "" : " (kvctl tasks)");
+  }
+  return text;
+}
+
+// Nodes of a lower feature level name no last copies.
+constexpr uint32_t kLastCopiesNamedFrom = 10;
+constexpr size_t kLastCopiesShown = 50;
+
+// What the removal loses; empty: nothing, or nothing that is told.
+std::string LossText(const client::DrainNodeResult& result) {
+  if (!result.ok() || !result.changed || result.last_copies.empty()) {
+    return "";
+  }
+  std::vector<std::string> names;
+  for (const client::PartitionName& name : result.last_copies) {
+    names.push_back(fmt::format("{}/{}", name.keyspace, name.partition));
+  }
+  return fmt::format("node {} has the LAST COPY of {} partitions, whose data goes with it: {}",
+                     result.node.id, result.last_copies_total,
+                     FirstOf(names, kLastCopiesShown, result.last_copies_total));
+}
+
+bool MetaLeaderNamesLastCopies(Context& context, client::Client* client) {
+  const auto state = client->GetClusterState(context.admin_options());
+  return std::none_of(
+      state.state.nodes.begin(), state.state.nodes.end(), [&state](const client::Node& node) {
+        return node.id == MetaLeader(state.state) && node.feature_level < kLastCopiesNamedFrom;
+      });
+}
+
+int RunNodeDrain(Context& context, client::Client* client, const DrainFlags& flags) {
+  const client::AdminOptions options = context.admin_options(flags.dry_run);
+  auto result = client->DrainNode(flags.node, flags.undo, options);
+  if (!result.ok()) {
+    return context.Fail(result);
+  }
+  WaitNotice notice(context);
+  int silent = 0;
+  while (flags.wait && !flags.undo && !flags.dry_run) {
+    NodeAnswers answers;
+    if (int code = kExitDone; !AskNodes(context, &answers, &code)) {
+      return code;
+    }
+    const std::string left = LeftAt(answers, flags.node);
+    silent = left == kSilentNode ? silent + 1 : 0;
+    if (left.empty() || silent == kSilentLooks ||
+        (silent > 0 && !IsHeardByOthers(answers, flags.node))) {
+      if (!left.empty()) {
+        fmt::print(stderr,
+                   "node {} does not answer: writes that it kept for others, if any, are not "
+                   "brought to them\n",
+                   flags.node);
+      }
+      result.moves.clear();
+      break;
+    }
+    notice.Tell([&] {
+      return fmt::format("node {}: {}{}", flags.node, left,
+                         HindranceOf(context, client, [&flags](const client::ClusterTask& task) {
+                           return task.from_nodes == std::vector{flags.node};
+                         }));
+    });
+    std::this_thread::sleep_for(kPollInterval);
+  }
+  if (context.brief()) {
+    context.Remark(DrainText(flags, result));
   } else {
-    context.Print(table, {{"version", QUORATE_VERSION}});
+    PrintMoves(context, flags.node, result, result.changed && !flags.dry_run);
   }
   return kExitDone;
+}
+
+int RunNodeRemove(Context& context, client::Client* client, const DrainFlags& flags) {
+  auto result = client->RemoveNode(flags.node, context.admin_options(/*dry_run=*/true));
+  const std::string loss = LossText(result);
+  const bool told = !result.ok() || !loss.empty() || MetaLeaderNamesLastCopies(context, client);
+  if (!told) {
+    fmt::print(stderr, "{}",
+               Wrapped("the meta leader runs an earlier version, which does not name last copies: "
+                       "see that kvctl status shows no partition without a replica"));
+  }
+  const bool asks = !flags.yes && !flags.dry_run;
+  const bool can_ask = isatty(STDIN_FILENO) != 0;
+  // Beside JSON it is in the answer, or in the error.
+  if (!loss.empty() && (!context.json() || (asks && can_ask))) {
+    fmt::print(stderr, "{}", Wrapped(loss));
+  }
+  const std::string warning = fmt::format(
+      "This gives node {} up: what no other node has is lost, and it cannot return.\nType its "
+      "number",
+      flags.node);
+  // Do not prompt for a removal that would be refused.
+  if (asks && (!can_ask || (result.ok() && !Confirm(warning, fmt::to_string(flags.node))))) {
+    return context.FailUsage(
+        fmt::format("not confirmed; nothing was removed (--yes goes on without asking){}",
+                    context.json() && !loss.empty() ? "; " + loss : ""));
+  }
+  if (result.ok() && !flags.dry_run) {
+    result = client->RemoveNode(flags.node, context.admin_options());
+    // Another node may have been removed while the question stood.
+    if (const std::string lost = LossText(result);
+        !lost.empty() && lost != loss && !context.json()) {
+      fmt::print(stderr, "{}", Wrapped(lost));
+    }
+  }
+  if (!result.ok()) {
+    return FailAtMetaLeader(context, result);
+  }
+  if (!context.brief()) {
+    PrintMoves(context, flags.node, result, result.changed && !flags.dry_run, told);
+  }
+  context.Remark(RemovalText(flags, result));
+  return kExitDone;
+}
+
+}  // namespace
+
+void AddNodeCommand(Command& root) {
+  auto& flags = root.NewFlags<DrainFlags>();
+  Command& node = root.Add("node", "List, drain and remove nodes");
+  Command& list = node.Add("list", "List all nodes and their state", RunNodeList);
+  list.examples = {{"kvctl node list", "print one line per node"}};
+  auto& filter = root.NewFlags<NodeSettingsFlags>();
+
+  Command& settings =
+      node.Add("settings", "Show a node's options and their sources", RunNodeSettings, filter);
+  settings.Argument("[NODE]", &filter.node, "default: the first endpoint's node");
+  settings.Argument("[TEXT]", &filter.part, "show only options whose name contains this");
+  settings.examples = {
+      {"kvctl node settings 2", "show each option with the flag or file that set it"},
+      {"kvctl node settings 2 cache", "show only cache-bytes"}};
+
+  Command& drain = node.Add("drain", "Move all replicas off a node", RunNodeDrain, flags);
+  drain.Argument("NODE", &flags.node);
+  drain.Flag("--undo", &flags.undo, "allow replicas on the node again");
+  drain.Flag("--wait", &flags.wait, "wait until the node has no replicas");
+  drain.Flag("--dry-run", &flags.dry_run, "only show what would be moved");
+  drain.examples = {
+      {"kvctl node drain 3 --dry-run", "show the planned moves"},
+      {"kvctl node drain 3 --wait", "return when node 3 can be stopped for good"},
+      {"kvctl node drain 3 --undo", "allow replicas on it again; none move back by themselves"}};
+
+  Command& remove =
+      node.Add("remove", "Remove a node from the cluster for good", RunNodeRemove, flags);
+  remove.Argument("NODE", &flags.node);
+  remove.Flag("--yes", &flags.yes, "skip the confirmation, even for last copies");
+  remove.Flag("--dry-run", &flags.dry_run, "only show what would be lost and rebuilt");
+  remove.examples = {
+      {"kvctl node remove 3 --dry-run", "show what would be lost, and what is rebuilt where"},
+      {"kvctl node remove 3", "remove a node whose disk is gone, after confirmation"}};
 }
 
 }  // namespace quorate::kvctl

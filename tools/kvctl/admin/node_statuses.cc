@@ -202,15 +202,15 @@ client::AdminOptions OptionsForStatus(const Context& context, const std::string&
   return options;
 }
 
-bool AskNodes(Context& context, std::string_view command, NodeAnswers* answers, int* code) {
-  client::Client* client = context.Connect(command);
+bool AskNodes(Context& context, NodeAnswers* answers, int* code) {
+  client::Client* client = context.Connect();
   if (client == nullptr) {
     *code = kExitUsage;
     return false;
   }
   auto state = client->GetClusterState(context.admin_options());
   if (!state.ok()) {
-    *code = context.Fail(command, state);
+    *code = context.Fail(state);
     return false;
   }
   *answers = AskNodesOf(context, client, std::move(state.state));
@@ -248,7 +248,7 @@ std::vector<client::Node> NodesThatAnswer(const NodeAnswers& answers) {
 }
 
 void AskForHealth(Context& context, NodeAnswers* answers) {
-  client::Client* client = context.Connect("");
+  client::Client* client = context.Connect();
   answers->replicas =
       AskReplicas(context, client, NodesThatAnswer(*answers), "", /*checksum=*/false);
   if (std::any_of(answers->statuses.begin(), answers->statuses.end(),
@@ -257,7 +257,7 @@ void AskForHealth(Context& context, NodeAnswers* answers) {
   }
 }
 
-int FailAtMetaLeader(Context& context, std::string_view command, client::Result result) {
+int FailAtMetaLeader(Context& context, client::Result result) {
   if (result.reason == client::Reason::kCannotServe) {
     result.status = absl::Status(
         result.status.code(),
@@ -265,7 +265,7 @@ int FailAtMetaLeader(Context& context, std::string_view command, client::Result 
             "{}; where the meta group has lost its majority for good, see kvctl cluster recover",
             std::string(result.status.message())));
   }
-  return context.Fail(command, result);
+  return context.Fail(result);
 }
 
 uint64_t MetaLeader(const client::ClusterState& state) {
@@ -324,6 +324,25 @@ std::string LeftAt(const NodeAnswers& answers, uint64_t node_id) {
   }
   return status->hints == 0 ? ""
                             : fmt::format("{} writes left that it keeps for others", status->hints);
+}
+
+std::string HindranceOf(Context& context, client::Client* client,
+                        const std::function<bool(const client::ClusterTask&)>& is_meant) {
+  const auto listed = client->ListTasks(OptionsForEachNode(context));
+  if (listed.reason == client::Reason::kCannotServe) {
+    return "; " + std::string(listed.status.message());
+  }
+  const auto task = std::find_if(listed.tasks.begin(), listed.tasks.end(), is_meant);
+  return task == listed.tasks.end() || task->waits_for.empty() ? ""
+                                                               : "; " + Printable(task->waits_for);
+}
+
+int FailNoKeyspace(Context& context, const std::string& keyspace) {
+  client::Result result;
+  result.outcome = client::Outcome::kNotDone;
+  result.reason = client::Reason::kKeyspaceNotFound;
+  result.status = absl::NotFoundError(fmt::format("no keyspace is named {}", keyspace));
+  return context.Fail(result);
 }
 
 }  // namespace quorate::kvctl

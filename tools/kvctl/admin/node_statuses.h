@@ -3,6 +3,7 @@
 #define TOOLS_KVCTL_ADMIN_NODE_STATUSES_H_
 
 #include <chrono>
+#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -33,7 +34,7 @@ client::AdminOptions OptionsForEachNode(const Context& context);
 client::AdminOptions OptionsForStatus(const Context& context, const std::string& address);
 
 // The cluster's state and each node's own word. False: reported, the exit code is in *code.
-bool AskNodes(Context& context, std::string_view command, NodeAnswers* answers, int* code);
+bool AskNodes(Context& context, NodeAnswers* answers, int* code);
 NodeAnswers AskNodesOf(const Context& context, client::Client* client, client::ClusterState state);
 // After one of those: the replicas of each node, and the meta leader's tasks if it answers.
 void AskForHealth(Context& context, NodeAnswers* answers);
@@ -41,7 +42,7 @@ std::vector<client::Node> NodesThatAnswer(const NodeAnswers& answers);
 
 // Context::Fail for a call that the leader of the meta group answers: says what helps where there
 // is none.
-int FailAtMetaLeader(Context& context, std::string_view command, client::Result result);
+int FailAtMetaLeader(Context& context, client::Result result);
 
 // The node that leads the meta group, 0: none known.
 uint64_t MetaLeader(const client::ClusterState& state);
@@ -62,6 +63,11 @@ Table NodeTable(const NodeAnswers& answers, const NodeAnswers* before = nullptr)
 Table NodeTableForTerminal(const NodeAnswers& answers, const NodeAnswers* before,
                            bool with_removed);
 nlohmann::ordered_json NodesJson(const NodeAnswers& answers, const NodeAnswers* before = nullptr);
+
+// Returns "; " and what blocks the first matching task, or "" if nothing does.
+std::string HindranceOf(Context& context, client::Client* client,
+                        const std::function<bool(const client::ClusterTask&)>& is_meant);
+int FailNoKeyspace(Context& context, const std::string& keyspace);
 
 }  // namespace quorate::kvctl
 

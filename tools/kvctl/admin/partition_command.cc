@@ -1,33 +1,36 @@
-// partition list, partition describe, locate.
 #include <algorithm>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "common/routing_key.h"
 #include "fmt/format.h"
 #include "nlohmann/json.hpp"
+#include "tools/kvctl/admin/node_statuses.h"
 #include "tools/kvctl/admin/policy_text.h"
 #include "tools/kvctl/admin/replica_statuses.h"
 #include "tools/kvctl/cli/byte_argument.h"
 #include "tools/kvctl/cli/commands.h"
+#include "tools/kvctl/output/encoding.h"
 #include "tools/kvctl/output/record.h"
+#include "tools/kvctl/output/text_format.h"
 
 namespace quorate::kvctl {
 namespace {
 
 using Json = nlohmann::ordered_json;
 
+struct PartitionFlags {
+  std::string keyspace;
+  bool checksum = false;
+  uint64_t node = 0;       // only partitions with a replica there; 0: all
+  std::string key;         // locate
+  uint32_t partition = 0;  // describe, explain
+};
+
 // 64-bit sums as text: JSON numbers lose digits in many readers.
 std::string Hex(uint64_t value) { return fmt::format("{:016x}", value); }
-
-int FailNotFound(Context& context, std::string_view command, const std::string& keyspace) {
-  client::Result result;
-  result.outcome = client::Outcome::kNotDone;
-  result.reason = client::Reason::kKeyspaceNotFound;
-  result.status = absl::NotFoundError(fmt::format("no keyspace is named {}", keyspace));
-  return context.Fail(command, result);
-}
 
 Json ReplicaJson(const client::ReplicaRef& ref, const ReplicaAnswers& answers,
                  const client::ReplicaStatus* status, bool checksum) {
@@ -52,11 +55,6 @@ Json ReplicaJson(const client::ReplicaRef& ref, const ReplicaAnswers& answers,
   json["fault"] = known.fault;
   json["returning"] = known.returning;
   return json;
-}
-
-bool HeldBy(const client::Partition& partition, uint64_t node_id) {
-  return std::any_of(partition.replicas.begin(), partition.replicas.end(),
-                     [node_id](const auto& replica) { return replica.node_id == node_id; });
 }
 
 // While a damaged replica is rebuilt its successor is on the same node, and the node's answer is
@@ -136,33 +134,27 @@ std::string_view VoteOf(const client::ReplicaStatus* leader, uint64_t incarnatio
   return in(leader->learners) ? "learner" : "none";
 }
 
-}  // namespace
-
-int RunPartitionList(Context& context, const PartitionFlags& flags) {
-  client::Client* client = context.Connect("partition list");
-  if (client == nullptr) {
-    return kExitUsage;
-  }
+int RunPartitionList(Context& context, client::Client* client, const PartitionFlags& flags) {
   const auto state = client->GetClusterState(context.admin_options());
   if (!state.ok()) {
-    return context.Fail("partition list", state);
+    return context.Fail(state);
   }
   const client::KeyspaceInfo* keyspace = FindKeyspace(state.state, flags.keyspace);
   if (keyspace == nullptr) {
-    return FailNotFound(context, "partition list", flags.keyspace);
+    return FailNoKeyspace(context, flags.keyspace);
   }
   const ReplicaAnswers answers =
       AskReplicas(context, client, state.state.nodes, flags.keyspace, flags.checksum);
   for (const auto& [node, answer] : answers) {
     if (answer.reason == client::Reason::kNotAuthorised) {  // it would look like an outage
-      return context.Fail("partition list", answer);
+      return context.Fail(answer);
     }
   }
   Json partitions = Json::array();
   Table table({"partition", "group", "leader", "term",
                flags.checksum ? "replicas (node:applied/checksum)" : "replicas (node:applied)"});
   for (const auto& partition : keyspace->partitions) {
-    if (flags.node != 0 && !HeldBy(partition, flags.node)) {
+    if (flags.node != 0 && !Holds(partition.replicas, flags.node)) {
       continue;
     }
     PartitionView view = ViewOf(partition, answers, flags.checksum);
@@ -179,22 +171,17 @@ int RunPartitionList(Context& context, const PartitionFlags& flags) {
   return kExitDone;
 }
 
-int RunPartitionDescribe(Context& context, const PartitionFlags& flags) {
-  client::Client* client = context.Connect("partition describe");
-  if (client == nullptr) {
-    return kExitUsage;
-  }
+int RunPartitionDescribe(Context& context, client::Client* client, const PartitionFlags& flags) {
   const auto state = client->GetClusterState(context.admin_options());
   if (!state.ok()) {
-    return context.Fail("partition describe", state);
+    return context.Fail(state);
   }
   const client::KeyspaceInfo* keyspace = FindKeyspace(state.state, flags.keyspace);
   if (keyspace == nullptr) {
-    return FailNotFound(context, "partition describe", flags.keyspace);
+    return FailNoKeyspace(context, flags.keyspace);
   }
   if (flags.partition >= keyspace->partitions.size()) {
     return context.FailUsage(
-        "partition describe",
         fmt::format("PARTITION: {} has 0 to {}", flags.keyspace, keyspace->partitions.size() - 1));
   }
   const client::Partition& partition = keyspace->partitions[flags.partition];
@@ -229,22 +216,18 @@ int RunPartitionDescribe(Context& context, const PartitionFlags& flags) {
   return kExitDone;
 }
 
-int RunLocate(Context& context, const PartitionFlags& flags) {
+int RunLocate(Context& context, client::Client* client, const PartitionFlags& flags) {
   const auto key = ReadByteArgument(flags.key, context.options().encoding);
   if (!key.ok()) {
-    return context.FailUsage("locate", "KEY: " + std::string(key.status().message()));
-  }
-  client::Client* client = context.Connect("locate");
-  if (client == nullptr) {
-    return kExitUsage;
+    return context.FailUsage("KEY: " + std::string(key.status().message()));
   }
   const auto state = client->GetClusterState(context.admin_options());
   if (!state.ok()) {
-    return context.Fail("locate", state);
+    return context.Fail(state);
   }
   const client::KeyspaceInfo* keyspace = FindKeyspace(state.state, flags.keyspace);
   if (keyspace == nullptr || keyspace->partitions.empty()) {
-    return FailNotFound(context, "locate", flags.keyspace);
+    return FailNoKeyspace(context, flags.keyspace);
   }
   const RoutingRule rule =
       keyspace->policy.routing == client::Routing::kWhole ? RoutingRule::kWhole : RoutingRule::kTag;
@@ -265,7 +248,7 @@ int RunLocate(Context& context, const PartitionFlags& flags) {
              leader_node == 0 ? "unknown" : fmt::to_string(leader_node), nodes,
              Printable(routing_key), Hex(hash)});
   Json json = {{"keyspace", flags.keyspace}};
-  SetBytes(json, "routing_key", routing_key, context.options().encoding == Encoding::kBase64);
+  SetBytes(json, "routing_key", routing_key, context.base64());
   json["hash"] = Hex(hash);
   json["partition"] = number;
   json["group"] = partition.group_id;
@@ -273,6 +256,85 @@ int RunLocate(Context& context, const PartitionFlags& flags) {
   json["nodes"] = std::move(node_ids);
   context.Print(table, json);
   return kExitDone;
+}
+
+constexpr size_t kZoneWidth = 56;
+
+std::string ExplanationText(const client::ExplainPartitionResult& result) {
+  Table table({"node", "replica", "zone"});
+  std::string reasons;
+  for (const client::NodeExplanation& node : result.nodes) {
+    table.Add({fmt::to_string(node.node_id), node.role, Cut(Printable(node.zone), kZoneWidth)});
+    reasons += Wrapped(fmt::format("node {}: {}", node.node_id, Printable(node.why)));
+  }
+  return fmt::format(
+      "{}\n{}\n{}{}", table.Aligned(), reasons, Wrapped("next: " + Printable(result.outlook)),
+      Wrapped("Among nodes whose disks have room the planner chooses by zones, then by bounds, "
+              "then the least full node, and in a new keyspace last by the order of the ring."));
+}
+
+int RunPartitionExplain(Context& context, client::Client* client, const PartitionFlags& flags) {
+  const auto result =
+      client->ExplainPartition(flags.keyspace, flags.partition, context.admin_options());
+  if (!result.ok()) {
+    return FailAtMetaLeader(context, result);
+  }
+  if (context.format() == Format::kTable) {
+    context.Write(ExplanationText(result));
+    return kExitDone;
+  }
+  Table table({"node", "replica", "zone", "why"});
+  auto nodes = nlohmann::ordered_json::array();
+  for (const client::NodeExplanation& node : result.nodes) {
+    table.Add({fmt::to_string(node.node_id), node.role, node.zone, node.why});
+    nodes.push_back(
+        {{"node", node.node_id}, {"zone", node.zone}, {"role", node.role}, {"why", node.why}});
+  }
+  context.Print(table,
+                {{"keyspace", flags.keyspace},
+                 {"partition", result.partition.partition},
+                 {"group", result.partition.group_id},
+                 {"epoch", result.partition.epoch},
+                 {"nodes", std::move(nodes)},
+                 {"outlook", result.outlook}},
+                "nodes");
+  context.Remark("next: " + Printable(result.outlook));
+  return kExitDone;
+}
+
+}  // namespace
+
+void AddPartitionCommand(Command& root) {
+  auto& flags = root.NewFlags<PartitionFlags>();
+  Command& partition = root.Add("partition", "Inspect, move and recover partitions");
+  Command& list =
+      partition.Add("list", "List partitions with leader and replicas", RunPartitionList, flags);
+  list.Argument("KEYSPACE", &flags.keyspace);
+  list.Flag("--checksum", &flags.checksum, "read and checksum all data of each replica");
+  list.Flag("--node NODE", &flags.node, "only partitions with a replica on this node");
+  list.examples = {{"kvctl partition list orders", "show each replica's progress"},
+                   {"kvctl partition list orders --checksum", "compare the replicas' data"}};
+
+  Command& describe =
+      partition.Add("describe", "Show one partition's replicas", RunPartitionDescribe, flags);
+  describe.Argument("KEYSPACE", &flags.keyspace);
+  describe.Argument("PARTITION", &flags.partition);
+  describe.examples = {{"kvctl partition describe orders 3", "includes votes and any move"}};
+
+  Command& explain =
+      partition.Add("explain", "Explain a partition's placement", RunPartitionExplain, flags);
+  explain.Argument("KEYSPACE", &flags.keyspace);
+  explain.Argument("PARTITION", &flags.partition);
+  explain.examples = {
+      {"kvctl partition explain orders 3", "show why each node has a replica or not"}};
+  AddPartitionMoveCommands(partition);
+  AddPartitionRecoverCommand(partition);
+
+  Command& locate =
+      root.Add("locate", "Show the partition and nodes that hold a key", RunLocate, flags);
+  locate.Argument("KEYSPACE", &flags.keyspace);
+  locate.Argument("KEY", &flags.key);
+  locate.examples = {{"kvctl locate orders 'cart{anna}'", "find the partition of the tag anna"}};
 }
 
 }  // namespace quorate::kvctl

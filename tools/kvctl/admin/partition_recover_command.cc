@@ -1,10 +1,9 @@
-// partition recover: a partition that lost its majority for good goes on from one replica.
 #include <algorithm>
 #include <chrono>
 #include <iterator>
 #include <string>
-#include <string_view>
 #include <tuple>
+#include <utility>
 #include <vector>
 
 #include "common/routing_key.h"
@@ -12,7 +11,6 @@
 #include "nlohmann/json.hpp"
 #include "tools/kvctl/admin/cluster_survivor.h"
 #include "tools/kvctl/admin/node_statuses.h"
-#include "tools/kvctl/admin/policy_text.h"
 #include "tools/kvctl/admin/replica_statuses.h"
 #include "tools/kvctl/cli/commands.h"
 
@@ -21,7 +19,13 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-constexpr std::string_view kCommand = "partition recover";
+struct RecoverFlags {
+  std::string keyspace;
+  uint32_t partition = 0;
+  uint64_t from = 0;
+  bool dry_run = false;
+  bool accept_loss = false;
+};
 
 // A replica of the partition, and what its node says of it; null: no answer, or of another one.
 struct Contender {
@@ -88,7 +92,7 @@ std::string StateOf(const Contender& contender) {
 
 // Why nothing should be given up; empty: nothing speaks against it.
 std::string WhyNot(const client::Partition& partition, const std::vector<Contender>& contenders,
-                   const MoveFlags& flags) {
+                   const RecoverFlags& flags) {
   const auto leader = std::find_if(contenders.begin(), contenders.end(), Leads);
   if (leader != contenders.end()) {
     return fmt::format("node {} leads the partition: it has a majority", leader->ref.node_id);
@@ -147,7 +151,7 @@ ReplicaAnswers AskReplicasAwake(Context& context, client::Client* client,
 
 // The others go as soon as it is chosen, so it is read from end to end before. Empty: it was.
 std::string WhyNotReadable(Context& context, client::Client* client,
-                           const client::ClusterState& state, const MoveFlags& flags,
+                           const client::ClusterState& state, const RecoverFlags& flags,
                            const Contender& survivor) {
   const uint64_t node_id = survivor.ref.node_id;
   std::vector<client::Node> nodes;
@@ -168,7 +172,7 @@ std::string WhyNotReadable(Context& context, client::Client* client,
                                    node_id, read->fault);
 }
 
-void PrintRecovery(Context& context, const MoveFlags& flags,
+void PrintRecovery(Context& context, const RecoverFlags& flags,
                    const std::vector<Contender>& contenders, const Contender& survivor,
                    const client::RecoverPartitionResult& result) {
   const std::string state = !result.changed ? "was recovered before"
@@ -203,39 +207,36 @@ void PrintRecovery(Context& context, const MoveFlags& flags,
                 "replicas");
 }
 
-}  // namespace
-
-int RunPartitionRecover(Context& context, const MoveFlags& flags) {
+int RunPartitionRecover(Context& context, const RecoverFlags& flags) {
   if (!flags.accept_loss && !flags.dry_run) {
     return context.FailUsage(
-        kCommand,
         "writes that only the other replicas have are lost for good: --dry-run says from which "
         "replica the partition would go on, --accept-loss does it");
   }
   NodeAnswers nodes;
-  if (int code = kExitDone; !AskNodes(context, kCommand, &nodes, &code)) {
+  if (int code = kExitDone; !AskNodes(context, &nodes, &code)) {
     return code;
   }
-  client::Client* client = context.Connect(kCommand);
+  client::Client* client = context.Connect();
   const client::Partition* partition = FindPartition(nodes.state, flags.keyspace, flags.partition);
   if (partition == nullptr) {
     return context.FailAs(
-        kCommand, kExitNotFound, "KEYSPACE_NOT_FOUND",
+        kExitNotFound, "KEYSPACE_NOT_FOUND",
         fmt::format("no partition {} of a keyspace {}", flags.partition, flags.keyspace));
   }
   const ReplicaAnswers answers =
       AskReplicasAwake(context, client, nodes.state, flags.keyspace, *partition);
   const std::vector<Contender> contenders = ContendersOf(*partition, answers);
   if (const std::string why = WhyNot(*partition, contenders, flags); !why.empty()) {
-    return context.FailAs(kCommand, kExitRefused, "NOT_LOST", why);
+    return context.FailAs(kExitRefused, "NOT_LOST", why);
   }
   if (const std::string why = WhyNoMetaMajority(nodes); !why.empty()) {
-    return context.FailAs(kCommand, kExitCannotServe, "cannot-serve", why);
+    return context.FailAs(kExitCannotServe, "cannot-serve", why);
   }
   const Contender* survivor = BestOf(*partition, contenders, flags.from);
   if (survivor == nullptr) {
     return context.FailAs(
-        kCommand, kExitCannotServe, "NO_REPLICA",
+        kExitCannotServe, "NO_REPLICA",
         flags.from == 0 ? "no node with a sound replica of the partition answers: start one"
                         : fmt::format("node {} has no sound replica of the partition, or does not "
                                       "answer",
@@ -243,10 +244,9 @@ int RunPartitionRecover(Context& context, const MoveFlags& flags) {
   }
   if (const std::string why = WhyNotReadable(context, client, nodes.state, flags, *survivor);
       !why.empty()) {
-    return context.FailAs(kCommand, kExitCannotServe, "NO_REPLICA", why);
+    return context.FailAs(kExitCannotServe, "NO_REPLICA", why);
   }
-  client::AdminOptions options = context.admin_options();
-  options.dry_run = flags.dry_run;
+  const client::AdminOptions options = context.admin_options(flags.dry_run);
   const auto result = client->RecoverPartition({.keyspace = flags.keyspace,
                                                 .partition = flags.partition,
                                                 .from_node = survivor->ref.node_id,
@@ -254,10 +254,28 @@ int RunPartitionRecover(Context& context, const MoveFlags& flags) {
                                                 .accept_loss = flags.accept_loss},
                                                options);
   if (!result.ok()) {
-    return FailAtMetaLeader(context, kCommand, result);
+    return FailAtMetaLeader(context, result);
   }
   PrintRecovery(context, flags, contenders, *survivor, result);
   return kExitDone;
+}
+
+}  // namespace
+
+void AddPartitionRecoverCommand(Command& partition) {
+  auto& flags = partition.NewFlags<RecoverFlags>();
+  Command& recover = partition.Add("recover", "Recover from one replica after losing the majority",
+                                   RunPartitionRecover, flags);
+  recover.Argument("KEYSPACE", &flags.keyspace);
+  recover.Argument("PARTITION", &flags.partition);
+  recover.Flag("--dry-run", &flags.dry_run, "only show what would be done");
+  recover.Flag("--from NODE", &flags.from,
+               "the node to recover from; default: the most up to date");
+  recover.Flag("--accept-loss", &flags.accept_loss, "accept losing writes that it lacks");
+  recover.examples = {
+      {"kvctl partition recover orders 3 --dry-run", "show which replica would survive"},
+      {"kvctl partition recover orders 3 --accept-loss",
+       "recover from it; writes that it lacks are lost"}};
 }
 
 }  // namespace quorate::kvctl

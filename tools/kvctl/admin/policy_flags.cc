@@ -2,7 +2,9 @@
 
 #include <chrono>
 #include <optional>
+#include <string>
 #include <string_view>
+#include <vector>
 
 #include "tools/kvctl/admin/policy_text.h"
 #include "tools/kvctl/output/ttl_text.h"
@@ -81,6 +83,36 @@ absl::StatusOr<client::PolicyKnobs> KnobsOf(const KeyspaceFlags& flags) {
     knobs.changes = *changes;
   }
   return knobs;
+}
+
+void AddPolicyFlags(Command& command, KeyspaceFlags& flags) {
+  std::vector<std::string> reads = ReadModeNames();
+  reads.insert(reads.end(), QuorumNames().begin(), QuorumNames().end());
+  command
+      .Flag("--read", &flags.read, "read consistency; with quorum: how many replicas must answer")
+      .OneOf(reads);
+  command.Flag("--staleness-bound TIME", &flags.staleness_bound,
+               "with --read bounded: maximum age, such as 500ms");
+  command.Flag("--write", &flags.write_quorum, "with quorum: how many replicas must acknowledge")
+      .OneOf(QuorumNames());
+  command.Flag("--atomic,!--no-atomic", &flags.atomic, "with quorum: make each key linearizable");
+  command
+      .Flag("--on-partition", &flags.on_partition,
+            "with quorum, if too few replicas answer: refuse writes, or keep hints on other nodes")
+      .OneOf({"strict", "sloppy"});
+  command.Flag("--durability", &flags.durability, "buffered: acknowledge without fsync")
+      .OneOf({"fsync", "buffered"});
+  command.Flag("--lease", &flags.lease, "off: reads never trust clocks").OneOf({"on", "off"});
+  command.Flag("--value-bytes-max SIZE", &flags.value_bytes_max, "largest value, up to 16MiB")
+      .WithSizeUnits();
+  command.Flag("--ttl TIME|never", &flags.ttl, "default time to live of later writes")
+      .NoEnvironment();
+  command.Flag(
+      "--changes TIME|off", &flags.changes,
+      "keep changes this long for watches to resume; each write is stored twice meanwhile");
+  command.Flag("--quota", Unavailable{.takes_value = true}, "");
+  command.Flag("--zones", Unavailable{.takes_value = true}, "");
+  command.Flag("--require-fence", Unavailable{}, "");
 }
 
 }  // namespace quorate::kvctl

@@ -203,4 +203,15 @@ Table KeyspaceTable(const std::vector<client::KeyspaceInfo>& keyspaces) {
   return table;
 }
 
+const std::vector<std::string>& ReadModeNames() {
+  static const std::vector<std::string> names = {"linearizable", "bounded", "session", "any"};
+  return names;
+}
+
+const std::vector<std::string>& QuorumNames() {
+  static const std::vector<std::string> names = {"one", "quorum", "all", "1", "2",
+                                                 "3",   "4",      "5",   "6", "7"};
+  return names;
+}
+
 }  // namespace quorate::kvctl

@@ -34,6 +34,10 @@ nlohmann::ordered_json KeyspaceJson(const client::KeyspaceInfo& keyspace);
 // With a last column for the ttl where any of them has one.
 Table KeyspaceTable(const std::vector<client::KeyspaceInfo>& keyspaces);
 
+// The values of --read, and of flags that take a quorum size.
+const std::vector<std::string>& ReadModeNames();
+const std::vector<std::string>& QuorumNames();
+
 }  // namespace quorate::kvctl
 
 #endif  // TOOLS_KVCTL_ADMIN_POLICY_TEXT_H_

@@ -1,4 +1,3 @@
-// repair run, repair status.
 #include <algorithm>
 #include <chrono>
 #include <string>
@@ -17,6 +16,11 @@ namespace quorate::kvctl {
 namespace {
 
 using Json = nlohmann::ordered_json;
+
+struct RepairFlags {
+  std::string keyspace;  // empty: all quorum keyspaces
+  bool wait = false;
+};
 
 constexpr std::chrono::milliseconds kLookInterval(500);
 
@@ -125,29 +129,19 @@ Sum SumOf(const Answers& answers) {
   return sum;
 }
 
-}  // namespace
-
-int RunRepairStatus(Context& context, const RepairFlags& flags) {
-  client::Client* client = context.Connect("repair status");
-  if (client == nullptr) {
-    return kExitUsage;
-  }
+int RunRepairStatus(Context& context, client::Client* client, const RepairFlags& flags) {
   const Answers answers = AskAllNodes(context, client, flags.keyspace);
   if (!answers.failure.ok()) {
-    return context.Fail("repair status", answers.failure);
+    return context.Fail(answers.failure);
   }
   PrintAnswers(context, answers);
   return kExitDone;
 }
 
-int RunRepairRun(Context& context, const RepairFlags& flags) {
-  client::Client* client = context.Connect("repair run");
-  if (client == nullptr) {
-    return kExitUsage;
-  }
+int RunRepairRun(Context& context, client::Client* client, const RepairFlags& flags) {
   Answers answers = AskAllNodes(context, client, flags.keyspace);
   if (!answers.failure.ok()) {
-    return context.Fail("repair run", answers.failure);
+    return context.Fail(answers.failure);
   }
   const uint64_t mended_before = SumOf(answers).keys;
   const auto begun =
@@ -157,12 +151,12 @@ int RunRepairRun(Context& context, const RepairFlags& flags) {
       });
   for (const client::RunRepairResult& each : begun) {
     if (!each.ok()) {
-      return context.Fail("repair run", each);
+      return context.Fail(each);
     }
   }
   Sum sum = SumOf(answers);
   sum.open = sum.comparisons;
-  WaitNotice notice(context, "repair run");
+  WaitNotice notice(context);
   while (flags.wait && sum.open > 0) {
     notice.Tell([&sum] {
       return fmt::format("{} of {} comparisons are open{}", sum.open, sum.comparisons,
@@ -171,7 +165,7 @@ int RunRepairRun(Context& context, const RepairFlags& flags) {
     std::this_thread::sleep_for(kLookInterval);
     answers = AskAllNodes(context, client, flags.keyspace);
     if (!answers.failure.ok()) {
-      return context.Fail("repair run", answers.failure);
+      return context.Fail(answers.failure);
     }
     sum = SumOf(answers);
   }
@@ -182,6 +176,22 @@ int RunRepairRun(Context& context, const RepairFlags& flags) {
                         {"open", sum.open},
                         {"keys_mended", sum.keys - mended_before}});
   return kExitDone;
+}
+
+}  // namespace
+
+void AddRepairCommand(Command& root) {
+  auto& flags = root.NewFlags<RepairFlags>();
+  Command& repair = root.Add("repair", "Compare and repair the replicas of a quorum keyspace");
+  Command& run = repair.Add("run", "Start a repair now", RunRepairRun, flags);
+  run.Argument("[KEYSPACE]", &flags.keyspace, "default: all quorum keyspaces");
+  run.Flag("--wait", &flags.wait, "wait until all replicas are equal");
+  run.examples = {
+      {"kvctl repair run carts --wait", "bring all replicas up to date after an outage"}};
+
+  Command& status = repair.Add("status", "Show the progress of repairs", RunRepairStatus, flags);
+  status.Argument("[KEYSPACE]", &flags.keyspace, "default: all quorum keyspaces");
+  status.examples = {{"kvctl repair status carts", "show when the replicas were last equal"}};
 }
 
 }  // namespace quorate::kvctl

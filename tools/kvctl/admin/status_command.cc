@@ -1,11 +1,13 @@
-// status, once or again and again.
 #include <unistd.h>
 
 #include <chrono>
+#include <cstdio>
 #include <ctime>
+#include <optional>
 #include <string>
 #include <thread>
 #include <utility>
+#include <vector>
 
 #include "fmt/chrono.h"
 #include "fmt/format.h"
@@ -21,6 +23,11 @@ namespace quorate::kvctl {
 namespace {
 
 using Json = nlohmann::ordered_json;
+
+struct StatusFlags {
+  std::optional<std::string> watch{};
+  uint64_t count = 0;  // 0: unlimited
+};
 
 Json StatusJson(const NodeAnswers& answers, const NodeAnswers* before) {
   Json keyspaces = Json::array();
@@ -115,7 +122,7 @@ int Watch::Run(uint64_t count) {
   for (uint64_t number = 1; std::ferror(stdout) == 0; ++number) {
     NodeAnswers answers;
     code = kExitDone;
-    if (AskNodes(context_, "status", &answers, &code)) {
+    if (AskNodes(context_, &answers, &code)) {
       AskForHealth(context_, &answers);
       Show(answers, before);
       before = std::move(answers);
@@ -131,21 +138,19 @@ int Watch::Run(uint64_t count) {
   return code;
 }
 
-}  // namespace
-
 int RunStatus(Context& context, const StatusFlags& flags) {
   if (flags.watch) {
-    const auto interval = ParseDuration(flags.interval);
+    const std::string text = flags.watch->empty() ? "2s" : *flags.watch;
+    const auto interval = ParseDuration(text);
     if (!interval) {
       return context.FailUsage(
-          "status",
-          fmt::format("--watch: '{}' is not a time such as 2s, 500ms or 1m", flags.interval));
+          fmt::format("--watch: '{}' is not a time such as 2s, 500ms or 1m", text));
     }
     return Watch(context, *interval).Run(flags.count);
   }
   NodeAnswers answers;
   int code = kExitDone;
-  if (!AskNodes(context, "status", &answers, &code)) {
+  if (!AskNodes(context, &answers, &code)) {
     return code;
   }
   AskForHealth(context, &answers);
@@ -159,6 +164,21 @@ int RunStatus(Context& context, const StatusFlags& flags) {
     context.Remark(finding.text);
   }
   return kExitDone;
+}
+
+}  // namespace
+
+void AddStatusCommand(Command& root) {
+  auto& flags = root.NewFlags<StatusFlags>();
+  Command& status = root.Add("status", "Show nodes and keyspaces", RunStatus, flags);
+  status
+      .Flag("--watch TIME", &flags.watch,
+            "refresh at this interval (default 2s), with rates, until interrupted")
+      .Values(0, 1);
+  status.Flag("--count N", &flags.count, "with --watch: stop after N updates");
+  status.examples = {{"kvctl status", "show them once"},
+                     {"kvctl status --watch", "refresh every two seconds, with rates"},
+                     {"kvctl status --output json | jq .nodes", "print the nodes as JSON"}};
 }
 
 }  // namespace quorate::kvctl

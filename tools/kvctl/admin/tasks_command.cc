@@ -1,24 +1,17 @@
-// tasks, partition explain: what the leader of the meta group does, and why.
 #include <algorithm>
 #include <set>
-#include <string>
 #include <utility>
 #include <vector>
 
 #include "fmt/format.h"
 #include "fmt/ranges.h"
-#include "nlohmann/json.hpp"
 #include "tools/kvctl/admin/node_statuses.h"
 #include "tools/kvctl/admin/task_rows.h"
 #include "tools/kvctl/cli/commands.h"
 #include "tools/kvctl/cli/fan_out.h"
-#include "tools/kvctl/output/encoding.h"
-#include "tools/kvctl/output/text_format.h"
 
 namespace quorate::kvctl {
 namespace {
-
-constexpr size_t kZoneWidth = 56;
 
 // Returns the nodes that did not answer.
 std::vector<uint64_t> AddRepairs(Context& context, client::Client* client,
@@ -57,33 +50,14 @@ std::vector<uint64_t> AddRepairs(Context& context, client::Client* client,
   return silent;
 }
 
-std::string ExplanationText(const client::ExplainPartitionResult& result) {
-  Table table({"node", "replica", "zone"});
-  std::string reasons;
-  for (const client::NodeExplanation& node : result.nodes) {
-    table.Add({fmt::to_string(node.node_id), node.role, Cut(Printable(node.zone), kZoneWidth)});
-    reasons += Wrapped(fmt::format("node {}: {}", node.node_id, Printable(node.why)));
-  }
-  return fmt::format(
-      "{}\n{}\n{}{}", table.Aligned(), reasons, Wrapped("next: " + Printable(result.outlook)),
-      Wrapped("Among nodes whose disks have room the planner chooses by zones, then by bounds, "
-              "then the least full node, and in a new keyspace last by the order of the ring."));
-}
-
-}  // namespace
-
-int RunTasks(Context& context) {
-  client::Client* client = context.Connect("tasks");
-  if (client == nullptr) {
-    return kExitUsage;
-  }
+int RunTasks(Context& context, client::Client* client) {
   auto listed = client->ListTasks(context.admin_options());
   if (!listed.ok()) {
-    return FailAtMetaLeader(context, "tasks", listed);
+    return FailAtMetaLeader(context, listed);
   }
   const auto state = client->GetClusterState(context.admin_options());
   if (!state.ok()) {
-    return context.Fail("tasks", state);
+    return context.Fail(state);
   }
   std::vector<TaskRow> rows;
   for (client::ClusterTask& task : listed.tasks) {
@@ -108,37 +82,14 @@ int RunTasks(Context& context) {
   return kExitDone;
 }
 
-int RunPartitionExplain(Context& context, const PartitionFlags& flags) {
-  client::Client* client = context.Connect("partition explain");
-  if (client == nullptr) {
-    return kExitUsage;
-  }
-  const auto result =
-      client->ExplainPartition(flags.keyspace, flags.partition, context.admin_options());
-  if (!result.ok()) {
-    return FailAtMetaLeader(context, "partition explain", result);
-  }
-  if (context.format() == Format::kTable) {
-    context.Write(ExplanationText(result));
-    return kExitDone;
-  }
-  Table table({"node", "replica", "zone", "why"});
-  auto nodes = nlohmann::ordered_json::array();
-  for (const client::NodeExplanation& node : result.nodes) {
-    table.Add({fmt::to_string(node.node_id), node.role, node.zone, node.why});
-    nodes.push_back(
-        {{"node", node.node_id}, {"zone", node.zone}, {"role", node.role}, {"why", node.why}});
-  }
-  context.Print(table,
-                {{"keyspace", flags.keyspace},
-                 {"partition", result.partition.partition},
-                 {"group", result.partition.group_id},
-                 {"epoch", result.partition.epoch},
-                 {"nodes", std::move(nodes)},
-                 {"outlook", result.outlook}},
-                "nodes");
-  context.Remark("next: " + Printable(result.outlook));
-  return kExitDone;
+}  // namespace
+
+void AddTasksCommand(Command& root) {
+  Command& tasks = root.Add("tasks", "Show background tasks and what blocks them", RunTasks);
+  tasks.examples = {
+      {"kvctl tasks", "list moves, drains, policy changes and repairs, stuck ones first"},
+      {"kvctl tasks --output json | jq '.tasks[] | select(.stuck)'",
+       "list those that need an operator"}};
 }
 
 }  // namespace quorate::kvctl

@@ -5,257 +5,176 @@
 #include <cctype>
 #include <cstdlib>
 #include <functional>
-#include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include "common/text_parsing.h"
 #include "fmt/format.h"
 #include "fmt/ranges.h"
-#include "nlohmann/json.hpp"
-#include "tools/kvctl/access/access_line.h"
-#include "tools/kvctl/admin/keyspace_line.h"
-#include "tools/kvctl/cli/command_line.h"
 #include "tools/kvctl/cli/commands.h"
-#include "tools/kvctl/cli/man_page.h"
 #include "tools/kvctl/cli/resolve_settings.h"
 #include "tools/kvctl/cli/suggestions.h"
-#include "tools/kvctl/data/data_line.h"
 #include "tools/kvctl/output/text_format.h"
 #include "tools/kvctl/process/supervisor.h"
 #include "tools/kvctl/shell/complete_command.h"
-#include "tools/kvctl/shell/completion.h"
-#include "tools/kvctl/shell/shell_command.h"
 
 namespace quorate::kvctl {
 namespace {
 
-void AddGlobal(CLI::App& app, CommandLine& line) {
+using Words = std::vector<std::string>;
+
+struct GlobalFlags {
+  bool hex = false;
+  bool base64 = false;
+  bool raw_csv = false;
+  std::string unread;  // ResolveSettings reads the settings from the words
+};
+
+void AddGlobalFlags(Command& root, GlobalFlags& flags) {
   for (const SettingInfo& setting : SettingTable()) {
-    const std::string names = (setting.name == "output" ? "-o,--" : "--") + setting.name;
-    CLI::Option* option = app.add_option(names, line.unread, setting.help)
-                              ->type_name(setting.value)
-                              ->default_str(setting.standard);
-    if (setting.name == "output") {
-      OneOf(line, option, FormatNames(), "FORMAT");
-    }
+    const bool is_output = setting.name == "output";
+    const std::string usage = (is_output ? "-o,--" : "--") + setting.name + " " + setting.value;
+    root.Flag(usage, &flags.unread, setting.help)
+        .Default(setting.standard)
+        .OneOf(is_output ? FormatNames() : Words());
   }
-  app.add_option("--context", line.unread, "the context to take settings from")
-      ->type_name("CONTEXT");
-  app.add_option("--config", line.unread, "the file of contexts")
-      ->type_name("FILE")
-      ->default_str("~/.config/kvctl/config.toml");
-  auto* hex = app.add_flag("--hex", line.hex, "keys and values are typed and printed as hex");
-  app.add_flag("--base64", line.base64, "keys and values are typed and printed as base64")
-      ->excludes(hex);
-  app.add_flag("--raw-csv", line.raw_csv, "--output csv puts no apostrophe before formulas");
+  root.Flag("--context CONTEXT", &flags.unread, "the context to take settings from");
+  root.Flag("--config FILE", &flags.unread, "the file that holds the contexts")
+      .Default("~/.config/kvctl/config.toml");
+  root.Flag("--hex", &flags.hex, "read and print keys and values as hex");
+  root.Flag("--base64", &flags.base64, "read and print keys and values as base64")
+      .Excludes({"--hex"});
+  root.Flag("--raw-csv", &flags.raw_csv, "with --output csv: do not escape spreadsheet formulas");
 }
 
-void AddClusterCommands(CLI::App& app, CommandLine& line) {
-  CLI::App* init = Command(app, line, "init", "Makes the first endpoint's node a new cluster; once",
-                           [&line](Context& context) { return RunInit(context, line.init); });
-  init->add_flag("--force", line.init.force, "even if nodes given by --join do not answer");
-  CLI::App* status = Command(app, line, "status", "Nodes and keyspaces at a glance",
-                             [&line](Context& context) { return RunStatus(context, line.status); });
-  status
-      ->add_option_function<std::vector<std::string>>(
-          "--watch",
-          [&line](const std::vector<std::string>& values) {
-            line.status.watch = true;
-            const bool has_interval = !values.empty() && !values.back().empty();
-            if (has_interval) {
-              line.status.interval = values.back();
-            }
-          },
-          "shows it again and again, with rates, until interrupted; every 2s, or so often")
-      ->type_name("TIME")
-      ->expected(0, 1);
-  status->add_option("--count", line.status.count, "with --watch: end after so many times")
-      ->type_name("N");
-  CLI::App* health = Command(app, line, "health", "Whether all is well, as an exit code: 0, 11, 8",
-                             [&line](Context& context) { return RunHealth(context, line.health); });
-  NotFromEnvironment(line, OptionalText(health, "--wait", line.health.wait,
-                                        "until it is healthy, for so long at most"))
-      ->type_name("TIME");
-  Command(app, line, "tasks", "What is under way, how far, and what it waits for", RunTasks);
-  OfflineCommand(app, line, "version", "This program's version", RunVersion);
-}
-
-void AddNodeCommands(CLI::App& app, CommandLine& line) {
-  CLI::App* node = Noun(app, "node", "The cluster's nodes");
-  Command(*node, line, "list", "All nodes, and whether they serve", RunNodeList);
-  NodeSettingsFlags& wish = line.node_settings;
-  CLI::App* settings =
-      Command(*node, line, "settings", "The options that a node runs with, and what set each",
-              [&wish](Context& context) { return RunNodeSettings(context, wish); });
-  settings->add_option("NODE", wish.node, "default: the first endpoint's");
-  settings->add_option("TEXT", wish.part, "only those with this in their names");
-  DrainFlags& flags = line.drain;
-  CLI::App* drain = Command(*node, line, "drain", "Moves all replicas of a node to other nodes",
-                            [&flags](Context& context) { return RunNodeDrain(context, flags); });
-  drain->add_option("NODE", flags.node)->required();
-  drain->add_flag("--undo", flags.undo, "it may have replicas again");
-  drain->add_flag("--wait", flags.wait, "until it has none left, however long");
-  drain->add_flag("--dry-run", flags.dry_run, "only say what would be moved");
-  CLI::App* remove = Command(*node, line, "remove", "Gives a node up that is lost for good",
-                             [&flags](Context& context) { return RunNodeRemove(context, flags); });
-  remove->add_option("NODE", flags.node)->required();
-  remove->add_flag("--yes", flags.yes, "do not ask for the number, even for last copies");
-  remove->add_flag("--dry-run", flags.dry_run, "only say what would be lost, and rebuilt");
-  ClusterRecoverFlags& lost = line.cluster_recover;
-  CLI::App* recover =
-      Command(*Noun(app, "cluster", "The cluster as a whole"), line, "recover",
-              "Goes on from one node, when most meta voters are lost",
-              [&lost](Context& context) { return RunClusterRecover(context, lost); });
-  recover->add_option("--node", lost.node, "whose cluster state; else the newest")
-      ->type_name("NODE");
-  recover->add_flag("--accept-loss", lost.accept_loss, "lose changes that it has not seen");
-  recover->add_flag("--dry-run", lost.dry_run, "only say what would be done");
-}
-
-void AddContextCommands(CLI::App& app, CommandLine& line) {
-  ContextFlags& flags = line.context;
-  CLI::App* context = Noun(app, "context", "Named sets of settings, kept in a file");
-  const auto add_name = [&](CLI::App* command, const std::string& help) {
-    Meaning(line, command->add_option("NAME", flags.name, help)->required(), "CONTEXT");
-  };
-  for (const char* verb : {"list", "use", "set", "remove"}) {
-    line.offline.insert(std::string("context ") + verb);
+// Creates the CLI11 option for each kind of Option::Target.
+struct OptionBinder {
+  template <class T>
+  CLI::Option* Call(const std::function<void(const T&)>& take) const {
+    return app.add_option_function<T>(option.name, take);
   }
-  Command(*context, line, "list", "All contexts", RunContextList);
-  CLI::App* use = Command(*context, line, "use", "Makes one the current one",
-                          [&line](Context& each) { return RunContextUse(each, line.context); });
-  add_name(use, "a context of the file");
-  Command(*context, line, "show", "The settings that commands run with, and where each comes from",
-          RunContextShow);
-  CLI::App* set = Command(*context, line, "set", "Makes one, or changes its settings",
-                          [&line](Context& each) { return RunContextSet(each, line.context); });
-  add_name(set, "1 to 64 of a-z A-Z 0-9 - _ .");
-  // CLI11 2.4 allows no = in a name.
-  set->add_option("SETTING", flags.settings,
-                  "SETTING=VALUE, of endpoints, timeout, output, keyspace, cacert, cert, key, "
-                  "token-file; no "
-                  "value takes it away")
-      ->required()
-      ->expected(1, 16);
-  CLI::App* remove = Command(*context, line, "remove", "Removes one", [&line](Context& each) {
-    return RunContextRemove(each, line.context);
-  });
-  add_name(remove, "a context of the file");
-}
-
-void AddMoveCommands(CLI::App& partition, CommandLine& line) {
-  MoveFlags& flags = line.move;
-  CLI::App* move = Command(partition, line, "move", "Moves one replica to another node, online",
-                           [&flags](Context& context) { return RunPartitionMove(context, flags); });
-  CLI::App* transfer = Command(partition, line, "transfer-leader", "Has another replica lead",
-                               [&flags](Context& c) { return RunTransferLeader(c, flags); });
-  CLI::App* recover =
-      Command(partition, line, "recover", "Goes on from one replica, when the majority is lost",
-              [&flags](Context& context) { return RunPartitionRecover(context, flags); });
-  for (CLI::App* command : {move, transfer, recover}) {
-    command->add_option("KEYSPACE", flags.keyspace)->required();
-    command->add_option("PARTITION", flags.partition)->required();
-    if (command == transfer) {
-      continue;
-    }
-    command->add_flag("--dry-run", flags.dry_run, "only say what would be done");
+  CLI::Option* operator()(bool* value) const { return app.add_flag(option.name, *value); }
+  // Given the optional itself, CLI11 would always set it to false.
+  CLI::Option* operator()(std::optional<bool>* value) const {
+    return app.add_flag_function(option.name, [value](int64_t given) { *value = given > 0; });
   }
-  move->add_option("--from", flags.from, "the node whose replica goes")->type_name("NODE");
-  move->add_option("--to", flags.to, "the node that gets one instead")->type_name("NODE");
-  move->add_flag("--cancel", flags.cancel, "cancel the partition's open move");
-  move->add_flag("--wait", flags.wait, "until it is through, however long");
-  transfer->add_option("--to", flags.to, "the node to lead")->type_name("NODE")->required();
-  recover->add_option("--from", flags.from, "whose replica; else the fullest")->type_name("NODE");
-  recover->add_flag("--accept-loss", flags.accept_loss, "lose what only the others have");
-}
-
-void AddPartitionCommands(CLI::App& app, CommandLine& line) {
-  PartitionFlags& flags = line.partition;
-  CLI::App* partition = Noun(app, "partition", "The slices of a keyspace");
-  CLI::App* list =
-      Command(*partition, line, "list", "Partitions with leader and replicas, asked of every node",
-              [&flags](Context& context) { return RunPartitionList(context, flags); });
-  CLI::App* describe = Command(*partition, line, "describe", "One partition: votes and moves",
-                               [&flags](Context& c) { return RunPartitionDescribe(c, flags); });
-  CLI::App* explain = Command(*partition, line, "explain", "Why its replicas are where they are",
-                              [&flags](Context& c) { return RunPartitionExplain(c, flags); });
-  CLI::App* locate = Command(app, line, "locate", "Which partition and nodes hold a key",
-                             [&flags](Context& context) { return RunLocate(context, flags); });
-  for (CLI::App* command : {list, describe, explain, locate}) {
-    command->add_option("KEYSPACE", flags.keyspace)->required();
+  template <class T>
+  CLI::Option* operator()(T* value) const {
+    return app.add_option(option.name, *value);
   }
-  list->add_flag("--checksum", flags.checksum, "read and sum up all data of each replica");
-  list->add_option("--node", flags.node, "only those with a replica there")->type_name("NODE");
-  describe->add_option("PARTITION", flags.partition)->required();
-  explain->add_option("PARTITION", flags.partition)->required();
-  locate->add_option("KEY", flags.key)->required();
-  AddMoveCommands(*partition, line);
-}
-
-void AddRepairCommands(CLI::App& app, CommandLine& line) {
-  RepairFlags& flags = line.repair;
-  CLI::App* repair = Noun(app, "repair", "Owners of quorum keyspaces beside each other");
-  CLI::App* run = Command(*repair, line, "run", "Compares all owners now, and repairs what differs",
-                          [&flags](Context& context) { return RunRepairRun(context, flags); });
-  CLI::App* status =
-      Command(*repair, line, "status", "Which owners are equal, and since when",
-              [&flags](Context& context) { return RunRepairStatus(context, flags); });
-  for (CLI::App* command : {run, status}) {
-    command->add_option("KEYSPACE", flags.keyspace, "default: all quorum keyspaces");
+  template <class T>
+  CLI::Option* operator()(std::optional<T>* value) const {
+    return Call<T>([value](const T& given) { *value = given; });
   }
-  run->add_flag("--wait", flags.wait, "until all owners are equal, however long");
-  CLI::App* conflicts =
-      Command(app, line, "conflicts", "Writes to one key that did not know of each other",
-              [&line](Context& context) { return RunConflicts(context, line.conflicts); });
-  conflicts->add_option("KEYSPACE", line.conflicts.keyspace, "one with --replication quorum")
-      ->required();
-}
-
-void AddDemoCommand(CLI::App& app, CommandLine& line) {
-  CLI::App* demo =
-      OfflineCommand(app, line, "demo", "A throw-away cluster on this machine, until Ctrl-C",
-                     [&line](Context& context) { return RunDemo(context, line.demo); });
-  demo->add_option("--nodes", line.demo.nodes, "how many kvd processes")
-      ->type_name("N")
-      ->check(CLI::Range(1, 9))
-      ->capture_default_str();
-  demo->add_flag("--secure", line.demo.secure,
-                 "with TLS and names required, and an authority of its own");
-  demo->add_flag("--keep", line.demo.keep, "leave the directory with data and logs at the end");
-  Meaning(line,
-          demo->add_option("PROGRAM", line.demo.program,
-                           "runs this, with KVCTL_ENDPOINTS set, instead of waiting; flags of its "
-                           "own go after --")
-              ->expected(1, 256),
-          "PROGRAM");
-}
-
-// --some-flag ← KVCTL_SOME_FLAG, for the flags of every command.
-void AddEnvironment(CLI::App* app, const CommandLine& line) {
-  for (CLI::Option* option : app->get_options()) {
-    const std::vector<std::string>& names = option->get_lnames();
-    if (names.empty() || names[0].starts_with("help") || line.typed_only.contains(option)) {
-      continue;
-    }
-    std::string name = "KVCTL_" + names[0];
-    std::transform(name.begin(), name.end(), name.begin(), [](unsigned char c) {
-      return c == '-' ? '_' : static_cast<char>(std::toupper(c));
+  CLI::Option* operator()(const Option::Parse& parse) const {
+    return Call<std::string>([parse, name = option.name](const std::string& text) {
+      if (const std::string error = parse(text); !error.empty()) {
+        throw CLI::ValidationError(name, error);
+      }
     });
-    option->envname(name);
   }
-  for (CLI::App* each : app->get_subcommands([](CLI::App*) { return true; })) {
-    AddEnvironment(each, line);
+  // TakeProgram has removed the words after "--", so any that arrive here are a mistake.
+  CLI::Option* operator()(AfterDashes) const {
+    const auto refuse = [](const Words& words) {
+      throw CLI::ConversionError("'" + words.front() +
+                                 "' is an argument too many; a command goes after --");
+    };
+    return Call<Words>(refuse)->expected(1, 256);
+  }
+  CLI::Option* operator()(Unavailable flag) const {
+    // CLI11 would prefix a ValidationError with the flag's name, which is empty for a hidden flag.
+    const auto refuse = [name = option.name](const auto&...) {
+      throw CLI::ConversionError(name + " is not yet available in this version");
+    };
+    return (flag.takes_value ? Call<std::string>(refuse)
+                             : app.add_flag_callback(option.name, refuse))
+        ->group("");
+  }
+
+  CLI::App& app;
+  const Option& option;
+};
+
+// Replaces a size such as 16MiB with its number of bytes. Returns an error message, or "".
+std::string ExpandSize(std::string& text) {
+  const auto bytes = ParseSize(text);
+  if (bytes.ok()) {
+    text = fmt::to_string(*bytes);
+  }
+  return text.starts_with("0x") ? "" : std::string(bytes.status().message());  // CLI11 reads hex
+}
+
+CLI::Option* BindOption(CLI::App& app, const Option& option) {
+  CLI::Option* bound = std::visit(OptionBinder{app, option}, option.target);
+  bound->description(option.help)->required(option.required);
+  if (!option.default_text.empty()) {
+    bound->default_str(option.default_text);
+  }
+  if (!option.choices.empty()) {
+    bound->check(CLI::IsMember(option.choices).description(""));
+    bound->type_name(fmt::format("{}", fmt::join(option.choices, "|")));
+  }
+  if (!option.placeholder.empty() || bound->get_positional()) {
+    bound->type_name(option.placeholder);
+  }
+  if (option.size_units) {
+    bound->transform(CLI::Validator(ExpandSize, ""));
+  }
+  if (option.range) {
+    CLI::Validator range = CLI::Range(option.range->first, option.range->second);
+    bound->check(option.range->second == INT64_MAX ? range.description("") : range);
+  }
+  if (option.positive) {
+    bound->check(CLI::PositiveNumber);
+  }
+  if (option.values) {
+    bound->expected(option.values->first, option.values->second);
+  }
+  if (option.not_empty) {
+    bound->check([](const std::string& text) {
+      return text.empty() ? "it is empty; give a value or leave the flag out" : "";
+    });
+  }
+  if (option.verbatim) {  // undoes GuardKeys
+    bound->transform(
+        [](std::string word) { return word.erase(0, word.starts_with('\0') ? 1 : 0); });
+  }
+  for (const std::string& other : option.excludes) {
+    bound->excludes(app.get_option(other));
+  }
+  return option.needs.empty() ? bound : bound->needs(app.get_option(option.needs));
+}
+
+// Puts a NUL, which no real word contains, before each argument after the keyspace, so that CLI11
+// keeps it whole.
+void GuardKeys(const TypedLine& typed, Words* words) {
+  for (size_t i = 1; i < typed.argument_places.size(); ++i) {
+    (*words)[typed.argument_places[i]].insert(0, 1, '\0');
+  }
+  // After the last required argument, CLI11 would end the command at "--".
+  if (typed.flags_ended && typed.arguments.size() > 2) {
+    words->erase(words->begin() + static_cast<ptrdiff_t>(typed.dashes_place));
+  }
+  if (std::find(words->begin(), words->end(), "--prefix=") != words->end()) {
+    throw CLI::ConversionError("--prefix is empty");  // CLI11 would take the next word
   }
 }
 
-// The parser reads the environment for all commands, typed or not. Commands share what their flags
-// are parsed into, so KVCTL_TTL, read for `touch`, would overwrite the --ttl typed behind `put`.
-// `depth`: of `app` in typed.path; beyond its end: it is not in there.
+// Maps some-flag to KVCTL_SOME_FLAG.
+std::string EnvironmentName(std::string flag) {
+  std::transform(flag.begin(), flag.end(), flag.begin(), [](unsigned char c) {
+    return c == '-' ? '_' : static_cast<char>(std::toupper(c));
+  });
+  return "KVCTL_" + flag;
+}
+
+// CLI11 reads the environment for every command, not only the chosen one. Another command could
+// then refuse a variable, or overwrite a flag whose storage it shares. `depth` is the index of
+// `app` in typed.path, or the path's size if it is not on it.
 void DropEnvironmentOfOthers(CLI::App* app, const TypedLine& typed, size_t depth) {
   if (depth >= typed.path.size()) {
     for (CLI::Option* option : app->get_options()) {
@@ -293,62 +212,16 @@ void RefuseSwallowedFlag(const std::vector<std::string>& words) {
   }
 }
 
-// Adds what the user sees of `app`'s own options to *info.
-void DescribeOptions(const CLI::App& app, const CommandLine& line, CommandInfo* info) {
-  for (const CLI::Option* option : app.get_options()) {
-    if (option->get_group().empty()) {
-      continue;  // hidden
-    }
-    const auto found = line.notes.find(option);
-    const Note note = found == line.notes.end() ? Note() : found->second;
-    if (option->get_positional()) {
-      const std::string name = option->get_name(/*positional=*/true);
-      info->arguments.push_back({.name = name,
-                                 .meaning = note.meaning.empty() ? name : note.meaning,
-                                 .help = option->get_description(),
-                                 .required = option->get_required(),
-                                 .repeated = option->get_items_expected_max() > 1,
-                                 .choices = note.choices});
-      continue;
-    }
-    const bool is_switch = option->get_items_expected_max() == 0;
-    info->flags.push_back(
-        {.name = "--" + option->get_lnames().at(0),
-         .short_name = option->get_snames().empty() ? "" : "-" + option->get_snames()[0],
-         .value = is_switch ? "" : option->get_type_name(),
-         .value_optional = !is_switch && option->get_items_expected_min() == 0,
-         .help = option->get_description(),
-         .standard = option->get_default_str(),
-         .environment = option->get_envname(),
-         .choices = note.choices});
-  }
-}
-
-// `path`: the command as typed, empty for the root.
-CommandInfo Describe(CLI::App& app, const CommandLine& line, const std::string& path) {
-  CommandInfo info;
-  info.name = app.get_name();
-  info.help = app.get_description();
-  info.examples = ExamplesOf(path);
-  DescribeOptions(app, line, &info);
-  for (CLI::App* command : app.get_subcommands([](CLI::App*) { return true; })) {
-    const std::string below = path.empty() ? command->get_name() : path + " " + command->get_name();
-    info.commands.push_back(Describe(*command, line, below));
-  }
-  return info;
-}
-
-// Puts the examples below the help of each command.
-void AddExamples(CLI::App& app, const std::string& path) {
-  std::string footer;
-  for (const Example& example : ExamplesOf(path)) {
-    footer += fmt::format("{}  {}\n      {}\n", footer.empty() ? "Examples:\n" : "", example.line,
-                          example.help);
-  }
-  app.footer(footer);
-  for (CLI::App* command : app.get_subcommands([](CLI::App*) { return true; })) {
-    AddExamples(*command, path.empty() ? command->get_name() : path + " " + command->get_name());
-  }
+FlagInfo DescribeFlag(const CLI::Option& flag, const Words& choices) {
+  const bool is_switch = flag.get_items_expected_max() == 0;
+  return {.name = "--" + flag.get_lnames().at(0),
+          .short_name = flag.get_snames().empty() ? "" : "-" + flag.get_snames()[0],
+          .value = is_switch ? "" : flag.get_type_name(),
+          .value_optional = !is_switch && flag.get_items_expected_min() == 0,
+          .help = flag.get_description(),
+          .standard = flag.get_default_str(),
+          .environment = flag.get_envname(),
+          .choices = choices};
 }
 
 class FittingFormatter final : public CLI::Formatter {
@@ -360,128 +233,118 @@ class FittingFormatter final : public CLI::Formatter {
   }
 };
 
-// The parser, what it fills, and its table as plain values. Not to be moved: they point at each
-// other.
+// Owns a command tree, its CLI11 parser and its description, which point at each other.
 class Parser {
  public:
-  Parser() : app_("Talks to a Quorate cluster. Exit codes and output formats: kvctl man", "kvctl") {
-    app_.require_subcommand(1);
-    app_.set_help_all_flag("--help-all", "Help of all commands");
+  Parser(Command root, bool with_environment)
+      : root_(std::move(root)), app_(root_.help, root_.name), with_environment_(with_environment) {
+    app_.set_help_all_flag("--help-all", "Print the help of all commands");
     app_.formatter(std::make_shared<FittingFormatter>());
-    AddGlobal(app_, line_);
-    AddClusterCommands(app_, line_);
-    AddNodeCommands(app_, line_);
-    AddContextCommands(app_, line_);
-    AddKeyspaceCommands(app_, line_);
-    AddPartitionCommands(app_, line_);
-    AddRepairCommands(app_, line_);
-    AddDataCommands(app_, line_);
-    AddAccessCommands(app_, line_);
-    AddDemoCommand(app_, line_);
-    Command(app_, line_, "shell", "Commands line by line, with history and completion",
-            [this](Context& context) { return RunShell(context, info_, typed_flags_); });
-    AddHelpCommands();
-    ClearTypes(&app_);
-    AddExamples(app_, "");
-    info_ = Describe(app_, line_, "");
+    AddGlobalFlags(root_, flags_);
+    info_ = Bind(root_, app_);
   }
   Parser(const Parser&) = delete;
   Parser& operator=(const Parser&) = delete;
 
-  // From --some-flag ← KVCTL_SOME_FLAG, too.
-  void ReadEnvironment() {
-    AddEnvironment(&app_, line_);
-    info_ = Describe(app_, line_, "");
-  }
-
-  // `program`: as TakeProgram gave it. Throws CLI::Error.
-  void Parse(std::vector<std::string> words,
-             const std::optional<std::vector<std::string>>& program) {
+  // `program` is the result of TakeProgram. Throws CLI::Error.
+  void Parse(Words words, const std::optional<Words>& program) {
     if (program && program->empty()) {
       throw CLI::ConversionError("no command follows --");
     }
-    if (program) {
-      line_.watch.program = line_.lock.program = *program;
-      app_.get_subcommand("lock")->get_option("PROGRAM")->required(false);
-    }
     const TypedLine typed = ReadWords(info_, words);
-    typed_flags_ = typed.flags;
-    PrepareKeys(app_, typed, &words);
+    const auto [command, app] = Find(typed);
+    for (const Option& option : command->options) {
+      if (const auto* rest = std::get_if<AfterDashes>(&option.target); rest != nullptr && program) {
+        *rest->words = *program;
+        app->get_option(option.name)->required(false);
+      }
+      if (typed.flags.contains(option.name)) {
+        for (const std::string& other : option.excludes) {
+          app->get_option(other)->required(false);
+        }
+      } else if (!option.needs.empty() && option.from_environment) {
+        app->get_option(option.name)->remove_needs(app->get_option(option.needs));
+      }
+    }
+    if (std::ranges::any_of(command->options, &Option::verbatim)) {
+      GuardKeys(typed, &words);
+    }
     RefuseSwallowedFlag(words);
     std::reverse(words.begin(), words.end());
     app_.parse(std::move(words));
     RefuseBadEnvironment(&app_);
   }
 
-  [[nodiscard]] bool IsOffline(const TypedLine& typed) const {
-    const std::string name = typed.command_name();
-    return name.empty() || line_.offline.contains(name);
+  std::pair<const Command*, CLI::App*> Find(const TypedLine& typed) {
+    const Command* command = &root_;
+    CLI::App* app = &app_;
+    for (size_t i = 1; i < typed.path.size(); ++i) {
+      command = &*std::ranges::find(command->commands, typed.path[i]->name, &Command::name);
+      app = app->get_subcommand(command->name);
+    }
+    return {command, app};
   }
 
+  // Runs the command that Parse chose.
+  int Run(Context& context) const { return chosen_->run(context); }
+
   [[nodiscard]] const CommandInfo& info() const { return info_; }
-  [[nodiscard]] const CommandLine& line() const { return line_; }
+  [[nodiscard]] const GlobalFlags& flags() const { return flags_; }
   CLI::App& app() { return app_; }
 
  private:
-  void AddHelpCommands() {
-    CLI::App* completion =
-        OfflineCommand(app_, line_, "completion", "A script that completes kvctl's commands at TAB",
-                       [this](Context& context) {
-                         context.Write(CompletionScript(line_.shell));
-                         return kExitDone;
-                       });
-    OneOf(line_, completion->add_option("SHELL", line_.shell, "bash, zsh or fish")->required(),
-          {"bash", "zsh", "fish"}, "SHELL");
-    CLI::App* help = OfflineCommand(app_, line_, "help", "Help of a command, with examples",
-                                    [this](Context& context) { return RunHelp(context); });
-    OfflineCommand(app_, line_, "man", "The manual page, in roff", [this](Context& context) {
-      context.Write(ManPage(info_));
-      return kExitDone;
-    });
-    help->add_option("COMMAND", line_.help_path, "none: of kvctl")->expected(0, 8);
-  }
-
-  // Its own help() would tell of the command that was typed, which is "help".
-  static std::string HelpOf(CLI::App* app, const std::string& parents) {
-    const std::string name = parents + (parents.empty() ? "" : " ") + app->get_name();
-    return app->get_formatter()->make_help(app, name, CLI::AppFormatMode::Normal);
-  }
-
-  int RunHelp(Context& context) {
-    CLI::App* app = &app_;
-    const CommandInfo* info = &info_;
-    std::string parents;
-    for (const std::string& name : line_.help_path) {
-      const auto found = std::find_if(info->commands.begin(), info->commands.end(),
-                                      [&](const CommandInfo& each) { return each.name == name; });
-      if (found == info->commands.end()) {
-        return context.FailUsage(
-            "help", fmt::format("there is no command '{}'", fmt::join(line_.help_path, " ")));
-      }
-      info = &*found;
-      parents += (parents.empty() ? "" : " ") + app->get_name();
-      app = app->get_subcommand(name);
+  // Adds the options and subcommands of `command` to `app`, and returns their description.
+  CommandInfo Bind(const Command& command, CLI::App& app) {
+    CommandInfo info{command.name, command.help, {}, {}, {}, command.examples, command.hidden};
+    for (const CLI::Option* help : app.get_options()) {
+      info.flags.push_back(DescribeFlag(*help, {}));
     }
-    context.Write(context.json() ? CommandJson(*info).dump() + "\n" : HelpOf(app, parents));
-    return kExitDone;
-  }
-
-  // The help of "KEYSPACE" need not say that it is a text.
-  static void ClearTypes(CLI::App* app) {
-    for (CLI::Option* option : app->get_options()) {
-      if (option->get_positional()) {
-        option->type_name("");
+    for (const Option& option : command.options) {
+      CLI::Option* bound = BindOption(app, option);
+      if (bound->get_positional()) {
+        info.arguments.push_back(
+            {.name = option.name,
+             .meaning = option.completion.empty() ? option.name : option.completion,
+             .help = option.help,
+             .required = option.required,
+             .repeated = bound->get_items_expected_max() > 1,
+             .choices = option.choices});
+        continue;
+      }
+      if (with_environment_ && option.from_environment) {
+        bound->envname(EnvironmentName(bound->get_lnames().at(0)));
+      }
+      if (!std::holds_alternative<Unavailable>(option.target)) {
+        info.flags.push_back(DescribeFlag(*bound, option.choices));
       }
     }
-    for (CLI::App* command : app->get_subcommands([](CLI::App*) { return true; })) {
-      ClearTypes(command);
+    if (command.commands.empty()) {
+      app.callback([this, &command] { chosen_ = &command; });
+    } else {
+      app.require_subcommand(1);
     }
+    for (const Command& child : command.commands) {
+      info.commands.push_back(
+          Bind(child, *app.add_subcommand(child.name, child.help)->fallthrough()));
+    }
+    // The footer and the group come last, because subcommands would inherit them.
+    std::string footer = command.examples.empty() ? "" : "Examples:\n";
+    for (const Example& example : command.examples) {
+      footer += fmt::format("  {}\n      {}\n", example.line, example.help);
+    }
+    app.footer(footer);
+    if (command.hidden) {
+      app.group("");
+    }
+    return info;
   }
 
+  Command root_;
   CLI::App app_;
-  CommandLine line_;
+  const bool with_environment_;
+  GlobalFlags flags_;
   CommandInfo info_;
-  std::map<std::string, std::string> typed_flags_;
+  const Command* chosen_ = nullptr;
 };
 
 std::string FromEnvironment(const std::string& name) {
@@ -526,10 +389,28 @@ bool WantsJson(const TypedLine& typed, const absl::StatusOr<GlobalOptions>& opti
 
 }  // namespace
 
-CommandInfo DescribeCommands() { return Parser().info(); }
+Command AllCommands() {
+  Command root{.name = "kvctl",
+               .help = "The Quorate command line. Exit codes and output formats: kvctl man"};
+  for (AddCommandFunction* add : kCommands) {
+    add(root);
+  }
+  return root;
+}
 
-absl::Status CheckCommandLine(const std::vector<std::string>& words) {
-  Parser parser;
+CommandInfo DescribeCommands(bool with_environment) {
+  return Parser(AllCommands(), with_environment).info();
+}
+
+std::string HelpText(const std::vector<std::string>& path) {
+  Parser parser(AllCommands(), /*with_environment=*/true);
+  const CLI::App* app = parser.Find(ReadWords(parser.info(), path)).second;
+  const std::string name = path.empty() ? "kvctl" : fmt::format("kvctl {}", fmt::join(path, " "));
+  return app->get_formatter()->make_help(app, name, CLI::AppFormatMode::Normal);
+}
+
+absl::Status CheckCommandLine(const std::vector<std::string>& words, Command root) {
+  Parser parser(std::move(root), /*with_environment=*/false);
   std::vector<std::string> own = words;
   const auto program = TakeProgram(parser.info(), &own);
   try {
@@ -545,22 +426,22 @@ int RunCommandLine(int argc, char** argv) {
   if (!words.empty() && words[0] == kKeeperWord) {
     return RunKeeper({words.begin() + 1, words.end()});
   }
-  Parser parser;
-  parser.ReadEnvironment();
+  Parser parser(AllCommands(), /*with_environment=*/true);
   if (!words.empty() && words[0] == "__complete") {
     return RunComplete(parser.info(), {words.begin() + 1, words.end()}, FromEnvironment);
   }
   TakeVersionFlag(parser.info(), &words);
   const auto program = TakeProgram(parser.info(), &words);
   const TypedLine typed = ReadWords(parser.info(), words);
-  auto options = ResolveSettings(typed.flags, FromEnvironment, !parser.IsOffline(typed));
+  const bool offline = typed.path.size() == 1 || parser.Find(typed).first->offline;
+  auto options = ResolveSettings(typed.flags, FromEnvironment, !offline);
   const bool json = WantsJson(typed, options);
   const auto refuse = [&](const std::string& message) {
     PrintError(json, {.code = kExitUsage, .reason = "usage", .message = message});
     return kExitUsage;
   };
-  // Help tells of the environment of other commands.
-  if (typed.command_name() != "help" && !typed.flags.contains("--help-all")) {
+  // --help-all lists the variables of the other commands too.
+  if (!typed.flags.contains("--help-all")) {
     DropEnvironmentOfOthers(&parser.app(), typed, 0);
   }
   words = WithKeyspace(typed, words, options.ok() ? options->keyspace : "");
@@ -575,16 +456,16 @@ int RunCommandLine(int argc, char** argv) {
   if (!options.ok()) {
     return refuse(std::string(options.status().message()));
   }
-  options->encoding = parser.line().hex      ? Encoding::kHex
-                      : parser.line().base64 ? Encoding::kBase64
-                                             : Encoding::kText;
-  options->is_encoding_typed = typed.flags.contains("--hex") || typed.flags.contains("--base64");
-  options->raw_csv = parser.line().raw_csv;
+  options->encoding = parser.flags().hex      ? Encoding::kHex
+                      : parser.flags().base64 ? Encoding::kBase64
+                                              : Encoding::kText;
+  options->command = typed.command_name();
+  options->raw_csv = parser.flags().raw_csv;
   options->typed_flags = typed.flags;
   options->keyspace_argument = KeyspaceArgument(ReadWords(parser.info(), words));
   Context context(*std::move(options));
-  context.WarnOfUnusedKeyspace(typed.command_name());
-  return parser.line().run(context);
+  context.WarnOfUnusedKeyspace();
+  return parser.Run(context);
 }
 
 }  // namespace quorate::kvctl

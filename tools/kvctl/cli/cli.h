@@ -6,16 +6,20 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "tools/kvctl/cli/command_info.h"
+#include "tools/kvctl/cli/command.h"
 
 namespace quorate::kvctl {
 
-// All commands, without what the environment says.
-CommandInfo DescribeCommands();
+// Describes all commands. `with_environment` adds the name of each flag's variable.
+CommandInfo DescribeCommands(bool with_environment = false);
+// Returns the help of the command at `path`, which must exist.
+std::string HelpText(const std::vector<std::string>& path);
+
+Command AllCommands();
 
 // Parses without running; the environment and contexts have no say. INVALID_ARGUMENT: it would end
 // with exit code 2.
-absl::Status CheckCommandLine(const std::vector<std::string>& words);
+absl::Status CheckCommandLine(const std::vector<std::string>& words, Command root = AllCommands());
 
 // Returns the exit code. Every flag can also be set in the environment: --some-flag by
 // KVCTL_SOME_FLAG, and the settings of settings.h in a context; the command line wins over the

@@ -10,7 +10,6 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "nlohmann/json.hpp"
-#include "tools/kvctl/admin/keyspace_line.h"
 #include "tools/kvctl/admin/policy_flags.h"
 #include "tools/kvctl/shell/completion.h"
 
@@ -74,7 +73,7 @@ TEST(CommandTableTest, EachVerbHasHelpAndAnExampleThatParses) {
   ForEachVerb(Root(), "", [&](const CommandInfo& command, const std::string& name) {
     ++verbs;
     EXPECT_NE(command.help, "") << name;
-    EXPECT_FALSE(command.examples.empty()) << name << ": add an example to examples.cc";
+    EXPECT_FALSE(command.examples.empty()) << name << ": add an example";
     for (const Example& example : command.examples) {
       EXPECT_NE(example.help, "") << example.line;
       const auto words = WordsOfExample(example.line);
@@ -149,12 +148,13 @@ TEST(CommandTableTest, KnobsOfLaterVersionsAreRefusedByName) {
 
 client::PolicyKnobs KnobsTypedAs(std::vector<std::string> words) {
   words.insert(words.begin(), {"keyspace", "alter", "x"});
-  CLI::App app;
-  CommandLine line;
-  AddKeyspaceCommands(app, line);
-  std::vector<std::string> reversed(words.rbegin(), words.rend());
-  app.parse(std::move(reversed));
-  return *KnobsOf(line.keyspace);
+  Command root;
+  KeyspaceFlags flags;
+  Command& alter = root.Add("keyspace", "").Add("alter", "");
+  alter.Argument("NAME", &flags.name);
+  AddPolicyFlags(alter, flags);
+  EXPECT_EQ(CheckCommandLine(words, std::move(root)), absl::OkStatus());
+  return *KnobsOf(flags);
 }
 
 TEST(KeyspaceAlterTest, SizesHaveUnits) {
@@ -242,6 +242,17 @@ TEST(CompletionTest, OffersCommands) {
   EXPECT_THAT(Offered({"help", "keyspace", "c"}), ElementsAre("create"));
   EXPECT_THAT(Offered({"completion", ""}), ElementsAre("bash", "zsh", "fish"));
   EXPECT_THAT(Offered({""}), Not(Contains("__complete")));
+}
+
+TEST(CommandTableTest, AHiddenCommandParsesButIsNotListed) {
+  EXPECT_TRUE(CheckCommandLine({"names", "require", "--dry-run"}).ok());
+  EXPECT_THAT(Offered({""}), AllOf(Contains("auth"), Not(Contains("names"))));
+  EXPECT_THAT(HelpText({}), AllOf(HasSubstr("\n  auth "), Not(HasSubstr("\n  names "))));
+}
+
+TEST(CommandTableTest, AnEmptyFileNameIsAccepted) {
+  EXPECT_TRUE(CheckCommandLine({"get", "t", "k", "--session-file", ""}).ok());
+  EXPECT_TRUE(CheckCommandLine({"token", "create", "anna", "--save", ""}).ok());
 }
 
 TEST(CompletionTest, OffersFlagsThatAreNotYetGiven) {

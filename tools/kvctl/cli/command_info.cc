@@ -71,7 +71,8 @@ Json CommandJson(const CommandInfo& command) {
           {"arguments", std::move(arguments)},
           {"flags", std::move(flags)},
           {"examples", std::move(examples)},
-          {"commands", std::move(commands)}};
+          {"commands", std::move(commands)},
+          {"hidden", command.hidden}};
 }
 
 std::string TypedLine::command_name() const {

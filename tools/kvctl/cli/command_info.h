@@ -9,9 +9,13 @@
 #include <vector>
 
 #include "nlohmann/json_fwd.hpp"
-#include "tools/kvctl/cli/examples.h"
 
 namespace quorate::kvctl {
+
+struct Example {
+  std::string line;  // as typed into a shell
+  std::string help;
+};
 
 struct FlagInfo {
   std::string name;                  // "--output"
@@ -40,6 +44,7 @@ struct CommandInfo {
   std::vector<FlagInfo> flags;  // its own; those of its parents count too
   std::vector<CommandInfo> commands;
   std::vector<Example> examples;
+  bool hidden = false;  // see Command
 };
 
 // For programs: `kvctl help --output json`.

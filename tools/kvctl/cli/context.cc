@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstdio>
 #include <cstdlib>
+#include <iostream>
 #include <utility>
 
 #include "common/text_parsing.h"
@@ -73,15 +74,13 @@ bool Context::colour() const {
   return isatty(STDOUT_FILENO) != 0 && variable("NO_COLOR").empty() && variable("TERM") != "dumb";
 }
 
-client::AdminOptions Context::admin_options() const {
-  return {.timeout = options_.timeout, .dry_run = false};
+client::AdminOptions Context::admin_options(bool dry_run) const {
+  return {.timeout = options_.timeout, .dry_run = dry_run};
 }
 
-client::Client* Context::Connect(std::string_view command, Use use) {
+client::Client* Context::Connect(Use use) {
   if (client_ == nullptr) {
-    const auto say = [this, name = std::string(command)](std::string_view text) {
-      Notify(name, "waiting", text);
-    };
+    const auto say = [this](std::string_view text) { Notify("waiting", text); };
     auto client = client::Client::Connect(
         {.endpoints = options_.endpoints,
          .on_breach = [json = json()](const client::Breach& found) { PrintBreach(json, found); },
@@ -90,7 +89,7 @@ client::Client* Context::Connect(std::string_view command, Use use) {
          .on_retry = json() || use == Use::kOwnWaits ? nullptr : RetryNotice(say)},
         options_.credentials);
     if (!client.ok()) {
-      FailUsage(command, std::string(client.status().message()));
+      FailUsage(client.status());
       return nullptr;
     }
     client_ = *std::move(client);
@@ -149,30 +148,30 @@ void Context::Remark(std::string_view text) {
   }
 }
 
-void Context::Notify(std::string_view command, std::string_view state,
-                     std::string_view message) const {
-  const Json notice = {{"command", command}, {"state", state}, {"message", message}};
-  const std::string line = json() ? Dump({{"notice", notice}}, -1) + "\n"
-                                  : ForStandardError(fmt::format("kvctl {}: {}", command, message));
+void Context::Notify(std::string_view state, std::string_view message) const {
+  const Json notice = {{"command", command()}, {"state", state}, {"message", message}};
+  const std::string line = json()
+                               ? Dump({{"notice", notice}}, -1) + "\n"
+                               : ForStandardError(fmt::format("kvctl {}: {}", command(), message));
   // Not fmt::print, which throws where nobody reads any more.
   std::fwrite(line.data(), 1, line.size(), stderr);
 }
 
-void Context::Warn(std::string_view command, std::string_view message) const {
+void Context::Warn(std::string_view message) const {
   if (!json()) {
-    Notify(command, "", message);
+    Notify("", message);
   }
 }
 
-void Context::WarnOfUnusedKeyspace(std::string_view command) const {
+void Context::WarnOfUnusedKeyspace() const {
   const std::string& used = options_.keyspace_argument;
   if (options_.typed_flags.contains("--keyspace") && !used.empty() && used != options_.keyspace) {
-    Warn(command, fmt::format("--keyspace is ignored: the first argument, {}, is the keyspace",
-                              Printable(used)));
+    Warn(fmt::format("--keyspace is ignored: the first argument, {}, is the keyspace",
+                     Printable(used)));
   }
 }
 
-ErrorReport Context::ReportOf(std::string_view command, const client::Result& result) {
+ErrorReport Context::ReportOf(const client::Result& result) {
   std::string message(result.status.message());
   if (result.reason == client::Reason::kKeyspaceNotFound && client_ != nullptr && !json()) {
     message += OtherKeyspaces(options_.keyspace_argument, client_.get());
@@ -182,7 +181,7 @@ ErrorReport Context::ReportOf(std::string_view command, const client::Result& re
       detail && detail->field() == "node_id" && !json()) {
     message.erase(0, message.find(' ') + 1);
   }
-  return {.command = command,
+  return {.command = command(),
           .code = ExitCodeOf(result),
           .reason = ReasonName(result.reason),
           .outcome = OutcomeName(result.outcome),
@@ -190,21 +189,21 @@ ErrorReport Context::ReportOf(std::string_view command, const client::Result& re
           .attempts = result.attempts};
 }
 
-int Context::Fail(std::string_view command, const client::Result& result) {
-  const ErrorReport report = ReportOf(command, result);
+int Context::Fail(const client::Result& result) {
+  const ErrorReport report = ReportOf(result);
   PrintError(json(), report);
   return report.code;
 }
 
-int Context::Fail(std::string_view command, const client::GetResult& result, bool receipt) {
-  ErrorReport report = ReportOf(command, result);
+int Context::Fail(const client::GetResult& result, bool receipt) {
+  ErrorReport report = ReportOf(result);
   AddReceipt(receipt, result.receipt, &report);
   PrintError(json(), report);
   return report.code;
 }
 
-int Context::Fail(std::string_view command, const client::WriteResult& result, bool receipt) {
-  ErrorReport report = ReportOf(command, result);
+int Context::Fail(const client::WriteResult& result, bool receipt) {
+  ErrorReport report = ReportOf(result);
   if (result.outcome == client::Outcome::kUnknown && result.request_id) {
     report.request_id = result.request_id->ToString();
   }
@@ -218,15 +217,23 @@ int Context::Fail(std::string_view command, const client::WriteResult& result, b
   return report.code;
 }
 
-int Context::FailUsage(std::string_view command, std::string_view message) {
-  return FailAs(command, kExitUsage, "usage", message);
+int Context::FailUsage(std::string_view message) { return FailAs(kExitUsage, "usage", message); }
+
+int Context::FailAs(ExitCode code, std::string_view reason, std::string_view message) {
+  PrintError(
+      json(),
+      {.command = command(), .code = code, .reason = reason, .message = std::string(message)});
+  return code;
 }
 
-int Context::FailAs(std::string_view command, ExitCode code, std::string_view reason,
-                    std::string_view message) {
-  PrintError(json(),
-             {.command = command, .code = code, .reason = reason, .message = std::string(message)});
-  return code;
+bool Confirm(std::string_view warning, std::string_view expected) {
+  if (isatty(STDIN_FILENO) == 0) {
+    return false;
+  }
+  fmt::print(stderr, "{} to go on: ", warning);
+  std::string typed;
+  std::getline(std::cin, typed);
+  return typed == expected;
 }
 
 void PrintBreach(bool as_json, const client::Breach& breach) {

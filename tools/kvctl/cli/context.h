@@ -40,11 +40,13 @@ class Context {
   [[nodiscard]] bool brief() const { return brief_; }
   // Results go to a terminal that shows colours, and NO_COLOR is not set.
   [[nodiscard]] bool colour() const;
-  [[nodiscard]] client::AdminOptions admin_options() const;
+  [[nodiscard]] client::AdminOptions admin_options(bool dry_run = false) const;
+  [[nodiscard]] bool base64() const { return options_.encoding == Encoding::kBase64; }
+  [[nodiscard]] const std::string& command() const { return options_.command; }
 
   // Makes the client at first use. Null: the endpoints or the files for TLS cannot be used, which
   // was reported as usage.
-  [[nodiscard]] client::Client* Connect(std::string_view command, Use use = Use::kRequests);
+  [[nodiscard]] client::Client* Connect(Use use = Use::kRequests);
 
   // One answer in the wished format. `list`: the member of `json` that holds the rows, which jsonl
   // prints one by one; empty: the whole object is one line.
@@ -60,29 +62,32 @@ class Context {
   void Remark(std::string_view text);
   // How a command that runs for long is faring: one line on standard error, as text or as
   // {"notice": {…}}. `state` is a word for programs.
-  void Notify(std::string_view command, std::string_view state, std::string_view message) const;
+  void Notify(std::string_view state, std::string_view message) const;
   // Reports a typed flag that has no effect. Silent with JSON, where scripts parse standard error.
-  void Warn(std::string_view command, std::string_view message) const;
-  void WarnOfUnusedKeyspace(std::string_view command) const;
+  void Warn(std::string_view message) const;
+  void WarnOfUnusedKeyspace() const;
 
   // Reports a failed call and returns its exit code. `receipt`: also how it was served, where it
   // was, as when the key is absent.
-  int Fail(std::string_view command, const client::Result& result);
-  int Fail(std::string_view command, const client::GetResult& result, bool receipt);
-  int Fail(std::string_view command, const client::WriteResult& result, bool receipt = false);
-  int FailUsage(std::string_view command, std::string_view message);
+  int Fail(const client::Result& result);
+  int Fail(const client::GetResult& result, bool receipt);
+  int Fail(const client::WriteResult& result, bool receipt = false);
+  int FailUsage(std::string_view message);
+  int FailUsage(const absl::Status& status) { return FailUsage(std::string(status.message())); }
   // For failures that no call to the cluster brought.
-  int FailAs(std::string_view command, ExitCode code, std::string_view reason,
-             std::string_view message);
+  int FailAs(ExitCode code, std::string_view reason, std::string_view message);
 
  private:
-  [[nodiscard]] ErrorReport ReportOf(std::string_view command, const client::Result& result);
+  [[nodiscard]] ErrorReport ReportOf(const client::Result& result);
 
   GlobalOptions options_;
   bool brief_ = false;
   bool has_guarded_cells_ = false;
   std::unique_ptr<client::Client> client_;
 };
+
+// Prompts the user, and returns whether they typed `expected`. Returns false without a terminal.
+bool Confirm(std::string_view warning, std::string_view expected);
 
 struct ErrorReport {
   std::string_view command{};  // empty: none was named

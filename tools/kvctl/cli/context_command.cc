@@ -1,9 +1,9 @@
-// context list, use, show, set, remove.
 #include <algorithm>
 #include <filesystem>
 #include <string>
 #include <system_error>
 #include <utility>
+#include <vector>
 
 #include "common/address.h"
 #include "fmt/format.h"
@@ -16,26 +16,30 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
+struct ContextFlags {
+  std::string name;
+  std::vector<std::string> settings;  // "timeout=10s"; an empty value takes the setting away
+};
+
 // The file's contexts; a file that is not there has none. False: reported, the code is in *code.
-bool LoadConfig(Context& context, std::string_view command, Config* config, int* code) {
+bool LoadConfig(Context& context, Config* config, int* code) {
   const std::string& path = context.options().config_file;
   if (path.empty()) {
-    *code =
-        context.FailUsage(command, "neither --config nor HOME says where the file of contexts is");
+    *code = context.FailUsage("neither --config nor HOME says where the file of contexts is");
     return false;
   }
   auto read = ReadConfig(path);
   if (!read.ok() && !absl::IsNotFound(read.status())) {
-    *code = context.FailUsage(command, std::string(read.status().message()));
+    *code = context.FailUsage(read.status());
     return false;
   }
   *config = read.ok() ? *std::move(read) : Config();
   return true;
 }
 
-int FailNoContext(Context& context, std::string_view command, const std::string& name) {
+int FailNoContext(Context& context, const std::string& name) {
   return context.FailAs(
-      command, kExitNotFound, "context-not-found",
+      kExitNotFound, "context-not-found",
       fmt::format("there is no context '{}' in {}", name, context.options().config_file));
 }
 
@@ -95,11 +99,10 @@ std::string ValueToKeep(const std::string& name, const std::string& typed) {
 }
 
 // Writes the file; prints the context `name` as it is now.
-int SaveConfig(Context& context, std::string_view command, const Config& config,
-               const std::string& name) {
+int SaveConfig(Context& context, const Config& config, const std::string& name) {
   const absl::Status status = WriteConfig(config, context.options().config_file);
   if (!status.ok()) {
-    return context.FailAs(command, kExitRefused, "refused", std::string(status.message()));
+    return context.FailAs(kExitRefused, "refused", std::string(status.message()));
   }
   const auto found = config.contexts.find(name);
   Table table = ContextTable(config);
@@ -114,12 +117,10 @@ int SaveConfig(Context& context, std::string_view command, const Config& config,
   return kExitDone;
 }
 
-}  // namespace
-
 int RunContextList(Context& context) {
   Config config;
   int code = kExitDone;
-  if (!LoadConfig(context, "context list", &config, &code)) {
+  if (!LoadConfig(context, &config, &code)) {
     return code;
   }
   Table table = ContextTable(config);
@@ -139,14 +140,14 @@ int RunContextList(Context& context) {
 int RunContextUse(Context& context, const ContextFlags& flags) {
   Config config;
   int code = kExitDone;
-  if (!LoadConfig(context, "context use", &config, &code)) {
+  if (!LoadConfig(context, &config, &code)) {
     return code;
   }
   if (!config.contexts.contains(flags.name)) {
-    return FailNoContext(context, "context use", flags.name);
+    return FailNoContext(context, flags.name);
   }
   config.current = flags.name;
-  return SaveConfig(context, "context use", config, flags.name);
+  return SaveConfig(context, config, flags.name);
 }
 
 int RunContextShow(Context& context) {
@@ -169,19 +170,18 @@ int RunContextShow(Context& context) {
 int RunContextSet(Context& context, const ContextFlags& flags) {
   Config config;
   int code = kExitDone;
-  if (!LoadConfig(context, "context set", &config, &code)) {
+  if (!LoadConfig(context, &config, &code)) {
     return code;
   }
   if (!IsContextName(flags.name)) {
     return context.FailUsage(
-        "context set", fmt::format("'{}' is not a name: 1 to 64 of a-z A-Z 0-9 - _ .", flags.name));
+        fmt::format("'{}' is not a name: 1 to 64 of a-z A-Z 0-9 - _ .", flags.name));
   }
   Settings& settings = config.contexts[flags.name];
   for (const std::string& pair : flags.settings) {
     const size_t equals = pair.find('=');
     if (equals == std::string::npos) {
-      return context.FailUsage("context set",
-                               fmt::format("'{}' is not SETTING=VALUE, such as timeout=10s", pair));
+      return context.FailUsage(fmt::format("'{}' is not SETTING=VALUE, such as timeout=10s", pair));
     }
     const std::string name = pair.substr(0, equals);
     const std::string value = ValueToKeep(name, pair.substr(equals + 1));
@@ -190,33 +190,65 @@ int RunContextSet(Context& context, const ContextFlags& flags) {
       continue;
     }
     if (const auto status = ApplySetting(name, value, &scratch); !status.ok()) {
-      return context.FailUsage("context set",
-                               fmt::format("{}: {}", name, std::string(status.message())));
+      return context.FailUsage(fmt::format("{}: {}", name, std::string(status.message())));
     }
     settings[name] = value;
   }
   for (const SettingOrigin& origin : context.options().origins) {
     if (origin.from == "flag" && origin.name != "output") {
-      context.Warn("context set",
-                   fmt::format("--{0} is not saved; write {0}=VALUE to save it", origin.name));
+      context.Warn(fmt::format("--{0} is not saved; write {0}=VALUE to save it", origin.name));
     }
   }
-  return SaveConfig(context, "context set", config, flags.name);
+  return SaveConfig(context, config, flags.name);
 }
 
 int RunContextRemove(Context& context, const ContextFlags& flags) {
   Config config;
   int code = kExitDone;
-  if (!LoadConfig(context, "context remove", &config, &code)) {
+  if (!LoadConfig(context, &config, &code)) {
     return code;
   }
   if (config.contexts.erase(flags.name) == 0) {
-    return FailNoContext(context, "context remove", flags.name);
+    return FailNoContext(context, flags.name);
   }
   if (config.current == flags.name) {
     config.current.clear();
   }
-  return SaveConfig(context, "context remove", config, flags.name);
+  return SaveConfig(context, config, flags.name);
+}
+
+}  // namespace
+
+void AddContextCommand(Command& root) {
+  auto& flags = root.NewFlags<ContextFlags>();
+  Command& context = root.Add("context", "Manage named sets of connection settings");
+  Command& list = context.Add("list", "List all contexts", RunContextList);
+  list.examples = {{"kvctl context list", "a star marks the current one"}};
+
+  Command& use = context.Add("use", "Switch the current context", RunContextUse, flags);
+  use.Argument("NAME", &flags.name, "an existing context").CompleteAs("CONTEXT");
+  use.examples = {{"kvctl context use prod", "send later commands to prod"}};
+
+  Command& show =
+      context.Add("show", "Show the effective settings and their sources", RunContextShow);
+  show.examples = {{"kvctl context show", "show the settings in this shell"},
+                   {"kvctl --context prod context show", "show them for prod"}};
+
+  Command& set = context.Add("set", "Create or change a context", RunContextSet, flags);
+  set.Argument("NAME", &flags.name, "1 to 64 of a-z A-Z 0-9 - _ .").CompleteAs("CONTEXT");
+  // CLI11 2.4 allows no = in a name.
+  set.Argument("SETTING", &flags.settings,
+               "SETTING=VALUE for endpoints, timeout, output, keyspace, cacert, cert, key or "
+               "token-file; an empty value removes the setting")
+      .Values(1, 16);
+  set.examples = {{"kvctl context set prod endpoints=10.0.0.1:7400,10.0.0.2:7400 timeout=10s",
+                   "create or change the context prod"},
+                  {"kvctl context set prod timeout=", "remove its timeout"}};
+
+  Command& remove = context.Add("remove", "Remove a context", RunContextRemove, flags);
+  remove.Argument("NAME", &flags.name, "an existing context").CompleteAs("CONTEXT");
+  remove.examples = {{"kvctl context remove prod", "the cluster is not affected"}};
+  list.offline = use.offline = set.offline = remove.offline = true;
 }
 
 }  // namespace quorate::kvctl

@@ -29,7 +29,9 @@ bool IsHelp(const FlagInfo& flag) { return flag.name.starts_with("--help"); }
 
 void AddCommands(const CommandInfo& command, const std::string& name, man::RoffPage* page) {
   for (const CommandInfo& child : command.commands) {
-    AddCommands(child, name + " " + child.name, page);
+    if (!child.hidden) {
+      AddCommands(child, name + " " + child.name, page);
+    }
   }
   if (!command.commands.empty()) {
     return;

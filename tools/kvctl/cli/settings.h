@@ -43,13 +43,17 @@ struct GlobalOptions {
   std::string keyspace;  // of commands that are typed without one; empty: none
   client::Credentials credentials;
   Encoding encoding = Encoding::kText;
-  bool is_encoding_typed = false;  // and not from the environment
-  bool raw_csv = false;            // formulas get no apostrophe
-  std::string context;             // its name; empty: none
+  std::string command;      // such as "keyspace create"
+  bool raw_csv = false;     // formulas get no apostrophe
+  std::string context;      // its name; empty: none
   std::string config_file;  // its path, whether it exists or not; empty: no home folder either
   std::vector<SettingOrigin> origins;
   std::map<std::string, std::string> typed_flags;  // from the command line, not the environment
   std::string keyspace_argument;  // the keyspace that the command works on; empty: none
+
+  [[nodiscard]] bool is_encoding_typed() const {
+    return typed_flags.contains("--hex") || typed_flags.contains("--base64");
+  }
 };
 
 // Setting name → value as text, as a context holds it.

@@ -119,7 +119,9 @@ std::string TypingAdvice(const TypedLine& typed) {
   const CommandInfo& command = typed.command();
   std::vector<std::string> names;
   for (const CommandInfo& child : command.commands) {
-    names.push_back(child.name);
+    if (!child.hidden) {
+      names.push_back(child.name);
+    }
   }
   const std::string word = typed.arguments.empty() ? "" : typed.arguments[0];
   const std::string meant = word.empty() ? "" : MeantCommand(command, names, word);

@@ -1,13 +1,15 @@
-// batch.
+#include <cstdio>
 #include <fstream>
 #include <iostream>
 #include <string>
-#include <utility>
+#include <vector>
 
 #include "fmt/format.h"
 #include "nlohmann/json.hpp"
 #include "tools/kvctl/cli/commands.h"
 #include "tools/kvctl/data/batch_input.h"
+#include "tools/kvctl/data/key_flags.h"
+#include "tools/kvctl/output/entry_printer.h"
 #include "tools/kvctl/output/receipt_text.h"
 #include "tools/kvctl/output/record.h"
 #include "tools/kvctl/output/ttl_text.h"
@@ -15,13 +17,21 @@
 namespace quorate::kvctl {
 namespace {
 
+struct BatchFlags {
+  std::string keyspace;
+  std::string file;
+  bool atomic = false;
+  std::string request_id;
+  bool receipt = false;
+};
+
 using Json = nlohmann::ordered_json;
-using Kind = client::BatchOperation::Kind;
+using OperationKind = client::BatchOperation::Kind;
 
 // To a get an absent key is an answer, not a failure.
 bool Served(const client::BatchOperation& operation, const client::BatchOperationResult& result) {
   return result.ok() ||
-         (operation.kind == Kind::kGet && result.reason == client::Reason::kKeyNotFound);
+         (operation.kind == OperationKind::kGet && result.reason == client::Reason::kKeyNotFound);
 }
 
 Json ResultJson(const client::BatchOperation& operation, const client::BatchOperationResult& result,
@@ -31,14 +41,14 @@ Json ResultJson(const client::BatchOperation& operation, const client::BatchOper
   json["outcome"] = OutcomeName(result.outcome);
   if (result.ok()) {
     json["version"] = result.version.ToHex();
-    if (operation.kind == Kind::kGet) {
+    if (operation.kind == OperationKind::kGet) {
       SetBytes(json, "value", result.value, base64);
       if (result.ttl) {
         json["ttl_ms"] = result.ttl->count();
       }
-    } else if (operation.kind == Kind::kDelete) {
+    } else if (operation.kind == OperationKind::kDelete) {
       json["existed"] = result.existed;
-    } else if (operation.kind == Kind::kIncrement) {
+    } else if (operation.kind == OperationKind::kIncrement) {
       json["value"] = result.number;
     }
     return json;
@@ -60,27 +70,21 @@ Json ResultJson(const client::BatchOperation& operation, const client::BatchOper
 
 std::vector<std::string> ResultRow(const Context& context, const client::BatchOperation& operation,
                                    const client::BatchOperationResult& result) {
-  const Encoding encoding = context.options().encoding;
-  const auto text = [&](const std::string& bytes) {
-    return encoding == Encoding::kText && context.format() == Format::kTable
-               ? Printable(bytes)
-               : Encode(bytes, encoding);
-  };
   std::string detail = result.ok() ? "" : std::string(ReasonName(result.reason));
   if (result.outcome == client::Outcome::kUnknown && result.request_id) {
     detail += " --request-id " + result.request_id->ToString();
-  } else if (result.ok() && operation.kind == Kind::kDelete) {
+  } else if (result.ok() && operation.kind == OperationKind::kDelete) {
     detail = result.existed ? "existed" : "did not exist";
   } else if (result.ok() && result.ttl) {
     detail = "expires in " + TimeLeftText(result.ttl);
   }
   return {OpName(operation.kind),
-          text(operation.key),
+          BytesCell(context, operation.key),
           std::string(OutcomeName(result.outcome)),
           result.ok() ? result.version.ToHex() : "",
-          result.ok() && operation.kind == Kind::kIncrement
+          result.ok() && operation.kind == OperationKind::kIncrement
               ? fmt::format("{}", result.number)
-              : text(result.current_value.value_or(result.value)),
+              : BytesCell(context, result.current_value.value_or(result.value)),
           detail};
 }
 
@@ -102,7 +106,7 @@ void TellReceipts(const Context& context, const client::BatchResult& result, Jso
 
 int Print(Context& context, const client::BatchOperations& operations,
           const client::BatchResult& result, bool receipt) {
-  const bool base64 = context.options().encoding == Encoding::kBase64;
+  const bool base64 = context.base64();
   Table table({"op", "key", "outcome", "version", "value", "detail"});
   Json results = Json::array();
   size_t failed = 0;
@@ -125,46 +129,56 @@ int Print(Context& context, const client::BatchOperations& operations,
       absl::Status(result.status.code(),
                    fmt::format("{} of {} operations are not done; the first: {}", failed,
                                result.operations.size(), std::string(result.status.message())));
-  return context.Fail("batch", whole);
+  return context.Fail(whole);
 }
-
-}  // namespace
 
 int RunBatch(Context& context, const BatchFlags& flags) {
   std::ifstream file;
   if (flags.file != "-") {
     file.open(flags.file, std::ios::binary);
     if (!file.is_open()) {
-      return context.FailUsage("batch", "cannot read " + flags.file);
+      return context.FailUsage("cannot read " + flags.file);
     }
   }
   const auto operations = ReadBatch(flags.file == "-" ? std::cin : file);
   if (!operations.ok()) {
-    return context.FailUsage("batch", std::string(operations.status().message()));
+    return context.FailUsage(operations.status());
   }
-  if (context.options().is_encoding_typed) {
+  if (context.options().is_encoding_typed()) {
     context.Warn(
-        "batch",
         "--hex and --base64 apply only to the output; use key_b64 and value_b64 for binary input");
   }
   client::BatchOptions options;
   options.timeout = context.options().timeout;
   options.atomic = flags.atomic;
-  if (!flags.request_id.empty()) {
-    options.request_id = client::RequestId::Parse(flags.request_id);
-    if (!options.request_id) {
-      return context.FailUsage("batch", "--request-id: not as kvctl prints it");
-    }
+  if (const auto status = ParseRequestId(flags.request_id, &options.request_id); !status.ok()) {
+    return context.FailUsage(status);
   }
-  client::Client* client = context.Connect("batch");
+  client::Client* client = context.Connect();
   if (client == nullptr) {
     return kExitUsage;
   }
   const auto result = client->UncheckedKeyspace(flags.keyspace).Batch(*operations, options);
   if (result.operations.empty()) {
-    return context.Fail("batch", result);
+    return context.Fail(result);
   }
   return Print(context, *operations, result, flags.receipt);
+}
+
+}  // namespace
+
+void AddBatchCommand(Command& root) {
+  auto& flags = root.NewFlags<BatchFlags>();
+  Command& batch = root.Add("batch", "Run many operations in one request", RunBatch, flags);
+  batch.Argument("KEYSPACE", &flags.keyspace);
+  batch.Argument("FILE", &flags.file, "JSON lines; - for standard input");
+  batch.Flag("--atomic", &flags.atomic, "all or nothing; all keys must share a hash tag");
+  batch.Flag("--request-id", &flags.request_id,
+             "retry an atomic batch of unknown outcome with the id that it printed");
+  batch.Flag("--receipt", &flags.receipt, "show how each operation was served");
+  batch.examples = {
+      {"kvctl batch orders changes.jsonl", "each line of JSON is a read, write or check"},
+      {"kvctl batch orders changes.jsonl --atomic", "apply all or none"}};
 }
 
 }  // namespace quorate::kvctl

@@ -12,16 +12,16 @@ namespace quorate::kvctl {
 namespace {
 
 using Json = nlohmann::ordered_json;
-using Kind = client::BatchOperation::Kind;
+using OperationKind = client::BatchOperation::Kind;
 
-constexpr std::pair<const char*, Kind> kBatchOps[] = {
-    {"get", Kind::kGet},     {"put", Kind::kPut},
-    {"del", Kind::kDelete},  {"increment", Kind::kIncrement},
-    {"touch", Kind::kTouch}, {"check", Kind::kCheck}};
+constexpr std::pair<const char*, OperationKind> kBatchOps[] = {
+    {"get", OperationKind::kGet},     {"put", OperationKind::kPut},
+    {"del", OperationKind::kDelete},  {"increment", OperationKind::kIncrement},
+    {"touch", OperationKind::kTouch}, {"check", OperationKind::kCheck}};
 
 absl::Status Invalid(const std::string& why) { return absl::InvalidArgumentError(why); }
 
-absl::StatusOr<Kind> TakeKind(const Json& json) {
+absl::StatusOr<OperationKind> TakeKind(const Json& json) {
   const auto op = json.find("op");
   if (op != json.end()) {
     for (const auto& [name, kind] : kBatchOps) {
@@ -34,24 +34,25 @@ absl::StatusOr<Kind> TakeKind(const Json& json) {
 }
 
 // Fields by which operations know them.
-bool Allows(Kind kind, const std::string& field) {
+bool Allows(OperationKind kind, const std::string& field) {
   if (field == "op" || field == "key" || field == "key_b64") {
     return true;
   }
   if (field == "if_version" || field == "if_present" || field == "if_value" ||
       field == "if_value_b64") {
-    return kind != Kind::kGet && kind != Kind::kIncrement;
+    return kind != OperationKind::kGet && kind != OperationKind::kIncrement;
   }
   if (field == "if_absent") {
-    return kind == Kind::kPut || kind == Kind::kCheck;
+    return kind == OperationKind::kPut || kind == OperationKind::kCheck;
   }
   if (field == "ttl" || field == "ttl_ms") {
-    return kind == Kind::kPut || kind == Kind::kIncrement || kind == Kind::kTouch;
+    return kind == OperationKind::kPut || kind == OperationKind::kIncrement ||
+           kind == OperationKind::kTouch;
   }
   if (field == "delta") {
-    return kind == Kind::kIncrement;
+    return kind == OperationKind::kIncrement;
   }
-  return kind == Kind::kPut && (field == "value" || field == "value_b64");
+  return kind == OperationKind::kPut && (field == "value" || field == "value_b64");
 }
 
 // As `incr`: one more when not given.
@@ -69,7 +70,7 @@ absl::StatusOr<int64_t> TakeDelta(const Json& json) {
   return delta->get<int64_t>();
 }
 
-absl::Status CheckConditionCount(const Json& json, Kind kind) {
+absl::Status CheckConditionCount(const Json& json, OperationKind kind) {
   const char* first = nullptr;
   for (const char* name : {"if_absent", "if_present", "if_value", "if_value_b64", "if_version"}) {
     if (!json.contains(name)) {
@@ -80,7 +81,7 @@ absl::Status CheckConditionCount(const Json& json, Kind kind) {
     }
     first = name;
   }
-  return first == nullptr && kind == Kind::kCheck
+  return first == nullptr && kind == OperationKind::kCheck
              ? Invalid(R"(a check needs "if_absent", "if_present", "if_value" or "if_version")")
              : absl::OkStatus();
 }
@@ -115,7 +116,7 @@ absl::Status TakeCondition(Json& json, client::Condition* condition) {
 
 }  // namespace
 
-const char* OpName(Kind kind) {
+const char* OpName(OperationKind kind) {
   for (const auto& [name, each] : kBatchOps) {
     if (each == kind) {
       return name;
@@ -146,14 +147,14 @@ absl::StatusOr<client::BatchOperation> ParseBatchLine(std::string_view line) {
     return key.status();
   }
   operation.key = *std::move(key);
-  if (*kind == Kind::kPut) {
+  if (*kind == OperationKind::kPut) {
     auto value = TakeBytes(json, "value");
     if (!value.ok()) {
       return value.status();
     }
     operation.value = *std::move(value);
   }
-  if (*kind == Kind::kIncrement) {
+  if (*kind == OperationKind::kIncrement) {
     const auto delta = TakeDelta(json);
     if (!delta.ok()) {
       return delta.status();

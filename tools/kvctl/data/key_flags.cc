@@ -1,14 +1,23 @@
 #include "tools/kvctl/data/key_flags.h"
 
+#include <optional>
+#include <string>
+#include <string_view>
 #include <utility>
+#include <vector>
 
 #include "fmt/format.h"
+#include "nlohmann/json.hpp"
+#include "tools/kvctl/admin/policy_text.h"
 #include "tools/kvctl/cli/byte_argument.h"
 #include "tools/kvctl/data/session_file.h"
+#include "tools/kvctl/output/receipt_text.h"
 #include "tools/kvctl/output/ttl_text.h"
 
 namespace quorate::kvctl {
 namespace {
+
+using Json = nlohmann::ordered_json;
 
 absl::Status SetCondition(const DataFlags& flags, Encoding encoding, client::Condition* condition) {
   // --if-absent with --if-version is left to the library, and so keeps its exit code.
@@ -37,9 +46,9 @@ absl::Status SetCondition(const DataFlags& flags, Encoding encoding, client::Con
 
 }  // namespace
 
-absl::Status TakeRequestId(const DataFlags& flags, std::optional<client::RequestId>* id) {
-  if (!flags.request_id.empty()) {
-    *id = client::RequestId::Parse(flags.request_id);
+absl::Status ParseRequestId(const std::string& text, std::optional<client::RequestId>* id) {
+  if (!text.empty()) {
+    *id = client::RequestId::Parse(text);
     if (!*id) {
       return absl::InvalidArgumentError("--request-id: not as kvctl prints it");
     }
@@ -60,7 +69,7 @@ absl::StatusOr<client::WriteOptions> WriteOptionsFrom(const Context& context,
     return ttl.status();
   }
   options.ttl = *ttl;
-  if (absl::Status status = TakeRequestId(flags, &options.request_id); !status.ok()) {
+  if (absl::Status status = ParseRequestId(flags.request_id, &options.request_id); !status.ok()) {
     return status;
   }
   options.quorum = QuorumSizeOf(flags.quorum).value_or(client::QuorumSize::kDefault);
@@ -93,7 +102,7 @@ absl::StatusOr<client::ReadOptions> ReadOptionsFrom(const Context& context,
   return options;
 }
 
-int KeepSession(Context& context, std::string_view command, const DataFlags& flags,
+int KeepSession(Context& context, const DataFlags& flags,
                 const std::optional<client::Session>& session, int code) {
   if (!session) {
     return code;
@@ -103,20 +112,103 @@ int KeepSession(Context& context, std::string_view command, const DataFlags& fla
     return code;
   }
   const int failed = context.FailAs(
-      command, kExitRefused, "session-file",
+      kExitRefused, "session-file",
       fmt::format("{}; what the command did is not undone", std::string(saved.message())));
   return code == kExitDone ? failed : code;
 }
 
-std::string ReadBytes(Context& context, std::string_view command, std::string_view name,
-                      const std::string& text, bool* failed) {
+std::string ReadBytes(Context& context, std::string_view name, const std::string& text,
+                      bool* failed) {
   auto bytes = ReadByteArgument(text, context.options().encoding);
   if (!bytes.ok()) {
-    context.FailUsage(command, fmt::format("{}: {}", name, std::string(bytes.status().message())));
+    context.FailUsage(fmt::format("{}: {}", name, std::string(bytes.status().message())));
     *failed = true;
     return "";
   }
   return *std::move(bytes);
+}
+
+int FinishWrite(Context& context, const client::WriteResult& result,
+                const std::vector<std::pair<std::string, Json>>& columns, bool receipt) {
+  if (!result.ok()) {
+    return context.Fail(result, receipt);
+  }
+  Json json = {{"version", result.version.ToHex()}};
+  std::vector<std::string> head = {"version"};
+  std::vector<std::string> row = {result.version.ToHex()};
+  for (const auto& [name, value] : columns) {
+    json[name] = value;
+    head.push_back(name);
+    row.push_back(value.is_boolean() ? (value.get<bool>() ? "yes" : "no") : value.dump());
+  }
+  Table table(std::move(head));
+  table.Add(std::move(row));
+  if (receipt && context.json()) {
+    json["receipt"] = ReceiptJson(result.receipt);
+    json["attempts"] = result.attempts;
+  } else if (receipt) {
+    PrintReceipt(result.receipt, result.attempts);
+  }
+  if (context.brief()) {
+    context.Write(context.command() != "del" ? "OK\n"
+                  : result.existed           ? "deleted\n"
+                                             : "there was no such key\n");
+  } else {
+    context.Print(table, json);
+  }
+  return kExitDone;
+}
+
+std::vector<std::string> TypedKeys(Context& context, const DataFlags& flags) {
+  bool failed = false;
+  std::vector<std::string> keys = {ReadBytes(context, "KEY", flags.key, &failed)};
+  for (size_t i = 0; i < flags.more_keys.size() && !failed; ++i) {
+    keys.push_back(ReadBytes(context, "KEY", flags.more_keys[i], &failed));
+  }
+  return failed ? std::vector<std::string>() : keys;
+}
+
+void AddRetryFlags(Command& command, DataFlags& flags) {
+  command.Flag("--request-id", &flags.request_id,
+               "retry a write of unknown outcome with the id that it printed");
+  command.Flag("--receipt", &flags.receipt, "show how the request was served");
+}
+
+void AddConditionFlags(Command& command, DataFlags& flags) {
+  command.Flag("--if-present", &flags.if_present, "only if the key exists");
+  command.Flag("--if-value VALUE", &flags.if_value,
+               "only if the key has this value: text, @FILE, - for standard input");
+  command
+      .Flag("--if-version", &flags.if_version,
+            "only if the key has this version (32 hexadecimal digits)")
+      .NotEmpty();
+}
+
+void AddWriteFlags(Command& command, DataFlags& flags) {
+  AddConditionFlags(command, flags);
+  command.Flag("--replaces", &flags.context,
+               "quorum keyspaces: the context that get printed for the values to replace");
+  AddRetryFlags(command, flags);
+}
+
+void AddSessionFlag(Command& command, DataFlags& flags) {
+  command.Flag("--session-file FILE", &flags.session_file,
+               "keep a session token here, so that reads with this file never go back in time");
+}
+
+void AddConsistencyFlags(Command& command, DataFlags& flags) {
+  AddSessionFlag(command, flags);
+  command
+      .Flag("--quorum", &flags.quorum,
+            "quorum keyspaces: require more replicas than the policy does")
+      .OneOf(QuorumNames());
+}
+
+void AddReadFlags(Command& command, ReadFlags& flags) {
+  command.Flag("--read", &flags.read, "override the keyspace's read consistency")
+      .OneOf(ReadModeNames());
+  command.Flag("--staleness-bound TIME", &flags.staleness_bound,
+               "with --read bounded: maximum age, such as 500ms");
 }
 
 }  // namespace quorate::kvctl

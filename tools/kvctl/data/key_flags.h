@@ -1,26 +1,67 @@
-// From the flags of commands on keys to the library's options.
+// The flags and steps that the commands on keys share.
 #ifndef TOOLS_KVCTL_DATA_KEY_FLAGS_H_
 #define TOOLS_KVCTL_DATA_KEY_FLAGS_H_
 
+#include <algorithm>
+#include <cstdio>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
-#include "absl/status/statusor.h"
+#include "fmt/format.h"
+#include "nlohmann/json.hpp"
 #include "tools/kvctl/admin/policy_text.h"
-#include "tools/kvctl/cli/commands.h"
+#include "tools/kvctl/cli/command.h"
+#include "tools/kvctl/cli/fan_out.h"
 
 namespace quorate::kvctl {
+
+// An empty field means the keyspace's setting.
+struct ReadFlags {
+  std::string read;
+  std::string staleness_bound;
+};
+
+struct DataFlags : ReadFlags {
+  std::string keyspace;
+  std::string key;
+  std::vector<std::string> more_keys;   // get, del
+  std::optional<std::string> prefix{};  // del
+  bool yes = false;
+  bool dry_run = false;
+  std::string value;
+  int64_t delta = 1;
+  bool if_absent = false;
+  bool if_present = false;
+  std::optional<std::string> if_value{};  // as typed
+  std::string if_version;
+  std::optional<std::string> ttl{};
+  bool show_ttl = false;  // get
+  std::string context;    // base64
+  std::string request_id;
+  std::string session_file;  // empty: none
+  std::string quorum;
+  bool receipt = false;
+};
+
+void AddReadFlags(Command& command, ReadFlags& flags);
+void AddRetryFlags(Command& command, DataFlags& flags);
+void AddConditionFlags(Command& command, DataFlags& flags);
+void AddWriteFlags(Command& command, DataFlags& flags);
+void AddSessionFlag(Command& command, DataFlags& flags);
+void AddConsistencyFlags(Command& command, DataFlags& flags);
 
 // Errors are INVALID_ARGUMENT, and name the flag.
 absl::StatusOr<client::WriteOptions> WriteOptionsFrom(const Context& context,
                                                       const DataFlags& flags);
 absl::StatusOr<client::ReadOptions> ReadOptionsFrom(const Context& context, const DataFlags& flags);
-absl::Status TakeRequestId(const DataFlags& flags, std::optional<client::RequestId>* id);
+absl::Status ParseRequestId(const std::string& text, std::optional<client::RequestId>* id);
 
 // --read and --staleness-bound.
-template <class Flags, class Options>
-absl::Status SetRead(const Flags& flags, Options* options) {
+template <class Options>
+absl::Status SetRead(const ReadFlags& flags, Options* options) {
   options->read = ReadModeOf(flags.read).value_or(client::ReadMode::kDefault);
   if (flags.staleness_bound.empty()) {
     return absl::OkStatus();
@@ -38,12 +79,60 @@ absl::Status SetRead(const Flags& flags, Options* options) {
 
 // What the command has seen goes into --session-file, also when it ended in an error: that a key is
 // absent was seen as well. `code`: how the command ended.
-int KeepSession(Context& context, std::string_view command, const DataFlags& flags,
+int KeepSession(Context& context, const DataFlags& flags,
                 const std::optional<client::Session>& session, int code);
 
 // Reads a key or value; reports it as usage and sets *failed when it cannot be read.
-std::string ReadBytes(Context& context, std::string_view command, std::string_view name,
-                      const std::string& text, bool* failed);
+std::string ReadBytes(Context& context, std::string_view name, const std::string& text,
+                      bool* failed);
+
+// Reads all KEY arguments. If one cannot be read, reports that and returns no keys.
+std::vector<std::string> TypedKeys(Context& context, const DataFlags& flags);
+
+// Prints a write's version and `columns`, or its error, and returns the exit code.
+int FinishWrite(Context& context, const client::WriteResult& result,
+                const std::vector<std::pair<std::string, nlohmann::ordered_json>>& columns,
+                bool receipt);
+
+inline constexpr size_t kKeysAtOnce = 64;
+
+// Calls ask(key, handler) for each, and done(key, result) in their order for those that are done.
+// Others are reported; behind a failure that is not for what the key holds no more are begun.
+// Returns the exit code: unknown before any such failure, and that before absent and false.
+template <class R, class Ask, class Done>
+int ForEachKey(Context& context, const std::vector<std::string>& keys, Ask ask, Done done) {
+  int worst = kExitDone;
+  bool stops = false;
+  size_t begun = 0;
+  while (begun < keys.size() && !stops) {
+    const size_t first = std::exchange(begun, std::min(begun + kKeysAtOnce, keys.size()));
+    auto results = AskAll<R>(
+        begun - first, [&](size_t i, auto handler) { ask(keys[first + i], std::move(handler)); });
+    for (size_t i = 0; i < results.size(); ++i) {
+      R& result = results[i];
+      if (result.ok()) {
+        done(keys[first + i], result);
+        continue;
+      }
+      if (result.reason == client::Reason::kKeyspaceNotFound) {
+        return context.Fail(result, /*receipt=*/false);
+      }
+      result.status =
+          absl::Status(result.status.code(), fmt::format("key {}: {}", Printable(keys[first + i]),
+                                                         std::string(result.status.message())));
+      std::fflush(stdout);
+      const int code = context.Fail(result, /*receipt=*/false);
+      const bool is_of_key = code == kExitNotFound || code == kExitConditionFalse;
+      worst = worst == kExitDone || code == kExitUnknown || (!is_of_key && !stops) ? code : worst;
+      stops = stops || !is_of_key;
+    }
+  }
+  if (begun < keys.size()) {
+    context.Notify("not-tried",
+                   fmt::format("the last {} keys were not tried", keys.size() - begun));
+  }
+  return worst;
+}
 
 }  // namespace quorate::kvctl
 

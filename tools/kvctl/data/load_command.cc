@@ -1,11 +1,9 @@
-// load: sequential writers that say what became of every write. For trying out failures.
 #include <chrono>
 #include <csignal>
 #include <cstdio>
 #include <memory>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "common/mutex.h"
 #include "common/step_pump.h"
@@ -16,6 +14,15 @@
 
 namespace quorate::kvctl {
 namespace {
+
+struct LoadFlags {
+  std::string keyspace;
+  std::string prefix = "load/";
+  double seconds = 10;
+  uint32_t clients = 4;
+  uint32_t value_bytes = 64;
+  std::string journal;
+};
 
 using SteadyClock = std::chrono::steady_clock;
 using Json = nlohmann::ordered_json;
@@ -172,13 +179,11 @@ void PrintSummary(Context& context, const LoadSummary& summary, double seconds) 
                         {"seconds", seconds}});
 }
 
-}  // namespace
-
 int RunLoad(Context& context, LoadFlags flags) {
-  if (context.options().is_encoding_typed && context.options().typed_flags.contains("--prefix")) {
+  if (context.options().is_encoding_typed() && context.options().typed_flags.contains("--prefix")) {
     auto prefix = Decode(flags.prefix, context.options().encoding);
     if (!prefix.ok()) {
-      return context.FailUsage("load", "--prefix: " + std::string(prefix.status().message()));
+      return context.FailUsage("--prefix: " + std::string(prefix.status().message()));
     }
     flags.prefix = *std::move(prefix);
   }
@@ -186,12 +191,12 @@ int RunLoad(Context& context, LoadFlags flags) {
   if (!flags.journal.empty()) {
     journal = std::fopen(flags.journal.c_str(), "w");
     if (journal == nullptr) {
-      return context.FailUsage("load", "--journal: cannot write " + flags.journal);
+      return context.FailUsage("--journal: cannot write " + flags.journal);
     }
   }
   const std::unique_ptr<std::FILE, int (*)(std::FILE*)> closer(
       journal, [](std::FILE* file) { return file == nullptr ? 0 : std::fclose(file); });
-  client::Client* client = context.Connect("load", Use::kOwnWaits);
+  client::Client* client = context.Connect(Use::kOwnWaits);
   if (client == nullptr) {
     return kExitUsage;
   }
@@ -202,12 +207,32 @@ int RunLoad(Context& context, LoadFlags flags) {
   const LoadSummary summary = load.Run();
   PrintSummary(context, summary, std::chrono::duration<double>(SteadyClock::now() - began).count());
   if (const auto gave_up = load.gave_up(); !gave_up.ok()) {
-    return context.Fail("load", gave_up);
+    return context.Fail(gave_up);
   }
   if (journal != nullptr && (std::fflush(journal) != 0 || std::ferror(journal) != 0)) {
-    return context.FailUsage("load", "--journal: writing it failed");
+    return context.FailUsage("--journal: writing it failed");
   }
   return kExitDone;
+}
+
+}  // namespace
+
+void AddLoadCommand(Command& root) {
+  auto& flags = root.NewFlags<LoadFlags>();
+  Command& load = root.Add("load", "Generate writes and count their outcomes", RunLoad, flags);
+  load.Argument("KEYSPACE", &flags.keyspace);
+  load.Flag("--prefix", &flags.prefix, "prefix of the generated keys").Default(flags.prefix);
+  load.Flag("--seconds", &flags.seconds, "how long to run").Positive().Default("10");
+  load.Flag("--clients", &flags.clients, "number of sequential writers")
+      .Range(1, 65536)
+      .Default("4");
+  load.Flag("--value-bytes SIZE", &flags.value_bytes, "size of each value")
+      .WithSizeUnits()
+      .Range(0, 16 << 20)
+      .Default("64");
+  load.Flag("--journal", &flags.journal, "log each write to this file as a line of JSON");
+  load.examples = {
+      {"kvctl load orders --prefix try/ --seconds 30 --clients 8", "run eight writers for 30s"}};
 }
 
 }  // namespace quorate::kvctl

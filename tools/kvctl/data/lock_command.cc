@@ -1,16 +1,17 @@
-// lock.
 #include <unistd.h>
 
 #include <algorithm>
 #include <chrono>
 #include <csignal>
 #include <future>
+#include <optional>
 #include <stop_token>
 #include <string>
+#include <string_view>
 #include <utility>
+#include <vector>
 
 #include "fmt/format.h"
-#include "fmt/ranges.h"
 #include "quorate/lock.h"
 #include "tools/kvctl/cli/byte_argument.h"
 #include "tools/kvctl/cli/commands.h"
@@ -21,6 +22,17 @@
 
 namespace quorate::kvctl {
 namespace {
+
+struct LockFlags {
+  std::string keyspace;
+  std::string name;
+  std::string ttl = "15s";
+  std::optional<std::string> wait{};  // unset: for ever
+  bool no_wait = false;
+  std::optional<std::string> value{};
+  std::string kill_after = "1s";
+  std::vector<std::string> program;  // with its arguments
+};
 
 constexpr std::chrono::milliseconds kLockTick(100);
 // Below it kvctl's own pauses would lose the lock.
@@ -100,7 +112,7 @@ class LockedRun {
       code = FailAsLost("the command has ended meanwhile", "unknown");
     }
     if (!released.ok() && code != kExitLockLost) {
-      context_.Notify("lock", "not-released",
+      context_.Notify("not-released",
                       fmt::format("{} may stay taken for {}: {}", Name(), TtlText(order_.ttl),
                                   std::string(released.status.message())));
     }
@@ -127,9 +139,8 @@ class LockedRun {
     const auto on_wait = [&](const client::Result& cause, const std::string& holder) {
       waited = true;
       const bool is_held = cause.reason == client::Reason::kConditionFalse;
-      context_.Notify(
-          "lock", "waiting",
-          (is_held ? HeldBy(holder) : std::string(cause.status.message())) + "; waiting");
+      context_.Notify("waiting", (is_held ? HeldBy(holder) : std::string(cause.status.message())) +
+                                     "; waiting");
     };
     const client::LockOptions options{.value = order_.value,
                                       .wait_max = order_.wait_max,
@@ -149,17 +160,17 @@ class LockedRun {
     }
     client::LockResult taken = result.get();
     if (taken.ok() && waited && signal_ == 0) {
-      context_.Notify("lock", "taken", fmt::format("took {}", Name()));
+      context_.Notify("taken", fmt::format("took {}", Name()));
     }
     return taken;
   }
 
   int FailToTake(const client::LockResult& taken) {
     if (taken.reason == client::Reason::kConditionFalse) {
-      return context_.FailAs("lock", kExitLockHeld, "lock-held",
+      return context_.FailAs(kExitLockHeld, "lock-held",
                              HeldBy(taken.holder) + "; the command was not run");
     }
-    return context_.Fail("lock", taken);
+    return context_.Fail(taken);
   }
 
   [[nodiscard]] ChildOptions CommandOf(const client::Lock& lock) const {
@@ -184,8 +195,7 @@ class LockedRun {
                                         .warning = std::min(order_.kill_after, order_.ttl / 3),
                                         .kill_after = order_.kill_after});
     if (!started.ok()) {
-      return context_.FailAs("lock", kExitCannotRun, "cannot-run",
-                             std::string(started.status().message()));
+      return context_.FailAs(kExitCannotRun, "cannot-run", std::string(started.status().message()));
     }
     Keeper& keeper = **started;
     std::optional<KeptEnd> end;
@@ -207,7 +217,7 @@ class LockedRun {
       signal_ = caught->number;
     }
     if (!end->cannot_run.empty()) {
-      return context_.FailAs("lock", kExitCannotRun, "cannot-run", end->cannot_run);
+      return context_.FailAs(kExitCannotRun, "cannot-run", end->cannot_run);
     }
     has_run_ = true;
     if (end->late || !lock.held()) {
@@ -236,14 +246,13 @@ class LockedRun {
   bool has_run_ = false;  // the command
 };
 
-}  // namespace
-
+// Returns the program's exit code, or ends the process by the signal that ended the program.
 int RunLock(Context& context, const LockFlags& flags) {
   auto order = LockOrderOf(flags, context.options().encoding);
   if (!order.ok()) {
-    return context.FailUsage("lock", std::string(order.status().message()));
+    return context.FailUsage(order.status());
   }
-  client::Client* client = context.Connect("lock", Use::kOwnWaits);
+  client::Client* client = context.Connect(Use::kOwnWaits);
   if (client == nullptr) {
     return kExitUsage;
   }
@@ -255,13 +264,40 @@ int RunLock(Context& context, const LockFlags& flags) {
     options.timeout = std::min(options.timeout, std::max(order->wait_max.value_or(least), least));
   }
   if (const auto state = client->GetClusterState(options); !state.ok()) {
-    return context.Fail("lock", state);
+    return context.Fail(state);
   }
   if (!CatchSignals({SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2})) {
-    return context.FailAs("lock", kExitRefused, "internal", "no pipe can be made");
+    return context.FailAs(kExitRefused, "internal", "no pipe can be made");
   }
   return LockedRun(context, flags, *std::move(order), client->UncheckedKeyspace(flags.keyspace))
       .Run();
+}
+
+}  // namespace
+
+void AddLockCommand(Command& root) {
+  auto& flags = root.NewFlags<LockFlags>();
+  Command& lock = root.Add("lock", "Run a command while holding a lock", RunLock, flags);
+  lock.Argument("KEYSPACE", &flags.keyspace);
+  lock.Argument("NAME", &flags.name, "the lock's key");
+  lock.Argument("PROGRAM", AfterDashes{&flags.program},
+                "after --: runs with KVCTL_LOCK_KEY, _TOKEN and _PREFIX set, and is stopped if the "
+                "lock may be lost; kvctl exits with its code");
+  lock.Flag("--ttl TIME", &flags.ttl, "how long the lock outlasts a dead holder")
+      .NoEnvironment()
+      .Default(flags.ttl);
+  lock.Flag("--wait TIME", &flags.wait, "give up after this time; default: never").NoEnvironment();
+  lock.Flag("--no-wait", &flags.no_wait, "try once").NoEnvironment().Excludes({"--wait"});
+  lock.Flag("--value VALUE", &flags.value,
+            "the holder's name, shown to waiters; default: HOST:PID");
+  lock.Flag("--kill-after TIME", &flags.kill_after,
+            "time from SIGTERM to SIGKILL when stopping the command")
+      .Default(flags.kill_after);
+  lock.examples = {
+      {"kvctl lock locks migrate -- ./migrate --all", "wait for the lock, then run"},
+      {"kvctl lock locks report --no-wait -- ./report", "exit with 9 if the lock is held"},
+      {"kvctl lock locks scheduler --ttl 5s --value web-3 -- ./scheduler",
+       "run one of many instances; if its machine dies, the next starts 5s later"}};
 }
 
 }  // namespace quorate::kvctl

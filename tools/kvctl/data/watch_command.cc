@@ -1,4 +1,3 @@
-// watch.
 #include <sys/mman.h>
 #include <unistd.h>
 
@@ -7,14 +6,15 @@
 #include <chrono>
 #include <climits>
 #include <csignal>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <system_error>
 #include <tuple>
 #include <utility>
 #include <vector>
 
 #include "fmt/format.h"
-#include "fmt/ranges.h"
 #include "quorate/watch.h"
 #include "tools/kvctl/cli/byte_argument.h"
 #include "tools/kvctl/cli/commands.h"
@@ -27,6 +27,22 @@
 
 namespace quorate::kvctl {
 namespace {
+
+struct WatchFlags {
+  std::string keyspace;
+  std::optional<std::string> key{};
+  std::string prefix;
+  std::string begin;
+  std::string end;
+  std::string routing_key;
+  bool from_now = false;
+  bool keys_only = false;
+  bool fail_on_gap = false;
+  uint64_t count = 0;  // 0: without end
+  bool until_ready = false;
+  std::string resume_file;           // empty: none
+  std::vector<std::string> program;  // with its arguments; empty: events are printed
+};
 
 constexpr std::chrono::milliseconds kWatchTick(100);
 // A node that serves says something every 5 s.
@@ -86,7 +102,7 @@ class WatchRun {
       while (!(code = Look()) && !(update = watch.NextFor(kWatchTick))) {
         if (std::chrono::steady_clock::now() - asked > kWatchSilenceTold &&
             !std::exchange(waiting_, true)) {
-          context_.Notify("watch", "waiting", "no node serves the watch; waiting");
+          context_.Notify("waiting", "no node serves the watch; waiting");
         }
       }
       if (update) {
@@ -125,24 +141,23 @@ class WatchRun {
       message += fmt::format("; remove {} to start again", flags_.resume_file);
     }
     if (gone) {
-      return context_.FailAs("watch", kExitRefused, "changes-gone", message);
+      return context_.FailAs(kExitRefused, "changes-gone", message);
     }
     failed.status = absl::Status(failed.status.code(), message);
-    return context_.Fail("watch", failed);
+    return context_.Fail(failed);
   }
 
   void TellState(const std::vector<uint32_t>& stalled) {
     const bool was_held_up = std::exchange(waiting_, false) || !stalled_.empty();
     if (stalled.empty() && was_held_up) {
-      context_.Notify("watch", "served", "the watch is served again");
+      context_.Notify("served", "the watch is served again");
     } else if (stalled != stalled_) {
       std::vector<std::string> names;
       for (const uint32_t partition : stalled) {
         names.push_back(fmt::to_string(partition));
       }
-      context_.Notify("watch", "stalled",
-                      fmt::format("stalled, their changes come later: partitions {}",
-                                  FirstOf(names, kStalledNamedMax, names.size())));
+      context_.Notify("stalled", fmt::format("stalled, their changes come later: partitions {}",
+                                             FirstOf(names, kStalledNamedMax, names.size())));
     }
     stalled_ = stalled;
   }
@@ -153,7 +168,7 @@ class WatchRun {
     }
     if (const absl::Status status = SaveResumePoint(flags_.resume_file, keys_, point);
         !status.ok()) {
-      return context_.FailAs("watch", kExitRefused, "resume-file", std::string(status.message()));
+      return context_.FailAs(kExitRefused, "resume-file", std::string(status.message()));
     }
     saved_ = std::move(point);
     return std::nullopt;
@@ -215,8 +230,7 @@ class WatchRun {
       return Print(EventWords(event, flags_.keys_only, context_.options().encoding));
     }
     if (flags_.program.empty()) {
-      return Print(EventLine(event, {.keys_only = flags_.keys_only,
-                                     .base64 = context_.options().encoding == Encoding::kBase64}));
+      return Print(EventLine(event, {.keys_only = flags_.keys_only, .base64 = context_.base64()}));
     }
     return event.kind == client::WatchEvent::Kind::kReady ? std::nullopt : RunProgram(event);
   }
@@ -242,7 +256,7 @@ class WatchRun {
       } else if (errno == EPIPE) {
         return kExitDone;
       } else if (errno != EAGAIN && errno != EINTR) {
-        return context_.FailAs("watch", kExitRefused, "output",
+        return context_.FailAs(kExitRefused, "output",
                                "writing failed: " + std::generic_category().message(errno));
       }
     }
@@ -255,7 +269,7 @@ class WatchRun {
                          .dropped = "KVCTL_EVENT_",
                          .input = FileWithValue(event.value)};
     if (options.input < 0) {
-      return context_.FailAs("watch", kExitCannotRun, "cannot-run",
+      return context_.FailAs(kExitCannotRun, "cannot-run",
                              "no room for the value: " + std::generic_category().message(errno));
     }
     options.environment["KVCTL_EVENT_KEYSPACE"] = flags_.keyspace;
@@ -264,8 +278,7 @@ class WatchRun {
     auto program = ChildProcess::Start(options);
     close(options.input);
     if (!program.ok()) {
-      return context_.FailAs("watch", kExitCannotRun, "cannot-run",
-                             std::string(program.status().message()));
+      return context_.FailAs(kExitCannotRun, "cannot-run", std::string(program.status().message()));
     }
     std::optional<int> code;
     while (!(code = program->ExitCode())) {
@@ -288,7 +301,7 @@ class WatchRun {
     }
     const std::string of = IsOfAKey(event) ? " of " + Printable(event.key) : "";
     return context_.FailAs(
-        "watch", kExitRefused, "command-failed",
+        kExitRefused, "command-failed",
         fmt::format("{} ended with exit code {} at the event '{}'{}", flags_.program[0], *code,
                     client::PrintedText(event.kind), of));
   }
@@ -304,41 +317,38 @@ class WatchRun {
   std::vector<uint32_t> stalled_;
 };
 
-}  // namespace
-
 int RunWatch(Context& context, const WatchFlags& flags) {
   const auto keys = WatchedKeysOf(flags, context.options().encoding);
   if (!keys.ok()) {
-    return context.FailUsage("watch", std::string(keys.status().message()));
+    return context.FailUsage(keys.status());
   }
   absl::StatusOr<ResumePoint> point = ResumePoint();
   if (!flags.resume_file.empty()) {
     point = LoadResumePoint(flags.resume_file, *keys);
   }
   if (!point.ok()) {
-    return context.FailUsage("watch", std::string(point.status().message()));
+    return context.FailUsage(point.status());
   }
   if (point->ready && flags.until_ready) {
-    return context.FailUsage(
-        "watch", fmt::format("--until-ready: the watch of {} was ready before, and would not end",
-                             flags.resume_file));
+    return context.FailUsage(fmt::format(
+        "--until-ready: the watch of {} was ready before, and would not end", flags.resume_file));
   }
   if (point->torn && flags.fail_on_gap) {
-    return context.FailAs("watch", kExitRefused, "changes-gone",
+    return context.FailAs(kExitRefused, "changes-gone",
                           fmt::format("the last run ended amid the present state; remove {} to "
                                       "start again",
                                       flags.resume_file));
   }
-  client::Client* client = context.Connect("watch", Use::kOwnWaits);
+  client::Client* client = context.Connect(Use::kOwnWaits);
   if (client == nullptr) {
     return kExitUsage;
   }
   // Wrong endpoints are not to be waited out.
   if (const auto state = client->GetClusterState(context.admin_options()); !state.ok()) {
-    return context.Fail("watch", state);
+    return context.Fail(state);
   }
   if (!CatchSignals({SIGHUP, SIGINT, SIGTERM})) {
-    return context.FailAs("watch", kExitRefused, "internal", "no pipe can be made");
+    return context.FailAs(kExitRefused, "internal", "no pipe can be made");
   }
   client::WatchOptions options;
   options.from_now = flags.from_now && !point->torn;
@@ -347,6 +357,39 @@ int RunWatch(Context& context, const WatchFlags& flags) {
   options.keys_only = flags.keys_only;
   client::Watch watch = client->UncheckedKeyspace(flags.keyspace).Watch(keys->range, options);
   return WatchRun(context, flags, *keys, *point).Run(watch);
+}
+
+}  // namespace
+
+void AddWatchCommand(Command& root) {
+  auto& flags = root.NewFlags<WatchFlags>();
+  Command& watch = root.Add("watch", "Print current values, then each change; JSON lines if piped",
+                            RunWatch, flags);
+  watch.Argument("KEYSPACE", &flags.keyspace);
+  watch.Argument("[KEY]", &flags.key, "only this key");
+  watch.Argument("[PROGRAM]", AfterDashes{&flags.program},
+                 "after --: run this for each event except ready, with KVCTL_EVENT_KIND, _KEY and "
+                 "_VERSION set and the value as its input; a failure ends the watch");
+  watch.Flag("--prefix", &flags.prefix, "only keys with this prefix").Excludes({"KEY"});
+  watch.Flag("--begin", &flags.begin, "start of the range, inclusive")
+      .Excludes({"KEY", "--prefix"});
+  watch.Flag("--end", &flags.end, "end of the range, exclusive").Excludes({"KEY", "--prefix"});
+  watch.Flag("--routing-key", &flags.routing_key, "only keys with this hash tag").Excludes({"KEY"});
+  watch.Flag("--from-now", &flags.from_now, "skip the current values");
+  watch.Flag("--keys-only", &flags.keys_only, "omit values");
+  watch.Flag("--fail-on-gap", &flags.fail_on_gap,
+             "fail instead of resetting if changes were missed");
+  watch.Flag("--resume-file FILE", &flags.resume_file,
+             "save the position here and resume from it; events may repeat");
+  watch.Flag("--count N", &flags.count, "stop after N key events").NoEnvironment().Range(1);
+  watch.Flag("--until-ready", &flags.until_ready, "stop after the current values");
+  watch.examples = {
+      {"kvctl watch config --prefix web/", "print the values, then ready, then each change"},
+      {"kvctl watch jobs 'done{17}' --count 1", "wait until the key exists"},
+      {"kvctl watch orders --from-now --resume-file orders.resume >> orders.jsonl",
+       "continue where the last run ended; a line may repeat"},
+      {"kvctl watch config nginx.conf -- ./install-and-reload",
+       "run it now and on each change, with the value as its input"}};
 }
 
 }  // namespace quorate::kvctl

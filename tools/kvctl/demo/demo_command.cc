@@ -1,4 +1,3 @@
-// demo: a throw-away cluster, for as long as the command runs.
 #include <algorithm>
 #include <array>
 #include <chrono>
@@ -8,10 +7,11 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "fmt/format.h"
-#include "fmt/ranges.h"
 #include "nlohmann/json.hpp"
+#include "tools/kvctl/access/access_change.h"
 #include "tools/kvctl/cli/commands.h"
 #include "tools/kvctl/cli/fan_out.h"
 #include "tools/kvctl/demo/demo_cluster.h"
@@ -19,6 +19,13 @@
 
 namespace quorate::kvctl {
 namespace {
+
+struct DemoFlags {
+  uint32_t nodes = 3;
+  bool secure = false;
+  bool keep = false;
+  std::vector<std::string> program;  // with its arguments; empty: wait for a signal
+};
 
 using SteadyClock = std::chrono::steady_clock;
 using Json = nlohmann::ordered_json;
@@ -85,9 +92,7 @@ class Demo {
   int RunProgram();
   int WaitForTheEnd();
 
-  int Fail(const std::string& what) {
-    return context_.FailAs("demo", kExitRefused, "refused", what);
-  }
+  int Fail(const std::string& what) { return context_.FailAs(kExitRefused, "refused", what); }
   void Say(const std::string& what) {
     if (!context_.json()) {
       fmt::print(stderr, "{}\n", what);
@@ -132,7 +137,7 @@ Demo::Step Demo::Initialise() {
   const auto init =
       client_->Init(cluster_.nodes()[0].address, /*force=*/false, {.timeout = kRequestTime});
   if (!init.ok()) {
-    return context_.Fail("demo", init);
+    return context_.Fail(init);
   }
   return WaitForNodes(/*ready=*/true);
 }
@@ -141,21 +146,21 @@ Demo::Step Demo::Load() {
   if (flags_.secure) {
     const auto required = client_->ChangeAccess(client::RequireNames(), {.timeout = kRequestTime});
     if (!required.ok()) {
-      return context_.Fail("demo", required);
+      return context_.Fail(required);
     }
   }
   client::Policy policy;
   policy.replicas = flags_.nodes >= 3 ? 3 : 1;
   const auto created = client_->CreateKeyspace(kKeyspace, policy, {.timeout = kRequestTime});
   if (!created.ok()) {
-    return context_.Fail("demo", created);
+    return context_.Fail(created);
   }
   client::WriteOptions options;
   options.timeout = kRequestTime;
   const client::Keyspace keyspace = client_->UncheckedKeyspace(kKeyspace);
   for (const auto& [key, value] : kRecords) {
     if (const auto put = keyspace.Put(key, value, options); !put.ok()) {
-      return context_.Fail("demo", put);
+      return context_.Fail(put);
     }
   }
   return std::nullopt;
@@ -206,7 +211,7 @@ int Demo::RunProgram() {
   auto program = ChildProcess::Start(
       {.command = flags_.program, .environment = variables, .dropped = "", .log_file = ""});
   if (!program.ok()) {
-    return context_.FailUsage("demo", std::string(program.status().message()));
+    return context_.FailUsage(program.status());
   }
   while (true) {
     if (const auto code = program->ExitCode()) {
@@ -266,8 +271,23 @@ int Demo::RunSteps() {
   return WaitForTheEnd();
 }
 
+int RunDemo(Context& context, const DemoFlags& flags) { return Demo(context, flags).RunSteps(); }
+
 }  // namespace
 
-int RunDemo(Context& context, const DemoFlags& flags) { return Demo(context, flags).RunSteps(); }
+void AddDemoCommand(Command& root) {
+  auto& flags = root.NewFlags<DemoFlags>();
+  Command& demo = root.Add("demo", "Run a temporary local cluster until Ctrl-C", RunDemo, flags);
+  demo.offline = true;
+  demo.Flag("--nodes N", &flags.nodes, "number of kvd processes").Range(1, 9).Default("3");
+  demo.Flag("--secure", &flags.secure, "require TLS and authentication, with a new CA");
+  demo.Flag("--keep", &flags.keep, "keep the data and logs afterwards");
+  demo.Argument("[PROGRAM]", &flags.program,
+                "run this with KVCTL_ENDPOINTS set, then stop; its own flags go after --")
+      .Values(1, 256);
+  demo.examples = {{"kvctl demo", "run three nodes with sample data"},
+                   {"kvctl demo --nodes 1 -- ./my-tests --fast",
+                    "run my-tests against one node, and exit with its code"}};
+}
 
 }  // namespace quorate::kvctl

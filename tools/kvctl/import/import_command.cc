@@ -1,9 +1,10 @@
-// import.
 #include <algorithm>
 #include <chrono>
 #include <cstdio>
 #include <deque>
 #include <filesystem>
+#include <functional>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -22,6 +23,24 @@
 
 namespace quorate::kvctl {
 namespace {
+
+struct ImportFlags {
+  std::string keyspace;
+  std::string file;
+  std::optional<uint32_t> inflight{};
+  uint32_t batch = 0;  // 0: not given
+  bool no_quotes = false;
+  std::string format;
+  std::string encoding;
+  std::string key_column;
+  std::string value_column;
+  std::string delimiter;
+  std::optional<bool> has_head{};
+  bool skips_headers = false;
+  std::string prefix;  // as typed
+  bool if_absent = false;
+  bool resume = false;
+};
 
 using SteadyClock = std::chrono::steady_clock;
 
@@ -54,7 +73,7 @@ void PrintSummary(Context& context, const ImportCounts& counts, double seconds, 
 
 void PrintNotes(const Context& context, const ImportInput& input) {
   for (const std::string& note : input.left_out()) {
-    context.Notify("import", "left-out", note);
+    context.Notify("left-out", note);
   }
 }
 
@@ -63,7 +82,7 @@ int FailInput(Context& context, const absl::Status& status, const ImportCounts& 
   result.outcome = client::Outcome::kNotDone;
   result.reason = client::Reason::kInvalidArgument;
   result.status = status;
-  const int code = context.Fail("import", result);
+  const int code = context.Fail(result);
   if (!context.json()) {
     fmt::print(stderr, "{} records were imported before it\n", counts.records);
   }
@@ -94,7 +113,7 @@ absl::StatusOr<ImportForm> FormOf(const ImportFlags& flags, const GlobalOptions&
                   .has_head = flags.has_head,
                   .no_quotes = flags.no_quotes,
                   .skips_headers = flags.skips_headers,
-                  .cell_encoding = options.is_encoding_typed ? options.encoding : Encoding::kText,
+                  .cell_encoding = options.is_encoding_typed() ? options.encoding : Encoding::kText,
                   .is_named_env = IsNamedAsEnvFile(flags.file) && !has_columns};
   if (absl::Status read = ReadNamedBytes("--prefix", flags.prefix, options.encoding, &form.prefix);
       !read.ok()) {
@@ -259,11 +278,11 @@ int ImportRun::Run(bool resumes) {
   std::fflush(stdout);
   PrintNotes(context_, input_);
   if (put_mark_.records == 0 && input_status.ok() && importer_.failure().ok()) {
-    context_.Notify("import", "left-out",
+    context_.Notify("left-out",
                     "the input has no records; an export that was killed early has none either");
   }
   if (siblings_dropped_ > 0) {
-    context_.Notify("import", "left-out",
+    context_.Notify("left-out",
                     fmt::format("{} left out: the keyspace keeps only the latest value of a key, "
                                 "unless it is created with --conflict siblings",
                                 Counted(siblings_dropped_, "sibling")));
@@ -276,7 +295,7 @@ int ImportRun::Run(bool resumes) {
   marks_.emplace_back(puts_, put_mark_);
   SaveMark();
   const int code =
-      failure.ok() ? FailInput(context_, input_status, counts) : context_.Fail("import", failure);
+      failure.ok() ? FailInput(context_, input_status, counts) : context_.Fail(failure);
   if (saved_.records > 0 && !context_.json()) {
     fmt::print(stderr, "with --resume it goes on behind record {}\n", saved_.records);
   }
@@ -367,20 +386,18 @@ void ImportRun::SaveMark() {
   saved_at_ = SteadyClock::now();
 }
 
-}  // namespace
-
 int RunImport(Context& context, const ImportFlags& flags) {
   const auto form = FormOf(flags, context.options());
   const auto file = form.ok() ? FileSource::Open(flags.file) : form.status();
   if (!file.ok()) {
-    return context.FailUsage("import", std::string(file.status().message()));
+    return context.FailUsage(file.status());
   }
   auto largest =
       (*file)->size() > 0 ? CheckFile(context, flags.file, *form, client::kValueBytesMax) : 0;
   if (!largest.ok()) {
     return FailInput(context, largest.status(), {});
   }
-  client::Client* client = context.Connect("import", Use::kOwnWaits);
+  client::Client* client = context.Connect(Use::kOwnWaits);
   if (client == nullptr) {
     return kExitUsage;
   }
@@ -388,7 +405,7 @@ int RunImport(Context& context, const ImportFlags& flags) {
   const auto state = client->GetClusterState(context.admin_options());
   if (!state.ok()) {
     PrintSummary(context, {}, 0, flags.if_absent);
-    return context.Fail("import", state);
+    return context.Fail(state);
   }
   ImportTarget target = TargetOf(state.state, flags);
   // Once more, to name the record.
@@ -401,6 +418,49 @@ int RunImport(Context& context, const ImportFlags& flags) {
   return ImportRun(context, client->UncheckedKeyspace(flags.keyspace), flags, std::move(target),
                    file->get(), *form)
       .Run(flags.resume);
+}
+
+void AddFormatFlags(Command& command, ImportFlags& flags) {
+  // These describe one file, so the environment must not set them.
+  const auto add = [&](const char* name, Option::Target target, const char* help) -> Option& {
+    return command.Flag(name, std::move(target), help).NoEnvironment();
+  };
+  add("--format FORM", &flags.format,
+      "json, jsonl, map, csv, tsv, env, cqlsh, consul, etcd or redis; default: detected")
+      .OneOf({"json", "jsonl", "map", "csv", "tsv", "env", "cqlsh", "consul", "etcd", "redis"});
+  add("--key-column COLUMN", &flags.key_column,
+      "a name, a number from 1, or a JSON path such as a.b");
+  add("--value-column COLUMN", &flags.value_column,
+      "likewise; default: 'value', the other of two columns, or the row as JSON");
+  add("--delimiter CHAR", &flags.delimiter, "the cell separator; default: detected");
+  add("--encoding NAME", &flags.encoding,
+      "such as windows-1252, or binary; default: from the BOM, or UTF-8");
+  add("--header,!--no-header", &flags.has_head, "whether the first row names the columns");
+  add("--no-quotes", &flags.no_quotes, "treat quotes as ordinary characters");
+  add("--skip-headers", &flags.skips_headers, "skip rows that repeat the header");
+}
+
+}  // namespace
+
+void AddImportCommand(Command& root) {
+  auto& flags = root.NewFlags<ImportFlags>();
+  Command& command =
+      root.Add("import", "Import JSON, CSV, .env or another store's dump", RunImport, flags);
+  command.Argument("KEYSPACE", &flags.keyspace);
+  command.Argument("FILE", &flags.file, "may be compressed; - for standard input");
+  command.Flag("--inflight", &flags.inflight, "concurrent requests").Range(1, 65536).Default("128");
+  command.Flag("--batch", &flags.batch, "records per request; default: 1024, or 1 with --inflight")
+      .Range(1, 1024);
+  AddFormatFlags(command, flags);
+  command.Flag("--prefix TEXT", &flags.prefix, "prepend this to every key").NoEnvironment();
+  command.Flag("--if-absent", &flags.if_absent, "do not overwrite existing keys").NoEnvironment();
+  command.Flag("--resume", &flags.resume, "continue an interrupted import of this file");
+  command.examples = {
+      {"kvctl import orders orders.jsonl", "check the whole file, then write it"},
+      {"kvctl import users users.csv.gz --key-column id", "store each row as a JSON object"},
+      {"kvctl import config settings.json --format map", "store each member of one object"},
+      {"etcdctl get '' --prefix -w json | kvctl import config -", "copy everything from etcd"},
+      {"kvctl import orders orders.jsonl --resume", "continue an interrupted import"}};
 }
 
 }  // namespace quorate::kvctl

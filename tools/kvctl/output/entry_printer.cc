@@ -7,9 +7,6 @@
 #include "tools/kvctl/output/record.h"
 
 namespace quorate::kvctl {
-namespace {
-
-using Json = nlohmann::ordered_json;
 
 std::string BytesCell(const Context& context, const std::string& bytes) {
   const Encoding encoding = context.options().encoding;
@@ -18,12 +15,10 @@ std::string BytesCell(const Context& context, const std::string& bytes) {
              : Encode(bytes, encoding);
 }
 
-}  // namespace
-
-Json SiblingsJson(const std::vector<std::string>& siblings, bool base64) {
-  Json all = Json::array();
+nlohmann::ordered_json SiblingsJson(const std::vector<std::string>& siblings, bool base64) {
+  nlohmann::ordered_json all = nlohmann::ordered_json::array();
   for (const std::string& sibling : siblings) {
-    SetBytes(all.emplace_back(Json::object()), "value", sibling, base64);
+    SetBytes(all.emplace_back(nlohmann::ordered_json::object()), "value", sibling, base64);
   }
   return all;
 }
@@ -71,8 +66,8 @@ void EntryPrinter::Print(const client::ScanEntry& entry) {
 }
 
 void EntryPrinter::PrintJson(const client::ScanEntry& entry) {
-  const bool base64 = context_.options().encoding == Encoding::kBase64;
-  Json json;
+  const bool base64 = context_.base64();
+  nlohmann::ordered_json json;
   SetBytes(json, "key", entry.key, base64);
   if (!keys_only_) {
     SetBytes(json, "value", entry.value, base64);

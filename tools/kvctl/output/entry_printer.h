@@ -16,6 +16,8 @@ namespace quorate::kvctl {
 nlohmann::ordered_json SiblingsJson(const std::vector<std::string>& siblings, bool base64);
 // 0: it does not expire.
 int64_t MillisecondsLeft(Ttl left);
+// Encodes bytes for a table cell in the chosen format.
+std::string BytesCell(const Context& context, const std::string& bytes);
 // For a cell of a table in the context's format: no two keys look alike.
 std::string KeyCell(const Context& context, const std::string& key);
 

@@ -9,7 +9,7 @@ void WaitNotice::Tell(const std::function<std::string()>& what) {
   }
   next_ = now + std::chrono::seconds(2);
   if (std::string text = what(); text != told_ || now >= again_) {
-    context_.Notify(command_, "waiting", text);
+    context_.Notify("waiting", text);
     told_ = std::move(text);
     again_ = now + std::chrono::seconds(30);
   }

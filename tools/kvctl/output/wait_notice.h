@@ -11,12 +11,14 @@
 
 namespace quorate::kvctl {
 
+// How often a command with --wait polls the cluster.
+inline constexpr std::chrono::milliseconds kPollInterval{300};
+
 // Silent in the first second; then news every two seconds at most, and the same again every thirty.
 // Beside JSON always silent: programs expect the error alone there.
 class WaitNotice {
  public:
-  WaitNotice(const Context& context, std::string command)
-      : context_(context), command_(std::move(command)) {}
+  explicit WaitNotice(const Context& context) : context_(context) {}
 
   // `what` is called only when it is time to say something.
   void Tell(const std::function<std::string()>& what);
@@ -25,7 +27,6 @@ class WaitNotice {
   using SteadyClock = std::chrono::steady_clock;
 
   const Context& context_;
-  const std::string command_;
   SteadyClock::time_point next_ = SteadyClock::now() + std::chrono::seconds(1);
   SteadyClock::time_point again_{};
   std::string told_;

@@ -83,7 +83,9 @@ Completion CompleteCommandPath(const CommandInfo& root, const std::vector<std::s
   }
   Completion completion = Start("", typed);
   for (const CommandInfo& child : command->commands) {
-    Offer(child.name, child.help, &completion);
+    if (!child.hidden) {
+      Offer(child.name, child.help, &completion);
+    }
   }
   return completion;
 }

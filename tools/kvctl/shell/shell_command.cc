@@ -1,5 +1,3 @@
-#include "tools/kvctl/shell/shell_command.h"
-
 #include <fcntl.h>
 #include <histedit.h>
 #include <langinfo.h>
@@ -14,13 +12,18 @@
 #include <cstdlib>
 #include <filesystem>
 #include <iostream>
+#include <map>
 #include <optional>
+#include <string>
+#include <string_view>
 #include <system_error>
 #include <utility>
 #include <vector>
 
 #include "fmt/format.h"
 #include "fmt/ranges.h"
+#include "tools/kvctl/cli/cli.h"
+#include "tools/kvctl/cli/commands.h"
 #include "tools/kvctl/cli/config_file.h"
 #include "tools/kvctl/output/text_format.h"
 #include "tools/kvctl/process/child_process.h"
@@ -114,7 +117,7 @@ Shell::Shell(Context& context, const CommandInfo& root,
 std::optional<int> Shell::RunLine(const std::string& line, int input) {
   auto words = line.find('\0') == std::string::npos ? WordsOfLine(line) : std::nullopt;
   if (!words) {
-    return context_.FailUsage("shell", "a quote of this line is not closed, or it is no text");
+    return context_.FailUsage("a quote of this line is not closed, or it is no text");
   }
   if (words->empty()) {
     return kExitDone;
@@ -135,7 +138,11 @@ int Shell::Use(const std::vector<std::string>& words) {
                                   ? ApplySetting("keyspace", words[1], &options)
                                   : absl::InvalidArgumentError("it takes the name of a keyspace");
   if (!status.ok()) {
-    return context_.FailUsage("use", std::string(status.message()));
+    PrintError(context_.json(), {.command = "use",
+                                 .code = kExitUsage,
+                                 .reason = "usage",
+                                 .message = std::string(status.message())});
+    return kExitUsage;
   }
   variables_["KVCTL_KEYSPACE"] = options.keyspace;
   prompt_ = PromptFor(options.keyspace);
@@ -149,8 +156,7 @@ int Shell::RunKvctl(std::vector<std::string> words, int input) {
   const auto child =
       ChildProcess::Start({.command = std::move(words), .environment = variables_, .input = input});
   if (!child.ok()) {
-    return context_.FailAs("shell", kExitCannotRun, "cannot-run",
-                           std::string(child.status().message()));
+    return context_.FailAs(kExitCannotRun, "cannot-run", std::string(child.status().message()));
   }
   int status = 0;
   TEMP_FAILURE_RETRY(waitpid(child->pid(), &status, 0));
@@ -261,12 +267,19 @@ int Shell::RunOnTerminal() {
   return kExitDone;
 }
 
+// Runs each line in a kvctl process of its own, so Ctrl-C ends only that line. Lines inherit the
+// global flags. Piped input stops at the first line that fails, with its exit code.
+int RunShell(Context& context) {
+  const CommandInfo root = DescribeCommands(/*with_environment=*/true);
+  Shell shell(context, root, context.options().typed_flags);
+  return isatty(STDIN_FILENO) != 0 ? shell.RunOnTerminal() : shell.RunScript();
+}
+
 }  // namespace
 
-int RunShell(Context& context, const CommandInfo& root,
-             const std::map<std::string, std::string>& flags) {
-  Shell shell(context, root, flags);
-  return isatty(STDIN_FILENO) != 0 ? shell.RunOnTerminal() : shell.RunScript();
+void AddShellCommand(Command& root) {
+  Command& shell = root.Add("shell", "Start a shell with history and completion", RunShell);
+  shell.examples = {{"kvctl --context prod shell", "send each command to prod"}};
 }
 
 }  // namespace quorate::kvctl

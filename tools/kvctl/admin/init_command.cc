@@ -1,0 +1,40 @@
+#include <string>
+
+#include "fmt/format.h"
+#include "tools/kvctl/cli/commands.h"
+
+namespace quorate::kvctl {
+namespace {
+
+struct InitFlags {
+  bool force = false;
+};
+
+int RunInit(Context& context, client::Client* client, const InitFlags& flags) {
+  // Only ever one node: an init without an answer that is carried to another one could make two
+  // clusters.
+  const std::string address = FirstAddress(context.options());
+  const auto result = client->Init(address, flags.force, context.admin_options());
+  if (!result.ok()) {
+    return context.Fail(result);
+  }
+  Table table({"cluster", "node", "created"});
+  table.Add({result.cluster_id, fmt::to_string(result.node_id), result.created ? "yes" : "no"});
+  context.Print(table, {{"cluster_id", result.cluster_id},
+                        {"node_id", result.node_id},
+                        {"created", result.created}});
+  return kExitDone;
+}
+
+}  // namespace
+
+void AddInitCommand(Command& root) {
+  auto& flags = root.NewFlags<InitFlags>();
+  Command& init =
+      root.Add("init", "Create a new cluster on the first endpoint's node", RunInit, flags);
+  init.Flag("--force", &flags.force, "proceed even if nodes given by --join do not answer");
+  init.examples = {
+      {"kvctl --endpoints 10.0.0.1:7400 init", "make 10.0.0.1 the first node of a new cluster"}};
+}
+
+}  // namespace quorate::kvctl

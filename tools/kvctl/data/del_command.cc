@@ -1,0 +1,176 @@
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "fmt/format.h"
+#include "nlohmann/json.hpp"
+#include "tools/kvctl/cli/commands.h"
+#include "tools/kvctl/data/key_flags.h"
+#include "tools/kvctl/data/range_scanner.h"
+#include "tools/kvctl/output/entry_printer.h"
+#include "tools/kvctl/output/receipt_text.h"
+#include "tools/kvctl/output/record.h"
+#include "tools/kvctl/output/text_format.h"
+#include "tools/kvctl/output/wait_notice.h"
+
+namespace quorate::kvctl {
+namespace {
+
+// Adds those that are gone to *deleted.
+int DeleteEntries(Context& context, const client::Keyspace& keyspace, Entries& entries,
+                  uint64_t* deleted) {
+  for (size_t next = 0; next < entries.size();) {
+    client::BatchOperations operations;
+    while (next < entries.size() && operations.all().size() < client::kBatchOperationsMax) {
+      operations.Delete(std::move(entries[next++].key));
+    }
+    client::BatchResult result = keyspace.Batch(operations, {.timeout = context.options().timeout});
+    for (const client::BatchOperationResult& each : result.operations) {
+      *deleted += each.ok() ? 1 : 0;
+    }
+    if (!result.ok()) {
+      result.status = absl::Status(
+          result.status.code(),
+          fmt::format("{}; {} keys are removed, and the same command goes on with the rest",
+                      std::string(result.status.message()), *deleted));
+      return context.Fail(result);
+    }
+  }
+  return kExitDone;
+}
+
+int RunDeletePrefix(Context& context, const DataFlags& flags) {
+  ScanFlags scan;
+  scan.keyspace = flags.keyspace;
+  scan.prefix = flags.prefix.value_or("");
+  scan.keys_only = true;
+  RangeWalk walk(context, std::move(scan));
+  if (const int code = walk.Open(/*newest=*/true); code != kExitDone) {
+    return code;
+  }
+  // As a variable of a script that was not set makes it.
+  if (walk.range().prefix.empty()) {
+    return context.FailUsage(
+        "--prefix is empty, which would be all keys; kvctl keyspace drop removes those");
+  }
+  uint64_t count = 0;
+  if (const int code = walk.Count(&count); code != kExitDone) {
+    return code;
+  }
+  const bool deletes = count > 0 && !flags.dry_run;
+  const std::string warning =
+      fmt::format("This removes the {0} keys of {1} that begin with {2}.\nType {0}", count,
+                  flags.keyspace, Printable(walk.range().prefix));
+  if (deletes && !flags.yes && !Confirm(warning, fmt::to_string(count))) {
+    return context.FailUsage(
+        fmt::format("not confirmed; none of the {} keys was removed (--yes goes on without "
+                    "asking)",
+                    count));
+  }
+  uint64_t deleted = 0;
+  WaitNotice notice(context);
+  const auto remove = [&](Entries& entries) {
+    notice.Tell([&] { return fmt::format("{} of {} keys removed", deleted, count); });
+    return DeleteEntries(context, walk.keyspace(), entries, &deleted);
+  };
+  const int code = deletes ? walk.Run(0, remove) : kExitDone;
+  if (context.brief()) {
+    context.Write(flags.dry_run ? fmt::format("would delete {}\n", Counted(count, "key"))
+                                : fmt::format("deleted {}\n", Counted(deleted, "key")));
+    return code;
+  }
+  Table table({"counted", "deleted"});
+  table.Add({fmt::to_string(count), fmt::to_string(deleted)});
+  context.Print(table, {{"counted", count}, {"deleted", deleted}});
+  return code;
+}
+
+int RunDeleteMany(Context& context, const DataFlags& flags) {
+  if (!flags.request_id.empty() || !flags.context.empty() || !flags.if_version.empty()) {
+    return context.FailUsage("--request-id, --replaces and --if-version are of one key");
+  }
+  const std::vector<std::string> keys = TypedKeys(context, flags);
+  if (keys.empty()) {
+    return kExitUsage;
+  }
+  const auto options = WriteOptionsFrom(context, flags);
+  if (!options.ok()) {
+    return context.FailUsage(options.status());
+  }
+  client::Client* client = context.Connect();
+  if (client == nullptr) {
+    return kExitUsage;
+  }
+  const client::Keyspace keyspace = client->UncheckedKeyspace(flags.keyspace);
+  Table table({"key", "existed"});
+  auto all = nlohmann::ordered_json::array();
+  const int code = ForEachKey<client::WriteResult>(
+      context, keys,
+      [&](const std::string& key, auto handler) {
+        keyspace.DeleteAsync(key, *options, std::move(handler));
+      },
+      [&](const std::string& key, const client::WriteResult& result) {
+        table.Add({KeyCell(context, key), result.existed ? "yes" : "no"});
+        auto& json = all.emplace_back();
+        SetBytes(json, "key", key, context.base64());
+        json["version"] = result.version.ToHex();
+        json["existed"] = result.existed;
+        if (flags.receipt) {
+          PrintReceipt(result.receipt, result.attempts);
+        }
+      });
+  if (!all.empty()) {
+    context.Print(table, {{"results", std::move(all)}}, "results");
+  }
+  return KeepSession(context, flags, options->session, code);
+}
+
+int RunDelete(Context& context, const DataFlags& flags) {
+  if (flags.dry_run && !flags.prefix) {
+    return context.FailUsage(
+        "KVCTL_DRY_RUN is set, but only del --prefix has a dry run; nothing was deleted");
+  }
+  if (flags.prefix || !flags.more_keys.empty()) {
+    return flags.prefix ? RunDeletePrefix(context, flags) : RunDeleteMany(context, flags);
+  }
+  bool failed = false;
+  const std::string key = ReadBytes(context, "KEY", flags.key, &failed);
+  if (failed) {
+    return kExitUsage;
+  }
+  const auto options = WriteOptionsFrom(context, flags);
+  if (!options.ok()) {
+    return context.FailUsage(options.status());
+  }
+  client::Client* client = context.Connect();
+  if (client == nullptr) {
+    return kExitUsage;
+  }
+  const auto result = client->UncheckedKeyspace(flags.keyspace).Delete(key, *options);
+  return KeepSession(context, flags, options->session,
+                     FinishWrite(context, result, {{"existed", result.existed}}, flags.receipt));
+}
+
+}  // namespace
+
+void AddDelCommand(Command& root) {
+  auto& flags = root.NewFlags<DataFlags>();
+  Command& del = root.Add("del", "Delete keys, by name or by prefix", RunDelete, flags);
+  del.Argument("KEYSPACE", &flags.keyspace);
+  del.Argument("KEY", &flags.key).Verbatim();
+  AddConsistencyFlags(del, flags);
+  AddWriteFlags(del, flags);
+  del.Argument("[KEYS]", &flags.more_keys, "more keys").Verbatim().CompleteAs("KEY");
+  del.Flag("--prefix TEXT", &flags.prefix, "delete all keys with this prefix, after confirmation")
+      .NoEnvironment()
+      .Excludes({"KEY", "--if-present", "--if-value", "--if-version", "--replaces", "--request-id",
+                 "--session-file", "--quorum"});
+  del.Flag("--yes", &flags.yes, "skip the confirmation").NoEnvironment().Needs("--prefix");
+  del.Flag("--dry-run", &flags.dry_run, "only count the keys").Needs("--prefix");
+  del.examples = {{"kvctl del orders 'cart{anna}'", "succeeds even if the key is missing"},
+                  {"kvctl del orders a b c", "delete three keys, not atomically"},
+                  {"kvctl del orders --prefix cart", "count the keys, and ask for confirmation"},
+                  {"kvctl del locks report --if-value anna", "only if the value is still anna"}};
+}
+
+}  // namespace quorate::kvctl

@@ -1,0 +1,89 @@
+#include <unistd.h>
+
+#include <cstdio>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "fmt/format.h"
+#include "nlohmann/json.hpp"
+#include "tools/kvctl/cli/commands.h"
+#include "tools/kvctl/data/range_scanner.h"
+#include "tools/kvctl/output/record.h"
+
+namespace quorate::kvctl {
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+constexpr uint32_t kExportPageBytes = 2u << 20;
+
+int Export(Context& context, const ScanFlags& flags) {
+  RangeWalk walk(context, flags);
+  if (const int code = walk.Open(/*newest=*/true); code != kExitDone) {
+    return code;
+  }
+  // Restored into a keyspace like this one, a key that is to stay would get the keyspace's ttl.
+  const Ttl without_expiry = walk.has_ttl() ? Ttl(client::kNeverExpires) : Ttl();
+  const bool is_csv = flags.format == "csv";
+  std::string_view head = is_csv ? kRecordCsvHead : "";
+  std::string lines;
+  uint64_t records = 0;
+  const int code = walk.Run(kExportPageBytes, [&](Entries& entries) -> int {
+    lines += std::exchange(head, "");
+    for (client::ScanEntry& entry : entries) {
+      if (is_csv && !entry.siblings.empty()) {
+        return context.FailAs(kExitRefused, "refused",
+                              fmt::format("key {} has several values, for which CSV has no place: "
+                                          "leave out --format csv",
+                                          Printable(entry.key)));
+      }
+      const Record record{.key = std::move(entry.key),
+                          .value = std::move(entry.value),
+                          .siblings = std::move(entry.siblings),
+                          .ttl = entry.ttl ? entry.ttl : without_expiry};
+      lines += is_csv ? RecordCsvLine(record) : RecordLine(record) + "\n";
+      ++records;
+    }
+    // The last field waits for the next page. So an export that is killed ends within a record,
+    // which import refuses.
+    const size_t ready = records == 0 ? 0 : lines.rfind(',');
+    context.Write(std::string_view(lines).substr(0, ready));
+    std::fflush(stdout);
+    lines.erase(0, ready);
+    return kExitDone;
+  });
+  context.Write(lines);
+  if (code == kExitDone && std::fflush(stdout) == 0 && std::ferror(stdout) == 0) {
+    fmt::print(stderr, "{} records exported\n", records);
+  }
+  return code;
+}
+
+int RunExport(Context& context, const ScanFlags& flags) {
+  const int code = Export(context, flags);
+  if (code != kExitDone && code != kExitUsage && isatty(STDOUT_FILENO) == 0) {
+    context.Write(flags.format == "csv"
+                      ? CsvLine({kFailedExportText})
+                      : Json{{kFailedExportField, kFailedExportText}}.dump() + "\n");
+  }
+  return code;
+}
+
+}  // namespace
+
+void AddExportCommand(Command& root) {
+  auto& flags = root.NewFlags<ScanFlags>();
+  Command& command =
+      root.Add("export", "Export records as JSON lines or CSV, in key order", RunExport, flags);
+  AddRangeFlags(command, flags);
+  command.Flag("--format", &flags.format, "import reads both")
+      .NoEnvironment()
+      .OneOf({"jsonl", "csv"})
+      .Default("jsonl");
+  command.examples = {
+      {"kvctl export orders > orders.jsonl", "write a file for import"},
+      {"kvctl export orders --format csv > orders.csv", "write one for spreadsheets too"}};
+}
+
+}  // namespace quorate::kvctl

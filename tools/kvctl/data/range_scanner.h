@@ -1,0 +1,62 @@
+// Paging through a key range, for scan, count, export and del --prefix.
+#ifndef TOOLS_KVCTL_DATA_RANGE_SCANNER_H_
+#define TOOLS_KVCTL_DATA_RANGE_SCANNER_H_
+
+#include <functional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "tools/kvctl/data/key_flags.h"
+
+namespace quorate::kvctl {
+
+struct ScanFlags : ReadFlags {
+  std::string keyspace;
+  std::string prefix;
+  std::string begin;
+  std::string end;
+  std::string routing_key;
+  uint64_t limit = 0;
+  bool reverse = false;
+  std::string format;  // export
+  bool keys_only = false;
+  bool show_ttl = false;
+  bool receipt = false;
+};
+
+void AddRangeFlags(Command& command, ScanFlags& flags);
+
+using Entries = std::vector<client::ScanEntry>;
+
+// Functions that return an exit code have reported what is not kExitDone.
+class RangeWalk {
+ public:
+  RangeWalk(Context& context, ScanFlags flags) : context_(context), flags_(std::move(flags)) {}
+
+  // `newest`: unless a mode was named it sees all that was acknowledged, whatever the keyspace's
+  // readers put up with.
+  int Open(bool newest);
+  // All pages, up to the limit of entries, until `on_page` fails. May be repeated.
+  int Run(uint32_t page_bytes, const std::function<int(Entries&)>& on_page);
+  int Count(uint64_t* count);
+
+  [[nodiscard]] const client::ScanRange& range() const { return range_; }
+  // Whether the keyspace has one; known where it was opened for the newest.
+  [[nodiscard]] bool has_ttl() const { return has_ttl_; }
+  [[nodiscard]] client::Keyspace keyspace() const {
+    return client_->UncheckedKeyspace(flags_.keyspace);
+  }
+
+ private:
+  Context& context_;
+  ScanFlags flags_;
+  client::Client* client_ = nullptr;
+  client::ScanRange range_;
+  client::ScanOptions options_;
+  bool has_ttl_ = false;
+};
+
+}  // namespace quorate::kvctl
+
+#endif  // TOOLS_KVCTL_DATA_RANGE_SCANNER_H_

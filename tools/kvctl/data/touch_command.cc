@@ -1,0 +1,46 @@
+#include <string>
+
+#include "tools/kvctl/cli/commands.h"
+#include "tools/kvctl/data/key_flags.h"
+
+namespace quorate::kvctl {
+namespace {
+
+int RunTouch(Context& context, const DataFlags& flags) {
+  bool failed = false;
+  const std::string key = ReadBytes(context, "KEY", flags.key, &failed);
+  if (failed) {
+    return kExitUsage;
+  }
+  const auto options = WriteOptionsFrom(context, flags);
+  if (!options.ok()) {
+    return context.FailUsage(options.status());
+  }
+  client::Client* client = context.Connect();
+  if (client == nullptr) {
+    return kExitUsage;
+  }
+  const auto result = client->UncheckedKeyspace(flags.keyspace).Touch(key, *options);
+  return KeepSession(context, flags, options->session,
+                     FinishWrite(context, result, {}, flags.receipt));
+}
+
+}  // namespace
+
+void AddTouchCommand(Command& root) {
+  auto& flags = root.NewFlags<DataFlags>();
+  Command& touch = root.Add("touch", "Set a key's ttl, keeping value and version", RunTouch, flags);
+  touch.Argument("KEYSPACE", &flags.keyspace);
+  touch.Argument("KEY", &flags.key);
+  touch.Flag("--ttl TIME|never", &flags.ttl,
+             "time to live from now, such as 30m; default: the keyspace's");
+  AddConditionFlags(touch, flags);
+  AddRetryFlags(touch, flags);
+  AddSessionFlag(touch, flags);
+  touch.examples = {
+      {"kvctl touch sessions anna --ttl 30m", "expire half an hour from now"},
+      {"kvctl touch sessions anna --ttl never", "never expire"},
+      {"kvctl touch locks report --ttl 10s --if-value anna", "only if the value is still anna"}};
+}
+
+}  // namespace quorate::kvctl
