@@ -1,4 +1,4 @@
-// Bytes as JSON carries them. Pure functions.
+// Pure functions that write bytes as JSON.
 #ifndef SERVER_SERVICE_JSON_TEXT_H_
 #define SERVER_SERVICE_JSON_TEXT_H_
 
@@ -7,9 +7,9 @@
 
 namespace quorate {
 
-// With its quotes. What is not UTF-8 becomes U+FFFD, so this is for messages, not for data.
+// Appends a quoted string. Invalid UTF-8 becomes U+FFFD, so use it for messages, not data.
 void AppendJsonString(std::string_view text, std::string* json);
-// "NAME":"…" where the bytes are UTF-8, else "NAME_b64":"…": as `kvctl export` writes them.
+// Appends "NAME":"…" for UTF-8 and "NAME_b64":"…" for other bytes, as `kvctl export` does.
 void AppendJsonBytes(std::string_view name, std::string_view bytes, std::string* json);
 
 }  // namespace quorate

@@ -16,7 +16,7 @@ std::string KvdPage() {
   page.Paragraph(
       "A node keeps copies of keyspaces' partitions in its data directory, serves clients, and "
       "talks "
-      "to the other nodes of its cluster. SIGTERM and SIGINT end it in good order, with exit "
+      "to the other nodes of its cluster. SIGTERM and SIGINT shut it down cleanly, with exit "
       "status 0; the directory is safe at every instant.");
   page.Paragraph(
       "The first cluster: start each node with --join naming the others' peer addresses, then run "
@@ -29,14 +29,14 @@ std::string KvdPage() {
                     option.standard.empty() ? "" : fmt::format(" Default: {}.", option.standard)));
   }
   page.Section("Exit status");
-  page.Item("0", "Stopped in good order.");
-  page.Item("1", "Refused to start, or failed; the reason stands in the log.");
+  page.Item("0", "Shut down cleanly.");
+  page.Item("1", "Refused to start, or failed; the reason is in the log.");
   page.Item("2", "The command line or the configuration file is wrong.");
   page.Section("Environment");
   page.Paragraph(
       "Each option can be set by a variable: --data-dir by KVD_DATA_DIR; a switch is true or "
       "false, "
-      "lists have commas. The command line goes before the environment, and that before the file.");
+      "lists have commas. The command line overrides the environment, which overrides the file.");
   page.Section("Files");
   page.Paragraph(
       "The file of --config is TOML: the options without their dashes, with values in quotes. "

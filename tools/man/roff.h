@@ -1,4 +1,3 @@
-// Writes manual pages.
 #ifndef TOOLS_MAN_ROFF_H_
 #define TOOLS_MAN_ROFF_H_
 
@@ -7,19 +6,17 @@
 
 namespace quorate::man {
 
-// A page in the man macros of roff, which man, mandoc and groff print. Text may hold any
-// characters; nothing of it is taken for markup.
+// Builds a manual page in roff's man macros. All text is escaped, so none is read as markup.
 class RoffPage {
  public:
-  // `name` "kvctl", `section` 1, `summary` "talks to a Quorate cluster".
   RoffPage(std::string_view name, int section, std::string_view version, std::string_view summary);
 
   void Section(std::string_view title);
   void Subsection(std::string_view title);
   void Paragraph(std::string_view text);
-  // A term and, indented below it, what it means.
+  // Adds a term with its indented description.
   void Item(std::string_view term, std::string_view text);
-  // As typed, line by line.
+  // Adds preformatted text.
   void Literal(std::string_view text);
 
   [[nodiscard]] const std::string& text() const { return text_; }
@@ -29,7 +26,7 @@ class RoffPage {
   void Line(std::string_view text);
 
   std::string text_;
-  bool after_title_ = false;  // where a break is there already, and another one is frowned upon
+  bool after_title_ = false;  // a title implies a break, and linters warn about a second
 };
 
 }  // namespace quorate::man

@@ -32,12 +32,11 @@ absl::Status CheckTokenMayGoTo(const std::string& path, const std::string& user)
       (std::filesystem::is_regular_file(path, error) && std::filesystem::is_empty(path, error));
   return is_free || UserOfToken(ReadTokenFile(path).value_or("")) == user
              ? absl::OkStatus()
-             : absl::InvalidArgumentError(fmt::format(
-                   "--save: {} holds something else than a token of {}, and is left alone", path,
-                   user));
+             : absl::InvalidArgumentError(
+                   fmt::format("--save: {} does not hold a token of {}, so it was not overwritten",
+                               path, user));
 }
 
-// One run of one such command.
 class AccessChanger {
  public:
   AccessChanger(Context& context, const AccessFlags& flags) : context_(context), flags_(flags) {}
@@ -58,12 +57,12 @@ class AccessChanger {
     }
     context_.Print(table, Json());
     if (Lifts()) {
-      context_.Remark("the rules of other patterns that match still hold: see `kvctl quota list`");
+      context_.Remark("the rules of other patterns that match still apply: see `kvctl quota list`");
     }
     return TellBehind();
   }
 
-  // A file that programs follow gets the token only once it counts.
+  // Programs may reload the token file, so it is replaced only once the new token is valid.
   int RunWithToken(const client::AccessChange& change, const std::string& token) {
     const bool saves = !flags_.save.empty() && !flags_.dry_run;
     const std::string id = client::IdOfToken(token);
@@ -93,7 +92,7 @@ class AccessChanger {
       ShowToken(token, fresh);
       return context_.FailAs(
           kExitRefused, "refused",
-          fmt::format("the token counts, and is not in {}: {}", flags_.save, why));
+          fmt::format("the token is valid, but could not be saved to {}: {}", flags_.save, why));
     }
     if (std::holds_alternative<client::AddToken>(change)) {
       std::this_thread::sleep_for(kTokenTakenUpWithin);  // the next command may drop the old one
@@ -148,14 +147,15 @@ class AccessChanger {
   int TellBehind() {
     const std::string behind = BehindText(result_.behind);
     if (!result_.behind.busy.empty()) {
-      PrintError(context_.json(), {.command = context_.command(),
-                                   .code = kExitUnknown,
-                                   .reason = "not-everywhere",
-                                   .outcome = "unknown",
-                                   .message = fmt::format(
-                                       "it is written down, and does not hold yet: {}; `kvctl user "
-                                       "list` shows until it does",
-                                       behind)});
+      PrintError(context_.json(),
+                 {.command = context_.command(),
+                  .code = kExitUnknown,
+                  .reason = "not-everywhere",
+                  .outcome = "unknown",
+                  .message = fmt::format(
+                      "the change is committed, but not yet enforced everywhere: {}; `kvctl user "
+                      "list` shows which nodes lag",
+                      behind)});
       return kExitUnknown;
     }
     if (!behind.empty()) {
@@ -182,7 +182,7 @@ int ShowAccess(Context& context, const std::function<void(const client::AccessRe
   }
   show(access);
   if (const std::string behind = BehindText(access.behind); !behind.empty()) {
-    context.Remark("the last change does not hold everywhere: " + behind);
+    context.Remark("the last change is not yet enforced everywhere: " + behind);
   }
   return kExitDone;
 }

@@ -52,11 +52,11 @@ nlohmann::ordered_json RuleJson(const client::KeyspaceRule& rule) {
 std::string BehindText(const client::NodesBehind& behind) {
   std::string text;
   if (!behind.unreached.empty()) {
-    text = fmt::format("node {} cannot be reached, and if it runs goes by what it knew",
+    text = fmt::format("node {} cannot be reached and, if it is running, still uses the old rules",
                        fmt::join(behind.unreached, ", "));
   }
   if (!behind.busy.empty()) {
-    text += fmt::format("{}node {} has not learnt of it, or is still at a write from before",
+    text += fmt::format("{}node {} has not received the change, or is finishing an earlier write",
                         text.empty() ? "" : "; ", fmt::join(behind.busy, ", "));
   }
   return text;

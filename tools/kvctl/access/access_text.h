@@ -1,4 +1,4 @@
-// Users, rules and nodes that are behind, as they are typed and shown. Pure.
+// Pure functions that parse and format users, keyspace rules and lagging nodes.
 #ifndef TOOLS_KVCTL_ACCESS_ACCESS_TEXT_H_
 #define TOOLS_KVCTL_ACCESS_ACCESS_TEXT_H_
 
@@ -17,7 +17,7 @@ namespace quorate::kvctl {
 inline constexpr std::array<const char*, 4> kRightNames = {"none", "read", "write", "admin"};
 inline constexpr std::array<const char*, 3> kAuditNames = {"none", "writes", "all"};
 
-// "1500"; a size also "500KB" or "20GiB". Nothing: it is none, or too large.
+// Parses "1500", or for a size also "500KB" or "20GiB". Returns nullopt if invalid or too large.
 [[nodiscard]] std::optional<uint64_t> ParseAmount(std::string_view text, bool is_size);
 
 // "write on shop-*, read on stock"; "-" for none.
@@ -25,7 +25,7 @@ inline constexpr std::array<const char*, 3> kAuditNames = {"none", "writes", "al
 [[nodiscard]] nlohmann::ordered_json UserJson(const client::UserInfo& user);
 [[nodiscard]] nlohmann::ordered_json RuleJson(const client::KeyspaceRule& rule);
 
-// Empty: none is.
+// Describes the nodes that lack the last change. Returns "" if there are none.
 [[nodiscard]] std::string BehindText(const client::NodesBehind& behind);
 void AddBehind(const client::NodesBehind& behind, nlohmann::ordered_json* json);
 

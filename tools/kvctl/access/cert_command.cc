@@ -20,7 +20,7 @@ struct CertFlags {
   std::string folder = "certs";
   std::string name;   // show: a file
   std::string hosts;  // with commas; empty: this machine's loopback
-  std::string valid;  // empty: as is usual
+  std::string valid;  // empty: the default
   bool replace = false;
 };
 
@@ -30,7 +30,7 @@ int FailCert(Context& context, const absl::Status& status) {
                                          : context.FailAs(kExitRefused, "refused", message);
 }
 
-// `key`: its file, where that is known.
+// `key` is the path of the private key, if known.
 int ShowCertificates(Context& context, const std::string& path, const std::string& key) {
   const auto text = ReadPemFile(path);
   if (!text.ok()) {
@@ -65,7 +65,7 @@ int ShowCertificates(Context& context, const std::string& path, const std::strin
   return kExitDone;
 }
 
-// `wish` has the time that is usual.
+// --valid overrides `wish.valid`.
 int MakeCertificate(
     Context& context, const CertFlags& flags, CertFolder::Wish wish,
     const std::function<absl::Status(const CertFolder&, const CertFolder::Wish&)>& make) {

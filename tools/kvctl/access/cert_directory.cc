@@ -30,8 +30,7 @@ absl::Status CannotWrite(const std::string& path) {
       fmt::format("{} cannot be written: {}", path, std::generic_category().message(errno)));
 }
 
-// Beside `path`, and with the owner and mode of what is there: a node must still be able to read
-// it.
+// Writes a file next to `path` with the same owner and mode, so that a node can still read it.
 absl::Status WriteBeside(const std::string& path, const std::string& text, mode_t mode) {
   const std::string next = path + kNextEnding;
   if (absl::Status status = WriteWhole(text, next); !status.ok()) {
@@ -55,8 +54,7 @@ TlsPaths CertFolder::PathsOf(const std::string& name) const {
 }
 
 absl::Status CertFolder::MakeAuthority(std::chrono::seconds valid) const {
-  const absl::Status status =
-      CheckAbsent(kAuthorityName, "another authority goes into another --dir");
+  const absl::Status status = CheckAbsent(kAuthorityName, "use another --dir for a new CA");
   return status.ok() ? Keep(kAuthorityName, Issuer::NewAuthority(ValidityFor(valid))) : status;
 }
 
@@ -90,7 +88,7 @@ absl::StatusOr<Issuer> CertFolder::IssuerFor(const Wish& wish) const {
   const auto texts = ReadTlsTexts(paths);
   if (!texts.ok()) {
     return absl::InvalidArgumentError(
-        fmt::format("{}; `kvctl cert ca` makes an authority, --dir says where one lies",
+        fmt::format("{}; `kvctl cert ca` creates a CA, and --dir selects an existing one",
                     std::string(texts.status().message())));
   }
   auto issuer = Issuer::Of(*texts, paths);
@@ -107,7 +105,7 @@ absl::Status CertFolder::CheckAbsent(const std::string& name, const char* advice
   const TlsPaths paths = PathsOf(name);
   for (const std::string& path : {paths.cert, paths.key}) {
     if (std::error_code error; std::filesystem::exists(path, error)) {
-      return absl::AlreadyExistsError(fmt::format("{} is there already; {}", path, advice));
+      return absl::AlreadyExistsError(fmt::format("{} already exists; {}", path, advice));
     }
   }
   return absl::OkStatus();
@@ -117,8 +115,7 @@ absl::Status CertFolder::Keep(const std::string& name, const absl::StatusOr<Issu
   if (!issued.ok()) {
     return issued.status();
   }
-  // Both are written before either counts, or a full disk would leave a certificate without its
-  // key.
+  // Write both before renaming either, or a full disk could leave a certificate without its key.
   const TlsPaths paths = PathsOf(name);
   absl::Status status = WriteBeside(paths.key, issued->key, 0600);
   status.Update(WriteBeside(paths.cert, issued->cert, 0644));

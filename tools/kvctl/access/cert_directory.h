@@ -1,4 +1,3 @@
-// A folder of certificates: ca.crt and ca.key, and NAME.crt and NAME.key of those that they sign.
 #ifndef TOOLS_KVCTL_ACCESS_CERT_DIRECTORY_H_
 #define TOOLS_KVCTL_ACCESS_CERT_DIRECTORY_H_
 
@@ -15,8 +14,9 @@ namespace quorate::kvctl {
 
 inline constexpr char kAuthorityName[] = "ca";
 
-// Only its owner may read a key. Errors: INVALID_ARGUMENT for what was asked wrongly, and
-// ALREADY_EXISTS for a file that is in the way; nothing was written then.
+// A directory with ca.crt and ca.key, and NAME.crt and NAME.key for each certificate issued. Only
+// its owner may read a key. A bad request is INVALID_ARGUMENT and an existing file ALREADY_EXISTS;
+// neither writes anything.
 class CertFolder {
  public:
   struct Wish {
@@ -29,14 +29,14 @@ class CertFolder {
 
   [[nodiscard]] TlsPaths PathsOf(const std::string& name) const;
 
-  // Never in place of another, whose certificates would all be foreign.
+  // Never replaces an existing CA, because its certificates would no longer be trusted.
   absl::Status MakeAuthority(std::chrono::seconds valid) const;
-  // No hosts: this machine's loopback.
+  // `hosts` defaults to the loopback names and addresses.
   absl::Status MakeNode(const Wish& wish, std::vector<std::string> hosts) const;
   absl::Status MakeUser(const Wish& wish) const;
 
  private:
-  // Having looked that the wish can be met.
+  // Checks the request, then loads the CA.
   [[nodiscard]] absl::StatusOr<Issuer> IssuerFor(const Wish& wish) const;
   absl::Status CheckAbsent(const std::string& name, const char* advice) const;
   absl::Status Keep(const std::string& name, const absl::StatusOr<Issued>& issued) const;

@@ -52,7 +52,7 @@ int RunQuotaList(Context& context) {
 
 int RunQuotaSet(Context& context, const AccessFlags& flags) {
   if (!flags.operations && !flags.bytes && !flags.stored) {
-    return context.FailUsage("name one of --operations, --bytes and --stored at least");
+    return context.FailUsage("give at least one of --operations, --bytes and --stored");
   }
   return ChangeAccess(context, flags,
                       client::KeyspaceRule{.keyspaces = flags.keyspaces,

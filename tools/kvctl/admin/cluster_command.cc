@@ -87,7 +87,7 @@ int RunClusterRecover(Context& context, const ClusterRecoverFlags& flags) {
   if (!flags.accept_loss && !flags.dry_run) {
     return context.FailUsage(
         "changes of the cluster state that the chosen node has not seen are lost for good: "
-        "--dry-run says from which node the cluster would go on, --accept-loss does it");
+        "--dry-run shows which node would be used, --accept-loss does it");
   }
   NodeAnswers answers;
   if (int code = kExitDone; !AskNodes(context, &answers, &code)) {

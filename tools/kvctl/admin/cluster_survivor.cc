@@ -14,7 +14,7 @@
 namespace quorate::kvctl {
 namespace {
 
-// 0: none says so.
+// Returns 0 if no node claims to lead.
 uint64_t NodeThatLeadsMeta(const NodeAnswers& answers) {
   for (const client::NodeStatusResult& answer : answers.statuses) {
     if (answer.ok() && answer.node.leads_meta) {
@@ -42,7 +42,7 @@ std::vector<uint64_t> LostVoters(const NodeAnswers& answers) {
   return {};
 }
 
-// By node: those that do not take its state. Nobody cares what a removed one holds.
+// Maps each node to those that refuse its cluster state. Removed nodes are ignored.
 std::map<uint64_t, std::set<uint64_t>> RefusedBy(const NodeAnswers& answers) {
   std::map<uint64_t, std::set<uint64_t>> refused;
   for (const client::NodeStatusResult& answer : answers.statuses) {
@@ -107,7 +107,7 @@ std::vector<std::string> ClusterStateNotes(const NodeAnswers& answers) {
 }
 
 Survivor ChooseSurvivor(const NodeAnswers& answers, uint64_t wished) {
-  // Between histories a leader may be of the wrong one: the named node judges that itself.
+  // With diverged histories the leader may be on the wrong one, so the named node decides.
   if (const uint64_t leader = NodeThatLeadsMeta(answers);
       leader != 0 && RefusedBy(answers).empty()) {
     return {.code = kExitRefused,
@@ -115,9 +115,10 @@ Survivor ChooseSurvivor(const NodeAnswers& answers, uint64_t wished) {
             .why_not = fmt::format("node {} leads the meta group: it has a majority", leader)};
   }
   if (wished != 0 && answers.StatusOf(wished) == nullptr) {
-    return {.code = kExitUnreachable,
-            .reason = "unreachable",
-            .why_not = fmt::format("node {} does not answer, was removed, or is none", wished)};
+    return {
+        .code = kExitUnreachable,
+        .reason = "unreachable",
+        .why_not = fmt::format("node {} does not answer, was removed, or does not exist", wished)};
   }
   if (wished != 0) {
     return {.node_id = wished};
@@ -128,7 +129,7 @@ Survivor ChooseSurvivor(const NodeAnswers& answers, uint64_t wished) {
             .reason = "OTHER_HISTORY",
             .why_not =
                 "the nodes hold different histories: --node names one that holds the "
-                "history to go on from" +
+                "history to recover from" +
                 WhoHoldsWhat(answers)};
   }
   if (LostVoters(answers).empty()) {
@@ -136,7 +137,7 @@ Survivor ChooseSurvivor(const NodeAnswers& answers, uint64_t wished) {
             .reason = "NOT_LOST",
             .why_not =
                 "a majority of the meta group's voters answers: they will elect a leader; "
-                "if they never do, --node names the node to go on from"};
+                "if they never do, --node names the node to recover from"};
   }
   const auto rank = [](const client::NodeStatus& status) {
     return std::tuple(status.line, status.epoch, status.ready);

@@ -1,4 +1,4 @@
-// Whether the meta group has lost its majority, and from which node the cluster then goes on. Pure.
+// Pure functions that detect a lost meta group majority and choose the node to recover from.
 #ifndef TOOLS_KVCTL_ADMIN_CLUSTER_SURVIVOR_H_
 #define TOOLS_KVCTL_ADMIN_CLUSTER_SURVIVOR_H_
 
@@ -10,11 +10,11 @@
 
 namespace quorate::kvctl {
 
-// That the cluster state cannot be changed, and what helps. Empty: a node says that it leads the
-// meta group, or a majority of the voters answers.
+// Explains why the cluster state cannot be changed, and what to do. Returns "" if a node claims to
+// lead the meta group or a majority of its voters answers.
 [[nodiscard]] std::string WhyNoMetaMajority(const NodeAnswers& answers);
 
-// For status: the same, and the nodes whose cluster state others do not take.
+// Returns that explanation, and a note on nodes whose cluster state has diverged.
 [[nodiscard]] std::vector<std::string> ClusterStateNotes(const NodeAnswers& answers);
 
 struct Survivor {
@@ -24,8 +24,8 @@ struct Survivor {
   std::string why_not{};
 };
 
-// `wished`: the node that was named; 0: that of the newest state, among equals one that is ready,
-// and then the first.
+// Chooses node `wished`, or if that is 0 the node with the newest state. Ties go to a ready node,
+// then to the first.
 [[nodiscard]] Survivor ChooseSurvivor(const NodeAnswers& answers, uint64_t wished);
 
 }  // namespace quorate::kvctl

@@ -24,7 +24,6 @@ struct ConflictsFlags {
   std::string keyspace;
 };
 
-// Keys that hold several values.
 int ListSiblings(Context& context, client::Client* client, const std::string& name) {
   const client::Keyspace keyspace = client->UncheckedKeyspace(name);
   const bool base64 = context.base64();
@@ -113,7 +112,7 @@ int RunConflicts(Context& context, client::Client* client, const ConflictsFlags&
   Table table({"key", "lost value", "seen", "kept version"});
   Json rows = PrintableLost(context, all, &table);
   if (!silent.empty() && !context.json()) {
-    fmt::print(stderr, "without what nodes {} have seen: they do not answer\n",
+    fmt::print(stderr, "conflicts seen by nodes {} are missing: they do not answer\n",
                fmt::join(silent, ", "));
   }
   context.Print(table, {{"conflicts", std::move(rows)}, {"dropped", dropped}, {"silent", silent}},

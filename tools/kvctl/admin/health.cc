@@ -196,7 +196,7 @@ void AddTaskFindings(const NodeAnswers& answers, std::vector<Finding>* findings)
   }
 }
 
-// Ids of those that know less than others do; empty: all know the same.
+// Lists the nodes with a lower feature level than others, or returns "".
 std::string NodesBehind(const std::vector<client::Node>& nodes) {
   uint32_t highest = 0;
   for (const client::Node& node : nodes) {
@@ -235,9 +235,11 @@ std::vector<Finding> FindingsOf(const NodeAnswers& answers) {
   }
   AddTaskFindings(answers, &findings);
   if (const std::string behind = NodesBehind(answers.state.nodes); !behind.empty()) {
-    findings.push_back({Health::kHealthy, fmt::format("node {} runs an earlier version: what that "
-                                                      "does not know waits until it is upgraded",
-                                                      behind)});
+    findings.push_back(
+        {Health::kHealthy,
+         fmt::format(
+             "node {} runs an earlier version: newer features are unavailable until it is upgraded",
+             behind)});
   }
   if (hints > 0) {
     findings.push_back(

@@ -1,4 +1,4 @@
-// What is amiss in a cluster, by what its nodes say. Pure.
+// Pure functions that derive the cluster's health from what its nodes report.
 #ifndef TOOLS_KVCTL_ADMIN_HEALTH_H_
 #define TOOLS_KVCTL_ADMIN_HEALTH_H_
 
@@ -19,17 +19,17 @@ enum class Health : uint8_t {
 [[nodiscard]] std::string_view NameOf(Health health);
 
 struct Finding {
-  Health health = Health::kHealthy;  // kHealthy: worth knowing, and no fault
+  Health health = Health::kHealthy;  // kHealthy: informational
   std::string text;
 };
 
-// The worst first.
+// Returns the findings, worst first.
 [[nodiscard]] std::vector<Finding> FindingsOf(const NodeAnswers& answers);
 [[nodiscard]] Health HealthOf(const std::vector<Finding>& findings);
 
 // "degraded: 2 of 3 nodes ready".
 [[nodiscard]] std::string HealthLine(const NodeAnswers& answers, Health health);
-// Whole lines, for 80 columns.
+// Formats the findings for 80 columns.
 [[nodiscard]] std::string FindingsText(const std::vector<Finding>& findings);
 [[nodiscard]] nlohmann::ordered_json HealthJson(const std::vector<Finding>& findings);
 

@@ -11,8 +11,7 @@ struct InitFlags {
 };
 
 int RunInit(Context& context, client::Client* client, const InitFlags& flags) {
-  // Only ever one node: an init without an answer that is carried to another one could make two
-  // clusters.
+  // Never fail over: retrying an unanswered init on another node could create two clusters.
   const std::string address = FirstAddress(context.options());
   const auto result = client->Init(address, flags.force, context.admin_options());
   if (!result.ok()) {

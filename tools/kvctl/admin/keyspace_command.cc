@@ -56,7 +56,7 @@ void PrintDescription(Context& context, const client::KeyspaceInfo& keyspace, Js
   context.Print(table, json);
 }
 
-// Or the exit code, when there is none of this name or nobody answered; that was told then.
+// On failure, reports it and returns the exit code.
 std::variant<int, client::KeyspaceInfo> AskForKeyspace(Context& context, const std::string& name) {
   client::Client* client = context.Connect();
   if (client == nullptr) {
@@ -158,7 +158,6 @@ int RunKeyspaceDescribe(Context& context, const KeyspaceFlags& flags) {
   return kExitDone;
 }
 
-// Nobody can tell just now, and the change goes on.
 bool IsPassing(client::Reason reason) {
   return reason == client::Reason::kUnreachable || reason == client::Reason::kDeadline ||
          reason == client::Reason::kCannotServe || reason == client::Reason::kOverloaded;
@@ -199,7 +198,7 @@ int RunKeyspaceAlter(Context& context, client::Client* client, const KeyspaceFla
     }
     if (look.ok() && look.changed) {
       return context.FailAs(kExitRefused, "CANCELLED",
-                            "it was altered back, or otherwise, meanwhile");
+                            "another keyspace alter replaced this change");
     }
     if (look.ok()) {
       result = std::move(look);
@@ -225,7 +224,7 @@ int RunKeyspaceList(Context& context, client::Client* client) {
 
 int RunKeyspaceDrop(Context& context, const KeyspaceFlags& flags) {
   const bool asks = !flags.yes && !flags.dry_run;
-  // Nobody is asked about what is not there.
+  // Do not prompt for a keyspace that does not exist.
   if (asks && isatty(STDIN_FILENO) != 0) {
     const auto found = AskForKeyspace(context, flags.name);
     if (const int* exit_code = std::get_if<int>(&found)) {
@@ -233,7 +232,7 @@ int RunKeyspaceDrop(Context& context, const KeyspaceFlags& flags) {
     }
   }
   if (asks && !Confirm("This removes the keyspace and all its data. Type its name", flags.name)) {
-    return context.FailUsage("not confirmed; nothing was dropped (--yes goes on without asking)");
+    return context.FailUsage("not confirmed; nothing was dropped (--yes skips the confirmation)");
   }
   client::Client* client = context.Connect();
   if (client == nullptr) {
@@ -253,7 +252,7 @@ int RunKeyspaceDrop(Context& context, const KeyspaceFlags& flags) {
 // By keyspace and partition.
 using SizedReplicas = std::map<std::string, std::map<uint32_t, const client::ReplicaStatus*>>;
 
-// Of a raft partition the one that has applied the most; of owners the fullest.
+// Picks the Raft replica that has applied the most, or the quorum replica with the most keys.
 SizedReplicas BestReplicas(const std::vector<client::ListReplicasResult>& answers) {
   const auto rank = [](const client::ReplicaStatus& replica) {
     return std::pair(replica.role == client::ReplicaRole::kOwner ? 0 : replica.applied_index,
@@ -271,7 +270,7 @@ SizedReplicas BestReplicas(const std::vector<client::ListReplicasResult>& answer
   return best;
 }
 
-// Returns how many partitions nobody told of.
+// Returns how many partitions no node reported.
 size_t PrintSizes(Context& context, const std::vector<client::KeyspaceInfo>& keyspaces,
                   SizedReplicas best) {
   Table table({"keyspace", "keys", "bytes", "exact"});

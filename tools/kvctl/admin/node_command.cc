@@ -24,8 +24,8 @@ namespace {
 using Json = nlohmann::ordered_json;
 
 struct NodeSettingsFlags {
-  std::string node;  // empty: the first endpoint's; alone, what is no number is `part`
-  std::string part;  // of their names
+  std::string node;  // a lone argument that is not a number is taken as `part`
+  std::string part;  // a substring of the settings' names
 };
 
 struct DrainFlags {
@@ -135,7 +135,7 @@ int RunNodeSettings(Context& context, client::Client* client, const NodeSettings
   return PrintSettings(context, answer.node, names_node ? flags.part : flags.node);
 }
 
-// One that other nodes hear, and kvctl does not, is given so many looks.
+// Wait this many polls for a node that its peers can reach but kvctl cannot.
 constexpr int kSilentLooks = 100;
 
 bool IsHeardByOthers(const NodeAnswers& answers, uint64_t node_id) {
@@ -146,7 +146,6 @@ bool IsHeardByOthers(const NodeAnswers& answers, uint64_t node_id) {
   });
 }
 
-// Where a node's replicas go.
 void PrintMoves(Context& context, uint64_t node, const client::DrainNodeResult& result,
                 bool changed, bool last_copies_told = true) {
   Table table({"node", "drained", "keyspace", "partition", "to"});
@@ -175,7 +174,6 @@ void PrintMoves(Context& context, uint64_t node, const client::DrainNodeResult& 
               {"last_copies_total", last_copies_told ? Json(result.last_copies_total) : Json()}});
 }
 
-// For a person, in the place of PrintMoves.
 std::string DrainText(const DrainFlags& flags, const client::DrainNodeResult& result) {
   const std::string replicas = Counted(result.moves.size(), "replica");
   if (flags.undo) {
@@ -206,7 +204,7 @@ std::string RemovalText(const DrainFlags& flags, const client::DrainNodeResult& 
 constexpr uint32_t kLastCopiesNamedFrom = 10;
 constexpr size_t kLastCopiesShown = 50;
 
-// What the removal loses; empty: nothing, or nothing that is told.
+// Describes the last copies that the removal loses, or returns "" if none were reported.
 std::string LossText(const client::DrainNodeResult& result) {
   if (!result.ok() || !result.changed || result.last_copies.empty()) {
     return "";
@@ -247,8 +245,7 @@ int RunNodeDrain(Context& context, client::Client* client, const DrainFlags& fla
         (silent > 0 && !IsHeardByOthers(answers, flags.node))) {
       if (!left.empty()) {
         fmt::print(stderr,
-                   "node {} does not answer: writes that it kept for others, if any, are not "
-                   "brought to them\n",
+                   "node {} does not answer: any hints that it holds will not be delivered\n",
                    flags.node);
       }
       result.moves.clear();
@@ -281,23 +278,23 @@ int RunNodeRemove(Context& context, client::Client* client, const DrainFlags& fl
   }
   const bool asks = !flags.yes && !flags.dry_run;
   const bool can_ask = isatty(STDIN_FILENO) != 0;
-  // Beside JSON it is in the answer, or in the error.
+  // With JSON, the result or the error carries it.
   if (!loss.empty() && (!context.json() || (asks && can_ask))) {
     fmt::print(stderr, "{}", Wrapped(loss));
   }
   const std::string warning = fmt::format(
-      "This gives node {} up: what no other node has is lost, and it cannot return.\nType its "
+      "This removes node {} for good. Data that no other node has is lost.\nType its "
       "number",
       flags.node);
   // Do not prompt for a removal that would be refused.
   if (asks && (!can_ask || (result.ok() && !Confirm(warning, fmt::to_string(flags.node))))) {
     return context.FailUsage(
-        fmt::format("not confirmed; nothing was removed (--yes goes on without asking){}",
+        fmt::format("not confirmed; nothing was removed (--yes skips the confirmation){}",
                     context.json() && !loss.empty() ? "; " + loss : ""));
   }
   if (result.ok() && !flags.dry_run) {
     result = client->RemoveNode(flags.node, context.admin_options());
-    // Another node may have been removed while the question stood.
+    // Another node may have been removed during the prompt.
     if (const std::string lost = LossText(result);
         !lost.empty() && lost != loss && !context.json()) {
       fmt::print(stderr, "{}", Wrapped(lost));

@@ -30,7 +30,7 @@ struct Rates {
   double errors = 0;
 };
 
-// Unset: one of the two answers is missing or does not say, or the node has started anew between.
+// Returns nullopt if either sample is missing, or the node restarted between them.
 std::optional<Rates> RatesOf(uint64_t node_id, const NodeAnswers& answers,
                              const NodeAnswers* before) {
   const client::NodeStatus* now = answers.StatusOf(node_id);
@@ -49,7 +49,7 @@ std::optional<Rates> RatesOf(uint64_t node_id, const NodeAnswers& answers,
 
 constexpr std::string_view kStrangerWords = " answers at this address";
 
-// `with_reason`: in the place of "not ready", and of "no answer" where another node does.
+// `with_reason` says why a node is not ready, or which other node answers at its address.
 std::string StateOf(const client::Node& node, const client::NodeStatusResult& answer, bool is_empty,
                     bool with_reason) {
   if (node.removed) {
@@ -69,7 +69,7 @@ std::string StateOf(const client::Node& node, const client::NodeStatusResult& an
   return with_reason && !status.not_ready_reason.empty() ? status.not_ready_reason : "not ready";
 }
 
-// A node that is gone for good may have left its address to a new one, whose word is not its own.
+// A new node may have taken a lost node's address. Its reply must not count for the lost one.
 void RefuseStranger(uint64_t node_id, client::NodeStatusResult* answer) {
   if (!answer->ok() || answer->node.node_id == node_id) {
     return;

@@ -1,4 +1,4 @@
-// What every node of a cluster says of itself; as a table and as JSON.
+// Fetches the status of every node, and formats it as a table or as JSON.
 #ifndef TOOLS_KVCTL_ADMIN_NODE_STATUSES_H_
 #define TOOLS_KVCTL_ADMIN_NODE_STATUSES_H_
 
@@ -18,48 +18,46 @@ namespace quorate::kvctl {
 
 struct NodeAnswers {
   client::ClusterState state;
-  std::vector<client::NodeStatusResult> statuses;  // as state.nodes
+  std::vector<client::NodeStatusResult> statuses;  // parallel to state.nodes
   std::chrono::steady_clock::time_point when;
-  // After AskForHealth.
+  // AskForHealth fills these two.
   ReplicaAnswers replicas;
   std::vector<client::ClusterTask> tasks;
 
-  // Null: it did not answer.
+  // Returns null if the node did not answer.
   [[nodiscard]] const client::NodeStatus* StatusOf(uint64_t node_id) const;
 };
 
-// For a question to all nodes, of which some may be silent.
+// Returns the options for a request to all nodes, some of which may be down.
 client::AdminOptions OptionsForEachNode(const Context& context);
 // The same for the first request to `address`, with extra time to resolve a host name.
 client::AdminOptions OptionsForStatus(const Context& context, const std::string& address);
 
-// The cluster's state and each node's own word. False: reported, the exit code is in *code.
+// Fetches the cluster state and each node's status. Reports a failure, and sets *code for it.
 bool AskNodes(Context& context, NodeAnswers* answers, int* code);
 NodeAnswers AskNodesOf(const Context& context, client::Client* client, client::ClusterState state);
-// After one of those: the replicas of each node, and the meta leader's tasks if it answers.
+// Adds each node's replicas, and the meta leader's tasks if it answers.
 void AskForHealth(Context& context, NodeAnswers* answers);
 std::vector<client::Node> NodesThatAnswer(const NodeAnswers& answers);
 
-// Context::Fail for a call that the leader of the meta group answers: says what helps where there
-// is none.
+// Like Context::Fail, but adds advice for a meta group that has no leader.
 int FailAtMetaLeader(Context& context, client::Result result);
 
-// The node that leads the meta group, 0: none known.
+// Returns 0 if no leader is known.
 uint64_t MetaLeader(const client::ClusterState& state);
 
 bool Holds(const std::vector<client::ReplicaRef>& replicas, uint64_t node_id);
 // How many replicas the node has, or is about to get.
 size_t ReplicasAt(const client::ClusterState& state, uint64_t node_id);
 
-// What a node that is drained still has, replicas and then writes that it keeps for others; empty:
-// nothing, it may go.
+// Describes what a draining node still holds: replicas, or else hints. "" means it can be stopped.
 std::string LeftAt(const NodeAnswers& answers, uint64_t node_id);
-// In the place of what it keeps for others.
+// LeftAt returns this if the node cannot be asked for its hints.
 inline constexpr std::string_view kSilentNode = "no replicas left; it does not answer";
 
-// `before`: earlier answers to take rates from; null: without columns of rates.
+// Adds columns with the rates since `before`, unless that is null.
 Table NodeTable(const NodeAnswers& answers, const NodeAnswers* before = nullptr);
-// Within 80 columns: without reasons, and without columns that say nothing or find no room.
+// Fits the table into 80 columns by dropping reasons, and empty or less important columns.
 Table NodeTableForTerminal(const NodeAnswers& answers, const NodeAnswers* before,
                            bool with_removed);
 nlohmann::ordered_json NodesJson(const NodeAnswers& answers, const NodeAnswers* before = nullptr);

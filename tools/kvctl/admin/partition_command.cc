@@ -108,7 +108,7 @@ PartitionView ViewOf(const client::Partition& partition, const ReplicaAnswers& a
   return view;
 }
 
-// In the open move, if there is one.
+// Returns what an unfinished move does to the replica.
 std::string_view PlaceOf(const client::Partition& partition, const client::ReplicaRef& replica) {
   if (partition.coming.empty() ||
       (HasReplica(partition.replicas, replica) && HasReplica(partition.coming, replica))) {
@@ -117,7 +117,7 @@ std::string_view PlaceOf(const client::Partition& partition, const client::Repli
   return HasReplica(partition.coming, replica) ? "comes" : "leaves";
 }
 
-// By the leader's word; null: there is none.
+// Uses the leader's configuration. `leader` may be null.
 std::string_view VoteOf(const client::ReplicaStatus* leader, uint64_t incarnation) {
   const auto in = [incarnation](const std::vector<uint64_t>& ids) {
     return std::find(ids.begin(), ids.end(), incarnation) != ids.end();

@@ -27,8 +27,7 @@ struct MoveFlags {
   bool dry_run = false;
 };
 
-// Until no move of the partition is open, going by a state at least as new as `begun`. False:
-// reported, the exit code is in *code.
+// Waits until a state newer than `begun` shows no move. Reports a failure, and sets *code for it.
 bool AwaitMove(Context& context, client::Client* client, const MoveFlags& flags,
                client::Partition* begun, int* code) {
   const uint64_t epoch = begun->epoch;
@@ -114,7 +113,7 @@ void PrintMove(Context& context, const MoveFlags& flags, const client::Partition
                         {"changed", changed && !flags.dry_run}});
 }
 
-// The first node is asked first; the others only where it does not lead.
+// Tries the presumed leader first, then the other replicas.
 client::TransferLeaderResult AskLeader(Context& context, client::Client* client,
                                        const client::ClusterState& state,
                                        const client::Partition& partition,
@@ -146,7 +145,7 @@ client::TransferLeaderResult AskLeader(Context& context, client::Client* client,
 
 int RunPartitionMove(Context& context, client::Client* client, const MoveFlags& flags) {
   if (!flags.cancel && (flags.from == 0 || flags.to == 0)) {
-    return context.FailUsage("--from and --to say which replica goes where");
+    return context.FailUsage("--from and --to are required, except with --cancel");
   }
   if (const int code = CheckMoveToCancel(context, client, flags); code != kExitDone) {
     return code;

@@ -27,7 +27,7 @@ struct RecoverFlags {
   bool accept_loss = false;
 };
 
-// A replica of the partition, and what its node says of it; null: no answer, or of another one.
+// `status` is null if the node did not answer, or reported another incarnation.
 struct Contender {
   client::ReplicaRef ref;
   const client::ReplicaStatus* status = nullptr;
@@ -48,7 +48,7 @@ bool IsSound(const Contender& contender) {
   return contender.status != nullptr && contender.status->fault.empty();
 }
 
-// Its node was started, and asks in vain what the others remember of it.
+// The node has restarted, and holds the replica back until its peers rule out a disk rollback.
 bool IsHeld(const Contender& contender) {
   return IsSound(contender) && contender.status->role == client::ReplicaRole::kUnspecified;
 }
@@ -57,8 +57,8 @@ bool Leads(const Contender& contender) {
   return IsSound(contender) && contender.status->role == client::ReplicaRole::kLeader;
 }
 
-// The more of what was committed its log holds, the better; of equals, one that lost nothing. One
-// that was still to come by a move may have learned a part of it only: it must be named, as `from`.
+// Prefers the most up-to-date log, then a replica that lost no writes. The target of an unfinished
+// move may be incomplete, so it is chosen only if `from` names it.
 const Contender* BestOf(const client::Partition& partition,
                         const std::vector<Contender>& contenders, uint64_t from) {
   const auto rank = [](const Contender& contender) {
@@ -90,7 +90,7 @@ std::string StateOf(const Contender& contender) {
   return contender.status->returning ? "returning" : "sound";
 }
 
-// Why nothing should be given up; empty: nothing speaks against it.
+// Returns a reason not to recover, or "".
 std::string WhyNot(const client::Partition& partition, const std::vector<Contender>& contenders,
                    const RecoverFlags& flags) {
   const auto leader = std::find_if(contenders.begin(), contenders.end(), Leads);
@@ -105,7 +105,7 @@ std::string WhyNot(const client::Partition& partition, const std::vector<Contend
   if (static_cast<size_t>(whole) > partition.replicas.size() / 2 && flags.from == 0) {
     return fmt::format(
         "{} of {} replicas are sound, a majority: they will elect a leader; if they never do, "
-        "--from names the one to go on from",
+        "--from names the one to recover from",
         whole, partition.replicas.size());
   }
   return "";
@@ -122,8 +122,8 @@ std::string SomeKeyOf(uint32_t partition, uint32_t partitions) {
   return fmt::to_string(number);
 }
 
-// A leader that nobody asks anything does not notice that its followers are gone, and would stand
-// in the way for ever. A read makes it look: it answers, or steps down.
+// An idle leader never notices that its followers are gone, and would block recovery for ever. A
+// linearizable read makes it either answer or step down.
 ReplicaAnswers AskReplicasAwake(Context& context, client::Client* client,
                                 const client::ClusterState& state, const std::string& keyspace,
                                 const client::Partition& partition) {
@@ -149,7 +149,7 @@ ReplicaAnswers AskReplicasAwake(Context& context, client::Client* client,
   }
 }
 
-// The others go as soon as it is chosen, so it is read from end to end before. Empty: it was.
+// Reads the whole survivor first, because recovery deletes the other replicas. "" means success.
 std::string WhyNotReadable(Context& context, client::Client* client,
                            const client::ClusterState& state, const RecoverFlags& flags,
                            const Contender& survivor) {
@@ -210,8 +210,8 @@ void PrintRecovery(Context& context, const RecoverFlags& flags,
 int RunPartitionRecover(Context& context, const RecoverFlags& flags) {
   if (!flags.accept_loss && !flags.dry_run) {
     return context.FailUsage(
-        "writes that only the other replicas have are lost for good: --dry-run says from which "
-        "replica the partition would go on, --accept-loss does it");
+        "writes that only the other replicas have are lost for good: --dry-run shows which replica "
+        "would be used, --accept-loss does it");
   }
   NodeAnswers nodes;
   if (int code = kExitDone; !AskNodes(context, &nodes, &code)) {

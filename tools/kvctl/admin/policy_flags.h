@@ -34,7 +34,7 @@ struct KeyspaceFlags {
 // Adds the flags for the settings that can be altered.
 void AddPolicyFlags(Command& command, KeyspaceFlags& flags);
 
-// What was typed, and nothing else; an error says what a flag may be.
+// Returns only the settings that were given. An error names the flag's valid values.
 [[nodiscard]] absl::StatusOr<client::PolicyKnobs> KnobsOf(const KeyspaceFlags& flags);
 
 }  // namespace quorate::kvctl

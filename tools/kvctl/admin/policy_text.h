@@ -1,4 +1,4 @@
-// Keyspaces and their policies in words and JSON; how their knobs are spelled on the command line.
+// Parses policy settings, and formats keyspaces as text and JSON.
 #ifndef TOOLS_KVCTL_ADMIN_POLICY_TEXT_H_
 #define TOOLS_KVCTL_ADMIN_POLICY_TEXT_H_
 
@@ -24,14 +24,14 @@ std::optional<client::QuorumSize> QuorumSizeOf(std::string_view text);
 std::string_view NameOf(client::ReadMode read);
 // "linearizable", "bounded", "session" or "any".
 std::optional<client::ReadMode> ReadModeOf(std::string_view text);
-// --staleness-bound; an error says what it may be.
+// Parses --staleness-bound. An error names the valid range.
 absl::StatusOr<std::chrono::milliseconds> StalenessBoundOf(std::string_view text);
 std::string_view NameOf(client::LeaseUse lease);
 std::string_view NameOf(client::ReplicaRole role);
 
-// name, id, the policy's knobs, and the counts of partitions.
+// Returns the name, id, policy settings and partition counts.
 nlohmann::ordered_json KeyspaceJson(const client::KeyspaceInfo& keyspace);
-// With a last column for the ttl where any of them has one.
+// Adds a ttl column if any keyspace has a ttl.
 Table KeyspaceTable(const std::vector<client::KeyspaceInfo>& keyspaces);
 
 // The values of --read, and of flags that take a quorum size.

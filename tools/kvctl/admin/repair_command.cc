@@ -24,7 +24,7 @@ struct RepairFlags {
 
 constexpr std::chrono::milliseconds kLookInterval(500);
 
-// What each node says, in the order of the nodes; the first failure ends it.
+// `statuses` is parallel to `nodes`.
 struct Answers {
   std::vector<client::Node> nodes;
   std::vector<client::RepairStatusResult> statuses;

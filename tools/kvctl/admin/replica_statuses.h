@@ -1,4 +1,4 @@
-// What nodes say of their replicas of one keyspace.
+// Fetches the status of a keyspace's replicas, and looks up partitions in the cluster state.
 #ifndef TOOLS_KVCTL_ADMIN_REPLICA_STATUSES_H_
 #define TOOLS_KVCTL_ADMIN_REPLICA_STATUSES_H_
 
@@ -13,29 +13,27 @@
 
 namespace quorate::kvctl {
 
-// By node id; also of nodes that did not answer, as a failed result.
+// Replies by node id. A node that did not answer has a failed result.
 using ReplicaAnswers = std::map<uint64_t, client::ListReplicasResult>;
 
-// Asks all of them at once. `checksum` reads all data.
+// Queries all nodes in parallel. With `checksum` they read all their data.
 ReplicaAnswers AskReplicas(Context& context, client::Client* client,
                            const std::vector<client::Node>& nodes, const std::string& keyspace,
                            bool checksum);
 
-// What the node said of its replica of the group; null: no answer, or it holds none.
+// Returns null if the node did not answer or has no replica of the group.
 const client::ReplicaStatus* StatusOf(const ReplicaAnswers& answers, uint64_t node_id,
                                       uint64_t group_id);
 
-// Null: no such keyspace.
+// Both return null if there is no match.
 const client::KeyspaceInfo* FindKeyspace(const client::ClusterState& state,
                                          const std::string& name);
-// Null: no such keyspace, or it has fewer partitions.
 const client::Partition* FindPartition(const client::ClusterState& state,
                                        const std::string& keyspace, uint32_t partition);
 
 bool HasReplica(const std::vector<client::ReplicaRef>& replicas, const client::ReplicaRef& wanted);
-// With those to come by an open move behind the others.
+// Returns the current replicas, followed by those that an unfinished move adds.
 std::vector<client::ReplicaRef> AllReplicas(const client::Partition& partition);
-// Their nodes, in order.
 nlohmann::ordered_json NodesOf(const std::vector<client::ReplicaRef>& replicas);
 
 }  // namespace quorate::kvctl

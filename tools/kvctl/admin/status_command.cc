@@ -44,7 +44,6 @@ Json StatusJson(const NodeAnswers& answers, const NodeAnswers* before) {
   return json;
 }
 
-// What a terminal shows.
 std::string StatusText(const Context& context, const NodeAnswers& answers,
                        const NodeAnswers* before) {
   const uint64_t leader = MetaLeader(answers.state);
@@ -62,7 +61,7 @@ std::string StatusText(const Context& context, const NodeAnswers& answers,
 
 std::string Now() { return fmt::format("{:%Y-%m-%dT%H:%M:%SZ}", fmt::gmtime(std::time(nullptr))); }
 
-// One answer after the other.
+// Runs status --watch.
 class Watch {
  public:
   Watch(Context& context, std::chrono::nanoseconds interval)
@@ -70,8 +69,7 @@ class Watch {
         interval_(interval),
         in_place_(context.format() == Format::kTable && isatty(STDOUT_FILENO) != 0) {}
 
-  // Without a count until the process is ended. The exit code of the last answer, or of the first
-  // when there was none.
+  // Returns the last poll's exit code, at once if the first fails. A `count` of 0 is unlimited.
   int Run(uint64_t count);
 
  private:

@@ -19,7 +19,7 @@ using Json = nlohmann::ordered_json;
 // With the other columns at their widest these make 80.
 constexpr size_t kSubjectWidth = 19;
 constexpr size_t kNodesWidth = 10;
-// Of tasks that wait for the same, so many are named.
+// At most this many tasks are named for one reason.
 constexpr size_t kSubjectsNamed = 3;
 
 std::string KindName(client::ClusterTaskKind kind) {
@@ -76,7 +76,7 @@ std::string ShareCell(const client::ClusterTask& task) {
   return task.unit.empty() || whole == 0 ? "-" : fmt::format("{} %", task.done * 100 / whole);
 }
 
-// Each reason once, with who has it.
+// Lists each reason once, with its tasks.
 std::string ReasonsText(const std::vector<TaskRow>& rows) {
   std::vector<std::pair<std::string, std::vector<std::string>>> reasons;
   std::map<std::string, size_t> places;

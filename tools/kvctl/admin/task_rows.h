@@ -1,4 +1,4 @@
-// What `kvctl tasks` shows: the meta leader's tasks and the nodes' repairs, alike. Pure.
+// Pure functions that format the meta leader's tasks and the nodes' repairs for `kvctl tasks`.
 #ifndef TOOLS_KVCTL_ADMIN_TASK_ROWS_H_
 #define TOOLS_KVCTL_ADMIN_TASK_ROWS_H_
 
@@ -21,21 +21,21 @@ struct TaskRow {
 
 [[nodiscard]] TaskRow RowOf(client::ClusterTask task);
 
-// One for each keyspace of which the node has comparisons that run or are due. `answering`: nodes
-// that kvctl reached.
+// Returns a row for each keyspace with repairs running or due on the node. `answering` holds the
+// nodes that kvctl reached.
 [[nodiscard]] std::vector<TaskRow> RepairRows(uint64_t node_id,
                                               const std::vector<client::RepairProgress>& progress,
                                               const std::set<uint64_t>& answering);
 
-// Otherwise in their order.
+// Moves stuck tasks to the front, and otherwise keeps the order.
 [[nodiscard]] std::vector<TaskRow> StuckFirst(const std::vector<TaskRow>& rows);
 
 // As in "move orders/3".
 [[nodiscard]] std::string TaskName(const client::ClusterTask& task);
 
-// For a terminal of 80 columns: a table, and below it what each waits for.
+// Returns a table for 80 columns, followed by what each task waits for.
 [[nodiscard]] std::string TasksText(const std::vector<TaskRow>& rows, bool colour);
-// For programs: nothing is cut or rounded.
+// These two are for programs, so they truncate and round nothing.
 [[nodiscard]] Table TasksTable(const std::vector<TaskRow>& rows);
 [[nodiscard]] nlohmann::ordered_json TasksJson(const std::vector<TaskRow>& rows);
 

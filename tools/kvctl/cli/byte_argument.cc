@@ -14,7 +14,7 @@ namespace {
 absl::StatusOr<std::string> ReadStandardInput() {
   static bool taken = false;
   if (taken) {
-    return absl::InvalidArgumentError("only one of them can be - (standard input)");
+    return absl::InvalidArgumentError("only one argument can be - (standard input)");
   }
   taken = true;
   return std::string(std::istreambuf_iterator<char>(std::cin), {});
@@ -22,7 +22,7 @@ absl::StatusOr<std::string> ReadStandardInput() {
 
 absl::StatusOr<std::string> ReadFile(const std::string& path) {
   std::error_code error;
-  // Reading a folder as a stream would throw.
+  // Reading a directory as a stream would throw.
   if (!std::filesystem::is_directory(path, error)) {
     std::ifstream file(path, std::ios::binary);
     std::string bytes{std::istreambuf_iterator<char>(file), {}};

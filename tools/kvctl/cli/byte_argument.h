@@ -10,12 +10,12 @@
 
 namespace quorate::kvctl {
 
-// "@FILE": the file's bytes; "-": what comes from standard input; both as they are. "@@…": the text
-// "@…". All else is decoded. INVALID_ARGUMENT when it cannot be read or decoded, or when standard
-// input is wanted a second time.
+// Decodes an argument. "@FILE" and "-" yield the raw bytes of a file and of standard input, and
+// "@@" escapes a leading "@". Returns INVALID_ARGUMENT if reading or decoding fails, or if standard
+// input is used twice.
 absl::StatusOr<std::string> ReadByteArgument(const std::string& text, Encoding encoding);
 
-// The same into *bytes; errors begin with `name`, that of the flag or argument.
+// Like ReadByteArgument, but prefixes errors with `name`, the flag or argument.
 absl::Status ReadNamedBytes(std::string_view name, const std::string& text, Encoding encoding,
                             std::string* bytes);
 

@@ -354,7 +354,7 @@ std::string FromEnvironment(const std::string& name) {
 
 std::string MistakeOf(const TypedLine& typed, const CLI::Error& error) {
   const auto code = static_cast<CLI::ExitCodes>(error.get_exit_code());
-  // Its other errors are about a word that it knows.
+  // CLI11's other errors already name the offending word.
   const bool is_vague =
       code == CLI::ExitCodes::ExtrasError || code == CLI::ExitCodes::RequiredError;
   if (std::string advice = is_vague ? TypingAdvice(typed) : ValueAdvice(typed); !advice.empty()) {
@@ -364,7 +364,7 @@ std::string MistakeOf(const TypedLine& typed, const CLI::Error& error) {
   return error.what() + (is_vague && !examples.empty() ? "; as in: " + examples[0].line : "");
 }
 
-// Before any command, --version is one.
+// Before any command, --version means the version command.
 void TakeVersionFlag(const CommandInfo& root, std::vector<std::string>* words) {
   const auto version = std::find_if(words->begin(), words->end(), [](const std::string& word) {
     return word == "--version" || word == "-V";
@@ -377,7 +377,7 @@ void TakeVersionFlag(const CommandInfo& root, std::vector<std::string>* words) {
   }
 }
 
-// Does the user want errors as JSON, as far as can be told when the settings are not good?
+// Decides whether errors are JSON, even if the settings are invalid.
 bool WantsJson(const TypedLine& typed, const absl::StatusOr<GlobalOptions>& options) {
   if (options.ok()) {
     return options->format == Format::kJson || options->format == Format::kJsonl;
@@ -450,7 +450,7 @@ int RunCommandLine(int argc, char** argv) {
   } catch (const CLI::Success& success) {  // --help
     return parser.app().exit(success);
   } catch (const CLI::ParseError& error) {
-    // Without its settings a line may lack the context's keyspace; that is not the mistake to tell.
+    // Invalid settings may be why the keyspace is missing, so report them instead.
     return refuse(options.ok() ? MistakeOf(typed, error) : std::string(options.status().message()));
   }
   if (!options.ok()) {

@@ -17,8 +17,7 @@ std::string HelpText(const std::vector<std::string>& path);
 
 Command AllCommands();
 
-// Parses without running; the environment and contexts have no say. INVALID_ARGUMENT: it would end
-// with exit code 2.
+// Parses without running, ignoring environment and contexts. A usage error is INVALID_ARGUMENT.
 absl::Status CheckCommandLine(const std::vector<std::string>& words, Command root = AllCommands());
 
 // Returns the exit code. Every flag can also be set in the environment: --some-flag by

@@ -1,5 +1,5 @@
-// kvctl's commands, arguments and flags as plain values. Made from the parser's own table; shell
-// completion, man pages and the defaults of contexts are made from it.
+// A description of kvctl's commands as the parser sees them. Completion, the man page and a
+// context's default keyspace depend on it.
 #ifndef TOOLS_KVCTL_CLI_COMMAND_INFO_H_
 #define TOOLS_KVCTL_CLI_COMMAND_INFO_H_
 
@@ -18,19 +18,19 @@ struct Example {
 };
 
 struct FlagInfo {
-  std::string name;                  // "--output"
-  std::string short_name;            // "-o"; empty: none
-  std::string value;                 // "FORMAT"; empty: a switch
-  bool value_optional = false;       // --watch [INTERVAL]
-  std::string help;                  // for people
-  std::string standard;              // the default, for people; empty: none
-  std::string environment;           // "KVCTL_OUTPUT"; empty: not from there
+  std::string name;             // "--output"
+  std::string short_name;       // "-o"; empty: none
+  std::string value;            // "FORMAT"; empty: a switch
+  bool value_optional = false;  // --watch [INTERVAL]
+  std::string help;
+  std::string standard;              // the default that help shows; empty: none
+  std::string environment;           // "KVCTL_OUTPUT"; empty: none
   std::vector<std::string> choices;  // empty: any value
 };
 
 struct ArgumentInfo {
   std::string name;     // "NAME"
-  std::string meaning;  // what is to be typed: "KEYSPACE", "FILE", "KEY"; often the name
+  std::string meaning;  // what to complete: "KEYSPACE", "FILE", "KEY"; often the name
   std::string help;
   bool required = true;
   bool repeated = false;             // takes all that follow
@@ -38,7 +38,7 @@ struct ArgumentInfo {
 };
 
 struct CommandInfo {
-  std::string name;  // "create"; of the root "kvctl"
+  std::string name;  // "create", or "kvctl" for the root
   std::string help;
   std::vector<ArgumentInfo> arguments;
   std::vector<FlagInfo> flags;  // its own; those of its parents count too
@@ -47,28 +47,28 @@ struct CommandInfo {
   bool hidden = false;  // see Command
 };
 
-// For programs: `kvctl help --output json`.
+// Returns the output of `kvctl help --output json`.
 nlohmann::ordered_json CommandJson(const CommandInfo& command);
 
-// A command line read as far as it can be, without judging it.
+// A command line split into command, arguments and flags, without validation.
 struct TypedLine {
   std::vector<const CommandInfo*> path;      // root first; the last one is the command
   std::vector<std::string> arguments;        // of the command, as typed
-  std::vector<size_t> argument_places;       // their places among the words
+  std::vector<size_t> argument_places;       // their indexes in the words
   std::map<std::string, std::string> flags;  // by long name; "" for a switch; the last one counts
-  const FlagInfo* open_flag = nullptr;       // the last word was a flag that still wants its value
+  const FlagInfo* open_flag = nullptr;       // a final flag that still lacks its value
   bool flags_ended = false;                  // "--" was seen
-  size_t dashes_place = 0;                   // of that among the words
+  size_t dashes_place = 0;                   // the index of "--" in the words
 
   [[nodiscard]] const CommandInfo& command() const { return *path.back(); }
   // "keyspace create"; empty at the root.
   [[nodiscard]] std::string command_name() const;
 };
 
-// `words` without the program's name. The result points into `root`.
+// `words` excludes the program's name. The result points into `root`.
 TypedLine ReadWords(const CommandInfo& root, const std::vector<std::string>& words);
 
-// By long or short name, the innermost command's first; null: there is none.
+// Finds a flag by long or short name, innermost command first. Returns null if there is none.
 const FlagInfo* FindFlag(const std::vector<const CommandInfo*>& path, std::string_view name);
 
 }  // namespace quorate::kvctl

@@ -180,7 +180,7 @@ absl::StatusOr<Config> ReadConfig(const std::string& path) {
   if (!std::filesystem::exists(path, error)) {
     return absl::NotFoundError(fmt::format("there is no {}", path));
   }
-  // Reading a folder as a stream would throw.
+  // Reading a directory as a stream would throw.
   std::ifstream file;
   if (!std::filesystem::is_directory(path, error)) {
     file.open(path, std::ios::binary);

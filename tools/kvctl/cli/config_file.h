@@ -29,18 +29,15 @@ bool IsContextName(std::string_view name);
 
 // Checks every key and value. Errors name `source`, the line and the key.
 absl::StatusOr<Config> ParseConfig(std::string_view text, const std::string& source);
-// What ParseConfig takes back.
 std::string FormatConfig(const Config& config);
 
 // NOT_FOUND when there is no file; INVALID_ARGUMENT when it cannot be read or is malformed.
 absl::StatusOr<Config> ReadConfig(const std::string& path);
-// Replaces the file at once (never half of it), only its owner may read it; makes its folder.
+// Both replace the file atomically, make it private to its owner, and create its directory.
 absl::Status WriteConfig(const Config& config, const std::string& path);
-// The same with any text.
 absl::Status WriteWhole(const std::string& text, const std::string& path);
 
-// Of a file that kvctl keeps for itself: in $XDG_STATE_HOME/kvctl, or ~/.local/state/kvctl. Empty:
-// neither is known.
+// Returns a path in $XDG_STATE_HOME/kvctl or ~/.local/state/kvctl, or "" if neither is known.
 std::string StatePath(const std::string& name);
 
 }  // namespace quorate::kvctl

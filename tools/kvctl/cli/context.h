@@ -1,4 +1,3 @@
-// What every command works with: the global flags, the client, and where its answers go.
 #ifndef TOOLS_KVCTL_CLI_CONTEXT_H_
 #define TOOLS_KVCTL_CLI_CONTEXT_H_
 
@@ -21,13 +20,13 @@ struct ErrorReport;
 
 // How a command uses its client.
 enum class Use : uint8_t {
-  kRequests,  // standard error says why one is tried again
+  kRequests,  // retries are reported on standard error
   kOneRead,   // the same, and client::ClientOptions::short_lived
-  kOwnWaits,  // it says itself what it waits for
+  kOwnWaits,  // the command reports its waits itself
 };
 
-// Results go to standard output, everything else to standard error. Main thread only, but for
-// Notify.
+// Gives a running command its global options, client and output. Results go to standard output and
+// everything else to standard error. Only Notify may be called off the main thread.
 class Context {
  public:
   explicit Context(GlobalOptions options);
@@ -36,7 +35,7 @@ class Context {
   // Never kAuto.
   [[nodiscard]] Format format() const { return options_.format; }
   [[nodiscard]] bool json() const;
-  // No format was named and a person reads: a word may stand for a table.
+  // True on a terminal if no format was chosen. A short sentence may then replace a table.
   [[nodiscard]] bool brief() const { return brief_; }
   // Results go to a terminal that shows colours, and NO_COLOR is not set.
   [[nodiscard]] bool colour() const;
@@ -44,37 +43,35 @@ class Context {
   [[nodiscard]] bool base64() const { return options_.encoding == Encoding::kBase64; }
   [[nodiscard]] const std::string& command() const { return options_.command; }
 
-  // Makes the client at first use. Null: the endpoints or the files for TLS cannot be used, which
-  // was reported as usage.
+  // Creates the client on first use. If the endpoints or TLS files are unusable, reports a usage
+  // error and returns null.
   [[nodiscard]] client::Client* Connect(Use use = Use::kRequests);
 
-  // One answer in the wished format. `list`: the member of `json` that holds the rows, which jsonl
-  // prints one by one; empty: the whole object is one line.
+  // Prints a result in the chosen format. jsonl prints a line for each element of json[list], or
+  // the whole object if `list` is empty.
   void Print(const Table& table, const nlohmann::ordered_json& json, std::string_view list = {});
   // All of --output csv goes through this, so that no spreadsheet runs a user's text.
   void PrintCsv(Table table, bool head);
-  // Exactly these bytes.
   void Write(std::string_view bytes);
-  // One line, of a stream of JSON.
   void WriteLine(const nlohmann::ordered_json& json);
-  // Sentences for people beside an answer: below a table, on standard error where the answer is for
-  // a pipe, and not at all beside JSON, which has fields for them.
+  // Prints a note for people: below a table, on standard error with the formats for pipes, and not
+  // at all with JSON, which has fields for it.
   void Remark(std::string_view text);
-  // How a command that runs for long is faring: one line on standard error, as text or as
-  // {"notice": {…}}. `state` is a word for programs.
+  // Reports progress as one line on standard error, as text or as {"notice": {…}}. `state` is a
+  // keyword for programs.
   void Notify(std::string_view state, std::string_view message) const;
   // Reports a typed flag that has no effect. Silent with JSON, where scripts parse standard error.
   void Warn(std::string_view message) const;
   void WarnOfUnusedKeyspace() const;
 
-  // Reports a failed call and returns its exit code. `receipt`: also how it was served, where it
-  // was, as when the key is absent.
+  // Reports a failed call and returns its exit code. `receipt` also prints the receipt if there is
+  // one, as for a missing key.
   int Fail(const client::Result& result);
   int Fail(const client::GetResult& result, bool receipt);
   int Fail(const client::WriteResult& result, bool receipt = false);
   int FailUsage(std::string_view message);
   int FailUsage(const absl::Status& status) { return FailUsage(std::string(status.message())); }
-  // For failures that no call to the cluster brought.
+  // Reports a failure that did not come from a call to the cluster.
   int FailAs(ExitCode code, std::string_view reason, std::string_view message);
 
  private:
@@ -95,21 +92,21 @@ struct ErrorReport {
   std::string_view reason{};
   std::string_view outcome = "not-done";
   std::string message{};
-  // With which a repeat is safe; empty: none.
+  // The id that makes a retry safe, if any.
   std::string request_id{};
-  // How the answer was served; unset: not asked for, or nobody served it.
+  // Set if a receipt was requested and a node served the request.
   std::optional<client::Receipt> receipt{};
   int attempts = 0;
-  // What a false condition met, as far as it was told.
+  // The key's state when a condition failed, as far as the node reported it.
   std::optional<client::Version> current_version{};
   std::optional<std::string> current_value{};
   Encoding encoding = Encoding::kText;  // of that value
 };
 
-// One line on standard error, as text or as {"breach": {…}}.
+// Prints a consistency violation on standard error, as text or as {"breach": {…}}.
 void PrintBreach(bool as_json, const client::Breach& breach);
 
-// One report on standard error, as text or as {"error": {…}}.
+// Prints an error on standard error, as text or as {"error": {…}}.
 void PrintError(bool as_json, const ErrorReport& report);
 
 }  // namespace quorate::kvctl

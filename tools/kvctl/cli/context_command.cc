@@ -21,7 +21,7 @@ struct ContextFlags {
   std::vector<std::string> settings;  // "timeout=10s"; an empty value takes the setting away
 };
 
-// The file's contexts; a file that is not there has none. False: reported, the code is in *code.
+// A missing file has no contexts. Reports other failures as usage errors and returns false.
 bool LoadConfig(Context& context, Config* config, int* code) {
   const std::string& path = context.options().config_file;
   if (path.empty()) {
@@ -87,7 +87,7 @@ void AddRow(const Config& config, const std::string& name, const Settings& setti
   table->Add(std::move(row));
 }
 
-// A context is used from any folder, so a file gets its whole path.
+// A context is used from any directory, so paths become absolute.
 std::string ValueToKeep(const std::string& name, const std::string& typed) {
   const bool is_file = std::any_of(
       SettingTable().begin(), SettingTable().end(),

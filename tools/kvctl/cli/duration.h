@@ -1,4 +1,3 @@
-// Times as typed on the command line.
 #ifndef TOOLS_KVCTL_CLI_DURATION_H_
 #define TOOLS_KVCTL_CLI_DURATION_H_
 
@@ -8,7 +7,7 @@
 
 namespace quorate::kvctl {
 
-// "5s", "250ms", "1.5m", "1h"; a bare number is seconds. More than 0, at most a day.
+// Parses "5s", "250ms", "1.5m", "1h" or a number of seconds. It must be above 0 and at most a day.
 std::optional<std::chrono::nanoseconds> ParseDuration(std::string_view text);
 
 }  // namespace quorate::kvctl

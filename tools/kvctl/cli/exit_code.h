@@ -18,11 +18,11 @@ enum ExitCode : int {
   kExitConditionFalse = 5,  // a condition did not hold
   kExitUnknown = 6,         // may have been applied; the request id makes a repeat safe
   kExitNotAuthorised = 7,
-  kExitCannotServe = 8,  // nodes answered, but the keyspace cannot keep its promise now
-  kExitLockHeld = 9,     // another has the lock
+  kExitCannotServe = 8,  // nodes answered, but the keyspace cannot meet its guarantees now
+  kExitLockHeld = 9,     // another client holds the lock
   kExitLockLost = 10,    // the lock may have been lost while the command ran
   kExitDegraded = 11,    // health: all is served, but something needs attention
-  kExitCannotRun = 127,  // the command of watch or lock; as shells say it
+  kExitCannotRun = 127,  // watch or lock could not start its program; as in shells
   kExitInterrupted = 130,
 };
 
@@ -30,10 +30,8 @@ struct ExitCodeInfo {
   int code = 0;
   std::string help;
 };
-// All of them, for people.
 const std::vector<ExitCodeInfo>& ExitCodeTable();
 
-// The code that tells how a call ended.
 ExitCode ExitCodeOf(client::Outcome outcome, client::Reason reason);
 inline ExitCode ExitCodeOf(const client::Result& result) {
   return ExitCodeOf(result.outcome, result.reason);

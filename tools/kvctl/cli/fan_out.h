@@ -1,4 +1,3 @@
-// One question to many nodes at once.
 #ifndef TOOLS_KVCTL_CLI_FAN_OUT_H_
 #define TOOLS_KVCTL_CLI_FAN_OUT_H_
 
@@ -11,7 +10,7 @@
 
 namespace quorate::kvctl {
 
-// Calls ask(i, handler) for each i below `count` and waits for all answers, in that order.
+// Calls ask(i, handler) for each i below `count`, waits for all, and returns the replies by index.
 template <class R, class Ask>
 std::vector<R> AskAll(size_t count, Ask ask) {
   Mutex mutex;

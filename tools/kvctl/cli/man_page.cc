@@ -57,14 +57,13 @@ void AddCommands(const CommandInfo& command, const std::string& name, man::RoffP
 void AddEnvironment(man::RoffPage* page) {
   page->Section("Environment");
   page->Paragraph(
-      "Each flag can be set by a variable: --some-flag by KVCTL_SOME_FLAG. The command line goes "
-      "before the environment, the environment before the context, and the context before the "
-      "defaults.");
-  page->Item("KVCTL_TTL", "Is for put, incr and touch only.");
+      "Each flag can be set by a variable: --some-flag by KVCTL_SOME_FLAG. The command line "
+      "overrides the environment, which overrides the context.");
+  page->Item("KVCTL_TTL", "Applies to put, incr and touch only.");
   page->Item("KVCTL_EVENT_KIND, _KEYSPACE, _KEY, _KEY_B64, _VERSION",
-             "Are set for the command of watch; _KEY only where the key has no NUL.");
+             "Set for the command of watch; _KEY only where the key has no NUL.");
   page->Item("KVCTL_LOCK_KEYSPACE, _KEY, _TOKEN, _PREFIX",
-             "Are set for the command of lock. An atomic batch that checks that _KEY has the "
+             "Set for the command of lock. An atomic batch that checks that _KEY has the "
              "version _TOKEN writes keys that begin with _PREFIX only while the lock is held.");
   page->Item("NO_COLOR", "When it is not empty, nothing is coloured.");
   page->Item("XDG_CONFIG_HOME", "The directory of kvctl/config.toml; ~/.config when not set.");
@@ -109,7 +108,7 @@ std::string ManPage(const CommandInfo& root) {
       "Results go to standard output, everything else to standard error. Keys and values are "
       "bytes: @FILE is a file's bytes, - what comes from standard input, and @@ at the beginning "
       "one @; with --hex or --base64 they are typed and printed so.");
-  page.Paragraph("Options may stand before or after the command; -- ends them.");
+  page.Paragraph("Options may come before or after the command; -- ends them.");
   page.Section("Options");
   for (const FlagInfo& flag : root.flags) {
     page.Item(FlagTerm(flag), FlagText(flag));

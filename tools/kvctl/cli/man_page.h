@@ -1,4 +1,4 @@
-// kvctl's manual page, made from the table of commands.
+// Generates kvctl's manual page, in roff, from the commands' description.
 #ifndef TOOLS_KVCTL_CLI_MAN_PAGE_H_
 #define TOOLS_KVCTL_CLI_MAN_PAGE_H_
 
@@ -8,10 +8,9 @@
 
 namespace quorate::kvctl {
 
-// In roff.
 std::string ManPage(const CommandInfo& root);
 
-// "kvctl put [OPTION…] KEYSPACE KEY VALUE"; `name` as typed.
+// Returns, for example, "kvctl put [OPTION…] KEYSPACE KEY VALUE" for the name "kvctl put".
 std::string Synopsis(const CommandInfo& command, const std::string& name);
 
 }  // namespace quorate::kvctl

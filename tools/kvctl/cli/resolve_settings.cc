@@ -71,7 +71,7 @@ absl::StatusOr<Settings> FindContext(const std::map<std::string, std::string>& f
   return found->second;
 }
 
-// Of where the setting comes from.
+// Ranks the setting's source by precedence.
 int WeightOf(std::string_view name, const GlobalOptions& options) {
   const std::string& from =
       std::find_if(options.origins.begin(), options.origins.end(), [name](const auto& origin) {
@@ -121,7 +121,7 @@ absl::StatusOr<GlobalOptions> ResolveSettings(const std::map<std::string, std::s
   if (options.credentials.ca_file == kNoAuthority) {
     options.credentials = {};
   }
-  // Nodes go by the token where both are shown.
+  // Nodes use the token if they get both it and a certificate.
   if (options.credentials.token_file == kNoAuthority ||
       WeightOf("cert", options) > WeightOf("token-file", options)) {
     options.credentials.token_file.clear();

@@ -1,4 +1,4 @@
-// From flags, environment and contexts to the options that a command runs with.
+// Combines flags, environment and context into the options that a command runs with.
 #ifndef TOOLS_KVCTL_CLI_RESOLVE_SETTINGS_H_
 #define TOOLS_KVCTL_CLI_RESOLVE_SETTINGS_H_
 
@@ -14,28 +14,26 @@
 
 namespace quorate::kvctl {
 
-// The environment: a variable's value, empty when it is not set.
+// Returns a variable's value, or "" if it is not set.
 using Environment = std::function<std::string(const std::string& name)>;
 
-// --config, or KVCTL_CONFIG, or kvctl/config.toml in $XDG_CONFIG_HOME, or in ~/.config. Empty:
-// nothing says where.
+// Returns --config, KVCTL_CONFIG, kvctl/config.toml in $XDG_CONFIG_HOME or ~/.config, or else "".
 std::string ConfigPath(const std::map<std::string, std::string>& flags,
                        const Environment& environment);
 
-// Each setting from its flag, else its variable, else the context that --context, KVCTL_CONTEXT or
-// the file's `current` names, else the default; with where it came from. INVALID_ARGUMENT for a
-// malformed file, one named but absent, an unknown context, or a bad value. Without `use_context`
-// the file is not looked at.
+// Takes each setting from its flag, its variable, the context or the default, in that order, and
+// records the source. --context, KVCTL_CONTEXT or the file's `current` selects the context. Returns
+// INVALID_ARGUMENT for a malformed file, a named file that is missing, an unknown context or a bad
+// value. Reads the file only with `use_context`.
 absl::StatusOr<GlobalOptions> ResolveSettings(const std::map<std::string, std::string>& flags,
                                               const Environment& environment, bool use_context);
 
-// `words` with `keyspace` put in where the command takes a KEYSPACE first and exactly one argument
-// fewer than it needs was typed; unchanged otherwise.
+// Inserts `keyspace` if the command's first argument is KEYSPACE and exactly one is missing.
 std::vector<std::string> WithKeyspace(const TypedLine& line, std::vector<std::string> words,
                                       const std::string& keyspace);
 
-// Of watch and lock: takes "--" and what stands behind it off *words, and returns the latter. The
-// parser must not see it: it would take "[ a,b ]" for a list. Unset: another command, or no "--".
+// For watch and lock, cuts *words at "--" and returns what followed, because CLI11 would read "[
+// a,b ]" as a list. Returns nullopt for other commands, or without "--".
 std::optional<std::vector<std::string>> TakeProgram(const CommandInfo& root,
                                                     std::vector<std::string>* words);
 

@@ -25,7 +25,7 @@ absl::Status SetEndpoints(const std::string& value, GlobalOptions* options) {
     if (!typed.ok() && !IsGrpcTarget(endpoint)) {
       return typed.status();
     }
-    // The library sees to it that there is TLS then.
+    // The library requires TLS for https://.
     if (typed.ok()) {
       endpoint = (typed->wants_tls ? "https://" : "") + typed->address;
     }
@@ -110,13 +110,12 @@ const std::vector<SettingInfo>& SettingTable() {
        "HOST:PORT,…"},
       {"timeout", "5s", "how long each request may take, retries included", "TIME"},
       {"output", "auto", "table (on a terminal), plain (piped), json, jsonl, csv, raw", "FORMAT"},
-      {"keyspace", "", "the keyspace of commands that are typed without KEYSPACE", "KEYSPACE"},
-      {"cacert", "",
-       "use TLS, and trust nodes whose certificates come from these authorities; none: do not",
-       "FILE"},
+      {"keyspace", "", "the keyspace to use when a command omits KEYSPACE", "KEYSPACE"},
+      {"cacert", "", "use TLS, and trust nodes signed by these CAs; none: no TLS", "FILE"},
       {"cert", "", "with --cacert: this user's certificate", "FILE"},
       {"key", "", "the key of that certificate", "FILE"},
-      {"token-file", "", "with --cacert: holds this user's token; none: show none", "FILE"}};
+      {"token-file", "", "with --cacert: the file with this user's token; none: send no token",
+       "FILE"}};
   return *kTable;
 }
 

@@ -1,5 +1,4 @@
-// What can be set for all commands: by flag, by environment, by a context, or not at all. The first
-// of these that says something counts.
+// The settings of all commands. A flag overrides the environment, which overrides the context.
 #ifndef TOOLS_KVCTL_CLI_SETTINGS_H_
 #define TOOLS_KVCTL_CLI_SETTINGS_H_
 
@@ -19,17 +18,16 @@ namespace quorate::kvctl {
 enum class Format : uint8_t {
   kAuto,   // table on a terminal, else plain
   kTable,  // aligned columns
-  kPlain,  // tabs between cells, with a head
+  kPlain,  // tabs between cells, with a header
   kJson,   // one value; streams: one object a line
   kJsonl,  // one object a line
-  kCsv,    // RFC 4180, with a head
+  kCsv,    // RFC 4180, with a header
   kRaw,    // cells only
 };
 
 // All formats by name, auto first.
 const std::vector<std::string>& FormatNames();
 
-// A setting as it came to be.
 struct SettingOrigin {
   std::string name;
   std::string value;
@@ -40,13 +38,13 @@ struct GlobalOptions {
   std::vector<std::string> endpoints = {"127.0.0.1:7400"};
   Format format = Format::kAuto;
   std::chrono::nanoseconds timeout = std::chrono::seconds(5);
-  std::string keyspace;  // of commands that are typed without one; empty: none
+  std::string keyspace;  // the default keyspace; empty: none
   client::Credentials credentials;
   Encoding encoding = Encoding::kText;
   std::string command;      // such as "keyspace create"
   bool raw_csv = false;     // formulas get no apostrophe
   std::string context;      // its name; empty: none
-  std::string config_file;  // its path, whether it exists or not; empty: no home folder either
+  std::string config_file;  // need not exist; empty if there is no home directory
   std::vector<SettingOrigin> origins;
   std::map<std::string, std::string> typed_flags;  // from the command line, not the environment
   std::string keyspace_argument;  // the keyspace that the command works on; empty: none
@@ -60,32 +58,31 @@ struct GlobalOptions {
 using Settings = std::map<std::string, std::string>;
 
 struct SettingInfo {
-  std::string name;      // of the key in a context; the flag is "--" + name
+  std::string name;      // the key in a context; the flag is "--" + name
   std::string standard;  // the default
   std::string help;
-  std::string value;  // what is to be typed
+  std::string value;  // the placeholder in help
 
   [[nodiscard]] bool is_file() const { return value == "FILE"; }
 };
 
-// endpoints, timeout, output, keyspace, cacert, cert, key, token-file.
 const std::vector<SettingInfo>& SettingTable();
 
-// Sets what `name` says, all but the origin. INVALID_ARGUMENT saying what is wrong with the value,
-// or that there is no such setting; *options is unchanged then.
+// Applies one setting, without recording its origin. An unknown name or a bad value is
+// INVALID_ARGUMENT, and leaves *options unchanged.
 absl::Status ApplySetting(std::string_view name, const std::string& value, GlobalOptions* options);
 
-// As cacert: no TLS, whatever a context or the environment says of the other files.
+// As the value of cacert, this turns TLS off and overrides the other credential files.
 inline constexpr char kNoAuthority[] = "none";
 
-// What lets a kvctl that another one starts, in any folder, talk to the same nodes in the same way.
+// Returns the variables that give a child kvctl, in any directory, these nodes and credentials.
 std::map<std::string, std::string> VariablesFor(const std::vector<std::string>& endpoints,
                                                 const client::Credentials& credentials);
-// The same, and nothing else that it inherits or finds in a context makes it somebody else.
+// Like VariablesFor, but also masks credentials from the child's environment or context.
 std::map<std::string, std::string> VariablesOfProgram(const std::vector<std::string>& endpoints,
                                                       const client::Credentials& credentials);
 
-// Of the first endpoint, for what one node is asked.
+// Returns the first endpoint's address, for requests to a single node.
 std::string FirstAddress(const GlobalOptions& options);
 
 }  // namespace quorate::kvctl

@@ -1,4 +1,4 @@
-// What is wrong with a word of a command line, and what was likely meant. Pure.
+// Pure functions that explain a refused command line and suggest what was meant.
 #ifndef TOOLS_KVCTL_CLI_SUGGESTIONS_H_
 #define TOOLS_KVCTL_CLI_SUGGESTIONS_H_
 
@@ -8,9 +8,9 @@
 
 namespace quorate::kvctl {
 
-// For a line that the parser has refused. Empty: all its commands and flags are known.
+// Explains an unknown command or flag, or a surplus argument. Returns "" if it finds none.
 [[nodiscard]] std::string TypingAdvice(const TypedLine& typed);
-// The same for a value that is missing, or that is no node's id.
+// Explains a missing value or an invalid node id. Returns "" if it finds none.
 [[nodiscard]] std::string ValueAdvice(const TypedLine& typed);
 
 }  // namespace quorate::kvctl

@@ -88,7 +88,6 @@ std::vector<std::string> ResultRow(const Context& context, const client::BatchOp
           detail};
 }
 
-// Of what was served; the others have none.
 void TellReceipts(const Context& context, const client::BatchResult& result, Json* results) {
   for (size_t i = 0; i < result.operations.size(); ++i) {
     const client::BatchOperationResult& each = result.operations[i];

@@ -33,7 +33,7 @@ absl::StatusOr<OperationKind> TakeKind(const Json& json) {
   return Invalid(R"("op" must be "get", "put", "del", "increment", "touch" or "check")");
 }
 
-// Fields by which operations know them.
+// Returns whether the operation takes this field.
 bool Allows(OperationKind kind, const std::string& field) {
   if (field == "op" || field == "key" || field == "key_b64") {
     return true;
@@ -55,7 +55,7 @@ bool Allows(OperationKind kind, const std::string& field) {
   return kind == OperationKind::kPut && (field == "value" || field == "value_b64");
 }
 
-// As `incr`: one more when not given.
+// The default is 1, as for `incr`.
 absl::StatusOr<int64_t> TakeDelta(const Json& json) {
   const auto delta = json.find("delta");
   if (delta == json.end()) {

@@ -10,7 +10,7 @@
 
 namespace quorate::kvctl {
 
-// What "op" is for this kind.
+// Returns the value of the "op" field for this kind.
 const char* OpName(client::BatchOperation::Kind kind);
 
 // {"op":"get"|"put"|"del"|"increment"|"touch"|"check", "key":…, "value":…, "delta":1}, with one of
@@ -20,7 +20,7 @@ const char* OpName(client::BatchOperation::Kind kind);
 // or has no meaning for the operation.
 absl::StatusOr<client::BatchOperation> ParseBatchLine(std::string_view line);
 
-// All lines; empty ones are skipped. Errors name the line; one is that there are too many.
+// Parses all lines, skipping empty ones. Errors, including too large a batch, name the line.
 absl::StatusOr<client::BatchOperations> ReadBatch(std::istream& in);
 
 }  // namespace quorate::kvctl

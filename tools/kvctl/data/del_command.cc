@@ -29,10 +29,10 @@ int DeleteEntries(Context& context, const client::Keyspace& keyspace, Entries& e
       *deleted += each.ok() ? 1 : 0;
     }
     if (!result.ok()) {
-      result.status = absl::Status(
-          result.status.code(),
-          fmt::format("{}; {} keys are removed, and the same command goes on with the rest",
-                      std::string(result.status.message()), *deleted));
+      result.status =
+          absl::Status(result.status.code(),
+                       fmt::format("{}; {} keys are removed, and the same command removes the rest",
+                                   std::string(result.status.message()), *deleted));
       return context.Fail(result);
     }
   }
@@ -48,7 +48,7 @@ int RunDeletePrefix(Context& context, const DataFlags& flags) {
   if (const int code = walk.Open(/*newest=*/true); code != kExitDone) {
     return code;
   }
-  // As a variable of a script that was not set makes it.
+  // An empty prefix usually comes from an unset shell variable.
   if (walk.range().prefix.empty()) {
     return context.FailUsage(
         "--prefix is empty, which would be all keys; kvctl keyspace drop removes those");
@@ -62,10 +62,8 @@ int RunDeletePrefix(Context& context, const DataFlags& flags) {
       fmt::format("This removes the {0} keys of {1} that begin with {2}.\nType {0}", count,
                   flags.keyspace, Printable(walk.range().prefix));
   if (deletes && !flags.yes && !Confirm(warning, fmt::to_string(count))) {
-    return context.FailUsage(
-        fmt::format("not confirmed; none of the {} keys was removed (--yes goes on without "
-                    "asking)",
-                    count));
+    return context.FailUsage(fmt::format(
+        "not confirmed; none of the {} keys was removed (--yes skips the confirmation)", count));
   }
   uint64_t deleted = 0;
   WaitNotice notice(context);
@@ -87,7 +85,8 @@ int RunDeletePrefix(Context& context, const DataFlags& flags) {
 
 int RunDeleteMany(Context& context, const DataFlags& flags) {
   if (!flags.request_id.empty() || !flags.context.empty() || !flags.if_version.empty()) {
-    return context.FailUsage("--request-id, --replaces and --if-version are of one key");
+    return context.FailUsage(
+        "--request-id, --replaces and --if-version work only with a single key");
   }
   const std::vector<std::string> keys = TypedKeys(context, flags);
   if (keys.empty()) {

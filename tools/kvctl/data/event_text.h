@@ -1,4 +1,4 @@
-// An event of a watch as kvctl hands it on: as a line, or to a command.
+// Formats a watch event as a line of output, or as variables for a program.
 #ifndef TOOLS_KVCTL_DATA_EVENT_TEXT_H_
 #define TOOLS_KVCTL_DATA_EVENT_TEXT_H_
 
@@ -10,21 +10,20 @@
 
 namespace quorate::kvctl {
 
-// All but ready and reset.
+// Returns true for all events except ready and reset.
 bool IsOfAKey(const client::WatchEvent& event);
 
 struct EventStyle {
   bool keys_only = false;
-  bool base64 = false;  // also what is text
+  bool base64 = false;  // encode valid UTF-8 too
 };
 
-// One object of JSON, and a line end.
+// Returns a JSON object and a newline.
 std::string EventLine(const client::WatchEvent& event, EventStyle style);
-// For people: kind, key and value.
+// Returns kind, key and value for a terminal.
 std::string EventWords(const client::WatchEvent& event, bool keys_only, Encoding encoding);
 
-// KVCTL_EVENT_KIND and, of a key, KVCTL_EVENT_KEY (as SetBytesVariable has it) and
-// KVCTL_EVENT_VERSION.
+// Returns KVCTL_EVENT_KIND and, for a key event, _KEY (see SetBytesVariable) and _VERSION.
 std::map<std::string, std::string> EventVariables(const client::WatchEvent& event);
 
 }  // namespace quorate::kvctl

@@ -34,7 +34,7 @@ int Export(Context& context, const ScanFlags& flags) {
     for (client::ScanEntry& entry : entries) {
       if (is_csv && !entry.siblings.empty()) {
         return context.FailAs(kExitRefused, "refused",
-                              fmt::format("key {} has several values, for which CSV has no place: "
+                              fmt::format("key {} has several values, which CSV cannot hold: "
                                           "leave out --format csv",
                                           Printable(entry.key)));
       }

@@ -17,13 +17,13 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-// The first value is what a program wants that knows of no others.
+// Siblings go to standard error, so that a script that expects one value gets one.
 void PrintSiblings(Context& context, const client::GetResult& result) {
-  fmt::print(stderr, "{} more, of writes that did not know of this one:\n", result.siblings.size());
+  fmt::print(stderr, "{} more, from concurrent writes:\n", result.siblings.size());
   for (const std::string& sibling : result.siblings) {
     fmt::print(stderr, "{}\n", Encode(sibling, context.options().encoding));
   }
-  fmt::print(stderr, "put what stands for all with --replaces {}\n", ToBase64(result.context));
+  fmt::print(stderr, "put the merged value with --replaces {}\n", ToBase64(result.context));
 }
 
 int PrintValue(Context& context, const DataFlags& flags, const std::string& key,

@@ -50,7 +50,7 @@ absl::Status ParseRequestId(const std::string& text, std::optional<client::Reque
   if (!text.empty()) {
     *id = client::RequestId::Parse(text);
     if (!*id) {
-      return absl::InvalidArgumentError("--request-id: not as kvctl prints it");
+      return absl::InvalidArgumentError("--request-id: not a request id that kvctl printed");
     }
   }
   return absl::OkStatus();

@@ -59,7 +59,7 @@ absl::StatusOr<client::WriteOptions> WriteOptionsFrom(const Context& context,
 absl::StatusOr<client::ReadOptions> ReadOptionsFrom(const Context& context, const DataFlags& flags);
 absl::Status ParseRequestId(const std::string& text, std::optional<client::RequestId>* id);
 
-// --read and --staleness-bound.
+// Applies --read and --staleness-bound.
 template <class Options>
 absl::Status SetRead(const ReadFlags& flags, Options* options) {
   options->read = ReadModeOf(flags.read).value_or(client::ReadMode::kDefault);
@@ -71,18 +71,18 @@ absl::Status SetRead(const ReadFlags& flags, Options* options) {
     return bound.status();
   }
   if (options->read != client::ReadMode::kBounded) {
-    return absl::InvalidArgumentError("--staleness-bound: is for --read bounded");
+    return absl::InvalidArgumentError("--staleness-bound: requires --read bounded");
   }
   options->staleness_bound = *bound;
   return absl::OkStatus();
 }
 
-// What the command has seen goes into --session-file, also when it ended in an error: that a key is
-// absent was seen as well. `code`: how the command ended.
+// Saves the session to --session-file even if the command failed, because a missing key is an
+// observation too. Returns `code`, the command's exit code, unless only the save failed.
 int KeepSession(Context& context, const DataFlags& flags,
                 const std::optional<client::Session>& session, int code);
 
-// Reads a key or value; reports it as usage and sets *failed when it cannot be read.
+// Reads a key or value. On failure, reports a usage error and sets *failed.
 std::string ReadBytes(Context& context, std::string_view name, const std::string& text,
                       bool* failed);
 
@@ -96,9 +96,9 @@ int FinishWrite(Context& context, const client::WriteResult& result,
 
 inline constexpr size_t kKeysAtOnce = 64;
 
-// Calls ask(key, handler) for each, and done(key, result) in their order for those that are done.
-// Others are reported; behind a failure that is not for what the key holds no more are begun.
-// Returns the exit code: unknown before any such failure, and that before absent and false.
+// Calls ask(key, handler) for each key, then done(key, result) in order for each success. Reports
+// failures, and starts no more keys after one other than a missing key or a false condition. The
+// exit code ranks an unknown outcome first, and those two last.
 template <class R, class Ask, class Done>
 int ForEachKey(Context& context, const std::vector<std::string>& keys, Ask ask, Done done) {
   int worst = kExitDone;

@@ -89,7 +89,7 @@ void Load::WriteNext(uint32_t writer, uint64_t number) {
   keyspace_.PutAsync(key, value, options,
                      [this, writer, number, key, value](const client::WriteResult& result) {
                        if (OnAnswer(key, value, result)) {
-                         // What the client refuses by itself it refuses inside this very call.
+                         // The client may run this callback inside PutAsync, so avoid recursion.
                          StepPump::Run([this, writer, number] { WriteNext(writer, number + 1); });
                        }
                      });

@@ -38,7 +38,6 @@ constexpr std::chrono::milliseconds kLockTick(100);
 // Below it kvctl's own pauses would lose the lock.
 constexpr std::chrono::seconds kLockCommandTtlMin(1);
 
-// What was typed, read.
 struct LockOrder {
   std::string name{};
   std::string value{};
@@ -128,8 +127,9 @@ class LockedRun {
   }
 
   [[nodiscard]] std::string HeldBy(const std::string& holder) const {
-    return holder.empty() ? fmt::format("{} is another's, or others wait for it", Name())
-                          : fmt::format("{} is held by {}", Name(), Printable(holder));
+    return holder.empty()
+               ? fmt::format("{} is held by another client, or others wait for it", Name())
+               : fmt::format("{} is held by {}", Name(), Printable(holder));
   }
 
   // On another thread, so that a signal takes this one out of the queue.
@@ -189,7 +189,7 @@ class LockedRun {
     if (!lock.held()) {
       return FailAsLost("the command was not run", "not-done");
     }
-    // Renewals come each third of the ttl, so a lock that is well has more left than the warning.
+    // The lock is renewed every third of its ttl, so a healthy one never reaches the warning.
     const auto started =
         Keeper::Start(CommandOf(lock), {.deadline = DeadlineOf(lock),
                                         .warning = std::min(order_.kill_after, order_.ttl / 3),
@@ -212,7 +212,7 @@ class LockedRun {
         }
       }
     }
-    // What was typed may have ended the command before it was read here.
+    // Ctrl-C may have ended the command before the loop saw the signal.
     if (const auto caught = NextSignal(std::chrono::milliseconds::zero())) {
       signal_ = caught->number;
     }
@@ -256,7 +256,7 @@ int RunLock(Context& context, const LockFlags& flags) {
   if (client == nullptr) {
     return kExitUsage;
   }
-  // Wrong endpoints are not to be waited out.
+  // Fail on wrong endpoints instead of waiting for ever.
   client::AdminOptions options = context.admin_options();
   if (flags.wait) {
     // As in the library, even a very short wait allows a request one second.
@@ -267,7 +267,7 @@ int RunLock(Context& context, const LockFlags& flags) {
     return context.Fail(state);
   }
   if (!CatchSignals({SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2})) {
-    return context.FailAs(kExitRefused, "internal", "no pipe can be made");
+    return context.FailAs(kExitRefused, "internal", "cannot create a pipe");
   }
   return LockedRun(context, flags, *std::move(order), client->UncheckedKeyspace(flags.keyspace))
       .Run();

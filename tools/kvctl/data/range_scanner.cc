@@ -33,7 +33,7 @@ int RangeWalk::Open(bool newest) {
     if (!state.ok()) {
       return context_.Fail(state);
     }
-    // One that is not known here yet may have leaders.
+    // A keyspace that this state does not have yet may use Raft.
     const client::KeyspaceInfo* const known = FindKeyspace(state.state, flags_.keyspace);
     has_ttl_ = known != nullptr && known->policy.ttl > client::kNeverExpires;
     if (flags_.read.empty() &&

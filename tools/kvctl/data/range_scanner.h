@@ -29,20 +29,19 @@ void AddRangeFlags(Command& command, ScanFlags& flags);
 
 using Entries = std::vector<client::ScanEntry>;
 
-// Functions that return an exit code have reported what is not kExitDone.
+// Runs one command's scans. Methods report their own failures and return an exit code.
 class RangeWalk {
  public:
   RangeWalk(Context& context, ScanFlags flags) : context_(context), flags_(std::move(flags)) {}
 
-  // `newest`: unless a mode was named it sees all that was acknowledged, whatever the keyspace's
-  // readers put up with.
+  // With `newest`, scans of a Raft keyspace are linearizable unless --read says otherwise.
   int Open(bool newest);
-  // All pages, up to the limit of entries, until `on_page` fails. May be repeated.
+  // Passes each page to `on_page` until that fails or the limit is reached. May be called again.
   int Run(uint32_t page_bytes, const std::function<int(Entries&)>& on_page);
   int Count(uint64_t* count);
 
   [[nodiscard]] const client::ScanRange& range() const { return range_; }
-  // Whether the keyspace has one; known where it was opened for the newest.
+  // Whether the keyspace has a default ttl. Valid only after Open(true).
   [[nodiscard]] bool has_ttl() const { return has_ttl_; }
   [[nodiscard]] client::Keyspace keyspace() const {
     return client_->UncheckedKeyspace(flags_.keyspace);

@@ -78,7 +78,7 @@ absl::StatusOr<ResumePoint> LoadResumePoint(const std::string& path, const Watch
     return refuse("is damaged, or was not written by kvctl watch");
   }
   if (json["watch"] != WatchedKeysJson(keys)) {
-    return refuse("is of a watch of other keys, " + json["watch"].dump());
+    return refuse("belongs to a watch of other keys, " + json["watch"].dump());
   }
   return ResumePoint{.token = *token, .ready = json["ready"].get<bool>(), .torn = token->empty()};
 }

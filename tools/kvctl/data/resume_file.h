@@ -1,4 +1,4 @@
-// The file in which `kvctl watch` keeps how far it has come.
+// The file in which `kvctl watch` saves its position.
 #ifndef TOOLS_KVCTL_DATA_RESUME_FILE_H_
 #define TOOLS_KVCTL_DATA_RESUME_FILE_H_
 
@@ -16,19 +16,19 @@ struct WatchedKeys {
 
 struct ResumePoint {
   std::string token{};  // empty: the beginning
-  bool ready = false;   // "ready" lies before it, and no "reset" since
-  // Instead of a token: a part of the present state was handed on that no token stands for. A key
-  // of it that is deleted meanwhile would never be told, so the watch must begin with a reset.
+  bool ready = false;   // "ready" was delivered, and no "reset" since
+  // Set instead of a token if only part of the initial state was delivered. The deletion of such a
+  // key would never be reported, so the next watch must begin with a reset.
   bool torn = false;
 
   friend bool operator==(const ResumePoint&, const ResumePoint&) = default;
 };
 
-// The beginning where there is no such file. INVALID_ARGUMENT: it cannot be read, is damaged, or is
-// of other keys.
+// Returns the beginning if the file does not exist, and INVALID_ARGUMENT if it is unreadable,
+// damaged or for other keys.
 absl::StatusOr<ResumePoint> LoadResumePoint(const std::string& path, const WatchedKeys& keys);
 
-// Replaces the file at one stroke.
+// Replaces the file atomically.
 absl::Status SaveResumePoint(const std::string& path, const WatchedKeys& keys,
                              const ResumePoint& point);
 

@@ -1,4 +1,4 @@
-// --session-file: what a user has seen, from one command to the next.
+// --session-file carries a session token from one command to the next.
 #ifndef TOOLS_KVCTL_DATA_SESSION_FILE_H_
 #define TOOLS_KVCTL_DATA_SESSION_FILE_H_
 
@@ -11,9 +11,9 @@
 
 namespace quorate::kvctl {
 
-// Nothing when `path` is empty; a new session when there is no such file yet.
+// Returns nullopt if `path` is empty, and a new session if the file does not exist.
 absl::StatusOr<std::optional<client::Session>> LoadSession(const std::string& path);
-// All or nothing. Of two commands at a time the later one's stays.
+// Replaces the file atomically. Of two concurrent commands, the last writer wins.
 absl::Status SaveSession(const std::string& path, const client::Session& session);
 
 }  // namespace quorate::kvctl

@@ -45,9 +45,9 @@ struct WatchFlags {
 };
 
 constexpr std::chrono::milliseconds kWatchTick(100);
-// A node that serves says something every 5 s.
+// A serving node sends a message every 5 s.
 constexpr std::chrono::seconds kWatchSilenceTold(8);
-// After a signal, for the reader to take the rest of a line that is begun.
+// After a signal, the reader has this long to take the rest of the current line.
 constexpr std::chrono::seconds kLineEndTimeMax(1);
 // From SIGTERM to SIGKILL, for what an interrupted command leaves running.
 constexpr std::chrono::seconds kOrphanKillAfter(1);
@@ -74,8 +74,7 @@ absl::StatusOr<WatchedKeys> WatchedKeysOf(const WatchFlags& flags, Encoding enco
   return keys;
 }
 
-// A file in memory and no pipe, so that a command may leave it unread. Negative: errno says why
-// not.
+// Unlike a pipe, a memory file may be left unread. On failure, returns -1 and sets errno.
 int FileWithValue(std::string_view value) {
   const int file = memfd_create("value", MFD_CLOEXEC);
   if (file >= 0 &&
@@ -124,7 +123,7 @@ class WatchRun {
     return caught;
   }
 
-  // For a signal, and for a reader that has gone: `| head -1` must not need another change.
+  // Checks for a signal or a closed pipe: `| head -1` must end without another change.
   std::optional<int> Look() {
     pollfd output = {flags_.program.empty() ? STDOUT_FILENO : -1, 0, 0};
     Wait(std::chrono::milliseconds(0), &output);
@@ -174,7 +173,7 @@ class WatchRun {
     return std::nullopt;
   }
 
-  // Keys of the present state are read anew after a resume, and not repeated as they were.
+  // A resumed watch reads the initial state afresh, and so may not repeat the same keys.
   [[nodiscard]] bool MayTear(const std::vector<client::WatchEvent>& events) const {
     bool ready = saved_.ready;
     for (const client::WatchEvent& event : events) {
@@ -208,7 +207,7 @@ class WatchRun {
         point.ready = event.kind == Kind::kReady;
         enough = enough || (point.ready && flags_.until_ready);
       }
-      // No token stands for a part of a message.
+      // A resume token cannot point into the middle of a message.
       if (enough && flags_.resume_file.empty()) {
         return kExitDone;
       }
@@ -270,7 +269,7 @@ class WatchRun {
                          .input = FileWithValue(event.value)};
     if (options.input < 0) {
       return context_.FailAs(kExitCannotRun, "cannot-run",
-                             "no room for the value: " + std::generic_category().message(errno));
+                             "cannot buffer the value: " + std::generic_category().message(errno));
     }
     options.environment["KVCTL_EVENT_KEYSPACE"] = flags_.keyspace;
     options.environment.merge(
@@ -312,7 +311,7 @@ class WatchRun {
   ResumePoint saved_;  // what the resume file holds
   uint64_t told_ = 0;  // events of keys
   int signal_ = 0;
-  // As last told on standard error.
+  // The state last reported on standard error.
   bool waiting_ = false;
   std::vector<uint32_t> stalled_;
 };
@@ -334,21 +333,22 @@ int RunWatch(Context& context, const WatchFlags& flags) {
         "--until-ready: the watch of {} was ready before, and would not end", flags.resume_file));
   }
   if (point->torn && flags.fail_on_gap) {
-    return context.FailAs(kExitRefused, "changes-gone",
-                          fmt::format("the last run ended amid the present state; remove {} to "
-                                      "start again",
-                                      flags.resume_file));
+    return context.FailAs(
+        kExitRefused, "changes-gone",
+        fmt::format("the last run ended before the initial state was complete; remove {} to "
+                    "start again",
+                    flags.resume_file));
   }
   client::Client* client = context.Connect(Use::kOwnWaits);
   if (client == nullptr) {
     return kExitUsage;
   }
-  // Wrong endpoints are not to be waited out.
+  // Fail on wrong endpoints instead of waiting for ever.
   if (const auto state = client->GetClusterState(context.admin_options()); !state.ok()) {
     return context.Fail(state);
   }
   if (!CatchSignals({SIGHUP, SIGINT, SIGTERM})) {
-    return context.FailAs(kExitRefused, "internal", "no pipe can be made");
+    return context.FailAs(kExitRefused, "internal", "cannot create a pipe");
   }
   client::WatchOptions options;
   options.from_now = flags.from_now && !point->torn;

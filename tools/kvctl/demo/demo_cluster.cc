@@ -94,7 +94,7 @@ absl::Status DemoCluster::Start(uint32_t count, bool secure) {
   if (mkdtemp(folder_.data()) == nullptr) {
     const std::string wanted = std::move(folder_);
     folder_.clear();
-    return absl::InternalError(fmt::format("no directory {} can be made", wanted));
+    return absl::InternalError(fmt::format("cannot create the directory {}", wanted));
   }
   const auto tls_flags = secure ? MakeCertificates() : std::vector<std::string>();
   if (!tls_flags.ok()) {

@@ -1,4 +1,3 @@
-// A throw-away cluster of real kvd processes on this machine.
 #ifndef TOOLS_KVCTL_DEMO_DEMO_CLUSTER_H_
 #define TOOLS_KVCTL_DEMO_DEMO_CLUSTER_H_
 
@@ -25,33 +24,32 @@ struct DemoNode {
   ChildProcess process;
 };
 
-// Main thread only. The destructor stops the nodes, which takes up to some seconds, and removes
-// the folder.
+// A temporary cluster of local kvd processes. The destructor stops them, which may take seconds,
+// and removes their directory unless `keep` is set. Main thread only.
 class DemoCluster {
  public:
-  // `keep`: the folder stays.
   DemoCluster(std::string kvd, bool keep) : kvd_(std::move(kvd)), keep_(keep) {}
   ~DemoCluster();
   DemoCluster(const DemoCluster&) = delete;
   DemoCluster& operator=(const DemoCluster&) = delete;
 
-  // Makes the folder, starts the nodes on free loopback ports. They answer some time later.
-  // `secure`: they require TLS, with an authority in the folder.
+  // Creates the directory and starts the nodes on free loopback ports, without waiting for them.
+  // With `secure` they require TLS, using a CA in that directory.
   absl::Status Start(uint32_t count, bool secure);
 
   [[nodiscard]] const std::string& folder() const { return folder_; }
   [[nodiscard]] const std::vector<DemoNode>& nodes() const { return nodes_; }
   [[nodiscard]] std::vector<std::string> endpoints() const;
-  // Of the user admin; none without TLS.
+  // Returns admin's credentials, which are empty without TLS.
   [[nodiscard]] const client::Credentials& credentials() const { return credentials_; }
 
-  // OK while all run; else says which ended, and the last line of its log.
+  // Fails if a node has exited, naming it and the last line of its log.
   absl::Status CheckAlive();
-  // Ends all of them, by force those that take too long.
+  // Stops all nodes, and kills those that take too long.
   void Stop();
 
  private:
-  // Returns the flags that tell a node of them.
+  // Returns the kvd flags that name the new files.
   absl::StatusOr<std::vector<std::string>> MakeCertificates();
 
   const std::string kvd_;

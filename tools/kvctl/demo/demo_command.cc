@@ -37,7 +37,7 @@ constexpr std::chrono::seconds kRequestTime(60);
 constexpr std::chrono::seconds kStatusTime(3);
 constexpr std::chrono::milliseconds kInterval(50);
 
-// What is loaded: little, but of more than one partition.
+// Sample data that spans several partitions.
 constexpr std::array<std::pair<const char*, const char*>, 8> kRecords = {{
     {"greeting", "hello"},
     {"cart{anna}/1", "2 apples"},
@@ -217,7 +217,7 @@ int Demo::RunProgram() {
     if (const auto code = program->ExitCode()) {
       return *code;
     }
-    // The terminal's Ctrl-C reaches the program by itself; what is sent to kvctl only is passed on.
+    // The terminal sends Ctrl-C to the program too. Other signals must be forwarded.
     const int number = signals_.Wait(kInterval);
     if (number == SIGTERM || number == SIGHUP) {
       program->Signal(number);

@@ -34,7 +34,7 @@ auto RunOn(Stream* stream, std::string_view* in, std::span<char>* out, Run run) 
   return result;
 }
 
-// Each of these goes on behind the end of a stream: compressed files may be joined by `cat`.
+// Each filter continues after the end of a stream: compressed files may be joined by `cat`.
 class GzipFilter final : public ByteFilter {
  public:
   GzipFilter() { inflateInit2(&stream_, MAX_WBITS + 16); }
@@ -91,7 +91,7 @@ class XzFilter final : public ByteFilter {
   }
 
  private:
-  // A failure is the next step's.
+  // The next Step reports a failure.
   void Begin() {
     [[maybe_unused]] const lzma_ret begun = lzma_stream_decoder(&stream_, kXzMemoryMax, 0);
   }

@@ -1,4 +1,3 @@
-// Turns a stream of bytes into another, piece by piece: unpacks it, or decodes it.
 #ifndef TOOLS_KVCTL_IMPORT_BYTE_FILTER_H_
 #define TOOLS_KVCTL_IMPORT_BYTE_FILTER_H_
 
@@ -11,7 +10,7 @@
 
 namespace quorate::kvctl {
 
-// One thread.
+// Decompresses or transcodes a byte stream incrementally. Not thread-safe.
 class ByteFilter {
  public:
   ByteFilter() = default;
@@ -19,14 +18,13 @@ class ByteFilter {
   ByteFilter(const ByteFilter&) = delete;
   ByteFilter& operator=(const ByteFilter&) = delete;
 
-  // Takes from the beginning of *in and fills that of *out; both lose what was used. True: what was
-  // taken so far is whole, so the input may end here.
+  // Reads from *in, writes to *out, and advances both. Returns true if the input may end here.
   virtual absl::StatusOr<bool> Step(std::string_view* in, std::span<char>* out) = 0;
 };
 
-// For bytes that begin so. Null: they are not compressed in a way that is known.
+// Chooses a decompressor by the first bytes. Returns null if they match no known format.
 [[nodiscard]] std::unique_ptr<ByteFilter> UnpackerFor(std::string_view beginning);
-// To UTF-8. Null: iconv knows no such encoding.
+// Returns a converter to UTF-8, or null if iconv does not know the encoding.
 [[nodiscard]] std::unique_ptr<ByteFilter> DecoderFor(const std::string& encoding);
 
 }  // namespace quorate::kvctl

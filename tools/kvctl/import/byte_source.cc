@@ -19,7 +19,7 @@ using namespace std::string_view_literals;
 
 constexpr size_t kPieceBytes = size_t{256} << 10;
 constexpr int kIdleEveryMs = 100;
-// Every mark is as short, and no record of JSON is.
+// Long enough for every magic number, and shorter than any JSON record.
 constexpr size_t kMarkBytesMax = 8;
 constexpr size_t kTarMarkAt = 257;
 
@@ -112,7 +112,7 @@ absl::Status RefuseOtherFiles(std::string_view beginning) {
                 : absl::OkStatus();
 }
 
-// Takes the mark off. Empty: UTF-8.
+// Consumes the byte order mark. An empty result means UTF-8.
 absl::StatusOr<std::string> EncodingOf(FilteredSource* source, const std::string& named) {
   const auto beginning = source->Beginning();
   if (const absl::Status status =
@@ -138,7 +138,7 @@ absl::StatusOr<std::string> EncodingOf(FilteredSource* source, const std::string
   if (const size_t zero = beginning->substr(0, 4).find('\0');
       named.empty() && zero != std::string_view::npos) {
     return absl::InvalidArgumentError(fmt::format(
-        "it is no text, or UTF-16 without a byte order mark: if so, say --encoding UTF-16{}",
+        "it is not text, or UTF-16 without a byte order mark: if so, say --encoding UTF-16{}",
         zero % 2 == 0 ? "BE" : "LE"));
   }
   return named;

@@ -1,4 +1,3 @@
-// The bytes of a file as they were before it was compressed or encoded.
 #ifndef TOOLS_KVCTL_IMPORT_BYTE_SOURCE_H_
 #define TOOLS_KVCTL_IMPORT_BYTE_SOURCE_H_
 
@@ -13,16 +12,15 @@
 
 namespace quorate::kvctl {
 
-// Read once, from the beginning. One thread.
+// A stream of bytes that is read once. Not thread-safe.
 class ByteSource {
  public:
   virtual ~ByteSource() = default;
-  // Appends some bytes, some hundred KiB at most, and waits for no more than the first. False: the
-  // end.
+  // Appends up to a few hundred KiB, blocking only for the first byte. Returns false at the end.
   virtual absl::StatusOr<bool> ReadMore(std::string* bytes) = 0;
 };
 
-// A file, or "-": standard input.
+// Reads a file, or standard input for "-".
 class FileSource final : public ByteSource {
  public:
   // INVALID_ARGUMENT says why it cannot be read.
@@ -33,10 +31,10 @@ class FileSource final : public ByteSource {
 
   absl::StatusOr<bool> ReadMore(std::string* bytes) override;
 
-  // 0: it is a pipe or the like, and can be read only once.
+  // Returns 0 for a pipe or other input that can be read only once.
   [[nodiscard]] size_t size() const { return size_; }
   [[nodiscard]] size_t bytes_read() const { return bytes_read_; }
-  // Is called before a read that will have to wait, and ten times a second while it does.
+  // `idle` runs before a read that will block, and ten times a second while it does.
   void WhileWaiting(std::function<void()> idle) { idle_ = std::move(idle); }
 
  private:
@@ -48,13 +46,12 @@ class FileSource final : public ByteSource {
   std::function<void()> idle_;
 };
 
-// As an encoding: the bytes are no text, and stay as they are.
+// The encoding that passes bytes through unchanged.
 inline constexpr std::string_view kBinaryEncoding = "binary";
 
-// What `file` holds, as UTF-8 without a byte order mark: unpacked where it is gzip, bzip2, xz or
-// zstd, and decoded by its mark, else from `encoding` (a name that iconv knows; empty: UTF-8).
-// INVALID_ARGUMENT names what it is instead, such as a zip archive or UTF-16 without a mark.
-// `file` outlives it.
+// Returns the contents as UTF-8 without a byte order mark. It decompresses gzip, bzip2, xz and
+// zstd, and decodes by the mark, or else by `encoding` (an iconv name; empty means UTF-8). Other
+// input, such as a zip archive, is INVALID_ARGUMENT. `file` must outlive the result.
 absl::StatusOr<std::unique_ptr<ByteSource>> DecodedText(ByteSource* file,
                                                         const std::string& encoding);
 

@@ -144,13 +144,13 @@ absl::StatusOr<CsvRow> LookAtCsvRow(TextStream* text, size_t begin, CsvDialect d
     }
     if (behind != dialect.delimiter) {
       return absl::InvalidArgumentError(fmt::format(
-          "cell {} goes on behind its closing quote; a quote within quotes is written twice. Say "
+          "cell {} continues after its closing quote; a quote within quotes is written twice. Say "
           "--format cqlsh if backslashes escape quotes, or --no-quotes if quotes mean nothing",
           row.cells.size()));
     }
   }
   return absl::InvalidArgumentError(
-      fmt::format("a row has more than {} cells: the file is not lines", CsvRow::kCellsMax));
+      fmt::format("a row has more than {} cells: the file has no line breaks", CsvRow::kCellsMax));
 }
 
 }  // namespace quorate::kvctl

@@ -1,4 +1,4 @@
-// How far an import has come, kept in a file so that one that was broken off can go on.
+// Saves an import's progress in a file, so that --resume can continue it.
 #ifndef TOOLS_KVCTL_IMPORT_IMPORT_CHECKPOINT_H_
 #define TOOLS_KVCTL_IMPORT_IMPORT_CHECKPOINT_H_
 
@@ -11,8 +11,8 @@
 
 namespace quorate::kvctl {
 
-// The first records of an input. The sum is of what they hold, not of where they stand: it knows
-// them again in a pipe, or in a file whose later lines were mended.
+// Identifies the first records of an input. `sum` hashes their contents, not their offsets, so it
+// also matches in a pipe or in a file whose later lines were corrected.
 struct ImportMark {
   uint64_t records = 0;
   uint64_t sum = 0;
@@ -22,11 +22,10 @@ struct ImportMark {
   friend bool operator==(const ImportMark&, const ImportMark&) = default;
 };
 
-// Where the mark is kept of importing `file` ("-": a pipe) into this life of a keyspace. Empty:
-// there is no home folder.
+// Returns the checkpoint's path for `file` ("-" for a pipe), or "" without a home directory.
 [[nodiscard]] std::string ImportMarkPath(const std::string& cluster_id, uint64_t keyspace_id,
                                          const std::string& file);
-// Nothing: there is none, or it is damaged.
+// Returns nullopt if the checkpoint is missing or damaged.
 [[nodiscard]] std::optional<ImportMark> LoadImportMark(const std::string& path);
 absl::Status SaveImportMark(const std::string& path, const ImportMark& mark);
 

@@ -151,19 +151,18 @@ absl::StatusOr<size_t> CheckFile(const Context& context, const std::string& path
   }
 }
 
-// Who names how many requests are under way means to spare the nodes.
+// A user who sets --inflight wants to limit the load, so batching is then off by default.
 uint32_t BatchOf(const ImportFlags& flags) {
   return flags.batch != 0 ? flags.batch : flags.inflight ? 1 : client::kBatchOperationsMax;
 }
 
-// What of the keyspace concerns an import.
 struct ImportTarget {
   bool keeps_siblings = false;
   size_t value_bytes_max = client::kValueBytesMax;
   std::string mark_path;  // empty: none is kept
 };
 
-// Where nobody knows the keyspace, the first put says why.
+// If the keyspace is unknown, the first put reports that.
 ImportTarget TargetOf(const client::ClusterState& state, const ImportFlags& flags) {
   const client::KeyspaceInfo* const keyspace = FindKeyspace(state, flags.keyspace);
   if (keyspace == nullptr) {
@@ -174,7 +173,6 @@ ImportTarget TargetOf(const client::ClusterState& state, const ImportFlags& flag
           .mark_path = ImportMarkPath(state.cluster_id, keyspace->id, flags.file)};
 }
 
-// One pass that writes.
 class ImportRun {
  public:
   ImportRun(Context& context, client::Keyspace keyspace, const ImportFlags& flags,
@@ -220,7 +218,7 @@ class ImportRun {
   uint64_t puts_ = 0;
   uint64_t siblings_dropped_ = 0;
   ImportMark put_mark_;                                // of the records that were put
-  std::deque<std::pair<uint64_t, ImportMark>> marks_;  // each holds once so many puts are done
+  std::deque<std::pair<uint64_t, ImportMark>> marks_;  // by the number of puts that each needs
   ImportMark saved_;
   SteadyClock::time_point saved_at_ = began_;
   SteadyClock::time_point quiet_until_ = began_;
@@ -264,8 +262,8 @@ int ImportRun::Run(bool resumes) {
   }
   if (earlier) {
     context_.Remark(
-        fmt::format("an earlier run was broken off behind {} records; {}", earlier->records,
-                    resumes ? "going on there" : "without --resume all are written again"));
+        fmt::format("an earlier run was interrupted after {} records; {}", earlier->records,
+                    resumes ? "resuming there" : "without --resume all are written again"));
   }
   if (earlier && !resumes) {
     std::remove(target_.mark_path.c_str());
@@ -297,7 +295,7 @@ int ImportRun::Run(bool resumes) {
   const int code =
       failure.ok() ? FailInput(context_, input_status, counts) : context_.Fail(failure);
   if (saved_.records > 0 && !context_.json()) {
-    fmt::print(stderr, "with --resume it goes on behind record {}\n", saved_.records);
+    fmt::print(stderr, "with --resume it continues after record {}\n", saved_.records);
   }
   return code;
 }
@@ -331,7 +329,7 @@ absl::Status ImportRun::PassOver(const ImportMark& mark) {
 }
 
 absl::Status ImportRun::PutAll() {
-  // What has come through a slow pipe does not wait for more.
+  // Do not hold records back while a slow pipe blocks.
   file_->WhileWaiting([this] {
     batcher_.Flush();
     importer_.SendResting();
@@ -372,7 +370,7 @@ void ImportRun::Look() {
                     .seconds = SecondsSince(began_)});
 }
 
-// Without a place for the mark an import works all the same.
+// The import continues even if its checkpoint cannot be saved.
 void ImportRun::SaveMark() {
   ImportMark mark = saved_;
   for (const uint64_t done = importer_.done_in_order();

@@ -48,7 +48,7 @@ absl::StatusOr<std::optional<Record>> ImportInput::Next() {
     return status;
   }
   auto record = reader_->Next();
-  // First: a row that ends where the text broke off looks whole.
+  // Check this first: a row that a read error cut short looks complete.
   absl::Status status = text_->status();
   status.Update(record.ok() && record->has_value() ? Complete(&**record) : record.status());
   if (!status.ok()) {

@@ -1,4 +1,3 @@
-// Reads the records of an import and judges them one by one.
 #ifndef TOOLS_KVCTL_IMPORT_IMPORT_INPUT_H_
 #define TOOLS_KVCTL_IMPORT_IMPORT_INPUT_H_
 
@@ -16,11 +15,11 @@
 
 namespace quorate::kvctl {
 
-// Remembers where each key stood, by a 128-bit hash: an import never overwrites what it has itself
-// imported. Takes about 40 bytes a key.
+// Remembers each key's line by a 128-bit hash, so that an import never overwrites its own records.
+// It takes about 40 bytes per key.
 class DuplicateKeys {
  public:
-  // The line on which this key was given before; 0: it is new, and now stands on `line`.
+  // Returns the line on which the key appeared before. For a new key, records `line` and returns 0.
   uint64_t Note(const std::string& key, uint64_t line);
 
  private:
@@ -28,22 +27,22 @@ class DuplicateKeys {
   absl::flat_hash_map<Hash, uint64_t> lines_;
 };
 
-// Not for several threads.
+// Reads and validates the records of an import. Not thread-safe.
 class ImportInput {
  public:
-  // `file` outlives it, and is first read by Next. `value_bytes_max`: of the keyspace.
+  // `file` must outlive this and is first read by Next. `value_bytes_max` is the keyspace's limit.
   ImportInput(ByteSource* file, ImportForm form, size_t value_bytes_max)
       : file_(file), form_(std::move(form)), value_bytes_max_(value_bytes_max) {}
 
-  // Nothing at the end of the input. Errors name the line, and the key where it has one: malformed,
-  // a key or value beyond the limits, a key given twice, an unreadable input.
+  // Returns nullopt at the end. Fails on unreadable or malformed input, an oversized key or value,
+  // or a duplicate key. Errors name the line, and the key if known.
   absl::StatusOr<std::optional<Record>> Next();
 
-  // Of the record returned last.
+  // Returns the line of the last record.
   [[nodiscard]] uint64_t line() const { return reader_ == nullptr ? 1 : reader_->line(); }
-  // Of all values returned, the largest.
+  // Returns the size of the largest value so far.
   [[nodiscard]] size_t value_bytes_most() const { return value_bytes_most_; }
-  // As RecordReader's.
+  // See RecordReader::left_out.
   [[nodiscard]] std::vector<std::string> left_out() const;
 
  private:

@@ -139,7 +139,7 @@ void Importer::OnAnswer(client::WriteResult result, Flight flight) {
     const bool unknown = result.outcome == client::Outcome::kUnknown;
     flight.request_id = unknown ? result.request_id : std::nullopt;
     if (options_.now() - flight.sent < kPause) {
-      // Others that come to rest do not cut the pause short.
+      // Further delayed retries do not shorten the pause.
       if (resting_.empty()) {
         changed_.NotifyAll();
       }

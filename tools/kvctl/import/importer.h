@@ -1,4 +1,3 @@
-// The puts of an import.
 #ifndef TOOLS_KVCTL_IMPORT_IMPORTER_H_
 #define TOOLS_KVCTL_IMPORT_IMPORTER_H_
 
@@ -18,20 +17,19 @@
 namespace quorate::kvctl {
 
 struct ImportCounts {
-  uint64_t records = 0;  // done
+  uint64_t records = 0;  // written
   uint64_t bytes = 0;    // of their keys and values
   uint64_t unknown = 0;
   uint64_t refused = 0;
   uint64_t skipped = 0;  // their keys existed
 };
 
-// Keeps up to `inflight` puts on their way, of `inflight_bytes` in all. One whose time-out passes
-// because nodes could not serve it is put again, under its request id where its outcome is unknown,
-// as long as the import gets on somewhere: a record was done, or the import began, within
-// kPatience. A long import then outlives what a short one would be told as an error. Where no node
-// was ever reached the first failure is the last.
+// Sends an import's puts, with at most `inflight` records and `inflight_bytes` outstanding. A put
+// that times out because nodes cannot serve it is retried, with the same request id if its outcome
+// is unknown, until the import has made no progress for kPatience. A long import thus survives
+// short outages. If no node was ever reached, the first failure ends it.
 //
-// Put, WaitForAll, `flush` and `stalled` run on one thread; answers come on the client's.
+// Put, WaitForAll, `flush` and `stalled` run on one thread; replies arrive on the client's.
 class Importer {
  public:
   static constexpr std::chrono::minutes kPatience{5};
@@ -43,34 +41,34 @@ class Importer {
     std::chrono::nanoseconds timeout{};  // of one attempt
     uint32_t inflight = 1;
     bool if_absent = false;
-    // Of keys and values; one record always goes. Well below what a client takes.
+    // Counts keys and values, and is well below the client's limit. One record is always allowed.
     uint64_t inflight_bytes = uint64_t{16} << 20;
-    // Told once for each standstill, with what hinders a record that is being put again.
+    // Called once per stall, with the error of a record that is being retried.
     std::function<void(const std::string& why)> stalled = [](const std::string&) {};
-    // Where set, it takes the first attempt at each record, and may hold it back until `flush`.
+    // If set, it sends each record's first attempt, and may buffer it until `flush`.
     PutAsync gather{};
-    // Called before it waits for answers: puts that were gathered have to leave.
+    // Called before waiting for replies, to send the buffered puts.
     std::function<void()> flush = [] {};
     std::function<SteadyClock::time_point()> now = SteadyClock::now;
   };
 
   Importer(PutAsync put, Options options);
 
-  // Waits for a free place. False once a put has failed: no more are taken.
+  // Waits for a free slot. Returns false, and takes no more records, once a put has failed.
   bool Put(Record record, uint64_t line) ABSL_LOCKS_EXCLUDED(mutex_);
   void WaitForAll() ABSL_LOCKS_EXCLUDED(mutex_);
 
-  // Puts again what rests, for a caller who has nothing to put for a while.
+  // Sends delayed retries. Call it while there is nothing new to put.
   void SendResting() ABSL_LOCKS_EXCLUDED(mutex_);
 
-  // So many of the first puts are all done.
+  // Returns the length of the longest prefix of puts that are all done.
   [[nodiscard]] uint64_t done_in_order() const ABSL_LOCKS_EXCLUDED(mutex_);
   [[nodiscard]] ImportCounts counts() const ABSL_LOCKS_EXCLUDED(mutex_);
   // The first failed put, its message naming line and key; OK when none failed.
   [[nodiscard]] client::WriteResult failure() const ABSL_LOCKS_EXCLUDED(mutex_);
 
  private:
-  // A record that has a place.
+  // A record that occupies a slot.
   struct Flight {
     std::shared_ptr<const Record> record;
     uint64_t line = 0;
@@ -80,8 +78,8 @@ class Importer {
     bool is_gathered = false;  // this attempt shares a request with others
   };
 
-  // Between two puts of what is refused at once. It is never put again from the refusal, which may
-  // have come inside the call that put it.
+  // The delay before retrying a put that was refused at once. The refusal's callback never retries,
+  // because it may run inside the call that sent the put.
   static constexpr std::chrono::milliseconds kPause{100};
 
   [[nodiscard]] static uint64_t BytesOf(const Record& record) {
@@ -101,7 +99,7 @@ class Importer {
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Count(client::WriteResult result, const Flight& flight)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  // Until something changes; reports a standstill, and sends what rests.
+  // Waits for a change. Also reports a stall and sends delayed retries.
   void Wait() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const PutAsync put_;
@@ -112,13 +110,13 @@ class Importer {
   uint32_t inflight_ ABSL_GUARDED_BY(mutex_) = 0;
   uint64_t inflight_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
   bool failed_ ABSL_GUARDED_BY(mutex_) = false;
-  SteadyClock::time_point moved_ ABSL_GUARDED_BY(mutex_);  // a record was done, or it began
-  bool stalled_ ABSL_GUARDED_BY(mutex_) = false;           // told since then
+  SteadyClock::time_point moved_ ABSL_GUARDED_BY(mutex_);  // the last progress
+  bool stalled_ ABSL_GUARDED_BY(mutex_) = false;           // reported since then
   std::optional<std::string> to_tell_ ABSL_GUARDED_BY(mutex_);
-  std::vector<Flight> resting_ ABSL_GUARDED_BY(mutex_);  // each has a place
+  std::vector<Flight> resting_ ABSL_GUARDED_BY(mutex_);  // each keeps its slot
   uint64_t done_in_order_ ABSL_GUARDED_BY(mutex_) = 0;
-  std::deque<bool> done_behind_ ABSL_GUARDED_BY(mutex_);  // of each put behind those
-  bool is_flushed_ ABSL_GUARDED_BY(mutex_) = true;        // nothing was put since
+  std::deque<bool> done_behind_ ABSL_GUARDED_BY(mutex_);  // one per put after that prefix
+  bool is_flushed_ ABSL_GUARDED_BY(mutex_) = true;        // no put since the last flush
   ImportCounts counts_ ABSL_GUARDED_BY(mutex_);
   client::WriteResult failure_ ABSL_GUARDED_BY(mutex_);
 };

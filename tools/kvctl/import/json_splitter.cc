@@ -24,11 +24,11 @@ absl::Status NotJson(TextStream* text, std::string_view expected) {
   const std::string_view rest = text->held().substr(0, 40);
   return absl::InvalidArgumentError(
       rest.empty() ? fmt::format("not JSON: it ends where {} should follow", expected)
-                   : fmt::format("not JSON: {} should stand at {}", expected,
+                   : fmt::format("not JSON: expected {} at {}", expected,
                                  Cut(Printable(rest.substr(0, rest.find_first_of("\r\n"))), 30)));
 }
 
-// Behind the string that begins at `begin` of what is held.
+// Returns the offset after the string that starts at `begin`.
 size_t EndOfJsonString(TextStream* text, size_t begin) {
   size_t from = begin + 1;
   do {
@@ -43,7 +43,7 @@ size_t EndOfJsonString(TextStream* text, size_t begin) {
   return kNoEnd;
 }
 
-// Behind the value that comes next, going by brackets alone.
+// Returns the offset after the next value, by matching brackets only.
 size_t EndOfJsonValue(TextStream* text) {
   size_t depth = 0;
   size_t at = 0;

@@ -1,5 +1,5 @@
-// JSON taken apart one value at a time, so that an array or a map may be larger than the memory,
-// and a number or an object keeps the very text that it was written with.
+// Splits JSON one value at a time, so that an array or object may be larger than memory, and
+// numbers and objects keep their exact source text.
 #ifndef TOOLS_KVCTL_IMPORT_JSON_SPLITTER_H_
 #define TOOLS_KVCTL_IMPORT_JSON_SPLITTER_H_
 
@@ -11,21 +11,21 @@
 
 namespace quorate::kvctl {
 
-// A string as its bytes; any other value, which is checked, as its text.
+// Holds a string's decoded bytes, or the validated source text of any other value.
 struct JsonPiece {
   std::string text;
   bool is_string = false;
 };
 
-// All fail with INVALID_ARGUMENT, saying what stands in the place of what was expected.
+// These fail with INVALID_ARGUMENT, saying what was expected and what was found.
 absl::StatusOr<JsonPiece> TakeJsonValue(TextStream* text);
-// A member's name, and the colon behind it.
+// Consumes a member's name and its colon.
 absl::StatusOr<std::string> TakeJsonName(TextStream* text);
-// Within an array or object that ends with `close`: takes the comma before its next element and
-// says true, or takes its end. `is_first`: none was taken yet.
+// Consumes the comma before the next element and returns true, or consumes `close` and returns
+// false. With `is_first`, no comma is expected.
 absl::StatusOr<bool> TakeJsonComma(TextStream* text, char close, bool is_first);
 
-// How many brackets of a valid text are open at most.
+// Returns the maximum nesting depth of valid JSON.
 [[nodiscard]] size_t DepthOfJson(std::string_view json);
 
 }  // namespace quorate::kvctl

@@ -23,7 +23,7 @@ std::string ProgressLine(const ProgressState& state);
 // A bar that redraws itself on a terminal, else a line every five seconds. Not for several threads.
 class Progress {
  public:
-  // `label` stands before each line.
+  // `label` prefixes each line.
   explicit Progress(std::string_view label = "");
   // Redraws at most ten times a second.
   void Update(const ProgressState& state);

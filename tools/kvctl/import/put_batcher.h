@@ -1,4 +1,3 @@
-// Gathers puts into batches, which cost the nodes a fraction of as many single requests.
 #ifndef TOOLS_KVCTL_IMPORT_PUT_BATCHER_H_
 #define TOOLS_KVCTL_IMPORT_PUT_BATCHER_H_
 
@@ -13,10 +12,11 @@
 
 namespace quorate::kvctl {
 
-// Each put keeps an outcome and a request id of its own. One thread; handlers run on the client's.
+// Groups puts into batches, which cost the nodes far less. Each put keeps its own outcome and
+// request id. Not thread-safe; handlers run on the client's thread.
 class PutBatcher {
  public:
-  // More, unless of one record, would keep others' requests waiting behind it.
+  // A larger batch would delay other clients' requests. A single record may exceed this.
   static constexpr size_t kBytesMax = size_t{1} << 20;
 
   using BatchAsync =
@@ -25,7 +25,7 @@ class PutBatcher {
   PutBatcher(BatchAsync send, size_t operations_max)
       : send_(std::move(send)), operations_max_(operations_max) {}
 
-  // It leaves with a full batch, or by Flush.
+  // Buffers the put until the batch is full or Flush is called.
   void Put(const Record& record, client::Handler<client::WriteResult> handler,
            const client::Condition& condition = {});
   void Flush();
@@ -34,7 +34,7 @@ class PutBatcher {
   const BatchAsync send_;
   const size_t operations_max_;
   client::BatchOperations operations_;
-  std::vector<client::Handler<client::WriteResult>> handlers_;  // as those
+  std::vector<client::Handler<client::WriteResult>> handlers_;  // parallel to operations_
 };
 
 }  // namespace quorate::kvctl

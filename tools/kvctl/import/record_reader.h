@@ -1,4 +1,3 @@
-// The records of a text, in each of the forms that `kvctl import` takes.
 #ifndef TOOLS_KVCTL_IMPORT_RECORD_READER_H_
 #define TOOLS_KVCTL_IMPORT_RECORD_READER_H_
 
@@ -17,11 +16,11 @@
 
 namespace quorate::kvctl {
 
-// How a file is to be read, as far as the user has said. Empty: it is found out, or refused.
+// The input format as the user gave it. An empty field is detected, or the input is refused.
 struct ImportForm {
   std::string format{};  // json, map, etcd, consul, csv, tsv, cqlsh, env or redis
   std::string encoding{};
-  // Names. In tables they may be numbers from 1, and in JSON paths such as "Item.id.S".
+  // Columns are names, numbers from 1 in tables, or paths such as "Item.id.S" in JSON.
   std::string key_column{};
   std::string value_column{};
   std::string delimiter{};
@@ -39,18 +38,18 @@ inline absl::Status NotUtf8Error() {
       "--encoding binary");
 }
 
-// One thread. The text outlives it.
+// Parses the records of one import format. The stream must outlive it. Not thread-safe.
 class RecordReader {
  public:
   explicit RecordReader(TextStream* text) : text_(text) {}
   virtual ~RecordReader() = default;
 
-  // Nothing at the end. INVALID_ARGUMENT says what is wrong at line().
+  // Returns nullopt at the end, or INVALID_ARGUMENT for an error at line().
   virtual absl::StatusOr<std::optional<Record>> Next() = 0;
 
-  // Where the last record, or the mistake, begins.
+  // Returns the line on which the last record or error begins.
   [[nodiscard]] uint64_t line() const { return line_; }
-  // For people: what the text has that was not imported, or may have been meant otherwise.
+  // Returns warnings about input that was skipped or may have been misread.
   [[nodiscard]] const std::vector<std::string>& left_out() const { return left_out_; }
 
  protected:
@@ -74,8 +73,7 @@ class RecordReader {
   std::set<std::string, std::less<>> noted_;
 };
 
-// Objects one after the other or in arrays, maps, and what `etcdctl get -w json` and
-// `consul kv export` print.
+// Reads sequences or arrays of objects, maps, `etcdctl get -w json` and `consul kv export`.
 [[nodiscard]] std::unique_ptr<RecordReader> JsonRecordReader(TextStream* text,
                                                              const ImportForm& form);
 // CSV and TSV.
@@ -84,7 +82,7 @@ class RecordReader {
 // Lines of NAME=VALUE, as in a .env file.
 [[nodiscard]] std::unique_ptr<RecordReader> EnvRecordReader(TextStream* text,
                                                             const ImportForm& form);
-// What `redis-cli --csv` prints, with keys and values in turn.
+// Reads the output of `redis-cli --csv`, with alternating keys and values.
 [[nodiscard]] std::unique_ptr<RecordReader> RedisRecordReader(TextStream* text);
 
 }  // namespace quorate::kvctl

@@ -1,4 +1,3 @@
-// RecordReader: JSON.
 #include <algorithm>
 #include <utility>
 
@@ -189,7 +188,7 @@ class JsonReader final : public RecordReader {
       Open(Within::kArray);
     } else if (next != '{') {
       return absl::InvalidArgumentError(
-          next == ']' && !is_outermost ? "not JSON: a comma stands before ]" : "not a JSON object");
+          next == ']' && !is_outermost ? "not JSON: a comma comes before ]" : "not a JSON object");
     } else if (is_outermost && form_.format == "map") {
       Open(Within::kMap);
     } else if (is_outermost &&
@@ -235,7 +234,7 @@ class JsonReader final : public RecordReader {
     return matched == beginning.size();
   }
 
-  // Of the object that comes next. `of_record`: it has no others than a record.
+  // Consumes the next object. With `of_record`, only a record's fields are allowed.
   static absl::Status TakeMembers(TextStream* text, bool of_record, JsonMembers* members) {
     text->Take(1);
     while (true) {
@@ -443,7 +442,7 @@ class JsonReader final : public RecordReader {
   const ImportForm form_;
   Within within_ = Within::kNothing;
   bool is_first_ = false;  // no element of that was taken yet
-  JsonMembers members_;    // kept for its room
+  JsonMembers members_;    // reused to avoid allocations
 };
 
 }  // namespace

@@ -21,7 +21,7 @@ class RedisReader final : public RecordReader {
     auto key = TakeCell();
     if (key.ok() && !is_amid_line_) {
       return absl::InvalidArgumentError(
-          "its last key has no value: keys and values stand in turn, as HGETALL prints them");
+          "its last key has no value: keys and values must alternate, as HGETALL prints them");
     }
     auto value = key.ok() ? TakeCell() : key.status();
     if (!value.ok()) {

@@ -1,4 +1,3 @@
-// RecordReader: CSV and TSV.
 #include <algorithm>
 #include <cctype>
 #include <charconv>
@@ -113,7 +112,7 @@ class TableReader final : public RecordReader {
       return record;
     }
     if (!std::exchange(has_records_, true) && !head_.empty()) {
-      left_out_.push_back("its only row was taken for a head: " + ListOfCells(head_));
+      left_out_.push_back("its only row was taken for a header: " + ListOfCells(head_));
     }
     return std::nullopt;
   }
@@ -129,7 +128,7 @@ class TableReader final : public RecordReader {
   // The delimiters that it may have.
   std::string TakeDelimiters() {
     std::string delimiters(form_.format == "tsv" ? "\t" : kDelimiters);
-    // Excel's word for it.
+    // Excel declares the delimiter this way.
     if (text_->Has(6) && text_->held().starts_with("sep=") &&
         (text_->held()[5] == '\r' || text_->held()[5] == '\n')) {
       delimiters = text_->Take(6).substr(4, 1);
@@ -153,7 +152,7 @@ class TableReader final : public RecordReader {
     const bool by_numbers = ColumnNumbered(form_.key_column) != kNoColumn;
     if (form_.has_head == std::nullopt && by_numbers) {
       return absl::InvalidArgumentError(
-          fmt::format("say whether this is a head (--header) or a record (--no-header): {}",
+          fmt::format("say whether this is a header (--header) or a record (--no-header): {}",
                       ListOfCells(first->cells)));
     }
     if (!by_numbers && !(form_.has_head && form_.key_column.empty())) {
@@ -187,7 +186,7 @@ class TableReader final : public RecordReader {
         if (filled > filled_above[i] && IsHead(*row, /*is_first=*/above == 0)) {
           SetHead(*row);
           if (above > 0) {
-            left_out_.push_back(fmt::format("the {} rows above the head are passed over", above));
+            left_out_.push_back(fmt::format("the {} rows above the header are skipped", above));
           }
           return true;
         }
@@ -238,9 +237,8 @@ class TableReader final : public RecordReader {
       fitting += row.ok() && row->cells.size() > 1 ? std::string(1, delimiter) : "";
     }
     if (fitting.size() > 1) {
-      return absl::InvalidArgumentError(
-          fmt::format("each of {} may be what stands between its cells: say which by --delimiter",
-                      Printable(fitting)));
+      return absl::InvalidArgumentError(fmt::format(
+          "each of {} may be the delimiter: choose one with --delimiter", Printable(fitting)));
     }
     dialect_ = DialectWith(fitting.empty() ? delimiters[0] : fitting[0]);
     auto row = LookAtCsvRow(text_, 0, dialect_);
@@ -364,7 +362,7 @@ class TableReader final : public RecordReader {
     if (cells.size() != width_) {
       return absl::InvalidArgumentError(
           fmt::format("it has {} cells, and the first row {}; a cell that holds a delimiter or a "
-                      "line end stands in quotes",
+                      "line end must be quoted",
                       cells.size(), width_));
     }
     record->key = cells[key_];

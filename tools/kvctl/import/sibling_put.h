@@ -7,9 +7,9 @@
 
 namespace quorate::kvctl {
 
-// Reads the key, then puts the record's values that it lacks, one after the other and the oldest
-// first. So the values keep their order, and a second import does not use up the key's room for
-// siblings. `handler` gets the first failure, or else success.
+// Reads the key, then puts the values that it lacks one at a time, oldest first. The values thus
+// keep their order, and a repeated import does not exhaust the key's sibling limit. `handler` gets
+// the first failure, or else success.
 void PutWithSiblings(const client::Keyspace& keyspace, const Record& record,
                      const client::WriteOptions& options,
                      client::Handler<client::WriteResult> handler);

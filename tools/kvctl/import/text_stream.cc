@@ -13,9 +13,9 @@ bool TextStream::More() {
   const auto more =
       held_.size() < kHeldBytesMax
           ? source_->ReadMore(&held_)
-          : absl::InvalidArgumentError(fmt::format(
-                "no record ends within {} MiB: a quote is left open, or the file is not lines",
-                kHeldBytesMax >> 20));
+          : absl::InvalidArgumentError(fmt::format("no record ends within {} MiB: a quote is left "
+                                                   "open, or the file has no line breaks",
+                                                   kHeldBytesMax >> 20));
   if (!more.ok() || !*more) {
     status_ = more.status();
     source_ = nullptr;

@@ -1,4 +1,3 @@
-// Text that is read from its beginning, with a look ahead and the number of the line.
 #ifndef TOOLS_KVCTL_IMPORT_TEXT_STREAM_H_
 #define TOOLS_KVCTL_IMPORT_TEXT_STREAM_H_
 
@@ -12,21 +11,21 @@
 
 namespace quorate::kvctl {
 
-// An error of its source looks like the end, and is in status(). One thread.
+// Buffers text and counts lines. A read error ends the text and sets status(). Not thread-safe.
 class TextStream {
  public:
-  // The longest look ahead: the largest value fits with each of its bytes escaped.
+  // The lookahead limit. The largest value fits even with every byte escaped.
   static constexpr size_t kHeldBytesMax = size_t{128} << 20;
 
-  // `source` outlives it.
+  // `source` must outlive the stream.
   explicit TextStream(ByteSource* source) : source_(source) {}
   explicit TextStream(std::string_view all) : held_(all) {}
 
-  // What is read and not yet taken. Lives until the next More or Has.
+  // Returns the buffered, unconsumed text, which is valid until the next More or Has.
   [[nodiscard]] std::string_view held() const { return std::string_view(held_).substr(taken_); }
-  // Makes that longer. False: there is no more.
+  // Reads more into the buffer. Returns false at the end.
   bool More();
-  // Whether so many bytes are held, after reading on if need be.
+  // Reads until `bytes` are buffered. Returns false if the text ends first.
   bool Has(size_t bytes) {
     while (held_.size() - taken_ < bytes) {
       if (!More()) {
@@ -37,17 +36,17 @@ class TextStream {
   }
   // The next byte; -1 at the end.
   int Peek() { return Has(1) ? static_cast<uint8_t>(held_[taken_]) : -1; }
-  // Of those held. They live as long.
+  // Consumes buffered bytes. The result is valid until the next More or Has.
   std::string_view Take(size_t bytes);
-  // The same for at least one byte, where the caller knows that none ends a line.
+  // Consumes one or more bytes that are known to contain no line ending.
   void TakeWithinLine(size_t bytes) {
     taken_ += bytes;
     behind_return_ = false;
   }
-  // Takes what is white space, and tells what follows as Peek does.
+  // Consumes white space and returns Peek().
   int SkipSpace();
 
-  // Of the next byte, from 1.
+  // Returns the line of the next byte, counting from 1.
   [[nodiscard]] uint64_t line() const { return line_; }
   [[nodiscard]] const absl::Status& status() const { return status_; }
 

@@ -25,7 +25,7 @@ constexpr char UnescapedByte(char byte) {
   return byte == 'n' ? '\n' : byte == 'r' ? '\r' : byte == 't' ? '\t' : byte;
 }
 
-// For people: as it is when it is printable text, else quoted with \xNN.
+// Returns printable text unchanged, and anything else quoted with \xNN escapes.
 std::string Printable(std::string_view bytes);
 
 }  // namespace quorate::kvctl

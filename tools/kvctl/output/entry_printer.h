@@ -1,4 +1,3 @@
-// Keys with their values, a line each, as scan and get of many keys print them.
 #ifndef TOOLS_KVCTL_OUTPUT_ENTRY_PRINTER_H_
 #define TOOLS_KVCTL_OUTPUT_ENTRY_PRINTER_H_
 
@@ -12,16 +11,16 @@
 
 namespace quorate::kvctl {
 
-// In the way that SetBytes has for one value.
+// Encodes each sibling as SetBytes does.
 nlohmann::ordered_json SiblingsJson(const std::vector<std::string>& siblings, bool base64);
-// 0: it does not expire.
+// Returns 0 for a key that never expires.
 int64_t MillisecondsLeft(Ttl left);
 // Encodes bytes for a table cell in the chosen format.
 std::string BytesCell(const Context& context, const std::string& bytes);
-// For a cell of a table in the context's format: no two keys look alike.
+// Like BytesCell, but distinct keys always print differently.
 std::string KeyCell(const Context& context, const std::string& key);
 
-// Prints entries as they come: pages may be many.
+// Streams keys and values, one per line, for scan and for a get of several keys.
 class EntryPrinter {
  public:
   EntryPrinter(Context& context, bool keys_only, bool show_ttl)

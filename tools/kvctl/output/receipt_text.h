@@ -1,4 +1,4 @@
-// --receipt: how an answer was served, for people and for programs. Pure.
+// Formats --receipt, which says how a request was served.
 #ifndef TOOLS_KVCTL_OUTPUT_RECEIPT_TEXT_H_
 #define TOOLS_KVCTL_OUTPUT_RECEIPT_TEXT_H_
 
@@ -9,10 +9,10 @@
 
 namespace quorate::kvctl {
 
-// One line, without its end.
+// Returns one line without a newline.
 [[nodiscard]] std::string ReceiptText(const client::Receipt& receipt, int attempts);
 [[nodiscard]] nlohmann::ordered_json ReceiptJson(const client::Receipt& receipt);
-// The text, on standard error.
+// Prints ReceiptText on standard error.
 void PrintReceipt(const client::Receipt& receipt, int attempts);
 
 }  // namespace quorate::kvctl

@@ -23,21 +23,20 @@ struct Record {
 void SetBytes(nlohmann::ordered_json& json, const std::string& name, std::string_view bytes,
               bool base64 = false);
 
-// Takes the bytes of `name` or `name`_b64 out of an object. INVALID_ARGUMENT: neither, both, not a
-// string, not base64.
+// Extracts `name` or `name`_b64. Returns INVALID_ARGUMENT unless exactly one is there and valid.
 absl::StatusOr<std::string> TakeBytes(nlohmann::ordered_json& json, const std::string& name);
 
-// Of "ttl_ms" (a number; 0: never) or "ttl" (as --ttl is typed), where an object has one.
-// INVALID_ARGUMENT: both, or no such time.
+// Reads the optional "ttl_ms" (a number; 0 means never) or "ttl" (written like --ttl). Returns
+// INVALID_ARGUMENT if both are there or the time is invalid.
 absl::StatusOr<Ttl> TakeTtl(const nlohmann::ordered_json& json);
 
-// {"key": …, "value": …}, with "siblings": [{"value": …}] where there are some and "ttl_ms" where
-// it has one, or key_b64 and value_b64 for bytes that are not UTF-8; without a line end.
+// Returns {"key": …, "value": …} without a newline, with "siblings": [{"value": …}] and "ttl_ms" if
+// the record has them. Bytes that are not UTF-8 go into key_b64 and value_b64.
 std::string RecordLine(const Record& record);
 
-// The same as a line of CSV under kRecordCsvHead, with its line end; without siblings. Where key or
-// value is not text both are base64, and where a spreadsheet would take one for a formula it gets
-// an apostrophe in front. The last column says which.
+// RecordCsvLine returns a full CSV line for this header, without siblings. If key or value is not
+// text, both are base64. A cell that looks like a formula gets a leading apostrophe. The last
+// column names the escape used.
 inline constexpr std::string_view kRecordCsvHead = "key,value,ttl_ms,escaped\r\n";
 std::string RecordCsvLine(const Record& record);
 // An export that fails ends with this text, which makes import refuse it: as a row of one cell in
@@ -45,8 +44,7 @@ std::string RecordCsvLine(const Record& record);
 inline constexpr char kFailedExportText[] = "this export failed and is incomplete";
 inline constexpr char kFailedExportField[] = "export_failed";
 
-// Undoes RecordCsvLine's escapes. INVALID_ARGUMENT: `escaped` is none of its words, or the text is
-// not base64.
+// Undoes RecordCsvLine's escapes. An unknown escape or bad base64 is INVALID_ARGUMENT.
 absl::Status UnescapeCsv(std::string_view escaped, Record* record);
 
 }  // namespace quorate::kvctl

@@ -1,4 +1,3 @@
-// Says why a single request takes long.
 #ifndef TOOLS_KVCTL_OUTPUT_RETRY_NOTICE_H_
 #define TOOLS_KVCTL_OUTPUT_RETRY_NOTICE_H_
 
@@ -9,8 +8,8 @@
 
 namespace quorate::kvctl {
 
-// For ClientOptions::on_retry: says why a request is tried again, once it has taken a second, and
-// then every ten. A terminal hears sooner that nobody listens. `say` runs on any thread.
+// Returns a ClientOptions::on_retry that reports the cause of retries after a second, then every
+// ten. On a terminal, a refused connection is reported sooner. `say` may run on any thread.
 [[nodiscard]] std::function<void(const client::Retry&)> RetryNotice(
     std::function<void(std::string_view)> say);
 

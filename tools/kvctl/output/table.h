@@ -1,4 +1,3 @@
-// Rows and columns as text.
 #ifndef TOOLS_KVCTL_OUTPUT_TABLE_H_
 #define TOOLS_KVCTL_OUTPUT_TABLE_H_
 
@@ -10,10 +9,10 @@
 
 namespace quorate::kvctl {
 
-// Every row has as many cells as there are columns.
+// Formats rows as text. Every row has as many cells as there are columns.
 class Table {
  public:
-  // What a row is about, for a terminal with colours.
+  // A row's severity, which chooses its colour.
   enum class Mark : uint8_t { kNone, kWarning, kBad };
 
   explicit Table(std::vector<std::string> columns) : columns_(std::move(columns)) {}
@@ -22,27 +21,27 @@ class Table {
     rows_.push_back(std::move(row));
     marks_.push_back(mark);
   }
-  // The same with one more column, the first, that says `value` in each row.
+  // Returns a copy with a new first column that holds `value` in every row.
   [[nodiscard]] Table WithFirst(const std::string& column, const std::string& value) const;
 
-  // The same without as many of `spare`, the first first, as keep it wider than a terminal.
+  // Returns a copy that drops the `spare` columns, in order, until it fits a terminal.
   [[nodiscard]] Table Fitted(const std::vector<std::string>& spare) const;
   [[nodiscard]] Table Without(const std::string& column) const;
 
   // For a terminal: aligned, two spaces between columns, head in capitals. Line ends and tabs in
   // cells are shown as "\n" and "\t". `colour`: marked rows are coloured.
   [[nodiscard]] std::string Aligned(bool colour = false) const;
-  // For a pipe: tabs between cells, a head, no padding; cells as Aligned shows them.
+  // Separates cells with tabs, without padding, and escapes them as Aligned does.
   [[nodiscard]] std::string Tabbed(bool head) const;
   // RFC 4180.
   [[nodiscard]] std::string Csv(bool head = true) const;
-  // Puts an apostrophe before each cell that IsFormula. False: there is none.
+  // Puts an apostrophe before each cell that IsFormula. Returns whether there was one.
   bool GuardFormulas();
 
  private:
   std::vector<std::string> columns_;
   std::vector<std::vector<std::string>> rows_;
-  std::vector<Mark> marks_;  // as rows_
+  std::vector<Mark> marks_;  // parallel to rows_
 };
 
 // Whether a cell begins with a character that starts a formula in some spreadsheet.
@@ -50,7 +49,7 @@ class Table {
 // The same, but not for a number or a sign alone, which a spreadsheet does not run.
 [[nodiscard]] bool IsFormula(std::string_view cell);
 
-// One row as Table::Csv has it.
+// Formats one row as Table::Csv does.
 [[nodiscard]] std::string CsvLine(const std::vector<std::string>& cells);
 
 }  // namespace quorate::kvctl

@@ -1,4 +1,4 @@
-// Figures and sentences for people, on a terminal of 80 columns. Pure.
+// Pure functions that format numbers and sentences for a terminal.
 #ifndef TOOLS_KVCTL_OUTPUT_TEXT_FORMAT_H_
 #define TOOLS_KVCTL_OUTPUT_TEXT_FORMAT_H_
 
@@ -19,11 +19,11 @@ std::string BytesText(uint64_t bytes);
 // "1 key", "3 keys".
 std::string Counted(uint64_t count, std::string_view noun);
 
-// At most `width` characters of UTF-8, the last of them "…" where some are missing.
+// Truncates to `width` UTF-8 characters, ending in "…" if any were dropped.
 std::string Cut(std::string_view text, size_t width);
-// Broken between words, with the lines after the first indented, and a line end.
+// Wraps between words, indents continuation lines and appends a newline.
 std::string Wrapped(std::string_view text, size_t width = kTerminalWidth);
-// A help text whose explanations begin at `column`, with those that are too long broken there.
+// Wraps the descriptions in a help text, which begin at `column`.
 std::string FittedHelp(std::string_view help, size_t column);
 // "a, b, c and 4 more": at most `most` of `names`, which are the first of `total`.
 std::string FirstOf(const std::vector<std::string>& names, size_t most, uint64_t total);

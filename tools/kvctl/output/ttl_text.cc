@@ -24,7 +24,7 @@ absl::StatusOr<std::chrono::milliseconds> ParseTtl(std::string_view text) {
     return refuse("is not a time such as 500ms, 90s, 30m, 1h30m, 7d or 2w, nor never");
   }
   if (*milliseconds == 0) {
-    return refuse("is no time: say never for what shall stay; kvctl del removes a key now");
+    return refuse("is no time: say never for no expiry; kvctl del removes a key now");
   }
   if (bare) {
     return refuse(fmt::format("has no unit: say {0}ms, {0}s, {0}m, {0}h, {0}d or {0}w", text));
@@ -35,7 +35,7 @@ absl::StatusOr<std::chrono::milliseconds> ParseTtl(std::string_view text) {
     return refuse("is less than a millisecond: say 1ms or more");
   }
   if (rounded > static_cast<double>(client::kTtlMax.count())) {
-    return refuse("is more than 100 years: say never for what shall stay");
+    return refuse("is more than 100 years: say never for no expiry");
   }
   return std::chrono::milliseconds(static_cast<int64_t>(std::ceil(rounded)));
 }

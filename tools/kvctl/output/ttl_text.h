@@ -11,21 +11,20 @@
 
 namespace quorate::kvctl {
 
-// Unset: none is named. 0: never.
+// nullopt means that no ttl was given, and 0 that the key never expires.
 using Ttl = std::optional<std::chrono::milliseconds>;
 
-// "30m", "1.5h", "1h30m", "2 weeks"; "never" is 0. Parts of a millisecond are rounded up, so that
-// nothing goes early. INVALID_ARGUMENT says what to type instead: a bare number is seconds to some
-// and milliseconds to others, and 0 is "at once" to some and "never" to others.
+// Parses "30m", "1.5h", "1h30m", "2 weeks" or "never" (0). Rounds up to milliseconds, so nothing
+// expires early. A bare number and 0 are ambiguous, and so are INVALID_ARGUMENT with advice.
 absl::StatusOr<std::chrono::milliseconds> ParseTtl(std::string_view text);
 
-// Of --ttl, where it was given; errors name the flag.
+// Parses --ttl if it was given. Errors name the flag.
 absl::StatusOr<Ttl> TtlOfFlag(const std::optional<std::string>& typed);
 
-// "1d12h", "1s500ms", "never": exact, and as ParseTtl takes it.
+// Formats a ttl exactly, in a form that ParseTtl accepts: "1d12h", "1s500ms", "never".
 std::string TtlText(Ttl ttl);
 
-// The same of an estimate: from ten seconds on in whole seconds.
+// Like TtlText, but in whole seconds from ten seconds up.
 std::string TimeLeftText(Ttl left);
 
 }  // namespace quorate::kvctl

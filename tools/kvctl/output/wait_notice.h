@@ -1,4 +1,3 @@
-// Says on standard error what a command waits for, on a terminal and into a pipe.
 #ifndef TOOLS_KVCTL_OUTPUT_WAIT_NOTICE_H_
 #define TOOLS_KVCTL_OUTPUT_WAIT_NOTICE_H_
 
@@ -14,8 +13,8 @@ namespace quorate::kvctl {
 // How often a command with --wait polls the cluster.
 inline constexpr std::chrono::milliseconds kPollInterval{300};
 
-// Silent in the first second; then news every two seconds at most, and the same again every thirty.
-// Beside JSON always silent: programs expect the error alone there.
+// Reports on standard error what a command waits for: after a second, then at most every two, and
+// every thirty if nothing changed. It is silent with JSON, where programs expect only errors there.
 class WaitNotice {
  public:
   explicit WaitNotice(const Context& context) : context_(context) {}

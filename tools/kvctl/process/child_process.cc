@@ -100,7 +100,7 @@ absl::StatusOr<ChildProcess> ChildProcess::Start(const ChildOptions& options) {
   // Closed by a successful exec; otherwise it brings the reason.
   int errors[2];
   if (pipe2(errors, O_CLOEXEC) != 0) {
-    return absl::InternalError("no pipe can be made");
+    return absl::InternalError("cannot create a pipe");
   }
   const pid_t parent = getpid();
   const pid_t pid = fork();

@@ -15,15 +15,15 @@ namespace quorate::kvctl {
 
 struct ChildOptions {
   std::vector<std::string> command{};  // a path, or a name to look for in PATH; then arguments
-  // Beside kvctl's own variables, of which those that begin with `dropped` are left out.
+  // Added to kvctl's own environment, minus the variables that begin with `dropped`.
   std::map<std::string, std::string> environment{};
   std::string dropped{};
-  // Where its output goes; its input is empty then, and signals of the terminal do not reach it.
-  // Empty: it shares kvctl's streams and terminal.
+  // If set, output goes to this file, input is empty, and terminal signals do not reach the child.
+  // Otherwise it shares kvctl's streams and terminal.
   std::string log_file{};
-  int input = -1;      // its standard input; negative: as said above
+  int input = -1;      // its standard input; negative: see log_file
   int inherited = -1;  // one more file descriptor that it keeps
-  // By SIGKILL, as those with a log file are; else it gets SIGTERM.
+  // If this or log_file is set, the child gets SIGKILL instead of SIGTERM when kvctl ends.
   bool killed_with_parent = false;
 };
 
@@ -31,7 +31,7 @@ struct ChildOptions {
 void SetBytesVariable(const std::string& name, const std::string& bytes,
                       std::map<std::string, std::string>* environment);
 
-// Of a status of waitpid: the exit code, or 128 and the number of the signal that ended it.
+// Converts a waitpid status to the exit code, or to 128 plus the number of the fatal signal.
 int ExitCodeOfStatus(int status);
 
 // Main thread only: the kernel ends the child with the thread that started it.
@@ -41,7 +41,7 @@ class ChildProcess {
   static absl::StatusOr<ChildProcess> Start(const ChildOptions& options);
 
   [[nodiscard]] pid_t pid() const { return pid_; }
-  // Its exit code, 128 and the signal's number when a signal ended it; unset: it still runs.
+  // Returns the code as ExitCodeOfStatus does, or nullopt while the child runs.
   std::optional<int> ExitCode();
   void Signal(int number) const;
 
@@ -49,7 +49,7 @@ class ChildProcess {
   explicit ChildProcess(pid_t pid) : pid_(pid) {}
 
   pid_t pid_;
-  std::optional<int> exit_code_;  // set once it is waited for: its pid is free then
+  std::optional<int> exit_code_;  // set once reaped; the pid may then be reused
 };
 
 }  // namespace quorate::kvctl

@@ -1,4 +1,4 @@
-// Signals as something to wait for, beside a file descriptor.
+// Lets the main thread wait for signals and a file descriptor together.
 #ifndef TOOLS_KVCTL_PROCESS_SIGNALS_H_
 #define TOOLS_KVCTL_PROCESS_SIGNALS_H_
 
@@ -16,13 +16,13 @@ struct CaughtSignal {
   bool typed = false;
 };
 
-// From now on these signals do not end the process, but are kept for NextSignal. Those that it was
-// started to ignore (nohup) stay ignored. A closed pipe becomes an error of the write. Once, on the
-// main thread. False: there are no file descriptors left.
+// Queues these signals for NextSignal instead of ending the process. Those ignored at startup
+// (nohup) stay ignored, and a closed pipe becomes a write error. Call it once, on the main thread.
+// Returns false if no file descriptors are left.
 [[nodiscard]] bool CatchSignals(std::initializer_list<int> numbers);
 
-// Waits until a signal comes, a child ends, `also` is ready, WakeSignalWait is called or `time` has
-// passed. Unset: it was no signal. Main thread only.
+// Waits until a signal arrives, a child exits, `also` is ready, WakeSignalWait is called or `time`
+// has passed. Returns the signal, if any. Main thread only.
 std::optional<CaughtSignal> NextSignal(std::chrono::milliseconds time, pollfd* also = nullptr);
 
 // Any thread; never blocks.

@@ -20,8 +20,8 @@
 #include "tools/kvctl/cli/exit_code.h"
 #include "tools/kvctl/process/signals.h"
 
-// On the line kvctl sends numbers, a deadline or a signal's negated, and closes it to have all
-// stopped. The keeper ends with one text: kEndedText, kLateText, or why the command cannot be run.
+// Over the socket, kvctl sends deadlines and negated signal numbers; closing it stops everything.
+// The supervisor replies once: kEndedText, kLateText, or why the command cannot be run.
 
 namespace quorate::kvctl {
 namespace {
@@ -31,7 +31,7 @@ constexpr std::string_view kLateText = "late";
 constexpr std::chrono::milliseconds kKeeperTick(50);
 // What outlives SIGKILL for so long is another user's, or hangs in the kernel.
 constexpr std::chrono::seconds kKillingTimeMax(5);
-// The line, and KeeperTimes.
+// The socket, and KeeperTimes.
 constexpr size_t kKeeperNumbers = 4;
 
 // 0: it is gone.
@@ -183,9 +183,9 @@ void StopDescendants(std::chrono::milliseconds kill_after) {
 absl::StatusOr<std::unique_ptr<Keeper>> Keeper::Start(ChildOptions command, KeeperTimes times) {
   int ends[2];
   if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0) {
-    return absl::InternalError("no socket can be made");
+    return absl::InternalError("cannot create a socket");
   }
-  AdoptOrphans();  // those of a keeper that is killed
+  AdoptOrphans();  // in case the supervisor is killed
   command.command.insert(
       command.command.begin(),
       {"/proc/self/exe", std::string(kKeeperWord), fmt::to_string(ends[1]),
@@ -221,7 +221,7 @@ std::optional<KeptEnd> Keeper::End() {
   }
   char bytes[1024];
   ssize_t size = recv(line_, bytes, sizeof(bytes), MSG_DONTWAIT);
-  if (size < 0 && errno == ECONNRESET) {  // told once, for deadlines that it had not read
+  if (size < 0 && errno == ECONNRESET) {  // reported once, if it left deadlines unread
     size = recv(line_, bytes, sizeof(bytes), MSG_DONTWAIT);
   }
   const std::string text(bytes, size > 0 ? static_cast<size_t>(size) : 0);
@@ -248,7 +248,7 @@ int RunKeeper(const std::vector<std::string>& words) {
   };
   if (fcntl(line, F_SETFD, FD_CLOEXEC) != 0 || prctl(PR_SET_CHILD_SUBREAPER, 1) != 0 ||
       !CatchSignals({SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2})) {
-    return end_with("the command cannot be looked after on this system", kExitCannotRun);
+    return end_with("the command cannot be supervised on this system", kExitCannotRun);
   }
   prctl(PR_SET_NAME, "lock-keeper");
   if (IsLate(times)) {

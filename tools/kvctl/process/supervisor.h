@@ -1,7 +1,7 @@
-// The process between `kvctl lock` and its command. It stops the command, with all that this has
-// started, when kvctl says so or is killed, and before the lock runs out.
+// The supervisor is a process between `kvctl lock` and its command. It stops the command and all
+// descendants when kvctl asks or is killed, and before the lock expires.
 //
-// A process group of its own would be simpler, but would take the terminal from the command or from
+// A separate process group would be simpler, but would take the terminal from the command or from
 // the rest of kvctl's pipeline, and could not act for a kvctl that is dead or stopped.
 #ifndef TOOLS_KVCTL_PROCESS_SUPERVISOR_H_
 #define TOOLS_KVCTL_PROCESS_SUPERVISOR_H_
@@ -18,15 +18,15 @@
 
 namespace quorate::kvctl {
 
-// The first word of the command line with which kvctl starts itself as a keeper.
+// The first argument with which kvctl starts itself as a supervisor.
 inline constexpr std::string_view kKeeperWord = "__keep";
 
-// Of all processes of the machine, and goes on while it sleeps.
+// Reads a clock that all processes share and that keeps running during suspend.
 std::chrono::milliseconds BootTimeNow();
 
 struct KeeperTimes {
-  std::chrono::milliseconds deadline{};    // of BootTimeNow: SIGKILL comes then at the latest
-  std::chrono::milliseconds warning{};     // SIGTERM comes so long before it
+  std::chrono::milliseconds deadline{};    // the latest BootTimeNow for SIGKILL
+  std::chrono::milliseconds warning{};     // SIGTERM comes this long before the deadline
   std::chrono::milliseconds kill_after{};  // from SIGTERM to SIGKILL, where there is time
 };
 
@@ -36,12 +36,12 @@ struct KeptEnd {
   std::string cannot_run{};  // why it was never started
 };
 
-// kvctl's side. Main thread only.
+// kvctl's handle to the supervisor process. Main thread only.
 class Keeper {
  public:
   static absl::StatusOr<std::unique_ptr<Keeper>> Start(ChildOptions command, KeeperTimes times);
 
-  // Takes `line`, a socket, over.
+  // Takes ownership of the socket `line`.
   Keeper(const ChildProcess& process, int line, std::chrono::milliseconds kill_after)
       : process_(process), line_(line), kill_after_(kill_after) {}
   ~Keeper();
@@ -49,12 +49,12 @@ class Keeper {
   Keeper& operator=(const Keeper&) = delete;
 
   void SetDeadline(std::chrono::milliseconds deadline) const;
-  // To the command itself. If it ends after a signal that asks for that, what it leaves is stopped.
+  // Signals only the command. If a termination signal ends it, its descendants are stopped too.
   void PassOn(int number) const;
-  // SIGTERM to all, then SIGKILL.
+  // Sends SIGTERM to the command and its descendants, then SIGKILL.
   void Stop() const;
-  // Unset: something still runs. Not to be asked again once it was set. Where the keeper was
-  // killed, this stops what it has left.
+  // Returns nullopt while anything runs, and must not be called again after a result. If the
+  // supervisor was killed, this stops the processes that it left.
   std::optional<KeptEnd> End();
 
  private:
@@ -68,7 +68,7 @@ void AdoptOrphans();
 // Sends all descendants SIGTERM, and SIGKILL after `kill_after`, and waits for them.
 void StopDescendants(std::chrono::milliseconds kill_after);
 
-// The keeper's side: `words` are those behind kKeeperWord. Returns the command's exit code.
+// The supervisor's main. `words` follow kKeeperWord. Returns the command's exit code.
 int RunKeeper(const std::vector<std::string>& words);
 
 }  // namespace quorate::kvctl

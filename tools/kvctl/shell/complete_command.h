@@ -11,11 +11,10 @@
 
 namespace quorate::kvctl {
 
-// Asks the cluster for names where they are wanted, for 200 ms at most. Says nothing of failures:
-// the user is typing.
+// Asks the cluster for names if needed, for at most 200 ms. Ignores failures: the user is typing.
 Completion CompleteWithNames(const CommandInfo& root, const std::vector<std::string>& words,
                              const Environment& environment);
-// Prints that. Returns the exit code.
+// Prints the completions and returns the exit code.
 int RunComplete(const CommandInfo& root, const std::vector<std::string>& words,
                 const Environment& environment);
 

@@ -25,20 +25,20 @@ struct Completion {
   enum class Names : uint8_t { kNone, kKeyspaces, kNodes, kContexts };
   enum class Files : uint8_t { kNone, kPlain, kAfterAt };
 
-  std::vector<Candidate> candidates;  // already only those that begin as typed
-  Names names = Names::kNone;         // names only a cluster or a file knows, wanted on top
+  std::vector<Candidate> candidates;  // already filtered by prefix
+  Names names = Names::kNone;         // names to add from the cluster or the config file
   Files files = Files::kNone;
-  std::string stem;   // stands in front of each name: "--node=" when that was typed
-  std::string typed;  // how a name has to begin
+  std::string stem;   // prepended to each name, such as "--node="
+  std::string typed;  // the prefix that a name must have
 };
 
-// Pure. `words` without the program's name; the last one, which may be empty, is completed.
+// Completes the last word, which may be empty. `words` excludes the program's name. Does no I/O.
 Completion CompleteWords(const CommandInfo& root, const std::vector<std::string>& words);
 
-// Adds those of `names` that begin as typed.
+// Adds the names that match the typed prefix.
 void AddNames(const std::vector<Candidate>& names, Completion* completion);
 
-// For bash, zsh or fish; empty for any other name.
+// Returns the script for bash, zsh or fish, or "" for any other shell.
 std::string_view CompletionScript(std::string_view shell);
 
 }  // namespace quorate::kvctl

@@ -36,8 +36,8 @@ using TypedLines = struct history;  // libedit's
 
 constexpr int kHistoryLines = 1000;
 
-// By the quotes, backslashes and remarks of a POSIX shell; nothing is expanded. Unset: a quote is
-// open, or a backslash ends it.
+// Splits a line by the quotes, backslashes and comments of a POSIX shell, without expansion.
+// Returns nullopt for an open quote or a final backslash.
 std::optional<std::vector<std::string>> WordsOfLine(std::string_view line) {
   std::vector<std::string> words;
   bool is_in_word = false;
@@ -77,7 +77,7 @@ class Shell {
   int RunOnTerminal();
 
  private:
-  // Unset: the shell is to end. `input`: of the command; negative: the shell's.
+  // Returns nullopt to exit. `input` is the command's standard input, or negative for the shell's.
   std::optional<int> RunLine(const std::string& line, int input);
   int Use(const std::vector<std::string>& words);
   int RunKvctl(std::vector<std::string> words, int input);
@@ -108,7 +108,7 @@ Shell::Shell(Context& context, const CommandInfo& root,
       variables_[flag.environment] = flag.value.empty() ? "1" : typed->second;
     }
   }
-  // As a variable the certificate would not count before a token any more.
+  // Passed as a variable, the certificate would lose its precedence over a token.
   if (flags.contains("--cert") && context.options().credentials.token_file.empty()) {
     variables_["KVCTL_TOKEN_FILE"] = kNoAuthority;
   }
@@ -117,7 +117,7 @@ Shell::Shell(Context& context, const CommandInfo& root,
 std::optional<int> Shell::RunLine(const std::string& line, int input) {
   auto words = line.find('\0') == std::string::npos ? WordsOfLine(line) : std::nullopt;
   if (!words) {
-    return context_.FailUsage("a quote of this line is not closed, or it is no text");
+    return context_.FailUsage("a quote of this line is not closed, or it is not text");
   }
   if (words->empty()) {
     return kExitDone;
