@@ -25,7 +25,7 @@ class BytesSource final : public ByteSource {
 };
 
 // The last one before the end, or before a mistake.
-std::optional<Record> LastRecord(std::string_view text, const ImportForm& form = {}) {
+std::optional<Record> LastRecord(std::string_view text, const InputFormat& form = {}) {
   BytesSource source(text);
   ImportInput input(&source, form, size_t{1} << 20);
   std::optional<Record> last;
@@ -50,9 +50,9 @@ void TryText(std::string_view text) {
   if (const auto bytes = FromBase64(text); bytes.ok()) {
     QUORATE_CHECK(ToBase64(*bytes) == text);
   }
-  for (const ImportForm& form :
-       {ImportForm(), ImportForm{.format = "map"}, ImportForm{.format = "redis"},
-        ImportForm{.key_column = "a"}, ImportForm{.has_head = false}}) {
+  for (const InputFormat& form :
+       {InputFormat(), InputFormat{.format = "map"}, InputFormat{.format = "redis"},
+        InputFormat{.key_column = "a"}, InputFormat{.has_head = false}}) {
     if (const auto record = LastRecord(text, form)) {
       ExpectReadBack(*record);
     }

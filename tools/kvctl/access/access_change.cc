@@ -18,7 +18,7 @@
 namespace quorate::kvctl {
 namespace {
 
-constexpr std::chrono::milliseconds kTokenTakenUpWithin(1100);
+constexpr std::chrono::milliseconds kTokenReloadTime(1100);
 
 // A token that is overwritten by mistake cannot be shown again.
 absl::Status CheckTokenMayGoTo(const std::string& path, const std::string& user) {
@@ -46,7 +46,7 @@ class AccessChanger {
       return code;
     }
     if (!result_.changed && !absent.empty()) {
-      (void)TellBehind();
+      (void)ReportLaggingNodes();
       return context_.FailAs(kExitNotFound, "not-found", absent);
     }
     const char* const changed = !result_.changed ? "no" : flags_.dry_run ? "would be" : "yes";
@@ -59,7 +59,7 @@ class AccessChanger {
     if (Lifts()) {
       context_.Remark("the rules of other patterns that match still apply: see `kvctl quota list`");
     }
-    return TellBehind();
+    return ReportLaggingNodes();
   }
 
   // Programs may reload the token file, so it is replaced only once the new token is valid.
@@ -68,7 +68,7 @@ class AccessChanger {
     const std::string id = client::IdOfToken(token);
     const std::string fresh = fmt::format("{}.{}", flags_.save, id);
     absl::Status status = saves ? CheckTokenMayGoTo(flags_.save, flags_.user) : absl::OkStatus();
-    status = saves && status.ok() ? WriteWhole(token + "\n", fresh) : status;
+    status = saves && status.ok() ? WriteAtomically(token + "\n", fresh) : status;
     if (!status.ok()) {
       return context_.FailUsage(status);
     }
@@ -85,7 +85,7 @@ class AccessChanger {
     }
     if (!saves || !result_.behind.busy.empty()) {
       ShowToken(token, saves ? fresh : "");
-      return TellBehind();
+      return ReportLaggingNodes();
     }
     if (std::rename(fresh.c_str(), flags_.save.c_str()) != 0) {
       const std::string why = std::generic_category().message(errno);
@@ -95,10 +95,10 @@ class AccessChanger {
           fmt::format("the token is valid, but could not be saved to {}: {}", flags_.save, why));
     }
     if (std::holds_alternative<client::AddToken>(change)) {
-      std::this_thread::sleep_for(kTokenTakenUpWithin);  // the next command may drop the old one
+      std::this_thread::sleep_for(kTokenReloadTime);  // the next command may drop the old one
     }
     ShowToken(token, flags_.save);
-    return TellBehind();
+    return ReportLaggingNodes();
   }
 
  private:
@@ -144,7 +144,7 @@ class AccessChanger {
     }
   }
 
-  int TellBehind() {
+  int ReportLaggingNodes() {
     const std::string behind = BehindText(result_.behind);
     if (!result_.behind.busy.empty()) {
       PrintError(context_.json(),

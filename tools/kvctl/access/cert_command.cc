@@ -17,7 +17,7 @@ namespace quorate::kvctl {
 namespace {
 
 struct CertFlags {
-  std::string folder = "certs";
+  std::string directory = "certs";
   std::string name;   // show: a file
   std::string hosts;  // with commas; empty: this machine's loopback
   std::string valid;  // empty: the default
@@ -65,44 +65,45 @@ int ShowCertificates(Context& context, const std::string& path, const std::strin
   return kExitDone;
 }
 
-// --valid overrides `wish.valid`.
+// --valid overrides `request.valid`.
 int MakeCertificate(
-    Context& context, const CertFlags& flags, CertFolder::Wish wish,
-    const std::function<absl::Status(const CertFolder&, const CertFolder::Wish&)>& make) {
+    Context& context, const CertFlags& flags, CertDirectory::Request request,
+    const std::function<absl::Status(const CertDirectory&, const CertDirectory::Request&)>& make) {
   if (!flags.valid.empty()) {
     const auto time = ParseTtl(flags.valid);
     if (!time.ok() || time->count() == 0) {
       return context.FailUsage(fmt::format(
           "--valid: '{}' is not a time such as 12h or 90d, of 100 years at most", flags.valid));
     }
-    wish.valid = std::chrono::ceil<std::chrono::seconds>(*time);
+    request.valid = std::chrono::ceil<std::chrono::seconds>(*time);
   }
-  wish.replace = flags.replace;
-  const CertFolder folder(flags.folder);
-  if (const absl::Status status = make(folder, wish); !status.ok()) {
+  request.replace = flags.replace;
+  const CertDirectory directory(flags.directory);
+  if (const absl::Status status = make(directory, request); !status.ok()) {
     return FailCert(context, status);
   }
-  const TlsPaths paths = folder.PathsOf(wish.name);
+  const TlsPaths paths = directory.PathsOf(request.name);
   return ShowCertificates(context, paths.cert, paths.key);
 }
 
 int RunCertCa(Context& context, const CertFlags& flags) {
-  return MakeCertificate(
-      context, flags, {.name = kAuthorityName, .valid = std::chrono::days(3650)},
-      [](const auto& folder, const auto& wish) { return folder.MakeAuthority(wish.valid); });
+  return MakeCertificate(context, flags, {.name = kAuthorityName, .valid = std::chrono::days(3650)},
+                         [](const auto& directory, const auto& request) {
+                           return directory.MakeAuthority(request.valid);
+                         });
 }
 
 int RunCertNode(Context& context, const CertFlags& flags) {
   return MakeCertificate(context, flags, {.name = flags.name.empty() ? kNodeName : flags.name},
-                         [&](const auto& folder, const auto& wish) {
-                           return folder.MakeNode(wish, SplitList(flags.hosts));
+                         [&](const auto& directory, const auto& request) {
+                           return directory.MakeNode(request, SplitList(flags.hosts));
                          });
 }
 
 int RunCertUser(Context& context, const CertFlags& flags) {
   return MakeCertificate(
       context, flags, {.name = flags.name},
-      [](const auto& folder, const auto& wish) { return folder.MakeUser(wish); });
+      [](const auto& directory, const auto& request) { return directory.MakeUser(request); });
 }
 
 int RunCertShow(Context& context, const CertFlags& flags) {
@@ -134,8 +135,8 @@ void AddCertCommand(Command& root) {
   show.Argument("FILE", &flags.name);
   show.examples = {{"kvctl cert show certs/db1.crt", "print name, issuer, hosts and expiry"}};
   for (Command* command : {&ca, &node, &user}) {
-    command->Flag("--dir DIR", &flags.folder, "the directory of the CA and the new files")
-        .Default(flags.folder);
+    command->Flag("--dir DIR", &flags.directory, "the directory of the CA and the new files")
+        .Default(flags.directory);
     command->Flag("--valid TIME", &flags.valid, "validity period")
         .Default(command == &ca ? "3650d" : "365d");
     if (command != &ca) {

@@ -33,7 +33,7 @@ absl::Status CannotWrite(const std::string& path) {
 // Writes a file next to `path` with the same owner and mode, so that a node can still read it.
 absl::Status WriteBeside(const std::string& path, const std::string& text, mode_t mode) {
   const std::string next = path + kNextEnding;
-  if (absl::Status status = WriteWhole(text, next); !status.ok()) {
+  if (absl::Status status = WriteAtomically(text, next); !status.ok()) {
     return status;
   }
   struct stat old{};
@@ -45,7 +45,7 @@ absl::Status WriteBeside(const std::string& path, const std::string& text, mode_
 
 }  // namespace
 
-TlsPaths CertFolder::PathsOf(const std::string& name) const {
+TlsPaths CertDirectory::PathsOf(const std::string& name) const {
   const auto file = [this](const std::string& stem, const char* end) {
     return (std::filesystem::path(path_) / (stem + end)).string();
   };
@@ -53,35 +53,35 @@ TlsPaths CertFolder::PathsOf(const std::string& name) const {
       .ca = file(kAuthorityName, ".crt"), .cert = file(name, ".crt"), .key = file(name, ".key")};
 }
 
-absl::Status CertFolder::MakeAuthority(std::chrono::seconds valid) const {
+absl::Status CertDirectory::MakeAuthority(std::chrono::seconds valid) const {
   const absl::Status status = CheckAbsent(kAuthorityName, "use another --dir for a new CA");
   return status.ok() ? Keep(kAuthorityName, Issuer::NewAuthority(ValidityFor(valid))) : status;
 }
 
-absl::Status CertFolder::MakeNode(const Wish& wish, std::vector<std::string> hosts) const {
-  if (!IsContextName(wish.name)) {
+absl::Status CertDirectory::MakeNode(const Request& request, std::vector<std::string> hosts) const {
+  if (!IsContextName(request.name)) {
     return absl::InvalidArgumentError("the name of a node's files is 1 to 64 of a-z A-Z 0-9 - _ .");
   }
   if (hosts.empty()) {
     hosts = {"localhost", "127.0.0.1", "::1"};
   }
-  const auto issuer = IssuerFor(wish);
-  return issuer.ok() ? Keep(wish.name, issuer->ForNode(hosts, ValidityFor(wish.valid)))
+  const auto issuer = IssuerFor(request);
+  return issuer.ok() ? Keep(request.name, issuer->ForNode(hosts, ValidityFor(request.valid)))
                      : issuer.status();
 }
 
-absl::Status CertFolder::MakeUser(const Wish& wish) const {
-  const auto issuer = IssuerFor(wish);
-  return issuer.ok() ? Keep(wish.name, issuer->ForUser(wish.name, ValidityFor(wish.valid)))
+absl::Status CertDirectory::MakeUser(const Request& request) const {
+  const auto issuer = IssuerFor(request);
+  return issuer.ok() ? Keep(request.name, issuer->ForUser(request.name, ValidityFor(request.valid)))
                      : issuer.status();
 }
 
-absl::StatusOr<Issuer> CertFolder::IssuerFor(const Wish& wish) const {
-  if (wish.name == kAuthorityName) {
+absl::StatusOr<Issuer> CertDirectory::IssuerFor(const Request& request) const {
+  if (request.name == kAuthorityName) {
     return absl::InvalidArgumentError("ca.crt and ca.key are the authority's; take another name");
   }
-  if (const auto status = CheckAbsent(wish.name, "--replace replaces it");
-      !status.ok() && !wish.replace) {
+  if (const auto status = CheckAbsent(request.name, "--replace replaces it");
+      !status.ok() && !request.replace) {
     return status;
   }
   const TlsPaths paths = PathsOf(kAuthorityName);
@@ -101,7 +101,7 @@ absl::StatusOr<Issuer> CertFolder::IssuerFor(const Wish& wish) const {
   return issuer;
 }
 
-absl::Status CertFolder::CheckAbsent(const std::string& name, const char* advice) const {
+absl::Status CertDirectory::CheckAbsent(const std::string& name, const char* advice) const {
   const TlsPaths paths = PathsOf(name);
   for (const std::string& path : {paths.cert, paths.key}) {
     if (std::error_code error; std::filesystem::exists(path, error)) {
@@ -111,7 +111,8 @@ absl::Status CertFolder::CheckAbsent(const std::string& name, const char* advice
   return absl::OkStatus();
 }
 
-absl::Status CertFolder::Keep(const std::string& name, const absl::StatusOr<Issued>& issued) const {
+absl::Status CertDirectory::Keep(const std::string& name,
+                                 const absl::StatusOr<Issued>& issued) const {
   if (!issued.ok()) {
     return issued.status();
   }

@@ -17,27 +17,27 @@ inline constexpr char kAuthorityName[] = "ca";
 // A directory with ca.crt and ca.key, and NAME.crt and NAME.key for each certificate issued. Only
 // its owner may read a key. A bad request is INVALID_ARGUMENT and an existing file ALREADY_EXISTS;
 // neither writes anything.
-class CertFolder {
+class CertDirectory {
  public:
-  struct Wish {
+  struct Request {
     std::string name;
     std::chrono::seconds valid = std::chrono::days(365);  // from now
     bool replace = false;
   };
 
-  explicit CertFolder(std::string path) : path_(std::move(path)) {}
+  explicit CertDirectory(std::string path) : path_(std::move(path)) {}
 
   [[nodiscard]] TlsPaths PathsOf(const std::string& name) const;
 
   // Never replaces an existing CA, because its certificates would no longer be trusted.
   absl::Status MakeAuthority(std::chrono::seconds valid) const;
   // `hosts` defaults to the loopback names and addresses.
-  absl::Status MakeNode(const Wish& wish, std::vector<std::string> hosts) const;
-  absl::Status MakeUser(const Wish& wish) const;
+  absl::Status MakeNode(const Request& request, std::vector<std::string> hosts) const;
+  absl::Status MakeUser(const Request& request) const;
 
  private:
   // Checks the request, then loads the CA.
-  [[nodiscard]] absl::StatusOr<Issuer> IssuerFor(const Wish& wish) const;
+  [[nodiscard]] absl::StatusOr<Issuer> IssuerFor(const Request& request) const;
   absl::Status CheckAbsent(const std::string& name, const char* advice) const;
   absl::Status Keep(const std::string& name, const absl::StatusOr<Issued>& issued) const;
 

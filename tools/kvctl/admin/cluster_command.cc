@@ -31,7 +31,7 @@ std::vector<std::string> NextStepsAfter(const client::RecoverClusterResult& resu
 }
 
 void PrintClusterRecovery(Context& context, const ClusterRecoverFlags& flags,
-                          const NodeAnswers& answers, uint64_t survivor,
+                          const NodeStatuses& answers, uint64_t survivor,
                           const client::RecoverClusterResult& result) {
   const std::string state = !result.changed ? "was recovered before"
                             : flags.dry_run ? "would be recovered"
@@ -89,7 +89,7 @@ int RunClusterRecover(Context& context, const ClusterRecoverFlags& flags) {
         "changes of the cluster state that the chosen node has not seen are lost for good: "
         "--dry-run shows which node would be used, --accept-loss does it");
   }
-  NodeAnswers answers;
+  NodeStatuses answers;
   if (int code = kExitDone; !AskNodes(context, &answers, &code)) {
     return code;
   }

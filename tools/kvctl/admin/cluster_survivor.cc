@@ -15,7 +15,7 @@ namespace quorate::kvctl {
 namespace {
 
 // Returns 0 if no node claims to lead.
-uint64_t NodeThatLeadsMeta(const NodeAnswers& answers) {
+uint64_t NodeThatLeadsMeta(const NodeStatuses& answers) {
   for (const client::NodeStatusResult& answer : answers.statuses) {
     if (answer.ok() && answer.node.leads_meta) {
       return answer.node.node_id;
@@ -25,7 +25,7 @@ uint64_t NodeThatLeadsMeta(const NodeAnswers& answers) {
 }
 
 // Those that do not answer, if the others are no majority.
-std::vector<uint64_t> LostVoters(const NodeAnswers& answers) {
+std::vector<uint64_t> LostVoters(const NodeStatuses& answers) {
   // While voters change the group may need a majority of both.
   for (const auto* voters : {&answers.state.meta.replicas, &answers.state.meta.coming}) {
     std::vector<uint64_t> silent;
@@ -43,7 +43,7 @@ std::vector<uint64_t> LostVoters(const NodeAnswers& answers) {
 }
 
 // Maps each node to those that refuse its cluster state. Removed nodes are ignored.
-std::map<uint64_t, std::set<uint64_t>> RefusedBy(const NodeAnswers& answers) {
+std::map<uint64_t, std::set<uint64_t>> RefusedBy(const NodeStatuses& answers) {
   std::map<uint64_t, std::set<uint64_t>> refused;
   for (const client::NodeStatusResult& answer : answers.statuses) {
     for (const client::PeerView& peer : answer.node.peers) {
@@ -60,7 +60,7 @@ std::map<uint64_t, std::set<uint64_t>> RefusedBy(const NodeAnswers& answers) {
   return refused;
 }
 
-std::vector<std::string> OtherHistoryNotes(const NodeAnswers& answers) {
+std::vector<std::string> OtherHistoryNotes(const NodeStatuses& answers) {
   std::vector<std::string> notes;
   for (const auto& [node_id, others] : RefusedBy(answers)) {
     notes.push_back(
@@ -70,7 +70,7 @@ std::vector<std::string> OtherHistoryNotes(const NodeAnswers& answers) {
   return notes;
 }
 
-std::string WhoHoldsWhat(const NodeAnswers& answers) {
+std::string WhoHoldsWhat(const NodeStatuses& answers) {
   std::string text = "\n";
   for (const std::string& note : OtherHistoryNotes(answers)) {
     text += Wrapped(note);
@@ -87,7 +87,7 @@ std::string WhoHoldsWhat(const NodeAnswers& answers) {
 
 }  // namespace
 
-std::string WhyNoMetaMajority(const NodeAnswers& answers) {
+std::string WhyNoMetaMajority(const NodeStatuses& answers) {
   const std::vector<uint64_t> lost = LostVoters(answers);
   if (lost.empty() || NodeThatLeadsMeta(answers) != 0) {
     return "";
@@ -98,7 +98,7 @@ std::string WhyNoMetaMajority(const NodeAnswers& answers) {
       fmt::join(lost, ", "));
 }
 
-std::vector<std::string> ClusterStateNotes(const NodeAnswers& answers) {
+std::vector<std::string> ClusterStateNotes(const NodeStatuses& answers) {
   std::vector<std::string> notes = OtherHistoryNotes(answers);
   if (std::string why = WhyNoMetaMajority(answers); !why.empty()) {
     notes.push_back(std::move(why));
@@ -106,7 +106,7 @@ std::vector<std::string> ClusterStateNotes(const NodeAnswers& answers) {
   return notes;
 }
 
-Survivor ChooseSurvivor(const NodeAnswers& answers, uint64_t wished) {
+Survivor ChooseSurvivor(const NodeStatuses& answers, uint64_t requested) {
   // With diverged histories the leader may be on the wrong one, so the named node decides.
   if (const uint64_t leader = NodeThatLeadsMeta(answers);
       leader != 0 && RefusedBy(answers).empty()) {
@@ -114,14 +114,14 @@ Survivor ChooseSurvivor(const NodeAnswers& answers, uint64_t wished) {
             .reason = "NOT_LOST",
             .why_not = fmt::format("node {} leads the meta group: it has a majority", leader)};
   }
-  if (wished != 0 && answers.StatusOf(wished) == nullptr) {
-    return {
-        .code = kExitUnreachable,
-        .reason = "unreachable",
-        .why_not = fmt::format("node {} does not answer, was removed, or does not exist", wished)};
+  if (requested != 0 && answers.StatusOf(requested) == nullptr) {
+    return {.code = kExitUnreachable,
+            .reason = "unreachable",
+            .why_not =
+                fmt::format("node {} does not answer, was removed, or does not exist", requested)};
   }
-  if (wished != 0) {
-    return {.node_id = wished};
+  if (requested != 0) {
+    return {.node_id = requested};
   }
   // Epochs of two histories say nothing of which is the better one.
   if (!RefusedBy(answers).empty()) {

@@ -12,10 +12,10 @@ namespace quorate::kvctl {
 
 // Explains why the cluster state cannot be changed, and what to do. Returns "" if a node claims to
 // lead the meta group or a majority of its voters answers.
-[[nodiscard]] std::string WhyNoMetaMajority(const NodeAnswers& answers);
+[[nodiscard]] std::string WhyNoMetaMajority(const NodeStatuses& answers);
 
 // Returns that explanation, and a note on nodes whose cluster state has diverged.
-[[nodiscard]] std::vector<std::string> ClusterStateNotes(const NodeAnswers& answers);
+[[nodiscard]] std::vector<std::string> ClusterStateNotes(const NodeStatuses& answers);
 
 struct Survivor {
   uint64_t node_id = 0;  // 0: there is none, and the rest says why
@@ -24,9 +24,9 @@ struct Survivor {
   std::string why_not{};
 };
 
-// Chooses node `wished`, or if that is 0 the node with the newest state. Ties go to a ready node,
-// then to the first.
-[[nodiscard]] Survivor ChooseSurvivor(const NodeAnswers& answers, uint64_t wished);
+// Chooses node `requested`, or if that is 0 the node with the newest state. Ties go to a ready
+// node, then to the first.
+[[nodiscard]] Survivor ChooseSurvivor(const NodeStatuses& answers, uint64_t requested);
 
 }  // namespace quorate::kvctl
 

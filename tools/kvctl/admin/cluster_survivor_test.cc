@@ -24,11 +24,11 @@ class ClusterSurvivorTest : public ::testing::Test {
     }
   }
   client::NodeStatus& Node(uint64_t id) { return answers_.statuses[id - 1].node; }
-  [[nodiscard]] Survivor Chosen(uint64_t wished = 0) const {
-    return ChooseSurvivor(answers_, wished);
+  [[nodiscard]] Survivor Chosen(uint64_t requested = 0) const {
+    return ChooseSurvivor(answers_, requested);
   }
 
-  NodeAnswers answers_;
+  NodeStatuses answers_;
 };
 
 TEST_F(ClusterSurvivorTest, TheNewestStateGoesOn) {

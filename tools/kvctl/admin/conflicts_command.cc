@@ -88,7 +88,7 @@ int RunConflicts(Context& context, client::Client* client, const ConflictsFlags&
   std::erase_if(state.state.nodes, [](const client::Node& node) { return node.removed; });
   const auto& nodes = state.state.nodes;
   const auto answers =
-      AskAll<client::ListConflictsResult>(nodes.size(), [&](size_t i, auto handler) {
+      FanOut<client::ListConflictsResult>(nodes.size(), [&](size_t i, auto handler) {
         client->ListConflictsAsync(nodes[i].address, flags.keyspace, context.admin_options(),
                                    std::move(handler));
       });

@@ -27,7 +27,7 @@ constexpr std::chrono::milliseconds kClockOffsetMax{1000};
 // What the nodes that answer hold.
 class Holdings {
  public:
-  explicit Holdings(const NodeAnswers& answers) : answers_(answers) {
+  explicit Holdings(const NodeStatuses& answers) : answers_(answers) {
     for (const auto& [node, listed] : answers.replicas) {
       for (const client::ReplicaStatus& replica : listed.replicas) {
         if (!replica.fault.empty() || replica.returning) {
@@ -59,7 +59,7 @@ class Holdings {
   }
 
  private:
-  const NodeAnswers& answers_;
+  const NodeStatuses& answers_;
   std::set<uint64_t> unsound_;  // incarnations
   std::set<uint64_t> led_;      // groups
 };
@@ -113,7 +113,7 @@ std::string LackText(Lack lack, size_t count) {
   return partitions + " short of replicas";
 }
 
-void AddPartitionFindings(const NodeAnswers& answers, std::vector<Finding>* findings) {
+void AddPartitionFindings(const NodeStatuses& answers, std::vector<Finding>* findings) {
   const Holdings holdings(answers);
   std::map<Lack, std::vector<std::string>> lacking;
   for (const auto& keyspace : answers.state.keyspaces) {
@@ -131,11 +131,11 @@ void AddPartitionFindings(const NodeAnswers& answers, std::vector<Finding>* find
 }
 
 // A drained node that holds nothing may be switched off.
-bool IsNeeded(const NodeAnswers& answers, const client::Node& node) {
+bool IsNeeded(const NodeStatuses& answers, const client::Node& node) {
   return !node.removed && (!node.drained || ReplicasAt(answers.state, node.id) > 0);
 }
 
-void AddNodeFindings(const NodeAnswers& answers, size_t index, std::vector<Finding>* findings) {
+void AddNodeFindings(const NodeStatuses& answers, size_t index, std::vector<Finding>* findings) {
   const client::Node& node = answers.state.nodes[index];
   const client::NodeStatusResult& answer = answers.statuses[index];
   const auto add = [&](Health health, const std::string& text) {
@@ -175,14 +175,14 @@ void AddNodeFindings(const NodeAnswers& answers, size_t index, std::vector<Findi
 }
 
 // For a moment in a new cluster: the meta group grows by itself.
-bool IsClusterStateOnOneNode(const NodeAnswers& answers) {
+bool IsClusterStateOnOneNode(const NodeStatuses& answers) {
   const auto& nodes = answers.state.nodes;
   return answers.state.meta.replicas.size() == 1 &&
          std::count_if(nodes.begin(), nodes.end(),
                        [](const auto& node) { return !node.drained && !node.removed; }) >= 3;
 }
 
-void AddTaskFindings(const NodeAnswers& answers, std::vector<Finding>* findings) {
+void AddTaskFindings(const NodeStatuses& answers, std::vector<Finding>* findings) {
   std::vector<std::string> stuck;
   for (const client::ClusterTask& task : answers.tasks) {
     if (task.stuck) {
@@ -219,7 +219,7 @@ std::string_view NameOf(Health health) {
                                        : "unavailable";
 }
 
-std::vector<Finding> FindingsOf(const NodeAnswers& answers) {
+std::vector<Finding> FindingsOf(const NodeStatuses& answers) {
   std::vector<Finding> findings;
   AddPartitionFindings(answers, &findings);
   for (std::string& note : ClusterStateNotes(answers)) {
@@ -258,7 +258,7 @@ Health HealthOf(const std::vector<Finding>& findings) {
   return findings.empty() ? Health::kHealthy : findings.front().health;
 }
 
-std::string HealthLine(const NodeAnswers& answers, Health health) {
+std::string HealthLine(const NodeStatuses& answers, Health health) {
   size_t ready = 0;
   size_t needed = 0;
   for (size_t i = 0; i < answers.statuses.size(); ++i) {

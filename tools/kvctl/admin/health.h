@@ -24,11 +24,11 @@ struct Finding {
 };
 
 // Returns the findings, worst first.
-[[nodiscard]] std::vector<Finding> FindingsOf(const NodeAnswers& answers);
+[[nodiscard]] std::vector<Finding> FindingsOf(const NodeStatuses& answers);
 [[nodiscard]] Health HealthOf(const std::vector<Finding>& findings);
 
 // "degraded: 2 of 3 nodes ready".
-[[nodiscard]] std::string HealthLine(const NodeAnswers& answers, Health health);
+[[nodiscard]] std::string HealthLine(const NodeStatuses& answers, Health health);
 // Formats the findings for 80 columns.
 [[nodiscard]] std::string FindingsText(const std::vector<Finding>& findings);
 [[nodiscard]] nlohmann::ordered_json HealthJson(const std::vector<Finding>& findings);

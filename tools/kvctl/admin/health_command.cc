@@ -20,7 +20,7 @@ struct HealthFlags {
   std::optional<std::string> wait{};
 };
 
-int PrintHealth(Context& context, const NodeAnswers& answers,
+int PrintHealth(Context& context, const NodeStatuses& answers,
                 const std::vector<Finding>& findings) {
   const Health health = HealthOf(findings);
   if (context.format() == Format::kTable || context.format() == Format::kPlain) {
@@ -36,8 +36,8 @@ int PrintHealth(Context& context, const NodeAnswers& answers,
 }
 
 int RunHealth(Context& context, const HealthFlags& flags) {
-  const auto patience = flags.wait ? ParseDuration(*flags.wait) : std::chrono::nanoseconds(0);
-  if (!patience) {
+  const auto wait_max = flags.wait ? ParseDuration(*flags.wait) : std::chrono::nanoseconds(0);
+  if (!wait_max) {
     return context.FailUsage(
         fmt::format("--wait: '{}' is not a time such as 30s or 5m", *flags.wait));
   }
@@ -45,13 +45,13 @@ int RunHealth(Context& context, const HealthFlags& flags) {
   if (client == nullptr) {
     return kExitUsage;
   }
-  const auto end = std::chrono::steady_clock::now() + *patience;
+  const auto end = std::chrono::steady_clock::now() + *wait_max;
   WaitNotice notice(context);
   while (true) {
     auto state = client->GetClusterState(context.admin_options());
     std::string lacks(state.status.message());
     if (state.ok()) {
-      NodeAnswers answers = AskNodesOf(context, client, std::move(state.state));
+      NodeStatuses answers = AskNodesOf(context, client, std::move(state.state));
       AskForHealth(context, &answers);
       const std::vector<Finding> findings = FindingsOf(answers);
       if (HealthOf(findings) == Health::kHealthy || std::chrono::steady_clock::now() >= end) {
@@ -62,7 +62,7 @@ int RunHealth(Context& context, const HealthFlags& flags) {
                std::chrono::steady_clock::now() >= end) {
       return context.Fail(state);
     }
-    notice.Tell([&lacks] { return lacks; });
+    notice.Report([&lacks] { return lacks; });
     std::this_thread::sleep_for(kPollInterval);
   }
 }

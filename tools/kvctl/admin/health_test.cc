@@ -40,7 +40,7 @@ class HealthTest : public ::testing::Test {
   [[nodiscard]] Health health() const { return HealthOf(FindingsOf(answers_)); }
   [[nodiscard]] std::string text() const { return FindingsText(FindingsOf(answers_)); }
 
-  NodeAnswers answers_;
+  NodeStatuses answers_;
 };
 
 TEST_F(HealthTest, GetsWorseWithEachNodeThatIsLost) {
@@ -150,8 +150,8 @@ TEST_F(HealthTest, AllFitsEightyColumnsWhateverTheReasons) {
   for (int i = 0; i < 20; ++i) {
     failed.not_ready_reason += "no space; ";
   }
-  const NodeAnswers* const befores[] = {nullptr, &answers_};
-  for (const NodeAnswers* before : befores) {
+  const NodeStatuses* const befores[] = {nullptr, &answers_};
+  for (const NodeStatuses* before : befores) {
     std::istringstream lines(NodeTableForTerminal(answers_, before, false).Aligned() + text());
     EXPECT_THAT(lines.str(), AllOf(HasSubstr("node 3 is not ready: no space"), HasSubstr("STATE")));
     for (std::string line; std::getline(lines, line);) {

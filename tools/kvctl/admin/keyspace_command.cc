@@ -158,7 +158,7 @@ int RunKeyspaceDescribe(Context& context, const KeyspaceFlags& flags) {
   return kExitDone;
 }
 
-bool IsPassing(client::Reason reason) {
+bool IsTransient(client::Reason reason) {
   return reason == client::Reason::kUnreachable || reason == client::Reason::kDeadline ||
          reason == client::Reason::kCannotServe || reason == client::Reason::kOverloaded;
 }
@@ -190,18 +190,18 @@ int RunKeyspaceAlter(Context& context, client::Client* client, const KeyspaceFla
   options.dry_run = true;
   WaitNotice notice(context);
   while (flags.wait && !flags.dry_run && result.keyspace.change) {
-    notice.Tell([&] { return flags.name + ": " + WaitingText(result.keyspace); });
+    notice.Report([&] { return flags.name + ": " + WaitingText(result.keyspace); });
     std::this_thread::sleep_for(kPollInterval);
-    auto look = client->AlterKeyspace(flags.name, to, 0, options);
-    if (!look.ok() && !IsPassing(look.reason)) {
-      return context.Fail(look);
+    auto polled = client->AlterKeyspace(flags.name, to, 0, options);
+    if (!polled.ok() && !IsTransient(polled.reason)) {
+      return context.Fail(polled);
     }
-    if (look.ok() && look.changed) {
+    if (polled.ok() && polled.changed) {
       return context.FailAs(kExitRefused, "CANCELLED",
                             "another keyspace alter replaced this change");
     }
-    if (look.ok()) {
-      result = std::move(look);
+    if (polled.ok()) {
+      result = std::move(polled);
     }
   }
   PrintChange(context, result.keyspace, client::ExplainChange(from, to), changed);
@@ -299,13 +299,13 @@ size_t PrintSizes(Context& context, const std::vector<client::KeyspaceInfo>& key
 }
 
 int RunKeyspaceStats(Context& context, const KeyspaceFlags& flags) {
-  NodeAnswers answers;
+  NodeStatuses answers;
   if (int code = kExitDone; !AskNodes(context, &answers, &code)) {
     return code;
   }
   client::Client* client = context.Connect();
   const std::vector<client::Node> nodes = NodesThatAnswer(answers);
-  const auto sizes = AskAll<client::ListReplicasResult>(nodes.size(), [&](size_t i, auto handler) {
+  const auto sizes = FanOut<client::ListReplicasResult>(nodes.size(), [&](size_t i, auto handler) {
     client->ReplicaSizesAsync(nodes[i].address, flags.name, context.admin_options(),
                               std::move(handler));
   });

@@ -37,7 +37,7 @@ struct DrainFlags {
 };
 
 int RunNodeList(Context& context) {
-  NodeAnswers answers;
+  NodeStatuses answers;
   int code = kExitDone;
   if (!AskNodes(context, &answers, &code)) {
     return code;
@@ -115,7 +115,7 @@ int RunNodeSettings(Context& context, client::Client* client, const NodeSettings
     }
     address = node->address;
   }
-  auto answer = AskAll<client::NodeStatusResult>(1, [&](size_t, auto handler) {
+  auto answer = FanOut<client::NodeStatusResult>(1, [&](size_t, auto handler) {
     client->NodeSettingsAsync(address, context.admin_options(), std::move(handler));
   })[0];
   if (!answer.ok()) {
@@ -136,9 +136,9 @@ int RunNodeSettings(Context& context, client::Client* client, const NodeSettings
 }
 
 // Wait this many polls for a node that its peers can reach but kvctl cannot.
-constexpr int kSilentLooks = 100;
+constexpr int kSilentPollsMax = 100;
 
-bool IsHeardByOthers(const NodeAnswers& answers, uint64_t node_id) {
+bool IsHeardByOthers(const NodeStatuses& answers, uint64_t node_id) {
   return std::any_of(answers.statuses.begin(), answers.statuses.end(), [node_id](const auto& each) {
     return std::any_of(each.node.peers.begin(), each.node.peers.end(), [node_id](const auto& peer) {
       return peer.node_id == node_id && peer.alive;
@@ -147,7 +147,7 @@ bool IsHeardByOthers(const NodeAnswers& answers, uint64_t node_id) {
 }
 
 void PrintMoves(Context& context, uint64_t node, const client::DrainNodeResult& result,
-                bool changed, bool last_copies_told = true) {
+                bool changed, bool last_copies_known = true) {
   Table table({"node", "drained", "keyspace", "partition", "to"});
   Json moves = Json::array();
   const std::string drained = result.node.drained ? "yes" : "no";
@@ -170,8 +170,8 @@ void PrintMoves(Context& context, uint64_t node, const client::DrainNodeResult& 
               {"removed", result.node.removed},
               {"changed", changed},
               {"moves", std::move(moves)},
-              {"last_copies", last_copies_told ? std::move(last_copies) : Json()},
-              {"last_copies_total", last_copies_told ? Json(result.last_copies_total) : Json()}});
+              {"last_copies", last_copies_known ? std::move(last_copies) : Json()},
+              {"last_copies_total", last_copies_known ? Json(result.last_copies_total) : Json()}});
 }
 
 std::string DrainText(const DrainFlags& flags, const client::DrainNodeResult& result) {
@@ -235,13 +235,13 @@ int RunNodeDrain(Context& context, client::Client* client, const DrainFlags& fla
   WaitNotice notice(context);
   int silent = 0;
   while (flags.wait && !flags.undo && !flags.dry_run) {
-    NodeAnswers answers;
+    NodeStatuses answers;
     if (int code = kExitDone; !AskNodes(context, &answers, &code)) {
       return code;
     }
     const std::string left = LeftAt(answers, flags.node);
     silent = left == kSilentNode ? silent + 1 : 0;
-    if (left.empty() || silent == kSilentLooks ||
+    if (left.empty() || silent == kSilentPollsMax ||
         (silent > 0 && !IsHeardByOthers(answers, flags.node))) {
       if (!left.empty()) {
         fmt::print(stderr,
@@ -251,9 +251,9 @@ int RunNodeDrain(Context& context, client::Client* client, const DrainFlags& fla
       result.moves.clear();
       break;
     }
-    notice.Tell([&] {
+    notice.Report([&] {
       return fmt::format("node {}: {}{}", flags.node, left,
-                         HindranceOf(context, client, [&flags](const client::ClusterTask& task) {
+                         BlockerOf(context, client, [&flags](const client::ClusterTask& task) {
                            return task.from_nodes == std::vector{flags.node};
                          }));
     });
@@ -270,8 +270,8 @@ int RunNodeDrain(Context& context, client::Client* client, const DrainFlags& fla
 int RunNodeRemove(Context& context, client::Client* client, const DrainFlags& flags) {
   auto result = client->RemoveNode(flags.node, context.admin_options(/*dry_run=*/true));
   const std::string loss = LossText(result);
-  const bool told = !result.ok() || !loss.empty() || MetaLeaderNamesLastCopies(context, client);
-  if (!told) {
+  const bool reported = !result.ok() || !loss.empty() || MetaLeaderNamesLastCopies(context, client);
+  if (!reported) {
     fmt::print(stderr, "{}",
                Wrapped("the meta leader runs an earlier version, which does not name last copies: "
                        "see that kvctl status shows no partition without a replica"));
@@ -304,7 +304,7 @@ int RunNodeRemove(Context& context, client::Client* client, const DrainFlags& fl
     return FailAtMetaLeader(context, result);
   }
   if (!context.brief()) {
-    PrintMoves(context, flags.node, result, result.changed && !flags.dry_run, told);
+    PrintMoves(context, flags.node, result, result.changed && !flags.dry_run, reported);
   }
   context.Remark(RemovalText(flags, result));
   return kExitDone;

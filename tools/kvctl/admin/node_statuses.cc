@@ -31,8 +31,8 @@ struct Rates {
 };
 
 // Returns nullopt if either sample is missing, or the node restarted between them.
-std::optional<Rates> RatesOf(uint64_t node_id, const NodeAnswers& answers,
-                             const NodeAnswers* before) {
+std::optional<Rates> RatesOf(uint64_t node_id, const NodeStatuses& answers,
+                             const NodeStatuses* before) {
   const client::NodeStatus* now = answers.StatusOf(node_id);
   const client::NodeStatus* then = before == nullptr ? nullptr : before->StatusOf(node_id);
   const double seconds =
@@ -70,7 +70,7 @@ std::string StateOf(const client::Node& node, const client::NodeStatusResult& an
 }
 
 // A new node may have taken a lost node's address. Its reply must not count for the lost one.
-void RefuseStranger(uint64_t node_id, client::NodeStatusResult* answer) {
+void RejectWrongNode(uint64_t node_id, client::NodeStatusResult* answer) {
   if (!answer->ok() || answer->node.node_id == node_id) {
     return;
   }
@@ -125,7 +125,7 @@ Json NodeJson(const client::Node& node, const client::NodeStatusResult& answer) 
           {"other_history", PeersOfOtherHistory(status)}};
 }
 
-Table NodeRows(const NodeAnswers& answers, const NodeAnswers* before, bool for_terminal,
+Table NodeRows(const NodeStatuses& answers, const NodeStatuses* before, bool for_terminal,
                bool with_removed) {
   std::vector<std::string> columns = {"id",   "address", "state", "leaders", "replicas",
                                       "zone", "weight",  "epoch", "uptime",  "version"};
@@ -178,7 +178,7 @@ size_t ReplicasAt(const client::ClusterState& state, uint64_t node_id) {
   return count;
 }
 
-const client::NodeStatus* NodeAnswers::StatusOf(uint64_t node_id) const {
+const client::NodeStatus* NodeStatuses::StatusOf(uint64_t node_id) const {
   for (size_t i = 0; i < statuses.size(); ++i) {
     if (state.nodes[i].id == node_id && statuses[i].ok()) {
       return &statuses[i].node;
@@ -202,7 +202,7 @@ client::AdminOptions OptionsForStatus(const Context& context, const std::string&
   return options;
 }
 
-bool AskNodes(Context& context, NodeAnswers* answers, int* code) {
+bool AskNodes(Context& context, NodeStatuses* answers, int* code) {
   client::Client* client = context.Connect();
   if (client == nullptr) {
     *code = kExitUsage;
@@ -217,11 +217,12 @@ bool AskNodes(Context& context, NodeAnswers* answers, int* code) {
   return true;
 }
 
-NodeAnswers AskNodesOf(const Context& context, client::Client* client, client::ClusterState state) {
-  NodeAnswers answers;
+NodeStatuses AskNodesOf(const Context& context, client::Client* client,
+                        client::ClusterState state) {
+  NodeStatuses answers;
   answers.state = std::move(state);
   const auto& nodes = answers.state.nodes;
-  answers.statuses = AskAll<client::NodeStatusResult>(nodes.size(), [&](size_t i, auto handler) {
+  answers.statuses = FanOut<client::NodeStatusResult>(nodes.size(), [&](size_t i, auto handler) {
     if (nodes[i].removed) {
       client::NodeStatusResult answer;
       answer.outcome = client::Outcome::kNotDone;
@@ -235,19 +236,19 @@ NodeAnswers AskNodesOf(const Context& context, client::Client* client, client::C
   });
   answers.when = std::chrono::steady_clock::now();
   for (size_t i = 0; i < nodes.size(); ++i) {
-    RefuseStranger(nodes[i].id, &answers.statuses[i]);
+    RejectWrongNode(nodes[i].id, &answers.statuses[i]);
   }
   return answers;
 }
 
-std::vector<client::Node> NodesThatAnswer(const NodeAnswers& answers) {
+std::vector<client::Node> NodesThatAnswer(const NodeStatuses& answers) {
   std::vector<client::Node> nodes = answers.state.nodes;
   std::erase_if(nodes,
                 [&answers](const auto& node) { return answers.StatusOf(node.id) == nullptr; });
   return nodes;
 }
 
-void AskForHealth(Context& context, NodeAnswers* answers) {
+void AskForHealth(Context& context, NodeStatuses* answers) {
   client::Client* client = context.Connect();
   answers->replicas =
       AskReplicas(context, client, NodesThatAnswer(*answers), "", /*checksum=*/false);
@@ -273,11 +274,11 @@ uint64_t MetaLeader(const client::ClusterState& state) {
   return leader == state.leaders.end() ? 0 : leader->second;
 }
 
-Table NodeTable(const NodeAnswers& answers, const NodeAnswers* before) {
+Table NodeTable(const NodeStatuses& answers, const NodeStatuses* before) {
   return NodeRows(answers, before, /*for_terminal=*/false, /*with_removed=*/true);
 }
 
-Table NodeTableForTerminal(const NodeAnswers& answers, const NodeAnswers* before,
+Table NodeTableForTerminal(const NodeStatuses& answers, const NodeStatuses* before,
                            bool with_removed) {
   Table table = NodeRows(answers, before, /*for_terminal=*/true, with_removed).Without("epoch");
   const auto& nodes = answers.state.nodes;
@@ -290,7 +291,7 @@ Table NodeTableForTerminal(const NodeAnswers& answers, const NodeAnswers* before
   return table.Fitted({"version", "uptime", "weight", "zone", "disk", "memory", "replicas"});
 }
 
-Json NodesJson(const NodeAnswers& answers, const NodeAnswers* before) {
+Json NodesJson(const NodeStatuses& answers, const NodeStatuses* before) {
   Json nodes = Json::array();
   for (size_t i = 0; i < answers.statuses.size(); ++i) {
     const client::Node& node = answers.state.nodes[i];
@@ -310,7 +311,7 @@ bool Holds(const std::vector<client::ReplicaRef>& replicas, uint64_t node_id) {
                      [node_id](const auto& replica) { return replica.node_id == node_id; });
 }
 
-std::string LeftAt(const NodeAnswers& answers, uint64_t node_id) {
+std::string LeftAt(const NodeStatuses& answers, uint64_t node_id) {
   const size_t replicas = ReplicasAt(answers.state, node_id);
   const client::NodeStatus* status = answers.StatusOf(node_id);
   if (replicas > 0) {
@@ -326,8 +327,8 @@ std::string LeftAt(const NodeAnswers& answers, uint64_t node_id) {
                             : fmt::format("{} writes left that it keeps for others", status->hints);
 }
 
-std::string HindranceOf(Context& context, client::Client* client,
-                        const std::function<bool(const client::ClusterTask&)>& is_meant) {
+std::string BlockerOf(Context& context, client::Client* client,
+                      const std::function<bool(const client::ClusterTask&)>& is_meant) {
   const auto listed = client->ListTasks(OptionsForEachNode(context));
   if (listed.reason == client::Reason::kCannotServe) {
     return "; " + std::string(listed.status.message());

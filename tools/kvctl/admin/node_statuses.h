@@ -16,12 +16,12 @@
 
 namespace quorate::kvctl {
 
-struct NodeAnswers {
+struct NodeStatuses {
   client::ClusterState state;
   std::vector<client::NodeStatusResult> statuses;  // parallel to state.nodes
   std::chrono::steady_clock::time_point when;
   // AskForHealth fills these two.
-  ReplicaAnswers replicas;
+  ReplicaStatuses replicas;
   std::vector<client::ClusterTask> tasks;
 
   // Returns null if the node did not answer.
@@ -34,11 +34,11 @@ client::AdminOptions OptionsForEachNode(const Context& context);
 client::AdminOptions OptionsForStatus(const Context& context, const std::string& address);
 
 // Fetches the cluster state and each node's status. Reports a failure, and sets *code for it.
-bool AskNodes(Context& context, NodeAnswers* answers, int* code);
-NodeAnswers AskNodesOf(const Context& context, client::Client* client, client::ClusterState state);
+bool AskNodes(Context& context, NodeStatuses* answers, int* code);
+NodeStatuses AskNodesOf(const Context& context, client::Client* client, client::ClusterState state);
 // Adds each node's replicas, and the meta leader's tasks if it answers.
-void AskForHealth(Context& context, NodeAnswers* answers);
-std::vector<client::Node> NodesThatAnswer(const NodeAnswers& answers);
+void AskForHealth(Context& context, NodeStatuses* answers);
+std::vector<client::Node> NodesThatAnswer(const NodeStatuses& answers);
 
 // Like Context::Fail, but adds advice for a meta group that has no leader.
 int FailAtMetaLeader(Context& context, client::Result result);
@@ -51,20 +51,20 @@ bool Holds(const std::vector<client::ReplicaRef>& replicas, uint64_t node_id);
 size_t ReplicasAt(const client::ClusterState& state, uint64_t node_id);
 
 // Describes what a draining node still holds: replicas, or else hints. "" means it can be stopped.
-std::string LeftAt(const NodeAnswers& answers, uint64_t node_id);
+std::string LeftAt(const NodeStatuses& answers, uint64_t node_id);
 // LeftAt returns this if the node cannot be asked for its hints.
 inline constexpr std::string_view kSilentNode = "no replicas left; it does not answer";
 
 // Adds columns with the rates since `before`, unless that is null.
-Table NodeTable(const NodeAnswers& answers, const NodeAnswers* before = nullptr);
+Table NodeTable(const NodeStatuses& answers, const NodeStatuses* before = nullptr);
 // Fits the table into 80 columns by dropping reasons, and empty or less important columns.
-Table NodeTableForTerminal(const NodeAnswers& answers, const NodeAnswers* before,
+Table NodeTableForTerminal(const NodeStatuses& answers, const NodeStatuses* before,
                            bool with_removed);
-nlohmann::ordered_json NodesJson(const NodeAnswers& answers, const NodeAnswers* before = nullptr);
+nlohmann::ordered_json NodesJson(const NodeStatuses& answers, const NodeStatuses* before = nullptr);
 
 // Returns "; " and what blocks the first matching task, or "" if nothing does.
-std::string HindranceOf(Context& context, client::Client* client,
-                        const std::function<bool(const client::ClusterTask&)>& is_meant);
+std::string BlockerOf(Context& context, client::Client* client,
+                      const std::function<bool(const client::ClusterTask&)>& is_meant);
 int FailNoKeyspace(Context& context, const std::string& keyspace);
 
 }  // namespace quorate::kvctl

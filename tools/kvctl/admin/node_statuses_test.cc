@@ -8,15 +8,15 @@ namespace {
 
 using ::testing::HasSubstr;
 
-NodeAnswers OneNode() {
-  NodeAnswers answers;
+NodeStatuses OneNode() {
+  NodeStatuses answers;
   answers.state.nodes.emplace_back().id = 7;
   answers.statuses.emplace_back().outcome = client::Outcome::kDone;
   return answers;
 }
 
 TEST(NodeAnswersTest, ANodeMayGoOnceOthersHaveAllItKeptForThem) {
-  NodeAnswers answers = OneNode();
+  NodeStatuses answers = OneNode();
   answers.state.meta.replicas.push_back({.node_id = 7});
   EXPECT_EQ(LeftAt(answers, 7), "1 replicas left");
   answers.state.meta.replicas.clear();
@@ -33,8 +33,8 @@ TEST(NodeAnswersTest, ANodeMayGoOnceOthersHaveAllItKeptForThem) {
 }
 
 TEST(NodeAnswersTest, TheErrorRateCountsOnlyFailures) {
-  const NodeAnswers before = OneNode();
-  NodeAnswers after = before;
+  const NodeStatuses before = OneNode();
+  NodeStatuses after = before;
   after.when += std::chrono::seconds(1);
   client::NodeStatus& status = after.statuses[0].node;
   status.requests_total = status.errors_total = 9;

@@ -32,7 +32,7 @@ struct PartitionFlags {
 // 64-bit sums as text: JSON numbers lose digits in many readers.
 std::string Hex(uint64_t value) { return fmt::format("{:016x}", value); }
 
-Json ReplicaJson(const client::ReplicaRef& ref, const ReplicaAnswers& answers,
+Json ReplicaJson(const client::ReplicaRef& ref, const ReplicaStatuses& answers,
                  const client::ReplicaStatus* status, bool checksum) {
   const auto answered = answers.find(ref.node_id);
   const bool reachable = answered != answers.end() && answered->second.ok();
@@ -74,7 +74,7 @@ struct PartitionView {
   std::string summary;  // "1:1042* 2:1042 3:-": node, applied index, * leads
 };
 
-PartitionView ViewOf(const client::Partition& partition, const ReplicaAnswers& answers,
+PartitionView ViewOf(const client::Partition& partition, const ReplicaStatuses& answers,
                      bool checksum) {
   PartitionView view;
   for (const auto& ref : partition.replicas) {
@@ -143,7 +143,7 @@ int RunPartitionList(Context& context, client::Client* client, const PartitionFl
   if (keyspace == nullptr) {
     return FailNoKeyspace(context, flags.keyspace);
   }
-  const ReplicaAnswers answers =
+  const ReplicaStatuses answers =
       AskReplicas(context, client, state.state.nodes, flags.keyspace, flags.checksum);
   for (const auto& [node, answer] : answers) {
     if (answer.reason == client::Reason::kNotAuthorised) {  // it would look like an outage
@@ -187,7 +187,7 @@ int RunPartitionDescribe(Context& context, client::Client* client, const Partiti
   const client::Partition& partition = keyspace->partitions[flags.partition];
   client::Partition both = partition;
   both.replicas = AllReplicas(partition);
-  const ReplicaAnswers answers =
+  const ReplicaStatuses answers =
       AskReplicas(context, client, state.state.nodes, flags.keyspace, flags.checksum);
   PartitionView view = ViewOf(both, answers, flags.checksum);
   const client::ReplicaStatus* leader = StatusOf(answers, view.leader, partition.group_id);

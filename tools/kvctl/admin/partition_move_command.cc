@@ -33,10 +33,10 @@ bool AwaitMove(Context& context, client::Client* client, const MoveFlags& flags,
   const uint64_t epoch = begun->epoch;
   WaitNotice notice(context);
   while (begun->epoch <= epoch || !begun->coming.empty()) {
-    notice.Tell([&] {
+    notice.Report([&] {
       return fmt::format("{}/{} is on its way to nodes {} (--cancel cancels the move){}",
                          flags.keyspace, flags.partition, NodesOf(begun->coming).dump(),
-                         HindranceOf(context, client, [&flags](const client::ClusterTask& task) {
+                         BlockerOf(context, client, [&flags](const client::ClusterTask& task) {
                            return task.keyspace == flags.keyspace &&
                                   task.partition == flags.partition;
                          }));

@@ -34,7 +34,7 @@ struct Contender {
 };
 
 std::vector<Contender> ContendersOf(const client::Partition& partition,
-                                    const ReplicaAnswers& answers) {
+                                    const ReplicaStatuses& answers) {
   std::vector<Contender> contenders;
   for (const client::ReplicaRef& ref : AllReplicas(partition)) {
     const client::ReplicaStatus* status = StatusOf(answers, ref.node_id, partition.group_id);
@@ -124,14 +124,14 @@ std::string SomeKeyOf(uint32_t partition, uint32_t partitions) {
 
 // An idle leader never notices that its followers are gone, and would block recovery for ever. A
 // linearizable read makes it either answer or step down.
-ReplicaAnswers AskReplicasAwake(Context& context, client::Client* client,
-                                const client::ClusterState& state, const std::string& keyspace,
-                                const client::Partition& partition) {
+ReplicaStatuses AskReplicasAwake(Context& context, client::Client* client,
+                                 const client::ClusterState& state, const std::string& keyspace,
+                                 const client::Partition& partition) {
   constexpr int kReadsMax = 5;
   constexpr std::chrono::seconds kReadTimeout(2);
   const auto partitions = static_cast<uint32_t>(FindKeyspace(state, keyspace)->partitions.size());
   for (int reads = 0;; ++reads) {
-    ReplicaAnswers answers =
+    ReplicaStatuses answers =
         AskReplicas(context, client, state.nodes, keyspace, /*checksum=*/false);
     const std::vector<Contender> contenders = ContendersOf(partition, answers);
     const auto sound =
@@ -157,7 +157,7 @@ std::string WhyNotReadable(Context& context, client::Client* client,
   std::vector<client::Node> nodes;
   std::copy_if(state.nodes.begin(), state.nodes.end(), std::back_inserter(nodes),
                [node_id](const client::Node& node) { return node.id == node_id; });
-  const ReplicaAnswers answers =
+  const ReplicaStatuses answers =
       AskReplicas(context, client, nodes, flags.keyspace, /*checksum=*/true);
   const client::ReplicaStatus* read = StatusOf(answers, node_id, survivor.status->group_id);
   if (read == nullptr) {
@@ -213,7 +213,7 @@ int RunPartitionRecover(Context& context, const RecoverFlags& flags) {
         "writes that only the other replicas have are lost for good: --dry-run shows which replica "
         "would be used, --accept-loss does it");
   }
-  NodeAnswers nodes;
+  NodeStatuses nodes;
   if (int code = kExitDone; !AskNodes(context, &nodes, &code)) {
     return code;
   }
@@ -224,7 +224,7 @@ int RunPartitionRecover(Context& context, const RecoverFlags& flags) {
         kExitNotFound, "KEYSPACE_NOT_FOUND",
         fmt::format("no partition {} of a keyspace {}", flags.partition, flags.keyspace));
   }
-  const ReplicaAnswers answers =
+  const ReplicaStatuses answers =
       AskReplicasAwake(context, client, nodes.state, flags.keyspace, *partition);
   const std::vector<Contender> contenders = ContendersOf(*partition, answers);
   if (const std::string why = WhyNot(*partition, contenders, flags); !why.empty()) {

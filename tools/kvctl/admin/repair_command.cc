@@ -22,7 +22,7 @@ struct RepairFlags {
   bool wait = false;
 };
 
-constexpr std::chrono::milliseconds kLookInterval(500);
+constexpr std::chrono::milliseconds kRepairPollInterval(500);
 
 // `statuses` is parallel to `nodes`.
 struct Answers {
@@ -42,7 +42,7 @@ Answers AskAllNodes(Context& context, client::Client* client, const std::string&
   // One that was drained may be gone.
   std::erase_if(answers.nodes, [](const client::Node& node) { return node.drained; });
   answers.statuses =
-      AskAll<client::RepairStatusResult>(answers.nodes.size(), [&](size_t i, auto handler) {
+      FanOut<client::RepairStatusResult>(answers.nodes.size(), [&](size_t i, auto handler) {
         client->RepairStatusAsync(answers.nodes[i].address, keyspace, context.admin_options(),
                                   std::move(handler));
       });
@@ -143,9 +143,9 @@ int RunRepairRun(Context& context, client::Client* client, const RepairFlags& fl
   if (!answers.failure.ok()) {
     return context.Fail(answers.failure);
   }
-  const uint64_t mended_before = SumOf(answers).keys;
+  const uint64_t repaired_before = SumOf(answers).keys;
   const auto begun =
-      AskAll<client::RunRepairResult>(answers.nodes.size(), [&](size_t i, auto handler) {
+      FanOut<client::RunRepairResult>(answers.nodes.size(), [&](size_t i, auto handler) {
         client->RunRepairAsync(answers.nodes[i].address, flags.keyspace, context.admin_options(),
                                std::move(handler));
       });
@@ -158,11 +158,11 @@ int RunRepairRun(Context& context, client::Client* client, const RepairFlags& fl
   sum.open = sum.comparisons;
   WaitNotice notice(context);
   while (flags.wait && sum.open > 0) {
-    notice.Tell([&sum] {
+    notice.Report([&sum] {
       return fmt::format("{} of {} comparisons are open{}", sum.open, sum.comparisons,
                          sum.failure.empty() ? "" : "; one is tried again: " + sum.failure);
     });
-    std::this_thread::sleep_for(kLookInterval);
+    std::this_thread::sleep_for(kRepairPollInterval);
     answers = AskAllNodes(context, client, flags.keyspace);
     if (!answers.failure.ok()) {
       return context.Fail(answers.failure);
@@ -171,10 +171,10 @@ int RunRepairRun(Context& context, client::Client* client, const RepairFlags& fl
   }
   Table table({"comparisons", "still open", "keys mended"});
   table.Add({fmt::to_string(sum.comparisons), fmt::to_string(sum.open),
-             fmt::to_string(sum.keys - mended_before)});
+             fmt::to_string(sum.keys - repaired_before)});
   context.Print(table, {{"comparisons", sum.comparisons},
                         {"open", sum.open},
-                        {"keys_mended", sum.keys - mended_before}});
+                        {"keys_mended", sum.keys - repaired_before}});
   return kExitDone;
 }
 

@@ -8,21 +8,21 @@
 
 namespace quorate::kvctl {
 
-ReplicaAnswers AskReplicas(Context& context, client::Client* client,
-                           const std::vector<client::Node>& nodes, const std::string& keyspace,
-                           bool checksum) {
-  auto answered = AskAll<client::ListReplicasResult>(nodes.size(), [&](size_t i, auto handler) {
+ReplicaStatuses AskReplicas(Context& context, client::Client* client,
+                            const std::vector<client::Node>& nodes, const std::string& keyspace,
+                            bool checksum) {
+  auto answered = FanOut<client::ListReplicasResult>(nodes.size(), [&](size_t i, auto handler) {
     client->ListReplicasAsync(nodes[i].address, keyspace, checksum, context.admin_options(),
                               std::move(handler));
   });
-  ReplicaAnswers answers;
+  ReplicaStatuses answers;
   for (size_t i = 0; i < nodes.size(); ++i) {
     answers[nodes[i].id] = std::move(answered[i]);
   }
   return answers;
 }
 
-const client::ReplicaStatus* StatusOf(const ReplicaAnswers& answers, uint64_t node_id,
+const client::ReplicaStatus* StatusOf(const ReplicaStatuses& answers, uint64_t node_id,
                                       uint64_t group_id) {
   const auto found = answers.find(node_id);
   if (found == answers.end() || !found->second.ok()) {

@@ -14,15 +14,15 @@
 namespace quorate::kvctl {
 
 // Replies by node id. A node that did not answer has a failed result.
-using ReplicaAnswers = std::map<uint64_t, client::ListReplicasResult>;
+using ReplicaStatuses = std::map<uint64_t, client::ListReplicasResult>;
 
 // Queries all nodes in parallel. With `checksum` they read all their data.
-ReplicaAnswers AskReplicas(Context& context, client::Client* client,
-                           const std::vector<client::Node>& nodes, const std::string& keyspace,
-                           bool checksum);
+ReplicaStatuses AskReplicas(Context& context, client::Client* client,
+                            const std::vector<client::Node>& nodes, const std::string& keyspace,
+                            bool checksum);
 
 // Returns null if the node did not answer or has no replica of the group.
-const client::ReplicaStatus* StatusOf(const ReplicaAnswers& answers, uint64_t node_id,
+const client::ReplicaStatus* StatusOf(const ReplicaStatuses& answers, uint64_t node_id,
                                       uint64_t group_id);
 
 // Both return null if there is no match.

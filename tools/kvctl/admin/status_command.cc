@@ -29,7 +29,7 @@ struct StatusFlags {
   uint64_t count = 0;  // 0: unlimited
 };
 
-Json StatusJson(const NodeAnswers& answers, const NodeAnswers* before) {
+Json StatusJson(const NodeStatuses& answers, const NodeStatuses* before) {
   Json keyspaces = Json::array();
   for (const auto& keyspace : answers.state.keyspaces) {
     keyspaces.push_back(KeyspaceJson(keyspace));
@@ -44,8 +44,8 @@ Json StatusJson(const NodeAnswers& answers, const NodeAnswers* before) {
   return json;
 }
 
-std::string StatusText(const Context& context, const NodeAnswers& answers,
-                       const NodeAnswers* before) {
+std::string StatusText(const Context& context, const NodeStatuses& answers,
+                       const NodeStatuses* before) {
   const uint64_t leader = MetaLeader(answers.state);
   const std::vector<Finding> findings = FindingsOf(answers);
   return fmt::format(
@@ -73,7 +73,7 @@ class Watch {
   int Run(uint64_t count);
 
  private:
-  void Show(const NodeAnswers& answers, const NodeAnswers& before);
+  void Show(const NodeStatuses& answers, const NodeStatuses& before);
   // From the upper left corner; each line and what is below clears what was there.
   void Redraw(const std::string& text);
 
@@ -91,7 +91,7 @@ void Watch::Redraw(const std::string& text) {
   context_.Write(screen + "\x1b[J");
 }
 
-void Watch::Show(const NodeAnswers& answers, const NodeAnswers& before) {
+void Watch::Show(const NodeStatuses& answers, const NodeStatuses& before) {
   if (context_.json()) {
     Json json = {{"time", Now()}};
     json.update(StatusJson(answers, &before));
@@ -115,10 +115,10 @@ void Watch::Show(const NodeAnswers& answers, const NodeAnswers& before) {
 }
 
 int Watch::Run(uint64_t count) {
-  NodeAnswers before;
+  NodeStatuses before;
   int code = kExitDone;
   for (uint64_t number = 1; std::ferror(stdout) == 0; ++number) {
-    NodeAnswers answers;
+    NodeStatuses answers;
     code = kExitDone;
     if (AskNodes(context_, &answers, &code)) {
       AskForHealth(context_, &answers);
@@ -146,7 +146,7 @@ int RunStatus(Context& context, const StatusFlags& flags) {
     }
     return Watch(context, *interval).Run(flags.count);
   }
-  NodeAnswers answers;
+  NodeStatuses answers;
   int code = kExitDone;
   if (!AskNodes(context, &answers, &code)) {
     return code;

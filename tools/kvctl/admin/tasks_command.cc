@@ -24,7 +24,7 @@ std::vector<uint64_t> AddRepairs(Context& context, client::Client* client,
   std::vector<client::Node> nodes = state.nodes;
   std::erase_if(nodes, [](const client::Node& node) { return node.removed; });
   const auto answers =
-      AskAll<client::RepairStatusResult>(nodes.size(), [&](size_t i, auto handler) {
+      FanOut<client::RepairStatusResult>(nodes.size(), [&](size_t i, auto handler) {
         client->RepairStatusAsync(nodes[i].address, "", OptionsForEachNode(context),
                                   std::move(handler));
       });

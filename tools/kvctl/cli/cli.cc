@@ -352,12 +352,13 @@ std::string FromEnvironment(const std::string& name) {
   return value == nullptr ? "" : value;
 }
 
-std::string MistakeOf(const TypedLine& typed, const CLI::Error& error) {
+std::string UsageMessage(const TypedLine& typed, const CLI::Error& error) {
   const auto code = static_cast<CLI::ExitCodes>(error.get_exit_code());
   // CLI11's other errors already name the offending word.
   const bool is_vague =
       code == CLI::ExitCodes::ExtrasError || code == CLI::ExitCodes::RequiredError;
-  if (std::string advice = is_vague ? TypingAdvice(typed) : ValueAdvice(typed); !advice.empty()) {
+  if (std::string advice = is_vague ? SuggestCorrection(typed) : ExplainBadValue(typed);
+      !advice.empty()) {
     return advice;
   }
   const auto& examples = typed.command().examples;
@@ -416,15 +417,15 @@ absl::Status CheckCommandLine(const std::vector<std::string>& words, Command roo
   try {
     parser.Parse(own, program);
   } catch (const CLI::Error& error) {
-    return absl::InvalidArgumentError(MistakeOf(ReadWords(parser.info(), own), error));
+    return absl::InvalidArgumentError(UsageMessage(ReadWords(parser.info(), own), error));
   }
   return absl::OkStatus();
 }
 
 int RunCommandLine(int argc, char** argv) {
   std::vector<std::string> words(argv + std::min(argc, 1), argv + argc);
-  if (!words.empty() && words[0] == kKeeperWord) {
-    return RunKeeper({words.begin() + 1, words.end()});
+  if (!words.empty() && words[0] == kSupervisorArgument) {
+    return RunSupervisor({words.begin() + 1, words.end()});
   }
   Parser parser(AllCommands(), /*with_environment=*/true);
   if (!words.empty() && words[0] == "__complete") {
@@ -451,7 +452,8 @@ int RunCommandLine(int argc, char** argv) {
     return parser.app().exit(success);
   } catch (const CLI::ParseError& error) {
     // Invalid settings may be why the keyspace is missing, so report them instead.
-    return refuse(options.ok() ? MistakeOf(typed, error) : std::string(options.status().message()));
+    return refuse(options.ok() ? UsageMessage(typed, error)
+                               : std::string(options.status().message()));
   }
   if (!options.ok()) {
     return refuse(std::string(options.status().message()));

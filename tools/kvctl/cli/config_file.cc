@@ -197,7 +197,7 @@ absl::StatusOr<Config> ReadConfig(const std::string& path) {
 }
 
 absl::Status WriteConfig(const Config& config, const std::string& path) {
-  return WriteWhole(FormatConfig(config), path);
+  return WriteAtomically(FormatConfig(config), path);
 }
 
 std::string StatePath(const std::string& name) {
@@ -209,11 +209,11 @@ std::string StatePath(const std::string& name) {
                                           : fmt::format("{}/.local/state/kvctl/{}", home, name);
 }
 
-absl::Status WriteWhole(const std::string& text, const std::string& path) {
-  const std::filesystem::path folder = std::filesystem::path(path).parent_path();
+absl::Status WriteAtomically(const std::string& text, const std::string& path) {
+  const std::filesystem::path directory = std::filesystem::path(path).parent_path();
   std::error_code error;
-  if (!folder.empty()) {
-    std::filesystem::create_directories(folder, error);
+  if (!directory.empty()) {
+    std::filesystem::create_directories(directory, error);
     if (error) {
       return FailedToWrite(path, error.message());
     }

@@ -35,7 +35,7 @@ std::string FormatConfig(const Config& config);
 absl::StatusOr<Config> ReadConfig(const std::string& path);
 // Both replace the file atomically, make it private to its owner, and create its directory.
 absl::Status WriteConfig(const Config& config, const std::string& path);
-absl::Status WriteWhole(const std::string& text, const std::string& path);
+absl::Status WriteAtomically(const std::string& text, const std::string& path);
 
 // Returns a path in $XDG_STATE_HOME/kvctl or ~/.local/state/kvctl, or "" if neither is known.
 std::string StatePath(const std::string& name);

@@ -12,7 +12,7 @@ namespace quorate::kvctl {
 
 // Calls ask(i, handler) for each i below `count`, waits for all, and returns the replies by index.
 template <class R, class Ask>
-std::vector<R> AskAll(size_t count, Ask ask) {
+std::vector<R> FanOut(size_t count, Ask ask) {
   Mutex mutex;
   CondVar changed;
   std::vector<R> answers(count);

@@ -68,14 +68,14 @@ TEST(ConfigTest, ErrorsNameFileLineAndKey) {
 class ResolveTest : public testing::Test {
  protected:
   void SetUp() override {
-    folder_ = testing::TempDir() + "kvctl_resolve_" +
-              testing::UnitTest::GetInstance()->current_test_info()->name();
-    std::filesystem::remove_all(folder_);
-    std::filesystem::create_directories(folder_ + "/kvctl");
-    std::ofstream(folder_ + "/kvctl/config.toml") << kFile;
-    variables_["XDG_CONFIG_HOME"] = folder_;
+    directory_ = testing::TempDir() + "kvctl_resolve_" +
+                 testing::UnitTest::GetInstance()->current_test_info()->name();
+    std::filesystem::remove_all(directory_);
+    std::filesystem::create_directories(directory_ + "/kvctl");
+    std::ofstream(directory_ + "/kvctl/config.toml") << kFile;
+    variables_["XDG_CONFIG_HOME"] = directory_;
   }
-  void TearDown() override { std::filesystem::remove_all(folder_); }
+  void TearDown() override { std::filesystem::remove_all(directory_); }
 
   absl::StatusOr<GlobalOptions> Resolve(const std::map<std::string, std::string>& flags = {},
                                         bool use_context = true) {
@@ -92,7 +92,7 @@ class ResolveTest : public testing::Test {
     return options.ok() ? "no error" : std::string(options.status().message());
   }
 
-  std::string folder_;
+  std::string directory_;
   std::map<std::string, std::string> variables_;
 };
 
@@ -136,17 +136,17 @@ TEST_F(ResolveTest, TellsWhatIsWrong) {
   EXPECT_THAT(
       ErrorOf({{"--context", "nope"}}),
       testing::AllOf(HasSubstr("--context: there is no context 'nope'"), HasSubstr("prod, test")));
-  EXPECT_THAT(ErrorOf({{"--config", folder_ + "/none"}}), HasSubstr("there is no "));
-  EXPECT_THAT(ErrorOf({{"--config", folder_}}), HasSubstr("cannot be read"));
+  EXPECT_THAT(ErrorOf({{"--config", directory_ + "/none"}}), HasSubstr("there is no "));
+  EXPECT_THAT(ErrorOf({{"--config", directory_}}), HasSubstr("cannot be read"));
   EXPECT_THAT(ErrorOf({{"--timeout", "soon"}}), HasSubstr("--timeout: 'soon'"));
   variables_["KVCTL_OUTPUT"] = "xml";
   EXPECT_THAT(ErrorOf(), HasSubstr("KVCTL_OUTPUT: 'xml'"));
-  std::ofstream(folder_ + "/kvctl/config.toml") << "x = 1";
+  std::ofstream(directory_ + "/kvctl/config.toml") << "x = 1";
   EXPECT_THAT(ErrorOf(), HasSubstr("/kvctl/config.toml:1: x: unknown"));
 }
 
 TEST_F(ResolveTest, WithoutAFileThereAreDefaults) {
-  std::filesystem::remove_all(folder_);
+  std::filesystem::remove_all(directory_);
   EXPECT_THAT(Resolve()->endpoints, ElementsAre("127.0.0.1:7400"));
   variables_["KVCTL_CONTEXT"] = "prod";
   EXPECT_THAT(ErrorOf(), HasSubstr("KVCTL_CONTEXT: there is no context 'prod'"));
@@ -156,7 +156,7 @@ TEST_F(ResolveTest, FindsTheFile) {
   const auto path = [this](const std::map<std::string, std::string>& flags) {
     return ConfigPath(flags, [this](const std::string& name) { return variables_[name]; });
   };
-  EXPECT_EQ(path({}), folder_ + "/kvctl/config.toml");
+  EXPECT_EQ(path({}), directory_ + "/kvctl/config.toml");
   EXPECT_EQ(path({{"--config", "x"}}), "x");
   variables_["KVCTL_CONFIG"] = "y";
   EXPECT_EQ(path({}), "y");
@@ -167,7 +167,7 @@ TEST_F(ResolveTest, FindsTheFile) {
 }
 
 TEST_F(ResolveTest, WritesForItsOwnerOnly) {
-  const std::string path = folder_ + "/deep/er/config.toml";
+  const std::string path = directory_ + "/deep/er/config.toml";
   ASSERT_TRUE(WriteConfig({.current = "", .contexts = {{"a", {{"timeout", "1s"}}}}}, path).ok());
   ASSERT_TRUE(ReadConfig(path).ok());
   EXPECT_EQ(std::filesystem::status(path).permissions(),

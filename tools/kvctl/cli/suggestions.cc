@@ -101,7 +101,7 @@ std::string ArgumentAdvice(const TypedLine& typed) {
 
 }  // namespace
 
-std::string ValueAdvice(const TypedLine& typed) {
+std::string ExplainBadValue(const TypedLine& typed) {
   if (typed.open_flag != nullptr && !typed.open_flag->value_optional) {
     return typed.open_flag->name + " needs a value";
   }
@@ -115,7 +115,7 @@ std::string ValueAdvice(const TypedLine& typed) {
   return "";
 }
 
-std::string TypingAdvice(const TypedLine& typed) {
+std::string SuggestCorrection(const TypedLine& typed) {
   const CommandInfo& command = typed.command();
   std::vector<std::string> names;
   for (const CommandInfo& child : command.commands) {

@@ -9,9 +9,9 @@
 namespace quorate::kvctl {
 
 // Explains an unknown command or flag, or a surplus argument. Returns "" if it finds none.
-[[nodiscard]] std::string TypingAdvice(const TypedLine& typed);
+[[nodiscard]] std::string SuggestCorrection(const TypedLine& typed);
 // Explains a missing value or an invalid node id. Returns "" if it finds none.
-[[nodiscard]] std::string ValueAdvice(const TypedLine& typed);
+[[nodiscard]] std::string ExplainBadValue(const TypedLine& typed);
 
 }  // namespace quorate::kvctl
 

@@ -88,7 +88,7 @@ std::vector<std::string> ResultRow(const Context& context, const client::BatchOp
           detail};
 }
 
-void TellReceipts(const Context& context, const client::BatchResult& result, Json* results) {
+void PrintReceipts(const Context& context, const client::BatchResult& result, Json* results) {
   for (size_t i = 0; i < result.operations.size(); ++i) {
     const client::BatchOperationResult& each = result.operations[i];
     if (each.receipt.served_by == client::ServedBy::kUnspecified) {
@@ -115,7 +115,7 @@ int Print(Context& context, const client::BatchOperations& operations,
     results.push_back(ResultJson(operations.all()[i], result.operations[i], base64));
   }
   if (receipt) {
-    TellReceipts(context, result, &results);
+    PrintReceipts(context, result, &results);
   }
   context.Print(table, {{"outcome", OutcomeName(result.outcome)}, {"results", results}}, "results");
   if (result.ok()) {

@@ -44,23 +44,23 @@ int RunDeletePrefix(Context& context, const DataFlags& flags) {
   scan.keyspace = flags.keyspace;
   scan.prefix = flags.prefix.value_or("");
   scan.keys_only = true;
-  RangeWalk walk(context, std::move(scan));
-  if (const int code = walk.Open(/*newest=*/true); code != kExitDone) {
+  RangeScanner scanner(context, std::move(scan));
+  if (const int code = scanner.Open(/*newest=*/true); code != kExitDone) {
     return code;
   }
   // An empty prefix usually comes from an unset shell variable.
-  if (walk.range().prefix.empty()) {
+  if (scanner.range().prefix.empty()) {
     return context.FailUsage(
         "--prefix is empty, which would be all keys; kvctl keyspace drop removes those");
   }
   uint64_t count = 0;
-  if (const int code = walk.Count(&count); code != kExitDone) {
+  if (const int code = scanner.Count(&count); code != kExitDone) {
     return code;
   }
   const bool deletes = count > 0 && !flags.dry_run;
   const std::string warning =
       fmt::format("This removes the {0} keys of {1} that begin with {2}.\nType {0}", count,
-                  flags.keyspace, Printable(walk.range().prefix));
+                  flags.keyspace, Printable(scanner.range().prefix));
   if (deletes && !flags.yes && !Confirm(warning, fmt::to_string(count))) {
     return context.FailUsage(fmt::format(
         "not confirmed; none of the {} keys was removed (--yes skips the confirmation)", count));
@@ -68,10 +68,10 @@ int RunDeletePrefix(Context& context, const DataFlags& flags) {
   uint64_t deleted = 0;
   WaitNotice notice(context);
   const auto remove = [&](Entries& entries) {
-    notice.Tell([&] { return fmt::format("{} of {} keys removed", deleted, count); });
-    return DeleteEntries(context, walk.keyspace(), entries, &deleted);
+    notice.Report([&] { return fmt::format("{} of {} keys removed", deleted, count); });
+    return DeleteEntries(context, scanner.keyspace(), entries, &deleted);
   };
-  const int code = deletes ? walk.Run(0, remove) : kExitDone;
+  const int code = deletes ? scanner.Run(0, remove) : kExitDone;
   if (context.brief()) {
     context.Write(flags.dry_run ? fmt::format("would delete {}\n", Counted(count, "key"))
                                 : fmt::format("deleted {}\n", Counted(deleted, "key")));

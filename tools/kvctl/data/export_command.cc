@@ -19,17 +19,17 @@ using Json = nlohmann::ordered_json;
 constexpr uint32_t kExportPageBytes = 2u << 20;
 
 int Export(Context& context, const ScanFlags& flags) {
-  RangeWalk walk(context, flags);
-  if (const int code = walk.Open(/*newest=*/true); code != kExitDone) {
+  RangeScanner scanner(context, flags);
+  if (const int code = scanner.Open(/*newest=*/true); code != kExitDone) {
     return code;
   }
   // Restored into a keyspace like this one, a key that is to stay would get the keyspace's ttl.
-  const Ttl without_expiry = walk.has_ttl() ? Ttl(client::kNeverExpires) : Ttl();
+  const Ttl without_expiry = scanner.has_ttl() ? Ttl(client::kNeverExpires) : Ttl();
   const bool is_csv = flags.format == "csv";
   std::string_view head = is_csv ? kRecordCsvHead : "";
   std::string lines;
   uint64_t records = 0;
-  const int code = walk.Run(kExportPageBytes, [&](Entries& entries) -> int {
+  const int code = scanner.Run(kExportPageBytes, [&](Entries& entries) -> int {
     lines += std::exchange(head, "");
     for (client::ScanEntry& entry : entries) {
       if (is_csv && !entry.siblings.empty()) {

@@ -106,7 +106,7 @@ int ForEachKey(Context& context, const std::vector<std::string>& keys, Ask ask, 
   size_t begun = 0;
   while (begun < keys.size() && !stops) {
     const size_t first = std::exchange(begun, std::min(begun + kKeysAtOnce, keys.size()));
-    auto results = AskAll<R>(
+    auto results = FanOut<R>(
         begun - first, [&](size_t i, auto handler) { ask(keys[first + i], std::move(handler)); });
     for (size_t i = 0; i < results.size(); ++i) {
       R& result = results[i];

@@ -38,7 +38,7 @@ constexpr std::chrono::milliseconds kLockTick(100);
 // Below it kvctl's own pauses would lose the lock.
 constexpr std::chrono::seconds kLockCommandTtlMin(1);
 
-struct LockOrder {
+struct LockRequest {
   std::string name{};
   std::string value{};
   std::chrono::milliseconds ttl{};
@@ -52,7 +52,7 @@ std::string HostAndPid() {
   return fmt::format("{}:{}", static_cast<const char*>(host), getpid());
 }
 
-absl::StatusOr<LockOrder> LockOrderOf(const LockFlags& flags, Encoding encoding) {
+absl::StatusOr<LockRequest> ParseLockFlags(const LockFlags& flags, Encoding encoding) {
   const auto ttl = ParseTtl(flags.ttl);
   if (!ttl.ok() || *ttl < kLockCommandTtlMin || *ttl > client::kLockTtlMax) {
     return absl::InvalidArgumentError("--ttl: a time with a unit, such as 15s or 2m; 1s to 1d");
@@ -61,9 +61,9 @@ absl::StatusOr<LockOrder> LockOrderOf(const LockFlags& flags, Encoding encoding)
   if (!kill_after) {
     return absl::InvalidArgumentError("--kill-after: a time such as 500ms or 5s, at most 24h");
   }
-  LockOrder order{.value = HostAndPid(),
-                  .ttl = *ttl,
-                  .kill_after = std::chrono::ceil<std::chrono::milliseconds>(*kill_after)};
+  LockRequest order{.value = HostAndPid(),
+                    .ttl = *ttl,
+                    .kill_after = std::chrono::ceil<std::chrono::milliseconds>(*kill_after)};
   if (flags.no_wait) {
     order.wait_max = std::chrono::nanoseconds(0);
   } else if (flags.wait) {
@@ -94,7 +94,7 @@ std::chrono::milliseconds DeadlineOf(const client::Lock& lock) {
 // One run of `kvctl lock`, from the moment at which signals are caught.
 class LockedRun {
  public:
-  LockedRun(Context& context, const LockFlags& flags, LockOrder order, client::Keyspace keyspace)
+  LockedRun(Context& context, const LockFlags& flags, LockRequest order, client::Keyspace keyspace)
       : context_(context),
         flags_(flags),
         order_(std::move(order)),
@@ -191,24 +191,24 @@ class LockedRun {
     }
     // The lock is renewed every third of its ttl, so a healthy one never reaches the warning.
     const auto started =
-        Keeper::Start(CommandOf(lock), {.deadline = DeadlineOf(lock),
-                                        .warning = std::min(order_.kill_after, order_.ttl / 3),
-                                        .kill_after = order_.kill_after});
+        Supervisor::Start(CommandOf(lock), {.deadline = DeadlineOf(lock),
+                                            .warning = std::min(order_.kill_after, order_.ttl / 3),
+                                            .kill_after = order_.kill_after});
     if (!started.ok()) {
       return context_.FailAs(kExitCannotRun, "cannot-run", std::string(started.status().message()));
     }
-    Keeper& keeper = **started;
-    std::optional<KeptEnd> end;
-    while (!(end = keeper.End())) {
+    Supervisor& supervisor = **started;
+    std::optional<SupervisedExit> end;
+    while (!(end = supervisor.End())) {
       if (lock.held()) {
-        keeper.SetDeadline(DeadlineOf(lock));
+        supervisor.SetDeadline(DeadlineOf(lock));
       } else {
-        keeper.Stop();
+        supervisor.Stop();
       }
       if (const auto caught = NextSignal(kLockTick)) {
         signal_ = caught->number;
         if (!caught->typed) {
-          keeper.PassOn(caught->number);
+          supervisor.ForwardSignal(caught->number);
         }
       }
     }
@@ -240,7 +240,7 @@ class LockedRun {
 
   Context& context_;
   const LockFlags& flags_;
-  const LockOrder order_;
+  const LockRequest order_;
   const client::Keyspace keyspace_;
   int signal_ = 0;        // the last that came
   bool has_run_ = false;  // the command
@@ -248,7 +248,7 @@ class LockedRun {
 
 // Returns the program's exit code, or ends the process by the signal that ended the program.
 int RunLock(Context& context, const LockFlags& flags) {
-  auto order = LockOrderOf(flags, context.options().encoding);
+  auto order = ParseLockFlags(flags, context.options().encoding);
   if (!order.ok()) {
     return context.FailUsage(order.status());
   }

@@ -18,7 +18,7 @@ using Json = nlohmann::ordered_json;
 
 }  // namespace
 
-int RangeWalk::Open(bool newest) {
+int RangeScanner::Open(bool newest) {
   bool failed = false;
   range_.prefix = ReadBytes(context_, "--prefix", flags_.prefix, &failed);
   range_.begin = ReadBytes(context_, "--begin", flags_.begin, &failed);
@@ -48,7 +48,7 @@ int RangeWalk::Open(bool newest) {
   return status.ok() ? kExitDone : context_.FailUsage(status);
 }
 
-int RangeWalk::Run(uint32_t page_bytes, const std::function<int(Entries&)>& on_page) {
+int RangeScanner::Run(uint32_t page_bytes, const std::function<int(Entries&)>& on_page) {
   client::ScanOptions options = options_;
   options.page_bytes = page_bytes;
   options.limit = flags_.limit;
@@ -76,11 +76,11 @@ int RangeWalk::Run(uint32_t page_bytes, const std::function<int(Entries&)>& on_p
   return kExitDone;
 }
 
-int RangeWalk::Count(uint64_t* count) {
+int RangeScanner::Count(uint64_t* count) {
   WaitNotice notice(context_);
   return Run(0, [&](const Entries& entries) {
     *count += entries.size();
-    notice.Tell([count] { return fmt::format("{} keys counted so far", *count); });
+    notice.Report([count] { return fmt::format("{} keys counted so far", *count); });
     return kExitDone;
   });
 }

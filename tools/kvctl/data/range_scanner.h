@@ -30,9 +30,9 @@ void AddRangeFlags(Command& command, ScanFlags& flags);
 using Entries = std::vector<client::ScanEntry>;
 
 // Runs one command's scans. Methods report their own failures and return an exit code.
-class RangeWalk {
+class RangeScanner {
  public:
-  RangeWalk(Context& context, ScanFlags flags) : context_(context), flags_(std::move(flags)) {}
+  RangeScanner(Context& context, ScanFlags flags) : context_(context), flags_(std::move(flags)) {}
 
   // With `newest`, scans of a Raft keyspace are linearizable unless --read says otherwise.
   int Open(bool newest);

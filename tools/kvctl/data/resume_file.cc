@@ -89,7 +89,7 @@ absl::Status SaveResumePoint(const std::string& path, const WatchedKeys& keys,
                                        {"ready", point.ready},
                                        {"token_b64", ToBase64(point.token)},
                                        {"checksum", TokenChecksum(point.token)}};
-  return WriteWhole(json.dump() + "\n", path);
+  return WriteAtomically(json.dump() + "\n", path);
 }
 
 }  // namespace quorate::kvctl

@@ -9,12 +9,12 @@ namespace quorate::kvctl {
 namespace {
 
 int RunScan(Context& context, const ScanFlags& flags) {
-  RangeWalk walk(context, flags);
-  if (const int code = walk.Open(/*newest=*/false); code != kExitDone) {
+  RangeScanner scanner(context, flags);
+  if (const int code = scanner.Open(/*newest=*/false); code != kExitDone) {
     return code;
   }
   EntryPrinter printer(context, flags.keys_only, flags.show_ttl);
-  return walk.Run(0, [&printer](const Entries& entries) {
+  return scanner.Run(0, [&printer](const Entries& entries) {
     for (const client::ScanEntry& entry : entries) {
       printer.Print(entry);
     }
@@ -24,10 +24,10 @@ int RunScan(Context& context, const ScanFlags& flags) {
 
 int RunCount(Context& context, ScanFlags flags) {
   flags.keys_only = true;
-  RangeWalk walk(context, std::move(flags));
+  RangeScanner scanner(context, std::move(flags));
   uint64_t count = 0;
-  int code = walk.Open(/*newest=*/false);
-  code = code == kExitDone ? walk.Count(&count) : code;
+  int code = scanner.Open(/*newest=*/false);
+  code = code == kExitDone ? scanner.Count(&count) : code;
   if (code != kExitDone) {
     return code;
   }

@@ -32,7 +32,7 @@ absl::StatusOr<std::optional<client::Session>> LoadSession(const std::string& pa
 }
 
 absl::Status SaveSession(const std::string& path, const client::Session& session) {
-  return WriteWhole(session.Export() + "\n", path);
+  return WriteAtomically(session.Export() + "\n", path);
 }
 
 }  // namespace quorate::kvctl

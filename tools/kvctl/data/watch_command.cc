@@ -46,7 +46,7 @@ struct WatchFlags {
 
 constexpr std::chrono::milliseconds kWatchTick(100);
 // A serving node sends a message every 5 s.
-constexpr std::chrono::seconds kWatchSilenceTold(8);
+constexpr std::chrono::seconds kWatchSilenceMax(8);
 // After a signal, the reader has this long to take the rest of the current line.
 constexpr std::chrono::seconds kLineEndTimeMax(1);
 // From SIGTERM to SIGKILL, for what an interrupted command leaves running.
@@ -98,8 +98,8 @@ class WatchRun {
     while (!code) {
       const auto asked = std::chrono::steady_clock::now();
       std::optional<client::WatchUpdate> update;
-      while (!(code = Look()) && !(update = watch.NextFor(kWatchTick))) {
-        if (std::chrono::steady_clock::now() - asked > kWatchSilenceTold &&
+      while (!(code = Poll()) && !(update = watch.NextFor(kWatchTick))) {
+        if (std::chrono::steady_clock::now() - asked > kWatchSilenceMax &&
             !std::exchange(waiting_, true)) {
           context_.Notify("waiting", "no node serves the watch; waiting");
         }
@@ -124,7 +124,7 @@ class WatchRun {
   }
 
   // Checks for a signal or a closed pipe: `| head -1` must end without another change.
-  std::optional<int> Look() {
+  std::optional<int> Poll() {
     pollfd output = {flags_.program.empty() ? STDOUT_FILENO : -1, 0, 0};
     Wait(std::chrono::milliseconds(0), &output);
     if (signal_ != 0 || (output.revents & (POLLERR | POLLHUP)) != 0) {
@@ -146,7 +146,7 @@ class WatchRun {
     return context_.Fail(failed);
   }
 
-  void TellState(const std::vector<uint32_t>& stalled) {
+  void ReportState(const std::vector<uint32_t>& stalled) {
     const bool was_held_up = std::exchange(waiting_, false) || !stalled_.empty();
     if (stalled.empty() && was_held_up) {
       context_.Notify("served", "the watch is served again");
@@ -188,7 +188,7 @@ class WatchRun {
 
   std::optional<int> Take(client::WatchUpdate update) {
     using Kind = client::WatchEvent::Kind;
-    TellState(update.stalled_partitions);
+    ReportState(update.stalled_partitions);
     if (saved_.torn) {
       update.events.insert(update.events.begin(), client::WatchEvent{.kind = Kind::kReset});
     }
@@ -198,11 +198,11 @@ class WatchRun {
     }
     bool enough = false;
     for (const client::WatchEvent& event : update.events) {
-      if (const auto code = Hand(event)) {
+      if (const auto code = Deliver(event)) {
         return code;
       }
       if (IsOfAKey(event)) {
-        enough = ++told_ == flags_.count || enough;
+        enough = ++reported_ == flags_.count || enough;
       } else {
         point.ready = event.kind == Kind::kReady;
         enough = enough || (point.ready && flags_.until_ready);
@@ -221,7 +221,7 @@ class WatchRun {
     return enough ? std::optional<int>(kExitDone) : std::nullopt;
   }
 
-  std::optional<int> Hand(const client::WatchEvent& event) {
+  std::optional<int> Deliver(const client::WatchEvent& event) {
     if (signal_ != 0) {
       return kExitDone;
     }
@@ -292,7 +292,7 @@ class WatchRun {
       StopDescendants(kOrphanKillAfter);
     }
     // Whatever the exit code of a command that was interrupted: it may not have done its work.
-    if (const auto ended = Look()) {
+    if (const auto ended = Poll()) {
       return ended;
     }
     if (*code == 0) {
@@ -308,8 +308,8 @@ class WatchRun {
   Context& context_;
   const WatchFlags& flags_;
   const WatchedKeys keys_;
-  ResumePoint saved_;  // what the resume file holds
-  uint64_t told_ = 0;  // events of keys
+  ResumePoint saved_;      // what the resume file holds
+  uint64_t reported_ = 0;  // events of keys
   int signal_ = 0;
   // The state last reported on standard error.
   bool waiting_ = false;

@@ -51,12 +51,12 @@ TEST(EventTextTest, AKeyWithANulIsNeverGivenInPart) {
 class ResumeFileTest : public testing::Test {
  protected:
   void SetUp() override {
-    ASSERT_NE(mkdtemp(folder_.data()), nullptr);
-    path_ = folder_ + "/resume";
+    ASSERT_NE(mkdtemp(directory_.data()), nullptr);
+    path_ = directory_ + "/resume";
   }
-  void TearDown() override { std::filesystem::remove_all(folder_); }
+  void TearDown() override { std::filesystem::remove_all(directory_); }
 
-  std::string folder_ = testing::TempDir() + "resume-XXXXXX";
+  std::string directory_ = testing::TempDir() + "resume-XXXXXX";
   std::string path_;
   const WatchedKeys keys_{.keyspace = "config", .range = {.prefix = "a\xff"}};
   const ResumePoint point_{.token = std::string("\0\xfe token", 8), .ready = true};
@@ -72,7 +72,7 @@ TEST_F(ResumeFileTest, GivesBackWhatWasSavedToTheSameKeysOnly) {
     EXPECT_THAT(std::string(LoadResumePoint(path_, other).status().message()),
                 testing::HasSubstr("other keys"));
   }
-  EXPECT_FALSE(LoadResumePoint(folder_, keys_).ok());
+  EXPECT_FALSE(LoadResumePoint(directory_, keys_).ok());
 }
 
 TEST_F(ResumeFileTest, NoCutAndNoFlippedBitGivesAnotherPoint) {

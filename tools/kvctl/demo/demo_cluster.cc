@@ -67,14 +67,14 @@ std::string FindKvd() {
 
 DemoCluster::~DemoCluster() {
   Stop();
-  if (!keep_ && !folder_.empty()) {
+  if (!keep_ && !directory_.empty()) {
     std::error_code error;
-    std::filesystem::remove_all(folder_, error);
+    std::filesystem::remove_all(directory_, error);
   }
 }
 
 absl::StatusOr<std::vector<std::string>> DemoCluster::MakeCertificates() {
-  const CertFolder certs(folder_ + "/certs");
+  const CertDirectory certs(directory_ + "/certs");
   absl::Status status = certs.MakeAuthority(std::chrono::days(365));
   status.Update(certs.MakeNode({.name = kNodeName}, {}));
   status.Update(certs.MakeUser({.name = "admin"}));
@@ -90,10 +90,10 @@ absl::StatusOr<std::vector<std::string>> DemoCluster::MakeCertificates() {
 
 absl::Status DemoCluster::Start(uint32_t count, bool secure) {
   std::error_code error;
-  folder_ = (std::filesystem::temp_directory_path(error) / "kvctl-demo-XXXXXX").string();
-  if (mkdtemp(folder_.data()) == nullptr) {
-    const std::string wanted = std::move(folder_);
-    folder_.clear();
+  directory_ = (std::filesystem::temp_directory_path(error) / "kvctl-demo-XXXXXX").string();
+  if (mkdtemp(directory_.data()) == nullptr) {
+    const std::string wanted = std::move(directory_);
+    directory_.clear();
     return absl::InternalError(fmt::format("cannot create the directory {}", wanted));
   }
   const auto tls_flags = secure ? MakeCertificates() : std::vector<std::string>();
@@ -110,7 +110,7 @@ absl::Status DemoCluster::Start(uint32_t count, bool secure) {
     peers += (i == 0 ? "" : ",") + address(3 * i + 2);
   }
   for (uint32_t i = 0; i < count; ++i) {
-    const std::string data_dir = fmt::format("{}/node-{}", folder_, i + 1);
+    const std::string data_dir = fmt::format("{}/node-{}", directory_, i + 1);
     const std::string log = data_dir + ".log";
     std::vector<std::string> command = {
         kvd_,     "--data-dir",       data_dir,        "--listen",         address(3 * i),

@@ -37,7 +37,7 @@ class DemoCluster {
   // With `secure` they require TLS, using a CA in that directory.
   absl::Status Start(uint32_t count, bool secure);
 
-  [[nodiscard]] const std::string& folder() const { return folder_; }
+  [[nodiscard]] const std::string& directory() const { return directory_; }
   [[nodiscard]] const std::vector<DemoNode>& nodes() const { return nodes_; }
   [[nodiscard]] std::vector<std::string> endpoints() const;
   // Returns admin's credentials, which are empty without TLS.
@@ -54,7 +54,7 @@ class DemoCluster {
 
   const std::string kvd_;
   const bool keep_;
-  std::string folder_;
+  std::string directory_;
   client::Credentials credentials_;
   std::vector<DemoNode> nodes_;
 };

@@ -111,7 +111,7 @@ Demo::Step Demo::WaitForNodes(bool ready) {
   const auto end = SteadyClock::now() + kReadyTime;
   const auto& nodes = cluster_.nodes();
   while (true) {
-    auto answers = AskAll<client::NodeStatusResult>(nodes.size(), [&](size_t i, auto handler) {
+    auto answers = FanOut<client::NodeStatusResult>(nodes.size(), [&](size_t i, auto handler) {
       client_->NodeStatusAsync(nodes[i].address, {.timeout = kStatusTime}, std::move(handler));
     });
     const auto good = std::count_if(answers.begin(), answers.end(), [ready](const auto& answer) {
@@ -184,7 +184,7 @@ void Demo::Print() {
                      {"data_dir", node.data_dir},
                      {"log", node.log}});
   }
-  context_.Print(table, {{"folder", cluster_.folder()},
+  context_.Print(table, {{"folder", cluster_.directory()},
                          {"endpoints", cluster_.endpoints()},
                          {"environment", variables},
                          {"keyspace", kKeyspace},
@@ -203,7 +203,7 @@ void Demo::Print() {
       "  kvctl scan {}\n"
       "Kill a node by its pid and go on: nothing that was acknowledged is lost.\n"
       "Ctrl-C stops all nodes and {} {}.",
-      exports, kKeyspace, kKeyspace, flags_.keep ? "keeps" : "removes", cluster_.folder()));
+      exports, kKeyspace, kKeyspace, flags_.keep ? "keeps" : "removes", cluster_.directory()));
 }
 
 int Demo::RunProgram() {
@@ -226,17 +226,17 @@ int Demo::RunProgram() {
 }
 
 int Demo::WaitForTheEnd() {
-  std::string told;
+  std::string reported;
   int number = 0;
   while (number == 0) {
     number = signals_.Wait(std::chrono::milliseconds(500));
     const absl::Status alive = cluster_.CheckAlive();
-    if (std::string message(alive.message()); message != told) {
-      told = std::move(message);
-      Say(told);
+    if (std::string message(alive.message()); message != reported) {
+      reported = std::move(message);
+      Say(reported);
     }
   }
-  Say(flags_.keep ? fmt::format("\nstopping; the nodes' data stays in {}", cluster_.folder())
+  Say(flags_.keep ? fmt::format("\nstopping; the nodes' data stays in {}", cluster_.directory())
                   : "\nstopping");
   return kExitDone;
 }

@@ -115,7 +115,7 @@ bool CsvRow::IsBlank() const {
          (cells.size() == 1 && cells[0].find_first_not_of(" \t\x1a") == std::string::npos);
 }
 
-absl::StatusOr<CsvRow> LookAtCsvRow(TextStream* text, size_t begin, CsvDialect dialect) {
+absl::StatusOr<CsvRow> PeekCsvRow(TextStream* text, size_t begin, CsvDialect dialect) {
   CsvRow row;
   size_t at = begin;
   // A line end where the text ends.

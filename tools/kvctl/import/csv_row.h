@@ -33,7 +33,7 @@ struct CsvRow {
 
 // Parses the row at offset `begin` of the buffer without consuming it. A quote is special only at
 // the start of a cell. An unclosed quote, or text after a closing one, is INVALID_ARGUMENT.
-absl::StatusOr<CsvRow> LookAtCsvRow(TextStream* text, size_t begin, CsvDialect dialect);
+absl::StatusOr<CsvRow> PeekCsvRow(TextStream* text, size_t begin, CsvDialect dialect);
 
 // Evidence that a cell was written with backslash escapes. A lone quote or backslash gives kNone,
 // because such a writer would have escaped it.

@@ -11,7 +11,7 @@
 
 namespace quorate::kvctl {
 
-void ImportMark::Add(const Record& record) {
+void Checkpoint::Add(const Record& record) {
   const auto add = [this](const std::string& bytes) {
     sum = XXH3_64bits_withSeed(bytes.data(), bytes.size(), sum);
   };
@@ -24,7 +24,7 @@ void ImportMark::Add(const Record& record) {
   }
 }
 
-std::string ImportMarkPath(const std::string& cluster_id, uint64_t keyspace_id,
+std::string CheckpointPath(const std::string& cluster_id, uint64_t keyspace_id,
                            const std::string& file) {
   std::error_code error;
   const std::string whole =
@@ -33,8 +33,8 @@ std::string ImportMarkPath(const std::string& cluster_id, uint64_t keyspace_id,
                                XXH3_64bits(whole.data(), whole.size())));
 }
 
-std::optional<ImportMark> LoadImportMark(const std::string& path) {
-  ImportMark mark;
+std::optional<Checkpoint> LoadCheckpoint(const std::string& path) {
+  Checkpoint mark;
   std::ifstream file(path);
   if (!(file >> mark.records >> mark.sum)) {
     return std::nullopt;
@@ -43,11 +43,11 @@ std::optional<ImportMark> LoadImportMark(const std::string& path) {
   return mark;
 }
 
-absl::Status SaveImportMark(const std::string& path, const ImportMark& mark) {
+absl::Status SaveCheckpoint(const std::string& path, const Checkpoint& mark) {
   return path.empty()
              ? absl::NotFoundError("there is no home directory")
-             : WriteWhole(fmt::format("{} {} {:d}\n", mark.records, mark.sum, mark.if_absent),
-                          path);
+             : WriteAtomically(fmt::format("{} {} {:d}\n", mark.records, mark.sum, mark.if_absent),
+                               path);
 }
 
 }  // namespace quorate::kvctl

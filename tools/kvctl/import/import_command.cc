@@ -44,11 +44,11 @@ struct ImportFlags {
 
 using SteadyClock = std::chrono::steady_clock;
 
-constexpr uint32_t kRequestsUnderWay = 128;
+constexpr uint32_t kRequestsInFlight = 128;
 // Of batches together: enough to keep the disks busy, and half of what a client takes.
-constexpr uint32_t kRecordsUnderWayMax = 8192;
+constexpr uint32_t kRecordsInFlightMax = 8192;
 constexpr uint64_t kRecordsBetweenMarks = 64;
-constexpr std::chrono::seconds kStandstillToldEvery{30};
+constexpr std::chrono::seconds kStallReportInterval{30};
 
 double SecondsSince(SteadyClock::time_point begin) {
   return std::chrono::duration<double>(SteadyClock::now() - begin).count();
@@ -94,7 +94,7 @@ bool IsNamedAsEnvFile(const std::string& path) {
   return name.ends_with(".env") || name.starts_with(".env.");
 }
 
-absl::StatusOr<ImportForm> FormOf(const ImportFlags& flags, const GlobalOptions& options) {
+absl::StatusOr<InputFormat> FormOf(const ImportFlags& flags, const GlobalOptions& options) {
   const bool is_tab = flags.delimiter == "\\t" || flags.delimiter == "tab";
   if (!is_tab && flags.delimiter.size() > 1) {
     return absl::InvalidArgumentError("--delimiter: one character of ASCII, or tab");
@@ -105,16 +105,17 @@ absl::StatusOr<ImportForm> FormOf(const ImportFlags& flags, const GlobalOptions&
     return absl::InvalidArgumentError(
         fmt::format("--format {} has no columns to name", flags.format));
   }
-  ImportForm form{.format = flags.format == "jsonl" ? "json" : flags.format,
-                  .encoding = flags.encoding,
-                  .key_column = flags.key_column,
-                  .value_column = flags.value_column,
-                  .delimiter = is_tab ? "\t" : flags.delimiter,
-                  .has_head = flags.has_head,
-                  .no_quotes = flags.no_quotes,
-                  .skips_headers = flags.skips_headers,
-                  .cell_encoding = options.is_encoding_typed() ? options.encoding : Encoding::kText,
-                  .is_named_env = IsNamedAsEnvFile(flags.file) && !has_columns};
+  InputFormat form{
+      .format = flags.format == "jsonl" ? "json" : flags.format,
+      .encoding = flags.encoding,
+      .key_column = flags.key_column,
+      .value_column = flags.value_column,
+      .delimiter = is_tab ? "\t" : flags.delimiter,
+      .has_head = flags.has_head,
+      .no_quotes = flags.no_quotes,
+      .skips_headers = flags.skips_headers,
+      .cell_encoding = options.is_encoding_typed() ? options.encoding : Encoding::kText,
+      .is_named_env = IsNamedAsEnvFile(flags.file) && !has_columns};
   if (absl::Status read = ReadNamedBytes("--prefix", flags.prefix, options.encoding, &form.prefix);
       !read.ok()) {
     return read;
@@ -125,7 +126,7 @@ absl::StatusOr<ImportForm> FormOf(const ImportFlags& flags, const GlobalOptions&
 // Reads all of a regular file, so that a mistake is found before anything is written. Returns the
 // size of the largest value.
 absl::StatusOr<size_t> CheckFile(const Context& context, const std::string& path,
-                                 const ImportForm& form, size_t value_bytes_max) {
+                                 const InputFormat& form, size_t value_bytes_max) {
   const auto file = FileSource::Open(path);
   if (!file.ok()) {
     return file.status();
@@ -170,13 +171,13 @@ ImportTarget TargetOf(const client::ClusterState& state, const ImportFlags& flag
   }
   return {.keeps_siblings = keyspace->policy.conflict == client::Conflict::kSiblings,
           .value_bytes_max = keyspace->policy.value_bytes_max,
-          .mark_path = ImportMarkPath(state.cluster_id, keyspace->id, flags.file)};
+          .mark_path = CheckpointPath(state.cluster_id, keyspace->id, flags.file)};
 }
 
 class ImportRun {
  public:
   ImportRun(Context& context, client::Keyspace keyspace, const ImportFlags& flags,
-            ImportTarget target, FileSource* file, const ImportForm& form)
+            ImportTarget target, FileSource* file, const InputFormat& form)
       : context_(context),
         keyspace_(std::move(keyspace)),
         target_(std::move(target)),
@@ -200,10 +201,10 @@ class ImportRun {
         ? PutWithSiblings(keyspace_, record, options, std::move(handler))
         : keyspace_.PutAsync(record.key, record.value, options, std::move(handler));
   }
-  absl::Status PassOver(const ImportMark& mark);
+  absl::Status SkipTo(const Checkpoint& mark);
   absl::Status PutAll();
-  void Look();
-  void SaveMark();
+  void Poll();
+  void SaveProgress();
 
   Context& context_;
   const client::Keyspace keyspace_;
@@ -217,9 +218,9 @@ class ImportRun {
   Importer importer_;
   uint64_t puts_ = 0;
   uint64_t siblings_dropped_ = 0;
-  ImportMark put_mark_;                                // of the records that were put
-  std::deque<std::pair<uint64_t, ImportMark>> marks_;  // by the number of puts that each needs
-  ImportMark saved_;
+  Checkpoint put_mark_;                                // of the records that were put
+  std::deque<std::pair<uint64_t, Checkpoint>> marks_;  // by the number of puts that each needs
+  Checkpoint saved_;
   SteadyClock::time_point saved_at_ = began_;
   SteadyClock::time_point quiet_until_ = began_;
   size_t bytes_passed_over_ = 0;
@@ -231,11 +232,11 @@ Importer::Options ImportRun::OptionsFor(const ImportFlags& flags) {
     if (SteadyClock::now() < quiet_until_) {
       return;
     }
-    quiet_until_ = SteadyClock::now() + kStandstillToldEvery;
+    quiet_until_ = SteadyClock::now() + kStallReportInterval;
     progress_.Clear();
-    SaveMark();
+    SaveProgress();
     fmt::print(stderr, "{}\ntried again, for {} minutes at most without any record done\n", why,
-               Importer::kPatience.count());
+               Importer::kStallTimeMax.count());
   };
   const auto gather = [this](const Record& record, const client::WriteOptions& options,
                              client::Handler<client::WriteResult> handler) {
@@ -243,10 +244,10 @@ Importer::Options ImportRun::OptionsFor(const ImportFlags& flags) {
         ? SendOne(record, options, std::move(handler))
         : batcher_.Put(record, std::move(handler), options.condition);
   };
-  const uint32_t requests = flags.inflight.value_or(kRequestsUnderWay);
+  const uint32_t requests = flags.inflight.value_or(kRequestsInFlight);
   const uint32_t batch = target_.keeps_siblings ? 1 : BatchOf(flags);
   return {.timeout = context_.options().timeout,
-          .inflight = std::max(requests, std::min(requests * batch, kRecordsUnderWayMax)),
+          .inflight = std::max(requests, std::min(requests * batch, kRecordsInFlightMax)),
           .if_absent = flags.if_absent,
           .stalled = stalled,
           .gather = batch > 1 ? gather : Importer::PutAsync(),
@@ -254,9 +255,9 @@ Importer::Options ImportRun::OptionsFor(const ImportFlags& flags) {
 }
 
 int ImportRun::Run(bool resumes) {
-  const std::optional<ImportMark> earlier = LoadImportMark(target_.mark_path);
+  const std::optional<Checkpoint> earlier = LoadCheckpoint(target_.mark_path);
   if (earlier && resumes) {
-    if (const absl::Status status = PassOver(*earlier); !status.ok()) {
+    if (const absl::Status status = SkipTo(*earlier); !status.ok()) {
       return FailInput(context_, status, {});
     }
   }
@@ -291,7 +292,7 @@ int ImportRun::Run(bool resumes) {
     return kExitDone;
   }
   marks_.emplace_back(puts_, put_mark_);
-  SaveMark();
+  SaveProgress();
   const int code =
       failure.ok() ? FailInput(context_, input_status, counts) : context_.Fail(failure);
   if (saved_.records > 0 && !context_.json()) {
@@ -300,13 +301,13 @@ int ImportRun::Run(bool resumes) {
   return code;
 }
 
-absl::Status ImportRun::PassOver(const ImportMark& mark) {
+absl::Status ImportRun::SkipTo(const Checkpoint& mark) {
   if (mark.if_absent && !if_absent_) {
     return absl::InvalidArgumentError(
         "--resume: the earlier run used --if-absent; repeat that flag, or leave out --resume to "
         "overwrite existing keys");
   }
-  ImportMark read{.if_absent = mark.if_absent};
+  Checkpoint read{.if_absent = mark.if_absent};
   while (read.records < mark.records) {
     const auto record = input_.Next();
     if (!record.ok()) {
@@ -332,15 +333,15 @@ absl::Status ImportRun::PutAll() {
   // Do not hold records back while a slow pipe blocks.
   file_->WhileWaiting([this] {
     batcher_.Flush();
-    importer_.SendResting();
-    Look();
+    importer_.SendDelayed();
+    Poll();
   });
   while (true) {
     auto record = input_.Next();
     if (!record.ok() || !record->has_value()) {
       return record.status();
     }
-    ImportMark with_it = put_mark_;
+    Checkpoint with_it = put_mark_;
     with_it.Add(**record);
     if (!target_.keeps_siblings) {
       siblings_dropped_ += std::exchange((*record)->siblings, {}).size();
@@ -351,17 +352,17 @@ absl::Status ImportRun::PutAll() {
     ++puts_;
     put_mark_ = with_it;
     if (put_mark_.records % kRecordsBetweenMarks == 0) {
-      Look();
+      Poll();
     }
   }
 }
 
-void ImportRun::Look() {
+void ImportRun::Poll() {
   if (marks_.empty() || marks_.back().first != puts_) {
     marks_.emplace_back(puts_, put_mark_);
   }
   if (SteadyClock::now() - saved_at_ >= std::chrono::seconds(1)) {
-    SaveMark();
+    SaveProgress();
   }
   const ImportCounts counts = importer_.counts();
   progress_.Update({.records = counts.records + counts.skipped,
@@ -371,14 +372,14 @@ void ImportRun::Look() {
 }
 
 // The import continues even if its checkpoint cannot be saved.
-void ImportRun::SaveMark() {
-  ImportMark mark = saved_;
+void ImportRun::SaveProgress() {
+  Checkpoint mark = saved_;
   for (const uint64_t done = importer_.done_in_order();
        !marks_.empty() && marks_.front().first <= done; marks_.pop_front()) {
     mark = marks_.front().second;
   }
   mark.if_absent = if_absent_;
-  if (mark.records != saved_.records && SaveImportMark(target_.mark_path, mark).ok()) {
+  if (mark.records != saved_.records && SaveCheckpoint(target_.mark_path, mark).ok()) {
     saved_ = mark;
   }
   saved_at_ = SteadyClock::now();

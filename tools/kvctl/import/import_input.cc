@@ -63,10 +63,10 @@ absl::Status ImportInput::Complete(Record* record) {
   if (!form_.prefix.empty() && !record->key.empty()) {
     record->key.insert(0, form_.prefix);
   }
-  return Judge(*record);
+  return Validate(*record);
 }
 
-absl::Status ImportInput::Judge(const Record& record) {
+absl::Status ImportInput::Validate(const Record& record) {
   if (record.key.empty() || record.key.size() > client::kKeyBytesMax) {
     return absl::InvalidArgumentError(fmt::format("the key has {} bytes; 1 to {} are allowed",
                                                   record.key.size(), client::kKeyBytesMax));

@@ -31,7 +31,7 @@ class DuplicateKeys {
 class ImportInput {
  public:
   // `file` must outlive this and is first read by Next. `value_bytes_max` is the keyspace's limit.
-  ImportInput(ByteSource* file, ImportForm form, size_t value_bytes_max)
+  ImportInput(ByteSource* file, InputFormat form, size_t value_bytes_max)
       : file_(file), form_(std::move(form)), value_bytes_max_(value_bytes_max) {}
 
   // Returns nullopt at the end. Fails on unreadable or malformed input, an oversized key or value,
@@ -48,10 +48,10 @@ class ImportInput {
  private:
   absl::Status Open();
   absl::Status Complete(Record* record);
-  absl::Status Judge(const Record& record);
+  absl::Status Validate(const Record& record);
 
   ByteSource* const file_;
-  const ImportForm form_;
+  const InputFormat form_;
   const size_t value_bytes_max_;
   std::unique_ptr<ByteSource> decoded_;
   std::optional<TextStream> text_;

@@ -33,7 +33,7 @@ class PiecesSource final : public ByteSource {
   const size_t piece_;
 };
 
-absl::StatusOr<std::vector<Record>> RecordsOf(const std::string& text, const ImportForm& form,
+absl::StatusOr<std::vector<Record>> RecordsOf(const std::string& text, const InputFormat& form,
                                               size_t piece) {
   PiecesSource source(text, piece);
   ImportInput input(&source, form, client::kValueBytesMax);
@@ -56,7 +56,7 @@ absl::StatusOr<Record> ParseRecord(const std::string& text) {
 }
 
 // "a=1|b=2|", or the error. However the bytes arrive, it is the same.
-std::string Imported(const std::string& text, const ImportForm& form = {}) {
+std::string Imported(const std::string& text, const InputFormat& form = {}) {
   const auto read = [&](size_t piece) {
     const auto records = RecordsOf(text, form, piece);
     std::string all(records.status().message());
@@ -133,7 +133,7 @@ TEST(RecordTest, CsvGivesASpreadsheetNoFormulaAndComesBackAsItWas) {
 struct FormCase {
   std::string text;
   std::string expected;
-  ImportForm form{};
+  InputFormat form{};
 };
 
 TEST(ImportInputTest, ReadsJsonAsPeopleHaveIt) {
@@ -301,8 +301,8 @@ TEST(ImportInputTest, UnpacksFilesAndNoticesWhereTheyAreCutOff) {
 }
 
 TEST(ImportMarkTest, TellsRecordsApartWhereverTheirBytesAreDivided) {
-  ImportMark one;
-  ImportMark other;
+  Checkpoint one;
+  Checkpoint other;
   one.Add({.key = "ab", .value = "c"});
   other.Add({.key = "a", .value = "bc"});
   EXPECT_EQ(one.records, other.records);

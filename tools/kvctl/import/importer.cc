@@ -24,7 +24,7 @@ bool Importer::Put(Record record, uint64_t line) {
   uint64_t number = 0;
   {
     MutexLock lock(&mutex_);
-    while (!HasPlaceFor(record) && !failed_) {
+    while (!HasSlotFor(record) && !failed_) {
       Wait();
     }
     if (failed_) {
@@ -51,11 +51,11 @@ void Importer::WaitForAll() {
   }
 }
 
-void Importer::SendResting() {
+void Importer::SendDelayed() {
   std::vector<Flight> rested;
   {
     MutexLock lock(&mutex_);
-    rested.swap(resting_);
+    rested.swap(delayed_);
   }
   for (Flight& flight : rested) {
     Send(std::move(flight), put_);
@@ -69,18 +69,18 @@ void Importer::Wait() {
     mutex_.Lock();
     return;
   }
-  if (!to_tell_) {
-    if (resting_.empty()) {
+  if (!stall_to_report_) {
+    if (delayed_.empty()) {
       changed_.Wait(&mutex_);
       return;
     }
     changed_.WaitFor(&mutex_, kPause);
     mutex_.Unlock();
-    SendResting();
+    SendDelayed();
     mutex_.Lock();
     return;
   }
-  const std::string why = *std::exchange(to_tell_, std::nullopt);
+  const std::string why = *std::exchange(stall_to_report_, std::nullopt);
   mutex_.Unlock();
   options_.stalled(why);
   mutex_.Lock();
@@ -125,14 +125,14 @@ void Importer::OnAnswer(client::WriteResult result, Flight flight) {
   }
   {
     MutexLock lock(&mutex_);
-    if (!MayGoOn(result)) {
+    if (!MayRetry(result)) {
       // With the lock held: the importer may be gone as soon as its last answer is in.
       Count(std::move(result), flight);
       changed_.NotifyAll();
       return;
     }
     if (!std::exchange(stalled_, true)) {
-      to_tell_ = NameOfRecord(*flight.record, flight.line, result);
+      stall_to_report_ = NameOfRecord(*flight.record, flight.line, result);
       changed_.NotifyAll();
     }
     // What was definitely not done is a new write.
@@ -140,18 +140,18 @@ void Importer::OnAnswer(client::WriteResult result, Flight flight) {
     flight.request_id = unknown ? result.request_id : std::nullopt;
     if (options_.now() - flight.sent < kPause) {
       // Further delayed retries do not shorten the pause.
-      if (resting_.empty()) {
+      if (delayed_.empty()) {
         changed_.NotifyAll();
       }
-      resting_.push_back(std::move(flight));
+      delayed_.push_back(std::move(flight));
       return;
     }
   }
   Send(std::move(flight), put_);
 }
 
-bool Importer::MayGoOn(const client::WriteResult& result) const {
-  if (result.ok() || failed_ || options_.now() - moved_ >= kPatience) {
+bool Importer::MayRetry(const client::WriteResult& result) const {
+  if (result.ok() || failed_ || options_.now() - moved_ >= kStallTimeMax) {
     return false;
   }
   if (result.outcome == client::Outcome::kUnknown && !result.request_id) {
@@ -181,7 +181,7 @@ void Importer::Count(client::WriteResult result, const Flight& flight) {
     counts_.bytes += result.ok() ? BytesOf(*flight.record) : 0;
     moved_ = options_.now();
     stalled_ = false;
-    to_tell_.reset();
+    stall_to_report_.reset();
     return;
   }
   ++(result.outcome == client::Outcome::kUnknown ? counts_.unknown : counts_.refused);

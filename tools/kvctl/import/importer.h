@@ -26,13 +26,13 @@ struct ImportCounts {
 
 // Sends an import's puts, with at most `inflight` records and `inflight_bytes` outstanding. A put
 // that times out because nodes cannot serve it is retried, with the same request id if its outcome
-// is unknown, until the import has made no progress for kPatience. A long import thus survives
+// is unknown, until the import has made no progress for kStallTimeMax. A long import thus survives
 // short outages. If no node was ever reached, the first failure ends it.
 //
 // Put, WaitForAll, `flush` and `stalled` run on one thread; replies arrive on the client's.
 class Importer {
  public:
-  static constexpr std::chrono::minutes kPatience{5};
+  static constexpr std::chrono::minutes kStallTimeMax{5};
 
   using SteadyClock = std::chrono::steady_clock;
   using PutAsync = std::function<void(const Record&, const client::WriteOptions&,
@@ -59,7 +59,7 @@ class Importer {
   void WaitForAll() ABSL_LOCKS_EXCLUDED(mutex_);
 
   // Sends delayed retries. Call it while there is nothing new to put.
-  void SendResting() ABSL_LOCKS_EXCLUDED(mutex_);
+  void SendDelayed() ABSL_LOCKS_EXCLUDED(mutex_);
 
   // Returns the length of the longest prefix of puts that are all done.
   [[nodiscard]] uint64_t done_in_order() const ABSL_LOCKS_EXCLUDED(mutex_);
@@ -89,13 +89,13 @@ class Importer {
     }
     return bytes;
   }
-  [[nodiscard]] bool HasPlaceFor(const Record& record) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+  [[nodiscard]] bool HasSlotFor(const Record& record) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     return inflight_ == 0 || (inflight_ < options_.inflight &&
                               inflight_bytes_ + BytesOf(record) <= options_.inflight_bytes);
   }
   void Send(Flight flight, const PutAsync& put) ABSL_LOCKS_EXCLUDED(mutex_);
   void OnAnswer(client::WriteResult result, Flight flight) ABSL_LOCKS_EXCLUDED(mutex_);
-  [[nodiscard]] bool MayGoOn(const client::WriteResult& result) const
+  [[nodiscard]] bool MayRetry(const client::WriteResult& result) const
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Count(client::WriteResult result, const Flight& flight)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
@@ -112,8 +112,8 @@ class Importer {
   bool failed_ ABSL_GUARDED_BY(mutex_) = false;
   SteadyClock::time_point moved_ ABSL_GUARDED_BY(mutex_);  // the last progress
   bool stalled_ ABSL_GUARDED_BY(mutex_) = false;           // reported since then
-  std::optional<std::string> to_tell_ ABSL_GUARDED_BY(mutex_);
-  std::vector<Flight> resting_ ABSL_GUARDED_BY(mutex_);  // each keeps its slot
+  std::optional<std::string> stall_to_report_ ABSL_GUARDED_BY(mutex_);
+  std::vector<Flight> delayed_ ABSL_GUARDED_BY(mutex_);  // each keeps its slot
   uint64_t done_in_order_ ABSL_GUARDED_BY(mutex_) = 0;
   std::deque<bool> done_behind_ ABSL_GUARDED_BY(mutex_);  // one per put after that prefix
   bool is_flushed_ ABSL_GUARDED_BY(mutex_) = true;        // no put since the last flush

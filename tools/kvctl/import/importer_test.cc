@@ -58,7 +58,7 @@ class ImporterTest : public ::testing::Test {
   }
 
   std::deque<Sent> sent_;
-  std::vector<std::string> told_;
+  std::vector<std::string> reported_;
   std::function<void(const std::string&)> stalled_ = [](const std::string&) {};
   Importer::SteadyClock::time_point now_{};
 };
@@ -215,7 +215,7 @@ TEST_F(ImporterTest, WhatTimeCannotMendEndsItAtOnce) {
 TEST_F(ImporterTest, AStandstillIsToldOnce) {
   Importer importer = Make();
   stalled_ = [this](const std::string& why) {
-    told_.push_back(why);
+    reported_.push_back(why);
     now_ += seconds(60);
     Answer(Failed(Reason::kCannotServe, Outcome::kUnknown, 7));  // no second word of it
     Answer(Done());
@@ -226,8 +226,8 @@ TEST_F(ImporterTest, AStandstillIsToldOnce) {
     Answer(Failed(Reason::kCannotServe, Outcome::kUnknown, 7));
     importer.WaitForAll();
   }
-  EXPECT_EQ(told_, (std::vector<std::string>{"line 1, key a: no leader now",
-                                             "line 2, key a: no leader now"}));
+  EXPECT_EQ(reported_, (std::vector<std::string>{"line 1, key a: no leader now",
+                                                 "line 2, key a: no leader now"}));
 }
 
 }  // namespace

@@ -17,7 +17,7 @@
 namespace quorate::kvctl {
 
 // The input format as the user gave it. An empty field is detected, or the input is refused.
-struct ImportForm {
+struct InputFormat {
   std::string format{};  // json, map, etcd, consul, csv, tsv, cqlsh, env or redis
   std::string encoding{};
   // Columns are names, numbers from 1 in tables, or paths such as "Item.id.S" in JSON.
@@ -75,13 +75,13 @@ class RecordReader {
 
 // Reads sequences or arrays of objects, maps, `etcdctl get -w json` and `consul kv export`.
 [[nodiscard]] std::unique_ptr<RecordReader> JsonRecordReader(TextStream* text,
-                                                             const ImportForm& form);
+                                                             const InputFormat& form);
 // CSV and TSV.
 [[nodiscard]] std::unique_ptr<RecordReader> TableRecordReader(TextStream* text,
-                                                              const ImportForm& form);
+                                                              const InputFormat& form);
 // Lines of NAME=VALUE, as in a .env file.
 [[nodiscard]] std::unique_ptr<RecordReader> EnvRecordReader(TextStream* text,
-                                                            const ImportForm& form);
+                                                            const InputFormat& form);
 // Reads the output of `redis-cli --csv`, with alternating keys and values.
 [[nodiscard]] std::unique_ptr<RecordReader> RedisRecordReader(TextStream* text);
 

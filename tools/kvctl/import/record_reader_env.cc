@@ -13,7 +13,7 @@ namespace {
 
 class EnvReader final : public RecordReader {
  public:
-  EnvReader(TextStream* text, ImportForm form) : RecordReader(text), form_(std::move(form)) {}
+  EnvReader(TextStream* text, InputFormat form) : RecordReader(text), form_(std::move(form)) {}
 
   absl::StatusOr<std::optional<Record>> Next() override {
     while (text_->SkipSpace() == '#') {
@@ -109,12 +109,12 @@ class EnvReader final : public RecordReader {
     }
   }
 
-  const ImportForm form_;
+  const InputFormat form_;
 };
 
 }  // namespace
 
-std::unique_ptr<RecordReader> EnvRecordReader(TextStream* text, const ImportForm& form) {
+std::unique_ptr<RecordReader> EnvRecordReader(TextStream* text, const InputFormat& form) {
   return std::make_unique<EnvReader>(text, form);
 }
 

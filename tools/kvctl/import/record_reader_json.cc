@@ -121,7 +121,7 @@ bool IsMemberOfRecord(std::string_view name) {
 
 class JsonReader final : public RecordReader {
  public:
-  JsonReader(TextStream* text, ImportForm form) : RecordReader(text), form_(std::move(form)) {}
+  JsonReader(TextStream* text, InputFormat form) : RecordReader(text), form_(std::move(form)) {}
 
   absl::StatusOr<std::optional<Record>> Next() override {
     while (true) {
@@ -439,7 +439,7 @@ class JsonReader final : public RecordReader {
     return absl::OkStatus();
   }
 
-  const ImportForm form_;
+  const InputFormat form_;
   Within within_ = Within::kNothing;
   bool is_first_ = false;  // no element of that was taken yet
   JsonMembers members_;    // reused to avoid allocations
@@ -447,7 +447,7 @@ class JsonReader final : public RecordReader {
 
 }  // namespace
 
-std::unique_ptr<RecordReader> JsonRecordReader(TextStream* text, const ImportForm& form) {
+std::unique_ptr<RecordReader> JsonRecordReader(TextStream* text, const InputFormat& form) {
   return std::make_unique<JsonReader>(text, form);
 }
 

@@ -73,7 +73,7 @@ bool IsRuleLine(std::string_view line) {
 
 class TableReader final : public RecordReader {
  public:
-  TableReader(TextStream* text, ImportForm form) : RecordReader(text), form_(std::move(form)) {}
+  TableReader(TextStream* text, InputFormat form) : RecordReader(text), form_(std::move(form)) {}
 
   absl::StatusOr<std::optional<Record>> Next() override {
     if (absl::Status status = width_ == 0 && text_->Has(1) ? TakeHead() : absl::OkStatus();
@@ -82,7 +82,7 @@ class TableReader final : public RecordReader {
     }
     while (text_->Has(1)) {
       line_ = text_->line();
-      auto row = LookAtCsvRow(text_, 0, dialect_);
+      auto row = PeekCsvRow(text_, 0, dialect_);
       if (!row.ok()) {
         return row.status();
       }
@@ -145,7 +145,7 @@ class TableReader final : public RecordReader {
     if (!text_->Has(1) || (form_.has_head.value_or(true) && TakeHeadByNames(delimiters))) {
       return text_->Has(1) || width_ > 0 ? SettleColumns() : absl::OkStatus();
     }
-    auto first = LookAtFirstRow(delimiters);
+    auto first = PeekFirstRow(delimiters);
     if (!first.ok()) {
       return first.status();
     }
@@ -177,10 +177,10 @@ class TableReader final : public RecordReader {
     for (int above = 0; above <= kTitleRowsMax; ++above) {
       for (size_t i = 0; i < delimiters.size(); ++i) {
         dialect_ = DialectWith(delimiters[i]);
-        auto row = LookAtCsvRow(text_, begins[i], dialect_);
+        auto row = PeekCsvRow(text_, begins[i], dialect_);
         if (row.ok() && row->cells.size() > 1 && row->cells[1].starts_with(' ')) {
           dialect_.skips_spaces = true;
-          row = LookAtCsvRow(text_, begins[i], dialect_);
+          row = PeekCsvRow(text_, begins[i], dialect_);
         }
         const size_t filled = row.ok() ? FilledCells(*row) : 0;
         if (filled > filled_above[i] && IsHead(*row, /*is_first=*/above == 0)) {
@@ -230,10 +230,10 @@ class TableReader final : public RecordReader {
   }
 
   // With the one delimiter that splits it.
-  absl::StatusOr<CsvRow> LookAtFirstRow(const std::string& delimiters) {
+  absl::StatusOr<CsvRow> PeekFirstRow(const std::string& delimiters) {
     std::string fitting;
     for (const char delimiter : delimiters) {
-      const auto row = LookAtCsvRow(text_, 0, DialectWith(delimiter));
+      const auto row = PeekCsvRow(text_, 0, DialectWith(delimiter));
       fitting += row.ok() && row->cells.size() > 1 ? std::string(1, delimiter) : "";
     }
     if (fitting.size() > 1) {
@@ -241,7 +241,7 @@ class TableReader final : public RecordReader {
           "each of {} may be the delimiter: choose one with --delimiter", Printable(fitting)));
     }
     dialect_ = DialectWith(fitting.empty() ? delimiters[0] : fitting[0]);
-    auto row = LookAtCsvRow(text_, 0, dialect_);
+    auto row = PeekCsvRow(text_, 0, dialect_);
     if (row.ok() && IsEndOfFailedExport(row->cells)) {
       return absl::InvalidArgumentError(kFailedExportText);
     }
@@ -414,7 +414,7 @@ class TableReader final : public RecordReader {
     return object + "}";
   }
 
-  const ImportForm form_;
+  const InputFormat form_;
   CsvDialect dialect_;
   bool has_records_ = false;
   std::vector<std::string> head_;  // empty: there is none
@@ -428,7 +428,7 @@ class TableReader final : public RecordReader {
 
 }  // namespace
 
-std::unique_ptr<RecordReader> TableRecordReader(TextStream* text, const ImportForm& form) {
+std::unique_ptr<RecordReader> TableRecordReader(TextStream* text, const InputFormat& form) {
   return std::make_unique<TableReader>(text, form);
 }
 

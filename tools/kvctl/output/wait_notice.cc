@@ -2,15 +2,15 @@
 
 namespace quorate::kvctl {
 
-void WaitNotice::Tell(const std::function<std::string()>& what) {
+void WaitNotice::Report(const std::function<std::string()>& what) {
   const auto now = SteadyClock::now();
   if (context_.json() || now < next_) {
     return;
   }
   next_ = now + std::chrono::seconds(2);
-  if (std::string text = what(); text != told_ || now >= again_) {
+  if (std::string text = what(); text != reported_ || now >= again_) {
     context_.Notify("waiting", text);
-    told_ = std::move(text);
+    reported_ = std::move(text);
     again_ = now + std::chrono::seconds(30);
   }
 }

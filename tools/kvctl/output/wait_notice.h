@@ -20,7 +20,7 @@ class WaitNotice {
   explicit WaitNotice(const Context& context) : context_(context) {}
 
   // `what` is called only when it is time to say something.
-  void Tell(const std::function<std::string()>& what);
+  void Report(const std::function<std::string()>& what);
 
  private:
   using SteadyClock = std::chrono::steady_clock;
@@ -28,7 +28,7 @@ class WaitNotice {
   const Context& context_;
   SteadyClock::time_point next_ = SteadyClock::now() + std::chrono::seconds(1);
   SteadyClock::time_point again_{};
-  std::string told_;
+  std::string reported_;
 };
 
 }  // namespace quorate::kvctl

@@ -67,7 +67,7 @@ std::vector<std::string> EnvironmentOf(const ChildOptions& options) {
     execvpe(command[0], command, variables);
   }
   const int error = errno;
-  [[maybe_unused]] const ssize_t told = write(errors, &error, sizeof(error));
+  [[maybe_unused]] const ssize_t reported = write(errors, &error, sizeof(error));
   _exit(127);
 }
 

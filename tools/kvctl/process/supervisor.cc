@@ -28,11 +28,11 @@ namespace {
 
 constexpr std::string_view kEndedText = "ended";
 constexpr std::string_view kLateText = "late";
-constexpr std::chrono::milliseconds kKeeperTick(50);
+constexpr std::chrono::milliseconds kSupervisorTick(50);
 // What outlives SIGKILL for so long is another user's, or hangs in the kernel.
 constexpr std::chrono::seconds kKillingTimeMax(5);
-// The socket, and KeeperTimes.
-constexpr size_t kKeeperNumbers = 4;
+// The socket, and SupervisorTimes.
+constexpr size_t kSupervisorNumbers = 4;
 
 // 0: it is gone.
 pid_t ParentOfProcess(pid_t pid) {
@@ -54,13 +54,13 @@ pid_t ParentOfProcess(pid_t pid) {
 // Parents first: a shell that sees its child end would go on to its next line.
 std::vector<pid_t> Descendants() {
   std::multimap<pid_t, pid_t> children;
-  if (DIR* const folder = opendir("/proc")) {
-    while (const dirent* const entry = readdir(folder)) {
+  if (DIR* const directory = opendir("/proc")) {
+    while (const dirent* const entry = readdir(directory)) {
       if (const pid_t pid = std::atoi(entry->d_name); pid > 0) {
         children.emplace(ParentOfProcess(pid), pid);
       }
     }
-    closedir(folder);
+    closedir(directory);
   }
   std::vector<pid_t> found = {getpid()};
   for (size_t i = 0; i < found.size(); ++i) {
@@ -75,10 +75,10 @@ std::vector<pid_t> Descendants() {
 }
 
 // The command and all below it. Orphans become children of this process, so none gets away.
-class Family {
+class ProcessTree {
  public:
   // `command`: 0 where it is not known.
-  explicit Family(pid_t command) : command_(command) {}
+  explicit ProcessTree(pid_t command) : command_(command) {}
 
   [[nodiscard]] std::optional<int> exit_code() const { return exit_code_; }
 
@@ -114,7 +114,7 @@ class Family {
         }
       }
       const auto left = kill_at - BootTimeNow();
-      NextSignal(left.count() > 0 ? std::min(left, kKeeperTick) : kKeeperTick);
+      NextSignal(left.count() > 0 ? std::min(left, kSupervisorTick) : kSupervisorTick);
     }
   }
 
@@ -125,17 +125,19 @@ class Family {
 
 bool AsksToEnd(int number) { return number != SIGUSR1 && number != SIGUSR2; }
 
-bool IsLate(const KeeperTimes& times) { return BootTimeNow() >= times.deadline - times.warning; }
+bool IsLate(const SupervisorTimes& times) {
+  return BootTimeNow() >= times.deadline - times.warning;
+}
 
-enum class KeptUntil : uint8_t { kItsOwnEnd, kInterrupted, kLate };
+enum class StopCause : uint8_t { kItsOwnEnd, kInterrupted, kLate };
 
 // Until the command has ended or must end. Moves the deadline as kvctl says.
-KeptUntil KeepFamily(Family& family, int line, KeeperTimes* times) {
+StopCause Supervise(ProcessTree& tree, int line, SupervisorTimes* times) {
   bool asked_to_end = false;
-  while (!family.exit_code()) {
+  while (!tree.exit_code()) {
     pollfd readable = {line, POLLIN, 0};
     // What is sent to the whole process group has reached the command by itself.
-    const auto caught = NextSignal(kKeeperTick, &readable);
+    const auto caught = NextSignal(kSupervisorTick, &readable);
     asked_to_end = asked_to_end || (caught && AsksToEnd(caught->number));
     int64_t number = 0;
     ssize_t size = 0;
@@ -144,22 +146,22 @@ KeptUntil KeepFamily(Family& family, int line, KeeperTimes* times) {
         times->deadline = std::chrono::milliseconds(number);
       } else {
         asked_to_end = asked_to_end || AsksToEnd(static_cast<int>(-number));
-        family.SignalCommand(static_cast<int>(-number));
+        tree.SignalCommand(static_cast<int>(-number));
       }
     }
     if (size == 0 || (errno != EAGAIN && errno != EINTR)) {
-      return KeptUntil::kInterrupted;
+      return StopCause::kInterrupted;
     }
-    family.Reap();
-    if (!family.exit_code() && IsLate(*times)) {
-      return KeptUntil::kLate;
+    tree.Reap();
+    if (!tree.exit_code() && IsLate(*times)) {
+      return StopCause::kLate;
     }
   }
   const auto last = NextSignal(std::chrono::milliseconds(0));
   // A command that was killed had no chance to end what it started.
-  return asked_to_end || (last && AsksToEnd(last->number)) || family.exit_code() > 128
-             ? KeptUntil::kInterrupted
-             : KeptUntil::kItsOwnEnd;
+  return asked_to_end || (last && AsksToEnd(last->number)) || tree.exit_code() > 128
+             ? StopCause::kInterrupted
+             : StopCause::kItsOwnEnd;
 }
 
 void SendToKeeper(int line, int64_t number) {
@@ -177,10 +179,11 @@ std::chrono::milliseconds BootTimeNow() {
 void AdoptOrphans() { prctl(PR_SET_CHILD_SUBREAPER, 1); }
 
 void StopDescendants(std::chrono::milliseconds kill_after) {
-  Family(0).Stop(BootTimeNow() + kill_after);
+  ProcessTree(0).Stop(BootTimeNow() + kill_after);
 }
 
-absl::StatusOr<std::unique_ptr<Keeper>> Keeper::Start(ChildOptions command, KeeperTimes times) {
+absl::StatusOr<std::unique_ptr<Supervisor>> Supervisor::Start(ChildOptions command,
+                                                              SupervisorTimes times) {
   int ends[2];
   if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0) {
     return absl::InternalError("cannot create a socket");
@@ -188,7 +191,7 @@ absl::StatusOr<std::unique_ptr<Keeper>> Keeper::Start(ChildOptions command, Keep
   AdoptOrphans();  // in case the supervisor is killed
   command.command.insert(
       command.command.begin(),
-      {"/proc/self/exe", std::string(kKeeperWord), fmt::to_string(ends[1]),
+      {"/proc/self/exe", std::string(kSupervisorArgument), fmt::to_string(ends[1]),
        fmt::to_string(times.deadline.count()), fmt::to_string(times.warning.count()),
        fmt::to_string(times.kill_after.count())});
   command.inherited = ends[1];
@@ -198,23 +201,23 @@ absl::StatusOr<std::unique_ptr<Keeper>> Keeper::Start(ChildOptions command, Keep
     close(ends[0]);
     return process.status();
   }
-  return std::make_unique<Keeper>(*process, ends[0], times.kill_after);
+  return std::make_unique<Supervisor>(*process, ends[0], times.kill_after);
 }
 
-Keeper::~Keeper() { close(line_); }
+Supervisor::~Supervisor() { close(line_); }
 
-void Keeper::SetDeadline(std::chrono::milliseconds deadline) const {
+void Supervisor::SetDeadline(std::chrono::milliseconds deadline) const {
   SendToKeeper(line_, deadline.count());
 }
 
-void Keeper::PassOn(int number) const { SendToKeeper(line_, -number); }
+void Supervisor::ForwardSignal(int number) const { SendToKeeper(line_, -number); }
 
-void Keeper::Stop() const {
+void Supervisor::Stop() const {
   shutdown(line_, SHUT_WR);
   process_.Signal(SIGCONT);
 }
 
-std::optional<KeptEnd> Keeper::End() {
+std::optional<SupervisedExit> Supervisor::End() {
   const std::optional<int> code = process_.ExitCode();
   if (!code) {
     return std::nullopt;
@@ -229,19 +232,19 @@ std::optional<KeptEnd> Keeper::End() {
     StopDescendants(kill_after_);
   }
   const bool late = text == kLateText;
-  return KeptEnd{
+  return SupervisedExit{
       .exit_code = *code, .late = late, .cannot_run = late || text == kEndedText ? "" : text};
 }
 
-int RunKeeper(const std::vector<std::string>& words) {
-  if (words.size() <= kKeeperNumbers) {
+int RunSupervisor(const std::vector<std::string>& words) {
+  if (words.size() <= kSupervisorNumbers) {
     return kExitUsage;
   }
   const int line = std::atoi(words[0].c_str());
   const auto time_at = [&words](size_t place) {
     return std::chrono::milliseconds(std::atoll(words[place].c_str()));
   };
-  KeeperTimes times{.deadline = time_at(1), .warning = time_at(2), .kill_after = time_at(3)};
+  SupervisorTimes times{.deadline = time_at(1), .warning = time_at(2), .kill_after = time_at(3)};
   const auto end_with = [line](std::string_view text, int code) {
     send(line, text.data(), text.size(), MSG_NOSIGNAL);
     return code;
@@ -255,17 +258,17 @@ int RunKeeper(const std::vector<std::string>& words) {
     return end_with(kLateText, kExitLockLost);
   }
   const auto command = ChildProcess::Start(
-      {.command = {words.begin() + kKeeperNumbers, words.end()}, .killed_with_parent = true});
+      {.command = {words.begin() + kSupervisorNumbers, words.end()}, .killed_with_parent = true});
   if (!command.ok()) {
     return end_with(std::string(command.status().message()), kExitCannotRun);
   }
-  Family family(command->pid());
-  const KeptUntil until = KeepFamily(family, line, &times);
-  if (until != KeptUntil::kItsOwnEnd) {
-    family.Stop(std::min(BootTimeNow() + times.kill_after, times.deadline));
+  ProcessTree tree(command->pid());
+  const StopCause until = Supervise(tree, line, &times);
+  if (until != StopCause::kItsOwnEnd) {
+    tree.Stop(std::min(BootTimeNow() + times.kill_after, times.deadline));
   }
-  return end_with(until == KeptUntil::kLate ? kLateText : kEndedText,
-                  family.exit_code().value_or(128 + SIGKILL));
+  return end_with(until == StopCause::kLate ? kLateText : kEndedText,
+                  tree.exit_code().value_or(128 + SIGKILL));
 }
 
 }  // namespace quorate::kvctl

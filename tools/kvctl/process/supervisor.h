@@ -19,43 +19,44 @@
 namespace quorate::kvctl {
 
 // The first argument with which kvctl starts itself as a supervisor.
-inline constexpr std::string_view kKeeperWord = "__keep";
+inline constexpr std::string_view kSupervisorArgument = "__keep";
 
 // Reads a clock that all processes share and that keeps running during suspend.
 std::chrono::milliseconds BootTimeNow();
 
-struct KeeperTimes {
+struct SupervisorTimes {
   std::chrono::milliseconds deadline{};    // the latest BootTimeNow for SIGKILL
   std::chrono::milliseconds warning{};     // SIGTERM comes this long before the deadline
   std::chrono::milliseconds kill_after{};  // from SIGTERM to SIGKILL, where there is time
 };
 
-struct KeptEnd {
+struct SupervisedExit {
   int exit_code = 0;         // as ChildProcess::ExitCode
   bool late = false;         // it was stopped, or not started, because of the deadline
   std::string cannot_run{};  // why it was never started
 };
 
 // kvctl's handle to the supervisor process. Main thread only.
-class Keeper {
+class Supervisor {
  public:
-  static absl::StatusOr<std::unique_ptr<Keeper>> Start(ChildOptions command, KeeperTimes times);
+  static absl::StatusOr<std::unique_ptr<Supervisor>> Start(ChildOptions command,
+                                                           SupervisorTimes times);
 
   // Takes ownership of the socket `line`.
-  Keeper(const ChildProcess& process, int line, std::chrono::milliseconds kill_after)
+  Supervisor(const ChildProcess& process, int line, std::chrono::milliseconds kill_after)
       : process_(process), line_(line), kill_after_(kill_after) {}
-  ~Keeper();
-  Keeper(const Keeper&) = delete;
-  Keeper& operator=(const Keeper&) = delete;
+  ~Supervisor();
+  Supervisor(const Supervisor&) = delete;
+  Supervisor& operator=(const Supervisor&) = delete;
 
   void SetDeadline(std::chrono::milliseconds deadline) const;
   // Signals only the command. If a termination signal ends it, its descendants are stopped too.
-  void PassOn(int number) const;
+  void ForwardSignal(int number) const;
   // Sends SIGTERM to the command and its descendants, then SIGKILL.
   void Stop() const;
   // Returns nullopt while anything runs, and must not be called again after a result. If the
   // supervisor was killed, this stops the processes that it left.
-  std::optional<KeptEnd> End();
+  std::optional<SupervisedExit> End();
 
  private:
   ChildProcess process_;
@@ -68,8 +69,8 @@ void AdoptOrphans();
 // Sends all descendants SIGTERM, and SIGKILL after `kill_after`, and waits for them.
 void StopDescendants(std::chrono::milliseconds kill_after);
 
-// The supervisor's main. `words` follow kKeeperWord. Returns the command's exit code.
-int RunKeeper(const std::vector<std::string>& words);
+// The supervisor's main. `words` follow kSupervisorArgument. Returns the command's exit code.
+int RunSupervisor(const std::vector<std::string>& words);
 
 }  // namespace quorate::kvctl
 

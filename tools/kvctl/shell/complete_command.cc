@@ -14,7 +14,7 @@
 namespace quorate::kvctl {
 namespace {
 
-constexpr std::chrono::milliseconds kPatience(200);
+constexpr std::chrono::milliseconds kCompletionTimeout(200);
 
 std::vector<Candidate> ContextNames(const std::string& path) {
   std::vector<Candidate> names;
@@ -34,7 +34,7 @@ std::vector<Candidate> NamesOfCluster(Completion::Names wanted, const GlobalOpti
     return {};
   }
   const auto answer = (*client)->GetClusterState(
-      {.timeout = std::min<std::chrono::nanoseconds>(kPatience, options.timeout),
+      {.timeout = std::min<std::chrono::nanoseconds>(kCompletionTimeout, options.timeout),
        .dry_run = false});
   std::vector<Candidate> names;
   if (!answer.ok()) {
