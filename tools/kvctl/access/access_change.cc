@@ -11,9 +11,9 @@
 
 #include "common/tls/token.h"
 #include "fmt/format.h"
-#include "nlohmann/json.hpp"
 #include "tools/kvctl/access/access_text.h"
 #include "tools/kvctl/cli/config_file.h"
+#include "tools/kvctl/output/json.h"
 
 namespace quorate::kvctl {
 namespace {
@@ -55,7 +55,7 @@ class AccessChanger {
     if (result_.user) {
       table = table.WithFirst("grants", GrantsText(*result_.user)).WithFirst("user", flags_.user);
     }
-    context_.Print(table, Json());
+    context_.Print(table, ResultJson());
     if (Lifts()) {
       context_.Remark("the rules of other patterns that match still apply: see `kvctl quota list`");
     }
@@ -112,13 +112,12 @@ class AccessChanger {
     if (client == nullptr) {
       return kExitUsage;
     }
-    const client::AdminOptions options = context_.admin_options(flags_.dry_run);
-    result_ = client->ChangeAccess(change, options);
+    result_ = client->ChangeAccess(change, context_.admin_options(flags_.dry_run));
     return result_.ok() ? kExitDone : context_.Fail(result_);
   }
 
-  [[nodiscard]] nlohmann::ordered_json Json() const {
-    auto json = result_.user ? UserJson(*result_.user) : nlohmann::ordered_json::object();
+  [[nodiscard]] Json ResultJson() const {
+    auto json = result_.user ? UserJson(*result_.user) : Json::object();
     json["changed"] = result_.changed;
     json["dry_run"] = flags_.dry_run;
     AddBehind(result_.behind, &json);
@@ -127,7 +126,7 @@ class AccessChanger {
 
   // Alone on standard output, so that `> FILE` makes a token file.
   void ShowToken(const std::string& token, const std::string& file) {
-    nlohmann::ordered_json json = Json();
+    Json json = ResultJson();
     const std::string id = client::IdOfToken(token);
     if (!flags_.dry_run) {
       json["token_id"] = id;

@@ -6,7 +6,6 @@
 #include "common/text_parsing.h"
 #include "fmt/format.h"
 #include "fmt/ranges.h"
-#include "nlohmann/json.hpp"
 
 namespace quorate::kvctl {
 
@@ -25,8 +24,8 @@ std::string GrantsText(const client::UserInfo& user) {
   return text.empty() ? "-" : text;
 }
 
-nlohmann::ordered_json UserJson(const client::UserInfo& user) {
-  auto grants = nlohmann::ordered_json::array();
+Json UserJson(const client::UserInfo& user) {
+  auto grants = Json::array();
   for (const client::Grant& grant : user.grants) {
     grants.push_back({{"keyspaces", grant.keyspaces},
                       {"right", kRightNames.at(static_cast<size_t>(grant.right))}});
@@ -34,8 +33,8 @@ nlohmann::ordered_json UserJson(const client::UserInfo& user) {
   return {{"user", user.name}, {"grants", std::move(grants)}, {"token_ids", user.token_ids}};
 }
 
-nlohmann::ordered_json RuleJson(const client::KeyspaceRule& rule) {
-  nlohmann::ordered_json json = {{"keyspaces", rule.keyspaces}};
+Json RuleJson(const client::KeyspaceRule& rule) {
+  Json json = {{"keyspaces", rule.keyspaces}};
   for (const auto& [name, quota] : {std::pair("operations_per_second", rule.operations_per_second),
                                     std::pair("bytes_per_second", rule.bytes_per_second),
                                     std::pair("stored_bytes", rule.stored_bytes)}) {
@@ -62,7 +61,7 @@ std::string BehindText(const client::NodesBehind& behind) {
   return text;
 }
 
-void AddBehind(const client::NodesBehind& behind, nlohmann::ordered_json* json) {
+void AddBehind(const client::NodesBehind& behind, Json* json) {
   (*json)["unreached_nodes"] = behind.unreached;
   (*json)["busy_nodes"] = behind.busy;
 }

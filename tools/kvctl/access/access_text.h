@@ -8,8 +8,8 @@
 #include <string>
 #include <string_view>
 
-#include "nlohmann/json_fwd.hpp"
 #include "quorate/access.h"
+#include "tools/kvctl/output/json.h"
 
 namespace quorate::kvctl {
 
@@ -22,12 +22,12 @@ inline constexpr std::array<const char*, 3> kAuditNames = {"none", "writes", "al
 
 // "write on shop-*, read on stock"; "-" for none.
 [[nodiscard]] std::string GrantsText(const client::UserInfo& user);
-[[nodiscard]] nlohmann::ordered_json UserJson(const client::UserInfo& user);
-[[nodiscard]] nlohmann::ordered_json RuleJson(const client::KeyspaceRule& rule);
+[[nodiscard]] Json UserJson(const client::UserInfo& user);
+[[nodiscard]] Json RuleJson(const client::KeyspaceRule& rule);
 
 // Describes the nodes that lack the last change. Returns "" if there are none.
 [[nodiscard]] std::string BehindText(const client::NodesBehind& behind);
-void AddBehind(const client::NodesBehind& behind, nlohmann::ordered_json* json);
+void AddBehind(const client::NodesBehind& behind, Json* json);
 
 }  // namespace quorate::kvctl
 

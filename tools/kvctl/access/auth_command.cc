@@ -1,7 +1,7 @@
-#include "nlohmann/json.hpp"
 #include "tools/kvctl/access/access_change.h"
 #include "tools/kvctl/access/access_text.h"
 #include "tools/kvctl/cli/commands.h"
+#include "tools/kvctl/output/json.h"
 
 namespace quorate::kvctl {
 namespace {
@@ -18,7 +18,7 @@ int RunAuthStatus(Context& context) {
   return ShowAccess(context, [&context](const client::AccessResult& access) {
     Table table({"authentication"});
     table.Add({access.names_required ? "enabled" : "disabled"});
-    nlohmann::ordered_json json = {{"enabled", access.names_required}};
+    Json json = {{"enabled", access.names_required}};
     AddBehind(access.behind, &json);
     context.Print(table, json);
   });

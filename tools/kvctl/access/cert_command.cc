@@ -8,9 +8,9 @@
 #include "common/tls/tls_material.h"
 #include "fmt/format.h"
 #include "fmt/ranges.h"
-#include "nlohmann/json.hpp"
 #include "tools/kvctl/access/cert_directory.h"
 #include "tools/kvctl/cli/commands.h"
+#include "tools/kvctl/output/json.h"
 #include "tools/kvctl/output/ttl_text.h"
 
 namespace quorate::kvctl {
@@ -41,7 +41,7 @@ int ShowCertificates(Context& context, const std::string& path, const std::strin
     return FailCert(context, InFile(path, certificates.status()));
   }
   Table table({"file", "kind", "name", "issuer", "hosts", "valid until", "valid"});
-  auto rows = nlohmann::ordered_json::array();
+  auto rows = Json::array();
   for (const Certificate& each : *certificates) {
     const char* const holder = CheckNamedNode(each).ok() ? "node" : "user";
     const char* const kind = each.is_authority() ? "authority" : holder;
@@ -57,7 +57,7 @@ int ShowCertificates(Context& context, const std::string& path, const std::strin
                     {"valid_until", DateText(each.valid_until())},
                     {"valid", valid}});
   }
-  nlohmann::ordered_json json = {{"file", path}, {"certificates", std::move(rows)}};
+  Json json = {{"file", path}, {"certificates", std::move(rows)}};
   if (!key.empty()) {
     json["key_file"] = key;
   }

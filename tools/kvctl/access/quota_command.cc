@@ -3,10 +3,10 @@
 #include <utility>
 
 #include "fmt/format.h"
-#include "nlohmann/json.hpp"
 #include "tools/kvctl/access/access_change.h"
 #include "tools/kvctl/access/access_text.h"
 #include "tools/kvctl/cli/commands.h"
+#include "tools/kvctl/output/json.h"
 #include "tools/kvctl/output/text_format.h"
 
 namespace quorate::kvctl {
@@ -27,14 +27,14 @@ int RunQuotaList(Context& context) {
   return ShowAccess(context, [&context](const client::AccessResult& access) {
     const bool for_people = context.format() == Format::kTable;
     Table table({"kind", "keyspaces", "operations/s", "bytes/s", "stored", "holds", "audit"});
-    auto rules = nlohmann::ordered_json::array();
-    auto keyspaces = nlohmann::ordered_json::array();
+    auto rules = Json::array();
+    auto keyspaces = Json::array();
     for (const client::KeyspaceRule& rule : access.rules) {
       AddRuleRow("rule", rule, "-", for_people, &table);
       rules.push_back(RuleJson(rule));
     }
     for (const client::KeyspaceLimits& limits : access.limits) {
-      nlohmann::ordered_json json = RuleJson(limits.rule);
+      Json json = RuleJson(limits.rule);
       std::string holds = "-";
       if (limits.stored_bytes) {
         json["holds_bytes"] = *limits.stored_bytes;

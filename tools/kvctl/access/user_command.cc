@@ -4,10 +4,10 @@
 #include "common/tls/user_names.h"
 #include "fmt/format.h"
 #include "fmt/ranges.h"
-#include "nlohmann/json.hpp"
 #include "tools/kvctl/access/access_change.h"
 #include "tools/kvctl/access/access_text.h"
 #include "tools/kvctl/cli/commands.h"
+#include "tools/kvctl/output/json.h"
 
 namespace quorate::kvctl {
 namespace {
@@ -24,7 +24,7 @@ int RunWhoAmI(Context& context) {
     Table table({"user", "grants", "names"});
     table.Add({own.name.empty() ? "-" : own.name, GrantsText(own),
                access.names_required ? "required" : "waived"});
-    nlohmann::ordered_json json = UserJson(own);
+    Json json = UserJson(own);
     json["names_required"] = access.names_required;
     AddBehind(access.behind, &json);
     context.Print(table, json);
@@ -34,15 +34,14 @@ int RunWhoAmI(Context& context) {
 int RunUserList(Context& context) {
   return ShowAccess(context, [&context](const client::AccessResult& access) {
     Table table({"user", "grants", "tokens"});
-    auto users = nlohmann::ordered_json::array();
+    auto users = Json::array();
     for (const client::UserInfo& user : access.users) {
       table.Add(
           {user.name, GrantsText(user),
            user.token_ids.empty() ? "-" : fmt::format("{}", fmt::join(user.token_ids, ", "))});
       users.push_back(UserJson(user));
     }
-    nlohmann::ordered_json json = {{"names_required", access.names_required},
-                                   {"users", std::move(users)}};
+    Json json = {{"names_required", access.names_required}, {"users", std::move(users)}};
     AddBehind(access.behind, &json);
     context.Print(table, json, "users");
     if (!access.names_required) {

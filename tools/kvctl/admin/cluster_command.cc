@@ -5,15 +5,13 @@
 
 #include "fmt/format.h"
 #include "fmt/ranges.h"
-#include "nlohmann/json.hpp"
 #include "tools/kvctl/admin/cluster_survivor.h"
 #include "tools/kvctl/admin/node_statuses.h"
 #include "tools/kvctl/cli/commands.h"
+#include "tools/kvctl/output/json.h"
 
 namespace quorate::kvctl {
 namespace {
-
-using Json = nlohmann::ordered_json;
 
 struct ClusterRecoverFlags {
   uint64_t node = 0;  // 0: that of the newest state
@@ -100,12 +98,11 @@ int RunClusterRecover(Context& context, const ClusterRecoverFlags& flags) {
   const auto node =
       std::find_if(answers.state.nodes.begin(), answers.state.nodes.end(),
                    [&survivor](const client::Node& each) { return each.id == survivor.node_id; });
-  const client::AdminOptions options = context.admin_options(flags.dry_run);
   const auto result = context.Connect()->RecoverCluster(node->address,
                                                         {.node_id = node->id,
                                                          .line = answers.StatusOf(node->id)->line,
                                                          .accept_loss = flags.accept_loss},
-                                                        options);
+                                                        context.admin_options(flags.dry_run));
   if (!result.ok()) {
     return context.Fail(result);
   }

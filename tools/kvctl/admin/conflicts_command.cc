@@ -7,18 +7,16 @@
 
 #include "fmt/format.h"
 #include "fmt/ranges.h"
-#include "nlohmann/json.hpp"
 #include "tools/kvctl/admin/replica_statuses.h"
 #include "tools/kvctl/cli/commands.h"
 #include "tools/kvctl/cli/fan_out.h"
 #include "tools/kvctl/output/encoding.h"
 #include "tools/kvctl/output/entry_printer.h"
+#include "tools/kvctl/output/json.h"
 #include "tools/kvctl/output/record.h"
 
 namespace quorate::kvctl {
 namespace {
-
-using Json = nlohmann::ordered_json;
 
 struct ConflictsFlags {
   std::string keyspace;

@@ -7,10 +7,10 @@
 #include <utility>
 
 #include "fmt/format.h"
-#include "nlohmann/json.hpp"
 #include "tools/kvctl/admin/cluster_survivor.h"
 #include "tools/kvctl/admin/task_rows.h"
 #include "tools/kvctl/output/encoding.h"
+#include "tools/kvctl/output/json.h"
 #include "tools/kvctl/output/text_format.h"
 
 namespace quorate::kvctl {
@@ -278,8 +278,8 @@ std::string FindingsText(const std::vector<Finding>& findings) {
   return text;
 }
 
-nlohmann::ordered_json HealthJson(const std::vector<Finding>& findings) {
-  auto all = nlohmann::ordered_json::array();
+Json HealthJson(const std::vector<Finding>& findings) {
+  auto all = Json::array();
   for (const Finding& finding : findings) {
     all.push_back({{"health", NameOf(finding.health)}, {"message", finding.text}});
   }

@@ -31,7 +31,7 @@ struct Finding {
 [[nodiscard]] std::string HealthLine(const NodeStatuses& answers, Health health);
 // Formats the findings for 80 columns.
 [[nodiscard]] std::string FindingsText(const std::vector<Finding>& findings);
-[[nodiscard]] nlohmann::ordered_json HealthJson(const std::vector<Finding>& findings);
+[[nodiscard]] Json HealthJson(const std::vector<Finding>& findings);
 
 }  // namespace quorate::kvctl
 

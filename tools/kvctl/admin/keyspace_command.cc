@@ -7,25 +7,24 @@
 #include <string>
 #include <thread>
 #include <utility>
-#include <variant>
+
 #include <vector>
 
 #include "fmt/format.h"
 #include "fmt/ranges.h"
-#include "nlohmann/json.hpp"
 #include "quorate/explain.h"
 #include "tools/kvctl/admin/node_statuses.h"
 #include "tools/kvctl/admin/policy_flags.h"
 #include "tools/kvctl/admin/policy_text.h"
+#include "tools/kvctl/admin/replica_statuses.h"
 #include "tools/kvctl/cli/commands.h"
 #include "tools/kvctl/cli/fan_out.h"
+#include "tools/kvctl/output/json.h"
 #include "tools/kvctl/output/text_format.h"
 #include "tools/kvctl/output/wait_notice.h"
 
 namespace quorate::kvctl {
 namespace {
-
-using Json = nlohmann::ordered_json;
 
 // Beside the longest name of a property.
 constexpr size_t kValueWidth = 60;
@@ -54,24 +53,6 @@ void PrintDescription(Context& context, const client::KeyspaceInfo& keyspace, Js
     }
   }
   context.Print(table, json);
-}
-
-// On failure, reports it and returns the exit code.
-std::variant<int, client::KeyspaceInfo> AskForKeyspace(Context& context, const std::string& name) {
-  client::Client* client = context.Connect();
-  if (client == nullptr) {
-    return kExitUsage;
-  }
-  auto state = client->GetClusterState(context.admin_options());
-  if (!state.ok()) {
-    return context.Fail(state);
-  }
-  for (client::KeyspaceInfo& keyspace : state.state.keyspaces) {
-    if (keyspace.name == name) {
-      return std::move(keyspace);
-    }
-  }
-  return FailNoKeyspace(context, name);
 }
 
 std::string WaitingText(const client::KeyspaceInfo& keyspace) {
@@ -134,8 +115,8 @@ int RunKeyspaceCreate(Context& context, client::Client* client, const KeyspaceFl
   if (AsksForLinearizable(context, flags) && IsNonAtomicQuorum(policy)) {
     return RefuseLinearizable(context);
   }
-  const client::AdminOptions options = context.admin_options(flags.dry_run);
-  const auto result = client->CreateKeyspace(flags.name, policy, options);
+  const auto result =
+      client->CreateKeyspace(flags.name, policy, context.admin_options(flags.dry_run));
   if (!result.ok()) {
     return context.Fail(result);
   }
@@ -148,13 +129,13 @@ int RunKeyspaceCreate(Context& context, client::Client* client, const KeyspaceFl
   return kExitDone;
 }
 
-int RunKeyspaceDescribe(Context& context, const KeyspaceFlags& flags) {
-  const auto found = AskForKeyspace(context, flags.name);
-  if (const int* exit_code = std::get_if<int>(&found)) {
-    return *exit_code;
+int RunKeyspaceDescribe(Context& context, client::Client* client, const KeyspaceFlags& flags) {
+  const auto state = client->GetClusterState(context.admin_options());
+  const client::KeyspaceInfo* keyspace = FindKeyspace(state.state, flags.name);
+  if (!state.ok() || keyspace == nullptr) {
+    return state.ok() ? FailNoKeyspace(context, flags.name) : context.Fail(state);
   }
-  const auto& keyspace = std::get<client::KeyspaceInfo>(found);
-  PrintDescription(context, keyspace, KeyspaceJson(keyspace));
+  PrintDescription(context, *keyspace, KeyspaceJson(*keyspace));
   return kExitDone;
 }
 
@@ -222,24 +203,19 @@ int RunKeyspaceList(Context& context, client::Client* client) {
   return kExitDone;
 }
 
-int RunKeyspaceDrop(Context& context, const KeyspaceFlags& flags) {
+int RunKeyspaceDrop(Context& context, client::Client* client, const KeyspaceFlags& flags) {
   const bool asks = !flags.yes && !flags.dry_run;
   // Do not prompt for a keyspace that does not exist.
   if (asks && isatty(STDIN_FILENO) != 0) {
-    const auto found = AskForKeyspace(context, flags.name);
-    if (const int* exit_code = std::get_if<int>(&found)) {
-      return *exit_code;
+    const auto state = client->GetClusterState(context.admin_options());
+    if (!state.ok() || FindKeyspace(state.state, flags.name) == nullptr) {
+      return state.ok() ? FailNoKeyspace(context, flags.name) : context.Fail(state);
     }
   }
   if (asks && !Confirm("This removes the keyspace and all its data. Type its name", flags.name)) {
     return context.FailUsage("not confirmed; nothing was dropped (--yes skips the confirmation)");
   }
-  client::Client* client = context.Connect();
-  if (client == nullptr) {
-    return kExitUsage;
-  }
-  const client::AdminOptions options = context.admin_options(flags.dry_run);
-  const auto result = client->DropKeyspace(flags.name, options);
+  const auto result = client->DropKeyspace(flags.name, context.admin_options(flags.dry_run));
   if (!result.ok()) {
     return context.Fail(result);
   }
@@ -274,7 +250,7 @@ SizedReplicas BestReplicas(const std::vector<client::ListReplicasResult>& answer
 size_t PrintSizes(Context& context, const std::vector<client::KeyspaceInfo>& keyspaces,
                   SizedReplicas best) {
   Table table({"keyspace", "keys", "bytes", "exact"});
-  auto all = nlohmann::ordered_json::array();
+  auto all = Json::array();
   size_t all_missing = 0;
   for (const client::KeyspaceInfo& keyspace : keyspaces) {
     const size_t missing = keyspace.partitions.size() - best[keyspace.name].size();

@@ -10,18 +10,16 @@
 
 #include "absl/strings/numbers.h"
 #include "fmt/format.h"
-#include "nlohmann/json.hpp"
 #include "tools/kvctl/admin/node_statuses.h"
 #include "tools/kvctl/cli/commands.h"
 #include "tools/kvctl/cli/fan_out.h"
 #include "tools/kvctl/output/encoding.h"
+#include "tools/kvctl/output/json.h"
 #include "tools/kvctl/output/text_format.h"
 #include "tools/kvctl/output/wait_notice.h"
 
 namespace quorate::kvctl {
 namespace {
-
-using Json = nlohmann::ordered_json;
 
 struct NodeSettingsFlags {
   std::string node;  // a lone argument that is not a number is taken as `part`
@@ -73,7 +71,7 @@ std::vector<std::string> LinesOf(const client::NodeSetting& setting) {
 
 int PrintSettings(Context& context, const client::NodeStatus& node, const std::string& part) {
   Table table({"setting", "value", "from"});
-  auto all = nlohmann::ordered_json::array();
+  auto all = Json::array();
   for (const client::NodeSetting& setting : node.settings) {
     if (setting.name.find(part) == std::string::npos) {
       continue;
@@ -227,8 +225,7 @@ bool MetaLeaderNamesLastCopies(Context& context, client::Client* client) {
 }
 
 int RunNodeDrain(Context& context, client::Client* client, const DrainFlags& flags) {
-  const client::AdminOptions options = context.admin_options(flags.dry_run);
-  auto result = client->DrainNode(flags.node, flags.undo, options);
+  auto result = client->DrainNode(flags.node, flags.undo, context.admin_options(flags.dry_run));
   if (!result.ok()) {
     return context.Fail(result);
   }

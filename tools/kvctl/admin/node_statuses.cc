@@ -7,14 +7,11 @@
 #include "absl/status/status.h"
 #include "common/address.h"
 #include "fmt/format.h"
-#include "nlohmann/json.hpp"
 #include "tools/kvctl/cli/fan_out.h"
 #include "tools/kvctl/output/text_format.h"
 
 namespace quorate::kvctl {
 namespace {
-
-using Json = nlohmann::ordered_json;
 
 // A node that answers nothing must not keep the others' answers from being shown.
 constexpr std::chrono::seconds kStatusTimeoutMax(2);

@@ -8,10 +8,10 @@
 #include <string_view>
 #include <vector>
 
-#include "nlohmann/json_fwd.hpp"
 #include "quorate/cluster.h"
 #include "tools/kvctl/admin/replica_statuses.h"
 #include "tools/kvctl/cli/context.h"
+#include "tools/kvctl/output/json.h"
 #include "tools/kvctl/output/table.h"
 
 namespace quorate::kvctl {
@@ -60,7 +60,7 @@ Table NodeTable(const NodeStatuses& answers, const NodeStatuses* before = nullpt
 // Fits the table into 80 columns by dropping reasons, and empty or less important columns.
 Table NodeTableForTerminal(const NodeStatuses& answers, const NodeStatuses* before,
                            bool with_removed);
-nlohmann::ordered_json NodesJson(const NodeStatuses& answers, const NodeStatuses* before = nullptr);
+Json NodesJson(const NodeStatuses& answers, const NodeStatuses* before = nullptr);
 
 // Returns "; " and what blocks the first matching task, or "" if nothing does.
 std::string BlockerOf(Context& context, client::Client* client,

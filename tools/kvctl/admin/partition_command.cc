@@ -6,20 +6,18 @@
 
 #include "common/routing_key.h"
 #include "fmt/format.h"
-#include "nlohmann/json.hpp"
 #include "tools/kvctl/admin/node_statuses.h"
 #include "tools/kvctl/admin/policy_text.h"
 #include "tools/kvctl/admin/replica_statuses.h"
 #include "tools/kvctl/cli/byte_argument.h"
 #include "tools/kvctl/cli/commands.h"
 #include "tools/kvctl/output/encoding.h"
+#include "tools/kvctl/output/json.h"
 #include "tools/kvctl/output/record.h"
 #include "tools/kvctl/output/text_format.h"
 
 namespace quorate::kvctl {
 namespace {
-
-using Json = nlohmann::ordered_json;
 
 struct PartitionFlags {
   std::string keyspace;
@@ -284,7 +282,7 @@ int RunPartitionExplain(Context& context, client::Client* client, const Partitio
     return kExitDone;
   }
   Table table({"node", "replica", "zone", "why"});
-  auto nodes = nlohmann::ordered_json::array();
+  auto nodes = Json::array();
   for (const client::NodeExplanation& node : result.nodes) {
     table.Add({fmt::to_string(node.node_id), node.role, node.zone, node.why});
     nodes.push_back(

@@ -6,16 +6,14 @@
 #include <vector>
 
 #include "fmt/format.h"
-#include "nlohmann/json.hpp"
 #include "tools/kvctl/admin/node_statuses.h"
 #include "tools/kvctl/admin/replica_statuses.h"
 #include "tools/kvctl/cli/commands.h"
+#include "tools/kvctl/output/json.h"
 #include "tools/kvctl/output/wait_notice.h"
 
 namespace quorate::kvctl {
 namespace {
-
-using Json = nlohmann::ordered_json;
 
 struct MoveFlags {
   std::string keyspace;

@@ -8,16 +8,14 @@
 
 #include "common/routing_key.h"
 #include "fmt/format.h"
-#include "nlohmann/json.hpp"
 #include "tools/kvctl/admin/cluster_survivor.h"
 #include "tools/kvctl/admin/node_statuses.h"
 #include "tools/kvctl/admin/replica_statuses.h"
 #include "tools/kvctl/cli/commands.h"
+#include "tools/kvctl/output/json.h"
 
 namespace quorate::kvctl {
 namespace {
-
-using Json = nlohmann::ordered_json;
 
 struct RecoverFlags {
   std::string keyspace;
@@ -246,13 +244,12 @@ int RunPartitionRecover(Context& context, const RecoverFlags& flags) {
       !why.empty()) {
     return context.FailAs(kExitCannotServe, "NO_REPLICA", why);
   }
-  const client::AdminOptions options = context.admin_options(flags.dry_run);
   const auto result = client->RecoverPartition({.keyspace = flags.keyspace,
                                                 .partition = flags.partition,
                                                 .from_node = survivor->ref.node_id,
                                                 .incarnation = survivor->ref.incarnation,
                                                 .accept_loss = flags.accept_loss},
-                                               options);
+                                               context.admin_options(flags.dry_run));
   if (!result.ok()) {
     return FailAtMetaLeader(context, result);
   }

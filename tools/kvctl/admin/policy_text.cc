@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "fmt/format.h"
-#include "nlohmann/json.hpp"
 #include "tools/kvctl/cli/duration.h"
 #include "tools/kvctl/output/ttl_text.h"
 
@@ -122,7 +121,7 @@ int64_t TtlMsOf(const client::KeyspaceInfo& keyspace) {
   return keyspace.policy.ttl.value_or(client::kNeverExpires).count();
 }
 
-nlohmann::ordered_json JsonWithoutTtl(const client::KeyspaceInfo& keyspace) {
+Json JsonWithoutTtl(const client::KeyspaceInfo& keyspace) {
   const client::Policy& policy = keyspace.policy;
   if (policy.replication == client::Replication::kQuorum) {
     return {
@@ -142,13 +141,13 @@ nlohmann::ordered_json JsonWithoutTtl(const client::KeyspaceInfo& keyspace) {
         {"policy_epoch", keyspace.policy_epoch},
         {"era", keyspace.era}};
   }
-  nlohmann::ordered_json json = {{"name", keyspace.name},
-                                 {"id", keyspace.id},
-                                 {"replication", NameOf(policy.replication)},
-                                 {"replicas", policy.replicas},
-                                 {"partitions", policy.partitions},
-                                 {"routing", NameOf(policy.routing)},
-                                 {"read", NameOf(policy.read)}};
+  Json json = {{"name", keyspace.name},
+               {"id", keyspace.id},
+               {"replication", NameOf(policy.replication)},
+               {"replicas", policy.replicas},
+               {"partitions", policy.partitions},
+               {"routing", NameOf(policy.routing)},
+               {"read", NameOf(policy.read)}};
   if (policy.read == client::ReadMode::kBounded) {
     json["staleness_bound_ms"] = policy.staleness_bound_ms;
   }
@@ -162,8 +161,8 @@ nlohmann::ordered_json JsonWithoutTtl(const client::KeyspaceInfo& keyspace) {
 
 }  // namespace
 
-nlohmann::ordered_json KeyspaceJson(const client::KeyspaceInfo& keyspace) {
-  nlohmann::ordered_json json = JsonWithoutTtl(keyspace);
+Json KeyspaceJson(const client::KeyspaceInfo& keyspace) {
+  Json json = JsonWithoutTtl(keyspace);
   if (TtlMsOf(keyspace) > 0) {
     json["ttl_ms"] = TtlMsOf(keyspace);
   }

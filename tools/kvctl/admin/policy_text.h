@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "nlohmann/json_fwd.hpp"
 #include "quorate/cluster.h"
+#include "tools/kvctl/output/json.h"
 #include "tools/kvctl/output/table.h"
 
 namespace quorate::kvctl {
@@ -30,7 +30,7 @@ std::string_view NameOf(client::LeaseUse lease);
 std::string_view NameOf(client::ReplicaRole role);
 
 // Returns the name, id, policy settings and partition counts.
-nlohmann::ordered_json KeyspaceJson(const client::KeyspaceInfo& keyspace);
+Json KeyspaceJson(const client::KeyspaceInfo& keyspace);
 // Adds a ttl column if any keyspace has a ttl.
 Table KeyspaceTable(const std::vector<client::KeyspaceInfo>& keyspaces);
 

@@ -7,15 +7,13 @@
 #include <vector>
 
 #include "fmt/format.h"
-#include "nlohmann/json.hpp"
 #include "tools/kvctl/cli/commands.h"
 #include "tools/kvctl/cli/fan_out.h"
+#include "tools/kvctl/output/json.h"
 #include "tools/kvctl/output/wait_notice.h"
 
 namespace quorate::kvctl {
 namespace {
-
-using Json = nlohmann::ordered_json;
 
 struct RepairFlags {
   std::string keyspace;  // empty: all quorum keyspaces

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "nlohmann/json.hpp"
 #include "tools/kvctl/cli/fan_out.h"
 
 namespace quorate::kvctl {
@@ -69,8 +68,8 @@ std::vector<client::ReplicaRef> AllReplicas(const client::Partition& partition) 
   return all;
 }
 
-nlohmann::ordered_json NodesOf(const std::vector<client::ReplicaRef>& replicas) {
-  nlohmann::ordered_json nodes = nlohmann::ordered_json::array();
+Json NodesOf(const std::vector<client::ReplicaRef>& replicas) {
+  Json nodes = Json::array();
   for (const auto& replica : replicas) {
     nodes.push_back(replica.node_id);
   }

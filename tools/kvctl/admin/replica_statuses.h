@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
-#include "nlohmann/json_fwd.hpp"
 #include "quorate/client.h"
 #include "tools/kvctl/cli/context.h"
+#include "tools/kvctl/output/json.h"
 
 namespace quorate::kvctl {
 
@@ -34,7 +34,7 @@ const client::Partition* FindPartition(const client::ClusterState& state,
 bool HasReplica(const std::vector<client::ReplicaRef>& replicas, const client::ReplicaRef& wanted);
 // Returns the current replicas, followed by those that an unfinished move adds.
 std::vector<client::ReplicaRef> AllReplicas(const client::Partition& partition);
-nlohmann::ordered_json NodesOf(const std::vector<client::ReplicaRef>& replicas);
+Json NodesOf(const std::vector<client::ReplicaRef>& replicas);
 
 }  // namespace quorate::kvctl
 

@@ -11,18 +11,16 @@
 
 #include "fmt/chrono.h"
 #include "fmt/format.h"
-#include "nlohmann/json.hpp"
 #include "tools/kvctl/admin/health.h"
 #include "tools/kvctl/admin/node_statuses.h"
 #include "tools/kvctl/admin/policy_text.h"
 #include "tools/kvctl/admin/replica_statuses.h"
 #include "tools/kvctl/cli/commands.h"
 #include "tools/kvctl/cli/duration.h"
+#include "tools/kvctl/output/json.h"
 
 namespace quorate::kvctl {
 namespace {
-
-using Json = nlohmann::ordered_json;
 
 struct StatusFlags {
   std::optional<std::string> watch{};

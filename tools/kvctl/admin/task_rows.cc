@@ -7,14 +7,11 @@
 
 #include "fmt/format.h"
 #include "fmt/ranges.h"
-#include "nlohmann/json.hpp"
 #include "tools/kvctl/output/encoding.h"
 #include "tools/kvctl/output/text_format.h"
 
 namespace quorate::kvctl {
 namespace {
-
-using Json = nlohmann::ordered_json;
 
 // With the other columns at their widest these make 80.
 constexpr size_t kSubjectWidth = 19;
@@ -208,7 +205,7 @@ Table TasksTable(const std::vector<TaskRow>& rows) {
   return table;
 }
 
-nlohmann::ordered_json TasksJson(const std::vector<TaskRow>& rows) {
+Json TasksJson(const std::vector<TaskRow>& rows) {
   Json tasks = Json::array();
   for (const auto& [kind, task, timed] : rows) {
     tasks.push_back({{"kind", kind},

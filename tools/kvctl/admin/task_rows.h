@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "nlohmann/json_fwd.hpp"
 #include "quorate/cluster.h"
+#include "tools/kvctl/output/json.h"
 #include "tools/kvctl/output/table.h"
 
 namespace quorate::kvctl {
@@ -37,7 +37,7 @@ struct TaskRow {
 [[nodiscard]] std::string TasksText(const std::vector<TaskRow>& rows, bool colour);
 // These two are for programs, so they truncate and round nothing.
 [[nodiscard]] Table TasksTable(const std::vector<TaskRow>& rows);
-[[nodiscard]] nlohmann::ordered_json TasksJson(const std::vector<TaskRow>& rows);
+[[nodiscard]] Json TasksJson(const std::vector<TaskRow>& rows);
 
 }  // namespace quorate::kvctl
 

@@ -2,7 +2,6 @@
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
-#include <cctype>
 #include <cstdlib>
 #include <functional>
 #include <memory>
@@ -164,14 +163,6 @@ void GuardKeys(const TypedLine& typed, Words* words) {
   }
 }
 
-// Maps some-flag to KVCTL_SOME_FLAG.
-std::string EnvironmentName(std::string flag) {
-  std::transform(flag.begin(), flag.end(), flag.begin(), [](unsigned char c) {
-    return c == '-' ? '_' : static_cast<char>(std::toupper(c));
-  });
-  return "KVCTL_" + flag;
-}
-
 // CLI11 reads the environment for every command, not only the chosen one. Another command could
 // then refuse a variable, or overwrite a flag whose storage it shares. `depth` is the index of
 // `app` in typed.path, or the path's size if it is not on it.
@@ -312,7 +303,7 @@ class Parser {
         continue;
       }
       if (with_environment_ && option.from_environment) {
-        bound->envname(EnvironmentName(bound->get_lnames().at(0)));
+        bound->envname(VariableOf(bound->get_lnames().at(0)));
       }
       if (!std::holds_alternative<Unavailable>(option.target)) {
         info.flags.push_back(DescribeFlag(*bound, option.choices));

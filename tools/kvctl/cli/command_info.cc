@@ -2,12 +2,8 @@
 
 #include <algorithm>
 
-#include "nlohmann/json.hpp"
-
 namespace quorate::kvctl {
 namespace {
-
-using Json = nlohmann::ordered_json;
 
 Json FlagJson(const FlagInfo& flag) {
   return {{"name", flag.name},

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "nlohmann/json_fwd.hpp"
+#include "tools/kvctl/output/json.h"
 
 namespace quorate::kvctl {
 
@@ -48,7 +48,7 @@ struct CommandInfo {
 };
 
 // Returns the output of `kvctl help --output json`.
-nlohmann::ordered_json CommandJson(const CommandInfo& command);
+Json CommandJson(const CommandInfo& command);
 
 // A command line split into command, arguments and flags, without validation.
 struct TypedLine {

@@ -10,7 +10,6 @@
 
 #include "common/text_parsing.h"
 #include "fmt/format.h"
-#include "nlohmann/json.hpp"
 #include "proto/error_detail.h"
 #include "tools/kvctl/output/receipt_text.h"
 #include "tools/kvctl/output/record.h"
@@ -19,8 +18,6 @@
 
 namespace quorate::kvctl {
 namespace {
-
-using Json = nlohmann::ordered_json;
 
 // Names from the outside may hold any bytes; a report must not fail over them.
 std::string Dump(const Json& json, int indent) {

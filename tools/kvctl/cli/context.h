@@ -7,11 +7,11 @@
 #include <string>
 #include <string_view>
 
-#include "nlohmann/json_fwd.hpp"
 #include "quorate/client.h"
 #include "tools/kvctl/cli/exit_code.h"
 #include "tools/kvctl/cli/settings.h"
 #include "tools/kvctl/output/encoding.h"
+#include "tools/kvctl/output/json.h"
 #include "tools/kvctl/output/table.h"
 
 namespace quorate::kvctl {
@@ -49,11 +49,11 @@ class Context {
 
   // Prints a result in the chosen format. jsonl prints a line for each element of json[list], or
   // the whole object if `list` is empty.
-  void Print(const Table& table, const nlohmann::ordered_json& json, std::string_view list = {});
+  void Print(const Table& table, const Json& json, std::string_view list = {});
   // All of --output csv goes through this, so that no spreadsheet runs a user's text.
   void PrintCsv(Table table, bool head);
   void Write(std::string_view bytes);
-  void WriteLine(const nlohmann::ordered_json& json);
+  void WriteLine(const Json& json);
   // Prints a note for people: below a table, on standard error with the formats for pipes, and not
   // at all with JSON, which has fields for it.
   void Remark(std::string_view text);

@@ -7,14 +7,12 @@
 
 #include "common/address.h"
 #include "fmt/format.h"
-#include "nlohmann/json.hpp"
 #include "tools/kvctl/cli/commands.h"
 #include "tools/kvctl/cli/config_file.h"
+#include "tools/kvctl/output/json.h"
 
 namespace quorate::kvctl {
 namespace {
-
-using Json = nlohmann::ordered_json;
 
 struct ContextFlags {
   std::string name;
@@ -22,15 +20,15 @@ struct ContextFlags {
 };
 
 // A missing file has no contexts. Reports other failures as usage errors and returns false.
-bool LoadConfig(Context& context, Config* config, int* code) {
+bool LoadConfig(Context& context, Config* config) {
   const std::string& path = context.options().config_file;
   if (path.empty()) {
-    *code = context.FailUsage("neither --config nor HOME says where the file of contexts is");
+    context.FailUsage("neither --config nor HOME says where the file of contexts is");
     return false;
   }
   auto read = ReadConfig(path);
   if (!read.ok() && !absl::IsNotFound(read.status())) {
-    *code = context.FailUsage(read.status());
+    context.FailUsage(read.status());
     return false;
   }
   *config = read.ok() ? *std::move(read) : Config();
@@ -119,9 +117,8 @@ int SaveConfig(Context& context, const Config& config, const std::string& name) 
 
 int RunContextList(Context& context) {
   Config config;
-  int code = kExitDone;
-  if (!LoadConfig(context, &config, &code)) {
-    return code;
+  if (!LoadConfig(context, &config)) {
+    return kExitUsage;
   }
   Table table = ContextTable(config);
   Json contexts = Json::array();
@@ -139,9 +136,8 @@ int RunContextList(Context& context) {
 
 int RunContextUse(Context& context, const ContextFlags& flags) {
   Config config;
-  int code = kExitDone;
-  if (!LoadConfig(context, &config, &code)) {
-    return code;
+  if (!LoadConfig(context, &config)) {
+    return kExitUsage;
   }
   if (!config.contexts.contains(flags.name)) {
     return FailNoContext(context, flags.name);
@@ -169,9 +165,8 @@ int RunContextShow(Context& context) {
 
 int RunContextSet(Context& context, const ContextFlags& flags) {
   Config config;
-  int code = kExitDone;
-  if (!LoadConfig(context, &config, &code)) {
-    return code;
+  if (!LoadConfig(context, &config)) {
+    return kExitUsage;
   }
   if (!IsContextName(flags.name)) {
     return context.FailUsage(
@@ -204,9 +199,8 @@ int RunContextSet(Context& context, const ContextFlags& flags) {
 
 int RunContextRemove(Context& context, const ContextFlags& flags) {
   Config config;
-  int code = kExitDone;
-  if (!LoadConfig(context, &config, &code)) {
-    return code;
+  if (!LoadConfig(context, &config)) {
+    return kExitUsage;
   }
   if (config.contexts.erase(flags.name) == 0) {
     return FailNoContext(context, flags.name);

@@ -3,10 +3,10 @@
 
 #include "fmt/format.h"
 #include "fmt/ranges.h"
-#include "nlohmann/json.hpp"
 #include "tools/kvctl/cli/cli.h"
 #include "tools/kvctl/cli/commands.h"
 #include "tools/kvctl/cli/man_page.h"
+#include "tools/kvctl/output/json.h"
 #include "tools/kvctl/shell/completion.h"
 
 namespace quorate::kvctl {

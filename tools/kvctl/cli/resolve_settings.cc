@@ -9,14 +9,6 @@
 namespace quorate::kvctl {
 namespace {
 
-// "timeout" → "KVCTL_TIMEOUT".
-std::string VariableOf(std::string name) {
-  std::transform(name.begin(), name.end(), name.begin(), [](unsigned char c) {
-    return c == '-' ? '_' : static_cast<char>(std::toupper(c));
-  });
-  return "KVCTL_" + name;
-}
-
 struct Said {
   std::string value;
   std::string from;   // as in SettingOrigin; empty: nobody said anything
@@ -81,6 +73,13 @@ int WeightOf(std::string_view name, const GlobalOptions& options) {
 }
 
 }  // namespace
+
+std::string VariableOf(std::string name) {
+  std::transform(name.begin(), name.end(), name.begin(), [](unsigned char c) {
+    return c == '-' ? '_' : static_cast<char>(std::toupper(c));
+  });
+  return "KVCTL_" + name;
+}
 
 std::string ConfigPath(const std::map<std::string, std::string>& flags,
                        const Environment& environment) {

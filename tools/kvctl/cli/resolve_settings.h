@@ -17,6 +17,9 @@ namespace quorate::kvctl {
 // Returns a variable's value, or "" if it is not set.
 using Environment = std::function<std::string(const std::string& name)>;
 
+// Maps some-flag to KVCTL_SOME_FLAG.
+std::string VariableOf(std::string name);
+
 // Returns --config, KVCTL_CONFIG, kvctl/config.toml in $XDG_CONFIG_HOME or ~/.config, or else "".
 std::string ConfigPath(const std::map<std::string, std::string>& flags,
                        const Environment& environment);

@@ -5,11 +5,11 @@
 #include <vector>
 
 #include "fmt/format.h"
-#include "nlohmann/json.hpp"
 #include "tools/kvctl/cli/commands.h"
 #include "tools/kvctl/data/batch_input.h"
 #include "tools/kvctl/data/key_flags.h"
 #include "tools/kvctl/output/entry_printer.h"
+#include "tools/kvctl/output/json.h"
 #include "tools/kvctl/output/receipt_text.h"
 #include "tools/kvctl/output/record.h"
 #include "tools/kvctl/output/ttl_text.h"
@@ -25,7 +25,6 @@ struct BatchFlags {
   bool receipt = false;
 };
 
-using Json = nlohmann::ordered_json;
 using OperationKind = client::BatchOperation::Kind;
 
 // To a get an absent key is an answer, not a failure.

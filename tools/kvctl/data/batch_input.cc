@@ -5,13 +5,12 @@
 #include <utility>
 
 #include "fmt/format.h"
-#include "nlohmann/json.hpp"
+#include "tools/kvctl/output/json.h"
 #include "tools/kvctl/output/record.h"
 
 namespace quorate::kvctl {
 namespace {
 
-using Json = nlohmann::ordered_json;
 using OperationKind = client::BatchOperation::Kind;
 
 constexpr std::pair<const char*, OperationKind> kBatchOps[] = {

@@ -3,11 +3,11 @@
 #include <vector>
 
 #include "fmt/format.h"
-#include "nlohmann/json.hpp"
 #include "tools/kvctl/cli/commands.h"
 #include "tools/kvctl/data/key_flags.h"
 #include "tools/kvctl/data/range_scanner.h"
 #include "tools/kvctl/output/entry_printer.h"
+#include "tools/kvctl/output/json.h"
 #include "tools/kvctl/output/receipt_text.h"
 #include "tools/kvctl/output/record.h"
 #include "tools/kvctl/output/text_format.h"
@@ -102,7 +102,7 @@ int RunDeleteMany(Context& context, const DataFlags& flags) {
   }
   const client::Keyspace keyspace = client->UncheckedKeyspace(flags.keyspace);
   Table table({"key", "existed"});
-  auto all = nlohmann::ordered_json::array();
+  auto all = Json::array();
   const int code = ForEachKey<client::WriteResult>(
       context, keys,
       [&](const std::string& key, auto handler) {
@@ -132,22 +132,10 @@ int RunDelete(Context& context, const DataFlags& flags) {
   if (flags.prefix || !flags.more_keys.empty()) {
     return flags.prefix ? RunDeletePrefix(context, flags) : RunDeleteMany(context, flags);
   }
-  bool failed = false;
-  const std::string key = ReadBytes(context, "KEY", flags.key, &failed);
-  if (failed) {
-    return kExitUsage;
-  }
-  const auto options = WriteOptionsFrom(context, flags);
-  if (!options.ok()) {
-    return context.FailUsage(options.status());
-  }
-  client::Client* client = context.Connect();
-  if (client == nullptr) {
-    return kExitUsage;
-  }
-  const auto result = client->UncheckedKeyspace(flags.keyspace).Delete(key, *options);
-  return KeepSession(context, flags, options->session,
-                     FinishWrite(context, result, {{"existed", result.existed}}, flags.receipt));
+  return RunWrite(context, flags, [&](const KeyWrite& write) {
+    const auto result = write.keyspace.Delete(write.key, write.options);
+    return FinishWrite(context, result, {{"existed", result.existed}}, flags.receipt);
+  });
 }
 
 }  // namespace

@@ -1,6 +1,6 @@
 #include "tools/kvctl/data/event_text.h"
 
-#include "nlohmann/json.hpp"
+#include "tools/kvctl/output/json.h"
 #include "tools/kvctl/output/record.h"
 #include "tools/kvctl/process/child_process.h"
 
@@ -13,7 +13,7 @@ bool IsOfAKey(const client::WatchEvent& event) {
 
 std::string EventLine(const client::WatchEvent& event, EventStyle style) {
   using Kind = client::WatchEvent::Kind;
-  nlohmann::ordered_json json;
+  Json json;
   json["kind"] = client::PrintedText(event.kind);
   if (IsOfAKey(event)) {
     SetBytes(json, "key", event.key, style.base64);

@@ -6,15 +6,13 @@
 #include <utility>
 
 #include "fmt/format.h"
-#include "nlohmann/json.hpp"
 #include "tools/kvctl/cli/commands.h"
 #include "tools/kvctl/data/range_scanner.h"
+#include "tools/kvctl/output/json.h"
 #include "tools/kvctl/output/record.h"
 
 namespace quorate::kvctl {
 namespace {
-
-using Json = nlohmann::ordered_json;
 
 constexpr uint32_t kExportPageBytes = 2u << 20;
 

@@ -4,18 +4,16 @@
 #include <vector>
 
 #include "fmt/format.h"
-#include "nlohmann/json.hpp"
 #include "tools/kvctl/cli/commands.h"
 #include "tools/kvctl/data/key_flags.h"
 #include "tools/kvctl/output/entry_printer.h"
+#include "tools/kvctl/output/json.h"
 #include "tools/kvctl/output/receipt_text.h"
 #include "tools/kvctl/output/record.h"
 #include "tools/kvctl/output/ttl_text.h"
 
 namespace quorate::kvctl {
 namespace {
-
-using Json = nlohmann::ordered_json;
 
 // Siblings go to standard error, so that a script that expects one value gets one.
 void PrintSiblings(Context& context, const client::GetResult& result) {
@@ -76,25 +74,13 @@ int PrintValue(Context& context, const DataFlags& flags, const std::string& key,
   return kExitDone;
 }
 
-int RunGetMany(Context& context, const DataFlags& flags) {
-  const std::vector<std::string> keys = TypedKeys(context, flags);
-  if (keys.empty()) {
-    return kExitUsage;
-  }
-  const auto options = ReadOptionsFrom(context, flags);
-  if (!options.ok()) {
-    return context.FailUsage(options.status());
-  }
-  client::Client* client = context.Connect();
-  if (client == nullptr) {
-    return kExitUsage;
-  }
-  const client::Keyspace keyspace = client->UncheckedKeyspace(flags.keyspace);
+int GetMany(Context& context, const DataFlags& flags, const client::Keyspace& keyspace,
+            const std::vector<std::string>& keys, const client::ReadOptions& options) {
   EntryPrinter printer(context, /*keys_only=*/false, flags.show_ttl);
-  const int code = ForEachKey<client::GetResult>(
+  return ForEachKey<client::GetResult>(
       context, keys,
       [&](const std::string& key, auto handler) {
-        keyspace.GetAsync(key, *options, std::move(handler));
+        keyspace.GetAsync(key, options, std::move(handler));
       },
       [&](const std::string& key, client::GetResult& result) {
         client::ScanEntry entry;
@@ -108,29 +94,29 @@ int RunGetMany(Context& context, const DataFlags& flags) {
           PrintReceipt(result.receipt, result.attempts);
         }
       });
-  return KeepSession(context, flags, options->session, code);
 }
 
 int RunGet(Context& context, const DataFlags& flags) {
-  if (!flags.more_keys.empty()) {
-    return RunGetMany(context, flags);
-  }
-  bool failed = false;
-  const std::string key = ReadBytes(context, "KEY", flags.key, &failed);
-  if (failed) {
+  const std::vector<std::string> keys = TypedKeys(context, flags);
+  if (keys.empty()) {
     return kExitUsage;
   }
   const auto options = ReadOptionsFrom(context, flags);
   if (!options.ok()) {
     return context.FailUsage(options.status());
   }
-  client::Client* client = context.Connect(Use::kOneRead);
+  client::Client* client = context.Connect(keys.size() == 1 ? Use::kOneRead : Use::kRequests);
   if (client == nullptr) {
     return kExitUsage;
   }
-  const auto result = client->UncheckedKeyspace(flags.keyspace).Get(key, *options);
-  const int code =
-      result.ok() ? PrintValue(context, flags, key, result) : context.Fail(result, flags.receipt);
+  const client::Keyspace keyspace = client->UncheckedKeyspace(flags.keyspace);
+  if (keys.size() > 1) {
+    const int code = GetMany(context, flags, keyspace, keys, *options);
+    return KeepSession(context, flags, options->session, code);
+  }
+  const auto result = keyspace.Get(keys[0], *options);
+  const int code = result.ok() ? PrintValue(context, flags, keys[0], result)
+                               : context.Fail(result, flags.receipt);
   return KeepSession(context, flags, options->session, code);
 }
 

@@ -1,4 +1,4 @@
-#include <string>
+
 
 #include "fmt/format.h"
 #include "tools/kvctl/cli/commands.h"
@@ -9,35 +9,22 @@ namespace quorate::kvctl {
 namespace {
 
 int RunIncrement(Context& context, const DataFlags& flags) {
-  bool failed = false;
-  const std::string key = ReadBytes(context, "KEY", flags.key, &failed);
-  if (failed) {
-    return kExitUsage;
-  }
-  const auto write = WriteOptionsFrom(context, flags);
-  if (!write.ok()) {
-    return context.FailUsage(write.status());
-  }
-  client::IncrementOptions options;
-  options.timeout = write->timeout;
-  options.request_id = write->request_id;
-  options.ttl = write->ttl;
-  options.session = write->session;
-  client::Client* client = context.Connect();
-  if (client == nullptr) {
-    return kExitUsage;
-  }
-  const auto result =
-      client->UncheckedKeyspace(flags.keyspace).Increment(key, flags.delta, options);
-  if (result.ok() && (context.brief() || context.format() == Format::kRaw)) {
-    context.Write(fmt::format("{}\n", result.value));
-    if (flags.receipt) {
-      PrintReceipt(result.receipt, result.attempts);
+  return RunWrite(context, flags, [&](const KeyWrite& write) -> int {
+    client::IncrementOptions options;
+    options.timeout = write.options.timeout;
+    options.request_id = write.options.request_id;
+    options.ttl = write.options.ttl;
+    options.session = write.options.session;
+    const auto result = write.keyspace.Increment(write.key, flags.delta, options);
+    if (result.ok() && (context.brief() || context.format() == Format::kRaw)) {
+      context.Write(fmt::format("{}\n", result.value));
+      if (flags.receipt) {
+        PrintReceipt(result.receipt, result.attempts);
+      }
+      return kExitDone;
     }
-    return KeepSession(context, flags, options.session, kExitDone);
-  }
-  return KeepSession(context, flags, options.session,
-                     FinishWrite(context, result, {{"value", result.value}}, flags.receipt));
+    return FinishWrite(context, result, {{"value", result.value}}, flags.receipt);
+  });
 }
 
 }  // namespace

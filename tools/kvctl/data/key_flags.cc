@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "fmt/format.h"
-#include "nlohmann/json.hpp"
 #include "tools/kvctl/admin/policy_text.h"
 #include "tools/kvctl/cli/byte_argument.h"
 #include "tools/kvctl/data/session_file.h"
@@ -16,8 +15,6 @@
 
 namespace quorate::kvctl {
 namespace {
-
-using Json = nlohmann::ordered_json;
 
 absl::Status SetCondition(const DataFlags& flags, Encoding encoding, client::Condition* condition) {
   // --if-absent with --if-version is left to the library, and so keeps its exit code.
@@ -126,6 +123,27 @@ std::string ReadBytes(Context& context, std::string_view name, const std::string
     return "";
   }
   return *std::move(bytes);
+}
+
+int RunWrite(Context& context, const DataFlags& flags,
+             const std::function<int(const KeyWrite&)>& send) {
+  bool failed = false;
+  std::string key = ReadBytes(context, "KEY", flags.key, &failed);
+  std::string value = failed ? "" : ReadBytes(context, "VALUE", flags.value, &failed);
+  if (failed) {
+    return kExitUsage;
+  }
+  const auto options = WriteOptionsFrom(context, flags);
+  if (!options.ok()) {
+    return context.FailUsage(options.status());
+  }
+  client::Client* client = context.Connect();
+  if (client == nullptr) {
+    return kExitUsage;
+  }
+  const int code =
+      send({client->UncheckedKeyspace(flags.keyspace), std::move(key), std::move(value), *options});
+  return KeepSession(context, flags, options->session, code);
 }
 
 int FinishWrite(Context& context, const client::WriteResult& result,

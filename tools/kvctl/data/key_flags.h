@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -11,10 +12,10 @@
 #include <vector>
 
 #include "fmt/format.h"
-#include "nlohmann/json.hpp"
 #include "tools/kvctl/admin/policy_text.h"
 #include "tools/kvctl/cli/command.h"
 #include "tools/kvctl/cli/fan_out.h"
+#include "tools/kvctl/output/json.h"
 
 namespace quorate::kvctl {
 
@@ -89,10 +90,20 @@ std::string ReadBytes(Context& context, std::string_view name, const std::string
 // Reads all KEY arguments. If one cannot be read, reports that and returns no keys.
 std::vector<std::string> TypedKeys(Context& context, const DataFlags& flags);
 
+struct KeyWrite {
+  client::Keyspace keyspace;
+  std::string key;
+  std::string value;
+  client::WriteOptions options;
+};
+
+// Parses the flags, connects, calls `send` and saves the session. Returns the exit code.
+int RunWrite(Context& context, const DataFlags& flags,
+             const std::function<int(const KeyWrite&)>& send);
+
 // Prints a write's version and `columns`, or its error, and returns the exit code.
 int FinishWrite(Context& context, const client::WriteResult& result,
-                const std::vector<std::pair<std::string, nlohmann::ordered_json>>& columns,
-                bool receipt);
+                const std::vector<std::pair<std::string, Json>>& columns, bool receipt);
 
 inline constexpr size_t kKeysAtOnce = 64;
 

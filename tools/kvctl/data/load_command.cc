@@ -8,8 +8,8 @@
 #include "common/mutex.h"
 #include "common/step_pump.h"
 #include "fmt/format.h"
-#include "nlohmann/json.hpp"
 #include "tools/kvctl/cli/commands.h"
+#include "tools/kvctl/output/json.h"
 #include "tools/kvctl/output/record.h"
 
 namespace quorate::kvctl {
@@ -25,7 +25,6 @@ struct LoadFlags {
 };
 
 using SteadyClock = std::chrono::steady_clock;
-using Json = nlohmann::ordered_json;
 
 // Refusals in a row after which the load gives up: the mistake is not a failure that heals.
 constexpr int kRefusalsMax = 1000;

@@ -1,4 +1,4 @@
-#include <string>
+
 
 #include "tools/kvctl/cli/commands.h"
 #include "tools/kvctl/data/key_flags.h"
@@ -7,23 +7,10 @@ namespace quorate::kvctl {
 namespace {
 
 int RunPut(Context& context, const DataFlags& flags) {
-  bool failed = false;
-  const std::string key = ReadBytes(context, "KEY", flags.key, &failed);
-  const std::string value = failed ? "" : ReadBytes(context, "VALUE", flags.value, &failed);
-  if (failed) {
-    return kExitUsage;
-  }
-  const auto options = WriteOptionsFrom(context, flags);
-  if (!options.ok()) {
-    return context.FailUsage(options.status());
-  }
-  client::Client* client = context.Connect();
-  if (client == nullptr) {
-    return kExitUsage;
-  }
-  const auto result = client->UncheckedKeyspace(flags.keyspace).Put(key, value, *options);
-  return KeepSession(context, flags, options->session,
-                     FinishWrite(context, result, {}, flags.receipt));
+  return RunWrite(context, flags, [&](const KeyWrite& write) {
+    const auto result = write.keyspace.Put(write.key, write.value, write.options);
+    return FinishWrite(context, result, {}, flags.receipt);
+  });
 }
 
 }  // namespace

@@ -5,18 +5,13 @@
 #include <utility>
 
 #include "fmt/format.h"
-#include "nlohmann/json.hpp"
 #include "tools/kvctl/admin/replica_statuses.h"
 #include "tools/kvctl/data/key_flags.h"
+#include "tools/kvctl/output/json.h"
 #include "tools/kvctl/output/receipt_text.h"
 #include "tools/kvctl/output/wait_notice.h"
 
 namespace quorate::kvctl {
-namespace {
-
-using Json = nlohmann::ordered_json;
-
-}  // namespace
 
 int RangeScanner::Open(bool newest) {
   bool failed = false;

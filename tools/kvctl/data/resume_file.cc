@@ -10,9 +10,9 @@
 #include <utility>
 
 #include "fmt/format.h"
-#include "nlohmann/json.hpp"
 #include "tools/kvctl/cli/config_file.h"
 #include "tools/kvctl/output/encoding.h"
+#include "tools/kvctl/output/json.h"
 #include "tools/kvctl/output/record.h"
 
 namespace quorate::kvctl {
@@ -21,8 +21,8 @@ namespace {
 // Above the longest keys with the token of 4096 partitions.
 constexpr size_t kResumeFileBytesMax = 1 << 20;
 
-nlohmann::ordered_json WatchedKeysJson(const WatchedKeys& keys) {
-  nlohmann::ordered_json json;
+Json WatchedKeysJson(const WatchedKeys& keys) {
+  Json json;
   SetBytes(json, "keyspace", keys.keyspace);
   const auto add = [&json](const std::string& name, const std::string& bytes) {
     if (!bytes.empty()) {
@@ -68,7 +68,7 @@ absl::StatusOr<ResumePoint> LoadResumePoint(const std::string& path, const Watch
   } else if (error != 0) {
     return refuse("cannot be read: " + std::generic_category().message(error));
   }
-  auto json = nlohmann::ordered_json::parse(text, nullptr, /*allow_exceptions=*/false);
+  auto json = Json::parse(text, nullptr, /*allow_exceptions=*/false);
   absl::StatusOr<std::string> token = absl::InvalidArgumentError("no object");
   if (json.is_object()) {
     token = TakeBytes(json, "token");
@@ -85,10 +85,10 @@ absl::StatusOr<ResumePoint> LoadResumePoint(const std::string& path, const Watch
 
 absl::Status SaveResumePoint(const std::string& path, const WatchedKeys& keys,
                              const ResumePoint& point) {
-  const nlohmann::ordered_json json = {{"watch", WatchedKeysJson(keys)},
-                                       {"ready", point.ready},
-                                       {"token_b64", ToBase64(point.token)},
-                                       {"checksum", TokenChecksum(point.token)}};
+  const Json json = {{"watch", WatchedKeysJson(keys)},
+                     {"ready", point.ready},
+                     {"token_b64", ToBase64(point.token)},
+                     {"checksum", TokenChecksum(point.token)}};
   return WriteAtomically(json.dump() + "\n", path);
 }
 

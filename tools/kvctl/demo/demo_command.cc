@@ -10,11 +10,11 @@
 #include <vector>
 
 #include "fmt/format.h"
-#include "nlohmann/json.hpp"
 #include "tools/kvctl/access/access_change.h"
 #include "tools/kvctl/cli/commands.h"
 #include "tools/kvctl/cli/fan_out.h"
 #include "tools/kvctl/demo/demo_cluster.h"
+#include "tools/kvctl/output/json.h"
 #include "tools/kvctl/process/child_process.h"
 
 namespace quorate::kvctl {
@@ -28,7 +28,6 @@ struct DemoFlags {
 };
 
 using SteadyClock = std::chrono::steady_clock;
-using Json = nlohmann::ordered_json;
 
 constexpr const char* kKeyspace = "demo";
 constexpr std::chrono::seconds kReadyTime(180);

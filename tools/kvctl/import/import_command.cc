@@ -9,7 +9,6 @@
 #include <utility>
 
 #include "fmt/format.h"
-#include "nlohmann/json.hpp"
 #include "tools/kvctl/admin/replica_statuses.h"
 #include "tools/kvctl/cli/byte_argument.h"
 #include "tools/kvctl/cli/commands.h"
@@ -19,6 +18,7 @@
 #include "tools/kvctl/import/progress.h"
 #include "tools/kvctl/import/put_batcher.h"
 #include "tools/kvctl/import/sibling_put.h"
+#include "tools/kvctl/output/json.h"
 #include "tools/kvctl/output/text_format.h"
 
 namespace quorate::kvctl {
@@ -62,9 +62,9 @@ void PrintSummary(Context& context, const ImportCounts& counts, double seconds, 
              fmt::format("{:.1f}", seconds), fmt::format("{:.0f}", rate),
              fmt::to_string(counts.unknown), fmt::to_string(counts.refused),
              fmt::to_string(counts.skipped)});
-  nlohmann::ordered_json json = {{"records", counts.records}, {"bytes", counts.bytes},
-                                 {"seconds", seconds},        {"records_per_second", rate},
-                                 {"unknown", counts.unknown}, {"refused", counts.refused}};
+  Json json = {{"records", counts.records}, {"bytes", counts.bytes},
+               {"seconds", seconds},        {"records_per_second", rate},
+               {"unknown", counts.unknown}, {"refused", counts.refused}};
   if (if_absent) {
     json["skipped"] = counts.skipped;
   }

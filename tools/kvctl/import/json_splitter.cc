@@ -11,8 +11,8 @@
 #include <utility>
 
 #include "fmt/format.h"
-#include "nlohmann/json.hpp"
 #include "tools/kvctl/output/encoding.h"
+#include "tools/kvctl/output/json.h"
 #include "tools/kvctl/output/text_format.h"
 
 namespace quorate::kvctl {
@@ -139,7 +139,7 @@ absl::StatusOr<JsonPiece> TakeJsonValue(TextStream* text) {
   if (!piece.is_string) {
     // The library would pass over a byte order mark, and stop at a zero.
     if (value.starts_with('\xef') || value.find('\0') != kNoEnd ||
-        !nlohmann::ordered_json::accept(value.begin(), value.end())) {
+        !Json::accept(value.begin(), value.end())) {
       return WhyNoJson(text, value);
     }
     piece.text = text->Take(end);
@@ -148,8 +148,8 @@ absl::StatusOr<JsonPiece> TakeJsonValue(TextStream* text) {
   if (auto plain = PlainJsonString(value.substr(1, end - 2))) {
     piece.text = *std::move(plain);
   } else {
-    auto json = nlohmann::ordered_json::parse(value.begin(), value.end(), nullptr,
-                                              /*allow_exceptions=*/false);
+    auto json = Json::parse(value.begin(), value.end(), nullptr,
+                            /*allow_exceptions=*/false);
     if (!json.is_string()) {
       return WhyNoJson(text, value);
     }

@@ -2,10 +2,10 @@
 #include <utility>
 
 #include "fmt/format.h"
-#include "nlohmann/json.hpp"
 #include "tools/kvctl/import/json_splitter.h"
 #include "tools/kvctl/import/record_reader.h"
 #include "tools/kvctl/output/encoding.h"
+#include "tools/kvctl/output/json.h"
 #include "tools/kvctl/output/text_format.h"
 
 namespace quorate::kvctl {
@@ -80,15 +80,14 @@ absl::Status TakeBytesOfMembers(JsonMembers& members, const std::string& name, s
 
 // Siblings and ttl, which few records have.
 absl::Status TakeRareMembers(const JsonMembers& members, Record* record) {
-  nlohmann::ordered_json json;
+  Json json;
   for (const auto& [name, value] : members) {
     if (name == "siblings" || name.starts_with("ttl")) {
       // The library copies a nested value by recursion.
       if (!value.is_string && DepthOfJson(value.text) > 2) {
         return absl::InvalidArgumentError(fmt::format("\"{}\" is nested too deeply", name));
       }
-      json[name] = value.is_string ? nlohmann::ordered_json(value.text)
-                                   : nlohmann::ordered_json::parse(value.text, nullptr, false);
+      json[name] = value.is_string ? Json(value.text) : Json::parse(value.text, nullptr, false);
     }
   }
   if (json.is_null()) {
@@ -102,7 +101,7 @@ absl::Status TakeRareMembers(const JsonMembers& members, Record* record) {
   if (!json["siblings"].is_array()) {
     return absl::InvalidArgumentError("\"siblings\" is not an array");
   }
-  for (nlohmann::ordered_json& each : json["siblings"]) {
+  for (Json& each : json["siblings"]) {
     auto value = each.is_object() ? TakeBytes(each, "value")
                                   : absl::InvalidArgumentError("a sibling is not an object");
     if (!value.ok()) {

@@ -5,10 +5,10 @@
 #include <utility>
 
 #include "fmt/format.h"
-#include "nlohmann/json.hpp"
 #include "tools/kvctl/import/csv_row.h"
 #include "tools/kvctl/import/record_reader.h"
 #include "tools/kvctl/output/encoding.h"
+#include "tools/kvctl/output/json.h"
 #include "tools/kvctl/output/table.h"
 #include "tools/kvctl/output/text_format.h"
 
@@ -371,12 +371,10 @@ class TableReader final : public RecordReader {
     status.Update(DecodeCell(value_, "value_b64", &record->value));
     status.Update(UnescapeCsv(escaped_ == kNoColumn ? "" : cells[escaped_], record));
     if (ttl_ != kNoColumn && !cells[ttl_].empty()) {
-      const auto ttl =
-          TakeTtl(IsSameName(head_[ttl_], "ttl")
-                      ? nlohmann::ordered_json{{"ttl", cells[ttl_]}}
-                      : nlohmann::ordered_json{
-                            {"ttl_ms", nlohmann::ordered_json::parse(
-                                           cells[ttl_].substr(0, kTtlBytesMax), nullptr, false)}});
+      const auto ttl = TakeTtl(
+          IsSameName(head_[ttl_], "ttl")
+              ? Json{{"ttl", cells[ttl_]}}
+              : Json{{"ttl_ms", Json::parse(cells[ttl_].substr(0, kTtlBytesMax), nullptr, false)}});
       record->ttl = ttl.value_or(Ttl());
       status.Update(ttl.status());
     }
@@ -408,8 +406,7 @@ class TableReader final : public RecordReader {
   [[nodiscard]] std::string ObjectOf(const std::vector<std::string>& cells) const {
     std::string object;
     for (size_t i = 0; i < width_; ++i) {
-      object += (i == 0 ? "{" : ",") + nlohmann::ordered_json(head_[i]).dump() + ":" +
-                nlohmann::ordered_json(cells[i]).dump();
+      object += (i == 0 ? "{" : ",") + Json(head_[i]).dump() + ":" + Json(cells[i]).dump();
     }
     return object + "}";
   }

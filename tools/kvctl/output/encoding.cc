@@ -1,34 +1,14 @@
 #include "tools/kvctl/output/encoding.h"
 
-#include <array>
+#include <charconv>
 
+#include "absl/strings/escaping.h"
 #include "fmt/format.h"
 
 namespace quorate::kvctl {
-namespace {
-
-int HexDigit(char digit) {
-  if (digit >= '0' && digit <= '9') {
-    return digit - '0';
-  }
-  if (digit >= 'a' && digit <= 'f') {
-    return digit - 'a' + 10;
-  }
-  if (digit >= 'A' && digit <= 'F') {
-    return digit - 'A' + 10;
-  }
-  return -1;
-}
-
-}  // namespace
 
 std::string ToHex(std::string_view bytes) {
-  std::string hex;
-  hex.reserve(2 * bytes.size());
-  for (const char byte : bytes) {
-    fmt::format_to(std::back_inserter(hex), "{:02x}", static_cast<uint8_t>(byte));
-  }
-  return hex;
+  return absl::BytesToHexString(absl::string_view(bytes.data(), bytes.size()));
 }
 
 absl::StatusOr<std::string> FromHex(std::string_view text) {
@@ -37,13 +17,13 @@ absl::StatusOr<std::string> FromHex(std::string_view text) {
     return absl::InvalidArgumentError("hexadecimal text has an odd number of digits");
   }
   for (size_t i = 0; i < text.size(); i += 2) {
-    const int high = HexDigit(text[i]);
-    const int low = HexDigit(text[i + 1]);
-    if (high < 0 || low < 0) {
+    uint8_t byte = 0;
+    const char* const digits = text.data() + i;
+    if (const char* end = std::from_chars(digits, digits + 2, byte, 16).ptr; end != digits + 2) {
       return absl::InvalidArgumentError(
-          fmt::format("not hexadecimal at character {}", high < 0 ? i + 1 : i + 2));
+          fmt::format("not hexadecimal at character {}", end - text.data() + 1));
     }
-    bytes += static_cast<char>(high * 16 + low);
+    bytes += static_cast<char>(byte);
   }
   return bytes;
 }

@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "fmt/format.h"
-#include "nlohmann/json.hpp"
 #include "tools/kvctl/output/record.h"
 
 namespace quorate::kvctl {
@@ -15,10 +14,10 @@ std::string BytesCell(const Context& context, const std::string& bytes) {
              : Encode(bytes, encoding);
 }
 
-nlohmann::ordered_json SiblingsJson(const std::vector<std::string>& siblings, bool base64) {
-  nlohmann::ordered_json all = nlohmann::ordered_json::array();
+Json SiblingsJson(const std::vector<std::string>& siblings, bool base64) {
+  Json all = Json::array();
   for (const std::string& sibling : siblings) {
-    SetBytes(all.emplace_back(nlohmann::ordered_json::object()), "value", sibling, base64);
+    SetBytes(all.emplace_back(Json::object()), "value", sibling, base64);
   }
   return all;
 }
@@ -67,7 +66,7 @@ void EntryPrinter::Print(const client::ScanEntry& entry) {
 
 void EntryPrinter::PrintJson(const client::ScanEntry& entry) {
   const bool base64 = context_.base64();
-  nlohmann::ordered_json json;
+  Json json;
   SetBytes(json, "key", entry.key, base64);
   if (!keys_only_) {
     SetBytes(json, "value", entry.value, base64);

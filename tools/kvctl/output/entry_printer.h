@@ -5,14 +5,14 @@
 #include <string>
 #include <vector>
 
-#include "nlohmann/json_fwd.hpp"
 #include "tools/kvctl/cli/context.h"
+#include "tools/kvctl/output/json.h"
 #include "tools/kvctl/output/ttl_text.h"
 
 namespace quorate::kvctl {
 
 // Encodes each sibling as SetBytes does.
-nlohmann::ordered_json SiblingsJson(const std::vector<std::string>& siblings, bool base64);
+Json SiblingsJson(const std::vector<std::string>& siblings, bool base64);
 // Returns 0 for a key that never expires.
 int64_t MillisecondsLeft(Ttl left);
 // Encodes bytes for a table cell in the chosen format.

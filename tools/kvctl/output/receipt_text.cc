@@ -39,11 +39,11 @@ std::string ReceiptText(const client::Receipt& receipt, int attempts) {
   return text + fmt::format(", {} attempt{}", attempts, attempts == 1 ? "" : "s");
 }
 
-nlohmann::ordered_json ReceiptJson(const client::Receipt& receipt) {
-  nlohmann::ordered_json json = {{"served_by", ServedByName(receipt.served_by)},
-                                 {"node", receipt.node_id},
-                                 {"linearizable", receipt.linearizable},
-                                 {"age_max_ms", nullptr}};
+Json ReceiptJson(const client::Receipt& receipt) {
+  Json json = {{"served_by", ServedByName(receipt.served_by)},
+               {"node", receipt.node_id},
+               {"linearizable", receipt.linearizable},
+               {"age_max_ms", nullptr}};
   if (receipt.age_max_ms) {
     json["age_max_ms"] = *receipt.age_max_ms;
   }

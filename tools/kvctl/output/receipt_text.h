@@ -4,14 +4,14 @@
 
 #include <string>
 
-#include "nlohmann/json.hpp"
 #include "quorate/result.h"
+#include "tools/kvctl/output/json.h"
 
 namespace quorate::kvctl {
 
 // Returns one line without a newline.
 [[nodiscard]] std::string ReceiptText(const client::Receipt& receipt, int attempts);
-[[nodiscard]] nlohmann::ordered_json ReceiptJson(const client::Receipt& receipt);
+[[nodiscard]] Json ReceiptJson(const client::Receipt& receipt);
 // Prints ReceiptText on standard error.
 void PrintReceipt(const client::Receipt& receipt, int attempts);
 

@@ -5,14 +5,13 @@
 
 #include "common/text_parsing.h"
 #include "fmt/format.h"
-#include "nlohmann/json.hpp"
 #include "quorate/options.h"
 #include "tools/kvctl/output/encoding.h"
 #include "tools/kvctl/output/table.h"
 
 namespace quorate::kvctl {
 
-absl::StatusOr<std::string> TakeBytes(nlohmann::ordered_json& json, const std::string& name) {
+absl::StatusOr<std::string> TakeBytes(Json& json, const std::string& name) {
   const auto text = json.find(name);
   const auto base64 = json.find(name + "_b64");
   if (text != json.end() && base64 != json.end()) {
@@ -38,8 +37,7 @@ absl::StatusOr<std::string> TakeBytes(nlohmann::ordered_json& json, const std::s
   return bytes;
 }
 
-void SetBytes(nlohmann::ordered_json& json, const std::string& name, std::string_view bytes,
-              bool base64) {
+void SetBytes(Json& json, const std::string& name, std::string_view bytes, bool base64) {
   if (!base64 && IsUtf8(bytes)) {
     json[name] = bytes;
   } else {
@@ -47,7 +45,7 @@ void SetBytes(nlohmann::ordered_json& json, const std::string& name, std::string
   }
 }
 
-absl::StatusOr<Ttl> TakeTtl(const nlohmann::ordered_json& json) {
+absl::StatusOr<Ttl> TakeTtl(const Json& json) {
   const auto text = json.find("ttl");
   const auto number = json.find("ttl_ms");
   if (text != json.end() && number != json.end()) {
@@ -77,11 +75,11 @@ absl::StatusOr<Ttl> TakeTtl(const nlohmann::ordered_json& json) {
 }
 
 std::string RecordLine(const Record& record) {
-  nlohmann::ordered_json json;
+  Json json;
   SetBytes(json, "key", record.key);
   SetBytes(json, "value", record.value);
   for (const std::string& sibling : record.siblings) {
-    SetBytes(json["siblings"].emplace_back(nlohmann::ordered_json::object()), "value", sibling);
+    SetBytes(json["siblings"].emplace_back(Json::object()), "value", sibling);
   }
   if (record.ttl) {
     // The time left is an estimate, which may be longer than any that can be written.
