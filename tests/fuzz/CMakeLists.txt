@@ -16,8 +16,9 @@ quorate_fuzz(envelope SOURCES envelope_fuzz.cc DEPENDS quorate_storage)
 quorate_fuzz(key_format SOURCES key_format_fuzz.cc DEPENDS quorate_storage)
 quorate_fuzz(kvctl_encoding
   SOURCES kvctl_encoding_fuzz.cc ${kvctl}/output/encoding.cc ${kvctl}/output/record.cc ${kvctl}/output/ttl_text.cc
-          ${kvctl}/import/byte_source.cc ${kvctl}/import/csv_row.cc ${kvctl}/import/import_input.cc ${kvctl}/import/json_splitter.cc
-          ${kvctl}/import/record_reader_env.cc ${kvctl}/import/record_reader_json.cc ${kvctl}/import/record_reader_redis.cc
+          ${kvctl}/import/byte_source.cc ${kvctl}/import/csv_row.cc ${kvctl}/import/import_input.cc
+          ${kvctl}/import/json_splitter.cc ${kvctl}/import/record_reader_env.cc
+          ${kvctl}/import/record_reader_json.cc ${kvctl}/import/record_reader_redis.cc
           ${kvctl}/import/record_reader_table.cc ${kvctl}/import/text_stream.cc ${kvctl}/import/byte_filter.cc
           ${kvctl}/output/text_format.cc ${kvctl}/output/table.cc
   DEPENDS quorate_runtime absl::flat_hash_map nlohmann_json::nlohmann_json PkgConfig::XXHASH

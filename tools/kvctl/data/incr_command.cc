@@ -1,5 +1,3 @@
-
-
 #include "fmt/format.h"
 #include "tools/kvctl/cli/commands.h"
 #include "tools/kvctl/data/key_flags.h"

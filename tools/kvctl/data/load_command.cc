@@ -221,14 +221,16 @@ void AddLoadCommand(Command& root) {
   Command& load = root.Add("load", "Generate writes and count their outcomes", RunLoad, flags);
   load.Argument("KEYSPACE", &flags.keyspace);
   load.Flag("--prefix", &flags.prefix, "prefix of the generated keys").Default(flags.prefix);
-  load.Flag("--seconds", &flags.seconds, "how long to run").Positive().Default("10");
+  load.Flag("--seconds", &flags.seconds, "how long to run")
+      .Positive()
+      .Default(fmt::to_string(flags.seconds));
   load.Flag("--clients", &flags.clients, "number of sequential writers")
       .Range(1, 65536)
-      .Default("4");
+      .Default(fmt::to_string(flags.clients));
   load.Flag("--value-bytes SIZE", &flags.value_bytes, "size of each value")
       .WithSizeUnits()
       .Range(0, 16 << 20)
-      .Default("64");
+      .Default(fmt::to_string(flags.value_bytes));
   load.Flag("--journal", &flags.journal, "log each write to this file as a line of JSON");
   load.examples = {
       {"kvctl load orders --prefix try/ --seconds 30 --clients 8", "run eight writers for 30s"}};

@@ -1,5 +1,3 @@
-
-
 #include "tools/kvctl/cli/commands.h"
 #include "tools/kvctl/data/key_flags.h"
 

@@ -164,7 +164,7 @@ StopCause Supervise(ProcessTree& tree, int line, SupervisorTimes* times) {
              : StopCause::kItsOwnEnd;
 }
 
-void SendToKeeper(int line, int64_t number) {
+void SendToSupervisor(int line, int64_t number) {
   send(line, &number, sizeof(number), MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
@@ -207,10 +207,10 @@ absl::StatusOr<std::unique_ptr<Supervisor>> Supervisor::Start(ChildOptions comma
 Supervisor::~Supervisor() { close(line_); }
 
 void Supervisor::SetDeadline(std::chrono::milliseconds deadline) const {
-  SendToKeeper(line_, deadline.count());
+  SendToSupervisor(line_, deadline.count());
 }
 
-void Supervisor::ForwardSignal(int number) const { SendToKeeper(line_, -number); }
+void Supervisor::ForwardSignal(int number) const { SendToSupervisor(line_, -number); }
 
 void Supervisor::Stop() const {
   shutdown(line_, SHUT_WR);
