@@ -148,7 +148,7 @@ std::optional<double> ParseMilliseconds(std::string_view text) {
   return sum;
 }
 
-std::string_view WithoutBlanks(std::string_view text) {
+std::string_view TrimBlanks(std::string_view text) {
   text.remove_prefix(std::min(text.find_first_not_of(" \t"), text.size()));
   return text.substr(0, text.find_last_not_of(" \t") + 1);
 }

@@ -25,7 +25,7 @@ absl::StatusOr<uint64_t> ParseSize(std::string_view text);
 [[nodiscard]] std::optional<double> ParseMilliseconds(std::string_view text);
 
 // Removes spaces and tabs from both ends.
-[[nodiscard]] std::string_view WithoutBlanks(std::string_view text);
+[[nodiscard]] std::string_view TrimBlanks(std::string_view text);
 
 // Returns the word in `known` that was most likely meant; empty if none is close.
 [[nodiscard]] std::string NearestWord(std::string_view typed,

@@ -72,10 +72,10 @@ inline constexpr std::tuple kAdminMethods{
         {.permission_for = PermissionForAccess, .repeatable = false, .purpose = "have users"}),
 };
 
-template <class Request>
-  requires(HasRow<Request>(kAdminMethods))
-struct MethodLookup<Request> {
-  static constexpr auto kRow = std::get<RowOf<Request>(kAdminMethods)>(kAdminMethods);
+template <class AdminRequest>
+  requires(HasRow<AdminRequest>(kAdminMethods))
+struct MethodLookup<AdminRequest> {
+  static constexpr auto kRow = std::get<RowOf<AdminRequest>(kAdminMethods)>(kAdminMethods);
 };
 
 using AdminRpc = decltype(AnyRpcOf(kAdminMethods));

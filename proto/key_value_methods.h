@@ -41,10 +41,10 @@ inline constexpr std::tuple kKeyValueMethods{
                                                       ServedAt::kAllPartitions),
 };
 
-template <class Request>
-  requires(HasRow<Request>(kKeyValueMethods))
-struct MethodLookup<Request> {
-  static constexpr auto kRow = std::get<RowOf<Request>(kKeyValueMethods)>(kKeyValueMethods);
+template <class KeyValueRequest>
+  requires(HasRow<KeyValueRequest>(kKeyValueMethods))
+struct MethodLookup<KeyValueRequest> {
+  static constexpr auto kRow = std::get<RowOf<KeyValueRequest>(kKeyValueMethods)>(kKeyValueMethods);
 };
 
 using KeyValueRpc = decltype(AnyRpcOf(kKeyValueMethods));

@@ -63,7 +63,7 @@ struct RaftStatus {
   std::vector<FollowerProgress> followers;  // leaders only
 };
 
-struct AppendsUnderWay {
+struct InflightAppends {
   ReplicaId follower;
   size_t bytes = 0;  // sent, and neither acknowledged nor presumed lost
   // The limit set by RaftNode::AllowAppends kept the leader from sending more.
@@ -72,9 +72,9 @@ struct AppendsUnderWay {
 
 // The result of RaftNode::InstallSnapshot.
 enum class SnapshotOutcome : uint8_t {
-  kIgnored,   // it is stale or invalid, or another snapshot is being installed
-  kLogHolds,  // the log already has its entries, so only the commit index advanced
-  kInstalls,  // the next Ready says what to do with the data
+  kIgnored,       // it is stale or invalid, or another snapshot is being installed
+  kAlreadyInLog,  // the log already has its entries, so only the commit index advanced
+  kInstalls,      // the next Ready says what to do with the data
 };
 
 }  // namespace quorate::raft

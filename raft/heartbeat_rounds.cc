@@ -34,7 +34,7 @@ void HeartbeatRounds::Confirm(uint64_t round) {
   }
 }
 
-void HeartbeatRounds::ForgetTimes() {
+void HeartbeatRounds::InvalidateLease() {
   ForgetLease();
   for (Round& round : open_) {
     round.sent = MonotonicTime::min();  // a lease that is over

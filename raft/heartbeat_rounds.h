@@ -40,7 +40,7 @@ class HeartbeatRounds {
   void ForgetLease() { confirmed_sent_.reset(); }
   // Drops the lease until a round opened after this call is confirmed. Call it when send times are
   // unreliable: the clock has missed time, or may do so unnoticed while the group is quiet.
-  void ForgetTimes();
+  void InvalidateLease();
   // Call this before sending TimeoutNow. However late that arrives, it overrides all vote promises.
   void ForbidLease() { lease_forbidden_ = true; }
   // Overrides RaftConfig::lease_enabled.

@@ -233,7 +233,7 @@ TEST(HeartbeatRoundsTest, NoLeaseRestsOnARoundFromBeforeTheClockMissedTime) {
   const MonotonicTime now(std::chrono::seconds(1));
   rounds.Confirm(rounds.Open(now));
   const uint64_t before = rounds.Open(now);
-  rounds.ForgetTimes();
+  rounds.InvalidateLease();
   EXPECT_FALSE(rounds.LeaseEnd().has_value());
   const uint64_t after = rounds.Open(now);
   rounds.Confirm(before);
@@ -394,7 +394,8 @@ TEST(SnapshotTest, snapshot_matching_log_only_moves_commit) {
   const MonotonicTime now(std::chrono::seconds(100));
   RaftNode node(config, &log, LogIndex(1), now);
   const SnapshotMeta snapshot{LogIndex(4), Term(2), config.initial};
-  EXPECT_EQ(node.InstallSnapshot(snapshot, ReplicaId(2), Term(2), now), SnapshotOutcome::kLogHolds);
+  EXPECT_EQ(node.InstallSnapshot(snapshot, ReplicaId(2), Term(2), now),
+            SnapshotOutcome::kAlreadyInLog);
   const Ready ready = node.TakeReady();
   EXPECT_FALSE(ready.snapshot.has_value());
   EXPECT_EQ(ready.committed_entries.size(), 3U);

@@ -28,7 +28,7 @@ void RaftCore::MaybeGoQuiet() {
   }
   // This covers open rounds too. Nobody checks the clock for a quiet leader, so a late response
   // could give it a lease that began before a pause of the machine.
-  rounds_.ForgetTimes();
+  rounds_.InvalidateLease();
   next_.SetRoleChanged();  // the driver withdraws the lease
 }
 

@@ -60,7 +60,7 @@ SnapshotOutcome RaftCore::InstallSnapshot(const SnapshotMeta& snapshot, ReplicaI
   if (log_.Matches(snapshot.index, snapshot.term)) {
     log_.CommitTo(snapshot.index);
     AnswerSnapshot(leader, leader_term, snapshot.index);
-    return SnapshotOutcome::kLogHolds;
+    return SnapshotOutcome::kAlreadyInLog;
   }
   // The snapshot covers committed entries, so conflicting local entries can never commit.
   BecomeFollower(role_state_.term(), role_state_.leader());

@@ -39,7 +39,7 @@ void RaftNode::StepDown(MonotonicTime now) { core_->StepDown(now); }
 void RaftNode::AllowAppends(ReplicaId follower, size_t bytes) {
   core_->replication().AllowAppends(follower, bytes);
 }
-std::vector<AppendsUnderWay> RaftNode::UnderWay() const { return core_->replication().UnderWay(); }
+std::vector<InflightAppends> RaftNode::UnderWay() const { return core_->replication().UnderWay(); }
 
 bool RaftNode::HasReady() const { return core_->HasReady(); }
 Ready RaftNode::TakeReady() { return core_->TakeReady(); }
@@ -58,7 +58,7 @@ void RaftNode::ReportSnapshot(ReplicaId follower, std::optional<LogIndex> instal
   core_->ReportSnapshot(follower, installed, now);
 }
 
-void RaftNode::ForgetTimes() { core_->rounds().ForgetTimes(); }
+void RaftNode::InvalidateLease() { core_->rounds().InvalidateLease(); }
 void RaftNode::EnableLease(bool enabled) { core_->rounds().EnableLease(enabled); }
 std::optional<Lease> RaftNode::CurrentLease(MonotonicTime now) const {
   return core_->CurrentLease(now);

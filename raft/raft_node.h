@@ -111,7 +111,7 @@ class RaftNode {
   void AllowAppends(ReplicaId follower, size_t bytes);
   // Returns the inflight bytes of each follower, or nothing if this replica is not the leader. This
   // is the core's own count, so it also drops when appends are presumed lost.
-  [[nodiscard]] std::vector<AppendsUnderWay> UnderWay() const;
+  [[nodiscard]] std::vector<InflightAppends> UnderWay() const;
 
   [[nodiscard]] bool HasReady() const;
   // Returns the pending work. Other calls may follow before the Ready is persisted or applied.
@@ -136,7 +136,7 @@ class RaftNode {
 
   // Drops the lease until a new heartbeat round is confirmed. Call it when the clock has missed
   // time. The driver must also withdraw any lease that it has published.
-  void ForgetTimes();
+  void InvalidateLease();
   // Overrides RaftConfig::lease_enabled.
   void EnableLease(bool enabled);
   // Returns the leader's lease. It is empty if leases are disabled, no entry of this term is

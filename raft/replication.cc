@@ -54,8 +54,8 @@ void Replication::AllowAppends(ReplicaId follower, size_t bytes) {
   }
 }
 
-std::vector<AppendsUnderWay> Replication::UnderWay() const {
-  std::vector<AppendsUnderWay> under_way;
+std::vector<InflightAppends> Replication::UnderWay() const {
+  std::vector<InflightAppends> under_way;
   for (const auto& [replica, progress] : followers_) {
     under_way.push_back({.follower = replica,
                          .bytes = progress.inflights().bytes(),

@@ -47,7 +47,7 @@ class Replication {
   // These implement RaftNode::AllowAppends, RaftNode::UnderWay and RaftStatus::followers. A
   // follower is recently active if it responded after `alive_since`.
   void AllowAppends(ReplicaId follower, size_t bytes);
-  [[nodiscard]] std::vector<AppendsUnderWay> UnderWay() const;
+  [[nodiscard]] std::vector<InflightAppends> UnderWay() const;
   [[nodiscard]] std::vector<FollowerProgress> Describe(MonotonicTime alive_since) const;
 
   // Treats every follower as having responded at `now`. Call it when the group wakes.

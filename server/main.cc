@@ -285,7 +285,7 @@ absl::Status Process::Start() {
       {.readiness = [this] { return node_->readiness(); },
        .health = [this] { return node_->health(); },
        .metrics = [this] { return runtime_.runtime().metrics->Expose(); },
-       .judge = [this](auto caller) { return node_->AuthorizeMetrics(std::move(caller)); }});
+       .authorize = [this](auto caller) { return node_->AuthorizeMetrics(std::move(caller)); }});
   return absl::OkStatus();
 }
 

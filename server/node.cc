@@ -117,7 +117,7 @@ void Node::ComposeReplicas() {
                                    {.data = parts.data.get(),
                                     .log = parts.log.get(),
                                     .writer = parts.writer.get(),
-                                    .mail = parts.messenger.get(),
+                                    .transport = parts.messenger.get(),
                                     .cluster = parts.meta.get(),
                                     .changes = parts.feed.get()});
   parts.meta_client =
@@ -138,7 +138,7 @@ void Node::ComposeKeyValue() {
   parts.context_of_loops = parts.context;
   parts.context_of_loops.reads_in_place = false;
   parts.served_on_loops = std::make_unique<NodeKeyValueService>(&parts.context_of_loops);
-  parts.for_nodes = Guarded(parts.guard.get(), parts.served_on_loops.get(), ComesFrom::kNode);
+  parts.for_nodes = Guarded(parts.guard.get(), parts.served_on_loops.get(), CallOrigin::kNode);
   Admission* admission = options_.admission;
   if (admission == nullptr) {
     parts.own_admission = std::make_unique<Admission>(AdmissionLimits());
@@ -160,8 +160,8 @@ void Node::ComposeKeyValue() {
       parts.served_here.get(), ForwardingContext::Parts{.clock = parts.context.clock,
                                                         .control = parts.context.control,
                                                         .view = &parts.view,
-                                                        .line = parts.requests.get()});
-  parts.guarded_key_value = Guarded(parts.guard.get(), parts.key_value.get(), ComesFrom::kClient);
+                                                        .client = parts.requests.get()});
+  parts.guarded_key_value = Guarded(parts.guard.get(), parts.key_value.get(), CallOrigin::kClient);
 }
 
 void Node::ComposeWatches() {
@@ -402,9 +402,9 @@ WatchService* Node::watch_service() { return parts_->guarded_watch.get(); }
 AdminService* Node::admin_service() { return parts_->guarded_admin.get(); }
 
 absl::Status Node::AuthorizeMetrics(std::shared_ptr<const internal::v1::Caller> caller) {
-  Guard::Passage passage(std::move(caller), ComesFrom::kClient,
-                         {"/metrics", Permission::kNodeStatus});
-  return parts_->guard->Enter(&passage, nullptr);
+  Guard::CallState call_state(std::move(caller), CallOrigin::kClient,
+                              {"/metrics", Permission::kNodeStatus});
+  return parts_->guard->Enter(&call_state, nullptr);
 }
 
 ReplicaHost* Node::replica_host() { return parts_->host.get(); }

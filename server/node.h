@@ -70,7 +70,7 @@ struct NodeOptions {
   HintOptions hints;
   PurgeOptions purge;
   // Consistency checks between the replicas of Raft partitions.
-  DataCheckOptions data_checks;
+  ConsistencyCheckOptions data_checks;
   WatchLimits watches;
   // The admission control of the client ports, which then covers forwarded requests too. It must
   // outlive the node. If null, forwarded requests get their own default limits.

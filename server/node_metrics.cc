@@ -60,7 +60,7 @@ NodeMetrics::NodeMetrics(const Runtime& runtime, Parts parts)
 }
 
 NodeMetrics::Summary NodeMetrics::Summarize() const {
-  const HostStats host = parts_.host->Figures();
+  const HostStats host = parts_.host->Stats();
   Summary all;
   all.pending_write_bytes = host.pending_write_bytes;
   all.replicas = host.replicas.size();
@@ -228,7 +228,7 @@ void NodeMetrics::AddLags() {
 }
 
 void NodeMetrics::AddStores() {
-  for (const RocksMetric& figure : RocksFigures()) {
+  for (const RocksMetric& figure : RocksMetrics()) {
     Add({.name = figure.metric, .help = figure.help, .labels = {"store"}}, "gauge",
         [this, &figure] {
           return Samples{

@@ -161,7 +161,7 @@ ssize_t TlsSocket::Outcome(int result) {
   return -1;
 }
 
-void TlsSocket::SayEnd() {
+void TlsSocket::SendCloseNotify() {
   if (!failed_) {
     SSL_shutdown(ssl_);
     ERR_clear_error();

@@ -47,7 +47,7 @@ class TlsSocket {
   ssize_t Receive(char* into, size_t bytes_max);
   ssize_t Send(std::string_view bytes);
   // Tells the peer that the stream was not truncated, if the socket buffer has space.
-  void SayEnd();
+  void SendCloseNotify();
 
   // Returns the HolderName of the client's certificate; empty if it presented none.
   [[nodiscard]] std::string ClientName() const;

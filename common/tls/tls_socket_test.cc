@@ -72,7 +72,7 @@ TEST_F(TlsSocketTest, CarriesMoreThanTheSocketHoldsAndTellsTheEnd) {
   }
   EXPECT_GT(waits, 0);
   EXPECT_TRUE(received == sent);
-  server_->SayEnd();
+  server_->SendCloseNotify();
   EXPECT_EQ(Take(*client_), 0);
 }
 

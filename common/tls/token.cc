@@ -19,7 +19,7 @@ constexpr size_t kSecretDigits = 64;
 
 }  // namespace
 
-std::string DrawToken(std::string_view user) {
+std::string GenerateToken(std::string_view user) {
   std::array<unsigned char, kSecretDigits / 2> secret{};
   QUORATE_CHECK(RAND_priv_bytes(secret.data(), secret.size()) == 1);
   std::string token = fmt::format("{}{}.", kTokenPrefix, user);

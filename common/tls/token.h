@@ -9,7 +9,7 @@
 
 namespace quorate {
 
-[[nodiscard]] std::string DrawToken(std::string_view user);
+[[nodiscard]] std::string GenerateToken(std::string_view user);
 // Returns an empty view if the token is malformed.
 [[nodiscard]] std::string_view UserOfToken(std::string_view token);
 // SHA-256.

@@ -9,13 +9,13 @@ namespace quorate {
 namespace {
 
 TEST(TokenTest, NamesItsUserAndHasOneForm) {
-  const std::string token = DrawToken("a.b@c");
+  const std::string token = GenerateToken("a.b@c");
   EXPECT_EQ(UserOfToken(token), "a.b@c");
-  EXPECT_NE(token, DrawToken("a.b@c"));
+  EXPECT_NE(token, GenerateToken("a.b@c"));
   for (const std::string& other :
        {token + "0", token.substr(0, token.size() - 1), token + "\n", " " + token,
-        token.substr(0, token.size() - 1) + "G", DrawToken(""), DrawToken("a b"),
-        DrawToken(std::string(65, 'a')), std::string("quorate.")}) {
+        token.substr(0, token.size() - 1) + "G", GenerateToken(""), GenerateToken("a b"),
+        GenerateToken(std::string(65, 'a')), std::string("quorate.")}) {
     EXPECT_EQ(UserOfToken(other), "") << other;
   }
   EXPECT_EQ(HashOfToken("abc").substr(0, 4), "\xba\x78\x16\xbf") << "FIPS 180-2, appendix B.1";
@@ -24,7 +24,7 @@ TEST(TokenTest, NamesItsUserAndHasOneForm) {
 TEST(TokenTest, AFileIsTakenAsPeopleSaveItAndNoErrorShowsASecret) {
   const TestAuthority folder;
   const std::string path = folder.User("anna").key;
-  const std::string token = DrawToken("anna");
+  const std::string token = GenerateToken("anna");
   for (const std::string& text : {token, token + "\n", "\xef\xbb\xbf " + token + "\r\n\r\n"}) {
     WriteTestFile(path, text);
     EXPECT_EQ(ReadTokenFile(path).value_or(""), token);

@@ -83,8 +83,8 @@ class Membership : public EnvelopeReceiver, public ReplicaListener, public ViewL
     bootstrap_.Init(force, deadline, std::move(done));
   }
   // Returns null unless this node leads the meta group. Thread-safe.
-  [[nodiscard]] std::shared_ptr<const ReconcileReport> NewestLook() const {
-    return placement_controller_.NewestLook();
+  [[nodiscard]] std::shared_ptr<const ReconcileReport> LatestReport() const {
+    return placement_controller_.LatestReport();
   }
   [[nodiscard]] const QuotaController& quotas() const { return quotas_; }
   // Calls `done` by the deadline. Thread-safe.

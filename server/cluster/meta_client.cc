@@ -66,7 +66,7 @@ void MetaClient::SendToLeader(internal::v1::Envelope envelope) const {
 void MetaClient::OnHeartbeat(const internal::v1::Envelope& envelope, absl::Status refusal) {
   peers_.OnHeartbeat(envelope, std::move(refusal));
   if (envelope.heartbeat().meta_leader() != 0 && IsFirstHand(envelope) &&
-      !IsOfOtherHistory(NodeId(envelope.from_node()))) {
+      !HasDiverged(NodeId(envelope.from_node()))) {
     heard_.store(NodeId(envelope.heartbeat().meta_leader()), std::memory_order_relaxed);
   }
 }
@@ -86,7 +86,7 @@ bool MetaClient::IsFirstHand(const internal::v1::Envelope& heartbeat) const {
          std::any_of(state.meta_coming().begin(), state.meta_coming().end(), is_sender);
 }
 
-bool MetaClient::IsOfOtherHistory(NodeId node) const {
+bool MetaClient::HasDiverged(NodeId node) const {
   const auto view = view_->Get();
   const auto peer = view == nullptr ? std::nullopt : peers_.Of(node, *view);
   return peer && peer->relation == Relation::kOther;

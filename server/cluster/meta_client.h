@@ -68,7 +68,7 @@ class MetaClient {
   // it.
   [[nodiscard]] std::optional<NodeReadiness::Cause> Divergence() const;
 
-  [[nodiscard]] bool IsOfOtherHistory(NodeId node) const;
+  [[nodiscard]] bool HasDiverged(NodeId node) const;
   [[nodiscard]] const PeerStates& peers() const { return peers_; }
   // Returns the nonzero id that marks this process's proposals.
   [[nodiscard]] uint64_t origin() const;

@@ -113,7 +113,7 @@ TEST_F(ProposalsTest, AnOnlyVoterMakesNoneWhileItHearsOfWhatItHasNotMade) {
   Hear(3, /*epoch=*/4, /*origin=*/8);
   EXPECT_FALSE(Proposes());
   EXPECT_FALSE(node_.meta.CanChange());
-  EXPECT_TRUE(node_.meta.IsOfOtherHistory(NodeId(3)));
+  EXPECT_TRUE(node_.meta.HasDiverged(NodeId(3)));
   EXPECT_TRUE(node_.meta.Divergence());
   node_.time.RunFor(std::chrono::seconds(4));
   EXPECT_TRUE(Proposes()) << "it was stopped";

@@ -86,7 +86,7 @@ std::optional<NodeReadiness::Cause> Readiness::LostContact() const {
     next_poll_ = now + kScanInterval;
     size_t sound = 0;
     size_t leaderless = 0;
-    for (const ReplicaStats& replica : parts_.host->Figures().replicas) {
+    for (const ReplicaStats& replica : parts_.host->Stats().replicas) {
       if (!replica.quarantined) {
         ++sound;
         leaderless += replica.leader_node.IsZero() ? 1 : 0;

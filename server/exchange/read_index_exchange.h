@@ -41,7 +41,7 @@ class ReadIndexExchange : public ReadIndexClient, public EnvelopeReceiver {
   static constexpr size_t kServingMax = 8192;
 
   ReplicaHost* const host_;
-  SharedPlaces serving_{kServingMax};
+  FairSlots serving_{kServingMax};
   PeerRpc<&internal::v1::Envelope::mutable_read_index_question,
           &internal::v1::Envelope::mutable_read_index_answer>
       rpc_;

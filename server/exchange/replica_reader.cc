@@ -241,7 +241,7 @@ void ReplicaReader::ForgetRemoved() {
     return;
   }
   std::set<GroupId> here;
-  for (const ReplicaStats& replica : parts_.host->Figures().replicas) {
+  for (const ReplicaStats& replica : parts_.host->Stats().replicas) {
     here.insert(replica.group);
   }
   std::erase_if(partitions_, [&here](const auto& each) {

@@ -15,7 +15,7 @@ constexpr Duration kCheckTimeout = std::chrono::seconds(2);
 
 }  // namespace
 
-ConsistencyChecker::ConsistencyChecker(const Parts& parts, const DataCheckOptions& options)
+ConsistencyChecker::ConsistencyChecker(const Parts& parts, const ConsistencyCheckOptions& options)
     : parts_(parts),
       options_(options),
       checked_(parts_.metrics->GetCounter(
@@ -36,7 +36,7 @@ void ConsistencyChecker::Tick() {
       ProposeCheck(group);
     }
   }
-  parts_.control->PostAt(parts_.clock->Now() + options_.look_every, [this] { Tick(); });
+  parts_.control->PostAt(parts_.clock->Now() + options_.poll_interval, [this] { Tick(); });
 }
 
 void ConsistencyChecker::RefreshGroups(const ClusterView& view) {
@@ -83,7 +83,7 @@ std::vector<uint64_t> ConsistencyChecker::TakeDue(const ClusterView& view) {
     return due;
   }
   // Do not wake a group if all replicas reported its last check and nothing was written since.
-  for (const ReplicaStats& replica : parts_.host->Figures().replicas) {
+  for (const ReplicaStats& replica : parts_.host->Stats().replicas) {
     const auto group = groups_.find(replica.group.value());
     if (group != groups_.end() && group->second.index == replica.applied_index &&
         group->second.sums.size() >= group->second.replicas) {

@@ -18,11 +18,11 @@
 
 namespace quorate {
 
-struct DataCheckOptions {
+struct ConsistencyCheckOptions {
   // How often each partition that was written to is checked.
   Duration interval = std::chrono::hours(24);
   // How often to poll for due partitions. Each poll starts only a few, to spread the disk reads.
-  Duration look_every = std::chrono::seconds(10);
+  Duration poll_interval = std::chrono::seconds(10);
 };
 
 // Detects replicas of a Raft partition that diverged through a bug or a hardware fault, which
@@ -47,7 +47,7 @@ class ConsistencyChecker : public EnvelopeReceiver, public ReplicaListener {
     uint64_t index = 0;  // the log index of the check
   };
 
-  ConsistencyChecker(const Parts& parts, const DataCheckOptions& options);
+  ConsistencyChecker(const Parts& parts, const ConsistencyCheckOptions& options);
 
   // Polls until the loop stops.
   void Start();
@@ -77,7 +77,7 @@ class ConsistencyChecker : public EnvelopeReceiver, public ReplicaListener {
   [[nodiscard]] static std::vector<uint64_t> DifferingIn(const Group& group);
 
   const Parts parts_;
-  const DataCheckOptions options_;
+  const ConsistencyCheckOptions options_;
   Counter& checked_;
   uint64_t epoch_ = 0;
   mutable Mutex mutex_;

@@ -28,7 +28,7 @@ constexpr uint64_t kHintsInPage = 64;
 constexpr size_t kHintPageBytes = size_t{256} << 10;
 
 struct HandoffRound {
-  OwnerVoices replies;
+  OwnerReplies replies;
   bool taken = false;  // by all owners that were asked
 };
 
@@ -65,7 +65,7 @@ bool HintedHandoff::AreCounted() const {
 uint64_t HintedHandoff::AppliedHere() const {
   const auto view = parts_.view->Get();
   const GroupId group = GroupOfOwner(HintOwnerOf(view->self()));
-  for (const ReplicaStats& replica : parts_.host->Figures().replicas) {
+  for (const ReplicaStats& replica : parts_.host->Stats().replicas) {
     if (replica.group == group) {
       return replica.applied_index;
     }
@@ -190,7 +190,7 @@ Coroutine<> HintedHandoff::Deliver(kv::v1::ScanEntry entry, bool deleted) {
                                   .siblings = partition.siblings,
                                   .expiry_us = entry.expiry_us()},
                                  *version);
-  const auto enough = [version = *version, asked](const OwnerVoices& replies) {
+  const auto enough = [version = *version, asked](const OwnerReplies& replies) {
     return static_cast<size_t>(
                std::count_if(replies.begin(), replies.end(), [&version](const OwnerReply& reply) {
                  return HasAnswered(reply) && reply.version >= version;
@@ -204,7 +204,7 @@ Coroutine<> HintedHandoff::Deliver(kv::v1::ScanEntry entry, bool deleted) {
                                .likely_there = true,
                                .deadline = clock_->Now() + kDeliveryTimeout,
                                .enough = enough},
-                              [done](OwnerVoices replies, bool taken) {
+                              [done](OwnerReplies replies, bool taken) {
                                 done(HandoffRound{std::move(replies), taken});
                               });
             }));
@@ -229,7 +229,7 @@ bool HintedHandoff::SelectRecipients(const kv::v1::ScanEntry& entry,
 }
 
 void HintedHandoff::Remember(const std::string& record, const std::string& version,
-                             const OwnerVoices& replies) {
+                             const OwnerReplies& replies) {
   for (const OwnerReply& reply : replies) {
     if (acknowledged_.size() >= kRememberedMax) {
       acknowledged_.clear();  // costs only repeated requests

@@ -81,7 +81,7 @@ class HintedHandoff {
   // Returns true if all owners seem alive. Otherwise keeps only live ones that may lack the hint.
   bool SelectRecipients(const kv::v1::ScanEntry& entry,
                         std::vector<QuorumPartition::Owner>* owners) const;
-  void Remember(const std::string& record, const std::string& version, const OwnerVoices& replies);
+  void Remember(const std::string& record, const std::string& version, const OwnerReplies& replies);
   // Marks the hint for deletion, or counts it as left.
   void RecordOutcome(const kv::v1::ScanEntry& hint, uint64_t keyspace_id, bool obsolete);
 

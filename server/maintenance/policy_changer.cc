@@ -78,7 +78,7 @@ void PolicyChanger::Tick() {
         RecordReport(view->self(), report);
         internal::v1::Envelope envelope;
         *envelope.mutable_policy_report() = report;
-        parts_.meta->Tell(std::move(envelope));
+        parts_.meta->SendToLeader(std::move(envelope));
       }
       Advance(*view, keyspace);
     }
@@ -90,7 +90,7 @@ void PolicyChanger::Tick() {
 
 bool PolicyChanger::IsReady(const ClusterView& view, const kv::v1::Keyspace& keyspace) const {
   if (keyspace.change().catching_up()) {
-    return !IsQuorum(keyspace) || parts_.repair->IsMadeEqual(keyspace);
+    return !IsQuorum(keyspace) || parts_.repair->IsRepaired(keyspace);
   }
   return !IsQuorum(keyspace) || !IsSloppy(keyspace.change().from()) ||
          parts_.hints->HasNone(keyspace.keyspace_id(), view.epoch());

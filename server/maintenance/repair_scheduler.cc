@@ -115,7 +115,7 @@ void RepairScheduler::AddPairs(const ClusterView& view, const kv::v1::Keyspace& 
 
 std::map<uint64_t, uint64_t> RepairScheduler::AppliedHere() const {
   std::map<uint64_t, uint64_t> applied;
-  for (const ReplicaStats& replica : parts_.tools.host->Figures().replicas) {
+  for (const ReplicaStats& replica : parts_.tools.host->Stats().replicas) {
     applied.emplace(replica.group.value(), replica.applied_index);
   }
   return applied;
@@ -190,7 +190,7 @@ void RepairScheduler::RecordSweep(const SweepStart& start, const RepairSweep::Re
   // A sweep under an old placement does not count for a policy change, which must not wait a whole
   // interval for the next one.
   pair->next_sweep = clock_->Now() + (asked_since    ? Duration(0)
-                                      : pair->forced ? options_.again_after
+                                      : pair->forced ? options_.retry_interval
                                                      : options_.interval);
   if (result.equal) {
     pair->equal_since = clock_->Now();
@@ -206,7 +206,7 @@ void RepairScheduler::RecordSweep(const SweepStart& start, const RepairSweep::Re
   }
 }
 
-bool RepairScheduler::IsMadeEqual(const kv::v1::Keyspace& keyspace) {
+bool RepairScheduler::IsRepaired(const kv::v1::Keyspace& keyspace) {
   // Refresh first, or owners that are missing from pairs_ would count as equal.
   RefreshPairs();
   const auto view = parts_.view->Get();

@@ -23,7 +23,7 @@ struct RepairOptions {
   // A partition that changed here is compared with each other owner this often.
   Duration interval = std::chrono::seconds(30);
   // The shorter interval after a sweep that found a difference or failed.
-  Duration again_after = std::chrono::seconds(5);
+  Duration retry_interval = std::chrono::seconds(5);
   // The network budget for this node's sweeps. Must not be 0.
   uint64_t bytes_per_second = uint64_t{8} << 20;
 };
@@ -51,7 +51,7 @@ class RepairScheduler {
 
   // Whether all local owners of the keyspace were repaired against all other owners since its
   // current policy epoch began (PolicyChange::catching_up).
-  [[nodiscard]] bool IsMadeEqual(const kv::v1::Keyspace& keyspace);
+  [[nodiscard]] bool IsRepaired(const kv::v1::Keyspace& keyspace);
 
   // An empty name means all keyspaces. Any thread; `done` runs on the control loop.
   void RunNow(std::string keyspace, absl::AnyInvocable<void(uint32_t due)> done);

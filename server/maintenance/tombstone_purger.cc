@@ -40,10 +40,10 @@ uint64_t TombstonePurger::FloorNow() const {
 }
 
 void TombstonePurger::Tick() {
-  requests_.ForgetBefore(parts_.clock->Now() - kRequestLifetimePolls * options_.look_every);
+  requests_.ForgetBefore(parts_.clock->Now() - kRequestLifetimePolls * options_.poll_interval);
   if (const auto view = parts_.view->Get(); view != nullptr) {
     std::map<uint64_t, uint64_t> deletions;
-    for (const ReplicaStats& replica : parts_.host->Figures().replicas) {
+    for (const ReplicaStats& replica : parts_.host->Stats().replicas) {
       deletions.emplace(replica.group.value(), replica.deletions);
     }
     std::map<uint64_t, LocalOwner> before = std::exchange(owned_, {});
@@ -59,7 +59,7 @@ void TombstonePurger::Tick() {
         requests_.Hear(view->self(), report, parts_.clock->Now());
         internal::v1::Envelope envelope;
         *envelope.mutable_policy_report() = report;
-        parts_.meta->Tell(std::move(envelope));
+        parts_.meta->SendToLeader(std::move(envelope));
       }
       MaybeProposePurge(*view, keyspace);
     }
@@ -67,7 +67,7 @@ void TombstonePurger::Tick() {
       scope_.Spawn(PurgeOwners());
     }
   }
-  parts_.control->PostAt(parts_.clock->Now() + options_.look_every, [this] { Tick(); });
+  parts_.control->PostAt(parts_.clock->Now() + options_.poll_interval, [this] { Tick(); });
 }
 
 bool TombstonePurger::NeedsPurge(const ClusterView& view, const kv::v1::Keyspace& keyspace,

@@ -23,7 +23,7 @@ struct PurgeOptions {
   Duration interval = std::chrono::hours(1);
   // Younger tombstones are kept. This affects only cost: safety never depends on a timer.
   Duration keep = std::chrono::minutes(10);
-  Duration look_every = std::chrono::seconds(10);
+  Duration poll_interval = std::chrono::seconds(10);
 };
 
 // Removes tombstones from quorum keyspaces once no copy of the deleted value can come back. Nodes

@@ -26,7 +26,7 @@ const EligibleNodes& EligibleNodesBySize::Of(int64_t replica_bytes, bool in_need
   for (size_t node = 0; is_new && node < capacities_.size(); ++node) {
     const DiskFit fit =
         takes_[node] ? capacities_[node].FitOf(replica_bytes, in_need) : DiskFit::kNone;
-    at->second.with_space.push_back(fit == DiskFit::kRoom);
+    at->second.with_space.push_back(fit == DiskFit::kHasSpace);
     at->second.with_last_resorts.push_back(fit != DiskFit::kNone);
   }
   return at->second;

@@ -12,7 +12,7 @@ inline constexpr int64_t kDiskPercentMax = 80;
 
 // How well a replica fits on a disk, best first.
 enum class DiskFit : uint8_t {
-  kRoom,
+  kHasSpace,
   kLastResort,  // used only if no node with enough space is left for the partition
   kNone,
 };
@@ -27,7 +27,9 @@ struct NodeCapacity {
   [[nodiscard]] DiskFit FitOf(int64_t replica_bytes, bool in_need = false) const {
     const bool fits =
         replica_bytes <= last_resort_bytes || (in_need && replica_bytes <= in_need_bytes);
-    return replica_bytes <= bytes ? DiskFit::kRoom : fits ? DiskFit::kLastResort : DiskFit::kNone;
+    return replica_bytes <= bytes ? DiskFit::kHasSpace
+           : fits                 ? DiskFit::kLastResort
+                                  : DiskFit::kNone;
   }
 };
 

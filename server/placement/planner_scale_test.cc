@@ -146,7 +146,7 @@ void MendAll(const std::string& what, const std::vector<FleetNode>& nodes,
              std::vector<PlacedKeyspace>* keyspaces) {
   const size_t leaving = HeldBy(nodes, NodeUse::kLeaves, *keyspaces);
   const double start = ProcessorSeconds();
-  const ReplacementPlan plan = PlanMends(nodes, *keyspaces);
+  const ReplacementPlan plan = PlanReplacements(nodes, *keyspaces);
   const double seconds = ProcessorSeconds() - start;
   EXPECT_THAT(plan.unplaced, IsEmpty());
   EXPECT_EQ(plan.replacements.size(), leaving);

@@ -1,5 +1,5 @@
-// How many replicas PlanMends copies in fleets that are too large for an enumeration, against a
-// lower bound that knows nothing of the planner.
+// How many replicas PlanReplacements copies in fleets that are too large for an enumeration,
+// against a lower bound that knows nothing of the planner.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -112,7 +112,7 @@ struct ChangedFleet {
   int MendInParts() {
     int copies = 0;
     for (int round = 0; round < 1000; ++round) {
-      std::vector<PlannedReplacement> mends = PlanMends(nodes, keyspaces).replacements;
+      std::vector<PlannedReplacement> mends = PlanReplacements(nodes, keyspaces).replacements;
       if (mends.empty()) {
         break;
       }

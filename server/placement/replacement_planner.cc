@@ -230,8 +230,8 @@ class ReplacementPlanner {
 
 }  // namespace
 
-ReplacementPlan PlanMends(const std::vector<FleetNode>& nodes,
-                          const std::vector<PlacedKeyspace>& keyspaces) {
+ReplacementPlan PlanReplacements(const std::vector<FleetNode>& nodes,
+                                 const std::vector<PlacedKeyspace>& keyspaces) {
   std::vector<const PlacedKeyspace*> sorted;
   for (const PlacedKeyspace& keyspace : keyspaces) {
     sorted.push_back(&keyspace);

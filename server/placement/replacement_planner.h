@@ -60,8 +60,8 @@ struct ReplacementPlan {
 // The plan may be executed partly and in any order, and recomputed at any time. While nodes and
 // capacities do not change, no replica moves twice and the plan eventually becomes empty. The
 // function is pure, ignores the order of its inputs, and is cheap if there is nothing to do.
-[[nodiscard]] ReplacementPlan PlanMends(const std::vector<FleetNode>& nodes,
-                                        const std::vector<PlacedKeyspace>& keyspaces);
+[[nodiscard]] ReplacementPlan PlanReplacements(const std::vector<FleetNode>& nodes,
+                                               const std::vector<PlacedKeyspace>& keyspaces);
 
 }  // namespace quorate
 

@@ -33,7 +33,7 @@ TEST(MendPlannerTest, AtRestNothingMoves) {
   const std::vector<FleetNode> nodes = {FleetNodeIn(1, "a"), FleetNodeIn(2, "b"),
                                         FleetNodeIn(3, "c"), FleetNodeIn(4, "a")};
   const ReplacementPlan plan =
-      PlanMends(nodes, {Lying(3, {OwnersOn({1, 2, 3}), OwnersOn({1, 2, 3})})});
+      PlanReplacements(nodes, {Lying(3, {OwnersOn({1, 2, 3}), OwnersOn({1, 2, 3})})});
   EXPECT_THAT(plan.replacements, IsEmpty());
   EXPECT_THAT(plan.unplaced, IsEmpty());
 }
@@ -42,7 +42,7 @@ TEST(MendPlannerTest, WhatLeavesGoesToTheZoneThatIsMissed) {
   const std::vector<FleetNode> nodes = {
       FleetNodeIn(1, "a"), FleetNodeIn(2, "b"), FleetNodeIn(3, "c", NodeUse::kLeaves),
       FleetNodeIn(4, "a"), FleetNodeIn(5, "b"), FleetNodeIn(6, "c")};
-  const ReplacementPlan plan = PlanMends(nodes, {Lying(3, {OwnersOn({1, 3, 2})})});
+  const ReplacementPlan plan = PlanReplacements(nodes, {Lying(3, {OwnersOn({1, 3, 2})})});
   EXPECT_THAT(plan.replacements, ElementsAre(MendOf(0, 3, 6, MoveReason::kLeaves)));
 }
 
@@ -53,7 +53,7 @@ TEST(MendPlannerTest, EachReplicaGoesWhereThereIsRoomForItsSize) {
   nodes[3].capacity = {.bytes = 20};
   PlacedKeyspace keyspace = Lying(2, std::vector(4, OwnersOn({1, 2})));
   keyspace.bytes = {10, 20, 30, 31};
-  const ReplacementPlan plan = PlanMends(nodes, {keyspace});
+  const ReplacementPlan plan = PlanReplacements(nodes, {keyspace});
   EXPECT_THAT(plan.replacements, ElementsAre(MendOf(0, 2, 3, MoveReason::kLeaves),
                                              MendOf(1, 2, 4, MoveReason::kLeaves),
                                              MendOf(2, 2, 3, MoveReason::kLeaves)));
@@ -68,7 +68,7 @@ TEST(MendPlannerTest, NoDiskIsFilledForTheSakeOfZones) {
   nodes[2].capacity = {.bytes = 10, .last_resort_bytes = 30};
   PlacedKeyspace keyspace = Lying(2, std::vector(2, OwnersOn({1, 2})));
   keyspace.bytes = {11, 10};
-  const ReplacementPlan plan = PlanMends(nodes, {keyspace});
+  const ReplacementPlan plan = PlanReplacements(nodes, {keyspace});
   ASSERT_THAT(plan.replacements, SizeIs(1));
   EXPECT_EQ(plan.replacements[0].move.partition, 1u);
   EXPECT_THAT(plan.unplaced, IsEmpty());
@@ -97,14 +97,14 @@ TEST(MendPlannerTest, ReplicasOfNodesThatAreAwayCountWhereTheyStand) {
   const std::vector<FleetNode> nodes = {FleetNodeIn(1, "a"), FleetNodeIn(2, "b", NodeUse::kKeeps),
                                         FleetNodeIn(3, "c", NodeUse::kLeaves), FleetNodeIn(4, "b"),
                                         FleetNodeIn(5, "c")};
-  const ReplacementPlan plan =
-      PlanMends(nodes, {Lying(3, {OwnersOn({1, 2, 3}), OwnersOn({1, 2, 5}), OwnersOn({1, 2, 5})})});
+  const ReplacementPlan plan = PlanReplacements(
+      nodes, {Lying(3, {OwnersOn({1, 2, 3}), OwnersOn({1, 2, 5}), OwnersOn({1, 2, 5})})});
   EXPECT_THAT(plan.replacements, ElementsAre(MendOf(0, 3, 5, MoveReason::kLeaves)));
 }
 
 TEST(MendPlannerTest, WhatIsLackingComesFromNowhere) {
   const std::vector<FleetNode> nodes = {FleetNodeIn(1, ""), FleetNodeIn(2, ""), FleetNodeIn(3, "")};
-  const ReplacementPlan plan = PlanMends(nodes, {Lying(3, {OwnersOn({2})})});
+  const ReplacementPlan plan = PlanReplacements(nodes, {Lying(3, {OwnersOn({2})})});
   EXPECT_THAT(plan.replacements, ElementsAre(MendOf(0, 0, 1, MoveReason::kLacks),
                                              MendOf(0, 0, 3, MoveReason::kLacks)));
 }
@@ -114,7 +114,7 @@ TEST(MendPlannerTest, OnePartitionWithoutAPlaceHoldsUpNoOther) {
                                         FleetNodeIn(3, ""), FleetNodeIn(4, "", NodeUse::kKeeps)};
   PlacedKeyspace small = Lying(1, {OwnersOn({1})});
   small.keyspace_id = 2;
-  const ReplacementPlan plan = PlanMends(nodes, {small, Lying(3, {OwnersOn({1, 2, 3})})});
+  const ReplacementPlan plan = PlanReplacements(nodes, {small, Lying(3, {OwnersOn({1, 2, 3})})});
   ASSERT_THAT(plan.replacements, SizeIs(1));
   EXPECT_EQ(plan.replacements[0].move.keyspace_id, 2u);
   ASSERT_THAT(plan.unplaced, SizeIs(1));
@@ -127,7 +127,7 @@ TEST(MendPlannerTest, ABadSpreadIsMendedOneReplicaAtATime) {
                                         FleetNodeIn(3, "a"), FleetNodeIn(4, "b"),
                                         FleetNodeIn(5, "c")};
   const ReplacementPlan plan =
-      PlanMends(nodes, {Lying(3, {OwnersOn({1, 2, 3}), OwnersOn({1, 4, 5})})});
+      PlanReplacements(nodes, {Lying(3, {OwnersOn({1, 2, 3}), OwnersOn({1, 4, 5})})});
   ASSERT_THAT(plan.replacements, SizeIs(1));
   EXPECT_EQ(plan.replacements[0].reason, MoveReason::kSpread);
   EXPECT_GE(plan.replacements[0].move.to, NodeId(4));
@@ -138,8 +138,8 @@ TEST(MendPlannerTest, AmongEqualZonesTheLeastFullNodeIsTaken) {
   for (uint64_t id = 2; id <= 5; ++id) {
     nodes.push_back(FleetNodeIn(id, ""));
   }
-  const ReplacementPlan plan =
-      PlanMends(nodes, {Lying(1, {OwnersOn({1}), OwnersOn({1}), OwnersOn({2}), OwnersOn({4})})});
+  const ReplacementPlan plan = PlanReplacements(
+      nodes, {Lying(1, {OwnersOn({1}), OwnersOn({1}), OwnersOn({2}), OwnersOn({4})})});
   EXPECT_THAT(plan.replacements, ElementsAre(MendOf(0, 1, 3, MoveReason::kLeaves),
                                              MendOf(1, 1, 5, MoveReason::kLeaves)));
 }

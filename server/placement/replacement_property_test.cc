@@ -1,4 +1,4 @@
-// PlanMends over drawn fleets, each answer held against an enumeration of all sets of nodes.
+// PlanReplacements over drawn fleets, each answer held against an enumeration of all sets of nodes.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -200,7 +200,7 @@ void ExpectBestMends(const DrawnFleet& fleet, const ReplacementPlan& plan) {
 TEST(MendPropertyTest, EachPartitionGetsItsLeastUnevenCompletion) {
   for (uint64_t seed = 1; seed <= kFleets; ++seed) {
     const DrawnFleet fleet = DrawFleet(seed);
-    const ReplacementPlan plan = PlanMends(fleet.nodes, fleet.keyspaces);
+    const ReplacementPlan plan = PlanReplacements(fleet.nodes, fleet.keyspaces);
     for (const PlannedReplacement& mend : plan.replacements) {
       ASSERT_EQ(fleet.nodes[mend.move.to.value() - 1].use, NodeUse::kTakes) << "seed " << seed;
     }
@@ -226,8 +226,8 @@ TEST(MendPropertyTest, CarriedOutInPartsItEndsAndNothingMovesTwice) {
     }
     std::mt19937_64 random(seed);
     std::set<std::pair<PartitionId, NodeId>> arrived;
-    ReplacementPlan plan = PlanMends(fleet.nodes, fleet.keyspaces);
-    for (; !plan.replacements.empty(); plan = PlanMends(fleet.nodes, fleet.keyspaces)) {
+    ReplacementPlan plan = PlanReplacements(fleet.nodes, fleet.keyspaces);
+    for (; !plan.replacements.empty(); plan = PlanReplacements(fleet.nodes, fleet.keyspaces)) {
       std::shuffle(plan.replacements.begin(), plan.replacements.end(), random);
       plan.replacements.resize(1 + random() % plan.replacements.size());
       for (const PlannedReplacement& mend : plan.replacements) {
@@ -249,11 +249,11 @@ TEST(MendPropertyTest, CarriedOutInPartsItEndsAndNothingMovesTwice) {
 TEST(MendPropertyTest, OrderOfItsInputDoesNotMatter) {
   for (uint64_t seed = 1; seed <= 200; ++seed) {
     DrawnFleet fleet = DrawFleet(seed);
-    const ReplacementPlan plan = PlanMends(fleet.nodes, fleet.keyspaces);
+    const ReplacementPlan plan = PlanReplacements(fleet.nodes, fleet.keyspaces);
     std::mt19937_64 random(seed);
     std::shuffle(fleet.nodes.begin(), fleet.nodes.end(), random);
     std::reverse(fleet.keyspaces.begin(), fleet.keyspaces.end());
-    ASSERT_EQ(PlanMends(fleet.nodes, fleet.keyspaces).replacements, plan.replacements)
+    ASSERT_EQ(PlanReplacements(fleet.nodes, fleet.keyspaces).replacements, plan.replacements)
         << "seed " << seed;
   }
 }

@@ -56,14 +56,14 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
          .needed = needed,
          .deadline = deadline_,
          .enough =
-             [needed](const OwnerVoices& replies) { return CountAnswers(replies) >= needed; }},
-        [self = shared_from_this()](const OwnerVoices& replies, bool enough) {
+             [needed](const OwnerReplies& replies) { return CountAnswers(replies) >= needed; }},
+        [self = shared_from_this()](const OwnerReplies& replies, bool enough) {
           self->OnRead(replies, enough);
         });
   }
 
  private:
-  void OnRead(const OwnerVoices& replies, bool enough) {
+  void OnRead(const OwnerReplies& replies, bool enough) {
     if (!enough) {
       if (Renew(*context_, &partition_)) {
         Start();
@@ -91,8 +91,8 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
     // Only a record without values needs to be looked into.
     const uint64_t stamp =
         LatestStampIn(answer_.version.view(), found_.value, partition_.siblings && found_.deleted);
-    if (GoesWithFloor({.stamp = stamp, .deleted = found_.deleted, .expiry_us = found_.expiry_us},
-                      partition_.purged)) {
+    if (IsPurgeable({.stamp = stamp, .deleted = found_.deleted, .expiry_us = found_.expiry_us},
+                    partition_.purged)) {
       Answer();  // the tombstone is about to go everywhere
       return;
     }
@@ -107,7 +107,7 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
   }
 
   // Merges the siblings of all answers into one record.
-  absl::Status Unite(const OwnerVoices& replies) {
+  absl::Status Unite(const OwnerReplies& replies) {
     united_ = SiblingSet();
     for (const OwnerReply& reply : replies) {
       if (reply.answer) {
@@ -134,10 +134,10 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
                      .ask_all = true,
                      .deadline = deadline_,
                      .enough =
-                         [version = answer_.version, needed](const OwnerVoices& replies) {
+                         [version = answer_.version, needed](const OwnerReplies& replies) {
                            return CountWith(replies, version) >= needed;
                          }},
-                    [self = shared_from_this(), needed](const OwnerVoices& replies, bool enough) {
+                    [self = shared_from_this(), needed](const OwnerReplies& replies, bool enough) {
                       if (enough) {
                         self->Answer();
                       } else if (Renew(*self->context_, &self->partition_)) {
@@ -149,7 +149,7 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
   }
 
   // There is no retry: a later read repairs any owner that is missed.
-  void ReadRepair(const OwnerVoices& replies) const {
+  void ReadRepair(const OwnerReplies& replies) const {
     OwnerRequest request = MergeOf(found_, answer_.version);
     request.set_group_id(partition_.group);
     request.set_placement_epoch(partition_.placement_epoch);
@@ -226,8 +226,8 @@ class WriteOperation : public std::enable_shared_from_this<WriteOperation> {
          .needed = needed,
          .deadline = deadline_,
          .enough =
-             [needed](const OwnerVoices& replies) { return CountAnswers(replies) >= needed; }},
-        [self = shared_from_this()](const OwnerVoices& replies, bool enough) {
+             [needed](const OwnerReplies& replies) { return CountAnswers(replies) >= needed; }},
+        [self = shared_from_this()](const OwnerReplies& replies, bool enough) {
           if (!enough) {
             if (Renew(*self->context_, &self->partition_)) {
               self->Start();
@@ -280,11 +280,11 @@ class WriteOperation : public std::enable_shared_from_this<WriteOperation> {
                      .self_last = ttl_ms_ != 0 || (fresh_ && !stamps_->IsProven()),
                      .deadline = deadline_,
                      .enough =
-                         [version, needed, newer_counts](const OwnerVoices& replies) {
+                         [version, needed, newer_counts](const OwnerReplies& replies) {
                            return JudgeWrite(replies, version, needed, newer_counts) !=
                                   WriteVerdict::kWait;
                          }},
-                    [self = shared_from_this()](const OwnerVoices& replies, bool enough) {
+                    [self = shared_from_this()](const OwnerReplies& replies, bool enough) {
                       self->OnMerged(replies, enough);
                     });
   }
@@ -292,7 +292,7 @@ class WriteOperation : public std::enable_shared_from_this<WriteOperation> {
   // The newest record that a deletion replaced shows whether the key existed, unless it is the same
   // deletion under an earlier stamp. An owner that does not report it, such as one running an older
   // release, may have had the key. An atomic deletion has read the key beforehand.
-  void NoteReplaced(const OwnerVoices& replies) {
+  void NoteReplaced(const OwnerReplies& replies) {
     if (partition_.atomic) {
       return;
     }
@@ -313,7 +313,7 @@ class WriteOperation : public std::enable_shared_from_this<WriteOperation> {
     answer_.existed = has_replaced_value_ || !have_all_told;
   }
 
-  void OnMerged(const OwnerVoices& replies, bool enough) {
+  void OnMerged(const OwnerReplies& replies, bool enough) {
     NoteReplaced(replies);
     const bool taken_elsewhere =
         std::any_of(replies.begin(), replies.end(), [this](const OwnerReply& reply) {
@@ -351,7 +351,7 @@ class WriteOperation : public std::enable_shared_from_this<WriteOperation> {
   }
 
   enum class Sent : uint8_t { kNothing, kValue };
-  void Fail(const OwnerVoices& replies, size_t needed, Sent sent) {
+  void Fail(const OwnerReplies& replies, size_t needed, Sent sent) {
     const bool may_be_stored = may_be_stored_ || (sent == Sent::kValue && MayBeStored(replies));
     done_(TooFewAnswered(partition_, replies, needed,
                          {.write = true, .may_be_stored = may_be_stored}));

@@ -76,8 +76,8 @@ class OwnerExchange : public EnvelopeReceiver {
   ConflictLog* const conflicts_;
   HintStore* const hints_;
   RecentMerges merges_;
-  SharedPlaces serving_{kServingMax};
-  SharedPlaces asking_{PendingRpcs<internal::v1::OwnerAnswer>::kOpenMax};
+  FairSlots serving_{kServingMax};
+  FairSlots asking_{PendingRpcs<internal::v1::OwnerAnswer>::kOpenMax};
   PeerRpc<&internal::v1::Envelope::mutable_owner_request,
           &internal::v1::Envelope::mutable_owner_answer>
       rpc_;

@@ -389,7 +389,7 @@ void OwnerRound::AskAgain(size_t index, Duration pause) {
 }
 
 void OwnerRound::Finish(bool enough) {
-  OwnerVoices replies;
+  OwnerReplies replies;
   std::optional<Done> done;
   TimerId check_timer = 0;
   {

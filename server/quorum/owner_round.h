@@ -39,7 +39,7 @@ struct OwnerReply {
   std::string refusal{};
 };
 
-using OwnerVoices = std::vector<OwnerReply>;
+using OwnerReplies = std::vector<OwnerReply>;
 
 // Returns whether the reply counts towards the quorum.
 [[nodiscard]] inline bool HasAnswered(const OwnerReply& reply) {
@@ -72,11 +72,11 @@ class OwnerRound : public std::enable_shared_from_this<OwnerRound> {
     bool self_last = false;
     MonotonicTime deadline;
     // Decides whether the replies suffice. It runs after each answer, never concurrently.
-    std::function<bool(const OwnerVoices&)> enough;
+    std::function<bool(const OwnerReplies&)> enough;
   };
   // `enough` is false if the deadline has passed, too few owners can still answer, or the placement
   // has changed (OwnerClient::Renewed).
-  using Done = absl::AnyInvocable<void(OwnerVoices replies, bool enough)>;
+  using Done = absl::AnyInvocable<void(OwnerReplies replies, bool enough)>;
 
   // `context` must outlive the round. `done` runs once, by the deadline, on any thread.
   static void Run(const QuorumContext* context, const QuorumPartition& partition, Options options,
@@ -135,7 +135,7 @@ class OwnerRound : public std::enable_shared_from_this<OwnerRound> {
 
   mutable Mutex mutex_;
   // Owners are asked in this order.
-  OwnerVoices replies_ ABSL_GUARDED_BY(mutex_);
+  OwnerReplies replies_ ABSL_GUARDED_BY(mutex_);
   struct Progress {
     bool begun = false;
     bool open = false;  // asked, or to be asked again

@@ -252,7 +252,7 @@ TEST_F(OwnerTest, AWriteThatComesAgainIsLoggedOnce) {
   asking.mutable_request_id()->set_client_id(merge.merge().version());
   Read();  // it serves
   const auto entries = [this] {
-    return cluster_.node(1).host->Figures().replicas.at(0).applied_index;
+    return cluster_.node(1).host->Stats().replicas.at(0).applied_index;
   };
   cluster_.scheduler.RunFor(seconds(2));
   const uint64_t before = entries();

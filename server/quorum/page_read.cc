@@ -73,9 +73,9 @@ absl::StatusOr<PageAnswer> MergePages(std::vector<PageAnswer> pages, bool siblin
                                       KeyOrder order) {
   PageAnswer merged;
   for (const PageAnswer& page : pages) {
-    if (page.more && (!merged.more || order(page.LastLookedAt(), merged.through))) {
+    if (page.more && (!merged.more || order(page.LastScannedKey(), merged.through))) {
       merged.more = true;
-      merged.through = page.LastLookedAt();
+      merged.through = page.LastScannedKey();
     }
   }
   struct Newest {
@@ -219,7 +219,7 @@ bool PageRead::AreEnough(const std::vector<Answered>& answers, size_t needed) {
 
 void PageRead::OnPage(uint64_t round, size_t owner, absl::StatusOr<PageAnswer> page) {
   // A page that has more, and does not say behind which key, would keep the scan where it is.
-  const bool sound = page.ok() && (!page->more || !page->LastLookedAt().empty());
+  const bool sound = page.ok() && (!page->more || !page->LastScannedKey().empty());
   std::vector<Answered> enough;
   bool up_to_date = false;
   {

@@ -60,7 +60,7 @@ class RangeRead : public std::enable_shared_from_this<RangeRead> {
       const bool deleted =
           std::binary_search(page->deleted.begin(), page->deleted.end(), static_cast<uint32_t>(i));
       if (!version || !IsSet(query_.parts, RecordDigest::PartOf(entry.key())) ||
-          GoesWithFloor(
+          IsPurgeable(
               {.stamp = version->stamp(), .deleted = deleted, .expiry_us = entry.expiry_us()},
               query_.purged)) {
         continue;

@@ -135,20 +135,21 @@ void SiblingWrite::OnPlaced(absl::StatusOr<internal::v1::OwnerAnswer> answer) {
 
 void SiblingWrite::Spread() {
   const size_t needed = partition_.write_quorum;
-  OwnerRound::Run(
-      context_, partition_,
-      {.request = MergeOf(record_, answer_.version),
-       .needed = needed,
-       .ask_all = true,
-       .deadline = deadline_,
-       .enough = [version = answer_.version, needed](
-                     const OwnerVoices& replies) { return CountWith(replies, version) >= needed; }},
-      [self = shared_from_this()](const OwnerVoices& replies, bool enough) {
-        self->OnSpread(replies, enough);
-      });
+  OwnerRound::Run(context_, partition_,
+                  {.request = MergeOf(record_, answer_.version),
+                   .needed = needed,
+                   .ask_all = true,
+                   .deadline = deadline_,
+                   .enough =
+                       [version = answer_.version, needed](const OwnerReplies& replies) {
+                         return CountWith(replies, version) >= needed;
+                       }},
+                  [self = shared_from_this()](const OwnerReplies& replies, bool enough) {
+                    self->OnSpread(replies, enough);
+                  });
 }
 
-void SiblingWrite::OnSpread(const OwnerVoices& replies, bool enough) {
+void SiblingWrite::OnSpread(const OwnerReplies& replies, bool enough) {
   if (enough) {
     answer_.stored_by = NodesWith(replies, answer_.version);
     done_(std::move(answer_));
@@ -160,7 +161,7 @@ void SiblingWrite::OnSpread(const OwnerVoices& replies, bool enough) {
   }
 }
 
-void SiblingWrite::Fail(const OwnerVoices& replies, bool may_be_stored) {
+void SiblingWrite::Fail(const OwnerReplies& replies, bool may_be_stored) {
   absl::Status status = TooFewAnswered(partition_, replies, partition_.write_quorum,
                                        {.write = true, .may_be_stored = may_be_stored});
   if (replies.empty() && !refusal_.empty()) {

@@ -43,8 +43,8 @@ class SiblingWrite : public std::enable_shared_from_this<SiblingWrite> {
   void Later(void (SiblingWrite::*call)());
   void OnPlaced(absl::StatusOr<internal::v1::OwnerAnswer> answer);
   void Spread();
-  void OnSpread(const OwnerVoices& replies, bool enough);
-  void Fail(const OwnerVoices& replies, bool may_be_stored);
+  void OnSpread(const OwnerReplies& replies, bool enough);
+  void Fail(const OwnerReplies& replies, bool may_be_stored);
 
   const QuorumContext* const context_;
   QuorumPartition partition_;

@@ -20,12 +20,12 @@ std::string OwnersNeededText(const QuorumPartition& partition, size_t needed) {
 
 }  // namespace
 
-size_t CountAnswers(const OwnerVoices& replies) {
+size_t CountAnswers(const OwnerReplies& replies) {
   return QuorumPartition::CountLeast(replies,
                                      [](const OwnerReply& reply) { return HasAnswered(reply); });
 }
 
-const OwnerReply* Newest(const OwnerVoices& replies) {
+const OwnerReply* Newest(const OwnerReplies& replies) {
   const OwnerReply* newest = nullptr;
   for (const OwnerReply& reply : replies) {
     if (reply.answer && (newest == nullptr || reply.version > newest->version)) {
@@ -35,13 +35,13 @@ const OwnerReply* Newest(const OwnerVoices& replies) {
   return newest;
 }
 
-size_t CountWith(const OwnerVoices& replies, const Version& version) {
+size_t CountWith(const OwnerReplies& replies, const Version& version) {
   return QuorumPartition::CountLeast(replies, [&version](const OwnerReply& reply) {
     return HasAnswered(reply) && reply.version >= version;
   });
 }
 
-AnsweringNodes NodesWith(const OwnerVoices& replies, const Version& version) {
+AnsweringNodes NodesWith(const OwnerReplies& replies, const Version& version) {
   AnsweringNodes nodes;
   for (const OwnerReply& reply : replies) {
     if (HasAnswered(reply) && reply.version >= version) {
@@ -55,7 +55,7 @@ AnsweringNodes NodesWith(const OwnerVoices& replies, const Version& version) {
   return nodes;
 }
 
-WriteVerdict JudgeWrite(const OwnerVoices& replies, const Version& version, size_t write_quorum,
+WriteVerdict JudgeWrite(const OwnerReplies& replies, const Version& version, size_t write_quorum,
                         bool newer_counts) {
   const auto has_newer = [&version](const OwnerReply& reply) {
     return HasAnswered(reply) && reply.version > version;
@@ -97,12 +97,12 @@ absl::Status TooFewAlive(const QuorumPartition& partition, size_t alive, size_t 
                                OwnersNeededText(partition, needed), alive));
 }
 
-bool MayBeStored(const OwnerVoices& replies) {
+bool MayBeStored(const OwnerReplies& replies) {
   return std::any_of(replies.begin(), replies.end(),
                      [](const OwnerReply& reply) { return reply.maybe_stored; });
 }
 
-absl::Status TooFewAnswered(const QuorumPartition& partition, const OwnerVoices& replies,
+absl::Status TooFewAnswered(const QuorumPartition& partition, const OwnerReplies& replies,
                             size_t needed, FailedOperation what) {
   std::string why;
   for (const OwnerReply& reply : replies) {

@@ -13,17 +13,17 @@
 namespace quorate {
 
 // During a move, every count is that of the owner set in which it is lowest.
-[[nodiscard]] size_t CountAnswers(const OwnerVoices& replies);
+[[nodiscard]] size_t CountAnswers(const OwnerReplies& replies);
 // Returns null if no owner has answered.
-[[nodiscard]] const OwnerReply* Newest(const OwnerVoices& replies);
+[[nodiscard]] const OwnerReply* Newest(const OwnerReplies& replies);
 // Counts the owners known to have this version or a newer one.
-[[nodiscard]] size_t CountWith(const OwnerVoices& replies, const Version& version);
+[[nodiscard]] size_t CountWith(const OwnerReplies& replies, const Version& version);
 // The nodes that answered with at least a given version, sorted and without duplicates.
 struct AnsweringNodes {
   std::vector<NodeId> owners{};
   std::vector<NodeId> stand_ins{};
 };
-[[nodiscard]] AnsweringNodes NodesWith(const OwnerVoices& replies, const Version& version);
+[[nodiscard]] AnsweringNodes NodesWith(const OwnerReplies& replies, const Version& version);
 
 enum class WriteVerdict : uint8_t {
   kWait,
@@ -33,11 +33,11 @@ enum class WriteVerdict : uint8_t {
 
 // With `newer_counts`, an owner that has a newer version counts as an acknowledgement. Otherwise it
 // counts as a refusal, so that a slow clock cannot make a write lose to one acknowledged earlier.
-[[nodiscard]] WriteVerdict JudgeWrite(const OwnerVoices& replies, const Version& version,
+[[nodiscard]] WriteVerdict JudgeWrite(const OwnerReplies& replies, const Version& version,
                                       size_t write_quorum, bool newer_counts);
 
 // Returns whether any owner may have stored the write.
-[[nodiscard]] bool MayBeStored(const OwnerVoices& replies);
+[[nodiscard]] bool MayBeStored(const OwnerReplies& replies);
 
 struct FailedOperation {
   bool write = false;
@@ -45,7 +45,7 @@ struct FailedOperation {
 };
 // Returns the error for a round that got too few answers.
 [[nodiscard]] absl::Status TooFewAnswered(const QuorumPartition& partition,
-                                          const OwnerVoices& replies, size_t needed,
+                                          const OwnerReplies& replies, size_t needed,
                                           FailedOperation what);
 // Returns the error for an operation that is not attempted because too few owners seem alive.
 [[nodiscard]] absl::Status TooFewAlive(const QuorumPartition& partition, size_t alive,

@@ -118,7 +118,7 @@ void ChangeFeed::DropOldestOfAll() {
   }
 }
 
-std::set<GroupId> ChangeFeed::TakeNews() {
+std::set<GroupId> ChangeFeed::TakeUpdatedGroups() {
   const MutexLock lock(&mutex_);
   return std::exchange(moved_, {});
 }

@@ -50,7 +50,8 @@ class ChangeFeed {
   ChangeFeed(size_t bytes_each, size_t bytes_max)
       : bytes_each_(bytes_each), bytes_max_(bytes_max) {}
 
-  // Publish calls `on_update` when TakeNews has groups to return again. Call this before any Want.
+  // Publish calls `on_update` when TakeUpdatedGroups has groups to return again. Call this before
+  // any Want.
   void Listen(std::function<void()> on_update) { on_update_ = std::move(on_update); }
 
   // Collects the group's changes from the apply loop's next turn on. The group has a head once its
@@ -61,7 +62,7 @@ class ChangeFeed {
 
   void Publish(std::vector<Update> updates);
   // Returns the groups whose heads have moved since the last call.
-  [[nodiscard]] std::set<GroupId> TakeNews();
+  [[nodiscard]] std::set<GroupId> TakeUpdatedGroups();
 
   // Records that all waiting polls have been matched against the group's rows up to `stamp`.
   void MarkSeen(GroupId group, uint64_t stamp);

@@ -94,7 +94,7 @@ TEST_F(ChangeFeedTest, TellsOnceUntilTheNewsAreTaken) {
   Publish(kOne, 0, 1);
   Publish(kOther, 0, 1);
   EXPECT_EQ(told_, 1);
-  EXPECT_EQ(feed_.TakeNews().size(), 2u);
+  EXPECT_EQ(feed_.TakeUpdatedGroups().size(), 2u);
   Publish(kOne, 1, 1);
   EXPECT_EQ(told_, 1);
   Publish(kOne, 1, 2);

@@ -35,7 +35,7 @@ struct PurgeCandidate {
   bool deleted = false;
   uint64_t expiry_us = 0;
 };
-[[nodiscard]] constexpr bool GoesWithFloor(const PurgeCandidate& record, uint64_t floor) {
+[[nodiscard]] constexpr bool IsPurgeable(const PurgeCandidate& record, uint64_t floor) {
   return record.stamp <= floor &&
          (record.deleted || HasExpired(record.expiry_us, StampToMicros(floor)));
 }

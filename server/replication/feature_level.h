@@ -19,11 +19,11 @@ inline constexpr uint32_t kFeatureLevelKnown = 16;
 inline constexpr uint32_t kFeatureLevelBase = 4;
 // From this level, applying a drain fails if the other nodes lack the disk space. The command
 // itself is older, so replicas check the cluster's level when they apply it.
-inline constexpr uint32_t kDrainsJudgedFrom = 9;
+inline constexpr uint32_t kDrainSpaceCheckFrom = 9;
 // From this level, cluster state changes name their proposer and the state they are based on.
 inline constexpr uint32_t kDescentFrom = 10;
 // From this level, nodes serve forwarded requests.
-inline constexpr uint32_t kPassingFrom = 11;
+inline constexpr uint32_t kForwardingFrom = 11;
 // This level adds expiry, touches, checks and conditions on values.
 inline constexpr uint32_t kExpiryFrom = 12;
 // This level adds watches and the change history.

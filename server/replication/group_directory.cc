@@ -38,7 +38,7 @@ GroupSlot* GroupDirectory::FindOrMake(GroupId group) {
   return slot.release();
 }
 
-std::vector<ReplicaStats> GroupDirectory::Figures() const {
+std::vector<ReplicaStats> GroupDirectory::Stats() const {
   const auto read = [](const auto& figure) { return figure.load(std::memory_order_relaxed); };
   std::vector<ReplicaStats> all;
   for (const auto& bucket : buckets_) {

@@ -80,7 +80,7 @@ class GroupDirectory {
   GroupSlot* FindOrMake(GroupId group) ABSL_LOCKS_EXCLUDED(making_);
 
   // Returns the stats of the `wanted` groups, sorted by group.
-  [[nodiscard]] std::vector<ReplicaStats> Figures() const;
+  [[nodiscard]] std::vector<ReplicaStats> Stats() const;
   // Returns the known leaders of the `wanted` groups.
   [[nodiscard]] std::map<GroupId, NodeId> Leaders() const;
 

@@ -38,7 +38,7 @@ struct HostContext {
         data(parts.data),
         log(parts.log),
         writer(parts.writer),
-        mail(parts.mail),
+        transport(parts.transport),
         cluster(parts.cluster),
         changes(parts.changes),
         metrics(*runtime.metrics),
@@ -85,7 +85,7 @@ struct HostContext {
   DataStore* const data;
   LogStore* const log;
   LogWriter* const writer;
-  ReplicaTransport* const mail;
+  ReplicaTransport* const transport;
   ClusterApplier* const cluster;
   ChangeFeed* const changes;
   // Constant from the first SetReplicas on; called by several loops at once.

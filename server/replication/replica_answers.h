@@ -62,7 +62,7 @@ struct PageQuery {
   // The caller sets this flag to cancel the read. If it is null, only the deadline cancels.
   std::shared_ptr<const std::atomic<bool>> given_up{};
   // A watch's page includes expired records that are not removed yet, and sets PageAnswer::stamp.
-  bool tells_stamp = false;
+  bool for_watch = false;
   KeyOrder order{};
 };
 
@@ -88,7 +88,7 @@ struct PageAnswer {
   std::set<NodeId> stand_ins{};
 
   // If `more` is set, returns the key after which the next page starts. Empty if it is unknown.
-  [[nodiscard]] std::string_view LastLookedAt() const {
+  [[nodiscard]] std::string_view LastScannedKey() const {
     return through.empty() && !entries.empty() ? std::string_view(entries.back().key())
                                                : std::string_view(through);
   }

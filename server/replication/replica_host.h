@@ -58,7 +58,7 @@ class ReplicaHost {
     DataStore* data;
     LogStore* log;
     LogWriter* writer;
-    ReplicaTransport* mail;
+    ReplicaTransport* transport;
     ClusterApplier* cluster;        // may be null on nodes without a meta replica
     ChangeFeed* changes = nullptr;  // null: nobody watches
   };
@@ -223,7 +223,7 @@ class ReplicaHost {
   virtual void ListReplicasFor(StatusOptions options,
                                Callback<std::vector<kv::v1::ReplicaStatus>> done);
   // Returns the published stats, without waiting for any loop.
-  [[nodiscard]] virtual HostStats Figures() const = 0;
+  [[nodiscard]] virtual HostStats Stats() const = 0;
   // Returns the newest stamp assigned or applied on this node, in microseconds, for request ids.
   [[nodiscard]] virtual uint64_t ClusterTimeMicros() const = 0;
 

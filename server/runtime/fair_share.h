@@ -21,9 +21,9 @@ namespace quorate {
 }
 
 // Limits concurrent requests so that no partition takes all slots. Thread-safe and lock-free.
-class SharedPlaces {
+class FairSlots {
  public:
-  explicit SharedPlaces(size_t most) : most_(most) {}
+  explicit FairSlots(size_t most) : most_(most) {}
 
   // Returns a slot, or null if the group may have no more. Dropping the pointer frees the slot, and
   // is safe after this object is destroyed.

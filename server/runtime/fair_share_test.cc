@@ -13,7 +13,7 @@ namespace {
 using Places = std::vector<std::shared_ptr<void>>;
 
 // Until there is none for it.
-Places TakeAll(SharedPlaces& places, GroupId group) {
+Places TakeAll(FairSlots& places, GroupId group) {
   Places taken;
   while (std::shared_ptr<void> place = places.Take(group)) {
     taken.push_back(std::move(place));
@@ -22,7 +22,7 @@ Places TakeAll(SharedPlaces& places, GroupId group) {
 }
 
 TEST(SharedPlacesTest, EachTakesAsMuchAsItLeaves) {
-  SharedPlaces places(100);
+  FairSlots places(100);
   const Places first = TakeAll(places, GroupId(1));
   EXPECT_EQ(first.size(), 51U);
   const Places second = TakeAll(places, GroupId(2));
@@ -31,7 +31,7 @@ TEST(SharedPlacesTest, EachTakesAsMuchAsItLeaves) {
 }
 
 TEST(SharedPlacesTest, ThereAreNoMoreThanSoManyForAllTogether) {
-  SharedPlaces places(100);
+  FairSlots places(100);
   Places taken;
   uint64_t group = 0;
   while (std::shared_ptr<void> place = places.Take(GroupId(++group))) {
@@ -43,7 +43,7 @@ TEST(SharedPlacesTest, ThereAreNoMoreThanSoManyForAllTogether) {
 }
 
 TEST(SharedPlacesTest, APlaceMayOutliveThem) {
-  std::optional<SharedPlaces> places(1);
+  std::optional<FairSlots> places(1);
   const std::shared_ptr<void> place = places->Take(GroupId(1));
   places.reset();
   EXPECT_NE(place, nullptr);

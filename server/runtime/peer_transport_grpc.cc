@@ -84,7 +84,7 @@ class GrpcPeerTransportImpl final : public GrpcPeerTransport {
     MutexLock lock(&receiver_mutex_);
     receiver_ = std::move(receiver);
   }
-  [[nodiscard]] Way WayTo(const std::string& address) const override;
+  [[nodiscard]] LinkState LinkStateOf(const std::string& address) const override;
   [[nodiscard]] int port() const override { return port_->acceptor().port(); }
   [[nodiscard]] PeerTransportStats stats() const override;
 
@@ -274,7 +274,7 @@ void GrpcPeerTransportImpl::KeepConnected(const std::string& address, const std:
   }
 }
 
-PeerNetwork::Way GrpcPeerTransportImpl::WayTo(const std::string& address) const {
+PeerNetwork::LinkState GrpcPeerTransportImpl::LinkStateOf(const std::string& address) const {
   MutexLock lock(&streams_mutex_);
   const auto found = streams_.find(address);
   if (found == streams_.end()) {

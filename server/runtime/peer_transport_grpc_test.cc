@@ -138,17 +138,17 @@ TEST(PeerTransportTest, TellsWhileTheWayToAPeerIsBroken) {
   End b;
   const std::string address = b.address();
   ASSERT_TRUE(b.Connect(a));
-  EXPECT_FALSE(a->WayTo(address).broken);
+  EXPECT_FALSE(a->LinkStateOf(address).broken);
   b.Stop();
   EXPECT_TRUE(b.WaitFor([&](const auto&) {
     a->Send(address, "ping");
-    return a->WayTo(address).broken;
+    return a->LinkStateOf(address).broken;
   }));
   GrpcPeerTransportOptions options;
   options.listen = address;
   End again(options);
   ASSERT_TRUE(again.Reached(a));
-  EXPECT_FALSE(a->WayTo(address).broken);
+  EXPECT_FALSE(a->LinkStateOf(address).broken);
 }
 
 TEST(PeerTransportTest, AHeartbeatPassesTheDataThatWaits) {

@@ -96,7 +96,7 @@ void ReturnFreeMemory() {
   }
 }
 
-void PagesAhead::Expect(const void* bytes, size_t size) {
+void PagePrefaulter::Expect(const void* bytes, size_t size) {
   constexpr uintptr_t kWindowBytes = 128 << 10;
   const auto address = reinterpret_cast<uintptr_t>(bytes);
   const uintptr_t before = address % kWindowBytes;

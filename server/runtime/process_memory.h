@@ -24,7 +24,7 @@ void ReturnFreeMemory();
 
 // Prefaults memory that is about to be written, 128 KiB per system call, at half the cost of a
 // fault per page. Changes no byte, and does nothing before Linux 5.14. Thread-safe.
-class PagesAhead {
+class PagePrefaulter {
  public:
   // Announces a write to these bytes. Later writes are assumed to be adjacent, on either side.
   void Expect(const void* bytes, size_t size);

@@ -52,7 +52,7 @@ TEST(ProcessMemoryTest, PagesAheadAreThereAndKeepTheirBytes) {
   madvise(memory, kMiB, MADV_NOHUGEPAGE);
   const bool can_populate = madvise(memory, 0, MADV_POPULATE_WRITE) == 0;
   memory[kMiB / 2] = 'a';
-  PagesAhead().Expect(memory + kMiB / 2, 10);
+  PagePrefaulter().Expect(memory + kMiB / 2, 10);
   const auto page = static_cast<size_t>(getpagesize());
   std::vector<unsigned char> resident(kMiB / page);
   EXPECT_EQ(mincore(memory, kMiB, resident.data()), 0);

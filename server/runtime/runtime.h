@@ -62,12 +62,12 @@ class PeerNetwork {
   virtual void SetReceiver(Receiver receiver) = 0;
 
   // The state of the link to one address, for senders that can throttle or reroute. Any thread.
-  struct Way {
+  struct LinkState {
     size_t queued_bytes = 0;
     bool slow = false;    // client data has been waiting for the link for 250 ms
     bool broken = false;  // the last connection ended or failed, and there is no new one yet
   };
-  [[nodiscard]] virtual Way WayTo(const std::string& /*address*/) const { return {}; }
+  [[nodiscard]] virtual LinkState LinkStateOf(const std::string& /*address*/) const { return {}; }
 };
 
 // One node's environment. The pointers are not owned here and outlive the node. Several roles may

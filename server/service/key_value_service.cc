@@ -414,7 +414,7 @@ absl::StatusOr<ScanPlan> NodeKeyValueService::PlanScan(const Admitted& admitted,
     if (!last_key.ok()) {
       return last_key.status();
     }
-    plan.order.GoOnBehind(*last_key, &plan);
+    plan.order.ResumeAfterKey(*last_key, &plan);
   }
   if (!plan.end.empty() && plan.begin >= plan.end) {
     return plan;  // of no partition: an empty page

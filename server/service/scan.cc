@@ -156,7 +156,7 @@ PageQuery ScanOperation::QueryOf(const Share& share) {
                   .given_up = given_up_,
                   .order = plan_.order};
   if (!share.after.empty()) {
-    plan_.order.GoOnBehind(share.after, &query);
+    plan_.order.ResumeAfterKey(share.after, &query);
   }
   const MutexLock lock(&mutex_);
   if (merger_.horizon()) {

@@ -18,7 +18,7 @@ size_t ScanMerger::ByteSize(const kv::v1::ScanEntry& entry) {
 
 bool ScanMerger::Add(PageAnswer page) {
   if (page.more) {
-    const std::string_view last = page.LastLookedAt();
+    const std::string_view last = page.LastScannedKey();
     if (last.empty()) {
       return false;
     }

@@ -80,11 +80,11 @@ std::optional<std::string_view> ApplyBatch::EnvelopeOf(const std::string& record
   return std::string_view(batch_->Data()).substr(found->second.offset, found->second.size);
 }
 
-void ApplyBatch::PutDueRow(ReplicaId replica, uint64_t due_us, std::string_view key) {
+void ApplyBatch::PutExpiryRow(ReplicaId replica, uint64_t due_us, std::string_view key) {
   batch_->Put(ExpiryKey(replica, due_us, key), "");
 }
 
-void ApplyBatch::DeleteDueRow(ReplicaId replica, uint64_t due_us, std::string_view key) {
+void ApplyBatch::DeleteExpiryRow(ReplicaId replica, uint64_t due_us, std::string_view key) {
   batch_->Delete(ExpiryKey(replica, due_us, key));
 }
 

@@ -46,8 +46,8 @@ class ApplyBatch {
   void PutValue(ReplicaId replica, std::string_view key, const NewValue& value);
   void DeleteValue(ReplicaId replica, std::string_view key);
   // These two maintain the expiry index.
-  void PutDueRow(ReplicaId replica, uint64_t due_us, std::string_view key);
-  void DeleteDueRow(ReplicaId replica, uint64_t due_us, std::string_view key);
+  void PutExpiryRow(ReplicaId replica, uint64_t due_us, std::string_view key);
+  void DeleteExpiryRow(ReplicaId replica, uint64_t due_us, std::string_view key);
   void PutChanges(ReplicaId replica, const internal::v1::ChangeRow& row);
   void DeleteChanges(ReplicaId replica, uint64_t through_stamp);
   void PutMeta(ReplicaId replica, const internal::v1::ReplicaMeta& meta);

@@ -280,10 +280,10 @@ absl::StatusOr<std::optional<StoredValue>> DataStore::GetBy(const rocksdb::ReadO
   return StoredIn(FromSlice(bytes), replica, key, value_bytes_max);
 }
 
-absl::StatusOr<std::optional<StoredValue>> DataStore::GetBehind(ReplicaId replica,
-                                                                std::string_view key,
-                                                                const ApplyBatch& pending,
-                                                                size_t value_bytes_max) const {
+absl::StatusOr<std::optional<StoredValue>> DataStore::GetWithPending(ReplicaId replica,
+                                                                     std::string_view key,
+                                                                     const ApplyBatch& pending,
+                                                                     size_t value_bytes_max) const {
   const auto changed = pending.EnvelopeOf(DataKey(replica, key));
   if (!changed) {
     return GetBy(rocksdb::ReadOptions(), replica, key, value_bytes_max);
@@ -294,8 +294,9 @@ absl::StatusOr<std::optional<StoredValue>> DataStore::GetBehind(ReplicaId replic
   return StoredIn(*changed, replica, key, value_bytes_max);
 }
 
-absl::StatusOr<DueRows> DataStore::ReadDueRows(ReplicaId replica, const ExpiryQuery& query) const {
-  DueRows due;
+absl::StatusOr<ExpiryRows> DataStore::ReadExpiryRows(ReplicaId replica,
+                                                     const ExpiryQuery& query) const {
+  ExpiryRows due;
   RangeIterator it(db_.get(), RecordKindEnd(replica, RecordKind::kExpiry), rocksdb::ReadOptions());
   for (it.Seek(ExpiryKey(replica, query.from_us, "")); it->Valid(); it->Next()) {
     ByteReader row(it.key().substr(kRecordPrefixSize));

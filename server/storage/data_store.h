@@ -48,11 +48,11 @@ struct StoredValue {
   uint64_t expiry_us = 0;  // 0: never
   bool deleted = false;    // Envelope::deleted
   Version follows{};       // NewValue::follows
-  size_t value_bytes = 0;  // the value's size, even if DataStore::GetBehind omits the value
+  size_t value_bytes = 0;  // the value's size, even if DataStore::GetWithPending omits the value
 };
 
 // The earliest rows of a replica's expiry index.
-struct DueRows {
+struct ExpiryRows {
   struct Row {
     uint64_t due_us = 0;
     std::string key{};
@@ -167,17 +167,16 @@ class DataStore {
   [[nodiscard]] absl::StatusOr<std::optional<StoredValue>> GetFromMemory(
       ReplicaId replica, std::string_view key) const;
   // Like Get, as if `pending` were applied. It omits a value larger than `value_bytes_max`.
-  [[nodiscard]] absl::StatusOr<std::optional<StoredValue>> GetBehind(ReplicaId replica,
-                                                                     std::string_view key,
-                                                                     const ApplyBatch& pending,
-                                                                     size_t value_bytes_max) const;
+  [[nodiscard]] absl::StatusOr<std::optional<StoredValue>> GetWithPending(
+      ReplicaId replica, std::string_view key, const ApplyBatch& pending,
+      size_t value_bytes_max) const;
   struct ExpiryQuery {
     uint64_t from_us = 0;  // a lower bound on all rows, which avoids scanning deleted ones
     uint64_t through_us = 0;
     size_t rows_max = 0;
   };
-  [[nodiscard]] absl::StatusOr<DueRows> ReadDueRows(ReplicaId replica,
-                                                    const ExpiryQuery& query) const;
+  [[nodiscard]] absl::StatusOr<ExpiryRows> ReadExpiryRows(ReplicaId replica,
+                                                          const ExpiryQuery& query) const;
 
   // Writes the batch atomically. It is visible on return and durable after the next flush. After an
   // error, the caller must stop applying for all replicas until the process restarts.

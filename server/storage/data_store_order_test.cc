@@ -36,7 +36,7 @@ std::vector<std::string> KeysOfAllPages(const DataStore& store, ReplicaId replic
       break;
     }
     *early_ends += page.through.empty() ? 0 : 1;
-    order.GoOnBehind(page.through.empty() ? keys.back() : page.through, &bounds);
+    order.ResumeAfterKey(page.through.empty() ? keys.back() : page.through, &bounds);
   }
   return keys;
 }

@@ -148,10 +148,12 @@ TEST_F(DataStoreTest, VersionSeesThePendingBatch) {
   ApplyBatch batch;
   batch.PutValue(kReplica, "new", {.version = Version::Make(1, 6), .value = "y"});
   batch.DeleteValue(kReplica, "gone");
-  EXPECT_EQ(store_->GetBehind(kReplica, "stored", batch, 0).value()->version, Version::Make(1, 5));
-  EXPECT_EQ(store_->GetBehind(kReplica, "new", batch, 0).value()->version, Version::Make(1, 6));
-  EXPECT_FALSE(store_->GetBehind(kReplica, "gone", batch, 0).value().has_value());
-  EXPECT_FALSE(store_->GetBehind(kReplica, "never", batch, 0).value().has_value());
+  EXPECT_EQ(store_->GetWithPending(kReplica, "stored", batch, 0).value()->version,
+            Version::Make(1, 5));
+  EXPECT_EQ(store_->GetWithPending(kReplica, "new", batch, 0).value()->version,
+            Version::Make(1, 6));
+  EXPECT_FALSE(store_->GetWithPending(kReplica, "gone", batch, 0).value().has_value());
+  EXPECT_FALSE(store_->GetWithPending(kReplica, "never", batch, 0).value().has_value());
 }
 
 TEST_F(DataStoreTest, ClusterStateIsKept) {

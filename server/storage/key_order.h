@@ -19,7 +19,7 @@ struct KeyOrder {
 
   // Narrows `bounds` to the keys that the scan visits after `key`, which must not be empty.
   template <class Bounds>
-  void GoOnBehind(const std::string& key, Bounds* bounds) const {
+  void ResumeAfterKey(const std::string& key, Bounds* bounds) const {
     if (reverse) {
       Lower(key, &bounds->end);
     } else {

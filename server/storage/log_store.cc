@@ -337,7 +337,7 @@ absl::StatusOr<ReplicaId> LogStore::OwnerOf(GroupId group) const {
   return head->has_value() ? (*head)->replica : ReplicaId();
 }
 
-absl::Status LogStore::GiveGroup(GroupId group, ReplicaId to) {
+absl::Status LogStore::ReassignGroup(GroupId group, ReplicaId to) {
   MutexLock lock(&write_mutex_);
   Forget(group);
   auto head = ReadHead(group);

@@ -97,7 +97,7 @@ class LogStore {
 
   // Closes the group and durably reassigns its log to `to`. Blocks on the disk. Returns kDataLoss
   // if the log's head is damaged, and kNotFound if nothing was ever appended.
-  absl::Status GiveGroup(GroupId group, ReplicaId to);
+  absl::Status ReassignGroup(GroupId group, ReplicaId to);
 
   // Returns the replica that owns the log, zero if nothing was ever appended, or kDataLoss if the
   // log's head is damaged. Blocks on the disk.

@@ -215,7 +215,7 @@ class BTreeMemtable final : public rocksdb::MemTableRep {
     return std::align(kAlignment, size, memory, room);
   }
 
-  PagesAhead pages_;
+  PagePrefaulter pages_;
   MemtableIndex index_;
 };
 

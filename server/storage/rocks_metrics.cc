@@ -6,7 +6,7 @@
 
 namespace quorate {
 
-const std::vector<RocksMetric>& RocksFigures() {
+const std::vector<RocksMetric>& RocksMetrics() {
   using Properties = rocksdb::DB::Properties;
   static const auto* const metrics = new std::vector<RocksMetric>{
       {"quorate_rocksdb_memtable_bytes", "Memory of all memtables that are not flushed yet.",

@@ -19,7 +19,7 @@ struct RocksMetric {
 };
 
 // Returns all these metrics, which are gauges.
-const std::vector<RocksMetric>& RocksFigures();
+const std::vector<RocksMetric>& RocksMetrics();
 
 // Returns 0 if RocksDB does not know the property.
 uint64_t ReadRocksProperty(rocksdb::DB* db, const std::string& property);

@@ -33,7 +33,8 @@ void ChangeExchange::OnEnvelope(internal::v1::Envelope envelope) {
       auto reply = [this, peer = NodeId(call.received.from_node()), number = call.number,
                     cursor = request.cursor()](ChangesResponse response) {
         // The empty reply waits in the same queue, which paces the watcher.
-        if (!response.events().empty() && messenger_->WayTo(peer).queued_bytes > kQueuedBytesMax) {
+        if (!response.events().empty() &&
+            messenger_->LinkStateOf(peer).queued_bytes > kQueuedBytesMax) {
           response.clear_events();
           *response.mutable_cursor() = cursor;
           response.set_more(true);

@@ -138,7 +138,7 @@ void AddCurrentState(const ChangesRequest& request, PageAnswer keys, ChangesResp
     return;
   }
   if (keys.more) {
-    cursor.set_next_key(std::string(keys.LastLookedAt()) + '\0');
+    cursor.set_next_key(std::string(keys.LastScannedKey()) + '\0');
   } else {
     cursor.set_phase(WatchCursor::PHASE_CHANGES);
     cursor.clear_next_key();

@@ -151,7 +151,7 @@ void ChangeServer::ReadKeys(OwnedPoll poll) {
                   .keys_only = request.keys_only(),
                   .reading_max = kKeysReadingMax,
                   .applied_from = 0,
-                  .tells_stamp = true};
+                  .for_watch = true};
   const GroupId group = GroupOfPoll(*poll);
   const CallOptions options{.deadline = poll->until};
   parts_.host->ReadPage(
@@ -261,7 +261,7 @@ void ChangeServer::Refuse(OwnedPoll poll, std::string_view why) {
 }
 
 void ChangeServer::OnFeedAdvanced() {
-  for (const GroupId group : parts_.feed->TakeNews()) {
+  for (const GroupId group : parts_.feed->TakeUpdatedGroups()) {
     if (const auto found = partitions_.find(group); found != partitions_.end()) {
       const uint64_t stamp = parts_.feed->HeadOf(group).value_or(FeedHead()).stamp;
       for (OwnedPoll& poll : found->second.waiting.TakeAffected(*parts_.feed, group)) {

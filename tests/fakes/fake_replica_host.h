@@ -216,7 +216,7 @@ class FakeReplicaHost final : public ReplicaHost {
   void ListReplicas(bool /*checksum*/, Callback<std::vector<kv::v1::ReplicaStatus>> done) override {
     done(std::vector<kv::v1::ReplicaStatus>());
   }
-  [[nodiscard]] HostStats Figures() const override { return figures; }
+  [[nodiscard]] HostStats Stats() const override { return figures; }
   [[nodiscard]] uint64_t ClusterTimeMicros() const override { return 1234; }
   void Inspect(const Inspector& /*inspector*/) const override {}
 

@@ -244,7 +244,7 @@ def rebuild(series):
 
 
 def replace(series, node, lost, index):
-    """What the operator does, without a pause (docs/operating/operations.md)."""
+    """What the operator does, without a pause (docs/operating/nodes.md)."""
     def has_joined():
         time.sleep(0.1)
         listed = kvctl("node", "list")

@@ -1,4 +1,4 @@
-"""The operator: does for nodes whose folders are lost what docs/operating/operations.md says, and tells when all is whole."""
+"""The operator: does for nodes whose folders are lost what docs/operating/nodes.md says, and tells when all is whole."""
 
 import json
 import os

@@ -27,8 +27,8 @@ target_include_directories(kvctl_encoding_fuzz PRIVATE ${client}/include)
 quorate_fuzz(log_record SOURCES log_record_fuzz.cc DEPENDS quorate_storage)
 quorate_fuzz(node_records SOURCES node_records_fuzz.cc DEPENDS quorate_storage)
 quorate_fuzz(raft_scenario
-  SOURCES raft_scenario_fuzz.cc ${raft}/scenario.cc ${raft}/scenario_commands.cc
-          ${raft}/scenario_expect.cc
+  SOURCES raft_scenario_fuzz.cc ${raft}/testing/scenario.cc ${raft}/testing/scenario_commands.cc
+          ${raft}/testing/scenario_expect.cc
   DEPENDS quorate_raft_testing)
 quorate_fuzz(routing_key SOURCES routing_key_fuzz.cc DEPENDS quorate_placement)
 quorate_fuzz(run_plan DICTIONARY run_plan.dict

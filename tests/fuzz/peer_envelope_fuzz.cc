@@ -72,7 +72,7 @@ class Receiver final : public EnvelopeReceiver {
   // As sent, and with the checksum that mutations never hit upon.
   void Receive(std::string bytes) {
     messenger_.Receive(bytes);
-    SealEnvelope(&bytes);
+    AppendEnvelopeChecksum(&bytes);
     messenger_.Receive(bytes);
   }
 

@@ -1,5 +1,5 @@
 """Users, grants, the audit log and quotas as their users meet them, those that are refused above all. The way there
-under load is run from docs/operating/operations.md."""
+under load is run from docs/operating/securing.md."""
 
 import csv
 import glob
@@ -201,7 +201,7 @@ class OneNodeTest(Secured):
         self.assertIn("node", refused.exception.details())
 
     def test_who_is_refused_is_told_what_to_ask_for(self):
-        self.assert_refused("a name is needed", self.kvctl(None, "user", "create", "planted"))
+        self.assert_refused("authentication required", self.kvctl(None, "user", "create", "planted"))
         self.add_user("shop", ("read", "k"))
         self.admin("names", "require")
         batch = b'{"op":"put","key":"a","value":"2"}\n'
@@ -210,7 +210,7 @@ class OneNodeTest(Secured):
             with self.subTest(words):
                 result = self.kvctl(None, *words, stdin=batch)
                 self.assert_code(NOT_AUTHORISED, result)
-                self.assertIn("show a user's certificate, or a token", result.errors + result.output)
+                self.assertIn("present a client certificate or a token", result.errors + result.output)
         self.assert_refused("`kvctl grant shop write k`", self.kvctl("shop", "put", "k", "a", "2"))
         self.assert_refused("shop lacks write", self.kvctl("shop", "lock", "k", "job", "--", "true"))
         self.assert_code(NOT_AUTHORISED, self.kvctl("shop", "import", "k", "-", stdin=b'{"key":"a","value":"2"}\n'))
@@ -270,6 +270,17 @@ class OneNodeTest(Secured):
                     seen.append(file.read())
         self.assertFalse([text[:200] for text in seen if token[-40:-1] in text])
 
+    def test_auth_and_names_do_the_same(self):
+        def effect(words):
+            return (self.admin(*words.split()).json(), self.admin("auth", "status").json()["enabled"],
+                    self.kvctl(None, "get", "k", "a").code == DONE)
+        new = [effect("auth enable"), effect("auth disable")]
+        self.assertEqual([each[1:] for each in new], [(True, False), (False, True)])
+        self.assertEqual([effect("names require"), effect("names waive")], new)
+
+    def test_an_empty_save_prints_the_token(self):
+        self.assertIn("token", self.admin("user", "create", "shop", "--save", "").json())
+
     def test_each_command_in_each_format(self):
         for form in ("table", "plain", "json", "jsonl", "csv", "raw"):
             for words in (["user", "create", "anna", "--no-token"], ["grant", "anna", "write", "a*"], ["user", "list"],
@@ -311,7 +322,7 @@ class OneNodeTest(Secured):
         for words in (["put", "k", "b", "1"], ["lock", "k", "job", "--", "true"]):
             refused = self.kvctl(None, *words)
             self.assert_code(REFUSED, refused)
-            self.assertIn("k holds its quota of 100000 bytes", refused.errors)
+            self.assertIn("k has reached its quota of 100000 bytes", refused.errors)
         self.assertEqual(self.by_http(None, "PUT", "/v1/keyspaces/k/keys/b", body=b"1").status, 507)
         self.admin("del", "k", "large")
         wait_until(lambda: self.kvctl(None, "put", "k", "b", "1").code == DONE, PATIENCE_S, "there is room")
@@ -351,10 +362,10 @@ class ThreeNodesTest(Secured):
         self.assertEqual(len(self.admin("names", "require").json()["unreached_nodes"]), 1)
         back = run(away.command(*self.certs.node_flags(), "--tls", "prefer"))
         self.assert_code(REFUSED, back)
-        self.assertIn("the cluster requires names", back.errors)
+        self.assertIn("the cluster requires authentication", back.errors)
         away.start(*self.certs.node_flags())
         wait_until(lambda: not self.admin("whoami").json()["unreached_nodes"], PATIENCE_S, "it holds there too")
-        self.assert_refused("a name is needed", self.kvctl(None, "get", "k", "a", endpoints=[away]))
+        self.assert_refused("authentication required", self.kvctl(None, "get", "k", "a", endpoints=[away]))
 
 
 if __name__ == "__main__":

@@ -64,7 +64,8 @@ TEXTS = {"man": ["man"], "completion": ["completion", "bash"], "help": ["help", 
 ELSEWHERE = {"demo", "shell", "batch", "partition move", "partition recover",
              "partition transfer-leader", "node drain", "node remove", "repair run", "repair status",
              "conflicts", "tasks", "cluster recover", "watch", "lock", "whoami", "user create", "user list", "user drop",
-             "token create", "token drop", "grant", "revoke", "names require", "names waive"}
+             "token create", "token drop", "grant", "revoke", "names require", "names waive",
+             "auth enable", "auth disable", "auth status"}
 # One object a line under json, too.
 STREAMS = {"scan", "export"}
 # Values of any bytes: a cell may hold a tab or a line end under plain, table and raw.
@@ -251,10 +252,9 @@ class KvctlTest(ClusterTest):
         self.assertNotIn("ignored", self.kvctl_run("count", "--keyspace", "t").errors)
         self.assertNotIn("ignored", self.kvctl_run("count", "t", KVCTL_KEYSPACE="other").errors)
 
-    def test_an_empty_file_name_is_refused(self):
-        for words in (["get", "t", "k", "--session-file", ""], ["token", "create", "anna", "--save", ""]):
-            with self.subTest(words=words):
-                self.check_error(self.kvctl_run(*words), "plain", USAGE)
+    def test_an_empty_session_file_means_none(self):
+        self.assertEqual(self.kvctl_run("put", "t", "k", "v", "--session-file", "").code, DONE)
+        self.assertEqual(self.kvctl_run("get", "t", "k", "--session-file", "").output, "v\n")
 
     def test_the_dry_run_variable_never_deletes(self):
         self.assertEqual(self.kvctl_run("put", "t", "dry", "v").code, DONE)

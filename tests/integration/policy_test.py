@@ -60,7 +60,7 @@ class PolicyTest(ClusterTest):
         self.assertEqual(read.json()["receipt"]["stand_ins"], [])
 
         by_id[lost].start()
-        wait_until(lambda: "given up" in by_id[lost].get("/readyz")[1], PATIENCE_S,
+        wait_until(lambda: "was removed" in by_id[lost].get("/readyz")[1], PATIENCE_S,
                    "a node that was given up says so")
 
     def test_concurrent_values_are_shown_and_merged(self):

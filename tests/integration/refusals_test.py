@@ -193,7 +193,7 @@ class ImportingTest(OneNodeTest):
         wait_until(lambda: self.nodes.kvctl("put", "full", "probe", "").code == REFUSED, PATIENCE_S, "it is full")
         records = {f"k{number}": "v" for number in range(10)}
         words = ["--endpoints", self.node.address, "import", "full", self.file("full.jsonl", lines_of(records))]
-        self.assert_says(REFUSED, self.typed(*words), "line ", "full holds its quota of 10000 bytes")
+        self.assert_says(REFUSED, self.typed(*words), "line ", "full has reached its quota of 10000 bytes")
         self.assert_code(DONE, self.nodes.kvctl_again("quota", "set", "full", "--stored", "0"))
         self.assert_code(DONE, self.typed(*words, "--resume"))
         self.assertLessEqual(records.items(), self.nodes.export("full").items())

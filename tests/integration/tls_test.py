@@ -1,5 +1,5 @@
 """TLS as its users meet it: kvctl cert, the four ports, refusals that name their cause, files that are replaced, and
-floods. The way from plaintext to TLS under load is run from docs/operating/operations.md."""
+floods. The way from plaintext to TLS under load is run from docs/operating/securing.md."""
 
 import json
 import os
@@ -192,8 +192,8 @@ class NodeTest(ClusterTest):
         other = Authority(self)
         self.certs.cert("user", "old", "--valid", "1s")
         self.assert_told("takes TLS only")
-        self.assert_told('its certificate "node" is foreign', "--cacert", other.ca)
-        self.assert_told('refuses ours, for certificate "anna" is foreign', *self.trust, *other.user_flags())
+        self.assert_told('its certificate "node" is untrusted', "--cacert", other.ca)
+        self.assert_told('rejects our certificate: certificate "anna" is untrusted', *self.trust, *other.user_flags())
         self.certs.issue("server", "/CN=anna", "extendedKeyUsage=serverAuth")
         self.assert_told("needs clientAuth", *self.trust, *self.certs.user_flags("server"))
         expired = self.cluster.kvctl(*self.trust, *self.certs.user_flags("old"), "get", "k", "a")
@@ -280,7 +280,7 @@ class NodeTest(ClusterTest):
         with open(other.ca, "a", encoding="utf-8") as trusted:
             trusted.write(read(self.certs.ca))
         stranger.start(*other.node_flags())
-        wait_until(lambda: re.search("peer/cannot_connect.*refuses ours.*is foreign", stranger.log()),
+        wait_until(lambda: re.search("peer/cannot_connect.*rejects our certificate.*is untrusted", stranger.log()),
                    PATIENCE_S, "its log tells")
         self.assertEqual(len(self.cluster.kvctl_again(*self.trust, "status").json()["nodes"]), 1)
         stranger.stop()

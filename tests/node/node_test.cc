@@ -503,7 +503,7 @@ TEST_F(NodeTest, AnInitThatStillWaitsGivesWayToALowerAddress) {
   for (const size_t i : {2, 0}) {
     CallContext context;
     context.deadline = machines_[i].runtime->clock().Now() + seconds(5);
-    machines_[i].node->admin_service()->Call(context, {},
+    machines_[i].node->admin_service()->Call(context, kv::v1::InitRequest(),
                                              [&](const absl::StatusOr<kv::v1::InitResponse>& got) {
                                                ++answers;
                                                created += got.ok() && got->created() ? 1 : 0;
@@ -522,7 +522,8 @@ TEST_F(NodeTest, GetNodeStatusAlwaysAnswers) {
   const auto status = [&](size_t i) {
     return *Call<kv::v1::GetNodeStatusResponse>(
         [&](const CallContext& context, Reply<kv::v1::GetNodeStatusResponse> reply) {
-          machines_[i].node->admin_service()->Call(context, {}, std::move(reply));
+          machines_[i].node->admin_service()->Call(context, kv::v1::GetNodeStatusRequest(),
+                                                   std::move(reply));
         });
   };
   EXPECT_EQ(status(0).node_id(), 0u);

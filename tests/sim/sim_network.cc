@@ -457,7 +457,7 @@ void SimNetwork::Port::SendOn(PeerConnection connection, const std::string& addr
   });
 }
 
-PeerNetwork::Way SimNetwork::Port::WayTo(const std::string& address) const {
+PeerNetwork::LinkState SimNetwork::Port::LinkStateOf(const std::string& address) const {
   const uint32_t to = network_->NumberOf(address);
   Link& link = network_->LinkOf(address_, to);
   const Connection& bulk = *link.Of(PeerConnection::kBulk);

@@ -132,7 +132,7 @@ class SimNetwork {
     void SendOn(PeerConnection connection, const std::string& address, std::string bytes) override;
     void SetReceiver(Receiver receiver) override;
     // Broken only where the process is down: a cut link is silent.
-    [[nodiscard]] Way WayTo(const std::string& address) const override;
+    [[nodiscard]] LinkState LinkStateOf(const std::string& address) const override;
 
    private:
     friend class SimNetwork;

@@ -71,7 +71,7 @@ TEST(BreachTest, OneLineNamesBothAnswersAndWhatToDo) {
   EXPECT_EQ(std::count(line.begin(), line.end(), '\n'), 1);
   for (const char* part :
        {"orders", "partition 3", "leader-read-index at node 1 (log position 70)",
-        "leader-lease at node 2 (log position 65)", "docs/operating/operations.md"}) {
+        "leader-lease at node 2 (log position 65)", "docs/operating/troubleshooting.md"}) {
     EXPECT_NE(line.find(part), std::string::npos) << part << ": " << line;
   }
   testing::internal::CaptureStderr();

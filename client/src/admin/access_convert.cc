@@ -135,7 +135,7 @@ NodesBehind NodesBehindOf(const kv::v1::NodesBehind& wire) {
 
 }  // namespace
 
-std::string NewToken(std::string_view user) { return DrawToken(user); }
+std::string NewToken(std::string_view user) { return GenerateToken(user); }
 
 std::string IdOfToken(std::string_view token) { return IdOfTokenHash(HashOfToken(token)); }
 

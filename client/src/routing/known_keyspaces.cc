@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "client/src/admin/policy_knobs.h"
-
 namespace quorate::client {
 namespace {
 
@@ -31,7 +29,9 @@ KnownKeyspaces::Entry EntryFrom(const kv::v1::Keyspace& keyspace, uint64_t as_of
                                                                     : RoutingRule::kTag;
   entry.quorum = keyspace.policy().replication() == kv::v1::REPLICATION_QUORUM;
   entry.sloppy = keyspace.policy().on_partition() == kv::v1::ON_PARTITION_SLOPPY;
-  entry.read = PolicyOf(keyspace.policy()).read;
+  if (kv::v1::ReadMode_IsValid(keyspace.policy().read())) {
+    entry.read = static_cast<ReadMode>(keyspace.policy().read());
+  }
   entry.policy_epoch = keyspace.policy_epoch();
   entry.partitions.reserve(static_cast<size_t>(keyspace.partitions_size()));
   for (const auto& partition : keyspace.partitions()) {

@@ -49,16 +49,16 @@ void KnownSizes::RecordArrival(const kv::v1::PartitionPlacement& move, uint64_t 
   }
 }
 
-void KnownSizes::AddTo(MonotonicTime now, NodeSights* sights) {
+void KnownSizes::AddTo(MonotonicTime now, NodeObservations* observed) {
   std::erase_if(arrivals_,
                 [now](const auto& each) { return now - each.second.at > kArrivalRemembered; });
-  for (auto& [node, seen] : *sights) {
+  for (auto& [node, seen] : *observed) {
     if (const auto reported = reported_.find(node); reported != reported_.end()) {
       seen.sizes = reported->second;
     }
   }
   for (const auto& [incarnation, arrival] : arrivals_) {
-    if (const auto seen = sights->find(arrival.node); seen != sights->end()) {
+    if (const auto seen = observed->find(arrival.node); seen != observed->end()) {
       seen->second.arrived[incarnation] = arrival.bytes;
     }
   }

@@ -24,7 +24,7 @@ class KnownSizes {
   // but are not yet in their nodes' reports. Without this their space would be allocated twice.
   void RecordArrival(const kv::v1::PartitionPlacement& move, uint64_t bytes, MonotonicTime now);
   // Adds the known sizes to the nodes that are already in the map.
-  void AddTo(MonotonicTime now, NodeSights* sights);
+  void AddTo(MonotonicTime now, NodeObservations* observed);
 
  private:
   struct Arrival {

@@ -22,13 +22,13 @@ constexpr Duration kSizesAwaited = std::chrono::seconds(12);
 constexpr Duration kSizesKept = std::chrono::seconds(30);
 
 // Clears the fields that change with every heartbeat.
-NodeSights WithoutDiskUsage(NodeSights sights) {
-  for (auto& [node, seen] : sights) {
+NodeObservations WithoutDiskUsage(NodeObservations observed) {
+  for (auto& [node, seen] : observed) {
     seen.disk = {.failed = seen.disk.failed};
     seen.sizes = nullptr;
     seen.arrived.clear();
   }
-  return sights;
+  return observed;
 }
 
 // Returns whether local replicas not listed as damaged are healthy. After a store failure they are
@@ -71,9 +71,9 @@ void PlacementController::FinishMove(const internal::v1::MembershipSettled& sett
       !finishing_.insert(settled.group_id()).second) {
     return;
   }
-  if (const auto report = NewestLook(); report != nullptr) {
+  if (const auto report = LatestReport(); report != nullptr) {
     sizes_.RecordArrival(*placement,
-                         NodeConditions(view->state(), report->sights).BytesOf(*placement),
+                         NodeConditions(view->state(), report->observed).BytesOf(*placement),
                          clock_->Now());
   }
   internal::v1::ClusterCommand command;
@@ -131,45 +131,46 @@ void PlacementController::OnHeartbeat(const internal::v1::Envelope& envelope) {
   }
 }
 
-NodeSights PlacementController::Observe(const ClusterView& view) {
+NodeObservations PlacementController::Observe(const ClusterView& view) {
   const MonotonicTime now = clock_->Now();
-  NodeSights sights;
+  NodeObservations observed;
   for (const internal::v1::NodeRecord& record : view.state().nodes()) {
     const NodeId node_id(record.node().node_id());
     const auto heard = parts_.liveness->Of(node_id);
     const MonotonicTime last = heard ? heard->last_heard : started_;
     const bool self = node_id == view.self();
     const bool removed = record.node().removed();
-    sights[node_id] = {.alive = !removed && (self || parts_.liveness->IsAlive(node_id)),
-                       .gone = removed || (!self && now - last > timing_.gone_after),
-                       .disk = parts_.liveness->DiskOf(node_id)};
+    observed[node_id] = {.alive = !removed && (self || parts_.liveness->IsAlive(node_id)),
+                         .gone = removed || (!self && now - last > timing_.gone_after),
+                         .disk = parts_.liveness->DiskOf(node_id)};
     if (const auto damage = damage_.find(node_id);
         damage != damage_.end() && now - damage->second.heard <= timing_.dead_after) {
-      sights[node_id].damaged = damage->second.incarnations;
-      sights[node_id].silent = damage->second.silent;
-      sights[node_id].reported =
+      observed[node_id].damaged = damage->second.incarnations;
+      observed[node_id].silent = damage->second.silent;
+      observed[node_id].reported =
           damage->second.complete && now - damage->second.heard <= 2 * timing_.heartbeat_interval;
     }
   }
-  sights[view.self()].reported = OthersAreSound(*parts_.host);
+  observed[view.self()].reported = OthersAreSound(*parts_.host);
   for (const auto& [replica, silent] : parts_.host->Damaged()) {
-    sights[view.self()].damaged.insert(replica.value());
+    observed[view.self()].damaged.insert(replica.value());
     if (silent) {
-      sights[view.self()].silent.insert(replica.value());
+      observed[view.self()].silent.insert(replica.value());
     }
   }
-  sizes_.AddTo(now, &sights);
+  sizes_.AddTo(now, &observed);
   if (parts_.gauge != nullptr) {
-    sights[view.self()].sizes = parts_.gauge->sizes();
+    observed[view.self()].sizes = parts_.gauge->sizes();
   }
-  return sights;
+  return observed;
 }
 
 // A new leader knows disk usage but no replica sizes yet, and would treat every replica as empty.
-bool PlacementController::AwaitsSizes(const ClusterView& view, const NodeSights& sights) const {
+bool PlacementController::AwaitsSizes(const ClusterView& view,
+                                      const NodeObservations& observed) const {
   return clock_->Now() - *led_since_ < kSizesAwaited && !view.state().keyspaces().empty() &&
          std::any_of(
-             sights.begin(), sights.end(),
+             observed.begin(), observed.end(),
              [](const auto& each) {
                const NodeObservation& seen = each.second;
                return seen.alive && seen.disk.total_bytes > 0 && seen.sizes == nullptr;
@@ -177,13 +178,14 @@ bool PlacementController::AwaitsSizes(const ClusterView& view, const NodeSights&
 }
 
 // Less free space never enables a move. More does only if space was short, and that is not urgent.
-bool PlacementController::CanSkipPass(const ClusterView* view, const NodeSights& sights) const {
+bool PlacementController::CanSkipPass(const ClusterView* view,
+                                      const NodeObservations& observed) const {
   if (!nothing_to_do_ || view != last_pass_.view.get()) {
     return false;
   }
   return last_pass_.disks_are_tight && clock_->Now() - last_pass_.at >= kDiskReplanInterval
-             ? sights == last_pass_.sights
-             : WithoutDiskUsage(sights) == WithoutDiskUsage(last_pass_.sights);
+             ? observed == last_pass_.observed
+             : WithoutDiskUsage(observed) == WithoutDiskUsage(last_pass_.observed);
 }
 
 void PlacementController::MarkBlocked(std::vector<BlockedPartition> blocked) {
@@ -223,15 +225,15 @@ void PlacementController::Reconcile() {
   }
   led_since_ = led_since_.value_or(clock_->Now());
   led_until_ = clock_->Now();
-  NodeSights sights = Observe(*view);
-  if (steps_pending_ == 0 && !AwaitsSizes(*view, sights) && !CanSkipPass(view.get(), sights)) {
-    RunPass(view, sights);
+  NodeObservations observed = Observe(*view);
+  if (steps_pending_ == 0 && !AwaitsSizes(*view, observed) && !CanSkipPass(view.get(), observed)) {
+    RunPass(view, observed);
   }
   if (last_pass_.view == nullptr) {
     return;  // without a plan, we do not know what is blocked
   }
   Publish(std::make_shared<const ReconcileReport>(ReconcileReport{
-      .view = std::move(view), .sights = std::move(sights), .blocked = last_pass_.blocked}));
+      .view = std::move(view), .observed = std::move(observed), .blocked = last_pass_.blocked}));
 }
 
 void PlacementController::Publish(std::shared_ptr<const ReconcileReport> report) {
@@ -240,11 +242,11 @@ void PlacementController::Publish(std::shared_ptr<const ReconcileReport> report)
 }
 
 void PlacementController::RunPass(std::shared_ptr<const ClusterView> view,
-                                  const NodeSights& sights) {
-  ReconcilePlan plan = PlanReconciliation(view->state(), sights);
+                                  const NodeObservations& observed) {
+  ReconcilePlan plan = PlanReconciliation(view->state(), observed);
   MarkBlocked(std::move(plan.blocked));
   last_pass_.view = std::move(view);
-  last_pass_.sights = sights;
+  last_pass_.observed = observed;
   last_pass_.at = clock_->Now();
   last_pass_.disks_are_tight = plan.disks_are_tight;
   passes_.Add(1);

@@ -29,7 +29,7 @@ namespace quorate {
 struct ReconcileReport {
   std::shared_ptr<const ClusterView> view;  // never null
   // Covers every node in the view, including its disk usage and replica sizes.
-  NodeSights sights;
+  NodeObservations observed;
   // Never null.
   std::shared_ptr<const std::vector<BlockedPartition>> blocked;
 };
@@ -81,7 +81,7 @@ class PlacementController {
 
   // The report is about one heartbeat old. It is null unless this node leads the meta group and has
   // planned at least once. Thread-safe.
-  [[nodiscard]] std::shared_ptr<const ReconcileReport> NewestLook() const {
+  [[nodiscard]] std::shared_ptr<const ReconcileReport> LatestReport() const {
     const MutexLock lock(&mutex_);
     return newest_;
   }
@@ -101,17 +101,17 @@ class PlacementController {
   // The inputs and results of one planning pass.
   struct Pass {
     std::shared_ptr<const ClusterView> view;
-    NodeSights sights;
+    NodeObservations observed;
     MonotonicTime at;
     bool disks_are_tight = false;
     std::shared_ptr<const std::vector<BlockedPartition>> blocked =
         std::make_shared<const std::vector<BlockedPartition>>();
   };
 
-  [[nodiscard]] NodeSights Observe(const ClusterView& view);
-  [[nodiscard]] bool AwaitsSizes(const ClusterView& view, const NodeSights& sights) const;
-  [[nodiscard]] bool CanSkipPass(const ClusterView* view, const NodeSights& sights) const;
-  void RunPass(std::shared_ptr<const ClusterView> view, const NodeSights& sights);
+  [[nodiscard]] NodeObservations Observe(const ClusterView& view);
+  [[nodiscard]] bool AwaitsSizes(const ClusterView& view, const NodeObservations& observed) const;
+  [[nodiscard]] bool CanSkipPass(const ClusterView* view, const NodeObservations& observed) const;
+  void RunPass(std::shared_ptr<const ClusterView> view, const NodeObservations& observed);
   void Publish(std::shared_ptr<const ReconcileReport> report);
   // Stores the blocked partitions and logs any change.
   void MarkBlocked(std::vector<BlockedPartition> blocked);

@@ -148,7 +148,7 @@ TEST_F(StewardDisksTest, ANewLeaderWaitsForSizesButNotForLong) {
   Start(/*self=*/1);
   Drain();
   Beat(24, /*used=*/790);
-  EXPECT_EQ(placement_controller_->NewestLook(), nullptr);
+  EXPECT_EQ(placement_controller_->LatestReport(), nullptr);
   EXPECT_TRUE(node_->host.proposed.empty());
   Beat(1, /*used=*/790);
   EXPECT_EQ(node_->host.proposed.size(), 2u);

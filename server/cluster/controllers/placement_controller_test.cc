@@ -101,7 +101,7 @@ TEST_F(StewardTest, WhatIsHeldUpIsTold) {
   EXPECT_TRUE(node_->host.proposed.empty());
   const auto held_up = [this] { return node_->runtime.metrics->Sum("quorate_partitions_held_up"); };
   EXPECT_EQ(held_up(), 1);
-  EXPECT_EQ(placement_controller_->NewestLook()->blocked->size(), 1u);
+  EXPECT_EQ(placement_controller_->LatestReport()->blocked->size(), 1u);
   // It would be begun now.
   liveness_->Heard(NodeId(2), /*epoch=*/5, /*ready=*/true);
   liveness_->Heard(NodeId(3), /*epoch=*/5, /*ready=*/true);
@@ -111,7 +111,7 @@ TEST_F(StewardTest, WhatIsHeldUpIsTold) {
   node_->host.leaders[kMetaGroup] = NodeId(3);
   placement_controller_->Reconcile();
   EXPECT_EQ(held_up(), 0) << "whoever leads tells it";
-  EXPECT_EQ(placement_controller_->NewestLook(), nullptr);
+  EXPECT_EQ(placement_controller_->LatestReport(), nullptr);
 }
 
 }  // namespace

@@ -18,7 +18,7 @@ AuthorizedWrites::Registration::~Registration() {
   all_->writes_.erase(write_);
 }
 
-uint64_t AuthorizedWrites::HeldEpoch(const kv::v1::Access& access) {
+uint64_t AuthorizedWrites::EnforcedEpoch(const kv::v1::Access& access) {
   const auto is_allowed = [&access](const Write& write) {
     return (!access.names_required() && !write.needs_name) ||
            Authorize(access, *write.caller, *write.need).ok();

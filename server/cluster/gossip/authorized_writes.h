@@ -43,7 +43,7 @@ class AuthorizedWrites {
 
   // Returns the epoch of `access` if it permits every in-flight write, or else the last epoch that
   // did. New requests must already be checked against `access`.
-  [[nodiscard]] uint64_t HeldEpoch(const kv::v1::Access& access) ABSL_LOCKS_EXCLUDED(mutex_);
+  [[nodiscard]] uint64_t EnforcedEpoch(const kv::v1::Access& access) ABSL_LOCKS_EXCLUDED(mutex_);
 
  private:
   Mutex mutex_;

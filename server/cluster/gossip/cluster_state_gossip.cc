@@ -32,7 +32,7 @@ void ClusterStateGossip::SendHeartbeats(const ClusterView* view,
   if (view != nullptr) {
     *heartbeat->mutable_mark() = MarkOf(view->state());
     if (parts_.authorized_writes != nullptr) {
-      heartbeat->set_access_epoch(parts_.authorized_writes->HeldEpoch(view->access()));
+      heartbeat->set_access_epoch(parts_.authorized_writes->EnforcedEpoch(view->access()));
     }
     for (const internal::v1::NodeRecord& record : view->state().nodes()) {
       const NodeId node_id(record.node().node_id());
@@ -41,7 +41,7 @@ void ClusterStateGossip::SendHeartbeats(const ClusterView* view,
         const QuietDigest led = parts_.host->LedQuietly(node_id);
         heartbeat->mutable_quiet()->set_groups(led.groups);
         heartbeat->mutable_quiet()->set_sum(led.sum);
-        heartbeat->set_link_is_slow(parts_.messenger->WayTo(node_id).slow);
+        heartbeat->set_link_is_slow(parts_.messenger->LinkStateOf(node_id).slow);
         parts_.messenger->Send(node_id, envelope);
       }
     }
@@ -76,7 +76,7 @@ void ClusterStateGossip::OnHeartbeat(const internal::v1::Envelope& envelope,
                                      const ClusterView* view) {
   const internal::v1::NodeHeartbeat& heartbeat = envelope.heartbeat();
   const NodeId sender(envelope.from_node());
-  if (parts_.meta->IsOfOtherHistory(sender)) {
+  if (parts_.meta->HasDiverged(sender)) {
     // A diverged node does not count as alive: it accepts none of our states, so nothing should be
     // placed on it or wait for it. If it is on a later line, we may be able to follow it later.
     if (view != nullptr && heartbeat.mark().line() > view->state().line() &&

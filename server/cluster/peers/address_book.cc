@@ -77,7 +77,7 @@ uint64_t AddressBook::EarlierBatch(NodeId node_id, uint64_t boot, uint64_t nonce
   return newest ? entry.earlier_batch : std::max(entry.earlier_batch, entry.batch);
 }
 
-uint64_t AddressBook::LifeOf(NodeId node_id) const {
+uint64_t AddressBook::BootNonceOf(NodeId node_id) const {
   const MutexLock lock(&mutex_);
   const auto found = entries_.find(node_id);
   return found == entries_.end() ? 0 : found->second.nonce;

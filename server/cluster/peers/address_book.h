@@ -44,7 +44,7 @@ class AddressBook {
   // 0. If `boot` and `nonce` are not the latest known, the latest boot counts too.
   [[nodiscard]] uint64_t EarlierBatch(NodeId node_id, uint64_t boot, uint64_t nonce) const;
   // Returns the nonce of the node's latest known boot, or 0 if that boot has sent nothing.
-  [[nodiscard]] uint64_t LifeOf(NodeId node_id) const;
+  [[nodiscard]] uint64_t BootNonceOf(NodeId node_id) const;
   // Returns an empty string if the address is unknown.
   [[nodiscard]] std::string Resolve(NodeId node_id) const;
 

@@ -4,7 +4,7 @@
 
 namespace quorate {
 
-void SealEnvelope(std::string* bytes) {
+void AppendEnvelopeChecksum(std::string* bytes) {
   AppendBigEndian<kEnvelopeChecksumBytes>(bytes, Checksum64(*bytes, /*seed=*/0));
 }
 

@@ -13,7 +13,7 @@ namespace quorate {
 inline constexpr size_t kEnvelopeChecksumBytes = 8;
 
 // Appends XXH3-64 of the bytes so far.
-void SealEnvelope(std::string* bytes);
+void AppendEnvelopeChecksum(std::string* bytes);
 // Returns the payload, or nullopt if the checksum does not match.
 [[nodiscard]] std::optional<std::string_view> VerifyEnvelopeChecksum(std::string_view bytes);
 

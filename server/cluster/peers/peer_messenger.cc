@@ -66,7 +66,7 @@ std::string EncodeWithChecksum(const Envelope& envelope) {
   std::string bytes;
   bytes.reserve(envelope.ByteSizeLong() + kEnvelopeChecksumBytes);
   envelope.AppendToString(&bytes);
-  SealEnvelope(&bytes);
+  AppendEnvelopeChecksum(&bytes);
   return bytes;
 }
 
@@ -156,9 +156,9 @@ void PeerMessenger::SendSnapshot(NodeId node_id, internal::v1::SnapshotMessage m
   Send(node_id, std::move(envelope));
 }
 
-PeerNetwork::Way PeerMessenger::WayTo(NodeId node_id) const {
+PeerNetwork::LinkState PeerMessenger::LinkStateOf(NodeId node_id) const {
   const std::string address = addresses_->Resolve(node_id);
-  return address.empty() ? PeerNetwork::Way{.broken = true} : network_->WayTo(address);
+  return address.empty() ? PeerNetwork::LinkState{.broken = true} : network_->LinkStateOf(address);
 }
 
 void PeerMessenger::SendFilled(NodeId node_id, const std::string& address, Envelope& envelope) {

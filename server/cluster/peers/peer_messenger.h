@@ -92,7 +92,7 @@ class PeerMessenger : public ReplicaTransport {
   void SendRaft(NodeId node_id, std::vector<internal::v1::RaftMessage> messages) override;
   void SendSnapshot(NodeId node_id, internal::v1::SnapshotMessage message) override;
   // Reports the link as broken if the node's address is unknown.
-  [[nodiscard]] PeerNetwork::Way WayTo(NodeId node_id) const;
+  [[nodiscard]] PeerNetwork::LinkState LinkStateOf(NodeId node_id) const;
 
   [[nodiscard]] std::optional<std::vector<std::string>> AddressesOf(const std::string& address) {
     return network_->AddressesOf(address);

@@ -84,7 +84,7 @@ class PeerMessengerTest : public ::testing::Test {
     return envelope;
   }
   static std::string Sealed(std::string bytes) {
-    SealEnvelope(&bytes);
+    AppendEnvelopeChecksum(&bytes);
     return bytes;
   }
   void Receive(const Envelope& envelope) { network_.receive(Sealed(envelope.SerializeAsString())); }

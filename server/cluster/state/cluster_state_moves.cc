@@ -90,7 +90,7 @@ bool AllNodesValidateDrains(const ClusterState& state) {
     const bool applies = !record.node().removed() ||
                          ReplicaOn(node_id, state.meta_replicas()) != nullptr ||
                          ReplicaOn(node_id, state.meta_coming()) != nullptr;
-    return !applies || record.node().feature_level() >= kDrainsJudgedFrom;
+    return !applies || record.node().feature_level() >= kDrainSpaceCheckFrom;
   });
 }
 

@@ -343,7 +343,7 @@ TEST_F(ClusterStateMovesTest, OfTwoDrainsAtOnceTheSecondIsRefused) {
     *command.mutable_upsert_node()->mutable_node() = Node(disk);
     command.mutable_upsert_node()->mutable_node()->set_boot(2);
     command.mutable_upsert_node()->mutable_node()->mutable_node()->set_feature_level(
-        kDrainsJudgedFrom);
+        kDrainSpaceCheckFrom);
     return Apply(command);
   };
   for (const char disk : {'a', 'b', 'c'}) {

@@ -27,17 +27,18 @@ bool LacksCopies(const kv::v1::Keyspace& keyspace, const kv::v1::PartitionPlacem
   return placement.coming().empty() &&
          (static_cast<uint32_t>(replicas.size()) < keyspace.policy().replicas() ||
           std::any_of(replicas.begin(), replicas.end(), [&nodes](const auto& replica) {
-            return nodes.IsDrained(replica) && nodes.SightOf(replica).IsLost();
+            return nodes.IsDrained(replica) && nodes.ObservationOf(replica).IsLost();
           }));
 }
 
 }  // namespace
 
-DiskCapacities::DiskCapacities(const internal::v1::ClusterState& state, const NodeSights& sights) {
-  const NodeConditions nodes(state, sights);
+DiskCapacities::DiskCapacities(const internal::v1::ClusterState& state,
+                               const NodeObservations& observed) {
+  const NodeConditions nodes(state, observed);
   for (const internal::v1::NodeRecord& record : state.nodes()) {
     const NodeId node(record.node().node_id());
-    const ReportedDisk& reported = nodes.SightOf(node).disk;
+    const ReportedDisk& reported = nodes.ObservationOf(node).disk;
     if (reported.total_bytes > 0 && !record.node().drained() && !record.node().removed()) {
       disks_[node] = {.total = VolumeBytes(reported.total_bytes),
                       .free = VolumeBytes(std::min(reported.free_bytes, reported.total_bytes))};
@@ -47,7 +48,7 @@ DiskCapacities::DiskCapacities(const internal::v1::ClusterState& state, const No
     return;
   }
   for (auto& [node, disk] : disks_) {
-    if (const auto& sizes = nodes.SightOf(node).sizes; sizes != nullptr) {
+    if (const auto& sizes = nodes.ObservationOf(node).sizes; sizes != nullptr) {
       for (const auto& [incarnation, bytes] : *sizes) {
         disk.own += BytesOfOne(bytes);
       }
@@ -62,7 +63,7 @@ DiskCapacities::DiskCapacities(const internal::v1::ClusterState& state, const No
     }
   }
   any_has_space_ = std::any_of(disks_.begin(), disks_.end(), [&nodes](const auto& disk) {
-    return BelowBound(disk.second) >= 0 && !nodes.SightOf(disk.first).IsLost();
+    return BelowBound(disk.second) >= 0 && !nodes.ObservationOf(disk.first).IsLost();
   });
 }
 
@@ -80,7 +81,7 @@ void DiskCapacities::Count(const kv::v1::PartitionPlacement& placement,
   // Data copied by a cancelled move occupies the disk until the cancellation completes.
   const bool cancelled = placement.coming_size() > 0 && WasCancelled(placement);
   for (const kv::v1::ReplicaRef& replica : placement.replicas()) {
-    if (nodes.SightOf(replica).arrived.contains(replica.incarnation()) ||
+    if (nodes.ObservationOf(replica).arrived.contains(replica.incarnation()) ||
         (cancelled && !IsNamedIn(placement.coming(), replica))) {
       add_rest(replica);
     }
@@ -131,7 +132,7 @@ bool DiskCapacities::FitsRebuild(NodeId node, uint64_t group_id) const {
 std::set<NodeId> DiskCapacities::FullNodes() const {
   std::set<NodeId> full;
   for (const auto& [node, disk] : disks_) {
-    if (CapacityOn(node).FitOf(0) != DiskFit::kRoom) {
+    if (CapacityOn(node).FitOf(0) != DiskFit::kHasSpace) {
       full.insert(node);
     }
   }
@@ -140,7 +141,7 @@ std::set<NodeId> DiskCapacities::FullNodes() const {
 
 bool DiskCapacities::IsTight() const {
   return std::any_of(disks_.begin(), disks_.end(), [this](const auto& disk) {
-    return CapacityOn(disk.first).FitOf(largest_) != DiskFit::kRoom;
+    return CapacityOn(disk.first).FitOf(largest_) != DiskFit::kHasSpace;
   });
 }
 

@@ -33,7 +33,7 @@ inline constexpr int64_t kDiskPercentInNeedMax = 90;
 // This is a self-contained value, built for one planning pass.
 class DiskCapacities {
  public:
-  DiskCapacities(const internal::v1::ClusterState& state, const NodeSights& sights);
+  DiskCapacities(const internal::v1::ClusterState& state, const NodeObservations& observed);
 
   // Returns the size of the group's largest known replica, or 0 if no disk is known.
   [[nodiscard]] int64_t BytesOf(uint64_t group_id) const;

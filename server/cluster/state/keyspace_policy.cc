@@ -144,7 +144,7 @@ absl::Status CheckKeyspaceName(std::string_view field, std::string_view name) {
   return absl::OkStatus();
 }
 
-absl::StatusOr<KeyspacePolicy> PolicyAskedFor(const KeyspacePolicy& asked) {
+absl::StatusOr<KeyspacePolicy> CompleteRequestedPolicy(const KeyspacePolicy& asked) {
   const google::protobuf::UnknownFieldSet& unknown = asked.GetReflection()->GetUnknownFields(asked);
   if (!unknown.empty()) {
     return NotAvailableYet("policy",

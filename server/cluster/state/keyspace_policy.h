@@ -23,7 +23,7 @@ inline constexpr size_t kKeyspaceNameBytesMax = 64;
 
 // Like CompletePolicy, for a client's request. An unknown setting, which a newer client may send,
 // fails with NOT_AVAILABLE_YET instead of being ignored.
-[[nodiscard]] absl::StatusOr<kv::v1::KeyspacePolicy> PolicyAskedFor(
+[[nodiscard]] absl::StatusOr<kv::v1::KeyspacePolicy> CompleteRequestedPolicy(
     const kv::v1::KeyspacePolicy& asked);
 
 // Fills in all defaults. Fails with INVALID_FIELD, or with NOT_AVAILABLE_YET for a value that the

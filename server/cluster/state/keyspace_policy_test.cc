@@ -140,9 +140,9 @@ TEST(KeyspacePolicyTest, DurabilityIsAsAskedFor) {
 
 TEST(KeyspacePolicyTest, WhatANewerClientAsksForIsNotLeftOut) {
   KeyspacePolicy asked;
-  EXPECT_TRUE(PolicyAskedFor(asked).ok());
+  EXPECT_TRUE(CompleteRequestedPolicy(asked).ok());
   asked.GetReflection()->MutableUnknownFields(&asked)->AddVarint(99, 1);
-  const absl::Status refused = PolicyAskedFor(asked).status();
+  const absl::Status refused = CompleteRequestedPolicy(asked).status();
   EXPECT_EQ(DetailOf(refused)->reason(), kv::v1::REASON_NOT_AVAILABLE_YET);
   EXPECT_THAT(std::string(refused.message()), testing::HasSubstr("99"));
 }

@@ -31,7 +31,7 @@ VoterGoal VoterGoalFor(const ClusterState& state, const Replicas& voters,
     const kv::v1::Node& node = record.node();
     const NodeId node_id(node.node_id());
     const PlacementNode placed{.node_id = node_id, .zone = node.zone(), .weight = node.weight()};
-    const bool alive = conditions.SightOf(node_id).IsAvailable();
+    const bool alive = conditions.ObservationOf(node_id).IsAvailable();
     const bool leaves = node.drained() || node.removed();
     staying += leaves ? 0 : 1;
     if (ReplicaOn(node_id, voters) != nullptr) {
@@ -75,10 +75,10 @@ std::optional<BeginMove> Due(const PartitionPlacement& meta, const Replicas& vot
 
 }  // namespace
 
-std::optional<BeginMove> MetaStep(const ClusterState& state, const NodeSights& sights,
+std::optional<BeginMove> MetaStep(const ClusterState& state, const NodeObservations& observed,
                                   const DiskCapacities& disks) {
   const PartitionPlacement meta = *PlacementOf(state, kMetaGroup.value());
-  const NodeConditions nodes(state, sights);
+  const NodeConditions nodes(state, observed);
   if (meta.coming().empty()) {
     const VoterGoal goal = VoterGoalFor(state, meta.replicas(), nodes, disks);
     return Due(meta, meta.replicas(), NextMetaChange(goal.nodes, goal.wanted), nodes);

@@ -16,10 +16,11 @@ namespace quorate {
 // (meta_voters.h). An incoming voter that is lost is replaced once its node is drained. A node with
 // a full disk is chosen only as a last resort, and a node with a failed store never.
 [[nodiscard]] std::optional<internal::v1::BeginMove> MetaStep(
-    const internal::v1::ClusterState& state, const NodeSights& sights, const DiskCapacities& disks);
+    const internal::v1::ClusterState& state, const NodeObservations& observed,
+    const DiskCapacities& disks);
 [[nodiscard]] inline std::optional<internal::v1::BeginMove> MetaStep(
-    const internal::v1::ClusterState& state, const NodeSights& sights) {
-  return MetaStep(state, sights, DiskCapacities(state, sights));
+    const internal::v1::ClusterState& state, const NodeObservations& observed) {
+  return MetaStep(state, observed, DiskCapacities(state, observed));
 }
 
 }  // namespace quorate

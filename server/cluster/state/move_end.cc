@@ -74,7 +74,7 @@ std::string WhyTooFewOwners(const Keyspace& keyspace, const PartitionPlacement& 
     left += nodes.IsRemoved(owner) ? 0 : 1;
     readable += nodes.IsFit(owner) ? 1 : 0;
     // A damaged owner rejects all requests, so it counts too.
-    refusing += nodes.SightOf(owner).IsAvailable() ? 1 : 0;
+    refusing += nodes.ObservationOf(owner).IsAvailable() ? 1 : 0;
   }
   const FormerOwnersNeeded needed = FormerOwnersNeededBy(keyspace, moving, left);
   if (readable >= needed.to_read && refusing >= needed.to_refuse) {
@@ -125,7 +125,7 @@ std::string WhyMoveCannotEnd(const Keyspace* keyspace, const PartitionPlacement&
   const std::vector<NodeId> lost = NodesWithout(moving.coming(), [&](const ReplicaRef& replica) {
     return nodes.IsFit(replica) || IsIn(replica, moving.replicas());
   });
-  if (!lost.empty() && nodes.SightOf(lost.front()).disk.failed) {
+  if (!lost.empty() && nodes.ObservationOf(lost.front()).disk.failed) {
     return fmt::format(
         "a replica is moving to node {}, whose disk has failed: fix the disk and restart the node, "
         "or drain it (kvctl node drain)",

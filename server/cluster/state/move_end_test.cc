@@ -38,7 +38,7 @@ class MoveEndTest : public ::testing::Test {
   }
 
   internal::v1::ClusterState state_;
-  NodeSights sights_;
+  NodeObservations sights_;
   kv::v1::Keyspace keyspace_;
 };
 

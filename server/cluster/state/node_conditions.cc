@@ -12,18 +12,19 @@ const NodeObservation& Unseen() {
 
 }  // namespace
 
-NodeConditions::NodeConditions(const internal::v1::ClusterState& state, const NodeSights& sights) {
+NodeConditions::NodeConditions(const internal::v1::ClusterState& state,
+                               const NodeObservations& observed) {
   for (const internal::v1::NodeRecord& record : state.nodes()) {
     const NodeId node(record.node().node_id());
-    const auto seen = sights.find(node);
-    nodes_[node] = {.seen = seen == sights.end() ? &Unseen() : &seen->second,
+    const auto seen = observed.find(node);
+    nodes_[node] = {.seen = seen == observed.end() ? &Unseen() : &seen->second,
                     .drained = record.node().drained() || record.node().removed(),
                     .removed = record.node().removed()};
   }
 }
 
 std::optional<uint64_t> NodeConditions::BytesOf(const kv::v1::ReplicaRef& replica) const {
-  const ReplicaBytes* const sizes = SightOf(replica).sizes.get();
+  const ReplicaBytes* const sizes = ObservationOf(replica).sizes.get();
   if (sizes == nullptr) {
     return std::nullopt;
   }
@@ -35,7 +36,7 @@ uint64_t NodeConditions::BytesOf(const kv::v1::PartitionPlacement& placement) co
   uint64_t bytes = 0;
   for (const auto* replicas : {&placement.replicas(), &placement.coming()}) {
     for (const kv::v1::ReplicaRef& replica : *replicas) {
-      const auto& arrived = SightOf(replica).arrived;
+      const auto& arrived = ObservationOf(replica).arrived;
       const auto lately = arrived.find(replica.incarnation());
       bytes = std::max(
           {bytes, BytesOf(replica).value_or(0), lately == arrived.end() ? 0 : lately->second});

@@ -43,17 +43,17 @@ struct NodeObservation {
   friend bool operator==(const NodeObservation&, const NodeObservation&) = default;
 };
 // A node that is absent from the map is neither alive nor gone.
-using NodeSights = std::map<NodeId, NodeObservation>;
+using NodeObservations = std::map<NodeId, NodeObservation>;
 
 // Combines each node's observation with its drained and removed flags, for one planning pass. The
 // observations must outlive this object. Thread-safe.
 class NodeConditions {
  public:
-  NodeConditions(const internal::v1::ClusterState& state, const NodeSights& sights);
+  NodeConditions(const internal::v1::ClusterState& state, const NodeObservations& observed);
 
-  [[nodiscard]] const NodeObservation& SightOf(NodeId node) const { return *Of(node).seen; }
-  [[nodiscard]] const NodeObservation& SightOf(const kv::v1::ReplicaRef& replica) const {
-    return SightOf(NodeId(replica.node_id()));
+  [[nodiscard]] const NodeObservation& ObservationOf(NodeId node) const { return *Of(node).seen; }
+  [[nodiscard]] const NodeObservation& ObservationOf(const kv::v1::ReplicaRef& replica) const {
+    return ObservationOf(NodeId(replica.node_id()));
   }
   // Removed nodes count as drained too.
   [[nodiscard]] bool IsDrained(const kv::v1::ReplicaRef& replica) const {
@@ -74,20 +74,20 @@ class NodeConditions {
       const google::protobuf::RepeatedPtrField<kv::v1::ReplicaRef>& replicas) const;
 
   [[nodiscard]] bool IsDamaged(const kv::v1::ReplicaRef& replica) const {
-    return SightOf(replica).damaged.contains(replica.incarnation());
+    return ObservationOf(replica).damaged.contains(replica.incarnation());
   }
   // Returns whether the replica is available and not known to be damaged.
   [[nodiscard]] bool IsFit(const kv::v1::ReplicaRef& replica) const {
-    return SightOf(replica).IsAvailable() && !IsDamaged(replica);
+    return ObservationOf(replica).IsAvailable() && !IsDamaged(replica);
   }
   // Like IsFit, but also requires a recent report from the node that confirms it.
   [[nodiscard]] bool IsSound(const kv::v1::ReplicaRef& replica) const {
-    return IsFit(replica) && SightOf(replica).reported;
+    return IsFit(replica) && ObservationOf(replica).reported;
   }
   // Returns whether the replica takes part in its group, even if some value is damaged.
   [[nodiscard]] bool Votes(const kv::v1::ReplicaRef& replica) const {
-    return SightOf(replica).IsAvailable() &&
-           !SightOf(replica).silent.contains(replica.incarnation());
+    return ObservationOf(replica).IsAvailable() &&
+           !ObservationOf(replica).silent.contains(replica.incarnation());
   }
 
  private:

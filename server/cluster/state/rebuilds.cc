@@ -30,10 +30,10 @@ RebuildCandidate ChooseRebuildCandidate(const Replicas& replicas, const ReplicaR
                                         const NodeConditions& nodes, const Fits& fits) {
   RebuildCandidate candidate;
   for (const ReplicaRef& replica : replicas) {
-    if (!nodes.SightOf(replica).IsAvailable()) {
+    if (!nodes.ObservationOf(replica).IsAvailable()) {
       continue;
     }
-    const bool votes = nodes.SightOf(replica).reported && nodes.Votes(replica);
+    const bool votes = nodes.ObservationOf(replica).reported && nodes.Votes(replica);
     candidate.others_voting += votes ? 1 : 0;
     candidate.sound += nodes.IsSound(replica) ? 1 : 0;
     const bool may_leave = only == nullptr || only->incarnation() == replica.incarnation();

@@ -41,10 +41,10 @@ std::vector<ReplicaRef> AllOnlyIn(const Replicas& a, const Replicas& b) {
 int WorstOf(const std::vector<ReplicaRef>& replicas, const NodeConditions& nodes) {
   int worst = 3;
   for (const ReplicaRef& replica : replicas) {
-    const int there = !nodes.SightOf(replica).IsAvailable() ? 0
-                      : !nodes.Votes(replica)               ? 1
-                      : !nodes.IsFit(replica)               ? 2
-                                                            : 3;
+    const int there = !nodes.ObservationOf(replica).IsAvailable() ? 0
+                      : !nodes.Votes(replica)                     ? 1
+                      : !nodes.IsFit(replica)                     ? 2
+                                                                  : 3;
     worst = std::min(worst, there);
   }
   return worst;
@@ -57,14 +57,16 @@ bool ShouldCancel(const Keyspace* keyspace, const PartitionPlacement& move,
   const std::vector<ReplicaRef> coming = AllOnlyIn(move.coming(), move.replicas());
   const std::vector<ReplicaRef> leaving = AllOnlyIn(move.replicas(), move.coming());
   const auto lost = [&](const ReplicaRef& replica) {
-    return nodes.SightOf(replica).IsLost() || nodes.IsDamaged(replica);
+    return nodes.ObservationOf(replica).IsLost() || nodes.IsDamaged(replica);
   };
   const auto fit = [&](const ReplicaRef& replica) { return nodes.IsFit(replica); };
   const auto drained = [&](const ReplicaRef& replica) { return nodes.IsDrained(replica); };
   if (Rebuilt(move) != nullptr) {
     return false;
   }
-  const auto gone = [&](const ReplicaRef& replica) { return nodes.SightOf(replica).IsLost(); };
+  const auto gone = [&](const ReplicaRef& replica) {
+    return nodes.ObservationOf(replica).IsLost();
+  };
   const auto has_no_majority = [&gone](const Replicas& replicas) {
     return 2 * std::count_if(replicas.begin(), replicas.end(), gone) >= replicas.size();
   };
@@ -104,14 +106,15 @@ bool ShouldCancel(const Keyspace* keyspace, const PartitionPlacement& move,
 class ReconcilePass {
  public:
   // The arguments must outlive this object.
-  ReconcilePass(const ClusterState& state, const NodeSights& sights, const DiskCapacities& disks)
+  ReconcilePass(const ClusterState& state, const NodeObservations& observed,
+                const DiskCapacities& disks)
       : state_(state),
-        observed_(sights),
-        nodes_(state, sights),
+        observed_(observed),
+        nodes_(state, observed),
         disks_(disks),
         meta_(*PlacementOf(state, kMetaGroup.value())),
-        meta_step_(MetaStep(state, sights, disks_)),
-        replacements_(MendingsOf(state, sights, disks_)) {
+        meta_step_(MetaStep(state, observed, disks_)),
+        replacements_(ReplacementsFor(state, observed, disks_)) {
     for (const Replacement& replacement : replacements_) {
       if (replacement.rank == 2 && replacement.begin) {
         exchanges_[replacement.placement->group_id()] = &replacement;
@@ -192,7 +195,7 @@ class ReconcilePass {
       Rebuild rebuild = RebuildOf(keyspace, placement, nodes_, disks_);
       if (rebuild.begin) {
         const NodeId node(rebuild.begin->to_nodes(0));
-        if (!nodes_.SightOf(node).silent.contains(rebuild.begin->leaving(0)) &&
+        if (!nodes_.ObservationOf(node).silent.contains(rebuild.begin->leaving(0)) &&
             IsLeavingNow(*rebuild.begin)) {
           return;
         }
@@ -227,7 +230,7 @@ class ReconcilePass {
   }
 
   const ClusterState& state_;
-  const NodeSights& observed_;
+  const NodeObservations& observed_;
   const NodeConditions nodes_;
   const DiskCapacities& disks_;
   const PartitionPlacement meta_;
@@ -241,12 +244,12 @@ class ReconcilePass {
 
 }  // namespace
 
-ReconcilePlan PlanReconciliation(const ClusterState& state, const NodeSights& sights) {
-  const DiskCapacities disks(state, sights);
-  ReconcilePlan plan = ReconcilePass(state, sights, disks).Take();
+ReconcilePlan PlanReconciliation(const ClusterState& state, const NodeObservations& observed) {
+  const DiskCapacities disks(state, observed);
+  ReconcilePlan plan = ReconcilePass(state, observed, disks).Take();
   if (plan.steps.empty() && disks.IsTight()) {
     const DiskCapacities boundless(state, {});
-    plan.disks_are_tight = !ReconcilePass(state, sights, boundless).Take().steps.empty();
+    plan.disks_are_tight = !ReconcilePass(state, observed, boundless).Take().steps.empty();
   }
   return plan;
 }

@@ -42,15 +42,15 @@ struct ReconcilePlan {
 // move does not count against any node's limit. A move also needs disk space to begin
 // (disk_capacities.h), but then continues regardless, so that fluctuating usage cancels nothing.
 [[nodiscard]] ReconcilePlan PlanReconciliation(const internal::v1::ClusterState& state,
-                                               const NodeSights& sights);
+                                               const NodeObservations& observed);
 
 [[nodiscard]] inline std::vector<internal::v1::ClusterCommand> NextSteps(
-    const internal::v1::ClusterState& state, const NodeSights& sights) {
-  return PlanReconciliation(state, sights).steps;
+    const internal::v1::ClusterState& state, const NodeObservations& observed) {
+  return PlanReconciliation(state, observed).steps;
 }
 [[nodiscard]] inline std::vector<BlockedPartition> HeldUp(const internal::v1::ClusterState& state,
-                                                          const NodeSights& sights) {
-  return PlanReconciliation(state, sights).blocked;
+                                                          const NodeObservations& observed) {
+  return PlanReconciliation(state, observed).blocked;
 }
 
 }  // namespace quorate

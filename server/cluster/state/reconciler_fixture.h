@@ -156,7 +156,7 @@ class ReconcilerTest : public ::testing::Test {
   }
 
   internal::v1::ClusterState state_;
-  NodeSights sights_;
+  NodeObservations sights_;
 };
 
 }  // namespace quorate

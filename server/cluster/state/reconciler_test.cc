@@ -78,7 +78,7 @@ TEST_F(ReconcilerTest, ADamagedReplicaDoesNotWaitUntilItsPartitionIsSpreadBetter
   // Node 4 has enough to do.
   ASSERT_EQ(Partitions()[1].coming_size(), 3);
   ASSERT_EQ(Partitions()[2].coming_size(), 0);
-  for (const Replacement& mending : MendingsOf(state_, sights_)) {
+  for (const Replacement& mending : ReplacementsFor(state_, sights_)) {
     if (mending.placement->partition() == 2) {
       const uint64_t leaving = mending.begin.value().leaving(0);
       const bool first = leaving == Partitions()[2].replicas(1).incarnation();

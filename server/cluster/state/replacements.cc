@@ -27,7 +27,7 @@ PlacedKeyspace AsPlaced(const Keyspace& keyspace, const DiskCapacities& disks) {
                         .partitions = {}};
   placed.partitions.reserve(static_cast<size_t>(keyspace.partitions_size()));
   for (const PartitionPlacement& placement : keyspace.partitions()) {
-    placed.partitions.push_back(OwnersInTheEnd(placement));
+    placed.partitions.push_back(TargetOwners(placement));
     placed.bytes.push_back(disks.BytesOf(placement.group_id()));
     if (disks.IsInNeed(placement.group_id())) {
       placed.in_need.insert(static_cast<uint32_t>(placed.partitions.size() - 1));
@@ -47,7 +47,7 @@ using Needs = std::map<std::pair<uint64_t /*keyspace*/, uint32_t /*partition*/>,
 
 Needs NeedsIn(ReplacementPlan plan) {
   Needs needs;
-  for (const PlannedReplacement& planned : plan.mends) {
+  for (const PlannedReplacement& planned : plan.replacements) {
     const ReplicaMove& move = planned.move;
     Need& need = needs[{move.keyspace_id, move.partition}];
     if (planned.reason == MoveReason::kLacks) {
@@ -98,7 +98,7 @@ class MoveChooser {
     if (leaving != nullptr) {
       begin.add_leaving(leaving->incarnation());
       // An unavailable node sends no data, so it does not count as busy.
-      if (nodes_.SightOf(*leaving).IsAvailable()) {
+      if (nodes_.ObservationOf(*leaving).IsAvailable()) {
         busy.emplace(leaving->node_id());
       }
     }
@@ -139,7 +139,7 @@ class MoveChooser {
 
   void Spread(const ReplicaMove& move) {
     const ReplicaRef* const leaving = ReplicaOn(move.from, result_.placement->replicas());
-    if (nodes_.SightOf(*leaving).IsAvailable()) {
+    if (nodes_.ObservationOf(*leaving).IsAvailable()) {
       Try(leaving, {move.to});
     }
     result_.rank = 2;
@@ -184,7 +184,7 @@ class MoveChooser {
           return nodes_.IsFit(*a) < nodes_.IsFit(*b);
         });
     const NodeId there = *std::max_element(to.begin(), to.end(), [this](NodeId a, NodeId b) {
-      return nodes_.SightOf(a).IsAvailable() < nodes_.SightOf(b).IsAvailable();
+      return nodes_.ObservationOf(a).IsAvailable() < nodes_.ObservationOf(b).IsAvailable();
     });
     Try(first, {there});
     result_.rank = nodes_.IsFit(*first) ? 1 : 0;
@@ -195,11 +195,11 @@ class MoveChooser {
 };
 
 // Returns a sentence that names nodes with failed disks, which would otherwise seem eligible.
-std::string FailedDisksNote(const std::vector<FleetNode>& fleet, const NodeSights& sights) {
+std::string FailedDisksNote(const std::vector<FleetNode>& fleet, const NodeObservations& observed) {
   std::vector<NodeId> failed;
   for (const FleetNode& each : fleet) {
-    if (each.use == NodeUse::kKeeps && sights.contains(each.node.node_id) &&
-        sights.at(each.node.node_id).disk.failed) {
+    if (each.use == NodeUse::kKeeps && observed.contains(each.node.node_id) &&
+        observed.at(each.node.node_id).disk.failed) {
       failed.push_back(each.node.node_id);
     }
   }
@@ -209,28 +209,28 @@ std::string FailedDisksNote(const std::vector<FleetNode>& fleet, const NodeSight
 // A node that is silent takes replicas like others, or its restart would spread them badly; one
 // that `keeps` gets none.
 template <class Keeps>
-ReplacementPlan PlanFor(const ClusterState& state, const NodeSights& sights,
+ReplacementPlan PlanFor(const ClusterState& state, const NodeObservations& observed,
                         const DiskCapacities& disks, const Keeps& keeps) {
   static const NodeObservation unseen;
   std::vector<FleetNode> fleet;
   for (const internal::v1::NodeRecord& record : state.nodes()) {
     const kv::v1::Node& node = record.node();
     const NodeId node_id(node.node_id());
-    const auto seen = sights.find(node_id);
+    const auto seen = observed.find(node_id);
     const bool leaves = node.drained() || node.removed();
-    const bool takes = !keeps(seen == sights.end() ? unseen : seen->second);
+    const bool takes = !keeps(seen == observed.end() ? unseen : seen->second);
     fleet.push_back({.node = {.node_id = node_id, .zone = node.zone(), .weight = node.weight()},
                      .use = leaves  ? NodeUse::kLeaves
                             : takes ? NodeUse::kTakes
                                     : NodeUse::kKeeps,
-                     .room = disks.CapacityOn(node_id)});
+                     .capacity = disks.CapacityOn(node_id)});
   }
   std::vector<PlacedKeyspace> keyspaces;
   for (const Keyspace& keyspace : state.keyspaces()) {
     keyspaces.push_back(AsPlaced(keyspace, disks));
   }
-  ReplacementPlan plan = PlanMends(fleet, keyspaces);
-  const std::string failed = FailedDisksNote(fleet, sights);
+  ReplacementPlan plan = PlanReplacements(fleet, keyspaces);
+  const std::string failed = FailedDisksNote(fleet, observed);
   for (Unplaced& unplaced : plan.unplaced) {
     unplaced.why += failed;
   }
@@ -239,7 +239,7 @@ ReplacementPlan PlanFor(const ClusterState& state, const NodeSights& sights,
 
 }  // namespace
 
-PartitionOwners OwnersInTheEnd(const PartitionPlacement& placement) {
+PartitionOwners TargetOwners(const PartitionPlacement& placement) {
   PartitionOwners owners;
   for (const ReplicaRef& replica :
        placement.coming().empty() ? placement.replicas() : placement.coming()) {
@@ -249,15 +249,15 @@ PartitionOwners OwnersInTheEnd(const PartitionPlacement& placement) {
 }
 
 absl::StatusOr<std::vector<ReplicaMove>> PlanMoves(const ClusterState& state,
-                                                   const NodeSights& sights) {
+                                                   const NodeObservations& observed) {
   const ReplacementPlan plan =
-      PlanFor(state, sights, DiskCapacities(state, sights),
+      PlanFor(state, observed, DiskCapacities(state, observed),
               [](const NodeObservation& seen) { return !seen.IsAvailable(); });
   if (!plan.unplaced.empty()) {
     return absl::FailedPreconditionError(plan.unplaced.front().why);
   }
   std::vector<ReplicaMove> moves;
-  for (const PlannedReplacement& planned : plan.mends) {
+  for (const PlannedReplacement& planned : plan.replacements) {
     if (planned.reason != MoveReason::kSpread) {
       moves.push_back(planned.move);
     }
@@ -270,11 +270,12 @@ size_t AddedAtOnce(size_t has, size_t places, size_t wanted) {
   return places > 0 && after % 2 == 0 && after < wanted ? places - 1 : places;
 }
 
-std::vector<Replacement> MendingsOf(const ClusterState& state, const NodeSights& sights,
-                                    const DiskCapacities& disks) {
+std::vector<Replacement> ReplacementsFor(const ClusterState& state,
+                                         const NodeObservations& observed,
+                                         const DiskCapacities& disks) {
   const Needs needs = NeedsIn(
-      PlanFor(state, sights, disks, [](const NodeObservation& seen) { return seen.IsLost(); }));
-  const NodeConditions nodes(state, sights);
+      PlanFor(state, observed, disks, [](const NodeObservation& seen) { return seen.IsLost(); }));
+  const NodeConditions nodes(state, observed);
   std::map<uint64_t, const Keyspace*> keyspaces;
   for (const Keyspace& keyspace : state.keyspaces()) {
     keyspaces[keyspace.keyspace_id()] = &keyspace;

@@ -30,12 +30,12 @@ struct Replacement {
 };
 
 // Returns where a partition's replicas will be once any open move completes.
-[[nodiscard]] PartitionOwners OwnersInTheEnd(const kv::v1::PartitionPlacement& placement);
+[[nodiscard]] PartitionOwners TargetOwners(const kv::v1::PartitionPlacement& placement);
 
 // Returns a destination for every replica on a drained node and every missing replica (whose source
 // is node 0). Unavailable nodes are not used. An error names a partition that cannot be placed.
 [[nodiscard]] absl::StatusOr<std::vector<ReplicaMove>> PlanMoves(
-    const internal::v1::ClusterState& state, const NodeSights& sights);
+    const internal::v1::ClusterState& state, const NodeObservations& observed);
 
 // Returns how many replicas to add at once to a partition with `has` of `wanted`, given `places`
 // destinations. It avoids an even total below `wanted`: two voters are no safer than one.
@@ -44,12 +44,12 @@ struct Replacement {
 // Returns an entry for each partition that needs a move, most urgent first. Only moves that can
 // complete are planned, so a waiting partition blocks no other. Each move fits on the disks when
 // taken alone. The pointers are valid as long as `state`.
-[[nodiscard]] std::vector<Replacement> MendingsOf(const internal::v1::ClusterState& state,
-                                                  const NodeSights& sights,
-                                                  const DiskCapacities& disks);
-[[nodiscard]] inline std::vector<Replacement> MendingsOf(const internal::v1::ClusterState& state,
-                                                         const NodeSights& sights) {
-  return MendingsOf(state, sights, DiskCapacities(state, sights));
+[[nodiscard]] std::vector<Replacement> ReplacementsFor(const internal::v1::ClusterState& state,
+                                                       const NodeObservations& observed,
+                                                       const DiskCapacities& disks);
+[[nodiscard]] inline std::vector<Replacement> ReplacementsFor(
+    const internal::v1::ClusterState& state, const NodeObservations& observed) {
+  return ReplacementsFor(state, observed, DiskCapacities(state, observed));
 }
 
 }  // namespace quorate

@@ -21,7 +21,7 @@ TEST_F(MendingsTest, WhoTakesOverFromASingleReplicaGivesWayToNobody) {
   const uint64_t newcomer = Partitions()[0].coming(0).node_id();
   Sight(newcomer) = {};  // silent for now
   Drain(newcomer);
-  for (const Replacement& mending : MendingsOf(state_, sights_)) {
+  for (const Replacement& mending : ReplacementsFor(state_, sights_)) {
     EXPECT_FALSE(mending.begin) << mending.begin->DebugString();
   }
 }

@@ -32,7 +32,7 @@ void ExpiryIndex::Add(uint64_t due_us, std::string_view key) const {
   if (due_us == 0) {
     return;
   }
-  data_.batch->PutDueRow(data_.replica, due_us, key);
+  data_.batch->PutExpiryRow(data_.replica, due_us, key);
   uint64_t& next = *data_.next_due_us;
   next = next == 0 ? due_us : std::min(next, due_us);
 }
@@ -43,9 +43,9 @@ absl::StatusOr<uint64_t> ExpiryIndex::Expire(uint32_t rows_max) const {
     return 0;
   }
   const auto due =
-      data_.store.ReadDueRows(data_.replica, {.from_us = *data_.next_due_us,
-                                              .through_us = data_.age_us,
-                                              .rows_max = std::min(rows_max, kRowsMax)});
+      data_.store.ReadExpiryRows(data_.replica, {.from_us = *data_.next_due_us,
+                                                 .through_us = data_.age_us,
+                                                 .rows_max = std::min(rows_max, kRowsMax)});
   if (!due.ok()) {
     return due.status();
   }
@@ -53,7 +53,7 @@ absl::StatusOr<uint64_t> ExpiryIndex::Expire(uint32_t rows_max) const {
   // Each key is read once: one that was written a thousand times has as many rows.
   std::map<std::string_view, uint64_t> expiries;
   for (size_t bytes = 0; goes.size() < due->rows.size() && bytes < kValueBytesMax;) {
-    const DueRows::Row& row = due->rows[goes.size()];
+    const ExpiryRows::Row& row = due->rows[goes.size()];
     const auto [expiry, is_new] = expiries.try_emplace(row.key, 0);
     if (is_new) {
       const auto stored = data_.Read(row.key, 0);
@@ -67,7 +67,7 @@ absl::StatusOr<uint64_t> ExpiryIndex::Expire(uint32_t rows_max) const {
     goes.push_back(expiry->second == row.due_us);
   }
   for (size_t i = 0; i < goes.size(); ++i) {
-    data_.batch->DeleteDueRow(data_.replica, due->rows[i].due_us, due->rows[i].key);
+    data_.batch->DeleteExpiryRow(data_.replica, due->rows[i].due_us, due->rows[i].key);
     if (goes[i]) {
       data_.Remove(due->rows[i].key);
       data_.RecordChange(kv::v1::WATCH_EVENT_KIND_EXPIRE, due->rows[i].key);

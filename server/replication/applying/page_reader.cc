@@ -194,7 +194,7 @@ absl::Status PageReader::OpenSnapshot(Work* work) const {
   const auto meta = context_->data->ReadMeta(*work->data, work->replica);
   if (meta.ok()) {
     // A watch keeps a record until it gets the event of its removal.
-    work->expired_through_us = query.tells_stamp ? 0 : meta->expired_through_us();
+    work->expired_through_us = query.for_watch ? 0 : meta->expired_through_us();
     work->stamp = meta->last_stamp();
   }
   return meta.status();
@@ -217,7 +217,7 @@ std::optional<PageReader::Work> PageReader::Read(Work work) {
   auto page = opened.ok() ? context_->data->ReadPage(*work.data, work.replica, request) : opened;
   if (page.ok() && page->more && page->entries.empty() &&
       context_->Now() + kTurnMin <= work.until) {
-    query.order.GoOnBehind(page->through, &work);
+    query.order.ResumeAfterKey(page->through, &work);
     return work;
   }
   if (page.ok()) {

@@ -29,7 +29,7 @@ struct ReplicaData {
   // Sees the pending writes in the batch. Omits a value longer than `value_bytes_max`.
   [[nodiscard]] absl::StatusOr<std::optional<StoredValue>> Read(
       std::string_view key, size_t value_bytes_max = SIZE_MAX) const {
-    return store.GetBehind(replica, key, *batch, value_bytes_max);
+    return store.GetWithPending(replica, key, *batch, value_bytes_max);
   }
   [[nodiscard]] absl::StatusOr<std::optional<Version>> VersionOf(std::string_view key) const {
     const auto stored = Read(key, 0);

@@ -132,7 +132,7 @@ absl::Status TakeOverLog(HostContext& context, const ReplicaSpec& spec, const Da
   if (absl::Status status = context.log->Append({*std::move(append)}); !status.ok()) {
     return status;
   }
-  return context.log->GiveGroup(spec.group, spec.self);
+  return context.log->ReassignGroup(spec.group, spec.self);
 }
 
 }  // namespace

@@ -550,7 +550,7 @@ void Group::AllowAppends(const AppendBudget& budget) {
 void Group::ReportInflight(AppendBudget* budget) const {
   std::vector<AppendBudget::Inflight> parts;
   if (InService() && IsLeader()) {
-    for (const raft::AppendsUnderWay& follower : node_.UnderWay()) {
+    for (const raft::InflightAppends& follower : node_.UnderWay()) {
       // Nothing is sent to a follower whose node is unknown.
       const NodeId node = NodeOf(follower.follower);
       if (!node.IsZero() && (follower.bytes > 0 || follower.held_back)) {

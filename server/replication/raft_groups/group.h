@@ -52,8 +52,8 @@ class Group : public std::enable_shared_from_this<Group> {
   // See raft::RaftNode.
   void Wake(MonotonicTime now) { node_.Wake(now); }
   void SuspectLeader(MonotonicTime now) { node_.SuspectLeader(now); }
-  void ForgetTimes() {
-    node_.ForgetTimes();
+  void InvalidateLease() {
+    node_.InvalidateLease();
     publisher_.PublishLease(spec_, std::nullopt);
   }
   // A quiet group needs no Tick until another method is called.

@@ -124,8 +124,8 @@ class ReplicaHostImpl final : public ReplicaHost {
   }
   void ListReplicasFor(StatusOptions options,
                        Callback<std::vector<kv::v1::ReplicaStatus>> done) override;
-  [[nodiscard]] HostStats Figures() const override {
-    return {.replicas = context_->directory.Figures(),
+  [[nodiscard]] HostStats Stats() const override {
+    return {.replicas = context_->directory.Stats(),
             .pending_write_bytes = context_->write_bytes.load(std::memory_order_relaxed)};
   }
   [[nodiscard]] uint64_t ClusterTimeMicros() const override;

@@ -23,7 +23,7 @@ class SnapshotSeatTest : public ::testing::Test, public ReplicaTransport {
     ReplicaHost::Options options;
     options.held_at_start = false;  // there is no log
     ReplicaHost::Parts parts{};
-    parts.mail = this;
+    parts.transport = this;
     exchange_ = std::make_shared<SnapshotExchange>(
         std::make_shared<HostContext>(runtime, options, parts), SnapshotExchange::Sinks{});
     seat_ = std::make_unique<SnapshotInstaller>(exchange_.get());
@@ -71,7 +71,7 @@ TEST_F(SnapshotSeatTest, TheLogIsEmptiedOnlyWhenTheDataIsThere) {
 
 TEST_F(SnapshotSeatTest, SenderHearsWhetherItWasOfUse) {
   seat_->Settle(Arrive(), raft::SnapshotOutcome::kIgnored);
-  seat_->Settle(Arrive(), raft::SnapshotOutcome::kLogHolds);
+  seat_->Settle(Arrive(), raft::SnapshotOutcome::kAlreadyInLog);
   EXPECT_TRUE(seat_->IsFree()) << "neither needs its data";
   EXPECT_EQ(taken_, (std::vector<bool>{false, true}));
 }

@@ -132,7 +132,7 @@ void Worker::BeginTurn() {
   }
   LogInfo("worker/clock_missed_time", {{"leases_dropped", awake_.size()}});
   for (auto& [id, group] : awake_) {
-    group->ForgetTimes();
+    group->InvalidateLease();
   }
 }
 
@@ -302,7 +302,7 @@ void Worker::SendAll(PeerMessages& messages) {
       ShowToWatcher(batch);
     }
     for (std::vector<internal::v1::RaftMessage>& envelope : SplitIntoEnvelopes(std::move(batch))) {
-      context_->mail->SendRaft(node, std::move(envelope));
+      context_->transport->SendRaft(node, std::move(envelope));
     }
   }
 }

@@ -61,7 +61,7 @@ void SnapshotExchange::Answer(const ArrivedSnapshot& arrived, bool taken, std::s
   internal::v1::SnapshotMessage message = SnapshotHead(arrived.route, arrived.stream);
   message.mutable_end()->set_complete(taken);
   message.mutable_end()->set_reason(std::move(why));
-  context_->mail->SendSnapshot(arrived.node, std::move(message));
+  context_->transport->SendSnapshot(arrived.node, std::move(message));
 }
 
 void SnapshotExchange::Discard(std::shared_ptr<StagedSnapshot> staged) {

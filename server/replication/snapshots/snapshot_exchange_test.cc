@@ -50,7 +50,7 @@ class End final : public ReplicaTransport {
                                             ReplicaHost::Parts{.data = data.get(),
                                                                .log = nullptr,
                                                                .writer = nullptr,
-                                                               .mail = this,
+                                                               .transport = this,
                                                                .cluster = nullptr});
     exchange = std::make_shared<SnapshotExchange>(
         context, SnapshotExchange::Sinks{

@@ -135,14 +135,14 @@ void SnapshotReceiver::RequestChunk(Incoming& incoming) {
   ++incoming.requests;
   internal::v1::SnapshotMessage message = SnapshotHead(incoming.route, incoming.stream);
   message.mutable_request()->set_number(incoming.next);
-  context_->mail->SendSnapshot(incoming.node, std::move(message));
+  context_->transport->SendSnapshot(incoming.node, std::move(message));
 }
 
 void SnapshotReceiver::Refuse(NodeId node, const internal::v1::SnapshotMessage& about, bool busy,
                               std::string reason) {
   internal::v1::SnapshotMessage message = SnapshotEndOf(about, std::move(reason));
   message.mutable_end()->set_busy(busy);
-  context_->mail->SendSnapshot(node, std::move(message));
+  context_->transport->SendSnapshot(node, std::move(message));
 }
 
 void SnapshotReceiver::GiveUp(AllIncoming::iterator found, const absl::Status& why) {

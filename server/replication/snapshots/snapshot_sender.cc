@@ -93,7 +93,7 @@ void SnapshotSender::SendOffer(uint64_t id, Stream& stream, MonotonicTime now) {
   stream.offered_at = now;
   internal::v1::SnapshotMessage message = SnapshotHead(stream.route, id);
   message.mutable_offer()->set_leader_term(stream.route.leader_term.value());
-  context_->mail->SendSnapshot(stream.node, std::move(message));
+  context_->transport->SendSnapshot(stream.node, std::move(message));
 }
 
 void SnapshotSender::OnMessage(NodeId from_node, const internal::v1::SnapshotMessage& message) {
@@ -207,12 +207,12 @@ void SnapshotSender::Send(uint64_t id, const Stream& stream) {
   internal::v1::SnapshotMessage message = SnapshotHead(stream.route, id);
   *message.mutable_chunk() = *stream.chunk;
   context_->metrics.snapshot_bytes_sent.Add(stream.chunk->content().size());
-  context_->mail->SendSnapshot(stream.node, std::move(message));
+  context_->transport->SendSnapshot(stream.node, std::move(message));
 }
 
 void SnapshotSender::SendEnd(NodeId node, const internal::v1::SnapshotMessage& about,
                              std::string reason) {
-  context_->mail->SendSnapshot(node, SnapshotEndOf(about, std::move(reason)));
+  context_->transport->SendSnapshot(node, SnapshotEndOf(about, std::move(reason)));
 }
 
 void SnapshotSender::End(Streams::iterator stream, std::optional<raft::LogIndex> index) {

@@ -108,7 +108,7 @@ class FairSharesTest : public ::testing::Test {
     auto answer = std::make_shared<std::optional<absl::Status>>();
     host().Write(group, std::move(command), {.deadline = cluster_.scheduler.Now() + seconds(5)},
                  [answer](const absl::StatusOr<WriteAnswer>& got) { *answer = got.status(); });
-    EXPECT_LE(host().Figures().pending_write_bytes, kBytesMax);
+    EXPECT_LE(host().Stats().pending_write_bytes, kBytesMax);
     return answer;
   }
   // Until it takes no more. Returns how many it took.
@@ -152,7 +152,7 @@ TEST_F(FairSharesTest, APartitionRefusesForItsOwnLoadNotForThatOfOthers) {
   cluster_.Heal(2);
   cluster_.Heal(3);
   cluster_.scheduler.RunFor(seconds(20));
-  EXPECT_EQ(host().Figures().pending_write_bytes, 0u);
+  EXPECT_EQ(host().Stats().pending_write_bytes, 0u);
   AwaitLeaders();
   cluster_.Isolate(2);
   cluster_.Isolate(3);

@@ -32,7 +32,7 @@ std::shared_ptr<bool> TracedWrite(TestCluster& cluster, RequestTrace* trace, Dur
 ReplicaStats FiguresOf(TestCluster& cluster, uint64_t node) {
   // Long enough for figures to be published anew.
   cluster.scheduler.RunFor(seconds(2));
-  const HostStats figures = cluster.node(node).host->Figures();
+  const HostStats figures = cluster.node(node).host->Stats();
   EXPECT_EQ(figures.replicas.size(), 1);
   return figures.replicas.at(0);
 }

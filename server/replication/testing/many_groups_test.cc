@@ -109,11 +109,11 @@ class ManyGroupsTest : public ::testing::Test {
   // Of groups from `first` on that have all on a node that node 1 has.
   [[nodiscard]] bool HasCaughtUp(uint64_t node, uint64_t first) {
     std::map<GroupId, uint64_t> applied;
-    for (const ReplicaStats& figures : nodes_[0]->host->Figures().replicas) {
+    for (const ReplicaStats& figures : nodes_[0]->host->Stats().replicas) {
       applied[figures.group] = figures.applied_index;
     }
     uint64_t caught_up = 0;
-    for (const ReplicaStats& figures : nodes_[node - 1]->host->Figures().replicas) {
+    for (const ReplicaStats& figures : nodes_[node - 1]->host->Stats().replicas) {
       caught_up +=
           figures.group >= GroupId(first) && figures.applied_index >= applied[figures.group] ? 1
                                                                                              : 0;

@@ -24,7 +24,7 @@ ReplicaHost::Options Quiet() {
 }
 
 bool IsQuiet(TestCluster& cluster, uint64_t node) {
-  const HostStats figures = cluster.node(node).host->Figures();
+  const HostStats figures = cluster.node(node).host->Stats();
   return std::all_of(figures.replicas.begin(), figures.replicas.end(),
                      [](const ReplicaStats& replica) { return replica.quiet; });
 }

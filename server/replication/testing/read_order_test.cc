@@ -177,7 +177,7 @@ TEST_F(ReadOrderTest, EveryAnswerTellsItsPosition) {
 // Before anything is applied there anew.
 TEST_F(ReadOrderTest, AfterAStartThePositionIsThatOfTheData) {
   const auto position = [this] {
-    const HostStats figures = cluster_.node(3).host->Figures();
+    const HostStats figures = cluster_.node(3).host->Stats();
     return figures.replicas.empty() ? 0 : figures.replicas.front().applied_index;
   };
   const uint64_t before = position();

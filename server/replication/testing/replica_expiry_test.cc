@@ -203,7 +203,7 @@ TEST_F(ReplicaExpiryTest, ReadsDoNotSeeRecordsThatWaitForTheirRemoval) {
   const PageAnswer page = cluster_.Await(cluster_.ReadPage(1, query)).value();
   ASSERT_EQ(page.entries.size(), 1u);
   EXPECT_EQ(page.entries[0].key(), "z6");
-  query.tells_stamp = true;
+  query.for_watch = true;
   EXPECT_EQ(cluster_.Await(cluster_.ReadPage(1, query)).value().entries.size(), 10u)
       << "a watch gets their events later";
   EXPECT_TRUE(Has(1, "z1")) << "the removal had not got so far";

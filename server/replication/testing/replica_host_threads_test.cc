@@ -73,7 +73,7 @@ class ReplicaHostThreadsTest : public ::testing::Test {
                                 {.data = data_.get(),
                                  .log = log_.get(),
                                  .writer = writer_.get(),
-                                 .mail = &mail_,
+                                 .transport = &mail_,
                                  .cluster = nullptr});
     for (uint64_t group = 1; group <= kGroups; ++group) {
       AwaitElection(GroupId(group));

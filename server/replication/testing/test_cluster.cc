@@ -93,7 +93,7 @@ void TestNode::Start() {
                              {.data = data.get(),
                               .log = log.get(),
                               .writer = writer.get(),
-                              .mail = this,
+                              .transport = this,
                               .cluster = &cluster});
   host->Listen({this});
   watch = std::make_unique<QuiescenceMonitor>(host.get(), std::chrono::seconds(3));
@@ -274,7 +274,7 @@ bool TestCluster::Leads(TestNode& node) {
   if (node.host->TryLeaseGet(GroupId(kGroup), "any").has_value()) {
     return true;
   }
-  const auto replicas = node.host->Figures().replicas;
+  const auto replicas = node.host->Stats().replicas;
   return std::any_of(replicas.begin(), replicas.end(), [](const ReplicaStats& replica) {
     return replica.group == GroupId(kGroup) && replica.quiet &&
            replica.role == kv::v1::REPLICA_ROLE_LEADER;

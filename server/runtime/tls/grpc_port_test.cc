@@ -125,7 +125,7 @@ TEST_F(GrpcPortTest, NothingIsSentToWhoIsNotTrustedNorInPlaintextInstead) {
   for (const Peer* peer : {&foreign, &plain}) {
     EXPECT_EQ(Deliver(*peer, node_), grpc::UNAVAILABLE);
     sender.transport->Send(peer->address, "ping");
-    EXPECT_TRUE(Eventually([&] { return sender.transport->WayTo(peer->address).broken; }));
+    EXPECT_TRUE(Eventually([&] { return sender.transport->LinkStateOf(peer->address).broken; }));
     EXPECT_EQ(peer->received, 0);
   }
 }
@@ -135,7 +135,7 @@ TEST_F(GrpcPortTest, BothEndsTakeUpChangedFiles) {
   const Peer one(TlsMode::kRequire, node_);
   const Peer two(TlsMode::kRequire, paths);
   one.transport->Send(two.address, "ping");
-  ASSERT_TRUE(Eventually([&] { return one.transport->WayTo(two.address).broken; }));
+  ASSERT_TRUE(Eventually([&] { return one.transport->LinkStateOf(two.address).broken; }));
   WriteTestFile(node_.ca, authority_.pem() + other_.pem());
   WriteTestFile(paths.ca, other_.pem() + authority_.pem());
   one.tls->Refresh();

@@ -39,7 +39,7 @@ kv::v1::NodesBehind NodeAdminService::NodesBehind(uint64_t access_epoch) const {
   for (const internal::v1::NodeRecord& record : view->state().nodes()) {
     const NodeId node(record.node().node_id());
     const uint64_t held = node == view->self()
-                              ? parts_.authorized_writes->HeldEpoch(view->access())
+                              ? parts_.authorized_writes->EnforcedEpoch(view->access())
                               : parts_.liveness->Of(node).value_or(Liveness::Peer()).access_epoch;
     if (!record.node().removed() && held < access_epoch) {
       parts_.liveness->SeemsAlive(node) ? behind.add_busy(node.value())

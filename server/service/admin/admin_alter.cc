@@ -28,7 +28,7 @@ absl::StatusOr<std::optional<ClusterCommand>> PlanAlteration(
       keyspace.has_change() ? keyspace.change().to() : keyspace.policy();
   kv::v1::KeyspacePolicy whole = asked.policy();
   KeepMissingSettings(present, &whole);
-  const auto policy = PolicyAskedFor(whole);
+  const auto policy = CompleteRequestedPolicy(whole);
   if (!policy.ok()) {
     return policy.status();
   }

@@ -106,7 +106,7 @@ absl::StatusOr<std::optional<ClusterCommand>> PlanRecovery(
 }
 
 absl::StatusOr<std::optional<ClusterCommand>> PlanNodeState(const ClusterState& state,
-                                                            const NodeSights& sights,
+                                                            const NodeObservations& observed,
                                                             const kv::v1::DrainNodeRequest& asked) {
   const internal::v1::NodeRecord* node = FindNode(state, NodeId(asked.node_id()));
   if (node == nullptr) {
@@ -115,8 +115,8 @@ absl::StatusOr<std::optional<ClusterCommand>> PlanNodeState(const ClusterState& 
   if (asked.remove() ? node->node().removed() : node->node().drained() == !asked.undo()) {
     return std::nullopt;
   }
-  const auto observation = sights.find(NodeId(asked.node_id()));
-  const bool alive = observation != sights.end() && observation->second.alive;
+  const auto observation = observed.find(NodeId(asked.node_id()));
+  const bool alive = observation != observed.end() && observation->second.alive;
   if (asked.remove() && alive) {
     return InvalidField(
         "node_id", fmt::format("node {} is alive, or was until a moment ago: {}stop it, and repeat "
@@ -135,16 +135,16 @@ absl::StatusOr<std::optional<ClusterCommand>> PlanNodeState(const ClusterState& 
   // A live node whose replicas fit nowhere else would drain for ever. For a dead node, the replicas
   // that do fit are still rebuilt.
   if (!asked.undo() && alive) {
-    if (const auto moves = PlanMoves(tried, sights); !moves.ok()) {
+    if (const auto moves = PlanMoves(tried, observed); !moves.ok()) {
       return InvalidField("node_id", std::string(moves.status().message()));
     }
   }
   return command;
 }
 
-void AddPlannedMoves(const ClusterState& state, const NodeSights& sights, NodeId node_id,
+void AddPlannedMoves(const ClusterState& state, const NodeObservations& observed, NodeId node_id,
                      kv::v1::DrainNodeResponse* response) {
-  const auto meta = MetaStep(state, sights);
+  const auto meta = MetaStep(state, observed);
   const ReplicaRef* voter = ReplicaOn(node_id, state.meta_replicas());
   if (meta && voter != nullptr &&
       std::find(meta->leaving().begin(), meta->leaving().end(), voter->incarnation()) !=
@@ -153,7 +153,7 @@ void AddPlannedMoves(const ClusterState& state, const NodeSights& sights, NodeId
     planned->set_from_node(node_id.value());
     planned->set_to_node(meta->to_nodes_size() > 0 ? meta->to_nodes(0) : 0);
   }
-  const auto moves = PlanMoves(state, sights);
+  const auto moves = PlanMoves(state, observed);
   if (!moves.ok()) {
     return;
   }
@@ -217,16 +217,16 @@ void NodeAdminService::RunPartitionChange(const CallContext& call, const Request
   changes_.Run(change);
 }
 
-NodeSights NodeAdminService::ObserveNodes(const ClusterView& view) const {
+NodeObservations NodeAdminService::ObserveNodes(const ClusterView& view) const {
   // Sizes and damage come from the PlacementController's report. Liveness and disks are current.
-  const auto report = parts_.membership == nullptr ? nullptr : parts_.membership->NewestLook();
-  NodeSights sights = report == nullptr ? NodeSights() : report->sights;
+  const auto report = parts_.membership == nullptr ? nullptr : parts_.membership->LatestReport();
+  NodeObservations observed = report == nullptr ? NodeObservations() : report->observed;
   for (const internal::v1::NodeRecord& record : view.state().nodes()) {
     const NodeId node_id(record.node().node_id());
-    sights[node_id].alive = parts_.liveness->SeemsAlive(node_id);
-    sights[node_id].disk = parts_.liveness->DiskOf(node_id);
+    observed[node_id].alive = parts_.liveness->SeemsAlive(node_id);
+    observed[node_id].disk = parts_.liveness->DiskOf(node_id);
   }
-  return sights;
+  return observed;
 }
 
 void NodeAdminService::Handle(const CallContext& call, const kv::v1::MovePartitionRequest& request,
@@ -253,13 +253,13 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::DrainNodeRe
   auto change = std::make_shared<AdminChange>();
   change->dry_run = request.dry_run();
   change->deadline = DeadlineOf(call, 0, context_->clock->Now()) - kChangeAnswerMargin;
-  auto sights = std::make_shared<NodeSights>();
-  change->plan = [this, request, sights](const ClusterView& view) {
-    *sights = ObserveNodes(view);
-    return PlanNodeState(view.state(), *sights, request);
+  auto observed = std::make_shared<NodeObservations>();
+  change->plan = [this, request, observed](const ClusterView& view) {
+    *observed = ObserveNodes(view);
+    return PlanNodeState(view.state(), *observed, request);
   };
-  change->done = [request, sights, reply = std::move(reply)](absl::StatusOr<ClusterState> state,
-                                                             bool changed) mutable {
+  change->done = [request, observed, reply = std::move(reply)](absl::StatusOr<ClusterState> state,
+                                                               bool changed) mutable {
     if (!state.ok()) {
       reply(state.status());
       return;
@@ -267,9 +267,9 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::DrainNodeRe
     kv::v1::DrainNodeResponse response;
     *response.mutable_node() = FindNode(*state, NodeId(request.node_id()))->node();
     response.set_changed(changed);
-    AddPlannedMoves(*state, *sights, NodeId(request.node_id()), &response);
+    AddPlannedMoves(*state, *observed, NodeId(request.node_id()), &response);
     if (request.remove()) {
-      AddLastCopies(*state, *sights, NodeId(request.node_id()), &response);
+      AddLastCopies(*state, *observed, NodeId(request.node_id()), &response);
     }
     reply(std::move(response));
   };

@@ -60,7 +60,7 @@ void AddPeers(const ClusterView& view, const Liveness& liveness, const MetaClien
     kv::v1::PeerView* peer = response->add_peers();
     peer->set_node_id(node_id.value());
     peer->set_alive(liveness.IsAlive(node_id));
-    peer->set_other_history(meta.IsOfOtherHistory(node_id));
+    peer->set_other_history(meta.HasDiverged(node_id));
     if (const auto heard = liveness.Of(node_id)) {
       // At least 1: 0 says "never".
       peer->set_last_heard_ms(std::max<uint64_t>(1, MillisOf(now - heard->last_heard)));
@@ -195,7 +195,7 @@ void NodeAdminService::Handle(const CallContext& /*call*/,
 void NodeAdminService::Handle(const CallContext& call, const kv::v1::CreateKeyspaceRequest& request,
                               Reply<kv::v1::CreateKeyspaceResponse> reply) {
   absl::Status status = CheckKeyspaceName("name", request.name());
-  auto policy = status.ok() ? PolicyAskedFor(request.policy())
+  auto policy = status.ok() ? CompleteRequestedPolicy(request.policy())
                             : absl::StatusOr<kv::v1::KeyspacePolicy>(std::move(status));
   if (!policy.ok()) {
     reply(policy.status());

@@ -87,7 +87,7 @@ class NodeAdminService final : public AdminService {
   template <class Request, class Response, class Plan>
   void RunPartitionChange(const CallContext& call, const Request& request, Reply<Response> reply,
                           Plan plan);
-  [[nodiscard]] NodeSights ObserveNodes(const ClusterView& view) const;
+  [[nodiscard]] NodeObservations ObserveNodes(const ClusterView& view) const;
   [[nodiscard]] bool Has(const CallContext& call, const ClusterView& view, kv::v1::Right right,
                          const std::string& keyspace) const;
   // Returns the nodes that do not enforce this access epoch yet.

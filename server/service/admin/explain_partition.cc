@@ -50,18 +50,18 @@ std::string OriginOf(const kv::v1::ReplicaRef& replica) {
 
 class Explainer {
  public:
-  Explainer(const internal::v1::ClusterState& state, const NodeSights& sights,
+  Explainer(const internal::v1::ClusterState& state, const NodeObservations& observed,
             const std::vector<Replacement>& replacements, const GroupPlace& place)
       : state_(state),
         keyspace_(*place.keyspace),
         placement_(*place.placement),
-        standings_(state, sights),
-        capacities_(state, sights),
+        standings_(state, observed),
+        capacities_(state, observed),
         nodes_(UndrainedNodes(state)),
         tree_(nodes_.nodes()),
         next_(FindReplacement(replacements, placement_)),
-        owners_(OwnersInTheEnd(next_.begin ? AsBegun(&keyspace_, placement_, *next_.begin)
-                                           : placement_)) {
+        owners_(TargetOwners(next_.begin ? AsBegun(&keyspace_, placement_, *next_.begin)
+                                         : placement_)) {
     CountLoads();
   }
 
@@ -87,7 +87,7 @@ class Explainer {
   void CountLoads() {
     loads_.resize(nodes_.size());
     for (const kv::v1::PartitionPlacement& placement : keyspace_.partitions()) {
-      for (const NodeId owner : OwnersInTheEnd(placement)) {
+      for (const NodeId owner : TargetOwners(placement)) {
         if (const auto index = nodes_.IndexOf(owner)) {
           ++loads_[*index];
         }
@@ -136,8 +136,8 @@ class Explainer {
     }
     return fmt::format(
         "{}{}{}{}", standings_.IsDrained(replica) ? "; the node is drained" : "",
-        standings_.SightOf(replica).alive ? "" : "; the node does not answer",
-        standings_.SightOf(replica).disk.failed ? "; the node's store has failed" : "",
+        standings_.ObservationOf(replica).alive ? "" : "; the node does not answer",
+        standings_.ObservationOf(replica).disk.failed ? "; the node's store has failed" : "",
         standings_.IsDamaged(replica) ? "; it is damaged" : "");
   }
 
@@ -152,7 +152,7 @@ class Explainer {
     if (!WillOwn(NodeId(now.node_id()))) {
       return "; it is to leave, for a better spread over zones";
     }
-    return standings_.SightOf(now).alive ? "" : "; silence alone moves no replica";
+    return standings_.ObservationOf(now).alive ? "" : "; silence alone moves no replica";
   }
 
   // Says who shares the node's zone. It is empty if the cluster has only one zone.
@@ -165,7 +165,7 @@ class Explainer {
       return "";
     }
     std::vector<NodeId> others;
-    for (const NodeId owner : OwnersInTheEnd(placement_)) {
+    for (const NodeId owner : TargetOwners(placement_)) {
       const auto at = nodes_.IndexOf(owner);
       if (at && owner != node && !elsewhere(nodes_.nodes()[*at])) {
         others.push_back(owner);
@@ -177,7 +177,7 @@ class Explainer {
 
   [[nodiscard]] std::string WhyNone(const kv::v1::Node& node) const {
     const NodeId id(node.node_id());
-    const NodeObservation& observation = standings_.SightOf(id);
+    const NodeObservation& observation = standings_.ObservationOf(id);
     if (node.drained()) {
       return "it is drained, and gets no replicas";
     }
@@ -190,7 +190,8 @@ class Explainer {
     if (observation.disk.failed) {
       return "its store has failed, and it gets no replicas until it is started again";
     }
-    if (const DiskFit fit = capacities_.FitOn(id, placement_.group_id()); fit != DiskFit::kRoom) {
+    if (const DiskFit fit = capacities_.FitOn(id, placement_.group_id());
+        fit != DiskFit::kHasSpace) {
       return fmt::format("disk: it would be more than {} % full with this replica{}",
                          kDiskPercentMax,
                          fit == DiskFit::kNone ? "" : ", so it is a last resort only");
@@ -276,7 +277,7 @@ class Explainer {
 }  // namespace
 
 kv::v1::ExplainPartitionResponse ExplainPlacement(const internal::v1::ClusterState& state,
-                                                  const NodeSights& sights,
+                                                  const NodeObservations& observed,
                                                   const std::vector<Replacement>& replacements,
                                                   const std::vector<BlockedPartition>& blocked,
                                                   const GroupPlace& place) {
@@ -285,7 +286,7 @@ kv::v1::ExplainPartitionResponse ExplainPlacement(const internal::v1::ClusterSta
         return each.partition == place.placement->partition() &&
                each.keyspace == place.keyspace->name();
       });
-  return Explainer(state, sights, replacements, place)
+  return Explainer(state, observed, replacements, place)
       .Explain(found == blocked.end() ? "" : found->why);
 }
 

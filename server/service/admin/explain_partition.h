@@ -18,7 +18,7 @@ namespace quorate {
 //
 // `replacements` are those planned for `state`. They and `place` point into it. This is pure.
 [[nodiscard]] kv::v1::ExplainPartitionResponse ExplainPlacement(
-    const internal::v1::ClusterState& state, const NodeSights& sights,
+    const internal::v1::ClusterState& state, const NodeObservations& observed,
     const std::vector<Replacement>& replacements, const std::vector<BlockedPartition>& blocked,
     const GroupPlace& place);
 

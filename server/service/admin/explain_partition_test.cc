@@ -21,7 +21,8 @@ class ExplainPartitionTest : public MovingTest {
     }
   }
   kv::v1::ExplainPartitionResponse Explain() {
-    return ExplainPlacement(state_, sights_, MendingsOf(state_, sights_), HeldUp(state_, sights_),
+    return ExplainPlacement(state_, sights_, ReplacementsFor(state_, sights_),
+                            HeldUp(state_, sights_),
                             FindGroupPlace(state_, Partitions()[0].group_id()));
   }
   std::string Of(uint64_t node_id) {

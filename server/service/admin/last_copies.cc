@@ -9,15 +9,15 @@
 
 namespace quorate {
 
-void AddLastCopies(const internal::v1::ClusterState& state, const NodeSights& sights, NodeId node,
-                   kv::v1::DrainNodeResponse* response) {
+void AddLastCopies(const internal::v1::ClusterState& state, const NodeObservations& observed,
+                   NodeId node, kv::v1::DrainNodeResponse* response) {
   std::set<uint64_t> given_up = {node.value()};
   for (const internal::v1::NodeRecord& record : state.nodes()) {
     if (record.node().removed()) {
       given_up.insert(record.node().node_id());
     }
   }
-  const NodeConditions nodes(state, sights);
+  const NodeConditions nodes(state, observed);
   for (const kv::v1::Keyspace& keyspace : state.keyspaces()) {
     for (const kv::v1::PartitionPlacement& placement : keyspace.partitions()) {
       const bool has_one = ReplicaOn(node, placement.replicas()) != nullptr ||

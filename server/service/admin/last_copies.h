@@ -13,8 +13,8 @@ inline constexpr int kLastCopiesNamedMax = 1000;
 // Lists the partitions that would be lost with `node`. Replicas do not count as copies if they are
 // on a removed node, damaged, being rebuilt, or still arriving by a move (the state does not say
 // how much those hold). This is pure.
-void AddLastCopies(const internal::v1::ClusterState& state, const NodeSights& sights, NodeId node,
-                   kv::v1::DrainNodeResponse* response);
+void AddLastCopies(const internal::v1::ClusterState& state, const NodeObservations& observed,
+                   NodeId node, kv::v1::DrainNodeResponse* response);
 
 }  // namespace quorate
 

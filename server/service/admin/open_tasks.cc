@@ -74,9 +74,9 @@ void SurveyBlocked(const Keyspace* keyspace, const PartitionPlacement& placement
 }
 
 // Leaves out replicas on drained nodes, which the drain's task reports.
-void SurveyQueued(const ClusterState& state, const NodeSights& sights, const NodeConditions& nodes,
-                  TaskSurvey* survey) {
-  for (const Replacement& replacement : MendingsOf(state, sights)) {
+void SurveyQueued(const ClusterState& state, const NodeObservations& observed,
+                  const NodeConditions& nodes, TaskSurvey* survey) {
+  for (const Replacement& replacement : ReplacementsFor(state, observed)) {
     bool drains = false;
     ForDrainedOf(*replacement.placement, nodes, [&drains](NodeId /*node*/) { drains = true; });
     if (replacement.begin && !drains) {
@@ -94,7 +94,7 @@ void SetByteProgress(const PartitionPlacement& move, const std::vector<const Rep
     whole = std::max(whole, nodes.BytesOf(replica));
   }
   const auto reports_size = [&nodes](const ReplicaRef* replica) {
-    return nodes.SightOf(*replica).sizes != nullptr;
+    return nodes.ObservationOf(*replica).sizes != nullptr;
   };
   if (!whole || coming.empty() || !std::all_of(coming.begin(), coming.end(), reports_size)) {
     return;
@@ -186,7 +186,7 @@ OpenTask TaskOfChange(const ClusterState& state, const Keyspace& keyspace,
   open.mark = task.done() + (second ? all + 1 : 0);
   std::vector<NodeId> silent;
   std::copy_if(awaited.begin(), awaited.end(), std::back_inserter(silent),
-               [&nodes](NodeId node) { return !nodes.SightOf(node).IsThere(); });
+               [&nodes](NodeId node) { return !nodes.ObservationOf(node).IsAvailable(); });
   task.set_stuck(!silent.empty());
   const std::string what =
       task.stuck()
@@ -213,10 +213,10 @@ OpenTask TaskOfBlocked(const TaskSurvey::Blocked& blocked) {
 
 }  // namespace
 
-TaskSurvey SurveyTasks(const ClusterView& view, const NodeSights& sights,
+TaskSurvey SurveyTasks(const ClusterView& view, const NodeObservations& observed,
                        const std::vector<BlockedPartition>& blocked) {
   const ClusterState& state = view.state();
-  const NodeConditions nodes(state, sights);
+  const NodeConditions nodes(state, observed);
   TaskSurvey survey;
   const auto count = [&survey](NodeId node) { ++survey.drains[node].replicas; };
   const PartitionPlacement meta = *PlacementOf(state, kMetaGroup.value());
@@ -241,15 +241,15 @@ TaskSurvey SurveyTasks(const ClusterView& view, const NodeSights& sights,
   }
   // Nothing waits for its turn while no move is open.
   if (!survey.moves.empty()) {
-    SurveyQueued(state, sights, nodes, &survey);
+    SurveyQueued(state, observed, nodes, &survey);
   }
   return survey;
 }
 
-std::vector<OpenTask> OpenTasks(const ClusterView& view, const NodeSights& sights,
+std::vector<OpenTask> OpenTasks(const ClusterView& view, const NodeObservations& observed,
                                 const TaskSurvey& survey, const AwaitedNodes& awaited) {
   const ClusterState& state = view.state();
-  const NodeConditions nodes(state, sights);
+  const NodeConditions nodes(state, observed);
   std::vector<OpenTask> tasks;
   for (const auto& [node, drain] : survey.drains) {
     tasks.push_back(TaskOfDrain(node, drain));

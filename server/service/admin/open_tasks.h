@@ -44,7 +44,7 @@ struct TaskSurvey {
   uint64_t blocked_unlisted = 0;
 };
 
-[[nodiscard]] TaskSurvey SurveyTasks(const ClusterView& view, const NodeSights& sights,
+[[nodiscard]] TaskSurvey SurveyTasks(const ClusterView& view, const NodeObservations& observed,
                                      const std::vector<BlockedPartition>& blocked);
 
 // A task without history: it has no times yet, and is `stuck` only if something blocks it.
@@ -63,7 +63,8 @@ struct OpenTask {
 using AwaitedNodes = std::function<std::set<NodeId>(const kv::v1::Keyspace&)>;
 
 // `survey` must come from `view`. The cost grows with nodes, keyspaces and tasks, not partitions.
-[[nodiscard]] std::vector<OpenTask> OpenTasks(const ClusterView& view, const NodeSights& sights,
+[[nodiscard]] std::vector<OpenTask> OpenTasks(const ClusterView& view,
+                                              const NodeObservations& observed,
                                               const TaskSurvey& survey,
                                               const AwaitedNodes& awaited);
 

@@ -61,18 +61,18 @@ std::vector<PlacementNode> NodesFor(const ClusterView& view, const Liveness& liv
 // leader knows their sizes.
 std::set<NodeId> FullAmong(const std::vector<PlacementNode>& nodes, const ClusterView& view,
                            const Liveness& liveness) {
-  NodeSights sights;
+  NodeObservations observed;
   for (const PlacementNode& node : nodes) {
-    sights[node.node_id].disk = liveness.DiskOf(node.node_id);
+    observed[node.node_id].disk = liveness.DiskOf(node.node_id);
   }
-  return DiskCapacities(view.state(), sights).FullNodes();
+  return DiskCapacities(view.state(), observed).FullNodes();
 }
 
 std::vector<PartitionOwners> OwnersOfAll(const ClusterView& view) {
   std::vector<PartitionOwners> existing;
   for (const kv::v1::Keyspace& keyspace : view.state().keyspaces()) {
     for (const kv::v1::PartitionPlacement& placement : keyspace.partitions()) {
-      existing.push_back(OwnersInTheEnd(placement));
+      existing.push_back(TargetOwners(placement));
     }
   }
   return existing;

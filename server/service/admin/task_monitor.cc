@@ -63,20 +63,21 @@ std::optional<kv::v1::ListTasksResponse> TaskMonitor::List() {
 
 std::optional<kv::v1::ExplainPartitionResponse> TaskMonitor::Explain(
     const std::shared_ptr<const ClusterView>& view, uint64_t group_id) {
-  const std::shared_ptr<const ReconcileReport> report = parts_.membership->NewestLook();
+  const std::shared_ptr<const ReconcileReport> report = parts_.membership->LatestReport();
   if (report == nullptr) {
     return std::nullopt;
   }
   if (plan_.view != view || plan_.report != report) {
-    plan_ = {
-        .view = view, .report = report, .replacements = MendingsOf(view->state(), report->sights)};
+    plan_ = {.view = view,
+             .report = report,
+             .replacements = ReplacementsFor(view->state(), report->observed)};
   }
-  return ExplainPlacement(view->state(), report->sights, plan_.replacements, *report->held_up,
+  return ExplainPlacement(view->state(), report->observed, plan_.replacements, *report->blocked,
                           view->group(group_id));
 }
 
 std::optional<std::vector<kv::v1::Task>> TaskMonitor::Poll() {
-  const std::shared_ptr<const ReconcileReport> report = parts_.membership->NewestLook();
+  const std::shared_ptr<const ReconcileReport> report = parts_.membership->LatestReport();
   if (report == nullptr) {
     survey_ = {};
     surveyed_ = nullptr;
@@ -86,15 +87,15 @@ std::optional<std::vector<kv::v1::Task>> TaskMonitor::Poll() {
   }
   const ClusterView& view = *report->view;
   if (surveyed_ == nullptr || surveyed_->view != report->view ||
-      surveyed_->held_up != report->held_up) {
-    survey_ = SurveyTasks(view, report->sights, *report->held_up);
+      surveyed_->blocked != report->blocked) {
+    survey_ = SurveyTasks(view, report->observed, *report->blocked);
     surveyed_ = report;
   }
   const auto awaited = [this, &view](const kv::v1::Keyspace& keyspace) {
     return parts_.policies->Waiting(view, keyspace);
   };
   std::vector<kv::v1::Task> tasks =
-      history_.Note(OpenTasks(view, report->sights, survey_, awaited), parts_.clock->Now());
+      history_.Note(OpenTasks(view, report->observed, survey_, awaited), parts_.clock->Now());
   UpdateGauges(tasks);
   return tasks;
 }

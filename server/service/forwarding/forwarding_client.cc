@@ -23,9 +23,9 @@ internal::v1::PassedRequest NewForwardedRequest(const CallContext& call) {
   return request;
 }
 
-void ServePassed(KeyValueService* service, CallContext call,
-                 const internal::v1::PassedRequest& request,
-                 Callback<internal::v1::PassedAnswer> done) {
+void ServeForwarded(KeyValueService* service, CallContext call,
+                    const internal::v1::PassedRequest& request,
+                    Callback<internal::v1::PassedAnswer> done) {
   using internal::v1::PassedRequest;
   if (request.has_caller()) {
     call.caller = std::make_shared<const internal::v1::Caller>(request.caller());

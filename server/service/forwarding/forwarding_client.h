@@ -28,9 +28,9 @@ class ForwardingClient {
 [[nodiscard]] internal::v1::PassedRequest NewForwardedRequest(const CallContext& call);
 
 // Dispatches a forwarded request to `service` on behalf of its original caller.
-void ServePassed(KeyValueService* service, CallContext call,
-                 const internal::v1::PassedRequest& request,
-                 Callback<internal::v1::PassedAnswer> done);
+void ServeForwarded(KeyValueService* service, CallContext call,
+                    const internal::v1::PassedRequest& request,
+                    Callback<internal::v1::PassedAnswer> done);
 
 }  // namespace quorate
 

@@ -36,7 +36,7 @@ std::optional<Destination> ForwardingContext::Find(std::string_view keyspace,
     return std::nullopt;
   }
   const kv::v1::Keyspace* found = (*view)->keyspace(keyspace);
-  if (found == nullptr || IsQuorum(*found) || FeatureLevelIn((*view)->state()) < kPassingFrom) {
+  if (found == nullptr || IsQuorum(*found) || FeatureLevelIn((*view)->state()) < kForwardingFrom) {
     return std::nullopt;
   }
   const uint32_t partition =

@@ -41,7 +41,7 @@ class AnyNodeServiceTest : public testing::Test, public ForwardingClient {
   };
 
   AnyNodeServiceTest() {
-    SetLevel(kPassingFrom);
+    SetLevel(kForwardingFrom);
     context_.clock = &clock_;
     context_.control = &loop_;
     context_.host = &host_;
@@ -56,7 +56,7 @@ class AnyNodeServiceTest : public testing::Test, public ForwardingClient {
     for (const uint64_t id : {1, 2, 3}) {
       kv::v1::Node* node = state.add_nodes()->mutable_node();
       node->set_node_id(id);
-      node->set_feature_level(id == 3 ? level : kPassingFrom);
+      node->set_feature_level(id == 3 ? level : kForwardingFrom);
     }
     kv::v1::Keyspace* keyspace = state.add_keyspaces();
     keyspace->set_name("k");
@@ -172,7 +172,7 @@ TEST_F(AnyNodeServiceTest, WhoRoutesIsRefusedWithAHint) {
 }
 
 TEST_F(AnyNodeServiceTest, PassesNothingOnBesideANodeThatWouldNotUnderstand) {
-  SetLevel(kPassingFrom - 1);
+  SetLevel(kForwardingFrom - 1);
   Put();
   EXPECT_EQ(ReasonOf(PutStatus()), kv::v1::REASON_WRONG_NODE);
   AddGet(0);
@@ -226,10 +226,10 @@ TEST_F(AnyNodeServiceTest, AStuckPartitionElsewhereTakesOnlyItsShareOfTheDoor) {
 }
 
 TEST_F(AnyNodeServiceTest, WhatIsUnknownOrMarkedAsTooNewIsRefusedBeforeAnythingIsDone) {
-  put_.mutable_header()->set_fence(kLevelMark + kPassingFrom + 1);
+  put_.mutable_header()->set_fence(kLevelMark + kForwardingFrom + 1);
   Put();
   EXPECT_EQ(ReasonOf(PutStatus()), kv::v1::REASON_NOT_AVAILABLE_YET);
-  put_.mutable_header()->set_fence(kLevelMark + kPassingFrom);
+  put_.mutable_header()->set_fence(kLevelMark + kForwardingFrom);
   Put();
   EXPECT_EQ(Serve(), 2u);
   kv::v1::PutRequest::GetReflection()->MutableUnknownFields(&put_)->AddVarint(77, 1);

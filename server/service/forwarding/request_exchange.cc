@@ -49,7 +49,8 @@ bool RequestExchange::Reaches(NodeId node_id) const {
   }
   const auto peer = parts_.liveness->Of(node_id);
   return peer && parts_.clock->Now() - peer->last_heard <= parts_.silence_max &&
-         parts_.addresses->LifeOf(node_id) != 0 && !parts_.messenger->WayTo(node_id).broken;
+         parts_.addresses->BootNonceOf(node_id) != 0 &&
+         !parts_.messenger->LinkStateOf(node_id).broken;
 }
 
 void RequestExchange::Ask(NodeId node_id, PassedRequest request, MonotonicTime deadline,
@@ -63,14 +64,14 @@ void RequestExchange::Ask(NodeId node_id, PassedRequest request, MonotonicTime d
   if (rpc_.IsLocal(node_id)) {
     CallContext call;
     call.deadline = deadline;
-    ServePassed(parts_.here, std::move(call), request, std::move(done));
+    ServeForwarded(parts_.here, std::move(call), request, std::move(done));
     return;
   }
   if (absl::Status status = CheckQueueTo(node_id); !status.ok()) {
     done(std::move(status));
     return;
   }
-  const uint64_t life = parts_.addresses->LifeOf(node_id);
+  const uint64_t life = parts_.addresses->BootNonceOf(node_id);
   const uint64_t number =
       rpc_.OpenUnbounded({.call = {.node_id = node_id,
                                    .life = life,
@@ -86,7 +87,7 @@ void RequestExchange::Ask(NodeId node_id, PassedRequest request, MonotonicTime d
 }
 
 absl::Status RequestExchange::CheckQueueTo(NodeId node_id) const {
-  const size_t queued = parts_.messenger->WayTo(node_id).queued_bytes;
+  const size_t queued = parts_.messenger->LinkStateOf(node_id).queued_bytes;
   if (queued <= kQueuedBytesMax) {
     return absl::OkStatus();
   }
@@ -142,7 +143,7 @@ absl::Status RequestExchange::WhyUnanswered(const Forwarded& call) const {
   if (parts_.clock->Now() >= call.deadline) {
     return error(kv::v1::REASON_DEADLINE, "the deadline passed");
   }
-  if (parts_.addresses->LifeOf(call.node_id) != call.life) {
+  if (parts_.addresses->BootNonceOf(call.node_id) != call.life) {
     return error(kv::v1::REASON_LEADER_LOST, "that node restarted");
   }
   return Reaches(call.node_id) ? absl::OkStatus()
@@ -230,7 +231,7 @@ void RequestExchange::Serve(NodeId sender, const PassedRequest& request) {
     Answer(sender, number, std::move(answer));
   };
   if (status.ok()) {
-    ServePassed(parts_.here, std::move(call), request, std::move(reply));
+    ServeForwarded(parts_.here, std::move(call), request, std::move(reply));
   } else {
     reply(status);
   }

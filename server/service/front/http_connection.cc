@@ -123,7 +123,7 @@ std::string HttpConnection::TakeHead() {
 void HttpConnection::EndSending() {
   sends_ = false;
   if (tls_ && !broken_) {
-    tls_->SayEnd();
+    tls_->SendCloseNotify();
   }
   shutdown(descriptor_, SHUT_WR);
 }

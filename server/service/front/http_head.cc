@@ -138,7 +138,7 @@ bool HeaderNames(const HttpHead& head, const std::string& name, std::string_view
   }
   const std::vector<std::string_view> parts = PartsOf(*list, ',');
   return std::any_of(parts.begin(), parts.end(),
-                     [&](std::string_view part) { return LowerCase(WithoutBlanks(part)) == word; });
+                     [&](std::string_view part) { return LowerCase(TrimBlanks(part)) == word; });
 }
 
 }  // namespace

@@ -195,7 +195,7 @@ std::optional<HttpTags> ParseTags(std::string_view list, bool weak_ones_match) {
   HttpTags tags;
   tags.any = list == "*";
   bool some = tags.any;
-  while (!tags.any && !(list = WithoutBlanks(list)).empty()) {
+  while (!tags.any && !(list = TrimBlanks(list)).empty()) {
     if (list.front() == ',') {
       list.remove_prefix(1);
       continue;
@@ -212,7 +212,7 @@ std::optional<HttpTags> ParseTags(std::string_view list, bool weak_ones_match) {
       tags.versions.push_back(*version);
     }
     some = true;
-    list = WithoutBlanks(list.substr(end + 1));
+    list = TrimBlanks(list.substr(end + 1));
     if (!list.empty() && list.front() != ',') {
       return std::nullopt;
     }

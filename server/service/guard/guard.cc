@@ -48,17 +48,17 @@ absl::Status Guard::CheckAccess(const ClusterView* view, const internal::v1::Cal
                                                                  : absl::OkStatus();
 }
 
-bool Guard::IsEnforced(const Passage& state) const {
+bool Guard::IsEnforced(const CallState& state) const {
   return AccessIn(state.view_.get()).names_required() || state.call_.need.always ||
-         (parts_.closed && state.from_ == ComesFrom::kClient);
+         (parts_.closed && state.from_ == CallOrigin::kClient);
 }
 
-absl::Status Guard::CheckCaller(Passage* state, const google::protobuf::Message* request) {
+absl::Status Guard::CheckCaller(CallState* state, const google::protobuf::Message* request) {
   const kv::v1::Access& access = AccessIn(state->view_.get());
   const bool is_enforced = IsEnforced(*state);
   // An unenforced rejection is logged once, not each time that a stream is rechecked.
   const bool is_audit_only =
-      !access.users().empty() && state->from_ == ComesFrom::kClient && !state->entered_;
+      !access.users().empty() && state->from_ == CallOrigin::kClient && !state->entered_;
   if (!is_enforced && !is_audit_only) {
     return absl::OkStatus();
   }
@@ -75,7 +75,7 @@ absl::Status Guard::CheckCaller(Passage* state, const google::protobuf::Message*
   return is_enforced ? status : absl::OkStatus();
 }
 
-absl::Status Guard::Enter(Passage* state, const google::protobuf::Message* request) {
+absl::Status Guard::Enter(CallState* state, const google::protobuf::Message* request) {
   const CallDescription& call = state->call_;
   state->view_ = parts_.view->Get();
   // Otherwise the call would be authorized without a state, and served by one that arrives later.
@@ -91,10 +91,10 @@ absl::Status Guard::Enter(Passage* state, const google::protobuf::Message* reque
   if (status.ok() && call.changes() && !call.changes_access() &&
       (parts_.requires_tls || IsEnforced(*state))) {
     state->registration_.emplace(parts_.authorized_writes, &state->caller(), &call.need,
-                                 parts_.closed && state->from_ == ComesFrom::kClient);
+                                 parts_.closed && state->from_ == CallOrigin::kClient);
     status = CheckAgainstLatest(state);
   }
-  if (!status.ok() || state->from_ == ComesFrom::kNode || request == nullptr) {
+  if (!status.ok() || state->from_ == CallOrigin::kNode || request == nullptr) {
     return status;
   }
   if (call.is_for_keys() && state->view_->keyspace(call.need.keyspace) != nullptr) {
@@ -115,7 +115,7 @@ absl::Status Guard::Enter(Passage* state, const google::protobuf::Message* reque
   return status;
 }
 
-absl::Status Guard::TakeQuotas(Passage* state, const kv::v1::KeyspaceRule& rule,
+absl::Status Guard::TakeQuotas(CallState* state, const kv::v1::KeyspaceRule& rule,
                                const google::protobuf::Message& request) {
   const CallDescription& call = state->call_;
   const std::string& name = call.need.keyspace;
@@ -137,7 +137,7 @@ absl::Status Guard::TakeQuotas(Passage* state, const kv::v1::KeyspaceRule& rule,
       parts_.clock->Now());
 }
 
-absl::Status Guard::CountAnswer(Passage* state, const google::protobuf::Message& answer) {
+absl::Status Guard::CountAnswer(CallState* state, const google::protobuf::Message& answer) {
   const std::string& keyspace = state->call_.need.keyspace;
   const MonotonicTime now = parts_.clock->Now();
   absl::Status status =
@@ -150,13 +150,13 @@ absl::Status Guard::CountAnswer(Passage* state, const google::protobuf::Message&
   return status;
 }
 
-absl::Status Guard::Precheck(Passage* state, const google::protobuf::Message* request) {
+absl::Status Guard::Precheck(CallState* state, const google::protobuf::Message* request) {
   state->view_ = parts_.view->Get();
   return state->view_ != nullptr && IsEnforced(*state) ? CheckCaller(state, request)
                                                        : absl::OkStatus();
 }
 
-absl::Status Guard::CheckAgainstLatest(Passage* state) {
+absl::Status Guard::CheckAgainstLatest(CallState* state) {
   auto view = parts_.view->Get();
   if (view == state->view_) {
     return absl::OkStatus();
@@ -165,13 +165,13 @@ absl::Status Guard::CheckAgainstLatest(Passage* state) {
   return CheckCaller(state, nullptr);
 }
 
-absl::Status Guard::Recheck(Passage* state) {
+absl::Status Guard::Recheck(CallState* state) {
   absl::Status status = CheckAgainstLatest(state);
   state->view_ = nullptr;
   return status;
 }
 
-absl::Status Guard::Leave(Passage* state, const absl::Status& end,
+absl::Status Guard::Leave(CallState* state, const absl::Status& end,
                           const google::protobuf::Message* answer) {
   state->registration_.reset();
   absl::Status refused = state->call_.changes() ? absl::OkStatus() : CheckAgainstLatest(state);
@@ -187,9 +187,9 @@ absl::Status Guard::Leave(Passage* state, const absl::Status& end,
   return refused;
 }
 
-void Guard::Log(AuditKind kind, const Passage& state, const absl::Status& status,
+void Guard::Log(AuditKind kind, const CallState& state, const absl::Status& status,
                 const google::protobuf::Message* answer) {
-  if (state.from_ == ComesFrom::kClient) {
+  if (state.from_ == CallOrigin::kClient) {
     trail_.Write(kind, {.view = state.view_.get(),
                         .caller = state.caller(),
                         .call = state.call_,

@@ -18,7 +18,7 @@
 
 namespace quorate {
 
-enum class ComesFrom : uint8_t {
+enum class CallOrigin : uint8_t {
   kClient,
   // The forwarding node has counted and audited the call, and vouches for its credentials.
   kNode,
@@ -45,11 +45,11 @@ class Guard {
   };
 
   // The state of one call from Enter to Leave. It is not thread-safe.
-  class Passage {
+  class CallState {
    public:
     // `caller` may be null.
-    Passage(std::shared_ptr<const internal::v1::Caller> caller, ComesFrom from,
-            CallDescription call)
+    CallState(std::shared_ptr<const internal::v1::Caller> caller, CallOrigin from,
+              CallDescription call)
         : caller_(std::move(caller)), from_(from), call_(std::move(call)) {}
 
    private:
@@ -60,10 +60,10 @@ class Guard {
     }
 
     const std::shared_ptr<const internal::v1::Caller> caller_;
-    const ComesFrom from_;
+    const CallOrigin from_;
     const CallDescription call_;
     std::shared_ptr<const ClusterView> view_;  // used for the last check; streams release it
-    std::optional<AuthorizedWrites::Place> registration_;
+    std::optional<AuthorizedWrites::Registration> registration_;
     std::optional<AuditKind> audited_;
     std::string details_;
     bool counts_bytes_ = false;
@@ -76,16 +76,16 @@ class Guard {
   [[nodiscard]] bool IsIdle() const;
 
   // Authorizes the call and charges its quotas. An error means "not done". `request` may be null.
-  [[nodiscard]] absl::Status Enter(Passage* state, const google::protobuf::Message* request);
+  [[nodiscard]] absl::Status Enter(CallState* state, const google::protobuf::Message* request);
   // Checks only the caller, before the request's body is read. It logs a rejection and charges no
   // quota. `state` must not be reused.
-  [[nodiscard]] absl::Status Precheck(Passage* state, const google::protobuf::Message* request);
+  [[nodiscard]] absl::Status Precheck(CallState* state, const google::protobuf::Message* request);
   // Call it once with the call's result; `answer` may be null. If it fails, for example because the
   // caller has lost read access, send that error instead of the result.
-  [[nodiscard]] absl::Status Leave(Passage* state, const absl::Status& end,
+  [[nodiscard]] absl::Status Leave(CallState* state, const absl::Status& end,
                                    const google::protobuf::Message* answer);
   // Checks the caller again between the messages of a stream. Treat an error like one from Leave.
-  [[nodiscard]] absl::Status Recheck(Passage* state);
+  [[nodiscard]] absl::Status Recheck(CallState* state);
 
   // Call it when the node stops.
   void FlushAuditLog() { trail_.WriteSuppressedCount(); }
@@ -96,14 +96,15 @@ class Guard {
                                          const Need& need) const;
 
  private:
-  [[nodiscard]] bool IsEnforced(const Passage& state) const;
+  [[nodiscard]] bool IsEnforced(const CallState& state) const;
   // Authorizes against the call's view, and logs a rejection.
-  [[nodiscard]] absl::Status CheckCaller(Passage* state, const google::protobuf::Message* request);
-  [[nodiscard]] absl::Status CheckAgainstLatest(Passage* state);
-  [[nodiscard]] absl::Status TakeQuotas(Passage* state, const kv::v1::KeyspaceRule& rule,
+  [[nodiscard]] absl::Status CheckCaller(CallState* state,
+                                         const google::protobuf::Message* request);
+  [[nodiscard]] absl::Status CheckAgainstLatest(CallState* state);
+  [[nodiscard]] absl::Status TakeQuotas(CallState* state, const kv::v1::KeyspaceRule& rule,
                                         const google::protobuf::Message& request);
-  [[nodiscard]] absl::Status CountAnswer(Passage* state, const google::protobuf::Message& answer);
-  void Log(AuditKind kind, const Passage& state, const absl::Status& status,
+  [[nodiscard]] absl::Status CountAnswer(CallState* state, const google::protobuf::Message& answer);
+  void Log(AuditKind kind, const CallState& state, const absl::Status& status,
            const google::protobuf::Message* answer = nullptr);
 
   const Parts parts_;

@@ -53,7 +53,7 @@ class GuardTest : public testing::Test, public AuditLog {
     Publish();
   }
   [[nodiscard]] bool Holds() {
-    return writes_.HeldEpoch(AccessOf(state_)) == AccessOf(state_).epoch();
+    return writes_.EnforcedEpoch(AccessOf(state_)) == AccessOf(state_).epoch();
   }
 
   template <class Request>
@@ -64,9 +64,9 @@ class GuardTest : public testing::Test, public AuditLog {
     return request;
   }
   template <class Request>
-  std::unique_ptr<Guard::Passage> Open(const std::string& name, const Request& request) {
+  std::unique_ptr<Guard::CallState> Open(const std::string& name, const Request& request) {
     auto state =
-        std::make_unique<Guard::Passage>(fakes::WithCertificate(name), from_, Describe(request));
+        std::make_unique<Guard::CallState>(fakes::WithCertificate(name), from_, Describe(request));
     entered_ = guard_->Enter(state.get(), &request);
     return state;
   }
@@ -91,7 +91,7 @@ class GuardTest : public testing::Test, public AuditLog {
                       .metrics = &metrics_,
                       .audit = this};
   std::optional<Guard> guard_{std::in_place, parts_};
-  ComesFrom from_ = ComesFrom::kClient;
+  CallOrigin from_ = CallOrigin::kClient;
   absl::Status entered_;
 };
 
@@ -161,9 +161,9 @@ TEST_F(GuardTest, AClosedNodeAsksItsClientsForNamesFromItsFirstMoment) {
   Publish();
   EXPECT_FALSE(guard_->IsIdle());
   EXPECT_EQ(Ask("", Of<kv::v1::GetRequest>()), kv::v1::REASON_NO_NAME);
-  from_ = ComesFrom::kNode;
+  from_ = CallOrigin::kNode;
   EXPECT_EQ(Ask("", Of<kv::v1::GetRequest>()), kServed) << "the other node was open to it";
-  from_ = ComesFrom::kClient;
+  from_ = CallOrigin::kClient;
   view_.Set(nullptr);
   EXPECT_EQ(Ask("", kv::v1::InitRequest()), kv::v1::REASON_NO_NAME);
   EXPECT_EQ(Ask("admin", kv::v1::InitRequest()), kServed);
@@ -173,7 +173,7 @@ TEST_F(GuardTest, AClosedNodeAsksItsClientsForNamesFromItsFirstMoment) {
 TEST_F(GuardTest, WhatIsPassedOnIsJudgedAndNeitherCountedNorLoggedTwice) {
   Make(fakes::Ruling("k", &Rule::set_operations_per_second, 1));
   Make(fakes::Ruling("k", &Rule::set_audit, kv::v1::AUDIT_ALL));
-  from_ = ComesFrom::kNode;
+  from_ = CallOrigin::kNode;
   EXPECT_EQ(Ask("", Of<kv::v1::PutRequest>()), kv::v1::REASON_NO_NAME);
   EXPECT_EQ(Ask("anna", Of<kv::v1::PutRequest>()), kServed);
   EXPECT_EQ(Ask("anna", Of<kv::v1::PutRequest>()), kServed);

@@ -9,7 +9,7 @@ namespace {
 template <class Service, class AnyRpc>
 class GuardedService : public Service {
  public:
-  GuardedService(Guard* guard, Service* inner, ComesFrom from)
+  GuardedService(Guard* guard, Service* inner, CallOrigin from)
       : guard_(guard), inner_(inner), from_(from) {}
 
   void Dispatch(const CallContext& call, const AnyRpc& rpc) override {
@@ -25,7 +25,7 @@ class GuardedService : public Service {
  protected:
   template <class Request, class Response>
   void Intercept(const CallContext& call, const Request& request, Reply<Response> reply) {
-    auto state = std::make_unique<Guard::Passage>(call.caller, from_, Describe(request));
+    auto state = std::make_unique<Guard::CallState>(call.caller, from_, Describe(request));
     if (absl::Status refused = guard_->Enter(state.get(), &request); !refused.ok()) {
       reply(std::move(refused));
       return;
@@ -42,14 +42,14 @@ class GuardedService : public Service {
   [[nodiscard]] absl::Status Precheck(std::shared_ptr<const internal::v1::Caller> caller,
                                       CallDescription asked,
                                       const google::protobuf::Message* request) {
-    Guard::Passage state(std::move(caller), from_, std::move(asked));
+    Guard::CallState state(std::move(caller), from_, std::move(asked));
     return guard_->Precheck(&state, request);
   }
 
  private:
   Guard* const guard_;
   Service* const inner_;
-  const ComesFrom from_;
+  const CallOrigin from_;
 };
 
 class GuardedKeyValue final : public GuardedService<KeyValueService, KeyValueRpc> {
@@ -72,8 +72,8 @@ class GuardedStream final : public WatchStream {
   GuardedStream(Guard* guard, WatchService* service, const CallContext& call,
                 const kv::v1::WatchRequest& request)
       : guard_(guard),
-        state_(
-            std::make_shared<Guard::Passage>(call.caller, ComesFrom::kClient, Describe(request))),
+        state_(std::make_shared<Guard::CallState>(call.caller, CallOrigin::kClient,
+                                                  Describe(request))),
         refused_(guard->Enter(state_.get(), &request)),
         inner_(refused_.ok() ? service->Watch(call, request) : nullptr) {}
 
@@ -92,7 +92,7 @@ class GuardedStream final : public WatchStream {
 
  private:
   Guard* const guard_;
-  const std::shared_ptr<Guard::Passage> state_;  // a reply may come when the stream is gone
+  const std::shared_ptr<Guard::CallState> state_;  // a reply may come when the stream is gone
   const absl::Status refused_;
   const std::unique_ptr<WatchStream> inner_;
   bool asked_ = false;
@@ -114,7 +114,7 @@ class GuardedWatches final : public WatchService {
 
 }  // namespace
 
-std::unique_ptr<KeyValueService> Guarded(Guard* guard, KeyValueService* inner, ComesFrom from) {
+std::unique_ptr<KeyValueService> Guarded(Guard* guard, KeyValueService* inner, CallOrigin from) {
   return std::make_unique<GuardedKeyValue>(guard, inner, from);
 }
 
@@ -123,7 +123,8 @@ std::unique_ptr<WatchService> Guarded(Guard* guard, WatchService* inner) {
 }
 
 std::unique_ptr<AdminService> Guarded(Guard* guard, AdminService* inner) {
-  return std::make_unique<GuardedService<AdminService, AdminRpc>>(guard, inner, ComesFrom::kClient);
+  return std::make_unique<GuardedService<AdminService, AdminRpc>>(guard, inner,
+                                                                  CallOrigin::kClient);
 }
 
 }  // namespace quorate

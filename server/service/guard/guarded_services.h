@@ -12,7 +12,7 @@ namespace quorate {
 // These wrap a service so that every call goes through the Guard. The node owns the wrappers, and
 // `guard` and `inner` must outlive them. See services.h for threads and replies.
 [[nodiscard]] std::unique_ptr<KeyValueService> Guarded(Guard* guard, KeyValueService* inner,
-                                                       ComesFrom from);
+                                                       CallOrigin from);
 [[nodiscard]] std::unique_ptr<WatchService> Guarded(Guard* guard, WatchService* inner);
 [[nodiscard]] std::unique_ptr<AdminService> Guarded(Guard* guard, AdminService* inner);
 

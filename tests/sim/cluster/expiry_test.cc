@@ -231,7 +231,7 @@ TEST_F(ExpiryTest, AlteringAnotherKnobKeepsTheTtl) {
 class MixedExpiryTest : public ExpiryTest, public testing::WithParamInterface<bool> {
  protected:
   MixedExpiryTest() {
-    cluster_.replication().feature_level = kPassingFrom;
+    cluster_.replication().feature_level = kForwardingFrom;
     FoundWith(Policy());
     cluster_.replication().feature_level = kFeatureLevelKnown;
     Upgrade(1);

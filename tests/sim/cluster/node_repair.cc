@@ -94,7 +94,7 @@ void NodeRepair::LookAt(uint32_t node) {
   if (!up_since_) {
     up_since_ = scheduler_->Now();
   }
-  const HostStats figures = cluster_->node(node)->replica_host()->Figures();
+  const HostStats figures = cluster_->node(node)->replica_host()->Stats();
   if (std::any_of(figures.replicas.begin(), figures.replicas.end(),
                   [](const ReplicaStats& replica) { return replica.quarantined; })) {
     NoteQuarantined();

@@ -18,10 +18,10 @@ namespace quorate::sim {
 // Whether another node has come in its place: an address belongs to the last that joined with it.
 [[nodiscard]] bool IsReplaced(const client::ClusterState& state, const client::Node& node);
 
-// Does what docs/operating/operations.md says, "a replica is quarantined", once a second while a
-// disk of the cluster is damaged: starts a node once more that makes an old start again, gives one
-// whose store fails an empty disk (once), drains the id that it had before, has all of it read, and
-// in the end replaces it too where the damaged file is still there. (SimCluster replaces a node
+// Does what docs/operating/troubleshooting.md says, "a replica is quarantined", once a second while
+// a disk of the cluster is damaged: starts a node once more that makes an old start again, gives
+// one whose store fails an empty disk (once), drains the id that it had before, has all of it read,
+// and in the end replaces it too where the damaged file is still there. (SimCluster replaces a node
 // that refuses to start.) When all is whole the cluster is told, and another disk may fail.
 //
 // Owned by the test, which outlives no event; one thread.

@@ -175,7 +175,7 @@ class QuietOutageTest : public OutageTest {
 
   bool AllQuiet() {
     for (uint32_t node = 1; node <= 3; ++node) {
-      for (const ReplicaStats& replica : cluster_.node(node)->replica_host()->Figures().replicas) {
+      for (const ReplicaStats& replica : cluster_.node(node)->replica_host()->Stats().replicas) {
         if (!replica.quiet) {
           return false;
         }

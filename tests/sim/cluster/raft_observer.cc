@@ -134,9 +134,9 @@ void RaftObserver::FindJointLeader() {
 void RaftObserver::Look(Watched* watched, const raft::RaftNode& replica,
                         const raft::LogStorage& log, const internal::v1::ReplicaMeta& applied) {
   const raft::RaftCore& core = replica.core();
-  const Signature now{core.standing().role(),
-                      core.standing().term(),
-                      core.standing().voted_for(),
+  const Signature now{core.role_state().role(),
+                      core.role_state().term(),
+                      core.role_state().voted_for(),
                       core.log().last_index(),
                       core.disk().persisted(),
                       core.log().commit(),
@@ -341,7 +341,7 @@ void RaftObserver::CheckBounds(uint32_t machine) {
     return;
   }
   const ReplicaHost::Options& bounds = cluster_->replication();
-  const HostStats figures = host->Figures();
+  const HostStats figures = host->Stats();
   const auto check = [&](const char* what, uint64_t is, uint64_t max) {
     if (is <= max) {
       return;

@@ -220,7 +220,7 @@ TEST_F(ReplicaReadTest, AnyWakesNoGroup) {
   StartAll();
   EXPECT_TRUE(Write(kSpace, kReadKey, "last").ok());
   const auto quiet = [this] {
-    for (const ReplicaStats& each : cluster_.node(follower_)->replica_host()->Figures().replicas) {
+    for (const ReplicaStats& each : cluster_.node(follower_)->replica_host()->Stats().replicas) {
       if (each.group.value() != 0 && !each.quiet) {
         return false;
       }

@@ -57,7 +57,7 @@ void RunTrace::LookForLeaders(uint32_t node) {
     if (replica.role() != raft::Role::kLeader) {
       return;
     }
-    const uint64_t term = replica.core().standing().term().value();
+    const uint64_t term = replica.core().role_state().term().value();
     auto& known = leadership_[spec.group.value()];
     if (term <= known.second) {
       return;

@@ -66,7 +66,7 @@ absl::Status SimCluster::Start(uint32_t node) {
   options.repair = repair_;
   options.purge = purge_;
   options.data_checks = {.interval = std::chrono::seconds(15),
-                         .look_every = std::chrono::seconds(1)};
+                         .poll_interval = std::chrono::seconds(1)};
   options.replication = replication_;
   options.watches = watch_limits_;
   // Tiny, so that reads take the disk. But the filter of a large file must fit, or each read loads

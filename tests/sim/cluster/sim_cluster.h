@@ -234,10 +234,10 @@ class SimCluster {
   FaultCounts counts_;
   uint64_t lives_ = 0;
   RepairOptions repair_{.interval = std::chrono::seconds(2),
-                        .again_after = std::chrono::seconds(1)};
+                        .retry_interval = std::chrono::seconds(1)};
   PurgeOptions purge_{.interval = std::chrono::seconds(3),
                       .keep = std::chrono::seconds(1),
-                      .look_every = std::chrono::milliseconds(500)};
+                      .poll_interval = std::chrono::milliseconds(500)};
   ReplicaHost::Options replication_ = NodeOptions().replication;
   WatchLimits watch_limits_;
   size_t write_buffer_bytes_ = size_t{256} << 10;

@@ -284,7 +284,7 @@ void LoadWorkload::BeginCatchUp(uint32_t node, Duration timeout) {
     if (other == node || !cluster.IsRunning(other)) {
       continue;
     }
-    for (const ReplicaStats& replica : cluster.node(other)->replica_host()->Figures().replicas) {
+    for (const ReplicaStats& replica : cluster.node(other)->replica_host()->Stats().replicas) {
       uint64_t& wanted = catch_up->wanted[replica.group];
       wanted = std::max(wanted, replica.applied_index);
     }
@@ -305,7 +305,7 @@ size_t LoadWorkload::Behind(const CatchUp& catch_up) const {
   }
   size_t behind = catch_up.wanted.size();
   for (const ReplicaStats& replica :
-       cluster.node(catch_up.node)->replica_host()->Figures().replicas) {
+       cluster.node(catch_up.node)->replica_host()->Stats().replicas) {
     const auto wanted = catch_up.wanted.find(replica.group);
     const bool there = wanted != catch_up.wanted.end() && replica.applied_index >= wanted->second;
     behind -= there ? 1 : 0;

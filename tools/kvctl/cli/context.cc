@@ -254,7 +254,7 @@ void PrintBreach(bool as_json, const client::Breach& breach) {
   fmt::print(
       stderr,
       "kvctl: the store broke its promise: {}; keep this line and both nodes' logs, and follow "
-      "docs/operating/operations.md, \"a client says that the store broke its promise\"\n",
+      "docs/operating/troubleshooting.md, \"a client says that the store broke its promise\"\n",
       BreachText(breach));
 }
 

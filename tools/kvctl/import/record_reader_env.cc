@@ -24,9 +24,9 @@ class EnvReader final : public RecordReader {
     }
     line_ = text_->line();
     const std::string before = TakeUpTo("=\r\n");
-    std::string_view name = WithoutBlanks(before);
+    std::string_view name = TrimBlanks(before);
     if (name.starts_with("export ") || name.starts_with("export\t")) {
-      name = WithoutBlanks(name.substr(name.find_first_of(" \t")));
+      name = TrimBlanks(name.substr(name.find_first_of(" \t")));
     }
     if (text_->Peek() != '=' || name.find_first_of(" \t") != std::string_view::npos) {
       return absl::InvalidArgumentError("it is neither NAME=VALUE nor a comment");
@@ -63,7 +63,7 @@ class EnvReader final : public RecordReader {
     }
     auto value = TakeQuoted(static_cast<char>(quote));
     const std::string rest = TakeUpTo("\r\n");
-    if (value.ok() && !WithoutBlanks(rest).empty() && !WithoutBlanks(rest).starts_with('#')) {
+    if (value.ok() && !TrimBlanks(rest).empty() && !TrimBlanks(rest).starts_with('#')) {
       return absl::InvalidArgumentError(
           "the value goes on after its closing quote; if quotes are part of it, say --no-quotes");
     }
@@ -75,7 +75,7 @@ class EnvReader final : public RecordReader {
     if (comment != std::string_view::npos) {
       NoteFirstLine("a # after a space starts a comment; --no-quotes keeps it in the value");
     }
-    const std::string_view value = WithoutBlanks(text.substr(0, comment));
+    const std::string_view value = TrimBlanks(text.substr(0, comment));
     NoteVariables(value);
     return std::string(value);
   }

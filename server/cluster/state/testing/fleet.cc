@@ -69,7 +69,7 @@ bool Fleet::Create(const kv::v1::KeyspacePolicy& policy) {
   std::vector<PartitionOwners> existing;
   for (const kv::v1::Keyspace& keyspace : state_.keyspaces()) {
     for (const PartitionPlacement& placement : keyspace.partitions()) {
-      existing.push_back(OwnersInTheEnd(placement));
+      existing.push_back(TargetOwners(placement));
     }
   }
   const auto plan = PlanKeyspace(nodes, existing,
@@ -259,11 +259,11 @@ void Fleet::NodesReport() {
 
 // ---- How it is.
 
-NodeSights Fleet::Sights() const {
-  NodeSights sights = disks_.measured();
+NodeObservations Fleet::Sights() const {
+  NodeObservations observed = disks_.measured();
   for (const internal::v1::NodeRecord& record : state_.nodes()) {
     const NodeId node_id(record.node().node_id());
-    NodeObservation& sight = sights[node_id];
+    NodeObservation& sight = observed[node_id];
     sight.disk.failed = nodes_.at(node_id).life == NodeLife::kFailed;
     sight.alive = IsUp(node_id) || (sight.disk.failed && !record.node().removed());
     sight.gone = record.node().removed() || nodes_.at(node_id).life == NodeLife::kGone;
@@ -271,7 +271,7 @@ NodeSights Fleet::Sights() const {
   }
   for (const FleetGroup& group : Groups()) {
     for (const ReplicaRef& replica : There(group)) {
-      NodeObservation& sight = sights[NodeId(replica.node_id())];
+      NodeObservation& sight = observed[NodeId(replica.node_id())];
       const auto damage = damaged_.find(replica.incarnation());
       if (damage == damaged_.end() || !sight.alive) {
         continue;
@@ -282,7 +282,7 @@ NodeSights Fleet::Sights() const {
       }
     }
   }
-  return sights;
+  return observed;
 }
 
 bool Fleet::IsUp(NodeId node_id) const {

@@ -93,7 +93,7 @@ class Fleet {
 
   [[nodiscard]] const internal::v1::ClusterState& state() const { return state_; }
   [[nodiscard]] const FleetDisks& disks() const { return disks_; }
-  [[nodiscard]] NodeSights Sights() const;
+  [[nodiscard]] NodeObservations Sights() const;
   [[nodiscard]] bool IsUp(NodeId node_id) const;
   // The meta group first. Pointers live until the state changes.
   [[nodiscard]] std::vector<FleetGroup> Groups() const;

@@ -44,7 +44,7 @@ class FleetDisks {
   // Of nodes that have a volume.
   [[nodiscard]] std::map<NodeId, DiskUse> Uses(const internal::v1::ClusterState& state) const;
   // What was measured; all else is left as it is by default.
-  [[nodiscard]] const NodeSights& measured() const { return measured_; }
+  [[nodiscard]] const NodeObservations& measured() const { return measured_; }
 
  private:
   struct Volume {
@@ -59,7 +59,7 @@ class FleetDisks {
   std::map<NodeId, Volume> volumes_;
   std::map<uint64_t /*keyspace*/, int64_t> data_;
   std::set<uint64_t> empty_;  // incarnations
-  NodeSights measured_;
+  NodeObservations measured_;
   std::map<NodeId, int64_t> at_most_;  // used at the last measurement, and copied there since
 };
 

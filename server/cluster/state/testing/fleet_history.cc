@@ -68,10 +68,10 @@ class Player {
       return;
     }
     ApplyLate();
-    const NodeSights sights = fleet_.Sights();
+    const NodeObservations observed = fleet_.Sights();
     for (const internal::v1::NodeRecord& record : fleet_.state().nodes()) {
       const NodeId node_id(record.node().node_id());
-      if (!sights.at(node_id).alive) {
+      if (!observed.at(node_id).alive) {
         fleet_.SetLife(node_id, NodeLife::kGone);
       }
     }

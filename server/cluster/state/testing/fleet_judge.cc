@@ -57,14 +57,14 @@ class Places {
 
   explicit Places(const Fleet& fleet)
       : fleet_(fleet), zones_(fleet.state()), disks_(fleet.disks().Uses(fleet.state())) {
-    const NodeSights sights = fleet.Sights();
+    const NodeObservations observed = fleet.Sights();
     for (const internal::v1::NodeRecord& record : fleet.state().nodes()) {
       const NodeId node_id(record.node().node_id());
       if (record.node().drained()) {
         drained_ |= ZoneOracle::Of(node_id);
       } else if (fleet.IsUp(node_id)) {
         taking_ |= ZoneOracle::Of(node_id);
-      } else if (!sights.at(node_id).gone && !sights.at(node_id).disk.failed) {
+      } else if (!observed.at(node_id).gone && !observed.at(node_id).disk.failed) {
         silent_ |= ZoneOracle::Of(node_id);
       }
     }
