@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "proto/keyspace_settings.h"
+
 namespace quorate {
 namespace {
 
@@ -42,23 +44,13 @@ bool CameWithExpiry(const internal::v1::Command& command) {
                      [](const auto& merge) { return merge.expiry_us() != 0; });
 }
 
-}  // namespace
-
-uint32_t FeatureLevelOf(const ClusterCommand& command) {
+uint32_t LevelWithoutSettings(const ClusterCommand& command) {
   if (command.alter_keyspace().waits_for_ttl() ||
       command.create_keyspace().keyspace().first_policy_epoch() != 0) {
     return kPolicyEpochsFrom;
   }
   if (command.has_change_access() || command.has_set_full_keyspaces()) {
     return kAccessFrom;
-  }
-  if (command.create_keyspace().keyspace().policy().changes_ms() != 0 ||
-      command.alter_keyspace().policy().changes_ms() != 0) {
-    return kWatchesFrom;
-  }
-  if (command.create_keyspace().keyspace().policy().ttl_ms() != 0 ||
-      command.alter_keyspace().policy().ttl_ms() != 0) {
-    return kExpiryFrom;
   }
   if (command.origin() != 0 || command.has_begin_line()) {
     return kDescentFrom;
@@ -74,6 +66,21 @@ uint32_t FeatureLevelOf(const ClusterCommand& command) {
     default:
       return kFeatureLevelBase;
   }
+}
+
+}  // namespace
+
+uint32_t FeatureLevelOf(const ClusterCommand& command) {
+  const kv::v1::KeyspacePolicy& policy = command.has_alter_keyspace()
+                                             ? command.alter_keyspace().policy()
+                                             : command.create_keyspace().keyspace().policy();
+  uint32_t level = LevelWithoutSettings(command);
+  for (const KeyspaceSetting& setting : KeyspaceSettings()) {
+    if (setting.feature_level > level && setting.Get(policy) != 0) {
+      level = setting.feature_level;
+    }
+  }
+  return level;
 }
 
 uint32_t FeatureLevelOf(const internal::v1::Command& command) {

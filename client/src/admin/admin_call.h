@@ -5,6 +5,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 
 #include "client/src/calls/call.h"
@@ -67,7 +68,8 @@ void ClientCore::CallAdmin(const std::string& address, Request request, const Ad
 // that are served at a named node use `address`.
 template <class Request>
 void CallAdmin(Client& client, const std::string& address, Request request,
-               const AdminOptions& options, Handler<AdminResult<Request>> handler) {
+               const AdminOptions& options,
+               std::type_identity_t<Handler<AdminResult<Request>>> handler) {
   ClientCore::Of(client).CallAdmin(address, std::move(request), options, std::move(handler),
                                    [](ResponseOf<Request> response, AdminResult<Request>& result) {
                                      result.response = std::move(response);

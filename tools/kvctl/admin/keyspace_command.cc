@@ -26,6 +26,14 @@
 namespace quorate::kvctl {
 namespace {
 
+struct KeyspaceFlags {
+  std::string name;
+  PolicyFlags policy;
+  bool dry_run = false;
+  bool yes = false;
+  bool wait = false;
+};
+
 // Beside the longest name of a property.
 constexpr size_t kValueWidth = 60;
 
@@ -89,7 +97,8 @@ void PrintChange(Context& context, const client::KeyspaceInfo& keyspace,
 // Nodes cannot tell this from the default read mode, so kvctl checks it. KVCTL_READ does not
 // count: it is usually set for reads.
 bool AsksForLinearizable(const Context& context, const KeyspaceFlags& flags) {
-  return flags.read == "linearizable" && context.options().typed_flags.contains("--read");
+  return flags.policy.at("--read").text == "linearizable" &&
+         context.options().typed_flags.contains("--read");
 }
 
 bool IsNonAtomicQuorum(const client::Policy& policy) {
@@ -107,7 +116,7 @@ const client::Policy& TargetPolicy(const client::KeyspaceInfo& keyspace) {
 }
 
 int RunKeyspaceCreate(Context& context, client::Client* client, const KeyspaceFlags& flags) {
-  const auto knobs = KnobsOf(flags);
+  const auto knobs = KnobsOf(flags.policy);
   if (!knobs.ok()) {
     return context.FailUsage(knobs.status());
   }
@@ -145,7 +154,7 @@ bool IsTransient(client::Reason reason) {
 }
 
 int RunKeyspaceAlter(Context& context, client::Client* client, const KeyspaceFlags& flags) {
-  const auto knobs = KnobsOf(flags);
+  const auto knobs = KnobsOf(flags.policy);
   if (!knobs.ok()) {
     return context.FailUsage(knobs.status());
   }
@@ -306,21 +315,7 @@ void AddKeyspaceCreate(Command& keyspace, KeyspaceFlags& flags) {
       keyspace.Add("create", "Create a keyspace, unless it exists with the same policy",
                    RunKeyspaceCreate, flags);
   create.Argument("NAME", &flags.name, "1..64 of a-z A-Z 0-9 - _ .");
-  create.Flag("--replication", &flags.replication, "raft (linearizable) or quorum")
-      .OneOf({"raft", "quorum"});
-  create.Flag("--replicas", &flags.replicas, "copies: 1, 3, 5 or 7; with quorum 1 to 7")
-      .Default("3");
-  AddPolicyFlags(create, flags);
-  create.Find("--value-bytes-max").Default("1048576");  // alter has no defaults
-  create.Flag("--partitions", &flags.partitions, "a power of two, 1..4096; cannot be altered")
-      .Default("16");
-  create
-      .Flag("--routing", &flags.routing, "partition by hash tag or by whole key; cannot be altered")
-      .OneOf({"tag", "whole"});
-  create
-      .Flag("--conflict", &flags.conflict,
-            "with quorum: keep the last of concurrent writes, or all; cannot be altered")
-      .OneOf({"lww", "siblings"});
+  AddPolicyFlags(create, flags.policy, /*creates=*/true);
   create.Flag("--dry-run", &flags.dry_run, "only show what would be created");
   create.examples = {
       {"kvctl keyspace create orders --replication raft --replicas 3",
@@ -339,7 +334,7 @@ void AddKeyspaceCommand(Command& root) {
   Command& alter =
       keyspace.Add("alter", "Change a keyspace's policy online", RunKeyspaceAlter, flags);
   alter.Argument("NAME", &flags.name).CompleteAs("KEYSPACE");
-  AddPolicyFlags(alter, flags);
+  AddPolicyFlags(alter, flags.policy, /*creates=*/false);
   alter.Flag("--dry-run", &flags.dry_run, "only show what clients would gain and lose");
   alter.Flag("--wait", &flags.wait, "wait until the change is complete");
   alter.examples = {

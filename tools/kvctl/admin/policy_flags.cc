@@ -1,115 +1,117 @@
 #include "tools/kvctl/admin/policy_flags.h"
 
+#include <algorithm>
 #include <chrono>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "client/src/admin/policy_knobs.h"
+#include "fmt/format.h"
 #include "tools/kvctl/admin/policy_text.h"
 #include "tools/kvctl/output/ttl_text.h"
 
 namespace quorate::kvctl {
 namespace {
 
-// Of two values the one that was typed: `word` for the first.
-template <class T>
-std::optional<T> OneOfTwo(std::string_view typed, std::string_view word, T first, T second) {
-  if (typed.empty()) {
-    return std::nullopt;
+using Syntax = KeyspaceSetting::Syntax;
+
+absl::StatusOr<std::chrono::milliseconds> TimeOfFlag(const KeyspaceSetting& setting,
+                                                     const std::string& text) {
+  if (setting.syntax == Syntax::kStaleness) {
+    return StalenessBoundOf(text);
   }
-  return typed == word ? first : second;
+  const auto time = ParseTtl(text);
+  if (setting.syntax == Syntax::kTtl) {
+    return time.ok() ? time : TtlOfFlag(text).status();
+  }
+  if (text != "off" && (!time.ok() || *time < std::chrono::seconds(1))) {
+    return absl::InvalidArgumentError(fmt::format(
+        "{}: off, or a time with a unit, such as 30m, 24h or 7d; 1s to 100 years", setting.flag));
+  }
+  return text == "off" ? std::chrono::milliseconds(0) : *time;
 }
 
-std::optional<uint32_t> UnlessZero(uint32_t number) {
-  return number == 0 ? std::nullopt : std::optional(number);
+// Returns nothing if the flag gives no value for this setting.
+absl::StatusOr<std::optional<uint64_t>> ValueOfFlag(const KeyspaceSetting& setting,
+                                                    const PolicyFlag& flag) {
+  using Value = std::optional<uint64_t>;
+  if (!flag.text || (flag.text->empty() && setting.syntax == Syntax::kStaleness)) {
+    return flag.number != 0 ? Value(flag.number) : Value(flag.on);
+  }
+  if (setting.syntax == Syntax::kQuorum) {
+    const auto size = QuorumSizeOf(*flag.text);
+    return size ? Value(static_cast<uint64_t>(*size)) : Value();
+  }
+  if (const auto words = setting.Choices(); !words.empty()) {
+    const auto found = std::ranges::find(words, *flag.text);
+    return found == words.end() ? Value() : Value(found - words.begin() + 1);
+  }
+  const auto time = TimeOfFlag(setting, *flag.text);
+  return time.ok() ? absl::StatusOr<Value>(Value(time->count())) : time.status();
 }
 
-absl::StatusOr<std::chrono::milliseconds> ChangesOfFlag(std::string_view typed) {
-  if (typed == "off") {
-    return std::chrono::milliseconds(0);
+Option& AddPolicyFlag(Command& command, const KeyspaceSetting& setting, PolicyFlag& value) {
+  const std::string flag(setting.flag);
+  const std::string help =
+      fmt::format("{}{}{}", setting.only == kv::v1::REPLICATION_QUORUM ? "with quorum: " : "",
+                  setting.help, setting.can_be_altered() ? "" : "; cannot be altered");
+  switch (setting.syntax) {
+    case Syntax::kSwitch:
+      return command.Flag(flag, &value.on, help);
+    case Syntax::kCount:
+      return command.Flag(flag, &value.number, help);
+    case Syntax::kSize:
+      return command.Flag(flag + " SIZE", &value.number, help).WithSizeUnits();
+    case Syntax::kStaleness:
+      return command.Flag(flag + " TIME", &value.text, help);
+    case Syntax::kTtl:
+      return command.Flag(flag + " TIME|never", &value.text, help).NoEnvironment();
+    case Syntax::kRetention:
+      return command.Flag(flag + " TIME|off", &value.text, help);
+    case Syntax::kQuorum:
+      return command.Flag(flag, &value.text, help).OneOf(QuorumNames());
+    case Syntax::kChoice:
+      break;
   }
-  const auto time = ParseTtl(typed);
-  if (!time.ok() || *time < std::chrono::seconds(1)) {
-    return absl::InvalidArgumentError(
-        "--changes: off, or a time with a unit, such as 30m, 24h or 7d; 1s to 100 years");
+  const auto words = setting.Choices();
+  // Two settings share --read.
+  const auto shared = std::ranges::find(command.options, flag, &Option::name);
+  if (shared == command.options.end()) {
+    return command.Flag(flag, &value.text, help).OneOf(words);
   }
-  return *time;
+  shared->choices.insert(shared->choices.begin(), words.begin(), words.end());
+  shared->help = help + "; " + shared->help;
+  return *shared;
 }
 
 }  // namespace
 
-absl::StatusOr<client::PolicyKnobs> KnobsOf(const KeyspaceFlags& flags) {
-  using client::Conflict;
-  using client::Durability;
-  using client::LeaseUse;
-  using client::OnPartition;
-  using client::Replication;
-  using client::Routing;
-  client::PolicyKnobs knobs{
-      .replication =
-          OneOfTwo(flags.replication, "quorum", Replication::kQuorum, Replication::kRaft),
-      .replicas = UnlessZero(flags.replicas),
-      .partitions = UnlessZero(flags.partitions),
-      .routing = OneOfTwo(flags.routing, "whole", Routing::kWhole, Routing::kTag),
-      .read = ReadModeOf(flags.read),
-      .durability =
-          OneOfTwo(flags.durability, "buffered", Durability::kBuffered, Durability::kFsync),
-      .value_bytes_max = UnlessZero(flags.value_bytes_max),
-      .lease = OneOfTwo(flags.lease, "off", LeaseUse::kOff, LeaseUse::kOn),
-      .read_quorum = QuorumSizeOf(flags.read),
-      .write_quorum = QuorumSizeOf(flags.write_quorum),
-      .atomic = flags.atomic,
-      .on_partition =
-          OneOfTwo(flags.on_partition, "sloppy", OnPartition::kSloppy, OnPartition::kStrict),
-      .conflict = OneOfTwo(flags.conflict, "siblings", Conflict::kSiblings, Conflict::kLww)};
-  if (!flags.staleness_bound.empty()) {
-    const auto bound = StalenessBoundOf(flags.staleness_bound);
-    if (!bound.ok()) {
-      return bound.status();
+absl::StatusOr<client::PolicyKnobs> KnobsOf(const PolicyFlags& flags) {
+  client::PolicyKnobs knobs;
+  for (const KeyspaceSetting& setting : KeyspaceSettings()) {
+    const auto given = flags.find(setting.flag);
+    const auto value = ValueOfFlag(setting, given == flags.end() ? PolicyFlag() : given->second);
+    if (!value.ok()) {
+      return value.status();
     }
-    knobs.staleness_bound_ms = static_cast<uint32_t>(bound->count());
-  }
-  const auto ttl = TtlOfFlag(flags.ttl);
-  if (!ttl.ok()) {
-    return ttl.status();
-  }
-  knobs.ttl = *ttl;
-  if (flags.changes) {
-    const auto changes = ChangesOfFlag(*flags.changes);
-    if (!changes.ok()) {
-      return changes.status();
+    if (const auto& number = *value) {
+      client::SetKnob(setting.name, *number, &knobs);
     }
-    knobs.changes = *changes;
   }
   return knobs;
 }
 
-void AddPolicyFlags(Command& command, KeyspaceFlags& flags) {
-  std::vector<std::string> reads = ReadModeNames();
-  reads.insert(reads.end(), QuorumNames().begin(), QuorumNames().end());
-  command
-      .Flag("--read", &flags.read, "read consistency; with quorum: how many replicas must answer")
-      .OneOf(reads);
-  command.Flag("--staleness-bound TIME", &flags.staleness_bound,
-               "with --read bounded: maximum age, such as 500ms");
-  command.Flag("--write", &flags.write_quorum, "with quorum: how many replicas must acknowledge")
-      .OneOf(QuorumNames());
-  command.Flag("--atomic,!--no-atomic", &flags.atomic, "with quorum: make each key linearizable");
-  command
-      .Flag("--on-partition", &flags.on_partition,
-            "with quorum, if too few replicas answer: refuse writes, or keep hints on other nodes")
-      .OneOf({"strict", "sloppy"});
-  command.Flag("--durability", &flags.durability, "buffered: acknowledge without fsync")
-      .OneOf({"fsync", "buffered"});
-  command.Flag("--lease", &flags.lease, "off: reads never trust clocks").OneOf({"on", "off"});
-  command.Flag("--value-bytes-max SIZE", &flags.value_bytes_max, "largest value, up to 16MiB")
-      .WithSizeUnits();
-  command.Flag("--ttl TIME|never", &flags.ttl, "default time to live of later writes")
-      .NoEnvironment();
-  command.Flag(
-      "--changes TIME|off", &flags.changes,
-      "keep changes this long for watches to resume; each write is stored twice meanwhile");
+void AddPolicyFlags(Command& command, PolicyFlags& flags, bool creates) {
+  for (const KeyspaceSetting& setting : KeyspaceSettings()) {
+    if (creates || setting.can_be_altered()) {
+      Option& option = AddPolicyFlag(command, setting, flags[setting.flag]);
+      if (creates && option.choices.empty() && setting.default_value != 0) {
+        option.Default(fmt::to_string(setting.default_value));
+      }
+    }
+  }
   command.Flag("--quota", Unavailable{.takes_value = true}, "");
   command.Flag("--zones", Unavailable{.takes_value = true}, "");
   command.Flag("--require-fence", Unavailable{}, "");

@@ -2,40 +2,29 @@
 #ifndef TOOLS_KVCTL_ADMIN_POLICY_FLAGS_H_
 #define TOOLS_KVCTL_ADMIN_POLICY_FLAGS_H_
 
+#include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "tools/kvctl/cli/command.h"
 
 namespace quorate::kvctl {
 
-struct KeyspaceFlags {
-  std::string name;
-  std::string replication;
-  uint32_t replicas = 0;
-  uint32_t partitions = 0;
-  std::string routing;
-  std::string durability;
-  std::string lease;
-  uint32_t value_bytes_max = 0;
-  std::string read;  // a read mode, or with quorum a size
-  std::string staleness_bound;
-  std::string write_quorum;
-  std::optional<bool> atomic{};
-  std::string on_partition;
-  std::string conflict;
-  std::optional<std::string> ttl{};
-  std::optional<std::string> changes{};
-  bool dry_run = false;
-  bool yes = false;
-  bool wait = false;  // alter
+// The value given for one flag, in the member that suits the setting's syntax.
+struct PolicyFlag {
+  std::optional<std::string> text{};
+  uint32_t number = 0;
+  std::optional<bool> on{};
 };
+// The keys are flags, such as "--read".
+using PolicyFlags = std::map<std::string_view, PolicyFlag>;
 
-// Adds the flags for the settings that can be altered.
-void AddPolicyFlags(Command& command, KeyspaceFlags& flags);
+// Adds a flag for each row of proto/keyspace_settings.h, or only for those that can be altered.
+void AddPolicyFlags(Command& command, PolicyFlags& flags, bool creates);
 
 // Returns only the settings that were given. An error names the flag's valid values.
-[[nodiscard]] absl::StatusOr<client::PolicyKnobs> KnobsOf(const KeyspaceFlags& flags);
+[[nodiscard]] absl::StatusOr<client::PolicyKnobs> KnobsOf(const PolicyFlags& flags);
 
 }  // namespace quorate::kvctl
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/src/admin/policy_knobs.h"
 #include "fmt/format.h"
 #include "tools/kvctl/cli/duration.h"
 #include "tools/kvctl/output/ttl_text.h"
@@ -23,10 +24,6 @@ std::string_view NameOf(client::Replication replication) {
       break;
   }
   return "raft";
-}
-
-std::string_view NameOf(client::Routing routing) {
-  return routing == client::Routing::kWhole ? "whole" : "tag";
 }
 
 std::string_view NameOf(client::Durability durability) {
@@ -121,54 +118,36 @@ int64_t TtlMsOf(const client::KeyspaceInfo& keyspace) {
   return keyspace.policy.ttl.value_or(client::kNeverExpires).count();
 }
 
-Json JsonWithoutTtl(const client::KeyspaceInfo& keyspace) {
-  const client::Policy& policy = keyspace.policy;
-  if (policy.replication == client::Replication::kQuorum) {
-    return {
-        {"name", keyspace.name},
-        {"id", keyspace.id},
-        {"replication", NameOf(policy.replication)},
-        {"replicas", policy.replicas},
-        {"read_quorum", NameOf(policy.read_quorum)},
-        {"write_quorum", NameOf(policy.write_quorum)},
-        {"atomic", policy.atomic},
-        {"on_partition", policy.on_partition == client::OnPartition::kSloppy ? "sloppy" : "strict"},
-        {"conflict", policy.conflict == client::Conflict::kSiblings ? "siblings" : "lww"},
-        {"partitions", policy.partitions},
-        {"routing", NameOf(policy.routing)},
-        {"durability", NameOf(policy.durability)},
-        {"value_bytes_max", policy.value_bytes_max},
-        {"policy_epoch", keyspace.policy_epoch},
-        {"era", keyspace.era}};
+Json SettingJson(const KeyspaceSetting& setting, uint64_t value) {
+  switch (setting.syntax) {
+    case KeyspaceSetting::Syntax::kChoice:
+      return setting.Choices().at(value - 1);
+    case KeyspaceSetting::Syntax::kQuorum:
+      return NameOf(static_cast<client::QuorumSize>(value));
+    case KeyspaceSetting::Syntax::kSwitch:
+      return value != 0;
+    default:
+      return value;
   }
-  Json json = {{"name", keyspace.name},
-               {"id", keyspace.id},
-               {"replication", NameOf(policy.replication)},
-               {"replicas", policy.replicas},
-               {"partitions", policy.partitions},
-               {"routing", NameOf(policy.routing)},
-               {"read", NameOf(policy.read)}};
-  if (policy.read == client::ReadMode::kBounded) {
-    json["staleness_bound_ms"] = policy.staleness_bound_ms;
-  }
-  json["durability"] = NameOf(policy.durability);
-  json["lease"] = NameOf(policy.lease);
-  json["value_bytes_max"] = policy.value_bytes_max;
-  json["policy_epoch"] = keyspace.policy_epoch;
-  json["era"] = keyspace.era;
-  return json;
 }
 
 }  // namespace
 
 Json KeyspaceJson(const client::KeyspaceInfo& keyspace) {
-  Json json = JsonWithoutTtl(keyspace);
-  if (TtlMsOf(keyspace) > 0) {
-    json["ttl_ms"] = TtlMsOf(keyspace);
+  kv::v1::KeyspacePolicy policy;
+  client::ToWire(keyspace.policy, &policy);
+  Json json = {{"name", keyspace.name}, {"id", keyspace.id}};
+  // Newer settings come last, so that the released fields keep their order.
+  Json tail = {{"policy_epoch", keyspace.policy_epoch}, {"era", keyspace.era}};
+  for (const KeyspaceSetting& setting : KeyspaceSettings()) {
+    const uint64_t value = setting.GetOrDefault(policy);
+    if (setting.AppliesTo(policy) &&
+        (value != 0 || setting.syntax == KeyspaceSetting::Syntax::kSwitch)) {
+      (setting.feature_level == 0 ? json : tail)[std::string(setting.name)] =
+          SettingJson(setting, value);
+    }
   }
-  if (keyspace.policy.changes && keyspace.policy.changes->count() > 0) {
-    json["changes_ms"] = keyspace.policy.changes->count();
-  }
+  json.update(tail);
   return json;
 }
 

@@ -16,7 +16,6 @@
 namespace quorate::kvctl {
 
 std::string_view NameOf(client::Replication replication);
-std::string_view NameOf(client::Routing routing);
 std::string_view NameOf(client::Durability durability);
 std::string_view NameOf(client::QuorumSize size);
 // "one", "quorum", "all" or a number up to 7.

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/src/admin/admin_call.h"
 #include "fmt/format.h"
 #include "tools/kvctl/cli/commands.h"
 #include "tools/kvctl/cli/fan_out.h"
@@ -142,12 +143,14 @@ int RunRepairRun(Context& context, client::Client* client, const RepairFlags& fl
     return context.Fail(answers.failure);
   }
   const uint64_t repaired_before = SumOf(answers).keys;
-  const auto begun =
-      FanOut<client::RunRepairResult>(answers.nodes.size(), [&](size_t i, auto handler) {
-        client->RunRepairAsync(answers.nodes[i].address, flags.keyspace, context.admin_options(),
-                               std::move(handler));
+  kv::v1::RunRepairRequest request;
+  request.set_keyspace(flags.keyspace);
+  const auto begun = FanOut<client::AdminResult<kv::v1::RunRepairRequest>>(
+      answers.nodes.size(), [&](size_t i, auto handler) {
+        client::CallAdmin(*client, answers.nodes[i].address, request, context.admin_options(),
+                          std::move(handler));
       });
-  for (const client::RunRepairResult& each : begun) {
+  for (const client::Result& each : begun) {
     if (!each.ok()) {
       return context.Fail(each);
     }

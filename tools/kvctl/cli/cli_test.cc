@@ -149,10 +149,11 @@ TEST(CommandTableTest, KnobsOfLaterVersionsAreRefusedByName) {
 client::PolicyKnobs KnobsTypedAs(std::vector<std::string> words) {
   words.insert(words.begin(), {"keyspace", "alter", "x"});
   Command root;
-  KeyspaceFlags flags;
+  PolicyFlags flags;
   Command& alter = root.Add("keyspace", "").Add("alter", "");
-  alter.Argument("NAME", &flags.name);
-  AddPolicyFlags(alter, flags);
+  std::string name;
+  alter.Argument("NAME", &name);
+  AddPolicyFlags(alter, flags, /*creates=*/false);
   EXPECT_EQ(CheckCommandLine(words, std::move(root)), absl::OkStatus());
   return *KnobsOf(flags);
 }

@@ -1,8 +1,6 @@
 #include "tools/kvctl/cli/command.h"
 
-#include <algorithm>
 #include <string>
-#include <string_view>
 #include <utility>
 
 namespace quorate::kvctl {
@@ -22,10 +20,6 @@ Option& Command::Argument(const std::string& usage, Option::Target target, std::
                                      .target = std::move(target),
                                      .help = std::move(text),
                                      .required = required});
-}
-
-Option& Command::Find(std::string_view option_name) {
-  return *std::ranges::find(options, option_name, &Option::name);
 }
 
 }  // namespace quorate::kvctl

@@ -112,8 +112,6 @@ struct Command {
   Option& Flag(const std::string& usage, Option::Target target, std::string text);
   // `usage` is "NAME", or "[NAME]" if the argument is optional.
   Option& Argument(const std::string& usage, Option::Target target, std::string text = "");
-  // The option must exist.
-  Option& Find(std::string_view option_name);
 
   std::string name;
   std::string help;
