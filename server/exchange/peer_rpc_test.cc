@@ -26,7 +26,7 @@ class EnvelopeRecorder final : public PeerNetwork {
  public:
   void Send(const std::string& /*address*/, std::string bytes) override {
     EXPECT_TRUE(
-        sent.emplace_back().ParseFromString(std::string(OpenSealedEnvelope(bytes).value())));
+        sent.emplace_back().ParseFromString(std::string(VerifyEnvelopeChecksum(bytes).value())));
   }
   void SetReceiver(Receiver /*receiver*/) override {}
 

@@ -33,14 +33,14 @@ void ReplicaChoice::Failed(NodeId node, bool gap) {
 
 ReplicaChoice::Verdict ReplicaChoice::EndRound(raft::MonotonicTime now) {
   const bool all_have_gaps = gaps_ == failed_.size();
-  const Duration patience =
+  const Duration timeout =
       std::exchange(last_refused_, false) ? 2 * kWatchGracePeriod : kWatchGracePeriod;
   failed_.clear();
   failing_since_ = failing_since_.value_or(now);
   // A gap never counts as a stall: that would end the stream, and the next would restart the wait.
   if (std::exchange(gaps_, 0) != 0) {
     gap_since_ = gap_since_.value_or(now);
-    return all_have_gaps || now - *gap_since_ >= patience ? Verdict::kGap : Verdict::kAgain;
+    return all_have_gaps || now - *gap_since_ >= timeout ? Verdict::kGap : Verdict::kAgain;
   }
   return now - *failing_since_ >= kWatchGracePeriod ? Verdict::kStalled : Verdict::kAgain;
 }

@@ -142,8 +142,11 @@ class GrpcUnaryCall final : public GrpcCall {
   using Message = google::protobuf::MessageLite;
 
   void Start(grpc::CompletionQueue* queue) override {
+    static const std::string* const path =
+        new std::string((kMethodOf<Request>.is_admin() ? "/kv.v1.Admin/" : "/kv.v1.KeyValue/") +
+                        std::string(kMethodOf<Request>.name));
     reader_ = grpc::TemplatedGenericStub<Message, Message>(node().channel)
-                  .PrepareUnaryCall(context(), path_, request_, queue);
+                  .PrepareUnaryCall(context(), *path, request_, queue);
     reader_->StartCall();
     reader_->Finish(&response_, &status_, tag());
   }
@@ -153,9 +156,6 @@ class GrpcUnaryCall final : public GrpcCall {
     return std::is_same_v<Response, kv::v1::InitResponse>;
   }
 
-  const std::string path_ =
-      std::string(kMethodOf<Request>.is_admin() ? "/kv.v1.Admin/" : "/kv.v1.KeyValue/")
-          .append(kMethodOf<Request>.name);
   const Request request_;
   Done<Response> done_;
   std::unique_ptr<grpc::ClientAsyncResponseReader<Message>> reader_;

@@ -24,7 +24,7 @@ constexpr Duration kWatchStallMax = std::chrono::seconds(10);
 // watch would alternate between two isolated nodes and never try a third.
 constexpr Duration kWatchRoundMemory = std::chrono::seconds(60);
 // Watches do not give up, and there may be thousands: from this round on their pauses grow beyond
-// those of other calls, up to so many times.
+// those of other calls, up to this many times.
 constexpr int kWatchQuickRounds = 4;
 constexpr int kWatchBackoffFactorMax = 4;
 // Report "no such keyspace" after this many lookups at different nodes.

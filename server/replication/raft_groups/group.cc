@@ -118,8 +118,8 @@ void Group::Tick(MonotonicTime now) {
   node_.Tick(now);
   if (led && !IsLeader()) {
     leadership_.ReportStepDown(spec_, node_.DiskLagsBehind()
-                                          ? "its log writes lag behind its followers'"
-                                          : "it lost contact with a majority");
+                                          ? "its log is not durable in time, and others' are"
+                                          : "it hears no majority");
   }
   if (++ticks_ % kTicksBetweenClaims == 0) {
     leadership_.ClaimAgain(&node_, now);

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <string_view>
+#include <type_traits>
 
 #include "proto/admin_methods.h"
 #include "proto/key_value_methods.h"
@@ -32,6 +33,8 @@ struct CallDescription {
   uint32_t operations = 1;
 };
 
+// A request without a `keyspace` field needs its grant on "*". The handler must authorize any
+// second keyspace itself.
 template <class Request>
 [[nodiscard]] CallDescription Describe(const Request& request) {
   std::string_view keyspace;
@@ -39,7 +42,9 @@ template <class Request>
     keyspace = request.header().keyspace();
   } else if constexpr (requires { request.keyspace(); }) {
     keyspace = request.keyspace();
-  } else if constexpr (requires { request.name(); }) {
+  } else if constexpr (std::is_same_v<Request, kv::v1::CreateKeyspaceRequest> ||
+                       std::is_same_v<Request, kv::v1::AlterKeyspaceRequest> ||
+                       std::is_same_v<Request, kv::v1::DropKeyspaceRequest>) {
     keyspace = request.name();
   }
   CallDescription call(kMethodOf<Request>.name, kMethodOf<Request>.PermissionFor(request),

@@ -16,7 +16,7 @@ namespace quorate::kvctl {
 namespace {
 
 constexpr size_t kNoColumn = SIZE_MAX;
-// So many rows may stand above the head.
+// This many rows may come before the header.
 constexpr int kTitleRowsMax = 10;
 // No number of milliseconds is as long.
 constexpr size_t kTtlBytesMax = 32;
