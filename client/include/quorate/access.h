@@ -109,7 +109,8 @@ struct KeyspaceLimits {
   bool full = false;
 };
 
-// A caller without admin on "*" sees no rules, no other users, and only readable keyspaces' limits.
+// With authentication on, a caller without admin on "*" sees no rules, no other users, and only
+// the limits of keyspaces that it may read.
 struct AccessResult : Result {
   std::string caller;  // this client's authenticated user; empty if anonymous
   bool names_required = false;

@@ -78,7 +78,8 @@ class Lock {
   // Returns whether the lock is still exclusively held. It reads the clock, so it is correct after
   // a process pause, and once false it stays false. A pause may follow the check: see Commit.
   [[nodiscard]] bool held() const;
-  // Returns how long held() stays true without a renewal, unless someone deletes the key; or zero.
+  // Returns how long held() stays true without a renewal, unless someone deletes the key.
+  // Returns zero if held() is false.
   [[nodiscard]] std::chrono::nanoseconds held_for() const;
   // Returns the fencing token: the key's version, which is higher than every earlier holder's.
   [[nodiscard]] Version token() const;

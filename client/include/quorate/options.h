@@ -51,7 +51,7 @@ struct ClientOptions {
   // destroy the Client. Client::breaches counts violations even if this is unset.
   std::function<void(const Breach& breach)> on_breach{};
   // For programs that read a few keys and exit. A get in a keyspace that the client has not used
-  // yet goes to the endpoint that last responded, which forwards it. That may cost a hop, but
+  // yet goes to an endpoint that has responded, which forwards it. That may cost a hop, but
   // avoids loading the placement of up to 4096 partitions. If it fails, the client routes as usual.
   // Forwarded gets are not checked for linearizability violations.
   bool short_lived = false;

@@ -163,7 +163,8 @@ struct Receipt {
   ServedBy served_by = ServedBy::kUnspecified;
   // The node that answered; 0: unknown.
   uint64_t node_id = 0;
-  // The response reflects all writes acknowledged before the request, and no later one is older.
+  // The response reflects all writes acknowledged before the request began, and no later
+  // linearizable response is older.
   bool linearizable = false;
   // In a quorum keyspace, the sorted node ids of the owners behind the response or scan page.
   std::vector<uint64_t> owners{};
