@@ -31,7 +31,8 @@ GRANTS = {"nobody": [], "reader": [("read", "k")], "writer": [("write", "k")], "
 
 def table_of_calls():
     """call → what it needs, from the manual."""
-    table = re.search(r"<!-- calls -->(.*)<!-- /calls -->", read(f"{TREE}/docs/operating/security.md"), re.DOTALL).group(1)
+    page = read(f"{TREE}/docs/operating/security.md")
+    table = re.search(r"<!-- calls -->(.*)<!-- /calls -->", page, re.DOTALL).group(1)
     return {call: need for need, calls in re.findall(r"^\| (.+?) \| (.+) \|$", table, re.MULTILINE)
             for call in re.findall("`(.+?)`", calls)}
 
@@ -176,7 +177,8 @@ class OneNodeTest(Secured):
     def test_each_call_is_refused_without_its_grant_and_with_one_on_something_else(self):
         table = table_of_calls()
         self.assertEqual({call for call in table if "." in call}, set(calls_of_protos()), "each call has its line")
-        by_http = re.findall(r"^\| ((?:`\w+`, )?`\w+) /v1/keyspaces/NAME/([\w/]+)", read(f"{TREE}/docs/using/http.md"), re.M)
+        by_http = re.findall(r"^\| ((?:`\w+`, )?`\w+) /v1/keyspaces/NAME/([\w/]+)",
+                             read(f"{TREE}/docs/using/http.md"), re.M)
         self.assertEqual({call for call in table if " " in call},
                          {f"{method} {path}" for methods, path in by_http for method in re.findall(r"\w+", methods)})
         for user, grants in GRANTS.items():

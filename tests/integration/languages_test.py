@@ -1,4 +1,5 @@
-"""The programs of docs/using/clients.md, in Python, Node.js and Go, count exactly while nodes die and answers are lost."""
+"""The programs of docs/using/clients.md, in Python, Node.js and Go, count exactly while nodes die and answers
+are lost."""
 
 import collections
 import concurrent.futures

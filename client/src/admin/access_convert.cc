@@ -30,8 +30,7 @@ absl::Status SetPattern(const std::string& pattern, std::string* wire) {
   *wire = pattern;
   return std::all_of(pattern.begin(), pattern.end(), [](char c) { return c > ' ' && c <= '~'; })
              ? absl::OkStatus()
-             : InvalidField("keyspaces",
-                            "must be a keyspace name, or a name prefix followed by one *");
+             : InvalidField("keyspaces", "must be a keyspace name, or a prefix followed by one *");
 }
 
 absl::Status SetToken(const std::string& token, std::string_view user, kv::v1::UserToken* wire) {

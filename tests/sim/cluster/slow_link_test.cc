@@ -36,7 +36,7 @@ class SlowLinkTest : public testing::TestWithParam<uint64_t>, protected Watching
     request.set_value(std::string(300'000 + UniformBelow(random_, 600'000), '.'));
     cluster_.node(DrawMachine())
         ->key_value_service()
-        ->Put({}, request, [done = done_](const absl::StatusOr<kv::v1::PutResponse>& answer) {
+        ->Call({}, request, [done = done_](const absl::StatusOr<kv::v1::PutResponse>& answer) {
           EXPECT_TRUE(answer.ok()) << answer.status();
           ++*done;
         });
