@@ -152,20 +152,18 @@ void NodeMetrics::AddReplicas() {
          [](const Summary& all) { return static_cast<double>(all.replicas); });
   AddSum("quorate_leaders", "Replicas here that lead their group.",
          [](const Summary& all) { return static_cast<double>(all.leaders); });
-  AddSum("quorate_quiet_replicas", "Replicas here whose group is idle and has gone quiet.",
+  AddSum("quorate_quiet_replicas",
+         "Replicas here whose group is idle and sends no Raft heartbeats.",
          [](const Summary& all) { return static_cast<double>(all.quiet); });
   AddSum("quorate_groups_without_leader", "Replicas here that know no leader of their group.",
          [](const Summary& all) { return static_cast<double>(all.leaderless); });
   AddSum("quorate_quarantined_replicas", "Replicas here that are damaged and serve nothing.",
          [](const Summary& all) { return static_cast<double>(all.quarantined); });
-  AddSum(
-      "quorate_returning_replicas",
-      "Replicas here, of buffered keyspaces, that may lack what they acknowledged: they count as "
-      "down until a leader has cured them.",
-      [](const Summary& all) { return static_cast<double>(all.returning); });
-  Add({.name = "quorate_raft_replicas",
-       .help = "Replicas here by their part in the group.",
-       .labels = {"role"}},
+  AddSum("quorate_returning_replicas",
+         "Replicas of buffered keyspaces here that may have lost acknowledged writes. They count "
+         "as down until they have caught up with a leader.",
+         [](const Summary& all) { return static_cast<double>(all.returning); });
+  Add({.name = "quorate_raft_replicas", .help = "Replicas here by Raft role.", .labels = {"role"}},
       "gauge", [this] {
         const auto all = Latest();
         return Samples{{{"leader"}, static_cast<double>(all->leaders)},
@@ -176,10 +174,9 @@ void NodeMetrics::AddReplicas() {
       });
   AddSum("quorate_raft_term_max", "Largest term of the groups here.",
          [](const Summary& all) { return static_cast<double>(all.term_max); });
-  AddSum("quorate_request_memory_rows",
-         "Remembered requests, by which repeats of a write are known.",
+  AddSum("quorate_request_memory_rows", "Rows of the table that deduplicates retried writes.",
          [](const Summary& all) { return static_cast<double>(all.request_rows); });
-  AddSum("quorate_pending_writes", "Writes led here that wait for their answer.",
+  AddSum("quorate_pending_writes", "Writes that a leader here has accepted and not yet answered.",
          [](const Summary& all) { return static_cast<double>(all.open_writes); });
   AddSum("quorate_pending_write_bytes", "Bytes of all writes that wait on this node.",
          [](const Summary& all) { return static_cast<double>(all.pending_write_bytes); });
@@ -200,15 +197,15 @@ void NodeMetrics::AddLags() {
            fmt::format("{} The sum over all groups here.", help).c_str(),
            [sum](const Summary& all) { return static_cast<double>(all.*sum); });
   };
-  add("apply_lag_entries", "Entries that a majority has and that are not applied here.",
+  add("apply_lag_entries", "Committed entries that are not yet applied here.",
       &Summary::apply_lag_max, &Summary::apply_lag_sum);
-  add("commit_lag_entries", "Entries in the log here of which no majority is known.",
+  add("commit_lag_entries", "Log entries here that are not known to be committed.",
       &Summary::commit_lag_max, &Summary::commit_lag_sum);
   add("follower_lag_entries", "Entries that the slowest follower of a group led here lacks.",
       &Summary::follower_lag_max, nullptr);
   add("log_bytes", "Size of a group's log.", &Summary::log_bytes_max, &Summary::log_bytes_sum);
   AddSum("quorate_expiry_lag_seconds",
-         "For how long the oldest record of a partition led here is due and not removed.",
+         "How long the oldest expired record of a partition led here has waited for removal.",
          [](const Summary& all) { return SecondsOf(all.expiry_lag_max); });
   const std::vector<std::string> labels = {"keyspace", "partition"};
   Add({.name = "quorate_raft_group_apply_lag_entries",
@@ -220,9 +217,8 @@ void NodeMetrics::AddLags() {
        .labels = labels},
       "gauge", [this] { return Latest()->follower_lags; });
   Add({.name = "quorate_raft_group_trouble",
-       .help =
-           "1 for groups here that are quarantined, return from a loss or have no leader, ten at "
-           "most.",
+       .help = "1 for each group here that is quarantined, recovering or leaderless; at most ten "
+               "are listed.",
        .labels = {"keyspace", "partition", "trouble"}},
       "gauge", [this] { return Latest()->groups_in_trouble; });
 }
@@ -240,11 +236,11 @@ void NodeMetrics::AddStores() {
            "1 once a write to disk failed: the node takes no writes until it is restarted.",
            [this] { return parts_.host->StoreHealth().ok() ? 0 : 1; });
   AddGauge("quorate_log_writer_oldest_pending_seconds",
-           "How long the oldest write to the log waits that is not durable.", [this] {
+           "Age of the oldest log write that is not yet durable.", [this] {
              const auto oldest = parts_.writer->OldestPending();
              return oldest ? SecondsOf(runtime_.clock->Now() - *oldest) : 0;
            });
-  AddGauge("quorate_raft_log_limit_bytes", "Size of a group's log from which it refuses writes.",
+  AddGauge("quorate_raft_log_limit_bytes", "Log size at which a group rejects writes.",
            [this] { return static_cast<double>(parts_.log_bytes_max); });
   AddGauge("quorate_disk_total_bytes", "Size of the volume of the data directory; 0: unknown.",
            [this] {
@@ -283,20 +279,21 @@ void NodeMetrics::AddCluster() {
            [this] { return parts_.readiness->Get().ready() ? 1 : 0; });
   AddGauge("quorate_node_id", "The node's id; 0 before it belongs to a cluster.",
            [this] { return static_cast<double>(parts_.messenger->node_id().value()); });
-  Add({.name = "quorate_boots_total", .help = "Starts of this data directory."}, "counter",
+  Add({.name = "quorate_boots_total",
+       .help = "Times that a node has started on this data directory."},
+      "counter",
       [this] { return Samples{{{}, static_cast<double>(parts_.messenger->self().boot)}}; });
   Add({.name = "quorate_power_losses_total",
-       .help =
-           "Starts of this data directory that found that the machine had stopped under the node, "
-           "or that an fsync had failed: writes that were not fsynced may be gone."},
+       .help = "Starts that followed a machine crash or a failed fsync, after which unsynced "
+               "writes may be lost."},
       "counter", [this] { return Samples{{{}, static_cast<double>(parts_.power_losses)}}; });
   Add({.name = "quorate_peer_envelopes_refused_total",
-       .help =
-           "Envelopes received and dropped: of another cluster, an earlier boot, or malformed."},
+       .help = "Envelopes dropped on receipt because they were malformed, or came from another "
+               "cluster or an earlier boot."},
       "counter",
       [this] { return Samples{{{}, static_cast<double>(parts_.messenger->dropped())}}; });
   Add({.name = "quorate_peer_envelopes_damaged_total",
-       .help = "Envelopes received and dropped since their checksum was wrong."},
+       .help = "Envelopes dropped on receipt because of a wrong checksum."},
       "counter",
       [this] { return Samples{{{}, static_cast<double>(parts_.messenger->damaged())}}; });
   const auto of_view = [this](const char* name, const char* help, auto value) {
@@ -310,9 +307,7 @@ void NodeMetrics::AddCluster() {
   of_view("quorate_keyspaces", "Keyspaces of the cluster.",
           [](const ClusterView& view) { return view.state().keyspaces_size(); });
   Add({.name = "quorate_partitions",
-       .help =
-           "Partitions of all keyspaces by how many of their replicas are on nodes that this one "
-           "hears: all that they should have, some, or none.",
+       .help = "Partitions by how many of their replicas are on live nodes: all, some or none.",
        .labels = {"replicas"}},
       "gauge", [this] {
         const auto view = parts_.view->Get();
@@ -340,12 +335,12 @@ void NodeMetrics::AddPeers() {
     }
     return peers;
   };
-  AddGauge("quorate_peers", "Other nodes of the cluster, but those that are drained or removed.",
+  AddGauge("quorate_peers", "Other nodes of the cluster, without drained and removed ones.",
            [count] { return count(false); });
-  AddGauge("quorate_peers_alive", "Of those, the ones heard of lately.",
+  AddGauge("quorate_peers_alive", "Peers that sent a heartbeat recently.",
            [count] { return count(true); });
   AddGauge("quorate_clock_offset_seconds",
-           "How far the clock here is ahead of the median of the nodes heard of lately.",
+           "How far this node's clock is ahead of the median of the live nodes.",
            [this] { return SecondsOf(parts_.liveness->OwnClockOffset().value_or(Duration())); });
 }
 

@@ -20,10 +20,10 @@ ConsistencyChecker::ConsistencyChecker(const Parts& parts, const ConsistencyChec
       options_(options),
       checked_(parts_.metrics->GetCounter(
           {.name = "quorate_data_checks_total",
-           .help = "Replicas of raft partitions here that were summed up to be compared."})),
+           .help = "Checksums of raft replicas computed here for consistency checks."})),
       collector_(parts_.metrics->AddCollector(
           {.name = "quorate_differing_replicas",
-           .help = "Replicas of partitions led here whose data is not what the others have."},
+           .help = "Replicas of partitions led here that failed a consistency check."},
           "gauge", [this] {
             return std::vector<Sample>{{{}, static_cast<double>(ListDiffering().size())}};
           })) {}

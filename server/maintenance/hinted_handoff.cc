@@ -45,10 +45,10 @@ HintedHandoff::HintedHandoff(const Parts& parts, const HintOptions& options)
       clock_(parts.context->clock),
       stored_(parts.metrics->GetGauge(
           {.name = "quorate_hints",
-           .help = "Writes of sloppy keyspaces kept here for owners that could not be reached."})),
+           .help = "Hints stored here for unreachable replicas of sloppy keyspaces."})),
       delivered_(parts.metrics->GetCounter(
           {.name = "quorate_hints_brought_total",
-           .help = "Hints that all owners have by now, and that were forgotten here."})),
+           .help = "Hints that were delivered to all replicas and deleted here."})),
       rate_(options.bytes_per_second) {}
 
 void HintedHandoff::Start() { Tick(); }

@@ -33,10 +33,10 @@ RepairScheduler::RepairScheduler(Parts parts, const RepairOptions& options)
       clock_(parts_.tools.context->clock),
       keys_repaired_(parts_.metrics->GetCounter(
           {.name = "quorate_repair_keys_total",
-           .help = "Keys of quorum keyspaces that two owners held differently, made equal."})),
+           .help = "Keys that differed between two replicas and were repaired."})),
       bytes_(parts_.metrics->GetCounter(
           {.name = "quorate_repair_bytes_total",
-           .help = "Bytes sent and received to compare owners of quorum keyspaces, about."})) {}
+           .help = "Approximate bytes that anti-entropy repair sent and received."})) {}
 
 void RepairScheduler::Start() { Tick(); }
 

@@ -28,9 +28,9 @@ constexpr Duration kPurgeBeginTimeout = std::chrono::seconds(2);
 TombstonePurger::TombstonePurger(Parts parts, const PurgeOptions& options)
     : parts_(std::move(parts)),
       options_(options),
-      purged_(parts_.metrics->GetCounter(
-          {.name = "quorate_purged_marks_total",
-           .help = "Tombstones that owners of quorum partitions here have removed."})) {}
+      purged_(
+          parts_.metrics->GetCounter({.name = "quorate_purged_marks_total",
+                                      .help = "Tombstones purged from quorum replicas here."})) {}
 
 void TombstonePurger::Start() { Tick(); }
 

@@ -11,7 +11,7 @@ ConflictLog::ConflictLog(const Clock* clock, MetricsRegistry* metrics, size_t en
       bytes_max_(bytes_max),
       certain_(metrics->GetCounter(
           {.name = "quorate_conflicts_total",
-           .help = "Writes that owners here saw lose against others which did not know of them."})),
+           .help = "Writes that lost to a concurrent write on a replica here."})),
       possible_(metrics->GetCounter(
           {.name = "quorate_possible_conflicts_total",
            .help = "Writes of one key within the bound of clock skew, without a context."})) {}

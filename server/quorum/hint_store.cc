@@ -17,9 +17,8 @@ using internal::v1::OwnerRequest;
 HintStore::HintStore(const Parts& parts, uint64_t bytes_max)
     : parts_(parts),
       bytes_max_(bytes_max),
-      taken_(parts.metrics->GetCounter(
-          {.name = "quorate_hints_taken_total",
-           .help = "Writes taken in the place of owners that could not be reached."})) {}
+      taken_(parts.metrics->GetCounter({.name = "quorate_hints_taken_total",
+                                        .help = "Hints accepted for unreachable replicas."})) {}
 
 void HintStore::Serve(OwnerRequest request, MonotonicTime deadline,
                       absl::AnyInvocable<void(OwnerAnswer)> done) {

@@ -10,20 +10,18 @@ namespace {
 
 Counter& Reads(MetricsRegistry& registry, const std::string& served_by) {
   return registry
-      .CounterFamily({.name = "quorate_reads_total",
-                      .help = "Reads served by replicas here: under the lease on the network's "
-                              "thread, under the lease behind a worker's queue, confirmed by a "
-                              "majority, any replica's for reads that may be old, or a page of "
-                              "a scan.",
-                      .labels = {"served_by"}})
+      .CounterFamily(
+          {.name = "quorate_reads_total",
+           .help = "Reads served here, by path: lease read on a network thread, lease read on a "
+                   "worker, read confirmed by a majority, stale read, or scan page.",
+           .labels = {"served_by"}})
       .With({served_by});
 }
 
 Counter& Campaigns(MetricsRegistry& registry, const std::string& kind) {
   return registry
       .CounterFamily({.name = "quorate_raft_campaigns_total",
-                      .help = "Elections that replicas here began: trial ones (prevote), which "
-                              "disturb nobody, and real ones (vote).",
+                      .help = "Elections that replicas here started, by kind: prevote or vote.",
                       .labels = {"kind"}})
       .With({kind});
 }
@@ -32,9 +30,9 @@ Histogram& WriteStage(MetricsRegistry& registry, const std::string& stage) {
   return registry
       .HistogramFamily(
           {.name = "quorate_write_stage_duration_seconds",
-           .help = "Where writes led here spend their time. queue: until the worker took it. "
-                   "From then on, side by side, log: until this node's log has it durably, and "
-                   "replicate: until a majority has it. apply: from there to the answer.",
+           .help = "Time that writes spend in each stage on the leader. queue: until a worker "
+                   "takes the write. Then, in parallel, log: until it is durable here, and "
+                   "replicate: until it is committed. apply: from the commit to the response.",
            .labels = {"stage"}},
           LatencyScale())
       .With({stage});
@@ -67,8 +65,8 @@ HostMetrics::HostMetrics(MetricsRegistry& registry)
           {.name = "quorate_raft_leader_changes_total",
            .help = "Times that a replica here learned of another leader, or lost it."})),
       step_downs(registry.GetCounter({.name = "quorate_raft_step_downs_total",
-                                      .help = "Times that a leader here stepped down: no "
-                                              "majority was heard, or its disk lagged."})),
+                                      .help = "Times that a leader here stepped down because it "
+                                              "lost its majority or its disk lagged."})),
       snapshots_sent(registry.GetCounter(
           {.name = "quorate_snapshots_sent_total",
            .help = "Snapshots of replicas led here that arrived whole at a follower."})),

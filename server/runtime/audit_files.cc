@@ -42,7 +42,7 @@ AuditFiles::AuditFiles(AuditFileOptions options, Executor* writer, MetricsRegist
       writer_(writer),
       lost_(metrics->GetCounter(
           {.name = "quorate_audit_lines_lost_total",
-           .help = "Lines of the audit log that the disk did not take, or not fast enough."})) {}
+           .help = "Audit log lines dropped because the disk failed or was too slow."})) {}
 
 AuditFiles::~AuditFiles() = default;
 

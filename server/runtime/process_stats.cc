@@ -124,17 +124,17 @@ std::vector<std::shared_ptr<void>> AddProcessMetrics(MetricsRegistry& registry) 
       [](const auto& stats) { return static_cast<double>(stats.open_fds); });
   add("process_max_fds", "Most files and connections that may be open.", "gauge",
       [](const auto& stats) { return static_cast<double>(stats.max_fds); });
-  handles.push_back(registry.AddCollector(
-      {.name = "quorate_thread_cpu_seconds_total",
-       .help = "Processor time used by all threads of a name: which loop is busy.",
-       .labels = {"thread"}},
-      "counter", [] {
-        std::vector<Sample> samples;
-        for (const auto& [thread, seconds] : ReadThreadCpuSeconds()) {
-          samples.push_back({{thread}, seconds});
-        }
-        return samples;
-      }));
+  handles.push_back(registry.AddCollector({.name = "quorate_thread_cpu_seconds_total",
+                                           .help = "Processor time used, by thread name.",
+                                           .labels = {"thread"}},
+                                          "counter", [] {
+                                            std::vector<Sample> samples;
+                                            for (const auto& [thread, seconds] :
+                                                 ReadThreadCpuSeconds()) {
+                                              samples.push_back({{thread}, seconds});
+                                            }
+                                            return samples;
+                                          }));
   return handles;
 }
 

@@ -28,12 +28,13 @@ struct WriterMetrics {
         entries(registry.GetHistogram({.name = "quorate_log_writer_batch_entries",
                                        .help = "Entries of all groups in one write to the log."},
                                       CountScale())),
-        bytes(registry.GetHistogram(
-            {.name = "quorate_log_writer_batch_bytes", .help = "Size of those entries."},
-            BytesScale())),
-        turns(registry.GetHistogram({.name = "quorate_log_writer_batch_turns",
-                                     .help = "Workers' turns merged into one write to the log."},
-                                    CountScale())),
+        bytes(registry.GetHistogram({.name = "quorate_log_writer_batch_bytes",
+                                     .help = "Bytes of the entries in one write to the log."},
+                                    BytesScale())),
+        turns(registry.GetHistogram(
+            {.name = "quorate_log_writer_batch_turns",
+             .help = "Batches from workers that were merged into one write to the log."},
+            CountScale())),
         failures(registry.GetCounter({.name = "quorate_log_writer_failures_total",
                                       .help = "Writes to the log that failed; after the first one "
                                               "nothing is written any more."})) {}

@@ -49,7 +49,7 @@ Watches::Watches(const Runtime& runtime, const Parts& parts, const WatchLimits& 
                     .help = "Times that a watch was reset, or ended, for missing changes."})},
       memory_metric_(runtime.metrics->AddCollector(
           {.name = "quorate_watch_memory_bytes",
-           .help = "Last changes of watched partitions, and events on their way to watchers.",
+           .help = "Memory held by the change cache and by events not yet sent to watchers.",
            .labels = {"part"}},
           "gauge", [this, feed = parts.feed] {
             return std::vector<Sample>{

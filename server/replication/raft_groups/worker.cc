@@ -53,7 +53,7 @@ Worker::Worker(size_t number, std::shared_ptr<HostContext> context,
       loop_(context_->runtime.workers[number]),
       messages_sent_(context_->runtime.metrics->GetCounter(
           {.name = "quorate_raft_messages_sent_total",
-           .help = "Raft messages of all groups sent to other nodes, many in an envelope."})),
+           .help = "Raft messages sent to other nodes; an envelope carries many."})),
       appends_(kInflightBytesMax / context_->runtime.workers.size()) {}
 
 void Worker::Start() {

@@ -49,14 +49,14 @@ NodeTls::NodeTls(TlsMode mode, TlsPaths paths, const Clock* clock, MetricsRegist
       clock_(clock),
       connections_(metrics->CounterFamily(
           {.name = "quorate_tls_connections_total",
-           .help = "Connections that came to a node with TLS, by how they began: tls or plaintext.",
+           .help = "Connections accepted while TLS is configured, by kind: tls or plaintext.",
            .labels = {"port", "kind"}})),
       files_refused_(metrics->GetGauge(
           {.name = "quorate_tls_files_refused",
-           .help = "1 while the files for TLS are not good, and earlier ones are used."})) {
+           .help = "1 while the TLS files are invalid and the previous ones stay in use."})) {
   collector_ = metrics->AddCollector(
       {.name = "quorate_tls_valid_seconds",
-       .help = "Time until the certificate in use, or one that it rests on, expires."},
+       .help = "Time until the first certificate of the chain in use expires."},
       "gauge", [this] {
         std::vector<Sample> samples;
         if (const auto used = keys()) {

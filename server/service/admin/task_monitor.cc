@@ -26,15 +26,15 @@ constexpr std::array<std::pair<kv::v1::TaskKind, const char*>, 6> kTaskLabels = 
 }  // namespace
 
 TaskMonitor::TaskMonitor(const Parts& parts) : parts_(parts) {
-  MetricFamily<Gauge>& open = parts.metrics->GaugeFamily(
-      {.name = "quorate_tasks",
-       .help = "Long changes of the cluster that are under way or wait; reported by the node that "
-               "leads the meta group, 0 elsewhere.",
-       .labels = {"kind"}});
+  MetricFamily<Gauge>& open =
+      parts.metrics->GaugeFamily({.name = "quorate_tasks",
+                                  .help = "Cluster tasks that are running or queued; reported by "
+                                          "the node that leads the meta group, 0 elsewhere.",
+                                  .labels = {"kind"}});
   MetricFamily<Gauge>& stuck =
       parts.metrics->GaugeFamily({.name = "quorate_tasks_stuck",
-                                  .help = "Those of quorate_tasks that need a node back or an "
-                                          "operator, or have made no progress for a long time.",
+                                  .help = "Cluster tasks that wait for a node or an operator, or "
+                                          "have made no progress for a long time.",
                                   .labels = {"kind"}});
   for (const auto& [kind, label] : kTaskLabels) {
     gauges_.push_back({.kind = kind, .open = &open.With({label}), .stuck = &stuck.With({label})});

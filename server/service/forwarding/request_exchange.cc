@@ -37,10 +37,9 @@ RequestExchange::RequestExchange(const Parts& parts)
     : parts_(parts),
       forwarded_(parts.metrics->GetCounter(
           {.name = "quorate_requests_passed_total",
-           .help = "Requests, or parts of batches, that this node sent to another to serve."})),
-      unanswered_(parts.metrics->GetCounter(
-          {.name = "quorate_requests_passed_unanswered_total",
-           .help = "Those of them that ended without an answer of the other node."})),
+           .help = "Requests, or parts of batches, forwarded to another node."})),
+      unanswered_(parts.metrics->GetCounter({.name = "quorate_requests_passed_unanswered_total",
+                                             .help = "Forwarded requests that got no response."})),
       rpc_(parts.clock, parts.control, parts.messenger, parts.nonce) {}
 
 bool RequestExchange::Reaches(NodeId node_id) const {

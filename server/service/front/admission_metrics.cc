@@ -47,7 +47,7 @@ std::vector<std::shared_ptr<void>> AddAdmissionMetrics(MetricsRegistry& registry
           [](const Admission& from, RequestKind kind) {
             return static_cast<double>(from.UsageOf(kind).requests);
           });
-  by_kind("quorate_requests_inflight_max", "Bound of quorate_requests_inflight.",
+  by_kind("quorate_requests_inflight_max", "Limit of quorate_requests_inflight.",
           [](const Admission& from, RequestKind kind) {
             return static_cast<double>(from.BoundOf(kind).requests_max);
           });
@@ -55,7 +55,7 @@ std::vector<std::shared_ptr<void>> AddAdmissionMetrics(MetricsRegistry& registry
           [](const Admission& from, RequestKind kind) {
             return static_cast<double>(from.UsageOf(kind).bytes);
           });
-  by_kind("quorate_request_bytes_inflight_max", "Bound of quorate_request_bytes_inflight.",
+  by_kind("quorate_request_bytes_inflight_max", "Limit of quorate_request_bytes_inflight.",
           [](const Admission& from, RequestKind kind) {
             return static_cast<double>(from.BoundOf(kind).bytes_max);
           });
@@ -72,10 +72,12 @@ std::vector<std::shared_ptr<void>> AddAdmissionMetrics(MetricsRegistry& registry
   };
   gauge("quorate_memory_bytes", "Memory that the process holds.",
         [](const Admission& from) { return static_cast<double>(from.memory_bytes()); });
-  gauge("quorate_memory_limit_bytes", "--memory-limit-bytes; 0: none.",
+  gauge("quorate_memory_limit_bytes", "Value of --memory-limit-bytes, or 0 without a limit.",
         [](const Admission& from) { return static_cast<double>(from.limits().memory_bytes_max); });
-  gauge("quorate_memory_level", "0 normal; 1 short: no new writes and scans; 2 critical: no reads.",
-        [](const Admission& from) { return static_cast<double>(from.memory_level()); });
+  gauge(
+      "quorate_memory_level",
+      "Memory pressure. 0: none; 1: new writes and scans are rejected; 2: reads are rejected too.",
+      [](const Admission& from) { return static_cast<double>(from.memory_level()); });
   return handles;
 }
 

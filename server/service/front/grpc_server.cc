@@ -305,11 +305,12 @@ void GrpcServerImpl::AddCollectors() {
       return std::vector<Sample>{{.label_values = {}, .value = static_cast<double>(value())}};
     }));
   };
-  add("quorate_connections", "Connections of clients that are open.", "gauge",
+  add("quorate_connections", "Open client connections.", "gauge",
       [this] { return port_->acceptor().connections(); });
   add("quorate_connections_refused_total", "Connections closed because there were too many.",
       "counter", [this] { return port_->acceptor().refused(); });
-  add("quorate_unread_answers_total", "Requests ended because nobody took their answer.", "counter",
+  add("quorate_unread_answers_total",
+      "Requests cancelled because the client did not read the response.", "counter",
       [this] { return unread_answers_.load(std::memory_order_relaxed); });
 }
 

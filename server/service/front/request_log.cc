@@ -86,8 +86,7 @@ RequestLog::RequestLog(MetricsRegistry& registry, Duration slow)
                                 .help = "Requests that took at least --slow-request-ms."})),
       suppressed_(&registry.CounterFamily(
           {.name = "quorate_log_lines_suppressed_total",
-           .help = "Lines about single requests that were left out of the log, since there were "
-                   "too many in that second.",
+           .help = "Log lines about single requests that the rate limit dropped.",
            .labels = {"line"}})),
       slow_suppressed_(&suppressed_->With({"request/slow"})),
       refused_suppressed_(&suppressed_->With({"request/refused"})) {}
