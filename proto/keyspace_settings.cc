@@ -14,7 +14,7 @@ using Alter = KeyspaceSetting::Alter;
 using Syntax = KeyspaceSetting::Syntax;
 
 constexpr uint64_t kCenturyMs = 3'155'760'000'000;
-constexpr std::string_view kRaftIsAtomic = "raft is always atomic, by a majority";
+constexpr std::string_view kRaftIsAtomic = "raft always uses a majority and is atomic";
 constexpr std::string_view kQuorumReads = "here read_quorum and atomic say what a read may return";
 
 constexpr KeyspaceSetting kSettings[] = {

@@ -37,7 +37,7 @@ absl::Status ConditionIsFalse(const AppliedResult& result) {
   return RejectedOnApply(kv::v1::REASON_CONDITION_FALSE, result,
                          result.version().empty()
                              ? "the condition is false: the key is absent"
-                             : "the condition is false: the key has another version or value");
+                             : "the condition is false: the key exists and does not meet it");
 }
 
 absl::Status RefusalOf(const AppliedResult& result) {

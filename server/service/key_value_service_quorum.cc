@@ -60,8 +60,8 @@ absl::Status NodeKeyValueService::NeedsRaft(const kv::v1::Keyspace& keyspace,
                                             std::string_view what) {
   return MakeError(
       kv::v1::REASON_NEEDS_RAFT, kv::v1::OUTCOME_NOT_DONE,
-      fmt::format("{} need a keyspace with replication = raft; {} has quorum: its owners "
-                  "agree on no order in which a condition could hold",
+      fmt::format("{} need a keyspace with replication = raft; {} uses quorum replication, "
+                  "whose replicas do not agree on an order of writes",
                   what, keyspace.name()));
 }
 

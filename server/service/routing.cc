@@ -60,7 +60,7 @@ absl::StatusOr<const kv::v1::Keyspace*> RequireKeyspace(const ClusterView& view,
   const kv::v1::Keyspace* keyspace = view.keyspace(name);
   if (keyspace == nullptr) {
     return MakeError(kv::v1::REASON_KEYSPACE_NOT_FOUND, kv::v1::OUTCOME_NOT_DONE,
-                     fmt::format("no keyspace is called {}", name));
+                     fmt::format("no keyspace is named {}", name));
   }
   return keyspace;
 }

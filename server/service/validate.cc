@@ -170,8 +170,7 @@ absl::Status CheckDeleteCondition(const kv::v1::Condition& condition) {
 absl::Status CheckTouchTtl(bool given, const kv::v1::KeyspacePolicy& policy) {
   return given || policy.ttl_ms() != 0
              ? absl::OkStatus()
-             : InvalidField("ttl_ms",
-                            "is needed, since the keyspace has no ttl of its own; 0 is never");
+             : InvalidField("ttl_ms", "is required, because the keyspace has no default ttl");
 }
 
 absl::Status CheckScan(const kv::v1::ScanRequest& request) {

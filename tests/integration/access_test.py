@@ -22,8 +22,8 @@ from tls_test import Authority, read
 NOT_AUTHORISED = 7
 NO_NAME, NO_GRANT = "no name", "no grant"
 # Who has it, and who has all but that.
-HOLDERS = {"a name": "nobody", "read": "reader", "write": "writer", "admin": "owner", "admin on *": "ops"}
-LACKING = {"a name": [], "read": ["nobody", "other"], "write": ["reader", "other"], "admin": ["writer", "other"],
+HOLDERS = {"any user": "nobody", "read": "reader", "write": "writer", "admin": "owner", "admin on *": "ops"}
+LACKING = {"any user": [], "read": ["nobody", "other"], "write": ["reader", "other"], "admin": ["writer", "other"],
            "admin on *": ["owner", "other"]}
 GRANTS = {"nobody": [], "reader": [("read", "k")], "writer": [("write", "k")], "owner": [("admin", "k*")],
           "ops": [("admin", "*")], "other": [("admin", "kk*"), ("admin", "K")]}

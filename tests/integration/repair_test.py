@@ -33,6 +33,7 @@ class RepairTest(ClusterTest):
         self.write("before")
         self.cluster.nodes[2].kill()
         self.write("after")
+        self.assertIn(f"node {self.cluster.nodes[2].address}: ", self.cluster.kvctl("repair", "status", "t").errors)
         self.cluster.nodes[2].start()
         self.cluster.nodes[2].wait_ready()
         result = self.cluster.kvctl_again("repair", "run", "t", "--wait", timeout=PATIENCE_S)

@@ -228,7 +228,7 @@ absl::Status ApplyDropKeyspace(ClusterState* state, const internal::v1::DropKeys
       return absl::OkStatus();
     }
     return NotDone(kv::v1::REASON_KEYSPACE_NOT_FOUND,
-                   fmt::format("no keyspace is called {}", drop.name()));
+                   fmt::format("no keyspace is named {}", drop.name()));
   }
   keyspaces->erase(found);
   state->set_epoch(state->epoch() + 1);

@@ -60,7 +60,7 @@ absl::Status CheckQuorumKeyspace(const KeyspacePolicy& policy) {
   }
   if (policy.atomic() && KeepsSiblings(policy)) {
     return InvalidField("policy.atomic",
-                        "needs conflict = lww: a register has one value, siblings are several");
+                        "needs conflict = lww: an atomic read returns a single value");
   }
   if (IsBuffered(policy) && (policy.atomic() || KeepsSiblings(policy))) {
     return InvalidField("policy.durability",
@@ -109,9 +109,9 @@ absl::Status CompleteSetting(const KeyspaceSetting& setting, KeyspacePolicy* pol
     return absl::OkStatus();
   }
   if (!applies && !setting.otherwise.empty()) {
-    return InvalidField(PathOf(setting),
-                        fmt::format("is for replication = {}; {}", for_raft ? "raft" : "quorum",
-                                    setting.otherwise));
+    return InvalidField(
+        PathOf(setting),
+        fmt::format("needs replication = {}; {}", for_raft ? "raft" : "quorum", setting.otherwise));
   }
   if (const auto words = setting.Choices(); !words.empty() && value > words.size()) {
     return InvalidField(PathOf(setting),
@@ -137,9 +137,9 @@ absl::Status CheckKeyspaceName(std::string_view field, std::string_view name) {
   if (name.empty() || name.size() > kKeyspaceNameBytesMax ||
       !std::all_of(name.begin(), name.end(), allowed) || name == "." || name == "..") {
     return InvalidField(std::string(field),
-                        fmt::format("a keyspace's name is 1..{} of a-z, A-Z, 0-9, \"-\", \"_\", "
-                                    "\".\"; this one has {} bytes",
-                                    kKeyspaceNameBytesMax, name.size()));
+                        fmt::format("a keyspace name has 1 to {} characters out of a-z, A-Z, 0-9, "
+                                    "\"-\", \"_\" and \".\", and is not \".\" or \"..\"",
+                                    kKeyspaceNameBytesMax));
   }
   return absl::OkStatus();
 }

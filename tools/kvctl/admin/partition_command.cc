@@ -179,8 +179,8 @@ int RunPartitionDescribe(Context& context, client::Client* client, const Partiti
     return FailNoKeyspace(context, flags.keyspace);
   }
   if (flags.partition >= keyspace->partitions.size()) {
-    return context.FailUsage(
-        fmt::format("PARTITION: {} has 0 to {}", flags.keyspace, keyspace->partitions.size() - 1));
+    return context.FailUsage(fmt::format("PARTITION: {} has partitions 0 to {}", flags.keyspace,
+                                         keyspace->partitions.size() - 1));
   }
   const client::Partition& partition = keyspace->partitions[flags.partition];
   client::Partition both = partition;

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "client/src/admin/admin_call.h"
+#include "client/src/transport/node_error.h"
 #include "fmt/format.h"
 #include "tools/kvctl/cli/commands.h"
 #include "tools/kvctl/cli/fan_out.h"
@@ -45,9 +46,12 @@ Answers AskAllNodes(Context& context, client::Client* client, const std::string&
         client->RepairStatusAsync(answers.nodes[i].address, keyspace, context.admin_options(),
                                   std::move(handler));
       });
-  for (const client::RepairStatusResult& status : answers.statuses) {
-    if (!status.ok()) {
-      answers.failure = status;
+  for (size_t i = 0; i < answers.nodes.size(); ++i) {
+    if (const client::Result& result = answers.statuses[i]; !result.ok()) {
+      answers.failure = result;
+      answers.failure.status =
+          client::RewordedError(result.status, fmt::format("node {}: {}", answers.nodes[i].address,
+                                                           std::string(result.status.message())));
     }
   }
   return answers;

@@ -124,6 +124,7 @@ TEST(CommandTableTest, AWrongWordIsNamedWithTheOneThatWasMeant) {
       {{"--endpoint", "a:1", "status"}, "did you mean --endpoints?"},
       {{"scan", "k", "--prefx", "a"}, "scan has no flag --prefx; did you mean --prefix?"},
       {{"keyspace", "create", "k", "--replica", "3"}, "did you mean --replicas?"},
+      {{"keyspace", "alter", "k", "--partitions", "3"}, "--partitions cannot be altered"},
       {{"ttl", "k", "a"}, "did you mean 'get --ttl'?"},
       {{"get", "k", "--prefix", "a"}, "did you mean scan --prefix?"},
       {{"scan", "k", "user/"}, "did you mean --prefix user/?"},

@@ -37,7 +37,7 @@ std::string OtherKeyspaces(std::string_view typed, client::Client* client) {
   if (const std::string nearest = NearestWord(typed, names); !nearest.empty()) {
     return fmt::format("; did you mean {}?", nearest);
   }
-  return names.empty() ? "; kvctl keyspace create NAME makes the first"
+  return names.empty() ? "; create one with kvctl keyspace create NAME"
                        : "; the cluster has " + FirstOf(names, 5, names.size());
 }
 

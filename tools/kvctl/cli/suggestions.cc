@@ -8,6 +8,7 @@
 #include "common/text_parsing.h"
 #include "fmt/format.h"
 #include "fmt/ranges.h"
+#include "proto/keyspace_settings.h"
 #include "tools/kvctl/output/encoding.h"
 
 namespace quorate::kvctl {
@@ -73,6 +74,10 @@ std::string FlagAdvice(const TypedLine& typed, const std::string& flag) {
   const std::string name = typed.command_name();
   if (name == "get" && flag == "--prefix") {
     return "get has no flag --prefix; did you mean scan --prefix?";
+  }
+  if (name == "keyspace alter" &&
+      std::ranges::count(KeyspaceSettings(), flag, &KeyspaceSetting::flag) > 0) {
+    return flag + " cannot be altered; create a new keyspace, then export and import the data";
   }
   const std::string nearest = NearestWord(flag, known);
   return fmt::format("{} no flag {}; {}", name.empty() ? "there is" : name + " has",
