@@ -12,7 +12,7 @@ from pathlib import Path
 
 import compile_commands
 
-WITHOUT_ADMIN_API = ("storage", "exchange", "quorum", "watch", "service", "passing", "proto_peer")
+WITHOUT_ADMIN_API = ("storage", "exchange", "quorum", "watch", "service", "forwarding", "proto_peer")
 SMALL_TARGET = "quorate_known_fields"
 
 

@@ -83,7 +83,7 @@ int HttpServer::port() const { return connections_->port(); }
 void HttpServer::Start(HttpSources sources) {
   connections_->Start([sources = std::move(sources)](
                           HttpConnection* connection) { return ServePage(connection, sources); },
-                      /*short_of_room=*/[] { return false; });
+                      /*under_pressure=*/[] { return false; });
 }
 
 }  // namespace quorate
