@@ -40,6 +40,7 @@ class PipeliningService final : public kv::v1::KeyValue::Service {
     ++streams;
     stream->Write({});
     kv::v1::PipelineRequest request;
+    kv::v1::PipelineResponse last;
     while (stream->Read(&request)) {
       ++messages;
       operations += request.operations_size();
@@ -47,6 +48,10 @@ class PipeliningService final : public kv::v1::KeyValue::Service {
       for (const kv::v1::PipelineOperation& operation : request.operations()) {
         const std::string& key = operation.get().key();
         if (key == "hang") {
+          continue;
+        }
+        if (key == "answer at the end") {
+          last.add_answers()->set_id(operation.id());
           continue;
         }
         if (key == "break") {
@@ -67,6 +72,7 @@ class PipeliningService final : public kv::v1::KeyValue::Service {
       }
       stream->Write(response);
     }
+    stream->Write(last);
     ++ended_in_order;
     return grpc::Status::OK;
   }
@@ -246,6 +252,22 @@ TEST_F(GrpcPipelineTest, EndsTheStreamWhenTheNodeAsksForIt) {
   while (service_.ended_in_order != 1 && clock_.Now() < give_up) {
   }
   EXPECT_EQ(service_.ended_in_order, 1);
+}
+
+TEST_F(GrpcPipelineTest, ReconnectLetsOperationsOnTheOldStreamFinish) {
+  AwaitPipeline();
+  std::promise<absl::Status> ended;
+  auto status = ended.get_future();
+  Begin("answer at the end", seconds(60), [ended = std::move(ended)](const auto& answer) mutable {
+    ended.set_value(answer.status());
+  });
+  AwaitPipeline();  // the stream keeps its order, so the operation has arrived
+  while (status.wait_for(milliseconds(10)) != std::future_status::ready) {
+    transport_->Reconnect(address_);  // ignored while the connection is new
+  }
+  EXPECT_EQ(status.get(), absl::OkStatus());
+  AwaitPipeline();
+  EXPECT_EQ(service_.streams, 2);
 }
 
 TEST_F(GrpcPipelineTest, ShutdownAnswersWhatIsUnderWay) {
