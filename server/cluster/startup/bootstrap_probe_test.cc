@@ -139,7 +139,8 @@ TEST_F(FounderTest, OnlyWhoIsMissingIsNamedWhenTimeIsUp) {
   RunFor(seconds(4));
   ASSERT_TRUE(answer_);
   EXPECT_EQ(ReasonOf(*answer_), kv::v1::REASON_DEADLINE);
-  EXPECT_NE(std::string(answer_->message()).find("created: z named"), std::string::npos) << *answer_;
+  EXPECT_NE(std::string(answer_->message()).find("created: z named"), std::string::npos)
+      << *answer_;
 }
 
 }  // namespace
