@@ -407,9 +407,7 @@ void Operation::LearnFrom(const Target& target, const absl::Status& status,
   if (ReasonOf(status) != kv::v1::REASON_WRONG_CLUSTER &&
       Weight(reason) >= Weight(failure_reason_)) {
     failure_reason_ = reason;
-    const std::string message =
-        fmt::format("node {}: {}", target.address, std::string(status.message()));
-    failure_status_ = RewordedError(status, message);
+    failure_status_ = ErrorAtNode(target.address, status);
   }
   if (!decision.settles_earlier_attempts &&
       MayBeWrongNode(status, target.address, target.node_id)) {

@@ -8,7 +8,6 @@
 #include "client/src/routing/cluster_id_check.h"
 #include "client/src/transport/node_error.h"
 #include "common/step_pump.h"
-#include "fmt/format.h"
 #include "proto/error_detail.h"
 
 namespace quorate::client {
@@ -174,8 +173,7 @@ void Refresher::OnFailure(std::shared_ptr<Progress> progress, const Target& targ
   } else {
     router_->NoteNoAnswer(target.address, progress->asked_at, clock_->Now());
   }
-  const std::string message =
-      fmt::format("node {}: {}", target.address, std::string(status.message()));
+  progress->last_status = ErrorAtNode(target.address, status);
   if (reason == kv::v1::REASON_NOT_INITIALISED) {
     ++progress->uninitialised;
     progress->uninitialised_status = status;
@@ -185,11 +183,10 @@ void Refresher::OnFailure(std::shared_ptr<Progress> progress, const Target& targ
     ++progress->foreign;
     progress->foreign_status =
         MakeError(reason, kv::v1::OUTCOME_NOT_DONE,
-                  message +
+                  std::string(progress->last_status.message()) +
                       ", of which no node answers any more: it was created again, or its "
                       "addresses were reassigned. If that is intended, begin a new client");
   }
-  progress->last_status = RewordedError(status, message);
   AskNext(std::move(progress));
 }
 

@@ -18,7 +18,8 @@ bool MayBeApplied(const absl::Status& error) {
   return OutcomeOf(error) != kv::v1::OUTCOME_NOT_DONE;
 }
 
-absl::Status RewordedError(const absl::Status& error, const std::string& message) {
+absl::Status ErrorAtNode(const std::string& address, const absl::Status& error) {
+  const std::string message = "node " + address + ": " + std::string(error.message());
   return IsNeverSent(error) ? NeverSent(message) : absl::Status(error.code(), message);
 }
 

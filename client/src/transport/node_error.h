@@ -27,8 +27,9 @@ template <class Answer>
 // Returns whether a write with this error may have been applied: any outcome but NOT_DONE.
 [[nodiscard]] bool MayBeApplied(const absl::Status& error);
 
-// Returns `error` with a new message. It keeps the code and IsNeverSent, but no other detail.
-[[nodiscard]] absl::Status RewordedError(const absl::Status& error, const std::string& message);
+// Returns `error` with "node ADDRESS: " before its message, for a caller that asks several nodes.
+// It keeps the code and IsNeverSent, but no other detail.
+[[nodiscard]] absl::Status ErrorAtNode(const std::string& address, const absl::Status& error);
 
 }  // namespace quorate::client
 

@@ -9,6 +9,7 @@
 #include "client/src/calls/operation.h"
 #include "client/src/client_core.h"
 #include "client/src/convert.h"
+#include "client/src/transport/node_error.h"
 #include "common/routing_key.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
@@ -414,8 +415,7 @@ void WatchCall::AbandonStream(const absl::Status& why) {
   if (current_.answered || failure_reason_ == Reason::kUnreachable ||
       PublicReason(why) != Reason::kUnreachable) {
     failure_reason_ = PublicReason(why);
-    failure_status_ = absl::Status(
-        why.code(), fmt::format("node {}: {}", current_.address, std::string(why.message())));
+    failure_status_ = ErrorAtNode(current_.address, why);
   }
   tried_.push_back(current_.address);
   current_ = NodeStream();

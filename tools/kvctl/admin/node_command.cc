@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "absl/strings/numbers.h"
+#include "client/src/transport/node_error.h"
 #include "fmt/format.h"
 #include "tools/kvctl/admin/node_statuses.h"
 #include "tools/kvctl/cli/commands.h"
@@ -117,9 +118,7 @@ int RunNodeSettings(Context& context, client::Client* client, const NodeSettings
     client->NodeSettingsAsync(address, context.admin_options(), std::move(handler));
   })[0];
   if (!answer.ok()) {
-    answer.status =
-        absl::Status(answer.status.code(),
-                     fmt::format("node {}: {}", address, std::string(answer.status.message())));
+    answer.status = client::ErrorAtNode(address, answer.status);
     return context.Fail(answer);
   }
   if (node_id != 0 && answer.node.node_id != node_id) {

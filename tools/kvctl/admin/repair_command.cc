@@ -31,6 +31,18 @@ struct Answers {
   client::Result failure;  // of a node that did not answer
 };
 
+// Returns the failure of the first node that has one. `results` is parallel to `nodes`.
+template <class R>
+client::Result FirstFailure(const std::vector<client::Node>& nodes, const std::vector<R>& results) {
+  for (size_t i = 0; i < results.size(); ++i) {
+    if (client::Result failure = results[i]; !failure.ok()) {
+      failure.status = client::ErrorAtNode(nodes[i].address, failure.status);
+      return failure;
+    }
+  }
+  return {};
+}
+
 Answers AskAllNodes(Context& context, client::Client* client, const std::string& keyspace) {
   Answers answers;
   const auto state = client->GetClusterState(context.admin_options());
@@ -46,14 +58,7 @@ Answers AskAllNodes(Context& context, client::Client* client, const std::string&
         client->RepairStatusAsync(answers.nodes[i].address, keyspace, context.admin_options(),
                                   std::move(handler));
       });
-  for (size_t i = 0; i < answers.nodes.size(); ++i) {
-    if (const client::Result& result = answers.statuses[i]; !result.ok()) {
-      answers.failure = result;
-      answers.failure.status =
-          client::RewordedError(result.status, fmt::format("node {}: {}", answers.nodes[i].address,
-                                                           std::string(result.status.message())));
-    }
-  }
+  answers.failure = FirstFailure(answers.nodes, answers.statuses);
   return answers;
 }
 
@@ -154,10 +159,8 @@ int RunRepairRun(Context& context, client::Client* client, const RepairFlags& fl
         client::CallAdmin(*client, answers.nodes[i].address, request, context.admin_options(),
                           std::move(handler));
       });
-  for (const client::Result& each : begun) {
-    if (!each.ok()) {
-      return context.Fail(each);
-    }
+  if (const client::Result failure = FirstFailure(answers.nodes, begun); !failure.ok()) {
+    return context.Fail(failure);
   }
   Sum sum = SumOf(answers);
   sum.open = sum.comparisons;
