@@ -1,4 +1,4 @@
-// The rules for user names and tokens (proto/kv/v1/admin.proto).
+// The rules for user names, tokens and grants (proto/kv/v1/admin.proto).
 #ifndef COMMON_TLS_USER_NAMES_H_
 #define COMMON_TLS_USER_NAMES_H_
 
@@ -22,6 +22,8 @@ inline constexpr size_t kTokenIdBytes = 4;
 
 inline constexpr char kUserNameRule[] =
     "a user's name is 1 to 64 of a-z A-Z 0-9 - _ . @, and begins with a letter or a digit";
+inline constexpr char kKeyspacePatternRule[] =
+    "must be a keyspace name, or a prefix followed by one *";
 
 [[nodiscard]] inline bool IsUserName(std::string_view name) {
   const auto is_letter_or_digit = [](char c) {

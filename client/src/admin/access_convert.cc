@@ -26,11 +26,12 @@ absl::Status SetUser(std::string_view name, std::string* wire) {
   return IsUserName(name) ? absl::OkStatus() : InvalidField("user", kUserNameRule);
 }
 
+// Refuses only what could not be sent. The node that applies the change checks the whole rule.
 absl::Status SetPattern(const std::string& pattern, std::string* wire) {
   *wire = pattern;
   return std::all_of(pattern.begin(), pattern.end(), [](char c) { return c > ' ' && c <= '~'; })
              ? absl::OkStatus()
-             : InvalidField("keyspaces", "must be a keyspace name, or a prefix followed by one *");
+             : InvalidField("keyspaces", kKeyspacePatternRule);
 }
 
 absl::Status SetToken(const std::string& token, std::string_view user, kv::v1::UserToken* wire) {

@@ -57,7 +57,7 @@ absl::Status CheckPattern(std::string pattern) {
   }
   return CheckKeyspaceName("keyspaces", pattern).ok()
              ? absl::OkStatus()
-             : InvalidField("keyspaces", "must be a keyspace name, or a prefix followed by one *");
+             : InvalidField("keyspaces", kKeyspacePatternRule);
 }
 
 absl::Status CheckUserName(std::string_view name) {
