@@ -56,7 +56,7 @@ NodeTls::NodeTls(TlsMode mode, TlsPaths paths, const Clock* clock, MetricsRegist
            .help = "1 while the TLS files are invalid and the previous ones stay in use."})) {
   collector_ = metrics->AddCollector(
       {.name = "quorate_tls_valid_seconds",
-       .help = "Time until the first certificate of the chain in use expires."},
+       .help = "Time until the earliest expiry among the certificates of the chain in use."},
       "gauge", [this] {
         std::vector<Sample> samples;
         if (const auto used = keys()) {
