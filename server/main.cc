@@ -317,6 +317,8 @@ absl::Status Process::ListenForHttpData() {
 
 GrpcServerOptions Process::ClientPortOptions() {
   GrpcServerOptions options{.listen = options_.listen, .loop = &grpc_, .tls = tls_.get()};
+  // Authentication needs this mode, which does not change while the node runs.
+  options.authenticates = options_.tls == TlsMode::kRequire;
   options.observe.registry = runtime_.runtime().metrics;
   options.observe.slow_request = std::chrono::milliseconds(options_.slow_request_ms);
   options.observe.keyspace_exists = [node = node_.get()](const std::string& name) {

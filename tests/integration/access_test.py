@@ -11,6 +11,7 @@ import re
 import ssl
 import stat
 import subprocess
+import threading
 
 import grpc
 
@@ -244,6 +245,12 @@ class OneNodeTest(Secured):
         self.admin("names", "require")
         answer = self.by_http(None, "PUT", "/v1/keyspaces/k/keys/a", headers={"Content-Length": "1000"})
         self.assertEqual(answer.status, 401)
+        ended = threading.Event()
+        self.addCleanup(ended.set)
+        put = self.channel(self.cluster.nodes[0].address).stream_unary("/kv.v1.KeyValue/Put")
+        with self.assertRaises(grpc.RpcError) as refused:
+            put(iter(ended.wait, True), PATIENCE_S, wait_for_ready=True)  # sends no request
+        self.assertEqual(refused.exception.code(), grpc.StatusCode.UNAUTHENTICATED)
 
     def test_a_token_is_shown_once_and_nowhere_else(self):
         printed = self.admin("user", "create", "shop", output="plain")

@@ -75,7 +75,7 @@ class GrpcUnaryCall final : public GrpcIncomingCall, public PendingWrites::Write
   // Waits for one more call of the method.
   static void Accept(const Method* method, const GrpcCallEnvironment& environment) {
     auto* call = new GrpcUnaryCall(method, environment);
-    method->Accept(&call->server_context_, &call->stream_, environment.work, call);
+    method->Accept(&call->server_context_, &call->stream_, environment.work, call, &call->request_);
   }
 
   void Reply(absl::StatusOr<Response> answer) {

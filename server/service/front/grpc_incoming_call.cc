@@ -1,5 +1,7 @@
 #include "server/service/front/grpc_incoming_call.h"
 
+#include <grpcpp/impl/codegen/proto_utils.h>
+
 #include <utility>
 
 #include "internal/v1/caller.pb.h"
@@ -8,18 +10,27 @@
 namespace quorate {
 
 GrpcStreamedService::GrpcStreamedService(const google::protobuf::ServiceDescriptor* descriptor,
-                                         const std::string& unserved)
-    : descriptor_(descriptor) {
+                                         bool authenticates, const std::string& unserved)
+    : descriptor_(descriptor), authenticates_(authenticates) {
+  using grpc::internal::RpcMethod;
   for (int i = 0; i < descriptor->method_count(); ++i) {
     if (descriptor->method(i)->name() == unserved) {
       AddMethod(nullptr);
       continue;
     }
     paths_.push_back("/" + descriptor->full_name() + "/" + descriptor->method(i)->name());
-    AddMethod(new grpc::internal::RpcServiceMethod(
-        paths_.back().c_str(), grpc::internal::RpcMethod::BIDI_STREAMING, nullptr));
+    const auto type =
+        IsUnary(*descriptor->method(i)) ? RpcMethod::NORMAL_RPC : RpcMethod::BIDI_STREAMING;
+    AddMethod(new grpc::internal::RpcServiceMethod(paths_.back().c_str(), type, nullptr));
     MarkMethodAsync(i);
   }
+}
+
+void GrpcStreamedService::RequestUnary(int index, grpc::ServerContext* context,
+                                       google::protobuf::Message* request,
+                                       grpc::internal::ServerAsyncStreamingInterface* stream,
+                                       GrpcWork* work, GrpcTag* tag) {
+  RequestAsyncUnary(index, context, request, stream, work->queue(), work->queue(), tag);
 }
 
 absl::Status GrpcMethod::Authenticate(const std::shared_ptr<const internal::v1::Caller>& caller,
@@ -52,6 +63,10 @@ void GrpcIncomingCall::Proceed(bool ok) {
   caller_ = CallerOf(server_context_);
   if (const absl::Status status = called_->Authenticate(caller_, *clock_); !status.ok()) {
     Refuse(status);
+    return;
+  }
+  if (called_->IsUnary()) {
+    Serve();
     return;
   }
   phase_ = Phase::kReading;

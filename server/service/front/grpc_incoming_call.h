@@ -3,6 +3,7 @@
 #define SERVER_SERVICE_FRONT_GRPC_INCOMING_CALL_H_
 
 #include <google/protobuf/descriptor.h>
+#include <google/protobuf/message.h>
 #include <grpcpp/impl/service_type.h>
 #include <grpcpp/server_context.h>
 
@@ -19,22 +20,31 @@
 namespace quorate {
 
 // Registers every method of a service as a stream, which is the same on the wire. A generated
-// service would not do: gRPC buffers a whole unary request before it shows who has sent it.
+// service would not do: gRPC buffers a whole unary request before it shows who has sent it. A
+// stream costs one more queue event, so unary methods stay unary where no caller can be refused.
 //
 // Owned by the server, and outlives its calls.
 class GrpcStreamedService final : public grpc::Service {
  public:
   // The method named `unserved` is left to GrpcUnknownMethods.
-  explicit GrpcStreamedService(const google::protobuf::ServiceDescriptor* descriptor,
-                               const std::string& unserved = "");
+  GrpcStreamedService(const google::protobuf::ServiceDescriptor* descriptor, bool authenticates,
+                      const std::string& unserved = "");
 
   [[nodiscard]] const google::protobuf::ServiceDescriptor& descriptor() const {
     return *descriptor_;
   }
+  // Returns whether gRPC reads the method's request before it announces a call.
+  [[nodiscard]] bool IsUnary(const google::protobuf::MethodDescriptor& method) const {
+    return !authenticates_ && !method.client_streaming() && !method.server_streaming();
+  }
   using grpc::Service::RequestAsyncBidiStreaming;
+  void RequestUnary(int index, grpc::ServerContext* context, google::protobuf::Message* request,
+                    grpc::internal::ServerAsyncStreamingInterface* stream, GrpcWork* work,
+                    GrpcTag* tag);
 
  private:
   const google::protobuf::ServiceDescriptor* const descriptor_;
+  const bool authenticates_;
   std::deque<std::string> paths_;  // gRPC keeps pointers to them
 };
 
@@ -45,9 +55,15 @@ struct GrpcMethod {
   KeyValueService* authenticator = nullptr;  // null: anybody may call it
   RequestMethodMetrics* metrics = nullptr;   // null: not observed
 
-  // `tag` completes when the headers of the next call have arrived.
+  [[nodiscard]] bool IsUnary() const { return service->IsUnary(*descriptor); }
+  // `tag` completes when the headers of the next call have arrived, and if IsUnary its `request`.
   template <class Stream>
-  void Accept(grpc::ServerContext* context, Stream* stream, GrpcWork* work, GrpcTag* tag) const {
+  void Accept(grpc::ServerContext* context, Stream* stream, GrpcWork* work, GrpcTag* tag,
+              google::protobuf::Message* request = nullptr) const {
+    if (IsUnary()) {
+      service->RequestUnary(descriptor->index(), context, request, stream, work, tag);
+      return;
+    }
     service->RequestAsyncBidiStreaming(descriptor->index(), context, stream, work->queue(),
                                        work->queue(), tag);
   }

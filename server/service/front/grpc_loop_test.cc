@@ -6,6 +6,7 @@
 #include <google/protobuf/descriptor.pb.h>
 #include <grpcpp/create_channel.h>
 #include <grpcpp/generic/generic_stub.h>
+#include <grpcpp/impl/client_unary_call.h>
 #include <gtest/gtest.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -44,9 +45,10 @@ constexpr std::chrono::seconds kPatience(60);
 
 class GrpcLoopTest : public testing::Test {
  protected:
-  void Start() {
+  void Start(bool authenticates = true) {
     auto server =
-        GrpcServer::Start({.listen = "127.0.0.1:0", .loop = &loop_}, &clock_, &key_value_, &admin_);
+        GrpcServer::Start({.listen = "127.0.0.1:0", .loop = &loop_, .authenticates = authenticates},
+                          &clock_, &key_value_, &admin_);
     ASSERT_TRUE(server.ok()) << server.status();
     server_ = *std::move(server);
     channel_ = grpc::CreateChannel(fmt::format("127.0.0.1:{}", server_->port()),
@@ -254,6 +256,29 @@ TEST_F(GrpcLoopTest, RefusesAnUnauthenticatedCallerWithoutWaitingForTheRequest) 
   EXPECT_EQ(
       ReasonOf(FromGrpc(kv::v1::KeyValue::NewStub(channel_)->Put(&context, large, &response))),
       kv::v1::REASON_NO_NAME);
+}
+
+TEST_F(GrpcLoopTest, ServesSingleCallsAlikeWithAndWithoutAuthentication) {
+  for (const bool authenticates : {true, false}) {
+    Start(authenticates);
+    const auto get = [this](const auto& request) {
+      grpc::ClientContext context;
+      context.set_deadline(std::chrono::system_clock::now() + kPatience);
+      kv::v1::GetResponse response;
+      const grpc::Status status = grpc::internal::BlockingUnaryCall(
+          channel_.get(), {"/kv.v1.KeyValue/Get", grpc::internal::RpcMethod::NORMAL_RPC}, &context,
+          request, &response);
+      return std::pair(status.error_code(), response.value());
+    };
+    const grpc::Slice garbage(std::string("\xff"));
+    EXPECT_EQ(get(grpc::ByteBuffer(&garbage, 1)).first, grpc::StatusCode::INTERNAL);
+    kv::v1::GetRequest request;
+    request.set_key("k");
+    // More calls than there are accepts, so each must have been renewed.
+    for (size_t i = 0; i <= GrpcServerOptions().accepts_per_method; ++i) {
+      ASSERT_EQ(get(request).second, "value of k") << authenticates;
+    }
+  }
 }
 
 }  // namespace

@@ -181,9 +181,10 @@ class GrpcServerImpl final : public GrpcServer {
   std::atomic<bool> serving_{false};
   bool drained_ = false;
 
-  GrpcStreamedService key_value_{ServiceBeside<kv::v1::GetRequest>()};
-  GrpcStreamedService admin_{ServiceBeside<kv::v1::InitRequest>()};
-  GrpcStreamedService health_{ServiceBeside<health::HealthCheckRequest>(), /*unserved=*/"Watch"};
+  GrpcStreamedService key_value_{ServiceBeside<kv::v1::GetRequest>(), options_.authenticates};
+  GrpcStreamedService admin_{ServiceBeside<kv::v1::InitRequest>(), options_.authenticates};
+  GrpcStreamedService health_{ServiceBeside<health::HealthCheckRequest>(), /*authenticates=*/false,
+                              /*unserved=*/"Watch"};
   GrpcReflection reflection_{{key_value_.descriptor().full_name(), admin_.descriptor().full_name(),
                               health_.descriptor().full_name(), GrpcReflection::name()}};
 

@@ -29,6 +29,9 @@ struct GrpcServerOptions {
   GrpcCompletionLoop* loop = nullptr;
   // Must outlive the server. Null means plaintext.
   NodeTls* tls = nullptr;
+  // Callers may be refused, so each is checked before its request is read. Without that, a single
+  // call is cheaper.
+  bool authenticates = true;
   // The largest message in either direction. It fits a 16 MiB value and its key.
   size_t message_bytes_max = size_t{20} << 20;
   // Connections open at a time; more are closed at once.
