@@ -179,7 +179,7 @@ class Subscription::Feed : public std::enable_shared_from_this<Feed> {
       MutexLock lock(&mutex_);
       cancelled_ = true;
       while (telling_ != std::thread::id() && telling_ != std::this_thread::get_id()) {
-        failure_status_.Wait(&mutex_);
+        changed_.Wait(&mutex_);
       }
       dropped = std::exchange(callback_, nullptr);
     }
@@ -215,7 +215,7 @@ class Subscription::Feed : public std::enable_shared_from_this<Feed> {
       callback = nullptr;  // before Cancel returns: it may hold what goes then
       MutexLock lock(&mutex_);
       telling_ = std::thread::id();
-      failure_status_.NotifyAll();
+      changed_.NotifyAll();
     } else if (goes_on) {
       Ask();
     }
@@ -225,7 +225,7 @@ class Subscription::Feed : public std::enable_shared_from_this<Feed> {
   const std::shared_ptr<WatchCall> call_;
 
   Mutex mutex_;
-  CondVar failure_status_;
+  CondVar changed_;
   Callback callback_ ABSL_GUARDED_BY(mutex_);  // taken out while it runs
   std::thread::id telling_ ABSL_GUARDED_BY(mutex_);
   bool cancelled_ ABSL_GUARDED_BY(mutex_) = false;
