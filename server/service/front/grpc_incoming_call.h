@@ -19,9 +19,9 @@
 
 namespace quorate {
 
-// Registers every method of a service as a stream, which is the same on the wire. A generated
-// service would not do: gRPC buffers a whole unary request before it shows who has sent it. A
-// stream costs one more queue event, so unary methods stay unary where no caller can be refused.
+// Registers the methods of a service. With `authenticates` all are streams, which is the same on
+// the wire: gRPC buffers a whole unary request before it shows who has sent it. A stream costs one
+// more queue event, so unary methods otherwise stay unary.
 //
 // Owned by the server, and outlives its calls.
 class GrpcStreamedService final : public grpc::Service {

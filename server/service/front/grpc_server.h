@@ -29,8 +29,8 @@ struct GrpcServerOptions {
   GrpcCompletionLoop* loop = nullptr;
   // Must outlive the server. Null means plaintext.
   NodeTls* tls = nullptr;
-  // Callers may be refused, so each is checked before its request is read. Without that, a single
-  // call is cheaper.
+  // Checks a caller's identity before its request is read. Otherwise a single call is cheaper, and
+  // its identity is checked afterwards.
   bool authenticates = true;
   // The largest message in either direction. It fits a 16 MiB value and its key.
   size_t message_bytes_max = size_t{20} << 20;
