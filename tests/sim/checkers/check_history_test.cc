@@ -30,8 +30,8 @@ class EveryKind : public ::testing::Test {
           {Step::Read("e", "")});
     Txn({Step::ReadList("l"), Step::Append("l", "1")});
     Txn({Step::ReadList("l", {"1"})});
-    history_.Fail(Begin({.op = HistoryOp::kTxn, .steps = {Step::ReadList("l")}}),
-                  nanoseconds(now_ + 5), "no-leader");
+    const size_t failed = Begin({.op = HistoryOp::kTxn, .steps = {Step::ReadList("l")}});
+    history_.Fail(failed, nanoseconds(now_ + 5), "no-leader");
     Txn({Step::Add("alice", 7), Step::Add("bob", 3)});
     Txn({Step::Add("alice", -7), Step::Add("bob", 7)});
     Steps({.key = "accounts", .op = HistoryOp::kScan, .is_snapshot = true},
@@ -52,10 +52,12 @@ class EveryKind : public ::testing::Test {
     return history_.Invoke(std::move(entry));
   }
   void Simple(HistoryEntry entry, std::optional<std::string> read = std::nullopt) {
-    history_.Ok(Begin(std::move(entry)), std::move(read), nanoseconds(now_ + 5));
+    const size_t begun = Begin(std::move(entry));
+    history_.Ok(begun, std::move(read), nanoseconds(now_ + 5));
   }
   void Steps(HistoryEntry entry, std::vector<Step> steps) {
-    history_.Ok(Begin(std::move(entry)), std::move(steps), nanoseconds(now_ + 5));
+    const size_t begun = Begin(std::move(entry));
+    history_.Ok(begun, std::move(steps), nanoseconds(now_ + 5));
   }
   void Txn(const std::vector<Step>& steps) {
     Steps({.op = HistoryOp::kTxn, .steps = steps}, steps);
