@@ -1,4 +1,4 @@
-// The start of a client's call: the caller is authenticated before the request is read.
+// The start of a client's call: authenticating the caller, and reading the request.
 #ifndef SERVER_SERVICE_FRONT_GRPC_INCOMING_CALL_H_
 #define SERVER_SERVICE_FRONT_GRPC_INCOMING_CALL_H_
 
