@@ -179,6 +179,8 @@ class BTreeMemtable final : public rocksdb::MemTableRep {
     return index_.Insert(static_cast<MemtableEntry*>(entry),
                          [this] { return AllocateAligned(sizeof(KeyHistory)); });
   }
+  void InsertConcurrently(rocksdb::KeyHandle entry) override { InsertKey(entry); }
+  bool InsertKeyConcurrently(rocksdb::KeyHandle entry) override { return InsertKey(entry); }
 
   [[nodiscard]] bool Contains(const char* entry) const override {
     const MemtableKey sought = MemtableKey::OfEntry(entry);
@@ -210,12 +212,13 @@ class BTreeMemtable final : public rocksdb::MemTableRep {
     size_t room = size + kAlignment - 1;
     char* bytes = nullptr;
     MemTableRep::Allocate(room, &bytes);
-    pages_.Expect(bytes, room);
+    // Concurrent writers get their memory from different parts of the arena.
+    thread_local PagePrefaulter pages;
+    pages.Expect(bytes, room);
     void* memory = bytes;
     return std::align(kAlignment, size, memory, room);
   }
 
-  PagePrefaulter pages_;
   MemtableIndex index_;
 };
 
@@ -230,6 +233,7 @@ class BTreeMemtableFactory final : public rocksdb::MemTableRepFactory {
                                           rocksdb::Logger* /*logger*/) override {
     return new BTreeMemtable(allocator);
   }
+  [[nodiscard]] bool IsInsertConcurrentlySupported() const override { return true; }
   [[nodiscard]] bool CanHandleDuplicatedKey() const override { return true; }
 };
 
@@ -237,7 +241,6 @@ class BTreeMemtableFactory final : public rocksdb::MemTableRepFactory {
 
 void UseBTreeMemtables(rocksdb::Options* options) {
   options->memtable_factory = std::make_shared<BTreeMemtableFactory>();
-  options->allow_concurrent_memtable_write = false;
 }
 
 }  // namespace quorate

@@ -11,8 +11,7 @@ namespace quorate {
 // Replaces RocksDB's skip list of all entries by a B-tree of the distinct keys, each with a list of
 // its entries (docs/decisions/0021-memtables-are-b-trees.md). The disk format is unaffected.
 //
-// The store must order keys bytewise and have no prefix extractor. This function disables
-// concurrent memtable writes; readers still run alongside the writer.
+// The store must order keys bytewise and have no prefix extractor.
 void UseBTreeMemtables(rocksdb::Options* options);
 
 }  // namespace quorate

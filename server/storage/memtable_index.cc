@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <iterator>
 #include <new>
 
 namespace quorate {
@@ -89,37 +90,103 @@ bool MemtableIndex::Less::operator()(const Left& left, const Right& right) const
   return (left.head.back() & 0xff) == kLongerThanHead && left.key() < right.key();
 }
 
+void MemtableIndex::Tree::From(const SearchKey& key, Keys* keys) const {
+  const MutexLock lock(&mutex);
+  for (auto at = slots.lower_bound(key); at != slots.end() && keys->size() < kKeysAtOnce; ++at) {
+    keys->push_back(at->history);
+  }
+}
+
+void MemtableIndex::Tree::BackFrom(const SearchKey* key, Keys* keys) const {
+  const MutexLock lock(&mutex);
+  auto at = key == nullptr ? slots.end() : slots.upper_bound(*key);
+  while (at != slots.begin() && keys->size() < kKeysAtOnce) {
+    keys->push_back((--at)->history);
+  }
+}
+
+MemtableIndex::Tree* MemtableIndex::FindTree(uint64_t prefix) const {
+  Tree* tree = buckets_[prefix % kBuckets].load(std::memory_order_acquire);
+  while (tree != nullptr && tree->prefix != prefix) {
+    tree = tree->next_in_bucket;
+  }
+  return tree;
+}
+
+MemtableIndex::Tree& MemtableIndex::FindOrAddTree(uint64_t prefix) {
+  if (Tree* const tree = FindTree(prefix)) {
+    return *tree;
+  }
+  const MutexLock lock(&trees_mutex_);
+  const auto [place, is_new] = trees_.try_emplace(prefix);
+  Tree& tree = place->second;
+  if (is_new) {
+    tree.prefix = prefix;
+    tree.next_in_bucket = buckets_[prefix % kBuckets].load();
+    buckets_[prefix % kBuckets].store(&tree, std::memory_order_release);
+  }
+  return tree;
+}
+
+const MemtableIndex::Tree* MemtableIndex::TreeAfter(uint64_t prefix) const {
+  const MutexLock lock(&trees_mutex_);
+  const auto next = trees_.upper_bound(prefix);
+  return next == trees_.end() ? nullptr : &next->second;
+}
+
+const MemtableIndex::Tree* MemtableIndex::TreeBefore(uint64_t prefix) const {
+  const MutexLock lock(&trees_mutex_);
+  const auto next = trees_.lower_bound(prefix);
+  return next == trees_.begin() ? nullptr : &std::prev(next)->second;
+}
+
 bool MemtableIndex::Insert(MemtableEntry* entry, absl::FunctionRef<void*()> allocate) {
-  size_t keys = keys_.load();
   const MemtableKey place = entry->place();
   const SearchKey sought(place.key);
-  const auto next = tree_.lower_bound(sought);
-  bool inserted = true;
-  if (next != tree_.end() && !Less()(sought, *next)) {
-    inserted = AddToHistory(entry, place.tag, next->history);
-  } else {
-    auto* const history = new (allocate()) KeyHistory{entry, entry, 1, place.tag};
-    const MutexLock lock(&mutex_);
-    tree_.insert(next, Slot{sought.head, history});
-    ++keys;
+  Tree& tree = FindOrAddTree(sought.head[0]);
+  const MutexLock writer_lock(&tree.writer_mutex);
+  const auto next = tree.slots.lower_bound(sought);
+  if (next != tree.slots.end() && !Less()(sought, *next)) {
+    return AddToHistory(entry, place.tag, next->history);
   }
-  keys_.store(keys, std::memory_order_release);
-  return inserted;
+  auto* const history = new (allocate()) KeyHistory{entry, entry, 1, place.tag};
+  keys_.fetch_add(1, std::memory_order_relaxed);
+  const MutexLock lock(&tree.mutex);
+  tree.slots.insert(next, Slot{sought.head, history});
+  return true;
 }
 
 const KeyHistory* MemtableIndex::Find(std::string_view key) const {
   const SearchKey sought(key);
-  const MutexLock lock(&mutex_);
-  const auto found = tree_.find(sought);
-  return found == tree_.end() ? nullptr : found->history;
+  const Tree* const tree = FindTree(sought.head[0]);
+  if (tree == nullptr) {
+    return nullptr;
+  }
+  const MutexLock lock(&tree->mutex);
+  const auto found = tree->slots.find(sought);
+  return found == tree->slots.end() ? nullptr : found->history;
 }
 
 MemtableIndex::Keys MemtableIndex::From(std::string_view key) const {
   const SearchKey sought(key);
   Keys keys;
-  const MutexLock lock(&mutex_);
-  for (auto at = tree_.lower_bound(sought); at != tree_.end() && keys.size() < kKeysAtOnce; ++at) {
-    keys.push_back(at->history);
+  const Tree* tree = FindTree(sought.head[0]);
+  tree = tree != nullptr ? tree : TreeAfter(sought.head[0]);
+  while (tree != nullptr) {
+    tree->From(sought, &keys);
+    tree = keys.size() < kKeysAtOnce ? TreeAfter(tree->prefix) : nullptr;
+  }
+  std::reverse(keys.begin(), keys.end());
+  return keys;
+}
+
+MemtableIndex::Keys MemtableIndex::BackFrom(uint64_t prefix, const SearchKey* key) const {
+  Keys keys;
+  const Tree* tree = FindTree(prefix);
+  tree = tree != nullptr ? tree : TreeBefore(prefix);
+  while (tree != nullptr) {
+    tree->BackFrom(key, &keys);
+    tree = keys.size() < kKeysAtOnce ? TreeBefore(tree->prefix) : nullptr;
   }
   std::reverse(keys.begin(), keys.end());
   return keys;
@@ -127,14 +194,10 @@ MemtableIndex::Keys MemtableIndex::From(std::string_view key) const {
 
 MemtableIndex::Keys MemtableIndex::BackFrom(std::string_view key) const {
   const SearchKey sought(key);
-  const MutexLock lock(&mutex_);
-  return Before(tree_.upper_bound(sought));
+  return BackFrom(sought.head[0], &sought);
 }
 
-MemtableIndex::Keys MemtableIndex::BackFromEnd() const {
-  const MutexLock lock(&mutex_);
-  return Before(tree_.end());
-}
+MemtableIndex::Keys MemtableIndex::BackFromEnd() const { return BackFrom(UINT64_MAX, nullptr); }
 
 uint64_t MemtableIndex::EntriesBetween(std::string_view begin, std::string_view end) const {
   uint64_t entries = 0;
@@ -148,15 +211,6 @@ uint64_t MemtableIndex::EntriesBetween(std::string_view begin, std::string_view 
     keys.pop_back();
   }
   return entries;
-}
-
-MemtableIndex::Keys MemtableIndex::Before(Tree::const_iterator end) const {
-  Keys keys;
-  while (end != tree_.begin() && keys.size() < kKeysAtOnce) {
-    keys.push_back((--end)->history);
-  }
-  std::reverse(keys.begin(), keys.end());
-  return keys;
 }
 
 }  // namespace quorate

@@ -5,6 +5,7 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <string_view>
 
 #include "absl/container/btree_set.h"
@@ -48,10 +49,10 @@ struct KeyHistory {
 };
 
 // The sorted index of a memtable, which owns it and the memory of all entries and histories.
-// Nothing is ever removed. It allows one writer and any number of readers.
+// Nothing is ever removed. It allows any number of writers and readers.
 //
-// The lock guards only the tree's structure, and a reader holds it for one search. The writer takes
-// it only to add a new key, so a batch of writes does not block readers.
+// Keys that share their first 8 bytes, which name a replica or a group, have a tree with locks of
+// its own. So threads that work on different replicas never wait for each other.
 class MemtableIndex {
  public:
   // A reader fetches up to this many keys in one search.
@@ -70,7 +71,7 @@ class MemtableIndex {
 
   // Counts the entries in [begin, end). It is linear in the number of keys there.
   [[nodiscard]] uint64_t EntriesBetween(std::string_view begin, std::string_view end) const;
-  // Estimates the tree's memory use.
+  // Estimates the trees' memory use.
   [[nodiscard]] size_t bytes() const { return keys_.load() * kBytesOfKey; }
 
  private:
@@ -95,15 +96,40 @@ class MemtableIndex {
     template <class Left, class Right>
     bool operator()(const Left& left, const Right& right) const;
   };
-  using Tree = absl::btree_set<Slot, Less>;
+  using Slots = absl::btree_set<Slot, Less>;
+  // The keys with one prefix, the first word of their heads.
+  struct Tree {
+    // These append keys, the nearest first, until there are kKeysAtOnce.
+    void From(const SearchKey& key, Keys* keys) const;
+    void BackFrom(const SearchKey* key, Keys* keys) const;  // null: from the end
+
+    uint64_t prefix = 0;
+    Tree* next_in_bucket = nullptr;
+    // Held for a whole insertion. A replica has one writer at a time, so it is uncontended.
+    Mutex writer_mutex;
+    // Guards the structure of `slots`, and a reader holds it for one search. The writer takes it
+    // only to add a new key, so a batch of writes does not block readers.
+    mutable Mutex mutex;
+    Slots slots;
+  };
   // Sequential inserts leave tree nodes full, and random ones two thirds full.
   static constexpr size_t kBytesOfKey = sizeof(Slot) * 3 / 2;
+  static constexpr size_t kBuckets = 509;
 
-  [[nodiscard]] Keys Before(Tree::const_iterator end) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  // Takes no lock. Returns null if no key has the prefix.
+  [[nodiscard]] Tree* FindTree(uint64_t prefix) const;
+  [[nodiscard]] Tree& FindOrAddTree(uint64_t prefix);
+  // These return the nearest tree beyond `prefix`, or null.
+  [[nodiscard]] const Tree* TreeAfter(uint64_t prefix) const;
+  [[nodiscard]] const Tree* TreeBefore(uint64_t prefix) const;
+  // Like BackFrom. A null `key` is after all others with the prefix.
+  [[nodiscard]] Keys BackFrom(uint64_t prefix, const SearchKey* key) const;
 
-  mutable Mutex mutex_;
-  Tree tree_;
-  // Each insertion reads it first and writes it last, which also synchronizes successive writers.
+  // Taken only to add a tree, and to step from one to the next.
+  mutable Mutex trees_mutex_;
+  std::map<uint64_t, Tree> trees_ ABSL_GUARDED_BY(trees_mutex_);
+  // The same trees by prefix modulo kBuckets, as lists that grow at the front.
+  std::array<std::atomic<Tree*>, kBuckets> buckets_{};
   std::atomic<size_t> keys_{0};
 };
 

@@ -211,5 +211,38 @@ TEST(MemtableTest, ReadersSeeWholeBatchesWhileTheTreeGrows) {
   back.join();
 }
 
+// Two writers have a prefix each and two share one. All add trees as they go.
+TEST(MemtableTest, ConcurrentWritersLoseNothing) {
+  const TestFolder folder;
+  const auto db = OpenWithMemtable(folder.Sub("db"), true);
+  ASSERT_TRUE(db->GetDBOptions().allow_concurrent_memtable_write);
+  rocksdb::WriteOptions unlogged;
+  unlogged.disableWAL = true;
+  constexpr int kBatches = 1000;
+  constexpr int kKeysInBatch = 20;
+  std::vector<std::jthread> writers;
+  writers.reserve(4);
+  for (int writer = 0; writer < 4; ++writer) {
+    writers.emplace_back([&, writer] {
+      for (int number = 0; number < kBatches; ++number) {
+        rocksdb::WriteBatch batch;
+        for (int key = 0; key < kKeysInBatch; ++key) {
+          batch.Put(fmt::format("{}{:07}{}/{}/{}", writer % 3, number / 4, key, number, writer),
+                    "");
+        }
+        EXPECT_TRUE(db->Write(unlogged, &batch).ok());
+      }
+    });
+  }
+  writers.clear();
+  int keys = 0;
+  const std::unique_ptr<rocksdb::Iterator> at(db->NewIterator({}));
+  std::string value;
+  for (at->SeekToFirst(); at->Valid(); at->Next()) {
+    keys += db->Get({}, at->key(), &value).ok() ? 1 : 0;
+  }
+  EXPECT_EQ(keys, 4 * kBatches * kKeysInBatch);
+}
+
 }  // namespace
 }  // namespace quorate
