@@ -2,6 +2,7 @@
 
 #include <optional>
 
+#include "client/src/calls/request_ids.h"
 #include "client/src/transport/test_transport.h"
 #include "gtest/gtest.h"
 
@@ -119,6 +120,7 @@ TEST_F(ClientCoreTest, FollowsTheLeaderHintAndRemembersIt) {
 TEST_F(ClientCoreTest, EachWriteHasItsOwnIdWithTheClustersTime) {
   LeadBy(1);
   Put();
+  time_.RunFor(std::chrono::microseconds(4321));
   Put();
   const auto& first = transport_.puts[0].id;
   const auto& second = transport_.puts[1].id;
@@ -127,6 +129,7 @@ TEST_F(ClientCoreTest, EachWriteHasItsOwnIdWithTheClustersTime) {
   EXPECT_EQ(first.sequence() + 1, second.sequence());
   EXPECT_GE(first.cluster_time_us(), 1'000'000u);
   EXPECT_GE(second.cluster_time_us(), first.cluster_time_us());
+  EXPECT_EQ(second.cluster_time_us() % RequestIds::kTimeStepUs, 0u);
 }
 
 TEST_F(ClientCoreTest, RepeatsAnUnansweredPutUnderItsId) {

@@ -17,7 +17,9 @@ RequestId RequestIds::Next(MonotonicTime now, uint64_t count) {
   MutexLock lock(&mutex_);
   const uint64_t first = sequence_ + 1;
   sequence_ += count;
-  return {.client_id = client_id_, .sequence = first, .cluster_time_us = Estimate(now)};
+  return {.client_id = client_id_,
+          .sequence = first,
+          .cluster_time_us = Estimate(now) / kTimeStepUs * kTimeStepUs};
 }
 
 void RequestIds::NoteClusterTime(uint64_t cluster_time_us, MonotonicTime now) {

@@ -24,6 +24,14 @@ size_t ValueBytesIn(const kv::v1::PipelineOperation& operation) {
          operation.touch().condition().if_value().size();
 }
 
+// If one message carried all open operations, the client and the node would take turns to idle. A
+// message of writes costs a round of replication, so it is worth splitting only when it is large.
+size_t OperationsInMessage(size_t open, const kv::v1::PipelineOperation& first) {
+  constexpr size_t kParts = 3;
+  return std::clamp<size_t>((open + kParts - 1) / kParts, first.has_get() ? 32 : 256,
+                            kOperationsMax);
+}
+
 }  // namespace
 
 GrpcPipeline::GrpcPipeline(const Clock* clock, grpc::CompletionQueue* queue,
@@ -250,8 +258,10 @@ void GrpcPipeline::WriteGathered() {
   }
   kv::v1::PipelineRequest& message = stream_->outgoing;
   size_t bytes = 0;
+  const size_t count_max =
+      waiting_.empty() ? 0 : OperationsInMessage(open_.size(), waiting_.front());
   while (!waiting_.empty() && bytes < kMessageBytes &&
-         static_cast<size_t>(message.operations_size()) < kOperationsMax) {
+         static_cast<size_t>(message.operations_size()) < count_max) {
     const auto open = open_.find(waiting_.front().id());
     if (open != open_.end()) {  // else its deadline has passed
       open->second.written = true;

@@ -24,8 +24,8 @@
 
 namespace quorate::client {
 
-// One message carries all operations that were queued while the previous one was being written, or
-// during one Burst (for example, by the handlers of one response message).
+// One message carries the operations that were queued while the previous one was being written, or
+// during one Burst (for example, by the handlers of one response message). Very many are split.
 //
 // IsOpen starts a stream if the channel is connected, but the stream is used only after the node's
 // first message. If a node is unreachable or lacks pipelines, no operation is lost: the stream

@@ -215,6 +215,27 @@ TEST_F(GrpcPipelineTest, WhatFollowsTheAnswersOfOneMessageLeavesInOne) {
   EXPECT_LT(service_.messages - before, kClients * kRounds / 2);
 }
 
+// So that the node serves one part while the client handles the answers to another.
+TEST_F(GrpcPipelineTest, VeryManyOperationsLeaveInSeveralMessages) {
+  AwaitPipeline();
+  int left = 600;
+  const int before = service_.messages;
+  Begin("k", seconds(60), [&, count = left](const auto&) {
+    for (int i = 0; i < count; ++i) {
+      Begin("k", seconds(60), [&](const auto&) {
+        MutexLock lock(&mutex_);
+        --left;
+        answered_.NotifyAll();
+      });
+    }
+  });
+  MutexLock lock(&mutex_);
+  while (left != 0) {
+    answered_.Wait(&mutex_);
+  }
+  EXPECT_GE(service_.messages - before, 1 + 3);
+}
+
 TEST_F(GrpcPipelineTest, ADeadlineWithoutAnAnswerIsUnknownAndHurtsNoOther) {
   AwaitPipeline();
   const auto late = Get("hang", seconds(3));  // with time to send
