@@ -102,6 +102,21 @@ class KvbenchTest(ClusterTest):
         self.assertEqual(len(values), KEYS)
         self.assertEqual(set("".join(values)), set("0123456789abcdef"))
 
+    def test_each_workload_runs_and_only_d_and_e_add_keys(self):
+        self.cluster.create_keyspace("mixed")
+        self.assert_code(DONE, self.on_quorate("load", "--keyspace", "mixed"))
+        for operation in ("conditional-put", *(f"ycsb-{letter}" for letter in "abcfde")):
+            figures = self.short_run(operation, "--keyspace", "mixed", "--pipeline")
+            self.assertEqual(figures["operation"], operation)
+            self.assertEqual(len(self.cluster.export("mixed")) > KEYS, operation in ("ycsb-d", "ycsb-e"), operation)
+
+    def test_increments_count(self):
+        self.cluster.create_keyspace("counters")
+        self.assert_code(DONE, self.on_quorate("load", "--keyspace", "counters", "--operation", "increment"))
+        self.assertEqual(list(self.cluster.export("counters").values()), ["1"] * KEYS)
+        figures = self.short_run("increment", "--keyspace", "counters")
+        self.assertGreaterEqual(sum(map(int, self.cluster.export("counters").values())), KEYS + figures["operations"])
+
     def test_reading_what_was_never_loaded_fails(self):
         self.cluster.create_keyspace("empty")
         result = self.on_quorate("run", "--operation", "get", "--keyspace", "empty", "--warm-up",

@@ -14,6 +14,7 @@ import figures  # noqa: E402
 import main  # noqa: E402
 import redis_server  # noqa: E402
 import servers  # noqa: E402
+import slow_disk  # noqa: E402
 import tables  # noqa: E402
 
 SERIES = [("quorate", ("get", "put")), ("echo", ("get",)), ("etcd", ("get", "put"))]
@@ -69,6 +70,30 @@ class CeilingTest(unittest.TestCase):
         runs = [run(name, "put", 0, rate) for (name, _), rate in zip(main.CEILING, (10, 20, 30, 40))]
         self.assertEqual([(name, spreads["rate"].median) for name, _, _, spreads in figures.ratios(runs)],
                          [("put spread ÷ etcd", 2), ("put spread-pipeline ÷ etcd", 3), ("put bare ÷ etcd", 4)])
+
+
+class YcsbTest(unittest.TestCase):
+
+    def test_each_workload_is_planned_and_compared_with_etcd(self):
+        rates = {"etcd": 10, "spread": 20, "spread-pipeline": 30}
+        runs = [run(name, workload, 0, rates[name]) for *_, workload, name in figures.plan(1, [1], [100], main.YCSB)]
+        found = {name: spreads["rate"].median for name, _, _, spreads in figures.ratios(runs)}
+        self.assertEqual((len(found), found["ycsb-a spread ÷ etcd"], found["ycsb-f spread-pipeline ÷ etcd"]), (12, 2, 3))
+
+
+class SlowDiskTest(unittest.TestCase):
+
+    def test_ratios_are_of_one_round_and_db_bench_may_be_missing(self):
+        found = {(name, clients): [10 * clients, clients] for name in ("get", "put elsewhere") for clients in
+                 slow_disk.CLIENTS}
+        self.assertIn("| get | 6 (1–10) | 352 (64–640) | 64.00 (64.00–64.00) |", slow_disk.table(found))
+        self.assertEqual(slow_disk.chart(found).count("Quorate"), len(slow_disk.CLIENTS))
+        self.assertNotIn("db_bench", slow_disk.table(found))
+
+    def test_an_error_of_db_bench_is_no_figure(self):
+        self.assertEqual(slow_disk.rate_in("Read rate: 0 ops/second\nreadrandom : 1.1 micros/op 57012 ops/sec"), 57012)
+        with self.assertRaisesRegex(servers.CompareError, "open error"):
+            slow_disk.rate_in("open error: IO error")
 
 
 class ExpiryTest(unittest.TestCase):

@@ -5,6 +5,7 @@ from collections.abc import Sequence
 
 # What the series of an earlier commit's build are called by, behind the name of today's.
 BEFORE = " before"
+YCSB = tuple(f"ycsb-{letter}" for letter in "abcdef")
 # (numerator, denominator, operation of each): targets as kvbench runs them.
 RATIOS = (
     ("get ÷ echo", ("quorate", "get"), ("echo", "get")),
@@ -19,6 +20,9 @@ RATIOS = (
     ("put fsync ÷ buffered", ("quorate", "put"), ("buffered", "put")),
     # With --ceiling.
     *((f"put {name} ÷ etcd", (name, "put"), ("etcd", "put")) for name in ("spread-pipeline", "bare")),
+    # With --ycsb.
+    *((f"{workload} {name} ÷ etcd", (name, workload), ("etcd", workload))
+      for name in ("spread", "spread-pipeline") for workload in YCSB),
     # With --modes.
     *((f"{operation} {mode} ÷ raft", (mode, operation), ("quorate", operation))
       for mode in ("passed", "any", "one", "quorum", "atomic") for operation in ("get", "put")
@@ -97,7 +101,7 @@ def plan(rounds, clients, value_bytes, series):
     for number in range(rounds):
         for size in value_bytes:
             for count in clients:
-                for operation in ("get", "put"):
+                for operation in ("get", "put", *YCSB):
                     names = [name for name, operations in series if operation in operations]
                     turn = number % max(len(names), 1)
                     runs.extend((number, size, count, operation, name)
@@ -105,8 +109,12 @@ def plan(rounds, clients, value_bytes, series):
     return runs
 
 
+def with_range(values: Sequence[float], digits: int = 0) -> str:
+    """A figure with its range over the rounds."""
+    spread = Spread(values)
+    return f"{spread.median:.{digits}f} ({spread.low:.{digits}f}–{spread.high:.{digits}f})"
+
+
 def row(name: str, first: Sequence[float], second: Sequence[float], ratios_of_both: Sequence[float]) -> str:
     """Of a table: two figures and their ratio, each with its range over the rounds."""
-    cells = [f"{each.median:.{digits}f} ({each.low:.{digits}f}–{each.high:.{digits}f})"
-             for each, digits in zip(map(Spread, (first, second, ratios_of_both)), (0, 0, 2))]
-    return f"| {name} | {' | '.join(cells)} |"
+    return f"| {name} | {with_range(first)} | {with_range(second)} | {with_range(ratios_of_both, 2)} |"

@@ -11,11 +11,13 @@ import tempfile
 import time
 
 import builds
+import cores
 import figures
 import growth
 import imports
 import redis_server
 import servers
+import slow_disk
 import tables
 from servers import CompareError
 
@@ -30,6 +32,7 @@ REMOVAL_SECONDS = 1.2
 Series = tuple[str, tuple[str, ...]]
 # Of --ceiling: the default keyspace, then without a call for each put, then without replication.
 CEILING: list[Series] = [(name, ("put",)) for name in ("etcd", "spread", "spread-pipeline", servers.BARE)]
+YCSB: list[Series] = [(name, figures.YCSB) for name in ("etcd", "spread", "spread-pipeline")]
 
 
 def parse(arguments):
@@ -51,6 +54,11 @@ def parse(arguments):
                         help="instead of other servers: keyspaces with other promises")
     others.add_argument("--ceiling", action="store_true",
                         help="beside etcd alone: puts to 16 partitions, also with one copy and no fsync")
+    others.add_argument("--ycsb", action="store_true", help="beside etcd alone: the YCSB workloads A to F")
+    others.add_argument("--slow-disk", action="store_true",
+                        help="beside db_bench: one node with data ten times its cache, where a read takes 1 ms")
+    others.add_argument("--cores", type=int, metavar="N",
+                        help="one node with the threads of so many cores: its busiest threads and locks")
     others.add_argument("--against", metavar="COMMIT",
                         help="instead of other servers: this tree as it was at that commit")
     others.add_argument("--against-programs", metavar="FOLDER",
@@ -75,21 +83,28 @@ def parse(arguments):
     options.rounds = options.rounds or (1 if options.quick else 5)
     options.seconds = options.seconds or (0.5 if options.quick else 3.0)
     options.value_bytes = options.value_bytes or ([100] if options.quick else [100, 1024])
+    check_together(parser, options)
+    return options
+
+
+def check_together(parser: argparse.ArgumentParser, options: argparse.Namespace) -> None:
     if options.rounds < 1 or options.seconds <= 0:
         parser.error("--rounds and --seconds must be above 0")
     if options.peers and (options.expiry or options.import_file or not (options.against or options.against_programs)):
         parser.error("--peers needs --against or --against-programs, and goes with no other comparison")
     if options.modes and options.expiry:
         parser.error("--modes and --expiry are two comparisons; run one after the other")
-    if options.ceiling and (options.expiry or watching_series(options)):
-        parser.error("--ceiling goes with no other comparison")
+    alone = options.ceiling or options.ycsb or options.slow_disk or options.cores
+    if alone and (options.expiry or watching_series(options)):
+        parser.error("--ceiling, --ycsb, --slow-disk and --cores go with no other comparison")
+    if options.cores is not None and options.cores < 1:
+        parser.error("--cores must be above 0")
     if watching_series(options) and (options.modes or options.expiry or options.against or options.against_programs):
         parser.error("--changes and --watchers go with no other comparison")
     if options.import_file and (options.expiry or not (options.against or options.against_programs)):
         parser.error("--import needs --against or --against-programs, and goes with no other comparison")
     if options.growth is not None and (options.growth < 0.001 or options.expiry or watching_series(options)):
         parser.error("--growth takes 0.001 at least, and goes with no other comparison")
-    return options
 
 
 def machine():
@@ -165,7 +180,7 @@ class Comparison:
         self.quorate = self.before = self.expiring = self.echo = self.etcd = self.redis = None
         self.versions = {"quorate": output_of([os.path.join(BINARIES, "kvd"), "--version"]),
                          "commit": output_of(["git", "describe", "--always", "--dirty"])}
-        if options.growth:
+        if options.growth or options.slow_disk or options.cores:
             return
         if options.against:
             commit = builds.commit_of(options.against)
@@ -176,6 +191,10 @@ class Comparison:
             programs = builds.programs_in(options.against_programs)
             self.before = servers.Quorate(os.path.join(folder, "before"), programs)
             self.versions["before"] = programs
+        # The first release cannot draw values, and both sides must write the same.
+        self._random_values = not self.before or "--random-values" in subprocess.run(
+            [os.path.join(self.before.binaries, "kvbench"), "run", "--help"], capture_output=True, text=True,
+            check=False).stdout
         if options.expiry:
             # Nodes of their own: what these series store must not weigh on one side of --against.
             self.expiring = servers.Quorate(os.path.join(folder, "expiry"), BINARIES, servers.TTLS)
@@ -192,7 +211,7 @@ class Comparison:
         if program:
             self.etcd = servers.Etcd(folder, program)
             self.versions["etcd"] = servers.etcd_version(program)
-        if options.ceiling:
+        if options.ceiling or options.ycsb:
             return
         self.echo = servers.Echo(folder, BINARIES)
         program = not options.rate and servers.unpacked(os.path.join("build", "redis"), "redis-server",
@@ -212,8 +231,8 @@ class Comparison:
     def _all_series(self) -> list[Series]:
         if watching := watching_series(self._options):
             return watching
-        if self._options.ceiling:
-            return [each for each in CEILING if self.etcd or each[0] != "etcd"]
+        if self._options.ceiling or self._options.ycsb:
+            return [each for each in (YCSB if self._options.ycsb else CEILING) if self.etcd or each[0] != "etcd"]
         if self._options.modes:
             return [("quorate", ("get", "put")), ("passed", ("get", "put")),
                     *((mode, ("get",) if mode == "any" else ("get", "put")) for mode in servers.MODES)]
@@ -246,6 +265,7 @@ class Comparison:
         binaries = self.before.binaries if group is self.before else BINARIES
         words = [command, "--target", target, "--endpoints", ",".join(group.endpoints),
                  "--value-bytes", str(value_bytes), "--keyspace", keyspace_of(series), *more]
+        words += ["--random-values"] if self._random_values else []
         if command == "run":
             words += ["--server-pids", ",".join(map(str, group.pids))]
             words += ["--rate", str(self._options.rate)] if self._options.rate else []
@@ -335,6 +355,13 @@ def main(arguments):
             return 0
         if options.growth:
             print(growth.compare(BINARIES, options.growth, options.rounds, options.seconds, folder))
+            return 0
+        if options.slow_disk:
+            chart = os.path.join("build", "compare", "slow-disk.svg")
+            print(slow_disk.compare(BINARIES, options.rounds, options.seconds, folder, chart))
+            return 0
+        if options.cores:
+            print(cores.measure(BINARIES, options.cores, options.rounds, options.seconds, folder))
             return 0
         for each in comparison.all():
             each.start()

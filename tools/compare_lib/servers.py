@@ -13,6 +13,8 @@ from collections.abc import Sequence
 START_SECONDS_MAX = 60
 STOP_SECONDS_MAX = 30
 NODES = 3
+# The nodes share this machine. These are variables, since an earlier kvd refuses a flag that it does not know.
+SHARED_MACHINE = {"KVD_CORES": str(max(len(os.sched_getaffinity(0)) // NODES, 1)), "KVD_CACHE_BYTES": "256MiB"}
 
 
 class CompareError(Exception):
@@ -138,7 +140,7 @@ class Quorate(Servers):
             self._start([os.path.join(self.binaries, "kvd"), "--data-dir",
                          os.path.join(self.folder, f"kvd-{node + 1}"), "--listen",
                          self.endpoints[node], "--http", self._http[node], "--peer-listen", peers[node],
-                         "--join", others], f"kvd-{node + 1}")
+                         "--join", others], f"kvd-{node + 1}", env={**SHARED_MACHINE, **os.environ})
         self._wait(lambda: self._kvctl("init", endpoints=self.endpoints[:1]).returncode == 0,
                    "kvctl init")
         self._wait(self._all_ready, "three kvd ready")
@@ -155,7 +157,7 @@ class Quorate(Servers):
             process.wait()
         began = time.monotonic()
         for number, process in enumerate(killed, 1):
-            self._start(process.args, f"kvd-{number}")
+            self._start(process.args, f"kvd-{number}", env={**SHARED_MACHINE, **os.environ})
         self._wait(lambda: self._kvctl("health").returncode == 0, "three kvd healthy again")
         return time.monotonic() - began
 
@@ -183,6 +185,38 @@ class Quorate(Servers):
             return False
         nodes = json.loads(status.stdout).get("nodes", [])
         return sum(1 for node in nodes if node.get("alive") and node.get("ready")) == NODES
+
+
+class OneNode(Quorate):
+    """One kvd with `variables` in its environment. It keeps its data from one start to the next."""
+
+    def __init__(self, folder: str, binaries: str, variables: dict[str, str]) -> None:
+        super().__init__(folder, binaries)
+        self._variables = variables
+        self._addresses = [f"127.0.0.1:{port}" for port in free_ports(3)]
+        self.endpoints, self._http = self._addresses[:1], self._addresses[1:2]
+
+    def start(self) -> None:
+        os.makedirs(self.folder, exist_ok=True)
+        listen, http, peer = self._addresses
+        self._start([os.path.join(self.binaries, "kvd"), "--data-dir", os.path.join(self.folder, "kvd"), "--listen",
+                     listen, "--http", http, "--peer-listen", peer], "kvd", env={**os.environ, **self._variables})
+        self._wait(self._is_healthy, "kvd healthy")
+        self._wait(lambda: not self.is_compacting(), "the end of compactions")
+
+    def _is_healthy(self) -> bool:
+        self._kvctl("init")  # refused from the second start on
+        return self._kvctl("health").returncode == 0
+
+    def create(self, name: str, *knobs: str) -> None:
+        self._wait(lambda: self._kvctl("keyspace", "create", name, "--replicas", "1", *knobs).returncode == 0,
+                   f"kvctl keyspace create {name}")
+
+    def bench(self, command: str, keyspace: str, *words: object) -> dict[str, float]:
+        """Runs kvbench over a stream, with random values."""
+        return kvbench(self.binaries, [command, "--target", "quorate", "--endpoints", self.endpoints[0], "--pipeline",
+                                       "--random-values", "--keyspace", keyspace, *map(str, words)], 3600,
+                       f"on {keyspace}")
 
 
 class Etcd(Servers):
@@ -234,7 +268,7 @@ class Echo(Servers):
         self._wait(lambda: os.path.getsize(log) > 0, "echo server listening")
 
 
-def unpacked(folder: str, program: str, packages: Sequence[str]) -> str | None:
+def unpacked(folder: str, program: str, packages: Sequence[str], apt_options: Sequence[str] = ()) -> str | None:
     """Path of a program of Debian's packages, fetched and unpacked if it is not there yet; installing would start a
     service. None: cannot be had; the reason has been printed."""
     path = os.path.join(folder, "usr", "bin", program)
@@ -244,7 +278,7 @@ def unpacked(folder: str, program: str, packages: Sequence[str]) -> str | None:
     if shutil.which("apt-get") is None or shutil.which("dpkg-deb") is None:
         print(f"compare: no {program}: this is not a Debian system")
         return None
-    fetched = subprocess.run(["apt-get", "-q", "download", *packages], cwd=folder,
+    fetched = subprocess.run(["apt-get", "-q", *apt_options, "download", *packages], cwd=folder,
                              capture_output=True, text=True, check=False)
     if fetched.returncode != 0:
         print(f"compare: no {program}: apt-get download {' '.join(packages)}: {fetched.stderr.strip()[-300:]}")
@@ -254,8 +288,32 @@ def unpacked(folder: str, program: str, packages: Sequence[str]) -> str | None:
     return path
 
 
+def apt_options_for(release: str, folder: str) -> list[str] | None:
+    """Makes apt-get use another release of Debian, from the system's mirror, with its lists kept in `folder`. The
+    system's own lists and packages stay as they are. None: the release cannot be had."""
+    if shutil.which("apt-get") is None:
+        return None
+    mirrors = subprocess.run(["apt-get", "indextargets", "--format", "$(REPO_URI)", "Label: Debian"],
+                             capture_output=True, text=True, check=False).stdout.split()
+    if not mirrors:
+        return None
+    folder = os.path.abspath(folder)
+    os.makedirs(os.path.join(folder, "lists", "partial"), exist_ok=True)
+    with open(os.path.join(folder, "sources.list"), "w", encoding="utf-8") as sources:
+        sources.write(f"deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] {mirrors[0]} {release} main\n")
+    options = [f"-oDir::Etc::SourceList={folder}/sources.list", "-oDir::Etc::SourceParts=-",
+               f"-oDir::State::Lists={folder}/lists", f"-oDir::Cache={folder}"]
+    updated = subprocess.run(["apt-get", "-q", *options, "update"], capture_output=True, check=False)
+    return options if updated.returncode == 0 else None
+
+
 def etcd_program(folder):
-    return unpacked(folder, "etcd", ["etcd-server"])
+    """etcd 3.5 from Debian 13 if that can be fetched and runs here, else the system's own version."""
+    newer = os.path.join(folder, "trixie")
+    program = os.path.join(newer, "usr", "bin", "etcd")
+    if not os.path.exists(program) and (options := apt_options_for("trixie", newer)):
+        unpacked(newer, "etcd", ["etcd-server"], options)
+    return program if os.path.exists(program) and etcd_version(program) else unpacked(folder, "etcd", ["etcd-server"])
 
 
 def etcd_version(program):

@@ -2,11 +2,11 @@
 
 #include <grpcpp/alarm.h>
 
+#include <array>
 #include <atomic>
 #include <deque>
 #include <functional>
 #include <optional>
-#include <random>
 #include <thread>
 
 #include "common/burst.h"
@@ -61,14 +61,13 @@ class Metronome final : public GrpcEvent {
 class RequestLoop {
  public:
   // Nothing: no more requests.
-  using NextKey = std::function<std::optional<size_t>(TimePoint due)>;
+  using NextRequest = std::function<std::optional<Request>(TimePoint due)>;
 
-  RequestLoop(Target* target, OperationKind kind, size_t clients, NextKey next_key)
-      : next_key_(std::move(next_key)), target_(target), slots_(clients) {
+  RequestLoop(Target* target, size_t clients, NextRequest next_request)
+      : next_request_(std::move(next_request)), target_(target), slots_(clients) {
     target_->Open(&queue_);
     for (size_t i = 0; i < clients; ++i) {
       slots_[i].loop = this;
-      slots_[i].operation = target->NewOperation(kind, i);
       idle_.push_back(&slots_[i]);
     }
   }
@@ -95,6 +94,8 @@ class RequestLoop {
   }
   // They are told of every write that is done. Null: nobody is.
   void SetWatchers(Watchers* watchers) { watchers_ = watchers; }
+  // It is told of every request that has ended.
+  void SetWorkload(Workload* workload) { workload_ = workload; }
   // Forgets what was counted.
   void Reset() { measured_ = Measurements(); }
   [[nodiscard]] Measurements& measured() { return measured_; }
@@ -103,21 +104,24 @@ class RequestLoop {
   struct Slot final : GrpcEvent {
     void Happened(bool /*ok*/) override { loop->OnEvent(this); }
     RequestLoop* loop = nullptr;
-    std::unique_ptr<Operation> operation;
+    std::array<std::unique_ptr<Operation>, kRequestKinds> operations;  // made when first needed
+    Operation* operation = nullptr;                                    // the one under way
     grpc::Alarm pause;
     bool pausing = false;
-    size_t key = 0;
+    Request request;
     TimePoint begin;
   };
 
+  void Start(Slot* slot, const Request& request);
   void OnEvent(Slot* slot);
   void StartDue(TimePoint now);
   void OnAnswer(Slot* slot, TimePoint now);
 
-  NextKey next_key_;
+  NextRequest next_request_;
   std::function<void(TimePoint)> on_answer_;
   Target* const target_;
   Watchers* watchers_ = nullptr;
+  Workload* workload_ = nullptr;
   grpc::CompletionQueue queue_;
   std::vector<Slot> slots_;
   std::deque<Slot*> idle_;  // used in turns, and so are their connections
@@ -127,6 +131,16 @@ class RequestLoop {
   Measurements measured_;
 };
 
+void RequestLoop::Start(Slot* slot, const Request& request) {
+  std::unique_ptr<Operation>& operation = slot->operations.at(static_cast<size_t>(request.kind));
+  if (operation == nullptr) {
+    operation = target_->NewOperation(request.kind, static_cast<size_t>(slot - slots_.data()));
+  }
+  slot->request = request;
+  slot->operation = operation.get();
+  operation->Start(request, /*repeated=*/false, &queue_, slot);
+}
+
 void RequestLoop::StartDue(TimePoint now) {
   const Burst burst;
   while (!idle_.empty() && !ended_) {
@@ -134,8 +148,8 @@ void RequestLoop::StartDue(TimePoint now) {
     if (!due) {
       return;
     }
-    const std::optional<size_t> key = next_key_(*due);
-    if (!key) {
+    const std::optional<Request> request = next_request_(*due);
+    if (!request) {
       ended_ = true;
       return;
     }
@@ -147,9 +161,8 @@ void RequestLoop::StartDue(TimePoint now) {
     }
     Slot* const slot = idle_.front();
     idle_.pop_front();
-    slot->key = *key;
     slot->begin = *due;
-    slot->operation->Start(slot->key, /*repeated=*/false, &queue_, slot);
+    Start(slot, *request);
   }
 }
 
@@ -164,6 +177,13 @@ void RequestLoop::OnAnswer(Slot* slot, TimePoint now) {
     slot->pause.Set(&queue_, std::chrono::system_clock::now() + kPauseBeforeNextAttempt,
                     static_cast<GrpcEvent*>(slot));
     return;
+  }
+  if (outcome == Outcome::kDone && slot->request.then_put) {
+    Start(slot, {.kind = RequestKind::kPut, .key = slot->request.key});
+    return;
+  }
+  if (workload_ != nullptr) {
+    workload_->Ended(slot->request);
   }
   if (outcome == Outcome::kDone) {
     measured_.latencies.Record(now - slot->begin);
@@ -180,7 +200,7 @@ void RequestLoop::OnAnswer(Slot* slot, TimePoint now) {
 void RequestLoop::OnEvent(Slot* slot) {
   if (slot->pausing) {
     slot->pausing = false;
-    slot->operation->Start(slot->key, /*repeated=*/true, &queue_, slot);
+    slot->operation->Start(slot->request, /*repeated=*/true, &queue_, slot);
     return;
   }
   const TimePoint now = Clock::now();
@@ -224,14 +244,13 @@ struct Meter {
 }  // namespace
 
 Measurements Run(const Options& options, Target* target, Watchers* watchers) {
-  std::mt19937_64 random(options.seed);
-  std::uniform_int_distribution<size_t> keys(0, options.keys - 1);
+  Workload workload(options);
   const TimePoint counted_from = Clock::now() + options.warm_up;
   const TimePoint counted_to = counted_from + options.duration;
-  RequestLoop loop(target, options.operation, options.clients,
-                   [&](TimePoint due) -> std::optional<size_t> {
-                     return due < counted_to ? std::optional(keys(random)) : std::nullopt;
-                   });
+  RequestLoop loop(target, options.clients, [&](TimePoint due) {
+    return due < counted_to ? std::optional(workload.Next()) : std::nullopt;
+  });
+  loop.SetWorkload(&workload);
   loop.SetWatchers(watchers);
   if (options.rate > 0) {
     loop.SetRate(options.rate);
@@ -270,10 +289,11 @@ Measurements Run(const Options& options, Target* target, Watchers* watchers) {
 
 Measurements Load(const Options& options, Target* target) {
   size_t next = 0;
-  RequestLoop loop(target, OperationKind::kPut, options.clients,
-                   [&](TimePoint) -> std::optional<size_t> {
-                     return next < options.keys ? std::optional(next++) : std::nullopt;
-                   });
+  const RequestKind kind =
+      options.operation == OperationKind::kIncrement ? RequestKind::kIncrement : RequestKind::kPut;
+  RequestLoop loop(target, options.clients, [&](TimePoint) {
+    return next < options.keys ? std::optional(Request{kind, next++}) : std::nullopt;
+  });
   const Meter begin(options);
   loop.Work([](TimePoint) {});
   Meter(options).FillDifference(begin, &loop.measured());

@@ -17,7 +17,7 @@ class EchoOperation final
     request_.set_payload(std::string(value_bytes, 'v'));
   }
 
-  void Start(size_t /*key*/, bool /*repeated*/, grpc::CompletionQueue* queue,
+  void Start(const Request& /*request*/, bool /*repeated*/, grpc::CompletionQueue* queue,
              GrpcEvent* answered) override {
     Send(stub_, request_, queue, answered);
   }
@@ -43,7 +43,7 @@ class EchoTarget final : public Target {
     }
   }
 
-  std::unique_ptr<Operation> NewOperation(OperationKind /*kind*/, size_t client) override {
+  std::unique_ptr<Operation> NewOperation(RequestKind /*kind*/, size_t client) override {
     return std::make_unique<EchoOperation>(stubs_[client % stubs_.size()].get(), value_bytes_);
   }
 

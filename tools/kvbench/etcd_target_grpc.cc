@@ -17,18 +17,22 @@ Outcome OutcomeOf(const grpc::Status& status) {
   return IsTransient(status) ? Outcome::kTryAgain : Outcome::kFailed;
 }
 
-class EtcdGet final
+class EtcdRange final
     : public UnaryOperation<EtcdStub, etcdserverpb::RangeRequest, etcdserverpb::RangeResponse> {
  public:
-  explicit EtcdGet(EtcdStub* stub) : UnaryOperation(&EtcdStub::AsyncRange), stub_(stub) {}
+  explicit EtcdRange(EtcdStub* stub) : UnaryOperation(&EtcdStub::AsyncRange), stub_(stub) {}
 
-  void Start(size_t key, bool /*repeated*/, grpc::CompletionQueue* queue,
+  void Start(const Request& request, bool /*repeated*/, grpc::CompletionQueue* queue,
              GrpcEvent* answered) override {
-    request_.set_key(KeyName(key));
+    request_.set_key(KeyName(request.key));
+    if (request.kind == RequestKind::kScan) {
+      request_.set_range_end(std::string(1, '\0'));
+      request_.set_limit(static_cast<int64_t>(request.scan_keys));
+    }
     Send(stub_, request_, queue, answered);
   }
   Outcome End() override {
-    if (status().ok() && response().kvs_size() != 1) {
+    if (status().ok() && response().kvs().empty()) {
       return Outcome::kFailed;
     }
     return OutcomeOf(status());
@@ -45,41 +49,43 @@ class EtcdGet final
 class EtcdPut final
     : public UnaryOperation<EtcdStub, etcdserverpb::PutRequest, etcdserverpb::PutResponse> {
  public:
-  EtcdPut(EtcdStub* stub, size_t value_bytes) : UnaryOperation(&EtcdStub::AsyncPut), stub_(stub) {
-    request_.set_value(std::string(value_bytes, 'v'));
-  }
+  EtcdPut(EtcdStub* stub, ValueSource* values)
+      : UnaryOperation(&EtcdStub::AsyncPut), stub_(stub), values_(values) {}
 
-  void Start(size_t key, bool /*repeated*/, grpc::CompletionQueue* queue,
+  void Start(const Request& request, bool repeated, grpc::CompletionQueue* queue,
              GrpcEvent* answered) override {
-    request_.set_key(KeyName(key));
+    if (!repeated) {
+      request_.set_key(KeyName(request.key));
+      values_->Renew(request_.mutable_value());
+    }
     Send(stub_, request_, queue, answered);
   }
   Outcome End() override { return OutcomeOf(status()); }
 
  private:
   EtcdStub* const stub_;
+  ValueSource* const values_;
   etcdserverpb::PutRequest request_;
 };
 
 class EtcdTarget final : public Target {
  public:
-  EtcdTarget(const Options& options, const std::string& leader)
-      : value_bytes_(options.value_bytes) {
+  EtcdTarget(const Options& options, const std::string& leader) : values_(options) {
     for (auto& channel : OpenChannels(options, leader, options.connections)) {
       stubs_.push_back(etcdserverpb::KV::NewStub(std::move(channel)));
     }
   }
 
-  std::unique_ptr<Operation> NewOperation(OperationKind kind, size_t client) override {
+  std::unique_ptr<Operation> NewOperation(RequestKind kind, size_t client) override {
     EtcdStub* stub = stubs_[client % stubs_.size()].get();
-    if (kind == OperationKind::kGet) {
-      return std::make_unique<EtcdGet>(stub);
+    if (kind != RequestKind::kPut) {
+      return std::make_unique<EtcdRange>(stub);
     }
-    return std::make_unique<EtcdPut>(stub, value_bytes_);
+    return std::make_unique<EtcdPut>(stub, &values_);
   }
 
  private:
-  const size_t value_bytes_;
+  ValueSource values_;
   std::vector<std::unique_ptr<EtcdStub>> stubs_;
 };
 

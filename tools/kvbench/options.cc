@@ -14,8 +14,8 @@ constexpr int64_t kTtlMillisecondsMax = 3'155'760'000'000;
 
 const std::map<std::string, TargetKind> kTargets = {
     {"quorate", TargetKind::kQuorate}, {"echo", TargetKind::kEcho}, {"etcd", TargetKind::kEtcd}};
-const std::map<std::string, OperationKind> kOperations = {{"get", OperationKind::kGet},
-                                                          {"put", OperationKind::kPut}};
+const std::map<std::string, OperationKind> kLoads = {{"put", OperationKind::kPut},
+                                                     {"increment", OperationKind::kIncrement}};
 const std::map<std::string, bool> kWatched = {{"all", false}, {"own", true}};
 const std::map<std::string, bool> kOutputs = {{"text", false}, {"json", true}};
 const std::map<std::string, int64_t> kMillisecondsOfUnit = {
@@ -57,7 +57,7 @@ void AddCommon(CLI::App* app, Options* options) {
   app->add_flag("--passed", options->passed,
                 "Quorate: send requests to a non-leader, which forwards them");
   app->add_flag("--random-values", options->random_values,
-                "Quorate: write random hex digits (2:1 compressible), not one repeated letter");
+                "write random hex digits (2:1 compressible), not one repeated letter");
   app->add_option("--keys", options->keys, "number of distinct keys, 16 bytes each")
       ->check(CLI::Range(size_t{1}, kKeysMax))
       ->capture_default_str();
@@ -78,9 +78,15 @@ void AddCommon(CLI::App* app, Options* options) {
 
 void AddRun(CLI::App* app, Options* options, Seconds* seconds) {
   AddCommon(app, options);
-  app->add_option("--operation", options->operation, "the operation to measure")
-      ->transform(CLI::Transformer(kOperations))
-      ->option_text("get|put")
+  std::map<std::string, OperationKind> operations;
+  for (size_t i = 0; i < kOperationNames.size(); ++i) {
+    operations.emplace(kOperationNames[i], static_cast<OperationKind>(i));
+  }
+  app->add_option(
+         "--operation", options->operation,
+         "what to measure: one request with uniform keys, or a YCSB workload with zipfian keys")
+      ->transform(CLI::CheckedTransformer(operations).description(""))
+      ->option_text("get|put|conditional-put|increment|ycsb-a…ycsb-f")
       ->required();
   app->add_option("--warm-up", seconds->warm_up, "seconds to run before measuring")
       ->check(CLI::Range(0.0, 3600.0))
@@ -118,12 +124,21 @@ std::optional<Options> ParseCommandLine(int argc, const char* const* argv, int* 
   CLI::App* echo = app.add_subcommand(
       "echo-server", "Runs the server for --target echo, which echoes requests, until SIGTERM.");
   AddCommon(load, &options);
+  load->add_option("--operation", options.operation, "put (the default), or increment for counters")
+      ->transform(CLI::CheckedTransformer(kLoads).description(""))
+      ->option_text("put|increment");
   AddRun(run, &options, &seconds);
   echo->add_option("--listen", options.listen, "host:port; port 0 takes a free one")
       ->capture_default_str();
   try {
     app.parse(argc, argv);
-    const bool puts = load->parsed() || options.operation == OperationKind::kPut;
+    const bool puts = options.operation == OperationKind::kPut;
+    if (options.target != TargetKind::kQuorate &&
+        (options.operation == OperationKind::kConditionalPut ||
+         options.operation == OperationKind::kIncrement)) {
+      throw CLI::ValidationError("--operation",
+                                 "conditional-put and increment need --target quorate");
+    }
     if (options.ttl && !(puts && options.target == TargetKind::kQuorate)) {
       throw CLI::ValidationError("--ttl", "is for puts to --target quorate");
     }

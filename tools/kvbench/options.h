@@ -2,18 +2,35 @@
 #ifndef TOOLS_KVBENCH_OPTIONS_H_
 #define TOOLS_KVBENCH_OPTIONS_H_
 
+#include <array>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace quorate::kvbench {
 
 enum class Command : uint8_t { kLoad, kRun, kEchoServer };
 enum class TargetKind : uint8_t { kQuorate, kEcho, kEtcd };
-enum class OperationKind : uint8_t { kGet, kPut };
+enum class OperationKind : uint8_t {
+  kGet,
+  kPut,
+  kConditionalPut,
+  kIncrement,
+  kYcsbA,  // these are mixtures of requests (workload.h)
+  kYcsbB,
+  kYcsbC,
+  kYcsbD,
+  kYcsbE,
+  kYcsbF,
+};
+// Their names on the command line and in reports.
+inline constexpr std::array<std::string_view, 10> kOperationNames = {
+    "get",    "put",    "conditional-put", "increment", "ycsb-a",
+    "ycsb-b", "ycsb-c", "ycsb-d",          "ycsb-e",    "ycsb-f"};
 
 struct Options {
   Command command = Command::kRun;
@@ -31,13 +48,13 @@ struct Options {
   bool passed = false;     // Quorate: send to a node that must forward the requests
   size_t keys = 10'000;
   size_t value_bytes = 100;
-  bool random_values = false;                    // Quorate; else one letter over and over
+  bool random_values = false;                    // else one letter over and over
   std::optional<std::chrono::milliseconds> ttl;  // Quorate: of puts; unset: the keyspace's
   uint64_t seed = 1;
   bool json = false;
+  OperationKind operation = OperationKind::kPut;
 
   // run
-  OperationKind operation = OperationKind::kGet;
   std::chrono::nanoseconds warm_up = std::chrono::seconds(1);
   std::chrono::nanoseconds duration = std::chrono::seconds(5);
   double rate = 0;  // operations per second in an open loop; 0 means a closed loop

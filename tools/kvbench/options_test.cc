@@ -101,6 +101,8 @@ TEST(KvbenchOptionsTest, RefusesWrongLines) {
       {"run", "--target", "echo", "--operation", "get"},
       {"run", "--target", "redis", "--endpoints", "a:1", "--operation", "get"},
       {"run", "--target", "echo", "--endpoints", "a:1", "--operation", "scan"},
+      {"run", "--target", "etcd", "--endpoints", "a:1", "--operation", "increment"},
+      {"load", "--target", "quorate", "--endpoints", "a:1", "--operation", "ycsb-a"},
       {"load", "--target", "echo", "--endpoints", "a:1", "--clients", "0"},
       {"load", "--target", "echo", "--endpoints", "a:1", "--output", "xml"},
       {"load", "--target", "etcd", "--endpoints", "a:1", "--ttl", "1s"},

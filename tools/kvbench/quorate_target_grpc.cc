@@ -34,7 +34,7 @@ class QuorateTarget final : public Target {
 
   void Open(grpc::CompletionQueue* queue) override;
   void Close(grpc::CompletionQueue* queue) override;
-  std::unique_ptr<Operation> NewOperation(OperationKind kind, size_t client) override;
+  std::unique_ptr<Operation> NewOperation(RequestKind kind, size_t client) override;
 
   // ---- For the operations.
   [[nodiscard]] uint32_t PartitionOf(const std::string& key) const {
@@ -71,14 +71,7 @@ class QuorateTarget final : public Target {
     id->set_sequence(++sequence_);
     id->set_cluster_time_us(cluster_time_us_);
   }
-  // Keeps its length.
-  void RenewValue(std::string* value) {
-    uint64_t digits = 0;
-    for (size_t i = 0; random_values_ && i < value->size(); ++i) {
-      digits = i % 16 == 0 ? random_() : digits >> 4;
-      (*value)[i] = "0123456789abcdef"[digits & 15];
-    }
-  }
+  void RenewValue(std::string* value) { values_.Renew(value); }
 
  private:
   struct Server {
@@ -100,9 +93,7 @@ class QuorateTarget final : public Target {
   const bool pipelined_;
   const bool passed_;
   const std::string keyspace_;
-  const size_t value_bytes_;
-  const bool random_values_;
-  std::mt19937_64 random_;
+  ValueSource values_;
   const std::optional<std::chrono::milliseconds> ttl_;
   const RoutingRule rule_;
   std::string client_id_;
@@ -113,23 +104,25 @@ class QuorateTarget final : public Target {
   std::vector<Partition> partitions_;
 };
 
-template <class Request, class Response>
-class QuorateOperation : public UnaryOperation<QuorateStub, Request, Response> {
+template <class Message, class Response>
+class QuorateOperation : public UnaryOperation<QuorateStub, Message, Response> {
  public:
-  using Base = UnaryOperation<QuorateStub, Request, Response>;
+  using Base = UnaryOperation<QuorateStub, Message, Response>;
 
   QuorateOperation(typename Base::Method method, QuorateTarget* target, size_t client)
       : Base(method), target_(target), client_(client) {
     target_->FillHeader(request_.mutable_header());
   }
 
-  void Start(size_t key, bool repeated, grpc::CompletionQueue* queue,
+  void Start(const Request& request, bool repeated, grpc::CompletionQueue* queue,
              GrpcEvent* answered) override {
     if (!repeated) {
-      request_.set_key(KeyName(key));
+      request_.set_key(KeyName(request.key));
       partition_ = target_->PartitionOf(request_.key());
-      if constexpr (std::is_same_v<Request, kv::v1::PutRequest>) {
+      if constexpr (!std::is_same_v<Message, kv::v1::GetRequest>) {
         target_->FillRequestId(request_.mutable_header()->mutable_request_id());
+      }
+      if constexpr (std::is_same_v<Message, kv::v1::PutRequest>) {
         target_->RenewValue(request_.mutable_value());
       }
     }
@@ -158,12 +151,12 @@ class QuorateOperation : public UnaryOperation<QuorateStub, Request, Response> {
   }
 
  protected:
-  Request request_;
+  Message request_;
 
  private:
   void SendBy(client::GrpcPipeline& pipeline, GrpcEvent* answered) {
     kv::v1::PipelineOperation operation;
-    *FieldFor<Request>(&operation) = request_;
+    *FieldFor<Message>(&operation) = request_;
     (void)pipeline.IsOpen();  // opens it anew, should it have ended
     pipeline.Send(std::move(operation), target_->Deadline(),
                   [this, answered](absl::StatusOr<kv::v1::PipelineAnswer> answer) {
@@ -171,7 +164,7 @@ class QuorateOperation : public UnaryOperation<QuorateStub, Request, Response> {
                       Base::Receive(ToGrpc(answer.status()), {});
                     } else {
                       Base::Receive(ToGrpc(StatusIn(*answer)),
-                                    std::move(*FieldFor<Request>(&*answer)));
+                                    std::move(*FieldFor<Message>(&*answer)));
                     }
                     answered->Happened(true);
                   });
@@ -186,15 +179,81 @@ using QuorateGet = QuorateOperation<kv::v1::GetRequest, kv::v1::GetResponse>;
 
 class QuoratePut final : public QuorateOperation<kv::v1::PutRequest, kv::v1::PutResponse> {
  public:
-  QuoratePut(QuorateTarget* target, size_t client, size_t value_bytes,
+  QuoratePut(QuorateTarget* target, size_t client, bool conditional,
              std::optional<std::chrono::milliseconds> ttl)
       : QuorateOperation(&QuorateStub::AsyncPut, target, client) {
-    request_.set_value(std::string(value_bytes, 'v'));
+    if (conditional) {
+      request_.mutable_condition()->set_if_present(true);
+    }
     if (ttl) {
       request_.set_ttl_ms(static_cast<uint64_t>(ttl->count()));
       request_.mutable_header()->set_fence(kNeedsExpiry);
     }
   }
+};
+
+class QuorateIncrement final
+    : public QuorateOperation<kv::v1::IncrementRequest, kv::v1::IncrementResponse> {
+ public:
+  QuorateIncrement(QuorateTarget* target, size_t client)
+      : QuorateOperation(&QuorateStub::AsyncIncrement, target, client) {
+    request_.set_delta(1);
+  }
+};
+
+// A stream of its own, which it reads to the end. The leader of the first key merges the
+// partitions.
+class QuorateScan final : public Operation, private GrpcEvent {
+ public:
+  QuorateScan(QuorateTarget* target, size_t client) : target_(target), client_(client) {
+    target_->FillHeader(request_.mutable_header());
+    request_.mutable_header()->clear_placement_epoch();
+  }
+
+  void Start(const Request& request, bool /*repeated*/, grpc::CompletionQueue* queue,
+             GrpcEvent* answered) override {
+    request_.set_begin(KeyName(request.key));
+    request_.set_limit(request.scan_keys);
+    partition_ = target_->PartitionOf(request_.begin());
+    answered_ = answered;
+    page_.Clear();
+    found_ = false;
+    reader_.reset();
+    SetDeadline(&context_.emplace(), kTimeout);
+    reader_ = target_->LeaderOf(partition_, client_)
+                  ->AsyncScan(&*context_, request_, queue, static_cast<GrpcEvent*>(this));
+  }
+  Outcome End() override {
+    if (IsTransient(status_)) {
+      target_->NoteRefusal(partition_, status_);
+      return Outcome::kTryAgain;
+    }
+    return status_.ok() && found_ ? Outcome::kDone : Outcome::kFailed;
+  }
+  [[nodiscard]] std::string error() const override {
+    return status_.ok() ? "the scan found no key: were they loaded?" : status_.error_message();
+  }
+
+ private:
+  void Happened(bool ok) override {
+    found_ = found_ || !page_.entries().empty();
+    if (ok) {
+      reader_->Read(&page_, static_cast<GrpcEvent*>(this));
+    } else {
+      reader_->Finish(&status_, answered_);
+    }
+  }
+
+  QuorateTarget* const target_;
+  const size_t client_;
+  uint32_t partition_ = 0;
+  GrpcEvent* answered_ = nullptr;
+  kv::v1::ScanRequest request_;
+  std::optional<grpc::ClientContext> context_;
+  std::unique_ptr<grpc::ClientAsyncReader<kv::v1::ScanResponse>> reader_;
+  kv::v1::ScanResponse page_;
+  bool found_ = false;
+  grpc::Status status_;
 };
 
 // Of this process among all, so that its request ids are its own.
@@ -212,9 +271,7 @@ QuorateTarget::QuorateTarget(const Options& options, const kv::v1::GetClusterSta
     : pipelined_(options.pipeline),
       passed_(options.passed),
       keyspace_(options.keyspace),
-      value_bytes_(options.value_bytes),
-      random_values_(options.random_values),
-      random_(options.seed),
+      values_(options),
       ttl_(options.ttl),
       rule_(keyspace.policy().routing() == kv::v1::ROUTING_WHOLE ? RoutingRule::kWhole
                                                                  : RoutingRule::kTag),
@@ -286,11 +343,17 @@ void QuorateTarget::Close(grpc::CompletionQueue* queue) {
   }
 }
 
-std::unique_ptr<Operation> QuorateTarget::NewOperation(OperationKind kind, size_t client) {
-  if (kind == OperationKind::kGet) {
-    return std::make_unique<QuorateGet>(&QuorateStub::AsyncGet, this, client);
+std::unique_ptr<Operation> QuorateTarget::NewOperation(RequestKind kind, size_t client) {
+  switch (kind) {
+    case RequestKind::kGet:
+      return std::make_unique<QuorateGet>(&QuorateStub::AsyncGet, this, client);
+    case RequestKind::kIncrement:
+      return std::make_unique<QuorateIncrement>(this, client);
+    case RequestKind::kScan:
+      return std::make_unique<QuorateScan>(this, client);
+    default:
+      return std::make_unique<QuoratePut>(this, client, kind == RequestKind::kConditionalPut, ttl_);
   }
-  return std::make_unique<QuoratePut>(this, client, value_bytes_, ttl_);
 }
 
 }  // namespace

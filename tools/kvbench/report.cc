@@ -26,7 +26,7 @@ std::string NameOf(const Options& options) {
   if (options.command == Command::kLoad) {
     return "load";
   }
-  return options.operation == OperationKind::kGet ? "get" : "put";
+  return std::string(kOperationNames.at(static_cast<size_t>(options.operation)));
 }
 
 double RateOf(const Measurements& measured) {

@@ -15,6 +15,7 @@
 #include "absl/status/statusor.h"
 #include "client/src/transport/grpc_event.h"
 #include "tools/kvbench/options.h"
+#include "tools/kvbench/workload.h"
 
 namespace quorate::kvbench {
 
@@ -49,9 +50,9 @@ class Operation {
   Operation(const Operation&) = delete;
   Operation& operator=(const Operation&) = delete;
 
-  // Sends the request for this key. `answered` runs on the polling thread when the response
+  // Sends the request. `answered` runs on the polling thread when the response
   // arrives. With `repeated`, it retries the same write instead of making a new one.
-  virtual void Start(size_t key, bool repeated, grpc::CompletionQueue* queue,
+  virtual void Start(const Request& request, bool repeated, grpc::CompletionQueue* queue,
                      GrpcEvent* answered) = 0;
   // Returns the outcome, once `answered` has run.
   virtual Outcome End() = 0;
@@ -73,7 +74,7 @@ class Target {
   virtual void Open(grpc::CompletionQueue* /*queue*/) {}
   virtual void Close(grpc::CompletionQueue* /*queue*/) {}
   // `client` is the index, below Options.clients, of the client that will use the operation.
-  virtual std::unique_ptr<Operation> NewOperation(OperationKind kind, size_t client) = 0;
+  virtual std::unique_ptr<Operation> NewOperation(RequestKind kind, size_t client) = 0;
 };
 
 // Connects; an error says which server or keyspace is not there.
@@ -96,11 +97,11 @@ void SetDeadline(grpc::ClientContext* context, std::chrono::seconds timeout);
 [[nodiscard]] bool IsTransient(const grpc::Status& status);
 
 // All targets share this client code, so that only the server differs.
-template <class Stub, class Request, class Response>
+template <class Stub, class Message, class Response>
 class UnaryOperation : public Operation {
  public:
   using Reader = grpc::ClientAsyncResponseReader<Response>;
-  using Method = std::unique_ptr<Reader> (Stub::*)(grpc::ClientContext*, const Request&,
+  using Method = std::unique_ptr<Reader> (Stub::*)(grpc::ClientContext*, const Message&,
                                                    grpc::CompletionQueue*);
 
   explicit UnaryOperation(Method method) : method_(method) {}
@@ -108,7 +109,7 @@ class UnaryOperation : public Operation {
   [[nodiscard]] std::string error() const override { return status_.error_message(); }
 
  protected:
-  void Send(Stub* stub, const Request& request, grpc::CompletionQueue* queue, GrpcEvent* answered) {
+  void Send(Stub* stub, const Message& request, grpc::CompletionQueue* queue, GrpcEvent* answered) {
     constexpr std::chrono::seconds kTimeout{10};
     reader_.reset();
     context_.emplace();
