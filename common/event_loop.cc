@@ -19,12 +19,21 @@ constexpr Duration kSleepMax = std::chrono::seconds(1);
 
 }  // namespace
 
-EventLoop::EventLoop(std::string name, const Clock* clock, Kind kind) : clock_(clock), kind_(kind) {
-  name.resize(std::min(name.size(), kThreadNameMax));
-  thread_ = std::thread([this, thread_name = std::move(name)] {
-    pthread_setname_np(pthread_self(), thread_name.c_str());
-    Run();
-  });
+EventLoop::EventLoop(std::string name, const Clock* clock, Kind kind)
+    : name_(std::move(name)), clock_(clock), kind_(kind) {
+  if (kind != Kind::kOnDemand) {
+    MutexLock lock(&mutex_);
+    StartThread();
+  }
+}
+
+void EventLoop::StartThread() {
+  if (!thread_.joinable()) {
+    thread_ = std::thread([this] {
+      pthread_setname_np(pthread_self(), name_.substr(0, kThreadNameMax).c_str());
+      Run();
+    });
+  }
 }
 
 EventLoop::~EventLoop() { Stop(); }
@@ -38,6 +47,7 @@ bool EventLoop::Post(Task task) {
     if (stopping_) {
       return false;
     }
+    StartThread();
     queue_length_.fetch_add(1, std::memory_order_relaxed);
     queue_.push_back(std::move(task));
     // The thread that runs the loop rechecks the queue under the lock before it stops.
@@ -72,6 +82,7 @@ TimerId EventLoop::PostAt(MonotonicTime when, Task task) {
     if (stopping_) {
       return timer;
     }
+    StartThread();
     timer = timers_.Add(when, std::move(task));
     next_due_.store(timers_.Earliest(), std::memory_order_relaxed);
     // A visitor checks the timers when it leaves.
@@ -105,7 +116,9 @@ void EventLoop::Stop() {
     sleeping_ = false;
   }
   wake_.NotifyOne();
-  thread_.join();
+  if (thread_.joinable()) {
+    thread_.join();
+  }
 }
 
 void EventLoop::Run() {
@@ -195,7 +208,7 @@ void EventLoop::RunTasks() {
   for (Task& task : running_) {
     queue_length_.fetch_sub(1, std::memory_order_relaxed);
     // One scope per task, so that the loops it posts to need not wait for the later tasks.
-    if (kind_ == Kind::kLending) {
+    if (kind_ == Kind::kLending || kind_ == Kind::kOnDemand) {
       const LentThread lent;
       RunTask(task);
     } else {

@@ -37,6 +37,7 @@ class EventLoop final : public Executor {
     kPlain,
     kLending,       // its thread visits other loops between its tasks
     kTakingVisits,  // lent threads may run its tasks
+    kOnDemand,      // like kLending, but its thread starts with its first task or timer
   };
 
   // Starts a thread called `name`, of which 15 characters are shown. `clock` outlives the loop.
@@ -68,6 +69,8 @@ class EventLoop final : public Executor {
   static constexpr size_t kTasksBetweenTimers = 64;
   static constexpr int kVisitRounds = 4;
 
+  // Does nothing if the thread is there.
+  void StartThread() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Run();
   // Returns false if the visit is no longer needed.
   bool BeginVisit() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
@@ -77,6 +80,7 @@ class EventLoop final : public Executor {
   void RunTask(Task& task);
   void RunDueTimers() ABSL_LOCKS_EXCLUDED(mutex_);
 
+  const std::string name_;
   const Clock* const clock_;
   const Kind kind_;
   std::atomic<size_t> queue_length_{0};
@@ -99,7 +103,7 @@ class EventLoop final : public Executor {
   // Used only by the thread that is running the loop: its own, or a visitor.
   std::vector<Task> running_;
 
-  std::thread thread_;
+  std::thread thread_;  // set under the lock, and not after stopping_
 };
 
 }  // namespace quorate

@@ -27,6 +27,9 @@ x-environment: &environment
   # this is meant. With TLS and names instead: add -f deploy/compose.secure.yaml.
   KVD_INSECURE: "true"
   KVD_JOIN: node-1:7402,node-2:7402,node-3:7402
+  # The three share this machine. Leave these two out for a node that has one of its own.
+  KVD_CORES: "2"
+  KVD_CACHE_BYTES: 256MiB
   # For kvctl inside the containers.
   KVCTL_ENDPOINTS: node-1:7400,node-2:7400,node-3:7400
 

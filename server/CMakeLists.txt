@@ -31,12 +31,11 @@ quorate_library(quorate_node_options SOURCES options/kvd_options.cc options/conf
           options/option_values.cc
   DEPENDS quorate_runtime absl::statusor fmt::fmt)
 quorate_test(node_options_test ONE_THREAD SOURCES options/connection_limits_test.cc options/kvd_options_test.cc
+          options/node_size_test.cc
   DEPENDS quorate_node_options
   DEFINES QUORATE_SAMPLE_CONFIG="${PROJECT_SOURCE_DIR}/deploy/kvd.toml")
 
-quorate_test(rocks_crc32c_test ONE_THREAD SOURCES rocks_crc32c.cc rocks_crc32c_test.cc DEPENDS RocksDB::rocksdb-shared)
-
-quorate_binary(kvd SOURCES main.cc rocks_crc32c.cc
+quorate_binary(kvd SOURCES main.cc
   DEPENDS quorate_audit_files quorate_node quorate_node_options quorate_peer_transport_grpc quorate_service_grpc
           quorate_service_http absl::synchronization)
 target_compile_definitions(kvd PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")

@@ -96,13 +96,9 @@ size_t NetworkBytes(size_t memory_limit) {
   return memory_limit == 0 ? kMost : std::clamp(memory_limit / 8, kLeast, kMost);
 }
 
-size_t MemoryLimit(const KvdOptions& options) {
-  return options.memory_limit_bytes.value_or(AvailableMemoryBytes() / 100 * 70);
-}
-
-ConnectionLimits LimitConnections(const KvdOptions& options) {
+ConnectionLimits LimitConnections(const KvdOptions& options, const NodeSize& size) {
   const ConnectionResources resources{.open_files = OpenFilesMax(),
-                                      .memory_bytes = MemoryLimit(options),
+                                      .memory_bytes = size.memory_limit_bytes,
                                       .has_tls = options.tls != TlsMode::kOff};
   const ConnectionLimits bounds = ConnectionLimitsFor(options.connections_max, resources);
   if (bounds.clients < options.connections_max) {
@@ -141,7 +137,8 @@ int Refuse(int code, const absl::Status& status) {
   return code;
 }
 
-NodeOptions ToNodeOptions(const KvdOptions& options, Admission* admission, AuditLog* audit) {
+NodeOptions ToNodeOptions(const KvdOptions& options, const NodeSize& size, Admission* admission,
+                          AuditLog* audit) {
   NodeOptions node;
   node.data_dir = options.data_dir;
   node.client_address = options.advertise;
@@ -151,7 +148,9 @@ NodeOptions ToNodeOptions(const KvdOptions& options, Admission* admission, Audit
   node.peer_addresses = options.peer_addresses;
   node.zone = options.zone;
   node.weight = options.weight;
-  node.cache_bytes = options.cache_bytes;
+  node.cache_bytes = size.cache_bytes;
+  node.write_buffer_bytes = size.write_buffer_bytes;
+  node.compaction_jobs = size.compaction_jobs;
   node.replication.log_keep_bytes = options.log_keep_bytes;
   node.replication.log_age_max = options.log_age_max;
   node.replication.log_bytes_max = options.log_bytes_max;
@@ -162,9 +161,7 @@ NodeOptions ToNodeOptions(const KvdOptions& options, Admission* admission, Audit
   node.closed = options.closed;
   node.audit = audit;
   node.version = QUORATE_VERSION;
-  KvdOptions settled = options;
-  settled.memory_limit_bytes = MemoryLimit(options);
-  for (const KvdSetting& setting : SettingsOf(settled)) {
+  for (const KvdSetting& setting : SettingsOf(options, size)) {
     kv::v1::NodeSetting& reported = node.settings.emplace_back();
     reported.set_name(setting.name);
     reported.set_value(setting.value);
@@ -178,16 +175,18 @@ class Process {
  public:
   explicit Process(const KvdOptions& options)
       : options_(options),
-        connections_(LimitConnections(options)),
-        admission_(AdmissionLimits::For(MemoryLimit(options))),
-        runtime_({.workers = options.workers}),
+        size_(
+            SizeNode(options, {.cores = AvailableCores(), .memory_bytes = AvailableMemoryBytes()})),
+        connections_(LimitConnections(options, size_)),
+        admission_(AdmissionLimits::For(size_.memory_limit_bytes)),
+        runtime_({.workers = size_.workers, .readers = options.readers}),
         process_metrics_(AddProcessMetrics(*runtime_.runtime().metrics)),
         audit_writer_("audit", runtime_.runtime().clock),
         audit_(
             {.folder = options.audit_dir.empty() ? options.data_dir + "/audit" : options.audit_dir},
             &audit_writer_, runtime_.runtime().metrics.get()),
         reclaimer_("reclaimer", runtime_.runtime().clock),
-        grpc_(options.grpc_threads, "grpc") {}
+        grpc_(size_.grpc_threads, "grpc") {}
   // Stops the loops before destroying the objects that use them, even after a failed start.
   ~Process() {
     if (peers_) {
@@ -215,6 +214,7 @@ class Process {
   void HandOver();
 
   const KvdOptions options_;
+  const NodeSize size_;
   ConnectionLimits connections_;  // `clients` less those of --http-data
   Admission admission_;           // shared by all ports
   ProductionRuntime runtime_;
@@ -292,7 +292,7 @@ absl::Status Process::Start() {
 absl::Status Process::StartNode() {
   // Other accounts must not read the data. If mkdir fails, the node reports why.
   mkdir(options_.data_dir.c_str(), S_IRWXU);
-  NodeOptions node = ToNodeOptions(options_, &admission_, &audit_);
+  NodeOptions node = ToNodeOptions(options_, size_, &admission_, &audit_);
   node.reclaimer = &reclaimer_;
   node_ = std::make_unique<Node>(runtime_.runtime(), std::move(node));
   return node_->Start();
@@ -318,7 +318,7 @@ absl::Status Process::ListenForHttpData() {
 GrpcServerOptions Process::ClientPortOptions() {
   GrpcServerOptions options{.listen = options_.listen, .loop = &grpc_, .tls = tls_.get()};
   // Authentication needs this mode, which does not change while the node runs.
-  options.authenticates = options_.tls == TlsMode::kRequire;
+  options.authenticates_first = options_.tls == TlsMode::kRequire;
   options.observe.registry = runtime_.runtime().metrics;
   options.observe.slow_request = std::chrono::milliseconds(options_.slow_request_ms);
   options.observe.keyspace_exists = [node = node_.get()](const std::string& name) {

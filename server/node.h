@@ -56,6 +56,8 @@ struct NodeOptions {
   size_t cache_bytes = size_t{256} << 20;
   // The memtable size of each of the two RocksDB instances.
   size_t write_buffer_bytes = size_t{64} << 20;
+  // How many compactions each of them may run at once.
+  size_t compaction_jobs = 1;
   // Applied last to the options of every RocksDB instance. The simulator turns off what would make
   // a write wait for a background job.
   std::function<void(rocksdb::Options&)> adjust_storage;

@@ -266,7 +266,9 @@ void NodeMetrics::AddLoops() {
           add(fmt::format("worker_{}", i), runtime_.workers[i]);
         }
         add("log_writer", runtime_.log_writer);
-        add("apply", runtime_.apply);
+        for (size_t i = 0; i < runtime_.apply.size(); ++i) {
+          add(ApplyLoopName(i), runtime_.apply[i]);
+        }
         add("background", runtime_.background);
         return samples;
       });

@@ -26,8 +26,8 @@ class NodeMetricsTest : public testing::Test {
  protected:
   NodeMetricsTest() {
     runtime_.clock = &clock_;
-    runtime_.workers = {&loop_};
-    runtime_.log_writer = runtime_.apply = runtime_.background = &loop_;
+    runtime_.workers = runtime_.apply = {&loop_};
+    runtime_.log_writer = runtime_.background = &loop_;
     log_ = *LogStore::Open({.path = folder_.Sub("log")});
     data_ = *DataStore::Open({.path = folder_.Sub("data")});
     writer_ = LogWriter::Create(runtime_, log_.get());

@@ -40,6 +40,7 @@ absl::Status Node::OpenStores() {
                      .env = runtime_.env,
                      .cache_bytes = kLogCacheBytes,
                      .write_buffer_bytes = options_.write_buffer_bytes,
+                     .compaction_jobs = options_.compaction_jobs,
                      .adjust = options_.adjust_storage};
   auto log = LogStore::Open(store);
   if (!log.ok()) {

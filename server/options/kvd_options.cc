@@ -362,13 +362,17 @@ absl::StatusOr<KvdCommand> ParseKvdCommandLine(const std::vector<std::string>& a
   return Finish(*split, environment, config, path);
 }
 
-std::vector<KvdSetting> SettingsOf(const KvdOptions& options) {
+std::vector<KvdSetting> SettingsOf(const KvdOptions& options, const NodeSize& size) {
   // Defaults that follow from other things.
   const std::map<std::string, std::string> settled = {
       {"advertise", options.advertise},
       {"advertise-peer", options.advertise_peer},
       {"audit-dir", options.data_dir + "/audit"},
-      {"memory-limit-bytes", SizeText(options.memory_limit_bytes.value_or(0))},
+      {"cache-bytes", SizeText(size.cache_bytes)},
+      {"cores", std::to_string(size.cores)},
+      {"grpc-threads", std::to_string(size.grpc_threads)},
+      {"memory-limit-bytes", SizeText(size.memory_limit_bytes)},
+      {"workers", std::to_string(size.workers)},
       {"tls",
        std::string(kTlsModeNames.at(static_cast<size_t>(options.tls.value_or(TlsMode::kOff))))}};
   std::vector<KvdSetting> settings;

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "server/options/node_size.h"
 #include "server/options/option_table.h"
 
 namespace quorate {
@@ -42,7 +43,7 @@ struct KvdSetting {
   std::string source{};
 };
 // Returns the effective value of every option, in the order of --help.
-std::vector<KvdSetting> SettingsOf(const KvdOptions& options);
+std::vector<KvdSetting> SettingsOf(const KvdOptions& options, const NodeSize& size);
 
 // The documentation of one option.
 struct KvdOptionInfo {

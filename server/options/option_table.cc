@@ -129,20 +129,6 @@ std::vector<OptionSpec> OtherOptions() {
        [](const auto& value, auto* options) {
          return SetNumber<uint32_t>(value, 1, 1000, &options->weight);
        }},
-      {"cache-bytes", "SIZE", "256MiB", "Size of the block cache for reads.",
-       [](const auto& value, auto* options) {
-         return SetBytes(value, 0, kBytesMax, &options->cache_bytes);
-       }},
-      {"workers", "N", "1",
-       "Number of event loops that run partitions. Raise it if a loop is always busy.",
-       [](const auto& value, auto* options) {
-         return SetNumber<size_t>(value, 1, 64, &options->workers);
-       }},
-      {"grpc-threads", "N", "1",
-       "Number of gRPC network threads. Raise it only if there are idle cores.",
-       [](const auto& value, auto* options) {
-         return SetNumber<size_t>(value, 1, 64, &options->grpc_threads);
-       }},
       {"log-level", "LEVEL", "info", "Minimum level to log: debug, info, warning or error.",
        [](const auto& value, auto* options) {
          return ParseLogLevel(value, &options->log_level)
@@ -161,6 +147,35 @@ std::vector<OptionSpec> OtherOptions() {
        [](const auto& value, auto* options) {
          options->log_file = value;
          return Problem();
+       }},
+  };
+}
+
+std::vector<OptionSpec> SizeOptions() {
+  return {
+      {"cores", "N", "those of the machine or cgroup",
+       "Number of processors that the defaults for threads assume. Set it on a shared machine.",
+       [](const auto& value, auto* options) {
+         return SetNumber<size_t>(value, 1, 4096, &options->cores.emplace());
+       }},
+      {"cache-bytes", "SIZE", "a fifth of the memory limit", "Size of the block cache for reads.",
+       [](const auto& value, auto* options) {
+         return SetBytes(value, 0, kBytesMax, &options->cache_bytes.emplace());
+       }},
+      {"workers", "N", "a third of the cores, 1 to 16",
+       "Number of event loops that run partitions. Each has a second thread that applies writes.",
+       [](const auto& value, auto* options) {
+         return SetNumber<size_t>(value, 1, 64, &options->workers.emplace());
+       }},
+      {"grpc-threads", "N", "a quarter of the cores, 1 to 16", "Number of gRPC network threads.",
+       [](const auto& value, auto* options) {
+         return SetNumber<size_t>(value, 1, 64, &options->grpc_threads.emplace());
+       }},
+      {"readers", "N", "64",
+       "Maximum number of reads that wait for the disk at once, 1 to 1024. Match it to the disk's "
+       "queue depth. Their threads start on demand.",
+       [](const auto& value, auto* options) {
+         return SetNumber<size_t>(value, 1, 1024, &options->readers);
        }},
   };
 }
@@ -226,8 +241,8 @@ const std::vector<OptionSpec>& OptionSpecs() {
            parsed->data_dir = value;
            return value.empty() ? Problem("it is empty") : Problem();
          }}};
-    for (auto& group :
-         {AddressOptions(), TlsOptions(), OtherOptions(), ReplicationOptions(), LimitOptions()}) {
+    for (auto& group : {AddressOptions(), TlsOptions(), OtherOptions(), SizeOptions(),
+                        ReplicationOptions(), LimitOptions()}) {
       options->insert(options->end(), group.begin(), group.end());
     }
     return options;

@@ -34,10 +34,13 @@ struct KvdOptions {
   std::vector<std::string> join;
   std::string zone;
   uint32_t weight = 1;
-  size_t cache_bytes = size_t{256} << 20;
-  size_t workers = 1;
-  size_t grpc_threads = 1;
+  // Unset, these follow the machine (node_size.h).
+  std::optional<size_t> cores;
+  std::optional<size_t> cache_bytes;
+  std::optional<size_t> workers;
+  std::optional<size_t> grpc_threads;
   std::optional<size_t> memory_limit_bytes;
+  size_t readers = 64;
   uint64_t log_keep_bytes = uint64_t{16} << 20;
   Duration log_age_max = std::chrono::minutes(10);
   uint64_t log_bytes_max = uint64_t{1} << 30;

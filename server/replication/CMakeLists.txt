@@ -6,6 +6,7 @@ quorate_library(quorate_replication
     host_metrics.cc
     orphaned_replicas.cc
     lease_view.cc
+    reader_pool.cc
     retained_logs.cc
     quiet_group_index.cc
     quiescence_monitor.cc
@@ -15,12 +16,15 @@ quorate_library(quorate_replication
     applying/apply.cc
     applying/batch_writes.cc
     applying/change_history.cc
+    applying/command_keys.cc
     applying/data_checks.cc
     applying/expiry_index.cc
     applying/evicted_times.cc
+    applying/key_reads.cc
     applying/key_writes.cc
     applying/owner_records.cc
     applying/page_reader.cc
+    applying/prefetch.cc
     applying/record_digest.cc
     applying/recovery.cc
     applying/replica_state.cc
@@ -47,6 +51,7 @@ quorate_library(quorate_replication
     raft_groups/inflight_reads.cc
     raft_groups/inflight_writes.cc
     raft_groups/raft_codec.cc
+    raft_groups/replica_set.cc
     raft_groups/replica_status.cc
     raft_groups/snapshot_installer.cc
     raft_groups/status_query.cc
@@ -66,6 +71,7 @@ quorate_test(replication_test ONE_THREAD
   SOURCES
     change_feed_test.cc
     orphaned_replicas_test.cc
+    reader_pool_test.cc
     retained_logs_test.cc
     rollback_check_test.cc
     applying/batch_writes_test.cc
@@ -94,6 +100,7 @@ quorate_test(replication_test ONE_THREAD
     raft_groups/raft_codec_test.cc
     raft_groups/replica_status_test.cc
     raft_groups/snapshot_installer_test.cc
+    testing/cold_data_test.cc
     testing/data_checks_test.cc
     testing/fairness_test.cc
     testing/host_figures_test.cc
@@ -113,6 +120,7 @@ quorate_test(replication_test ONE_THREAD
     testing/replica_snapshot_test.cc
     testing/replica_truncation_test.cc
     testing/request_window_test.cc
+    testing/shared_entry_test.cc
     testing/status_query_test.cc
     testing/take_over_test.cc
     testing/follower_apply_test.cc

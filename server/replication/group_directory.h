@@ -53,6 +53,9 @@ struct GroupSlot {
   std::atomic<bool> wanted{false};
   // The host copies this from the ReplicaSpec.
   std::atomic<uint64_t> changes_ms{0};
+  // As in the ReplicaSpec, for the ReaderPool.
+  std::atomic<uint64_t> keyspace_id{0};
+  std::atomic<size_t> value_bytes_max{0};
   // The leader's node, or 0 if it is unknown.
   std::atomic<NodeId> leader_node{};
   // Counts outgoing snapshots from when SnapshotSender opens them until the worker learns that they

@@ -15,6 +15,7 @@
 #include "server/replication/group_directory.h"
 #include "server/replication/host_metrics.h"
 #include "server/replication/quiet_group_index.h"
+#include "server/replication/reader_pool.h"
 #include "server/replication/replica_host.h"
 #include "server/replication/replica_listener.h"
 #include "server/replication/replica_transport.h"
@@ -58,6 +59,12 @@ struct HostContext {
                                                       std::chrono::microseconds(1)));
   }
 
+  // Returns the queue for one kind of reads of a local replica. Thread-safe.
+  [[nodiscard]] ReaderPool::Queue QueueOf(ReaderPool::Kind kind, GroupId group) const {
+    const GroupSlot& slot = *directory.Find(group);
+    return {.kind = kind, .keyspace_id = slot.keyspace_id, .value_bytes_max = slot.value_bytes_max};
+  }
+
   // Records a stamp that was assigned or applied on this node. Thread-safe.
   void SawStamp(uint64_t stamp) {
     uint64_t newest = newest_stamp.load(std::memory_order_relaxed);
@@ -94,6 +101,7 @@ struct HostContext {
   // The host owns this, and sets it before the workers start.
   SnapshotExchange* snapshots = nullptr;
 
+  const std::shared_ptr<ReaderPool> readers = std::make_shared<ReaderPool>(runtime);
   GroupDirectory directory;
   DamageList damaged;
   RollbackCheck rollback_check = RollbackCheck::Of(log, options.held_at_start);

@@ -58,6 +58,12 @@ HostMetrics::HostMetrics(MetricsRegistry& registry)
       reads_by_lease_queued(Reads(registry, "lease_queued")),
       reads_by_index(Reads(registry, "read_index")),
       reads_by_replica(Reads(registry, "replica")),
+      reads_from_disk(registry.GetCounter(
+          {.name = "quorate_reads_from_disk_total",
+           .help = "Gets and multi-gets that missed the cache and went to a reader."})),
+      prefetches(registry.GetCounter(
+          {.name = "quorate_prefetches_total",
+           .help = "Times that a replica's writes waited for readers to load their keys."})),
       pages(Reads(registry, "page")),
       prevotes_started(Campaigns(registry, "prevote")),
       elections_started(Campaigns(registry, "vote")),

@@ -29,6 +29,8 @@ struct HostMetrics {
   Counter& reads_by_lease_queued;  // through a worker's queue
   Counter& reads_by_index;
   Counter& reads_by_replica;  // possibly stale
+  Counter& reads_from_disk;
+  Counter& prefetches;
   Counter& pages;
   Counter& prevotes_started;
   Counter& elections_started;

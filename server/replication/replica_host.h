@@ -182,6 +182,9 @@ class ReplicaHost {
   // Returns a quorum owner's digest (applying/record_digest.h). The first call after a start builds
   // it, which is slow and continues even if the caller gives up.
   virtual void Digest(GroupId group, CallOptions options, Callback<DigestAnswer> done) = 0;
+  // Runs a task that reads kept changes from the data store on a reader (reader_pool.h). The caller
+  // limits how many it has under way. Stop waits for those that run, and drops the others.
+  virtual void ReadChanges(Task read) = 0;
 
   // ---- Quiet groups, for a QuiescenceMonitor.
   // These describe the quiet groups led here with a member on `node`, and those led by `node`.

@@ -46,6 +46,8 @@ struct ReplicaSpec {
   RoutingRule routing = RoutingRule::kTag;
   // The keyspace setting `changes`, or 0 if it is off.
   uint64_t changes_ms = 0;
+  // The keyspace setting of this name.
+  size_t value_bytes_max = 0;
   // An owner of a quorum partition is a single-member group, which provides its log, recovery and
   // limits (docs/decisions/0009-owners-are-groups-of-one.md). It asks the partition's
   // `other_owners` in the rollback check at start-up.

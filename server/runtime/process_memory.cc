@@ -1,6 +1,7 @@
 #include "server/runtime/process_memory.h"
 
 #include <malloc.h>
+#include <sched.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
@@ -34,18 +35,52 @@ size_t Lower(size_t a, size_t b) {
   return std::min(a, b);
 }
 
-// Returns the lowest limit of a cgroup and its ancestors. In a container the path may be visible
-// only to the host, but the root, which is the container's own cgroup, still has its file.
-size_t LowestUpwards(const std::string& root, std::string group, const std::string& file) {
+// Reads one cgroup's limit from its directory, which ends with a slash.
+using ReadLimit = size_t (*)(const std::string& directory, bool version_2);
+
+// Returns the lowest limit of the process's cgroups and their ancestors. In a container the path
+// may be visible only to the host, but the root, which is the container's own cgroup, has its
+// files.
+size_t LowestLimit(const std::string& root, const std::string& self_cgroup,
+                   const std::string& controller, ReadLimit read) {
+  // Lines are "number:controllers:path"; version 2's is "0::path".
   size_t lowest = 0;
-  while (true) {
-    lowest = Lower(lowest, NumberIn(root + group + "/" + file));
-    const size_t slash = group.rfind('/');
-    if (slash == std::string::npos) {
-      return lowest;
+  std::stringstream lines(self_cgroup);
+  std::string line;
+  while (std::getline(lines, line)) {
+    const size_t first = line.find(':');
+    const size_t second = line.find(':', first + 1);
+    if (first == std::string::npos || second == std::string::npos) {
+      continue;
     }
-    group.resize(slash);
+    const std::string controllers = "," + line.substr(first + 1, second - first - 1) + ",";
+    const bool version_2 = controllers == ",,";
+    if (!version_2 && controllers.find("," + controller + ",") == std::string::npos) {
+      continue;
+    }
+    const std::string mount = version_2 ? root : root + "/" + controller;
+    std::string group = line.substr(second + 1);
+    for (size_t end = group.size(); end != std::string::npos; end = group.rfind('/')) {
+      group.resize(end);
+      lowest = Lower(lowest, read(mount + group + "/", version_2));
+    }
   }
+  return lowest;
+}
+
+size_t MemoryLimitIn(const std::string& directory, bool version_2) {
+  return NumberIn(directory + (version_2 ? "memory.max" : "memory.limit_in_bytes"));
+}
+
+size_t CoreLimitIn(const std::string& directory, bool version_2) {
+  // Microseconds in each period. No quota is "max" or -1.
+  std::stringstream text(version_2 ? ReadProcFile(directory + "cpu.max")
+                                   : ReadProcFile(directory + "cpu.cfs_quota_us") + " " +
+                                         ReadProcFile(directory + "cpu.cfs_period_us"));
+  int64_t quota = 0;
+  int64_t period = 0;
+  text >> quota >> period;
+  return quota > 0 && period > 0 ? static_cast<size_t>((quota + period - 1) / period) : 0;
 }
 
 }  // namespace
@@ -59,25 +94,20 @@ size_t ResidentBytes() {
 }
 
 size_t ControlGroupLimit(const std::string& root, const std::string& self_cgroup) {
-  // Lines are "number:controllers:path"; version 2's is "0::path".
-  size_t lowest = 0;
-  std::stringstream lines(self_cgroup);
-  std::string line;
-  while (std::getline(lines, line)) {
-    const size_t first = line.find(':');
-    const size_t second = line.find(':', first + 1);
-    if (first == std::string::npos || second == std::string::npos) {
-      continue;
-    }
-    const std::string controllers = "," + line.substr(first + 1, second - first - 1) + ",";
-    const std::string group = line.substr(second + 1);
-    if (controllers == ",,") {
-      lowest = Lower(lowest, LowestUpwards(root, group, "memory.max"));
-    } else if (controllers.find(",memory,") != std::string::npos) {
-      lowest = Lower(lowest, LowestUpwards(root + "/memory", group, "memory.limit_in_bytes"));
-    }
-  }
-  return lowest;
+  return LowestLimit(root, self_cgroup, "memory", MemoryLimitIn);
+}
+
+size_t ControlGroupCores(const std::string& root, const std::string& self_cgroup) {
+  return LowestLimit(root, self_cgroup, "cpu", CoreLimitIn);
+}
+
+size_t AvailableCores() {
+  cpu_set_t allowed;
+  const long cores = sched_getaffinity(0, sizeof(allowed), &allowed) == 0
+                         ? CPU_COUNT(&allowed)
+                         : sysconf(_SC_NPROCESSORS_ONLN);
+  return Lower(static_cast<size_t>(std::max(cores, 1L)),
+               ControlGroupCores("/sys/fs/cgroup", ReadProcFile("/proc/self/cgroup")));
 }
 
 size_t AvailableMemoryBytes() {

@@ -1,4 +1,4 @@
-// The process's memory usage and limit.
+// The process's memory usage, and its limits on memory and processors.
 #ifndef SERVER_RUNTIME_PROCESS_MEMORY_H_
 #define SERVER_RUNTIME_PROCESS_MEMORY_H_
 
@@ -16,6 +16,9 @@ namespace quorate {
 
 // Returns the lower of the machine's memory and the process's cgroup limit; 0 if unknown.
 [[nodiscard]] size_t AvailableMemoryBytes();
+
+// Returns the lower of the processors that the process may run on and its cgroup's quota.
+[[nodiscard]] size_t AvailableCores();
 
 // Gives memory that was freed back to the kernel. The allocator keeps it otherwise, and a process
 // that once was large would look short of memory for ever. Takes milliseconds to a tenth of a
@@ -36,6 +39,8 @@ class PagePrefaulter {
 // Returns the lowest memory limit of the cgroups in `self_cgroup`, the text of /proc/self/cgroup; 0
 // if there is none. The v1 and v2 hierarchies are mounted at `root` (/sys/fs/cgroup).
 [[nodiscard]] size_t ControlGroupLimit(const std::string& root, const std::string& self_cgroup);
+// The same for the quota of processor time, in processors, rounded up.
+[[nodiscard]] size_t ControlGroupCores(const std::string& root, const std::string& self_cgroup);
 
 }  // namespace quorate
 

@@ -46,6 +46,22 @@ TEST(ProcessMemoryTest, LowestControlGroupLimitCounts) {
   std::filesystem::remove_all(root);
 }
 
+TEST(ProcessMemoryTest, LowestQuotaOfProcessorsCountsRoundedUp) {
+  const std::string root = testing::TempDir() + "/process_cores_test";
+  Write(root + "/pod/cpu.max", "250000 100000\n");
+  Write(root + "/pod/box/cpu.max", "max 100000\n");
+  EXPECT_EQ(ControlGroupCores(root, "0::/pod/box\n"), 3U);
+  EXPECT_EQ(ControlGroupCores(root, "0::/\n"), 0U);
+  // Version 1.
+  Write(root + "/cpu/a/cpu.cfs_quota_us", "50000\n");
+  Write(root + "/cpu/a/cpu.cfs_period_us", "100000\n");
+  Write(root + "/cpu/cpu.cfs_quota_us", "-1\n");
+  Write(root + "/cpu/cpu.cfs_period_us", "100000\n");
+  EXPECT_EQ(ControlGroupCores(root, "4:cpu,cpuacct:/a\n"), 1U);
+  EXPECT_EQ(ControlGroupCores(root, "3:cpuset:/a\n4:cpu,cpuacct:/\n"), 0U);
+  std::filesystem::remove_all(root);
+}
+
 TEST(ProcessMemoryTest, PagesAheadAreThereAndKeepTheirBytes) {
   auto* const memory = static_cast<char*>(
       mmap(nullptr, kMiB, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0));

@@ -4,29 +4,32 @@
 #include <rocksdb/env.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "common/random.h"
 #include "server/runtime/proc_file.h"
 
 namespace quorate {
 
-ProductionRuntime::ProductionRuntime(const ProductionRuntimeOptions& options)
-    : log_writer_("log_writer", &clock_, EventLoop::Kind::kLending),
-      apply_("apply", &clock_, EventLoop::Kind::kLending),
-      background_("background", &clock_),
-      watches_("watches", &clock_) {
-  // Several workers should run in parallel, and one thread that visited them all would prevent it.
-  const EventLoop::Kind kind =
-      options.workers <= 1 ? EventLoop::Kind::kTakingVisits : EventLoop::Kind::kPlain;
-  for (size_t i = 0; i < std::max<size_t>(options.workers, 1); ++i) {
-    workers_.push_back(std::make_unique<EventLoop>(fmt::format("worker_{}", i), &clock_, kind));
-    runtime_.workers.push_back(workers_.back().get());
+ProductionRuntime::ProductionRuntime(const ProductionRuntimeOptions& options) {
+  using Kind = EventLoop::Kind;
+  const size_t workers = std::max<size_t>(options.workers, 1);
+  // Workers feed the blocking loops, so they stop first and their last work is still done.
+  for (size_t i = 0; i < workers; ++i) {
+    // Several should run in parallel, and one thread that visited them all would prevent it.
+    runtime_.workers.push_back(
+        AddLoop(fmt::format("worker_{}", i), workers == 1 ? Kind::kTakingVisits : Kind::kPlain));
   }
+  runtime_.log_writer = AddLoop("log_writer", Kind::kLending);
+  for (size_t i = 0; i < workers; ++i) {
+    runtime_.apply.push_back(AddLoop(ApplyLoopName(i), Kind::kLending));
+  }
+  for (size_t i = 0; i < options.readers; ++i) {
+    runtime_.readers.push_back(AddLoop("reader", Kind::kOnDemand));
+  }
+  runtime_.background = AddLoop("background", Kind::kPlain);
+  runtime_.watches = AddLoop("watches", Kind::kPlain);
   runtime_.clock = &clock_;
-  runtime_.log_writer = &log_writer_;
-  runtime_.apply = &apply_;
-  runtime_.background = &background_;
-  runtime_.watches = &watches_;
   runtime_.env = rocksdb::Env::Default();
   runtime_.boot_id = ReadProcFile("/proc/sys/kernel/random/boot_id");
   if (runtime_.boot_id.ends_with('\n')) {
@@ -37,15 +40,14 @@ ProductionRuntime::ProductionRuntime(const ProductionRuntimeOptions& options)
 
 ProductionRuntime::~ProductionRuntime() { Stop(); }
 
+Executor* ProductionRuntime::AddLoop(std::string name, EventLoop::Kind kind) {
+  return loops_.emplace_back(std::make_unique<EventLoop>(std::move(name), &clock_, kind)).get();
+}
+
 void ProductionRuntime::Stop() {
-  // Workers feed the blocking loops, so they go first and their last work is still done.
-  for (auto& worker : workers_) {
-    worker->Stop();
+  for (auto& loop : loops_) {
+    loop->Stop();
   }
-  log_writer_.Stop();
-  apply_.Stop();
-  background_.Stop();
-  watches_.Stop();
 }
 
 }  // namespace quorate

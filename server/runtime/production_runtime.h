@@ -3,6 +3,7 @@
 #define SERVER_RUNTIME_PRODUCTION_RUNTIME_H_
 
 #include <memory>
+#include <string>
 #include <vector>
 
 #include "common/clock.h"
@@ -12,9 +13,11 @@
 namespace quorate {
 
 struct ProductionRuntimeOptions {
-  // Event loops that groups are spread over. More help once one is busy all the time; each costs a
-  // thread and a hand-off. At least 1.
+  // Event loops that groups are spread over, each with an apply loop. More help once one is busy
+  // all the time; each costs two threads and a hand-off. At least 1.
   size_t workers = 1;
+  // Runtime::readers. A reader has no thread until it is first used.
+  size_t readers = 4;
 };
 
 // Owns the event loops and the clock. Owned by main(), which destroys it after the node. The
@@ -36,12 +39,10 @@ class ProductionRuntime {
   void Stop();
 
  private:
+  Executor* AddLoop(std::string name, EventLoop::Kind kind);
+
   KernelClock clock_;
-  std::vector<std::unique_ptr<EventLoop>> workers_;
-  EventLoop log_writer_;
-  EventLoop apply_;
-  EventLoop background_;
-  EventLoop watches_;
+  std::vector<std::unique_ptr<EventLoop>> loops_;  // in the order in which they stop
   Runtime runtime_;
 };
 

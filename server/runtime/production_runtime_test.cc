@@ -6,6 +6,8 @@
 #include <memory>
 #include <string>
 
+#include "server/runtime/process_stats.h"
+
 namespace quorate {
 namespace {
 
@@ -16,12 +18,22 @@ TEST(ProductionRuntimeTest, GivesEverySeamButTheNetwork) {
   EXPECT_NE(runtime.clock, nullptr);
   EXPECT_NE(runtime.env, nullptr);
   EXPECT_EQ(runtime.network, nullptr);
-  for (Executor* loop : {runtime.workers[0], runtime.workers[1], runtime.log_writer, runtime.apply,
-                         runtime.background}) {
+  for (Executor* loop :
+       {runtime.workers[0], runtime.workers[1], runtime.log_writer, runtime.apply[0],
+        runtime.apply[1], runtime.readers.back(), runtime.background}) {
     auto on_loop = std::make_shared<std::promise<bool>>();
     loop->Post([loop, on_loop] { on_loop->set_value(loop->IsCurrent()); });
     EXPECT_TRUE(on_loop->get_future().get());
   }
+}
+
+TEST(ProductionRuntimeTest, AReaderHasNoThreadUntilItIsUsed) {
+  const uint64_t before = ReadProcessStats().threads;
+  const ProductionRuntime production({.readers = 100});
+  const uint64_t started = ReadProcessStats().threads;
+  EXPECT_LT(started, before + 100);
+  production.runtime().readers[7]->Post([] {});
+  EXPECT_EQ(ReadProcessStats().threads, started + 1);
 }
 
 TEST(ProductionRuntimeTest, AllProcessesSinceTheMachinesStartSeeOneBootId) {

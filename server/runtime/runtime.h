@@ -76,10 +76,14 @@ struct Runtime {
   Clock* clock = nullptr;
   // At least one. A Raft group lives on workers[group id mod size].
   std::vector<Executor*> workers;
-  // Blocking loops: the log writer's fsyncs; applying to the data store; scans, checksums.
+  // The next four may block on the disk. This one writes and syncs the Raft logs.
   Executor* log_writer = nullptr;
-  Executor* apply = nullptr;
+  // At least one. The entries of worker i go to the data store on apply[i mod size].
+  std::vector<Executor*> apply{};
+  // Flushes, snapshots, checksums and removals.
   Executor* background = nullptr;
+  // One for each read that may wait for the disk at a time. Empty: the background loop reads.
+  std::vector<Executor*> readers{};
   // Serves watches, so that thousands of them do not delay a worker. Null: the first worker does.
   Executor* watches = nullptr;
   PeerNetwork* network = nullptr;
@@ -93,6 +97,11 @@ struct Runtime {
   // Never null. Code that keeps a reference to a metric must keep this pointer too.
   std::shared_ptr<MetricsRegistry> metrics = std::make_shared<MetricsRegistry>();
 };
+
+// Names Runtime::apply[number] in metrics and as a thread. The first keeps its released name.
+inline std::string ApplyLoopName(size_t number) {
+  return number == 0 ? "apply" : "apply_" + std::to_string(number);
+}
 
 }  // namespace quorate
 

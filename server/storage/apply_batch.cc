@@ -75,9 +75,15 @@ std::optional<std::string_view> ApplyBatch::EnvelopeOf(const std::string& record
   unindexed_.clear();
   const auto found = values_.find(record_key);
   if (found == values_.end()) {
-    return std::nullopt;
+    return record_key == stored_key_ ? std::optional<std::string_view>(stored_envelope_)
+                                     : std::nullopt;
   }
   return std::string_view(batch_->Data()).substr(found->second.offset, found->second.size);
+}
+
+void ApplyBatch::NoteStored(std::string record_key, std::string_view envelope) {
+  stored_key_ = std::move(record_key);
+  stored_envelope_.assign(envelope);
 }
 
 void ApplyBatch::PutExpiryRow(ReplicaId replica, uint64_t due_us, std::string_view key) {
@@ -146,6 +152,7 @@ void ApplyBatch::Clear() {
   batch_->Clear();
   values_.clear();
   unindexed_.clear();
+  stored_key_.clear();
   applied_.clear();
   removed_.clear();
   deleted_records_.clear();

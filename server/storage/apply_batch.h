@@ -77,9 +77,11 @@ class ApplyBatch {
     size_t offset = 0;
     size_t size = 0;
   };
-  // Returns nothing if the batch does not change the key, and an empty view if it deletes it. The
-  // view is valid until the next change.
+  // Returns the key's envelope after this batch, or an empty view if it is absent. Returns nothing
+  // if the batch neither changes the key nor has noted it. The view is valid until the next change.
   [[nodiscard]] std::optional<std::string_view> EnvelopeOf(const std::string& record_key) const;
+  // Remembers what the store holds for one key, until the next call or Clear.
+  void NoteStored(std::string record_key, std::string_view envelope);
   void CloseRecord(ReplicaId replica, const OpenRecord& record);
   void CloseRecords();
 
@@ -89,6 +91,8 @@ class ApplyBatch {
   mutable absl::flat_hash_map<std::string, Place> values_;
   // changes not yet in values_, in order
   mutable std::vector<std::pair<std::string, Place>> unindexed_;
+  std::string stored_key_;  // empty: none
+  std::string stored_envelope_;
   FlushMarks::Indexes applied_;
   // Counts the values that are deleted or replaced by a tombstone.
   absl::btree_map<ReplicaId, uint64_t> removed_;

@@ -28,21 +28,6 @@ constexpr size_t kMarksInMemtable = 16;
 // The checksum depends on this, so it must be the same on all nodes.
 constexpr size_t kChecksumPartBytes = size_t{1} << 20;
 
-// Keys are user's bytes: shown in hex, and not whole.
-std::string ShowKey(std::string_view key) {
-  std::string hex;
-  for (const char byte : key.substr(0, 32)) {
-    hex += fmt::format("{:02x}", byte & 0xff);
-  }
-  return key.size() > 32 ? hex + "..." : hex;
-}
-
-absl::Status Locate(const absl::Status& status, ReplicaId replica, std::string_view key) {
-  return {status.code(),
-          fmt::format("replica {}, key 0x{}: {}", replica.value(), ShowKey(key),
-                      std::string_view(status.message().data(), status.message().size()))};
-}
-
 std::string DataEnd(ReplicaId replica, std::string_view end) {
   return end.empty() ? RecordKindEnd(replica, RecordKind::kData) : DataKey(replica, end);
 }
@@ -64,21 +49,6 @@ absl::StatusOr<Message> ParseRecord(std::string_view bytes, ReplicaId replica,
         fmt::format("replica {}: damaged record of its {}", replica.value(), what));
   }
   return message;
-}
-
-absl::StatusOr<std::optional<StoredValue>> StoredIn(std::string_view bytes, ReplicaId replica,
-                                                    std::string_view key, size_t value_bytes_max) {
-  const auto envelope = DecodeEnvelope(bytes);
-  if (!envelope.ok()) {
-    return Locate(envelope.status(), replica, key);
-  }
-  const size_t size = envelope->value.size();
-  return StoredValue{.version = envelope->version,
-                     .value = std::string(size <= value_bytes_max ? envelope->value : ""),
-                     .expiry_us = envelope->expiry_us,
-                     .deleted = envelope->deleted,
-                     .follows = envelope->follows,
-                     .value_bytes = size};
 }
 
 // Collects the records of a page, and decides where it ends. It lives for one DataStore::ReadPage.
@@ -246,54 +216,6 @@ absl::StatusOr<std::optional<std::string>> DataStore::GetRecord(const std::strin
   return bytes;
 }
 
-absl::StatusOr<std::optional<StoredValue>> DataStore::Get(ReplicaId replica,
-                                                          std::string_view key) const {
-  return GetBy(rocksdb::ReadOptions(), replica, key);
-}
-
-absl::StatusOr<std::optional<StoredValue>> DataStore::GetFromMemory(ReplicaId replica,
-                                                                    std::string_view key) const {
-  rocksdb::ReadOptions options;
-  options.read_tier = rocksdb::kBlockCacheTier;
-  // RocksDB 7.8 ignores the read tier for index partitions. It does honour a deadline, which it
-  // checks only before reading a file.
-  options.deadline = std::chrono::microseconds(1);
-  return GetBy(options, replica, key);
-}
-
-absl::StatusOr<std::optional<StoredValue>> DataStore::GetBy(const rocksdb::ReadOptions& options,
-                                                            ReplicaId replica, std::string_view key,
-                                                            size_t value_bytes_max) const {
-  StopPerfCounting();
-  rocksdb::PinnableSlice bytes;
-  const rocksdb::Status status =
-      db_->Get(options, db_->DefaultColumnFamily(), DataKey(replica, key), &bytes);
-  if (status.IsNotFound()) {
-    return std::nullopt;
-  }
-  if (status.IsIncomplete() || status.IsTimedOut()) {
-    return absl::UnavailableError("not in memory");
-  }
-  if (!status.ok()) {
-    return Locate(StatusFromRocks(status, "read"), replica, key);
-  }
-  return StoredIn(FromSlice(bytes), replica, key, value_bytes_max);
-}
-
-absl::StatusOr<std::optional<StoredValue>> DataStore::GetWithPending(ReplicaId replica,
-                                                                     std::string_view key,
-                                                                     const ApplyBatch& pending,
-                                                                     size_t value_bytes_max) const {
-  const auto changed = pending.EnvelopeOf(DataKey(replica, key));
-  if (!changed) {
-    return GetBy(rocksdb::ReadOptions(), replica, key, value_bytes_max);
-  }
-  if (changed->empty()) {
-    return std::nullopt;
-  }
-  return StoredIn(*changed, replica, key, value_bytes_max);
-}
-
 absl::StatusOr<ExpiryRows> DataStore::ReadExpiryRows(ReplicaId replica,
                                                      const ExpiryQuery& query) const {
   ExpiryRows due;
@@ -361,7 +283,7 @@ absl::StatusOr<DataPage> DataStore::ReadPage(const DataSnapshot& snapshot, Repli
       const std::string_view key = it.key().substr(kRecordPrefixSize);
       const auto envelope = DecodeEnvelope(it.value());
       if (!envelope.ok()) {
-        return Locate(envelope.status(), replica, key);
+        return LocateError(envelope.status(), replica, key);
       }
       if (!page.Add(key, *envelope)) {
         return page.Take();
@@ -387,7 +309,7 @@ absl::StatusOr<DataPage> DataStore::ReadPage(const DataSnapshot& snapshot, Repli
     reverse ? it->SeekForPrev(*stopped) : it->Seek(*stopped);
   }
   if (!it->status().ok()) {
-    return Locate(StatusFromRocks(it->status(), "scan"), replica, request.begin);
+    return LocateError(StatusFromRocks(it->status(), "scan"), replica, request.begin);
   }
   return page.Take();
 }
@@ -450,7 +372,7 @@ absl::Status DataStore::AddToChecksum(const DataSnapshot& snapshot, ReplicaId re
     const std::string_view key = it.key().substr(kRecordPrefixSize);
     const auto envelope = DecodeEnvelope(it.value());
     if (!envelope.ok()) {
-      return Locate(envelope.status(), replica, key);
+      return LocateError(envelope.status(), replica, key);
     }
     // Lengths first, so that no two contents give the same stream.
     head.clear();

@@ -146,8 +146,12 @@ struct SampleBounds {
   const std::atomic<bool>* cancelled = nullptr;
 };
 
+// Adds the replica and the start of the key to an error's message.
+[[nodiscard]] absl::Status LocateError(const absl::Status& status, ReplicaId replica,
+                                       std::string_view key);
+
 // Owned by the node, which destroys it after all its users. Any thread may call any method, but
-// only one at a time (the apply loop) may write to a given replica.
+// only one at a time (its apply loop) may write to a given replica.
 //
 // Reads return kUnavailable if the disk fails. For a damaged record they return kDataLoss, naming
 // replica and key; that replica must then stop serving and be rebuilt.
@@ -163,6 +167,9 @@ class DataStore {
   // Returns nothing if the key does not exist.
   [[nodiscard]] absl::StatusOr<std::optional<StoredValue>> Get(ReplicaId replica,
                                                                std::string_view key) const;
+  [[nodiscard]] absl::StatusOr<std::optional<StoredValue>> Get(const DataSnapshot& snapshot,
+                                                               ReplicaId replica,
+                                                               std::string_view key) const;
   // Like Get, but returns kUnavailable rather than block on the disk.
   [[nodiscard]] absl::StatusOr<std::optional<StoredValue>> GetFromMemory(
       ReplicaId replica, std::string_view key) const;
@@ -170,6 +177,11 @@ class DataStore {
   [[nodiscard]] absl::StatusOr<std::optional<StoredValue>> GetWithPending(
       ReplicaId replica, std::string_view key, const ApplyBatch& pending,
       size_t value_bytes_max) const;
+  // Returns whether GetWithPending would not wait for the disk. `pending` may be null. It keeps the
+  // record found last, so that GetWithPending need not search for it again.
+  [[nodiscard]] bool IsInMemory(ReplicaId replica, std::string_view key, ApplyBatch* pending) const;
+  // Brings the key's record into the cache, and returns the size of its value. Errors are ignored.
+  size_t Prefetch(ReplicaId replica, std::string_view key) const;
   struct ExpiryQuery {
     uint64_t from_us = 0;  // a lower bound on all rows, which avoids scanning deleted ones
     uint64_t through_us = 0;
@@ -179,7 +191,7 @@ class DataStore {
                                                           const ExpiryQuery& query) const;
 
   // Writes the batch atomically. It is visible on return and durable after the next flush. After an
-  // error, the caller must stop applying for all replicas until the process restarts.
+  // error, the caller must stop applying until the process restarts.
   absl::Status Apply(ApplyBatch& batch);
 
   [[nodiscard]] DataSnapshot Snapshot() const;

@@ -87,6 +87,22 @@ TEST_F(DataStoreTest, WhatIsInMemoryIsReadWithoutTheDisk) {
   EXPECT_EQ((*store_->GetFromMemory(kReplica, "a"))->value, "1");
 }
 
+TEST_F(DataStoreTest, ARecordFoundInMemoryServesItsBatchOnly) {
+  Put(kReplica, "a", "1");
+  Open();
+  ApplyBatch batch;
+  const auto value = [&] { return (*store_->GetWithPending(kReplica, "a", batch, 9))->value; };
+  EXPECT_FALSE(store_->IsInMemory(kReplica, "a", &batch));
+  EXPECT_EQ(store_->Prefetch(kReplica, "a"), 1u);
+  EXPECT_TRUE(store_->IsInMemory(kReplica, "a", &batch));
+  EXPECT_EQ(value(), "1");
+  batch.PutValue(kReplica, "a", {.version = Version::Make(1, 2), .value = "2"});
+  EXPECT_EQ(value(), "2");
+  ASSERT_TRUE(store_->Apply(batch).ok());
+  batch.Clear();
+  EXPECT_EQ(value(), "2");
+}
+
 TEST_F(DataStoreTest, BatchAppliesValuesMetaAndRowsTogether) {
   ApplyBatch batch;
   EXPECT_TRUE(batch.IsEmpty());

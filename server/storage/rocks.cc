@@ -67,6 +67,12 @@ rocksdb::Options CommonOptions(const StoreOptions& options) {
   rocks.max_bgerror_resume_count = 0;
   rocks.listeners.push_back(std::make_shared<NoAutoRecovery>());
   rocks.write_buffer_size = options.write_buffer_bytes;
+  if (options.compaction_jobs > 1) {
+    rocks.max_background_compactions = static_cast<int>(options.compaction_jobs);
+    // Each store flushes one memtable at a time, but need not wait for the other store.
+    rocks.max_background_flushes = 1;
+    rocks.env->IncBackgroundThreadsIfNeeded(2, rocksdb::Env::Priority::HIGH);
+  }
   UseBTreeMemtables(&rocks);
   rocks.compression = rocksdb::kLZ4Compression;
   rocks.bytes_per_sync = 1 << 20;

@@ -29,6 +29,8 @@ struct StoreOptions {
   size_t cache_bytes = size_t{64} << 20;
   // The memtable size at which RocksDB writes an SST file.
   size_t write_buffer_bytes = size_t{64} << 20;
+  // How many compactions may run at once. The stores of a process share the threads.
+  size_t compaction_jobs = 1;
   // Called last on the finished options; the simulator makes RocksDB deterministic here.
   std::function<void(rocksdb::Options&)> adjust{};
 };

@@ -19,6 +19,8 @@ using internal::v1::WatchCursor;
 constexpr Duration kProofInterval = std::chrono::seconds(2);
 constexpr Duration kKeysReadingMax = std::chrono::milliseconds(100);
 constexpr uint64_t kKeysInPageMax = 1024;
+// Limits the reads of kept changes at a time, so that they leave most readers to gets.
+constexpr size_t kHistoryReadsMax = 4;
 
 GroupId GroupOfPoll(const ChangePoll& poll) { return GroupId(poll.request.group_id()); }
 
@@ -205,20 +207,20 @@ void ChangeServer::ReadChanges(OwnedPoll poll, const FeedHead& head) {
 }
 
 void ChangeServer::ReadNextHistory() {
-  while (!reading_history_ && !history_reads_.empty()) {
+  while (histories_in_progress_ < kHistoryReadsMax && !history_reads_.empty()) {
     HistoryRead read = std::move(history_reads_.front());
     history_reads_.pop_front();
     if (parts_.clock->Now() > read.poll->until) {
       Refuse(std::move(read.poll), "its disk is busy");
       continue;
     }
-    reading_history_ = true;
-    parts_.background.Post(
+    ++histories_in_progress_;
+    parts_.host->ReadChanges(
         [this, loop = parts_.loop, data = parts_.data, read = std::move(read)]() mutable {
           ChangesResponse changes =
               ReadHistory(*data, read.replica, read.poll->request, read.through_stamp);
           loop.Post([this, poll = std::move(read.poll), changes = std::move(changes)]() mutable {
-            reading_history_ = false;
+            --histories_in_progress_;
             OnChanges(std::move(poll), std::move(changes));
             ReadNextHistory();
           });

@@ -29,11 +29,10 @@ class ReplicaReader;
 // The node's Watches owns it. Use it on the watch loop only.
 class ChangeServer {
  public:
-  // The pointers must stay valid until both loops are closed.
+  // The pointers must stay valid until the loop is closed, and `data` until the host stops.
   struct Parts {
     Clock* clock;
     GatedLoop loop;
-    GatedLoop background;
     ChangeFeed* feed;
     const DataStore* data;
     ReplicaHost* host;
@@ -82,9 +81,8 @@ class ChangeServer {
   const WatchLimits limits_;
   std::map<GroupId, Partition> partitions_;  // those whose changes the feed collects
   size_t weight_ = 0;                        // of all polls
-  // These run one at a time, so a flush on the background loop waits for at most one.
-  std::deque<HistoryRead> history_reads_;
-  bool reading_history_ = false;
+  std::deque<HistoryRead> history_reads_;    // not yet begun
+  size_t histories_in_progress_ = 0;
   bool ticking_ = false;
 };
 

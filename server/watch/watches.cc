@@ -19,7 +19,6 @@ Watches::Watches(const Runtime& runtime, const Parts& parts, const WatchLimits& 
     : limits_(limits),
       clock_(runtime.clock),
       loop_(runtime.watches != nullptr ? runtime.watches : runtime.workers[0]),
-      background_(runtime.background),
       open_gauge_(runtime.metrics->GetGauge(
           {.name = "quorate_watches", .help = "Watches that clients have open on this node."})),
       lagging_gauge_(runtime.metrics->GetGauge(
@@ -27,7 +26,6 @@ Watches::Watches(const Runtime& runtime, const Parts& parts, const WatchLimits& 
            .help = "Watches that are behind, are not read, or have a stalled partition."})),
       server_({.clock = clock_,
                .loop = loop_,
-               .background = background_,
                .feed = parts.feed,
                .data = parts.data,
                .host = parts.host,
@@ -98,7 +96,6 @@ void Watches::Close(uint64_t watch) {
 }
 
 void Watches::Stop() {
-  background_.Close();
   loop_.Close([this] {
     for (const auto& [watch, watcher] : std::exchange(watchers_, {})) {
       watcher->End(WatchesStopped());

@@ -49,7 +49,6 @@ class Watches {
   const WatchLimits limits_;
   Clock* const clock_;
   const GatedLoop loop_;
-  const GatedLoop background_;
   Gauge& open_gauge_;
   Gauge& lagging_gauge_;
   std::atomic<size_t> event_bytes_{0};  // as of the last tick

@@ -160,6 +160,7 @@ class FakeReplicaHost final : public ReplicaHost {
   void Digest(GroupId /*group*/, CallOptions /*terms*/, Callback<DigestAnswer> done) override {
     done(DigestAnswer());
   }
+  void ReadChanges(Task read) override { read(); }
   void ReadPage(GroupId group, PageQuery query, CallOptions /*terms*/,
                 Callback<PageAnswer> done) override {
     ++page_reads;

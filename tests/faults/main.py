@@ -15,7 +15,7 @@ import matrix  # noqa: E402
 import nemeses  # noqa: E402
 import wired  # noqa: E402
 from clients import WORKLOADS  # noqa: E402
-from cluster import TREE, missing_program  # noqa: E402
+from cluster import SEVERAL_LOOPS, TREE, missing_program  # noqa: E402
 from run import Run, RunOptions  # noqa: E402
 
 RIGHT, WRONG, USAGE = 0, 1, 2
@@ -122,6 +122,7 @@ def main():
         print(missing, file=sys.stderr)
         return USAGE
     os.environ["PATH"] += ":/usr/sbin:/sbin"  # iptables and mkfs.ext4
+    os.environ.update({**SEVERAL_LOOPS, **os.environ})
     if options.matrix:
         return matrix.play(options, os.path.abspath(__file__))
     if not (options.endpoints or options.proxies):

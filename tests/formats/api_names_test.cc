@@ -195,6 +195,14 @@ Names Today() {
     names.insert(name + ValueOf(option.value));
     AddDefault(name, option.standard, &names);
   }
+  // The defaults that follow the machine are the released ones on two cores with 2 GiB.
+  for (const KvdSetting& setting :
+       SettingsOf({}, SizeNode({}, {.cores = 2, .memory_bytes = size_t{2} << 30}))) {
+    if (setting.name == "cache-bytes" || setting.name == "workers" ||
+        setting.name == "grpc-threads") {
+      AddDefault("kvd --" + setting.name, setting.value, &names);
+    }
+  }
   for (const std::string& line : LinesOf(QUORATE_METRICS_PAGE)) {
     if (!line.starts_with("| `quorate_") && !line.starts_with("| `process_")) {
       continue;

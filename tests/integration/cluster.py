@@ -24,6 +24,10 @@ import urllib.request
 TREE = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 BIN = os.path.abspath(os.environ.get("QUORATE_BIN", os.path.join(TREE, "build", "release", "bin")))
 LOG_LINES_SHOWN = 80
+# The nodes share a machine. These are variables, since a released kvd refuses a flag that it does not know.
+SMALL_NODE = {"KVD_CORES": "2", "KVD_CACHE_BYTES": "256MiB"}
+# With this, a node has two of each: workers, apply loops and gRPC threads.
+SEVERAL_LOOPS = {"KVD_CORES": "8"}
 
 # Exit codes of kvctl.
 DONE, REFUSED, USAGE, UNREACHABLE, NOT_FOUND, CONDITION_FALSE, UNKNOWN, _, CANNOT_SERVE = range(9)
@@ -160,7 +164,7 @@ class Node:
     def start(self, *more):
         with open(self.log_path, "ab") as log:
             self.process = subprocess.Popen(self.command(*more), stdin=subprocess.DEVNULL,
-                                            stdout=log, stderr=log)
+                                            stdout=log, stderr=log, env={**SMALL_NODE, **os.environ})
 
     def get(self, path):
         """(status, text) of an HTTP page; (0, "") when nobody answers."""

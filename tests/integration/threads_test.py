@@ -8,6 +8,7 @@ its log."""
 import os
 import subprocess
 import time
+import unittest.mock
 
 import cluster
 from cluster import DONE, ClusterTest
@@ -19,6 +20,13 @@ CLIENTS = 8
 class ThreadsTest(ClusterTest):
 
     def test_much_at_once_and_a_clean_end(self):
+        self.much_at_once()
+
+    def test_the_same_with_several_loops_and_no_cache(self):
+        self.enterContext(unittest.mock.patch.dict(os.environ, cluster.SEVERAL_LOOPS, KVD_CACHE_BYTES="0"))
+        self.much_at_once()
+
+    def much_at_once(self):
         nodes = self.new_cluster()
         nodes.start_and_init()
         nodes.create_keyspace("t")
@@ -58,6 +66,8 @@ class ThreadsTest(ClusterTest):
                 self.assertEqual(node.get("/metrics")[0], 200)
                 self.assert_code(DONE, nodes.kvctl_again("status", endpoints=[node]))
             self.assert_code(DONE, nodes.kvctl_again("scan", "t", "--limit", "50", output="jsonl"))
+            # Each restart leaves the counter on the disk.
+            self.assert_code(DONE, nodes.kvctl_again("incr", "t", "counter"))
             self.assert_code(DONE, nodes.kvctl_again("keyspace", "create", f"k{rounds}"))
             self.assertIn(nodes.kvctl("keyspace", "drop", f"k{rounds}", "--yes").code, (DONE, cluster.UNKNOWN))
             victim = nodes.nodes[rounds % len(nodes.nodes)]

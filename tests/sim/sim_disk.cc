@@ -166,7 +166,7 @@ void SimDisk::Take(Duration time, uint64_t bytes, uint64_t bytes_per_second) {
 
 void SimDisk::CountRead(size_t bytes) {
   counts_.bytes_read += bytes;
-  Take(UniformDuration(time_random_, times_.read_min, times_.read_max), bytes,
+  Take(UniformDuration(time_random_, times_.read_min, times_.read_max + read_delay_max_), bytes,
        times_.read_bytes_per_second);
 }
 

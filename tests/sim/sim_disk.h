@@ -122,6 +122,8 @@ class SimDisk {
   void SetSlowness(double times) { slowness_ = times; }
   // Each fsync of a write-ahead log takes this much more.
   void SetExtraLogSync(Duration extra) { extra_log_sync_ = extra; }
+  // Each read takes up to this much longer. It is no fault, but the kind of disk.
+  void SetReadDelay(Duration most) { read_delay_max_ = most; }
   [[nodiscard]] bool slowed() const { return slowness_ > 1 || extra_log_sync_ > Duration(0); }
   // Of what does not change the disk.
   void CountRead(size_t bytes);
@@ -222,6 +224,7 @@ class SimDisk {
   const uint32_t node_;
   SeededRandom random_;
   const DiskTimes times_;
+  Duration read_delay_max_{0};
   SeededRandom time_random_;
   const double own_slowness_;
   double slowness_ = 1;

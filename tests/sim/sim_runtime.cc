@@ -1,7 +1,5 @@
 #include "tests/sim/sim_runtime.h"
 
-#include <algorithm>
-
 #include "common/check.h"
 
 namespace quorate::sim {
@@ -37,15 +35,20 @@ void SimRuntime::StartLife() {
   network_->Start(options_.address, options_.node);
   auto life = std::make_unique<Life>();
   Runtime& runtime = life->runtime;
-  for (size_t i = 0; i < std::max<size_t>(options_.workers, 1); ++i) {
+  for (size_t i = 0; i < options_.threads.workers; ++i) {
     runtime.workers.push_back(AddLoop(*life, "worker", microseconds(1), microseconds(20)));
   }
   runtime.log_writer = AddLoop(*life, "log_writer", microseconds(30), microseconds(70));
-  runtime.apply = AddLoop(*life, "apply", microseconds(5), microseconds(200));
+  for (size_t i = 0; i < options_.threads.apply_loops; ++i) {
+    runtime.apply.push_back(AddLoop(*life, "apply", microseconds(5), microseconds(200)));
+  }
   life->env = std::make_unique<SimEnv>(scheduler_, &clock_, &disk_, options_.node);
   life->port = std::make_unique<SimNetwork::Port>(network_, options_.address);
   runtime.clock = &clock_;
   runtime.background = AddLoop(*life, "background", microseconds(10), microseconds(2000));
+  for (size_t i = 0; i < options_.threads.readers; ++i) {
+    runtime.readers.push_back(AddLoop(*life, "reader", microseconds(5), microseconds(500)));
+  }
   runtime.network = life->port.get();
   runtime.env = life->env.get();
   runtime.boot_id = std::to_string(options_.node) + "." + std::to_string(boots_);

@@ -16,12 +16,19 @@
 
 namespace quorate::sim {
 
+// How many loops of each kind a process has.
+struct SimThreads {
+  size_t workers = 1;
+  size_t apply_loops = 1;
+  size_t readers = 2;
+};
+
 struct SimRuntimeOptions {
   // Its number in event labels and the hash.
   uint32_t node = 0;
   // Where peers reach it; also good for SimNetwork::Deliver.
   std::string address;
-  size_t workers = 1;
+  SimThreads threads{};
   // Exists, synced, when the first process starts.
   std::string data_directory = "/data";
   Duration boot_offset{};

@@ -18,14 +18,15 @@ class SimRuntimeTest : public ::testing::Test {
  protected:
   SimScheduler scheduler_{1};
   SimNetwork network_{&scheduler_};
-  SimRuntime machine_{&scheduler_, &network_, {.node = 0, .address = "n0", .workers = 2}};
+  SimRuntime machine_{
+      &scheduler_, &network_, {.node = 0, .address = "n0", .threads = {.workers = 2}}};
 };
 
 TEST_F(SimRuntimeTest, GivesEverySeam) {
   const Runtime& runtime = machine_.runtime();
   EXPECT_EQ(runtime.workers.size(), 2u);
   EXPECT_NE(runtime.log_writer, nullptr);
-  EXPECT_NE(runtime.apply, nullptr);
+  EXPECT_EQ(runtime.apply.size(), 1u);
   EXPECT_NE(runtime.background, nullptr);
   EXPECT_NE(runtime.network, nullptr);
   EXPECT_NE(runtime.env, nullptr);
@@ -66,7 +67,7 @@ TEST_F(SimRuntimeTest, OnlyALossOfPowerMakesAnotherBoot) {
 TEST_F(SimRuntimeTest, PauseStopsEveryLoop) {
   int ran = 0;
   for (Executor* loop : {machine_.runtime().workers[1], machine_.runtime().log_writer,
-                         machine_.runtime().apply, machine_.runtime().background}) {
+                         machine_.runtime().apply[0], machine_.runtime().background}) {
     loop->Post([&] { ++ran; });
   }
   machine_.Pause();

@@ -47,7 +47,8 @@ class Cluster:
         base = self._folder.base_port
         command = [self._kvd, "--data-dir", self._folder.file(f"node-{node}"),
                    "--listen", address(base, node), "--http", address(base, node, 1),
-                   "--peer-listen", address(base, node, 2)]
+                   "--peer-listen", address(base, node, 2),
+                   "--cores", "2", "--cache-bytes", "256MiB"]  # the nodes share this machine
         if self._folder.secure:
             certs = self._folder.file("certs")
             command += ["--tls-ca", f"{certs}/ca.crt", "--tls-cert", f"{certs}/node.crt",

@@ -9,7 +9,7 @@ DEMANDED = """
     reads_ok writes_ok fail info batch_operations pair_batches counter_increments counter_repeats
     append_transactions bank_transfers bank_scans whole_scans keyspaces_created keyspaces_dropped
     counter_remembered counter_batches_remembered client_retries remembered_answers
-    lease_reads read_index_reads lease_refused
+    lease_reads read_index_reads lease_refused reads_from_disk prefetches
     crashes crashes_at_disk_step clean_stops restarts partitions pauses link_changes clock_changes
     failed_syncs full_disks full_disks_told messages_lost messages_flipped damage_noticed
     log_truncated snapshot_sent snapshot_installed snapshot_resumed

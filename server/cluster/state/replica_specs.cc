@@ -160,6 +160,7 @@ std::vector<ReplicaSpec> SpecsOf(const internal::v1::ClusterState& state, NodeId
         spec.era = EraOf(keyspace, placement);
         spec.lease_enabled = keyspace.policy().lease() != kv::v1::LEASE_USE_OFF;
         spec.changes_ms = keyspace.policy().changes_ms();
+        spec.value_bytes_max = keyspace.policy().value_bytes_max();
         spec.buffered = IsBuffered(keyspace.policy());
         // Once all have synced what they had, a loss of power costs nothing any more.
         spec.was_buffered =

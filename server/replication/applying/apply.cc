@@ -7,6 +7,7 @@
 
 #include "common/burst.h"
 #include "fmt/format.h"
+#include "server/replication/applying/prefetch.h"
 #include "server/replication/applying/recovery.h"
 #include "server/runtime/log.h"
 
@@ -19,12 +20,33 @@ constexpr size_t kBatchBytesMax = size_t{4} << 20;
 constexpr uint64_t kDigestPageEntries = 512;
 constexpr size_t kDigestPageBytes = size_t{128} << 10;
 
-template <class Answer>
-void SetPosition(const ReplicaState& replica, Answer* answer) {
+absl::StatusOr<DataPage> ReadDigestPage(const DataStore& data, ReplicaId replica,
+                                        std::string_view begin) {
+  return data.ReadPage(data.Snapshot(), replica,
+                       {.begin = begin,
+                        .limit = kDigestPageEntries,
+                        .bytes_max = kDigestPageBytes,
+                        .keys_only = true});
+}
+
+// Moves out all but the first `kept`.
+template <class T>
+std::vector<T> SplitOff(std::vector<T>& all, ptrdiff_t kept) {
+  std::vector<T> rest(std::make_move_iterator(all.begin() + kept),
+                      std::make_move_iterator(all.end()));
+  all.erase(all.begin() + kept, all.end());
+  return rest;
+}
+
+void SetPosition(const ReplicaState& replica, absl::StatusOr<WriteAnswer>& answer) {
+  if (!answer.ok()) {
+    return;
+  }
   const LogPosition position = replica.Position();
   answer->applied_index = position.index;
   answer->group = replica.group();
   answer->era = position.era;
+  answer->partition_version = replica.LastVersion();
 }
 
 }  // namespace
@@ -41,11 +63,11 @@ void Applier::Submit(std::vector<ApplyWork> work) {
       return;
     }
   }
-  context_->runtime.apply->Post([self = shared_from_this()] { self->Drain(); });
+  loop_->Post([self = shared_from_this()] { self->Drain(); });
 }
 
 void Applier::Post(absl::AnyInvocable<void()> task) {
-  context_->runtime.apply->Post([self = shared_from_this(), task = std::move(task)]() mutable {
+  loop_->Post([self = shared_from_this(), task = std::move(task)]() mutable {
     self->gate_.Run([&] { task(); });
   });
 }
@@ -61,14 +83,21 @@ void Applier::Close() {
   // already answered its requests. Close the apply loop first: it starts checks, whose snapshots
   // must not outlive the store.
   gate_.Close([this] {
+    waiting_.clear();
     std::vector<ApplyWork> rest;
     MutexLock lock(&inbox_mutex_);
     rest.swap(inbox_);
   });
-  background_gate_.Close([this] {
-    checks_.Close();
-    pages_.Close();
-  });
+  background_gate_.Close([this] { checks_.Close(); });
+}
+
+void Applier::RemoveAfterWork(ReplicaId replica, absl::AnyInvocable<void()> removal) {
+  if (const auto waiting = waiting_.find(replica); waiting != waiting_.end()) {
+    waiting->second.removal = std::move(removal);
+    return;
+  }
+  pages_->Forget(replica);
+  PostBackground(std::move(removal));
 }
 
 void Applier::Drain() {
@@ -78,16 +107,20 @@ void Applier::Drain() {
     work.swap(inbox_);
     scheduled_ = false;
   }
-  gate_.Run([&] { Turn(std::move(work)); });
+  gate_.Run([&] { Turn(std::move(work), raft::LogIndex()); });
 }
 
-void Applier::Turn(std::vector<ApplyWork> work) {
+void Applier::Turn(std::vector<ApplyWork> work, raft::LogIndex prefetched) {
   for (ApplyWork& share : work) {
+    if (const auto waiting = waiting_.find(share.replica->replica()); waiting != waiting_.end()) {
+      waiting->second.work.push_back(std::exchange(share, {}));
+      continue;
+    }
     if (share.snapshot != nullptr) {
       InstallSnapshot(share);
     }
     ChangeFeed::Update* const update = BeginFeedUpdate(*share.replica);
-    ApplyEntries(share, update);
+    ApplyEntries(share, prefetched, update);
     if (update != nullptr) {
       update->head = FeedHeadOf(share.replica->replica(), share.replica->meta());
     }
@@ -98,6 +131,13 @@ void Applier::Turn(std::vector<ApplyWork> work) {
               std::memory_order_relaxed);
     }
   }
+  std::erase_if(work, [](const ApplyWork& share) { return share.replica == nullptr; });
+  for (const ReplicaId replica : std::exchange(postponed_, {})) {
+    StartPrefetch(context_.get(), waiting_.at(replica).work,
+                  [this, replica](raft::LogIndex through) {
+                    Post([this, replica, through] { Resume(replica, through); });
+                  });
+  }
   // Publish before serving reads, so that the feed is never behind a finished read.
   if (Commit() && !updates_.empty()) {
     context_->changes->Publish(std::move(updates_));
@@ -106,13 +146,33 @@ void Applier::Turn(std::vector<ApplyWork> work) {
   Notices notices;
   {
     const Burst burst;
+    KeyReads keys(context_.get());
     for (ApplyWork& share : work) {
-      ServeReads(share);
+      ServeReads(share, &keys);
       Notify(share, &notices);
     }
   }
   for (auto& [number, batch] : notices) {
     batch.first->OnApplied(std::move(batch.second));
+  }
+}
+
+void Applier::Postpone(ApplyWork& work, ptrdiff_t entries, ptrdiff_t writes) {
+  postponed_.push_back(work.replica->replica());
+  waiting_[postponed_.back()].work.push_back(
+      {.replica = work.replica,
+       .worker = work.worker,
+       .entries = SplitOff(work.entries, entries),
+       .writes = SplitOff(work.writes, writes),
+       .reads = std::exchange(work.reads, {}),
+       .time_runs_from = std::exchange(work.time_runs_from, std::nullopt)});
+}
+
+void Applier::Resume(ReplicaId replica, raft::LogIndex prefetched) {
+  Waiting waiting = std::move(waiting_.extract(replica).mapped());
+  Turn(std::move(waiting.work), prefetched);
+  if (waiting.removal) {
+    RemoveAfterWork(replica, std::move(waiting.removal));
   }
 }
 
@@ -173,7 +233,7 @@ void Applier::CountOutcome(ReplicaState::Outcome& outcome, const ReplicaState& r
   }
 }
 
-void Applier::ApplyEntries(ApplyWork& work, ChangeFeed::Update* update) {
+void Applier::ApplyEntries(ApplyWork& work, raft::LogIndex prefetched, ChangeFeed::Update* update) {
   ReplicaState& replica = *work.replica;
   auto write = work.writes.begin();
   for (const raft::Entry& entry : work.entries) {
@@ -191,6 +251,11 @@ void Applier::ApplyEntries(ApplyWork& work, ChangeFeed::Update* update) {
     if (command != nullptr && ReplicaState::NeedsEmptyBatch(*command) && !Commit()) {
       break;
     }
+    if (command != nullptr && entry.index > prefetched &&
+        NeedsPrefetch(*context_->data, replica, *command, &batch_)) {
+      Postpone(work, &entry - work.entries.data(), write - work.writes.begin());
+      return;
+    }
     auto outcome = replica.Apply(entry, command, *context_->data, context_->cluster, &batch_);
     if (!outcome.ok()) {
       replica.Quarantine(
@@ -205,13 +270,9 @@ void Applier::ApplyEntries(ApplyWork& work, ChangeFeed::Update* update) {
       // Listing a replica twice does no harm.
       in_batch_.emplace_back(&replica, context_->directory.FindOrMake(replica.group()));
     }
-    if (ours) {
-      if (outcome->answer.ok()) {
-        SetPosition(replica, &*outcome->answer);
-        outcome->answer->partition_version = replica.LastVersion();
-      }
-      answers_.push_back({.request = *write, .answer = std::move(outcome->answer)});
-      ++write;
+    for (; write != work.writes.end() && (*write)->index() == entry.index; ++write) {
+      answers_.push_back({.request = *write, .answer = (*write)->PartOf(outcome->answer)});
+      SetPosition(replica, answers_.back().answer);
     }
     if (command != nullptr && command->has_check() && Commit()) {
       checks_.Begin(replica.group(), replica.replica(), entry.index.value());
@@ -257,9 +318,9 @@ bool Applier::Commit() {
       PoisonStore(status);
       return false;
     }
-    batch_.Clear();
     metrics.CountApply(context_->Now() - begun);
   }
+  batch_.Clear();  // even an empty one may hold a record that a snapshot is about to replace
   // Before anybody is answered: see PositionSlot.
   for (const auto& [replica, slot] : in_batch_) {
     slot->applied.Publish(replica->Position());
@@ -275,7 +336,7 @@ bool Applier::Commit() {
   return true;
 }
 
-void Applier::ServeReads(ApplyWork& work) {
+void Applier::ServeReads(ApplyWork& work, KeyReads* keys) {
   for (std::shared_ptr<ReadRequest>& read : work.reads) {
     if (read->ended()) {
       continue;  // nobody waits for it
@@ -284,97 +345,54 @@ void Applier::ServeReads(ApplyWork& work) {
       read->Refuse({.reason = kv::v1::REASON_STORE_POISONED, .message = "the node's store failed"});
     } else if (!work.replica->fault().empty()) {
       read->Refuse(Quarantined(work.replica->fault()));
-    } else if (read->get() != nullptr) {
-      ServeGet(*work.replica, *read);
-    } else if (read->get_many() != nullptr) {
-      ServeGetMany(*work.replica, *read);
+    } else if (read->get() != nullptr || read->get_many() != nullptr) {
+      keys->Serve(work, &read);
     } else if (read->page() != nullptr) {
-      pages_.Add({.group = work.replica->group(),
-                  .replica = work.replica->replica(),
-                  .position = work.replica->Position(),
-                  .read = std::move(read),
-                  .worker = work.worker});
+      pages_->Add({.group = work.replica->group(),
+                   .replica = work.replica->replica(),
+                   .position = work.replica->Position(),
+                   .read = std::move(read),
+                   .worker = work.worker});
     } else {
       ServeDigest(work.replica, std::move(read), work.worker);
     }
   }
 }
 
-absl::StatusOr<ReadAnswer> Applier::ReadKey(const ReplicaState& replica, const ReadRequest& read,
-                                            const std::string& key) const {
-  auto stored = key.empty() ? absl::StatusOr<std::optional<StoredValue>>(std::nullopt)
-                            : context_->data->Get(replica.replica(), key);
-  if (!stored.ok()) {
-    return stored.status();
-  }
-  if (!key.empty()) {
-    context_->metrics.CountRead(read.served_by);
-  }
-  if (auto& record = *stored;
-      record && HasExpired(record->expiry_us, replica.meta().expired_through_us())) {
-    record.reset();
-  }
-  ReadAnswer answer = ReadAnswerOf(*std::move(stored), read.served_by);
-  SetPosition(replica, &answer);
-  answer.partition_version = replica.LastVersion();
-  answer.ttl_ms = context_->TtlMsIn(replica.group(), answer.expiry_us);
-  return answer;
-}
-
-void Applier::ServeGet(ReplicaState& replica, ReadRequest& read) {
-  auto answer = ReadKey(replica, read, read.get()->key);
-  if (answer.ok()) {
-    read.Answer(*std::move(answer));
-  } else {
-    RefuseUnreadable(*context_, replica.replica(), answer.status(), &read);
-  }
-}
-
-// This is atomic without a snapshot, since only this loop changes the replica's data.
-void Applier::ServeGetMany(ReplicaState& replica, ReadRequest& read) {
-  const ReadRequest::GetMany& query = *read.get_many();
-  std::vector<ReadAnswer> answers;
-  size_t bytes = 0;
-  for (const std::string& key : query.keys) {
-    if (read.ended()) {
-      return;
-    }
-    auto answer = ReadKey(replica, read, key);
-    if (!answer.ok()) {
-      RefuseUnreadable(*context_, replica.replica(), answer.status(), &read);
-      return;
-    }
-    bytes += answer->value.size();
-    if (bytes > query.bytes_max && !answers.empty()) {
-      break;
-    }
-    answers.push_back(*std::move(answer));
-  }
-  read.Answer(std::move(answers));
-}
-
 void Applier::ServeDigest(const std::shared_ptr<ReplicaState>& replica,
                           std::shared_ptr<ReadRequest> read, std::shared_ptr<AppliedSink> worker) {
-  RecordDigest& digest = replica->KeepDigest();
-  if (!digest.complete()) {
-    // Nothing waits in the batch here, so the page and the digest are as of the same entry.
-    const auto page = context_->data->ReadPage(context_->data->Snapshot(), replica->replica(),
-                                               {.begin = digest.next(),
-                                                .limit = kDigestPageEntries,
-                                                .bytes_max = kDigestPageBytes,
-                                                .keys_only = true});
-    if (page.ok()) {
-      digest.Add(*page);
-      Post([this, replica, read = std::move(read), worker = std::move(worker)]() mutable {
-        ServeDigest(replica, std::move(read), std::move(worker));
+  const RecordDigest& digest = replica->KeepDigest();
+  if (digest.complete()) {
+    read->Answer(DigestAnswer{.parts = digest.parts(), .records = digest.records()});
+    FinishLate(replica->group(), replica->replica(), std::move(read), *worker);
+    return;
+  }
+  // A reader brings the page into the cache first.
+  context_->readers->Post(
+      context_->QueueOf(ReaderPool::Kind::kPrefetches, replica->group()),
+      [this, replica, begin = digest.next(), read = std::move(read),
+       worker = std::move(worker)]() mutable {
+        ReadDigestPage(*context_->data, replica->replica(), begin).IgnoreError();
+        Post([this, replica, read = std::move(read), worker = std::move(worker)]() mutable {
+          AddDigestPage(replica, std::move(read), std::move(worker));
+        });
       });
+}
+
+void Applier::AddDigestPage(const std::shared_ptr<ReplicaState>& replica,
+                            std::shared_ptr<ReadRequest> read,
+                            std::shared_ptr<AppliedSink> worker) {
+  if (RecordDigest& digest = replica->KeepDigest(); !digest.complete()) {
+    // Nothing waits in the batch here, so the page and the digest are as of the same entry.
+    const auto page = ReadDigestPage(*context_->data, replica->replica(), digest.next());
+    if (!page.ok()) {
+      RefuseUnreadable(*context_, replica->replica(), page.status(), read.get());
+      FinishLate(replica->group(), replica->replica(), std::move(read), *worker);
       return;
     }
-    RefuseUnreadable(*context_, replica->replica(), page.status(), read.get());
-  } else {
-    read->Answer(DigestAnswer{.parts = digest.parts(), .records = digest.records()});
+    digest.Add(*page);
   }
-  FinishLate(replica->group(), replica->replica(), std::move(read), *worker);
+  ServeDigest(replica, std::move(read), std::move(worker));
 }
 
 void Applier::Notify(ApplyWork& work, Notices* notices) {
@@ -401,7 +419,7 @@ void Applier::Notify(ApplyWork& work, Notices* notices) {
   notice.finished.reserve(work.writes.size() + work.reads.size());
   std::move(work.writes.begin(), work.writes.end(), std::back_inserter(notice.finished));
   for (auto& read : work.reads) {
-    if (read != nullptr) {  // null: a page or a digest, which take longer
+    if (read != nullptr) {  // null: it takes longer, and ends with FinishLate
       notice.finished.push_back(std::move(read));
     }
   }

@@ -37,7 +37,7 @@ struct AppliedNotice {
   std::vector<std::shared_ptr<OpenRequest>> finished{};
 };
 
-// The interface through which the apply and background loops reach a worker. Thread-safe.
+// The interface through which the apply loops and the readers reach a worker. Thread-safe.
 class AppliedSink {
  public:
   virtual ~AppliedSink() = default;
@@ -61,7 +61,7 @@ struct ApplyWork {
   std::shared_ptr<ReplicaState> replica;
   std::shared_ptr<AppliedSink> worker;
   std::vector<raft::Entry> entries{};
-  // The requests for those of `entries` that were proposed here, in index order.
+  // The requests for those of `entries` that were proposed here, in order. Several may share one.
   std::vector<std::shared_ptr<WriteRequest>> writes{};
   std::vector<std::shared_ptr<ReadRequest>> reads{};
   // Replaces the replica's data, before the entries are applied.

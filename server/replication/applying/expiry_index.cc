@@ -6,27 +6,10 @@
 #include <vector>
 
 #include "common/check.h"
+#include "server/replication/applying/command_keys.h"
 #include "server/replication/expiry_time.h"
 
 namespace quorate {
-namespace {
-
-std::set<std::string_view> KeysOfCommand(const internal::v1::Command& command) {
-  std::set<std::string_view> keys;
-  const auto add = [&keys](const auto& write) {
-    keys.insert(
-        {write.put().key(), write.delete_().key(), write.increment().key(), write.touch().key()});
-  };
-  add(command);
-  for (const internal::v1::BatchStep& step : command.batch().steps()) {
-    add(step);
-    keys.insert(step.has_get() ? step.get() : step.check().key());
-  }
-  keys.erase("");  // the key of every field that is not set
-  return keys;
-}
-
-}  // namespace
 
 void ExpiryIndex::Add(uint64_t due_us, std::string_view key) const {
   if (due_us == 0) {
@@ -81,7 +64,8 @@ absl::StatusOr<uint64_t> ExpiryIndex::Expire(uint32_t rows_max) const {
 absl::StatusOr<uint64_t> ExpiryIndex::ExpireKeysOf(const internal::v1::Command& command,
                                                    uint64_t through_us, uint64_t stamp) const {
   std::vector<std::string_view> expired;
-  for (const std::string_view key : KeysOfCommand(command)) {
+  const CommandKeys keys = KeysReadBy(command, /*with_plain_puts=*/true);
+  for (const std::string_view key : std::set(keys.begin(), keys.end())) {
     const auto stored = data_.Read(key, 0);
     if (!stored.ok()) {
       return stored.status();

@@ -83,7 +83,8 @@ void PageReader::Add(Work work) {
     full = waiting_.size() >= kWaitingMax;
     if (!full) {
       waiting_.push_back(work);
-      begin = !std::exchange(reading_, true);
+      begin = tasks_ < tasks_max_;
+      tasks_ += begin ? 1 : 0;
     }
   }
   for (Work& each : unwanted) {
@@ -92,8 +93,12 @@ void PageReader::Add(Work work) {
   if (full) {
     EndWork(std::move(work), kTooManyPages);
   } else if (begin) {
-    post_([this] { RunNext(); });
+    PostNext();
   }
+}
+
+void PageReader::PostNext() {
+  context_->readers->Post({.kind = ReaderPool::Kind::kPages}, [this] { RunNext(); });
 }
 
 std::vector<PageReader::Work> PageReader::RemoveUnwanted(const Wanted& wanted) {
@@ -114,9 +119,7 @@ void PageReader::Forget(ReplicaId replica) {
   std::vector<Work> forgotten;
   {
     const MutexLock lock(&mutex_);
-    if (has_turn_ == replica) {
-      has_turn_.reset();
-    }
+    std::erase_if(turns_, [replica](const auto& turn) { return turn.second == replica; });
     forgotten = RemoveUnwanted([replica](const Work& work) { return work.replica != replica; });
   }
   for (Work& work : forgotten) {
@@ -140,12 +143,13 @@ std::optional<PageReader::Work> PageReader::TakeNext(std::vector<Work>* unwanted
     Work work = std::move(newest ? waiting_.back() : waiting_.front());
     newest ? waiting_.pop_back() : waiting_.pop_front();
     if (work.read->IsWanted(now)) {
-      has_turn_ = work.replica;
+      work.turn = ++last_turn_;
+      turns_.emplace(work.turn, work.replica);
       return work;
     }
     unwanted->push_back(std::move(work));
   }
-  reading_ = false;
+  --tasks_;
   return std::nullopt;
 }
 
@@ -156,29 +160,33 @@ void PageReader::RunNext() {
     EndWork(std::move(work), kPageUnwanted);
   }
   if (next) {
-    if (std::optional<Work> rest = Read(*std::move(next))) {
-      Requeue(*std::move(rest));
-    }
-    post_([this] { RunNext(); });
+    const uint64_t turn = next->turn;
+    EndTurn(turn, Read(*std::move(next)));
+    PostNext();
   }
 }
 
-void PageReader::Requeue(Work rest) {
-  rest.since = context_->Now();
+bool PageReader::IsForgotten(uint64_t turn) {
+  const MutexLock lock(&mutex_);
+  return !turns_.contains(turn);
+}
+
+void PageReader::EndTurn(uint64_t turn, std::optional<Work> rest) {
+  const MonotonicTime now = context_->Now();
   {
     const MutexLock lock(&mutex_);
-    if (has_turn_) {
+    if (turns_.erase(turn) != 0 && rest) {
       // When the newest is served first, let one other request go before this one.
-      const bool newest = !waiting_.empty() && rest.since - waiting_.front().since > kLongWait;
-      if (newest) {
-        // TakeNext checks the age of the front request, which must not hide older ones behind it.
-        rest.since = waiting_.front().since;
-      }
-      waiting_.insert(waiting_.end() - (newest ? 1 : 0), std::move(rest));
+      const bool newest = !waiting_.empty() && now - waiting_.front().since > kLongWait;
+      // TakeNext checks the age of the front request, which must not hide older ones behind it.
+      rest->since = newest ? waiting_.front().since : now;
+      waiting_.insert(waiting_.end() - (newest ? 1 : 0), *std::move(rest));
       return;
     }
   }
-  EndWork(std::move(rest), kReplicaGone);
+  if (rest) {
+    EndWork(*std::move(rest), kReplicaGone);
+  }
 }
 
 absl::Status PageReader::OpenSnapshot(Work* work) const {
@@ -203,6 +211,11 @@ absl::Status PageReader::OpenSnapshot(Work* work) const {
 std::optional<PageReader::Work> PageReader::Read(Work work) {
   const PageQuery& query = work.read->page()->query;
   const absl::Status opened = work.data == nullptr ? OpenSnapshot(&work) : absl::OkStatus();
+  // A removal starts after Forget, so the snapshot is whole if that has not been called by now.
+  if (IsForgotten(work.turn)) {
+    EndWork(std::move(work), kReplicaGone);
+    return std::nullopt;
+  }
   DataPageRequest request{.begin = work.begin,
                           .end = work.end,
                           .limit = query.limit,

@@ -1,16 +1,17 @@
 #ifndef SERVER_REPLICATION_APPLYING_PAGE_READER_H_
 #define SERVER_REPLICATION_APPLYING_PAGE_READER_H_
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
-#include "absl/functional/any_invocable.h"
 #include "common/mutex.h"
 #include "server/replication/applying/apply_work.h"
 #include "server/replication/host_context.h"
@@ -23,17 +24,16 @@ namespace quorate {
 void RefuseUnreadable(HostContext& context, ReplicaId replica, const absl::Status& why,
                       ReadRequest* read);
 
-// Reads the pages of scans and sweeps for all groups, one at a time. They have their own queue,
-// which keeps a single task on the background loop. So a flush, removal or snapshot chunk waits for
-// at most one page, however many readers there are. A page that must skip very many deleted keys
-// takes several turns, all on the same snapshot of the store.
+// Reads the pages of scans and sweeps for all groups, a few at a time, in the ReaderPool. They wait
+// in a queue of their own, so that they never take all readers. A page that must skip very many
+// deleted keys takes several turns, all on the same snapshot of the store.
 //
-// Abandoned requests are dropped unread. The Applier owns this and runs its tasks inside its gates.
+// Abandoned requests are dropped unread. The host and its Appliers share this. Thread-safe.
 class PageReader {
  public:
-  // `post` runs a task on the background loop, or drops it when the host stops.
-  using Post = std::function<void(absl::AnyInvocable<void()> task)>;
-  PageReader(HostContext* context, Post post) : context_(context), post_(std::move(post)) {}
+  explicit PageReader(HostContext* context)
+      : context_(context),
+        tasks_max_(std::clamp<size_t>(context->readers->size() / 2, 1, kReadingMax)) {}
 
   struct Work {
     GroupId group;
@@ -50,16 +50,20 @@ class PageReader {
     // From the snapshot's ReplicaMeta, if the page needs them.
     uint64_t expired_through_us = 0;
     uint64_t stamp = 0;
+    uint64_t turn = 0;  // its key in turns_, while it is being read
   };
   // Limits the queue across all groups. Each request holds two keys, 8 KiB at most.
   static constexpr size_t kWaitingMax = 1024;
+  // Limits the pages read at once, and so their memory and processor time.
+  static constexpr size_t kReadingMax = 8;
 
   // Call this on the apply loop, once the store has all the read must see. A full queue rejects it.
   void Add(Work work);
   // Fails the pages of a replica that is about to be removed, since they could miss keys. Call it
   // on the apply loop, after the last Add for the replica.
   void Forget(ReplicaId replica);
-  // Call this once both loops have stopped. The workers have answered the queued requests by then.
+  // Call this once the apply loops and the readers have stopped.
+  // The workers have answered the queued requests by then.
   void Close();
 
  private:
@@ -69,22 +73,26 @@ class PageReader {
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Dequeues the next live request, and moves the abandoned ones that it skips to `unwanted`.
   [[nodiscard]] std::optional<Work> TakeNext(std::vector<Work>* unwanted);
-  // Runs on the background loop.
+  void PostNext();
+  // Runs on a reader.
   void RunNext();
+  [[nodiscard]] bool IsForgotten(uint64_t turn);
   // Prepares a page's first turn. Errors come from the store.
   [[nodiscard]] absl::Status OpenSnapshot(Work* work) const;
   // Returns the remaining work if the page needs another turn.
   [[nodiscard]] std::optional<Work> Read(Work work);
-  void Requeue(Work rest);
+  // Queues `rest`, if there is any.
+  void EndTurn(uint64_t turn, std::optional<Work> rest);
 
   HostContext* const context_;
-  const Post post_;
+  const size_t tasks_max_;
   Mutex mutex_;
   std::deque<Work> waiting_ ABSL_GUARDED_BY(mutex_);
   MonotonicTime next_purge_ ABSL_GUARDED_BY(mutex_);  // when Add may next purge the queue
-  bool reading_ ABSL_GUARDED_BY(mutex_) = false;      // a task is posted or running
-  // The replica whose page is being read. Forget clears it.
-  std::optional<ReplicaId> has_turn_ ABSL_GUARDED_BY(mutex_);
+  size_t tasks_ ABSL_GUARDED_BY(mutex_) = 0;          // posted or running
+  // The replicas of the pages that are being read. Forget removes them.
+  std::map<uint64_t, ReplicaId> turns_ ABSL_GUARDED_BY(mutex_);
+  uint64_t last_turn_ ABSL_GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace quorate

@@ -6,11 +6,11 @@
 
 #include "common/check.h"
 #include "fmt/format.h"
-#include "proto/error_detail.h"
 #include "server/replication/applying/batch_writes.h"
 #include "server/replication/applying/change_history.h"
 #include "server/replication/applying/expiry_index.h"
 #include "server/replication/applying/key_writes.h"
+#include "server/replication/applying/request.h"
 #include "server/replication/expiry_time.h"
 #include "server/replication/feature_level.h"
 #include "server/storage/byte_codec.h"
@@ -97,9 +97,7 @@ std::optional<absl::StatusOr<WriteAnswer>> DeduplicatedAnswer(
       }
       break;
   }
-  return MakeError(kv::v1::REASON_REQUEST_ID_EXPIRED, kv::v1::OUTCOME_UNKNOWN,
-                   "the request id is older than what the partition remembers: whether it was "
-                   "applied is not known; read the key");
+  return RequestIdExpired();
 }
 
 }  // namespace
@@ -119,6 +117,12 @@ const Command* ReplicaState::Decode(const raft::Entry& entry, const Command* kno
     return known;
   }
   return scratch->ParseFromString(*entry.payload) ? scratch : nullptr;
+}
+
+bool ReplicaState::FindsOverdue(const Command& command) const {
+  return HasExpired(meta_.next_due_us(),
+                    std::max(meta_.expired_through_us(),
+                             HiddenThrough(command, meta_.age_us() + command.elapsed_us())));
 }
 
 absl::StatusOr<ReplicaState::Outcome> ReplicaState::Apply(const raft::Entry& entry,

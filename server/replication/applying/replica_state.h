@@ -28,7 +28,7 @@ namespace quorate {
 // deduplication table and rolling hash: nothing here reads a clock, the spec's node list or other
 // local state. Only the stored change history may differ between replicas (change_history.h).
 //
-// The group and pending ApplyWork share ownership. Only the apply loop uses it.
+// The group and pending ApplyWork share ownership. Only its apply loop uses it.
 class ReplicaState {
  public:
   // `meta` and `deduplication` come from the store, `feature_level` from ReplicaHost::Options.
@@ -61,6 +61,9 @@ class ReplicaState {
   [[nodiscard]] static bool NeedsEmptyBatch(const internal::v1::Command& command) {
     return command.has_expire();
   }
+
+  // Returns whether the command, if applied next, first removes its keys' overdue records.
+  [[nodiscard]] bool FindsOverdue(const internal::v1::Command& command) const;
 
   // Applies the entry after meta().applied_index, with the `command` from Decode. An error means
   // that this build cannot apply it, or that the store is damaged (kDataLoss). The entry has then

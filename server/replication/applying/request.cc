@@ -12,6 +12,13 @@ namespace {
 
 constexpr uint32_t kCommandFormat = 1;
 constexpr size_t kTimesBytesMax = 22;  // tag and varint of each
+// Limits the writes that share an entry. A larger entry would save little more.
+constexpr size_t kSharedEntryBytesMax = size_t{32} << 10;
+
+bool IsPlainPut(const internal::v1::Command& command) {
+  return command.has_put() &&
+         command.put().condition().test_case() == kv::v1::Condition::TEST_NOT_SET;
+}
 
 // Appends a number in protobuf's wire form. A message is the merge of its concatenated parts, so
 // the big part is encoded on the caller's thread and only this on the worker.
@@ -41,6 +48,12 @@ ReadAnswer ReadAnswerOf(std::optional<StoredValue> stored, kv::v1::ServedBy serv
 Refusal Quarantined(std::string_view fault) {
   return {.reason = kv::v1::REASON_CORRUPT,
           .message = fmt::format("this replica is quarantined: {}", fault)};
+}
+
+absl::Status RequestIdExpired() {
+  return MakeError(kv::v1::REASON_REQUEST_ID_EXPIRED, kv::v1::OUTCOME_UNKNOWN,
+                   "the request id is older than what the partition remembers: whether it was "
+                   "applied is not known; read the key");
 }
 
 bool OpenRequest::Claim() {
@@ -104,6 +117,52 @@ bool WriteRequest::Charge(std::shared_ptr<std::atomic<size_t>> all, std::atomic<
   return false;
 }
 
+bool WriteRequest::Absorb(WriteRequest& next) {
+  if (!(step_ || IsPlainPut(command_)) || !IsPlainPut(next.command_) ||
+      bytes_ + absorbed_bytes_ + next.bytes_ > kSharedEntryBytesMax) {
+    return false;
+  }
+  // A row has one client and one time. Rising sequences keep a retry out of its first try's entry,
+  // where it would not be recognized.
+  const kv::v1::RequestId& id = command_.request_id();
+  const kv::v1::RequestId& next_id = next.command_.request_id();
+  const uint64_t sequence = step_ ? command_.batch().steps().rbegin()->sequence() : id.sequence();
+  if (next_id.client_id() != id.client_id() || next_id.cluster_time_us() != id.cluster_time_us() ||
+      (command_.has_request_id() && next_id.sequence() <= sequence)) {
+    return false;
+  }
+  if (!step_) {
+    AddStep(*this);
+  }
+  AddStep(next);
+  absorbed_bytes_ += next.bytes_;
+  command_.set_feature_level(std::max(command_.feature_level(), next.command_.feature_level()));
+  return true;
+}
+
+void WriteRequest::AddStep(WriteRequest& from) {
+  internal::v1::PutCommand* const put = from.command_.release_put();
+  from.step_ = command_.batch().steps_size();
+  internal::v1::BatchStep* const step = command_.mutable_batch()->add_steps();
+  step->set_sequence(from.command_.request_id().sequence());
+  step->set_allocated_put(put);
+}
+
+absl::StatusOr<WriteAnswer> WriteRequest::PartOf(absl::StatusOr<WriteAnswer>& of_entry) const {
+  if (!step_) {
+    return std::move(of_entry);
+  }
+  if (!of_entry.ok()) {
+    return of_entry;
+  }
+  WriteAnswer answer{.result = std::move(*of_entry->result.mutable_steps(*step_))};
+  if (answer.result.expired_step()) {
+    return RequestIdExpired();
+  }
+  answer.repeated = answer.result.repeated_step();
+  return answer;
+}
+
 void WriteRequest::RaiseFeatureLevel(uint32_t level) {
   command_.set_feature_level(std::max(level, command_.feature_level()));
   AppendNumber(internal::v1::Command::kFeatureLevelFieldNumber, command_.feature_level(),
@@ -112,6 +171,9 @@ void WriteRequest::RaiseFeatureLevel(uint32_t level) {
 
 std::shared_ptr<const std::string> WriteRequest::TakePayload(uint64_t stamp, uint64_t elapsed_us) {
   QUORATE_CHECK(!proposed());
+  if (step_) {
+    command_.SerializeToString(&encoded_);
+  }
   command_.set_stamp(stamp);
   AppendNumber(internal::v1::Command::kStampFieldNumber, stamp, &encoded_);
   if (elapsed_us > 0) {

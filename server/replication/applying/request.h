@@ -34,11 +34,14 @@ struct Refusal {
 // Returns the refusal of a replica that `fault` has taken out of service.
 [[nodiscard]] Refusal Quarantined(std::string_view fault);
 
+// The answer to a write whose request id may have left the deduplication table.
+[[nodiscard]] absl::Status RequestIdExpired();
+
 // A request that awaits its answer. Several loops may race to answer it, as when the apply loop has
 // the result just as the worker sees the deadline pass. The first to claim it wins.
 //
 // The loops share ownership. Non-atomic members belong to the current stage: the caller, then the
-// worker, then (for reads) the apply or background loop.
+// worker, then (for reads) the apply loop or a reader.
 class OpenRequest {
  public:
   // The request's key in the worker's DeadlineQueue. `number` is 0 while it is not queued.
@@ -93,6 +96,10 @@ class WriteRequest final : public OpenRequest {
                             size_t most);
 
   [[nodiscard]] bool is_write() const override { return true; }
+  // Moves the put of `next` into this write's command, which becomes a non-atomic batch, so that
+  // one log entry serves both. Returns false unless both are small unconditional puts whose request
+  // ids can share a row of the deduplication table. The worker calls it before TakePayload.
+  [[nodiscard]] bool Absorb(WriteRequest& next);
   // Makes replicas apply the command at `level` or above. The worker calls it before TakePayload.
   void RaiseFeatureLevel(uint32_t level);
   // Appends the time fields and returns the entry's payload. The worker calls it once.
@@ -103,10 +110,13 @@ class WriteRequest final : public OpenRequest {
   [[nodiscard]] bool proposed() const { return proposed_.load(std::memory_order_relaxed); }
   [[nodiscard]] raft::Term term() const { return term_; }
   [[nodiscard]] raft::LogIndex index() const { return index_; }
-  // Returns the decoded payload, so that the proposer need not parse it to apply it.
+  // Returns the decoded payload, so that the proposer need not parse it to apply it. Of the writes
+  // that share an entry, only the first has it.
   [[nodiscard]] const internal::v1::Command& command() const { return command_; }
   [[nodiscard]] size_t bytes() const { return bytes_; }
 
+  // Takes this write's part out of the answer to its entry.
+  [[nodiscard]] absl::StatusOr<WriteAnswer> PartOf(absl::StatusOr<WriteAnswer>& of_entry) const;
   // Called by the apply loop. Unlike Refuse, it does not change the outcome that an error carries.
   void Answer(absl::StatusOr<WriteAnswer> answer);
 
@@ -116,7 +126,11 @@ class WriteRequest final : public OpenRequest {
     return proposed() ? kv::v1::OUTCOME_UNKNOWN : kv::v1::OUTCOME_NOT_DONE;
   }
 
+  void AddStep(WriteRequest& from);
+
   internal::v1::Command command_;
+  std::optional<int> step_;  // its place in the batch, if it shares an entry
+  size_t absorbed_bytes_ = 0;
   std::string encoded_;
   size_t bytes_ = 0;
   std::shared_ptr<std::atomic<size_t>> charged_;  // null: nothing was counted

@@ -228,18 +228,36 @@ void Group::Write(std::shared_ptr<WriteRequest> request, MonotonicTime now) {
     request->Refuse(*refusal);
     return;
   }
-  const auto position = ProposeWrite(*request, now);
-  if (!position.ok()) {
-    const bool handing_over = absl::IsUnavailable(position.status());
-    request->Refuse({.reason = handing_over ? kv::v1::REASON_NO_LEADER : kv::v1::REASON_QUEUE_FULL,
-                     .message = std::string(position.status().message()),
-                     .retry_delay_ms = kQueueFullDelayMs});
+  while (!writes_.Gather(request)) {
+    ProposeGathered(now);
+  }
+}
+
+void Group::ProposeGathered(MonotonicTime now) {
+  const std::vector<std::shared_ptr<WriteRequest>> writes = writes_.TakeGathered();
+  if (writes.empty()) {
     return;
   }
-  if (request->command().has_fence()) {
-    fence_index_ = *position;
+  WriteRequest& first = *writes.front();
+  std::optional<Refusal> refusal = WhyNotServed();  // the turn may have deposed this leader
+  if (const absl::Status status = refusal ? absl::OkStatus() : ProposeWrite(first, now).status();
+      !status.ok()) {
+    const bool handing_over = absl::IsUnavailable(status);
+    refusal = {.reason = handing_over ? kv::v1::REASON_NO_LEADER : kv::v1::REASON_QUEUE_FULL,
+               .message = std::string(status.message()),
+               .retry_delay_ms = kQueueFullDelayMs};
   }
-  writes_.Add(std::move(request));
+  for (const std::shared_ptr<WriteRequest>& write : writes) {
+    if (refusal) {
+      write->Refuse(*refusal);
+      continue;
+    }
+    write->MarkProposed(first.term(), first.index());
+    writes_.Add(write);
+  }
+  if (!refusal && first.command().has_fence()) {
+    fence_index_ = first.index();
+  }
 }
 
 std::optional<Refusal> Group::WhyNoMoreReads() const {
@@ -286,6 +304,7 @@ void Group::StepDown(std::string_view why, MonotonicTime now) {
 }
 
 void Group::HandOver(std::shared_ptr<void> under_way, MonotonicTime now) {
+  ProposeGathered(now);
   if (InService()) {
     LogTime(now);
     leadership_.HandOver(std::move(under_way), &node_, now);
@@ -293,6 +312,7 @@ void Group::HandOver(std::shared_ptr<void> under_way, MonotonicTime now) {
 }
 
 void Group::Transfer(std::shared_ptr<TransferRequest> request, MonotonicTime now) {
+  ProposeGathered(now);
   if (const auto refusal = WhyNotServed()) {
     request->Refuse(*refusal);
   } else if (request->to_node() == self_node_) {
@@ -386,7 +406,8 @@ void Group::Flush(MonotonicTime now, TurnOutput* out) {
   if (stopped_) {
     return;
   }
-  StartReadRound(now);  // first, so that its heartbeats leave with this turn
+  ProposeGathered(now);
+  StartReadRound(now);  // now, so that its heartbeats leave with this turn
   snapshots_.Flush(out);
   bool role_changed = false;
   while (node_.HasReady()) {

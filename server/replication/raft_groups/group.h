@@ -120,6 +120,8 @@ class Group : public std::enable_shared_from_this<Group> {
   [[nodiscard]] absl::StatusOr<raft::LogIndex> Propose(WriteRequest& request, MonotonicTime now);
   // Calls Propose, then proposes the ExpireCommands that the write triggers (ExpiryPace).
   absl::StatusOr<raft::LogIndex> ProposeWrite(WriteRequest& request, MonotonicTime now);
+  // Proposes the gathered writes as one entry, or refuses them.
+  void ProposeGathered(MonotonicTime now);
   [[nodiscard]] absl::StatusOr<raft::LogIndex> ProposeExpire(uint32_t rows, MonotonicTime now);
   // Logs the group time before a transfer, since the target may have started after the last
   // command.

@@ -8,33 +8,28 @@
 #include "proto/error_detail.h"
 #include "server/replication/applying/apply.h"
 #include "server/replication/applying/lease_get.h"
-#include "server/replication/applying/recovery.h"
-#include "server/replication/applying/take_over.h"
 #include "server/replication/host_context.h"
-#include "server/replication/orphaned_replicas.h"
-#include "server/replication/permanent_replica.h"
 #include "server/replication/raft_groups/raft_codec.h"
+#include "server/replication/raft_groups/replica_set.h"
 #include "server/replication/raft_groups/status_query.h"
 #include "server/replication/raft_groups/worker.h"
 #include "server/replication/snapshots/snapshot_exchange.h"
 #include "server/runtime/log.h"
 #include "server/storage/data_store.h"
 #include "server/storage/log_store.h"
-#include "server/storage/log_writer.h"
 #include "server/storage/node_records.h"
 #include "server/storage/version.h"
 
 namespace quorate {
 namespace {
 
-// Wires workers, apply loop and directory together, and keeps the set of replicas.
+// Wires workers, apply loops and directory together.
 class ReplicaHostImpl final : public ReplicaHost {
  public:
   ReplicaHostImpl(const Runtime& runtime, const Options& options, const Parts& parts)
       : context_(std::make_shared<HostContext>(runtime, options, parts)),
-        applier_(std::make_shared<Applier>(context_)),
-        replicas_(std::make_shared<ReplicaSet>()) {
-    QUORATE_CHECK(!runtime.workers.empty());
+        pages_(std::make_shared<PageReader>(context_.get())) {
+    QUORATE_CHECK(!runtime.workers.empty() && !runtime.apply.empty());
     // Capturing `this` is safe: the exchange makes no calls after its Close returns.
     snapshots_ = std::make_shared<SnapshotExchange>(
         context_,
@@ -50,16 +45,19 @@ class ReplicaHostImpl final : public ReplicaHost {
                 }});
     context_->snapshots = snapshots_.get();
     for (size_t i = 0; i < runtime.workers.size(); ++i) {
-      workers_.push_back(std::make_shared<Worker>(i, context_, applier_));
+      auto applier =
+          std::make_shared<Applier>(runtime.apply[i % runtime.apply.size()], context_, pages_);
+      workers_.push_back(std::make_shared<Worker>(i, context_, std::move(applier)));
       workers_.back()->Start();
     }
+    replicas_ = std::make_shared<ReplicaSet>(context_, workers_);
   }
   ~ReplicaHostImpl() override { Stop(); }
 
   void Listen(std::vector<ReplicaListener*> listeners) override {
     context_->listeners = std::move(listeners);
   }
-  void SetReplicas(std::vector<ReplicaSpec> specs) override;
+  void SetReplicas(std::vector<ReplicaSpec> specs) override { replicas_->Set(std::move(specs)); }
   void SetFeatureLevel(uint32_t level) override { context_->feature_level = level; }
   void HandOverLeadership(absl::AnyInvocable<void()> done) override;
   void TransferLeadership(GroupId group, NodeId node, CallOptions options,
@@ -86,6 +84,9 @@ class ReplicaHostImpl final : public ReplicaHost {
   void ReadPage(GroupId group, PageQuery query, CallOptions options,
                 Callback<PageAnswer> done) override;
   void Digest(GroupId group, CallOptions options, Callback<DigestAnswer> done) override;
+  void ReadChanges(Task read) override {
+    context_->readers->Post({.kind = ReaderPool::Kind::kChanges}, std::move(read));
+  }
   [[nodiscard]] QuietDigest LedQuietly(NodeId node) const override {
     return context_->led_quietly.Digest(node);
   }
@@ -136,245 +137,19 @@ class ReplicaHostImpl final : public ReplicaHost {
   }
 
  private:
-  // The wanted replicas and those being removed. Tasks that finish a removal share it.
-  struct ReplicaSet {
-    struct Entry {
-      ReplicaSpec spec;
-      bool removing = false;
-      // Begins when the removal of the earlier incarnation is done.
-      std::optional<ReplicaSpec> successor;
-    };
-    Mutex mutex;  // also held while posting, so that an update follows its replica's start
-    std::map<GroupId, Entry> entries ABSL_GUARDED_BY(mutex);
-    bool checked_orphans ABSL_GUARDED_BY(mutex) = false;
-    bool stopped ABSL_GUARDED_BY(mutex) = false;
-  };
-
   [[nodiscard]] const std::shared_ptr<Worker>& WorkerOf(GroupId group) const {
     return workers_[group.value() % workers_.size()];
   }
   void Enqueue(std::shared_ptr<ReadRequest> request);
   void Wake(const std::vector<QuietGroup>& groups, Worker::WakeCall call);
-  // These run through the apply loop, so that they take effect in the order of their calls; where a
-  // replica takes over another one's data, through the background loop first.
-  static void BeginReplica(const std::shared_ptr<HostContext>& context,
-                           const std::shared_ptr<Applier>& applier,
-                           const std::shared_ptr<Worker>& worker, const ReplicaSpec& spec);
-  static void PostInOrder(const std::shared_ptr<Applier>& applier, const ReplicaSpec& spec,
-                          absl::AnyInvocable<void()> task);
-  // These are also ordered after the replica's start.
-  void UpdateReplica(ReplicaSpec& known, ReplicaSpec spec);
-  void BeginRemoval(const ReplicaSpec& spec);
-  // Deletes stored replicas that no spec mentions: damaged ones that have been replaced, and those
-  // whose removal a restart interrupted.
-  void RemoveOrphans();
-  static void FinishRemoval(const std::shared_ptr<HostContext>& context,
-                            const std::shared_ptr<Applier>& applier,
-                            const std::shared_ptr<Worker>& worker,
-                            const std::shared_ptr<ReplicaSet>& replicas, const ReplicaSpec& spec);
 
   const std::shared_ptr<HostContext> context_;
-  const std::shared_ptr<Applier> applier_;
+  const std::shared_ptr<PageReader> pages_;
   std::vector<std::shared_ptr<Worker>> workers_;
-  const std::shared_ptr<ReplicaSet> replicas_;
+  std::shared_ptr<ReplicaSet> replicas_;
   std::shared_ptr<SnapshotExchange> snapshots_;
   OpenQueries queries_;
 };
-
-void ReplicaHostImpl::SetReplicas(std::vector<ReplicaSpec> specs) {
-  std::map<GroupId, ReplicaSpec> wanted;
-  for (ReplicaSpec& spec : specs) {
-    context_->directory.FindOrMake(spec.group)->changes_ms = spec.changes_ms;
-    wanted.insert_or_assign(spec.group, std::move(spec));
-  }
-  MutexLock lock(&replicas_->mutex);
-  if (replicas_->stopped) {
-    return;
-  }
-  bool orphans = !std::exchange(replicas_->checked_orphans, true);
-  for (auto& [group, entry] : replicas_->entries) {
-    const auto found = wanted.find(group);
-    const bool stays = found != wanted.end() && found->second.self == entry.spec.self;
-    if (stays && !entry.removing) {
-      orphans |= entry.spec.moving && !found->second.moving;
-      UpdateReplica(entry.spec, std::move(found->second));
-      wanted.erase(found);
-      continue;
-    }
-    entry.successor.reset();
-    if (found != wanted.end()) {
-      entry.successor = std::move(found->second);
-      wanted.erase(found);
-    }
-    context_->directory.FindOrMake(group)->wanted = entry.successor.has_value();
-    if (!std::exchange(entry.removing, true)) {
-      BeginRemoval(entry.spec);
-    }
-  }
-  for (auto& [group, spec] : wanted) {
-    context_->directory.FindOrMake(group)->wanted = true;
-    BeginReplica(context_, applier_, WorkerOf(group), spec);
-    replicas_->entries[group].spec = std::move(spec);
-  }
-  if (orphans) {
-    RemoveOrphans();
-  }
-}
-
-void ReplicaHostImpl::RemoveOrphans() {
-  applier_->PostBackground([context = context_, applier = applier_, workers = workers_,
-                            replicas = replicas_] {
-    const auto logs = context->log->ListGroups();
-    const auto stored = context->data->ListReplicas();
-    if (!logs.ok() || !stored.ok()) {
-      const absl::Status& error = logs.ok() ? stored.status() : logs.status();
-      LogWarning("replica/leftovers", {{"error", std::string(error.message())}});
-      return;
-    }
-    // Read the specs after listing the stores, so that they include any replica started meanwhile.
-    ReferencedReplicas named(context->options.known_before);
-    std::vector<ReplicaSpec> left;
-    {
-      const MutexLock lock(&replicas->mutex);
-      for (const auto& [group, entry] : replicas->entries) {
-        named.Add(entry.spec);
-        if (entry.successor) {
-          named.Add(*entry.successor);
-        }
-      }
-      for (const LogGroupInfo& log : *logs) {
-        // A current replica cleans up its group's old log itself.
-        if (named.IsOrphan(log.replica) && !replicas->entries.contains(log.group)) {
-          left.emplace_back().group = log.group;
-          left.back().self = log.replica;
-          // Keep a successor from starting until the removal is done.
-          replicas->entries[log.group] = {
-              .spec = left.back(), .removing = true, .successor = std::nullopt};
-        }
-      }
-    }
-    for (const ReplicaSpec& spec : left) {
-      LogInfo("replica/leftover_removed", {{"incarnation", spec.self.value()}});
-      FinishRemoval(context, applier, workers[spec.group.value() % workers.size()], replicas, spec);
-      named.Add(spec);
-    }
-    for (const ReplicaId replica : *stored) {
-      if (!named.IsOrphan(replica)) {
-        continue;
-      }
-      LogInfo("replica/leftover_removed", {{"incarnation", replica.value()}});
-      if (const absl::Status status = context->data->DestroyReplica(replica); !status.ok()) {
-        context->Poison(status);
-      }
-    }
-  });
-}
-
-void ReplicaHostImpl::BeginReplica(const std::shared_ptr<HostContext>& context,
-                                   const std::shared_ptr<Applier>& applier,
-                                   const std::shared_ptr<Worker>& worker, const ReplicaSpec& spec) {
-  ++context->starting;
-  // Copy on the background loop, so that running replicas are not blocked.
-  const auto taken_over = std::make_shared<absl::Status>();
-  if (!spec.recovered_from.IsZero()) {
-    applier->PostBackground(
-        [context, spec, taken_over] { *taken_over = TakeOver(*context, spec); });
-  }
-  PostInOrder(applier, spec, [context, worker, spec, taken_over] {
-    auto recovered = taken_over->ok() ? RecoverReplica(*context, spec) : *taken_over;
-    worker->Enqueue(Worker::Control([spec, recovered = std::move(recovered)](Worker& on) mutable {
-      if (recovered.ok()) {
-        on.AddGroup(spec, *std::move(recovered));
-      } else {
-        on.AddBroken(spec, recovered.status());
-      }
-    }));
-  });
-}
-
-void ReplicaHostImpl::PostInOrder(const std::shared_ptr<Applier>& applier, const ReplicaSpec& spec,
-                                  absl::AnyInvocable<void()> task) {
-  if (spec.recovered_from.IsZero()) {
-    applier->Post(std::move(task));
-    return;
-  }
-  applier->PostBackground(
-      [applier, task = std::move(task)]() mutable { applier->Post(std::move(task)); });
-}
-
-void ReplicaHostImpl::UpdateReplica(ReplicaSpec& known, ReplicaSpec spec) {
-  if (known == spec) {
-    return;
-  }
-  known = std::move(spec);
-  PostInOrder(applier_, known, [worker = WorkerOf(known.group), spec = known] {
-    worker->Enqueue(Worker::Control([spec](Worker& on) { on.UpdateGroup(spec); }));
-  });
-}
-
-// Apply loop (behind the replica's start) → worker (no more proposals, votes, appends) → log writer
-// (no append is under way) → apply loop (no entry of it waits, nor a page) → background (no page is
-// being read), which removes the records.
-void ReplicaHostImpl::BeginRemoval(const ReplicaSpec& spec) {
-  auto finish = [context = context_, applier = applier_, worker = WorkerOf(spec.group),
-                 replicas = replicas_,
-                 spec] { FinishRemoval(context, applier, worker, replicas, spec); };
-  auto after_worker = [applier = applier_, context = context_, spec, finish](Worker& on) mutable {
-    on.RemoveGroup(spec.group);
-    context->writer->Submit({}, [applier, replica = spec.self, finish](const absl::Status&) {
-      applier->Post([=] { applier->RemoveAfterPageReads(replica, finish); });
-    });
-  };
-  PostInOrder(applier_, spec, [worker = WorkerOf(spec.group), after_worker]() mutable {
-    worker->Enqueue(Worker::Control(std::move(after_worker)));
-  });
-}
-
-void ReplicaHostImpl::FinishRemoval(const std::shared_ptr<HostContext>& context,
-                                    const std::shared_ptr<Applier>& applier,
-                                    const std::shared_ptr<Worker>& worker,
-                                    const std::shared_ptr<ReplicaSet>& replicas,
-                                    const ReplicaSpec& spec) {
-  // While the replica is still a member, keep its data as a last resort.
-  bool keeps_data = false;
-  // Keep the log too if this is the group's only copy.
-  bool keeps_all = IsPermanent(spec.self);
-  {
-    MutexLock lock(&replicas->mutex);
-    const auto found = replicas->entries.find(spec.group);
-    if (found != replicas->entries.end() && found->second.successor) {
-      keeps_data = found->second.successor->Names(spec.self);
-      keeps_all = keeps_all || found->second.successor->recovered_from == spec.self;
-    }
-  }
-  // Where a crash comes in between, the next start removes the rest (RemoveOrphans).
-  absl::Status status;
-  if (keeps_all) {
-    context->log->CloseGroup(spec.group);
-  } else {
-    status = context->log->DestroyGroup(spec.group);
-  }
-  if (status.ok() && !keeps_data && !keeps_all) {
-    status = context->data->DestroyReplica(spec.self);
-  }
-  if (!status.ok()) {
-    LogError("replica/not_removed",
-             {{"group", spec.group.value()}, {"error", std::string(status.message())}});
-    context->Poison(status);
-  }
-  MutexLock lock(&replicas->mutex);
-  const auto found = replicas->entries.find(spec.group);
-  if (found == replicas->entries.end() || replicas->stopped) {
-    return;
-  }
-  std::optional<ReplicaSpec> successor = std::move(found->second.successor);
-  if (!successor) {
-    replicas->entries.erase(found);
-    return;
-  }
-  found->second = {.spec = *successor, .removing = false, .successor = std::nullopt};
-  BeginReplica(context, applier, worker, *successor);
-}
 
 void ReplicaHostImpl::HandOverLeadership(absl::AnyInvocable<void()> done) {
   // Held by every worker's task and then by every group under way; the last to let go is done.
@@ -390,15 +165,16 @@ void ReplicaHostImpl::HandOverLeadership(absl::AnyInvocable<void()> done) {
 }
 
 void ReplicaHostImpl::Stop() {
-  {
-    MutexLock lock(&replicas_->mutex);
-    replicas_->stopped = true;
-  }
-  // Close the workers first. They also fail their requests that the apply loop holds.
+  replicas_->Stop();
+  // Close the workers first. They also fail their requests that the other loops hold.
   for (const auto& worker : workers_) {
     worker->Close();
   }
-  applier_->Close();
+  for (const auto& worker : workers_) {
+    worker->applier().Close();
+  }
+  context_->readers->Close();
+  pages_->Close();
   snapshots_->Close();
   queries_.Close();
 }
@@ -412,7 +188,7 @@ void ReplicaHostImpl::OnRemembered(const PeerMemory& memory) {
               {"what",
                "the disk holds less than this node had said was durable: its replicas are "
                "rebuilt where their groups can do without them"}});
-    applier_->Post([context = context_, found] {
+    workers_[0]->applier().Post([context = context_, found] {
       if (absl::Status status = NodeRecords(context->log).SaveRolledBack(found); !status.ok()) {
         context->Poison(status);
       }
@@ -575,7 +351,7 @@ void ReplicaHostImpl::ListReplicasFor(StatusOptions options,
                                       Callback<std::vector<kv::v1::ReplicaStatus>> done) {
   auto query = queries_.Open(std::move(options), std::move(done));
   if (query != nullptr) {
-    CollectStatus(context_, applier_, workers_, std::move(query));
+    CollectStatus(context_, workers_, std::move(query));
   }
 }
 

@@ -13,6 +13,14 @@ Refusal LeaderLost() {
 
 }  // namespace
 
+bool InflightWrites::Gather(const std::shared_ptr<WriteRequest>& write) {
+  if (!gathered_.empty() && !gathered_.front()->Absorb(*write)) {
+    return false;
+  }
+  gathered_.push_back(write);
+  return true;
+}
+
 void InflightWrites::Add(std::shared_ptr<WriteRequest> write) {
   deadlines_->Add(write);
   ++open_;
@@ -66,6 +74,9 @@ void InflightWrites::RefuseFirst(const Refusal& refusal) {
 }
 
 void InflightWrites::RefuseAll(const Refusal& refusal) {
+  for (const auto& write : TakeGathered()) {
+    write->Refuse(refusal);
+  }
   while (!proposed_.empty()) {
     RefuseFirst(refusal);
   }

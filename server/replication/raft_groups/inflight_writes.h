@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <deque>
 #include <memory>
+#include <utility>
 #include <vector>
 
 #include "raft/types.h"
@@ -22,9 +23,15 @@ class InflightWrites {
  public:
   explicit InflightWrites(DeadlineQueue* deadlines) : deadlines_(deadlines) {}
 
-  // Counts unfinished writes, including those handed to the apply loop.
-  [[nodiscard]] size_t size() const { return open_; }
+  // Counts unfinished writes, including those gathered and those handed to the apply loop.
+  [[nodiscard]] size_t size() const { return open_ + gathered_.size(); }
 
+  // Gathers the writes of the next entry, within one turn. Returns false if `write` cannot share
+  // the entry with those before it (WriteRequest::Absorb).
+  [[nodiscard]] bool Gather(const std::shared_ptr<WriteRequest>& write);
+  [[nodiscard]] std::vector<std::shared_ptr<WriteRequest>> TakeGathered() {
+    return std::exchange(gathered_, {});
+  }
   // Writes must be added in the order of their proposals.
   void Add(std::shared_ptr<WriteRequest> write);
   // Records in the writes' traces that the local log is durable up to `last`.
@@ -45,6 +52,7 @@ class InflightWrites {
 
   DeadlineQueue* const deadlines_;
   size_t open_ = 0;
+  std::vector<std::shared_ptr<WriteRequest>> gathered_;
   std::deque<std::shared_ptr<WriteRequest>> proposed_;  // not yet committed, by index
   raft::LogIndex marked_durable_;
 };

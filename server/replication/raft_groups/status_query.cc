@@ -19,67 +19,62 @@ absl::Status ShuttingDown() {
   return MakeError(kv::v1::REASON_SHUTTING_DOWN, kv::v1::OUTCOME_NOT_DONE, "the node is stopping");
 }
 
-// Accumulates the statuses until every worker has reported.
-struct Collection {
-  Mutex mutex;
-  Statuses statuses ABSL_GUARDED_BY(mutex);
-  size_t missing ABSL_GUARDED_BY(mutex) = 0;
-};
-
 bool InOrder(const kv::v1::ReplicaStatus& a, const kv::v1::ReplicaStatus& b) {
   return std::forward_as_tuple(a.keyspace(), a.partition(), a.group_id()) <
          std::forward_as_tuple(b.keyspace(), b.partition(), b.group_id());
 }
 
-void ReadPart(HostContext& context, StatusSums* sums) {
-  kv::v1::ReplicaStatus& status = sums->statuses[sums->unread.back()];
+void ReadPart(HostContext& context, StatusProgress* progress) {
+  const StatusProgress::Unread& next = progress->unread.back();
+  kv::v1::ReplicaStatus& status = progress->statuses[next.position];
   const ReplicaId replica(status.incarnation());
-  const absl::Status read = context.data->AddToChecksum(sums->snapshot, replica, &sums->progress);
+  const absl::Status read =
+      context.data->AddToChecksum(*next.snapshot, replica, &progress->checksum);
   if (!read.ok()) {
     context.damaged.AddIfDamage(GroupId(status.group_id()), {.replica = replica}, read);
     status.set_fault(std::string(read.message()));
-  } else if (!sums->progress.complete) {
+  } else if (!progress->checksum.complete) {
     return;
   } else {
-    status.set_checksum(sums->progress.sum.hash);
-    status.set_records(sums->progress.sum.keys);
+    status.set_checksum(progress->checksum.sum.hash);
+    status.set_records(progress->checksum.sum.keys);
     status.set_checksum_index(status.applied_index());
   }
-  sums->unread.pop_back();
-  sums->progress = {};
+  progress->unread.pop_back();
+  progress->checksum = {};
 }
 
-// Background loop.
-void ChecksumNextPart(const std::shared_ptr<HostContext>& context,
-                      const std::shared_ptr<Applier>& applier,
-                      const std::shared_ptr<StatusQuery>& query) {
-  StatusSums& sums = *query->sums;
-  if (!sums.unread.empty() && context->Now() >= query->options().deadline) {
+// Computes the checksums on the background loop, if any are wanted, and then answers.
+void Complete(const std::shared_ptr<HostContext>& context, Applier* applier,
+              const std::shared_ptr<StatusQuery>& query) {
+  if (query->progress.unread.empty()) {
+    StatusQuery::Answers statuses = std::move(query->progress.statuses);
+    std::sort(statuses.begin(), statuses.end(), InOrder);
+    query->Answer(std::move(statuses));
+    return;
+  }
+  applier->PostBackground([=] {
+    StatusProgress& progress = query->progress;
+    if (context->Now() < query->options().deadline) {
+      ReadPart(*context, &progress);
+      Complete(context, applier, query);
+      return;
+    }
     const std::string message = fmt::format(
         "the deadline passed with {} of {} replicas left to checksum; allow more "
         "time, or ask for one keyspace",
-        sums.unread.size(), sums.statuses.size());
-    query->sums.reset();
+        progress.unread.size(), progress.statuses.size());
+    progress = {};
     query->Answer(MakeError(kv::v1::REASON_DEADLINE, kv::v1::OUTCOME_NOT_DONE, message));
-    return;
-  }
-  if (!sums.unread.empty()) {
-    ReadPart(*context, &sums);
-  }
-  if (!sums.unread.empty()) {
-    applier->PostBackground([=] { ChecksumNextPart(context, applier, query); });
-    return;
-  }
-  StatusQuery::Answers statuses = std::move(sums.statuses);
-  query->sums.reset();
-  query->Answer(std::move(statuses));
+  });
 }
 
-// Apply loop.
-void Complete(const std::shared_ptr<HostContext>& context, const std::shared_ptr<Applier>& applier,
-              Statuses collected, const std::shared_ptr<StatusQuery>& query) {
+// Runs on the apply loop of these replicas.
+void AddApplied(HostContext& context, Statuses collected, StatusQuery* query) {
   const StatusQuery::Options& options = query->options();
-  StatusQuery::Answers statuses;
+  StatusProgress& progress = query->progress;
+  const auto snapshot =
+      options.checksum ? std::make_shared<const DataSnapshot>(context.data->Snapshot()) : nullptr;
   for (auto& [status, state] : collected) {
     if (!options.keyspace.empty() && status.keyspace() != options.keyspace) {
       continue;
@@ -91,23 +86,11 @@ void Complete(const std::shared_ptr<HostContext>& context, const std::shared_ptr
       status.set_commit_index(std::max(status.commit_index(), status.applied_index()));
       status.set_last_index(std::max(status.last_index(), status.applied_index()));
     }
-    statuses.push_back(std::move(status));
-  }
-  std::sort(statuses.begin(), statuses.end(), InOrder);
-  if (!options.checksum) {
-    query->Answer(std::move(statuses));
-    return;
-  }
-  std::vector<size_t> unread;
-  for (size_t i = statuses.size(); i-- > 0;) {
-    if (statuses[i].fault().empty()) {
-      unread.push_back(i);
+    if (options.checksum && status.fault().empty()) {
+      progress.unread.push_back({.position = progress.statuses.size(), .snapshot = snapshot});
     }
+    progress.statuses.push_back(std::move(status));
   }
-  query->sums.emplace(StatusSums{.snapshot = context->data->Snapshot(),
-                                 .statuses = std::move(statuses),
-                                 .unread = std::move(unread)});
-  applier->PostBackground([=] { ChecksumNextPart(context, applier, query); });
 }
 
 }  // namespace
@@ -141,36 +124,26 @@ void OpenQueries::Close() {
     open.swap(open_);
   }
   for (const auto& query : open) {
-    query->sums.reset();
+    query->progress = {};
     query->Answer(ShuttingDown());
   }
 }
 
 void CollectStatus(const std::shared_ptr<HostContext>& context,
-                   const std::shared_ptr<Applier>& applier,
-                   const std::vector<std::shared_ptr<Worker>>& workers,
+                   std::vector<std::shared_ptr<Worker>> workers,
                    std::shared_ptr<StatusQuery> query) {
-  auto collection = std::make_shared<Collection>();
-  {
-    MutexLock lock(&collection->mutex);
-    collection->missing = workers.size();
-  }
-  for (const auto& worker : workers) {
-    worker->Enqueue(Worker::Control([=](Worker& on) {
-      Statuses all;
-      {
-        MutexLock lock(&collection->mutex);
-        on.AppendStatus(&collection->statuses);
-        if (--collection->missing > 0) {
-          return;
-        }
-        all.swap(collection->statuses);
-      }
-      applier->Post([=, all = std::move(all)]() mutable {
-        Complete(context, applier, std::move(all), query);
-      });
-    }));
-  }
+  const std::shared_ptr<Worker> next = std::move(workers.back());
+  workers.pop_back();
+  next->Enqueue(Worker::Control([context, workers = std::move(workers),
+                                 query = std::move(query)](Worker& on) {
+    Statuses collected;
+    on.AppendStatus(&collected);
+    Applier* const applier = &on.applier();
+    applier->Post([=, collected = std::move(collected)]() mutable {
+      AddApplied(*context, std::move(collected), query.get());
+      workers.empty() ? Complete(context, applier, query) : CollectStatus(context, workers, query);
+    });
+  }));
 }
 
 }  // namespace quorate

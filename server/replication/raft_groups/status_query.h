@@ -5,7 +5,6 @@
 #include <atomic>
 #include <cstddef>
 #include <memory>
-#include <optional>
 #include <utility>
 #include <vector>
 
@@ -20,12 +19,16 @@
 
 namespace quorate {
 
-// The progress of a query that checksums its replicas, one at a time.
-struct StatusSums {
-  DataSnapshot snapshot;
+// What a query has collected so far.
+struct StatusProgress {
+  // A replica whose checksum is wanted.
+  struct Unread {
+    size_t position = 0;                           // in `statuses`
+    std::shared_ptr<const DataSnapshot> snapshot;  // as of its applied index
+  };
   std::vector<kv::v1::ReplicaStatus> statuses{};
-  std::vector<size_t> unread{};  // positions in `statuses`; the last one is being read
-  ChecksumProgress progress{};   // for the replica being read
+  std::vector<Unread> unread{};  // the last one is being read
+  ChecksumProgress checksum{};   // of that one
 };
 
 // One status request. Only the first call of Answer has an effect.
@@ -40,10 +43,10 @@ class StatusQuery {
   void Answer(absl::StatusOr<Answers> answers);
   [[nodiscard]] bool answered() const { return answered_.load(); }
 
-  // The apply loop sets this, the background loop uses it, and OpenQueries::Close clears it after
-  // both have stopped. A task must not own it: one left on a loop would keep the snapshot alive
-  // longer than the store.
-  std::optional<StatusSums> sums;
+  // The apply loops and then the background loop use this in turn, and OpenQueries::Close clears it
+  // after they have stopped. A task must not own it: one left on a loop would keep the snapshots
+  // alive longer than the store.
+  StatusProgress progress;
 
  private:
   const Options options_;
@@ -66,12 +69,11 @@ class OpenQueries {
   bool closed_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
-// Queries every worker, then gets the applied indexes, hashes and a matching snapshot from the
-// apply loop. Checksums are then computed on the background loop until the deadline. Each task
-// reads one part, so pages, flushes, snapshots and shutdown wait for one part at most.
+// Queries one worker after the other, and gets the applied indexes, hashes and a matching snapshot
+// from its apply loop. Checksums are then computed on the background loop until the deadline. Each
+// task reads one part, so flushes, snapshots and shutdown wait for one part at most.
 void CollectStatus(const std::shared_ptr<HostContext>& context,
-                   const std::shared_ptr<Applier>& applier,
-                   const std::vector<std::shared_ptr<Worker>>& workers,
+                   std::vector<std::shared_ptr<Worker>> workers,
                    std::shared_ptr<StatusQuery> query);
 
 }  // namespace quorate

@@ -24,8 +24,8 @@ const Refusal& WorkerClosed() {
 // Wake-ups are the main cost of an idle node.
 constexpr int kQuietTickFactor = 4;
 
-// Limits the unacknowledged entries from all workers to one node. It equals one group's window, and
-// fits the peer queues at both ends even with one entry of the largest size on top.
+// Up to four workers share this limit on the unacknowledged entries to one node. It equals one
+// group's window. Each worker may add one entry on top, and Raft resends what a peer queue drops.
 constexpr size_t kInflightBytesMax = size_t{8} << 20;
 // At most this many blocked groups resume in one turn.
 constexpr int kHeldBackFlushesMax = 256;
@@ -54,7 +54,7 @@ Worker::Worker(size_t number, std::shared_ptr<HostContext> context,
       messages_sent_(context_->runtime.metrics->GetCounter(
           {.name = "quorate_raft_messages_sent_total",
            .help = "Raft messages sent to other nodes; an envelope carries many."})),
-      appends_(kInflightBytesMax / context_->runtime.workers.size()) {}
+      appends_(kInflightBytesMax / std::min<size_t>(context_->runtime.workers.size(), 4)) {}
 
 void Worker::Start() {
   loop_->Post([self = shared_from_this()] { self->gate_.Run([&self] { self->ScheduleTick(); }); });

@@ -63,6 +63,7 @@ class Worker final : public AppliedSink, public std::enable_shared_from_this<Wor
                            std::shared_ptr<void> log_hold);
   void OnApplied(std::vector<AppliedNotice> notices) override { Enqueue(std::move(notices)); }
   [[nodiscard]] size_t number() const override { return number_; }
+  [[nodiscard]] Applier& applier() const { return *applier_; }
   // Fails every request and stops every group. No turn runs after this returns.
   void Close();
 

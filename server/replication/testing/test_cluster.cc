@@ -69,8 +69,12 @@ void TestNode::Start() {
   apply_loop = NewLoop();
   background_loop = NewLoop();
   runtime.log_writer = log_loop;
-  runtime.apply = apply_loop;
+  runtime.apply = {apply_loop};
   runtime.background = background_loop;
+  reader_loops.clear();
+  while (reader_loops.size() < readers) {
+    runtime.readers.push_back(reader_loops.emplace_back(NewLoop()));
+  }
   runtime.env = env_.get();
   runtime.seed = 1000 + id.value();
   runtime.metrics = metrics;

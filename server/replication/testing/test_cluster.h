@@ -137,6 +137,9 @@ class TestNode final : public ReplicaTransport, public ReplicaListener {
   uint64_t boot = 0;
   // ReplicaHost::Options of the next Start.
   uint64_t power_losses = 0;
+  // Runtime::readers of the next Start.
+  size_t readers = 0;
+  std::vector<ManualLoop*> reader_loops;
   ManualLoop* log_loop = nullptr;
   ManualLoop* apply_loop = nullptr;
   ManualLoop* background_loop = nullptr;

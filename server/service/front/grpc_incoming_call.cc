@@ -9,9 +9,9 @@
 
 namespace quorate {
 
-GrpcStreamedService::GrpcStreamedService(const google::protobuf::ServiceDescriptor* descriptor,
-                                         bool authenticates, const std::string& unserved)
-    : descriptor_(descriptor), authenticates_(authenticates) {
+GrpcService::GrpcService(const google::protobuf::ServiceDescriptor* descriptor,
+                         bool authenticates_first, const std::string& unserved)
+    : descriptor_(descriptor), authenticates_first_(authenticates_first) {
   using grpc::internal::RpcMethod;
   for (int i = 0; i < descriptor->method_count(); ++i) {
     if (descriptor->method(i)->name() == unserved) {
@@ -26,10 +26,10 @@ GrpcStreamedService::GrpcStreamedService(const google::protobuf::ServiceDescript
   }
 }
 
-void GrpcStreamedService::RequestUnary(int index, grpc::ServerContext* context,
-                                       google::protobuf::Message* request,
-                                       grpc::internal::ServerAsyncStreamingInterface* stream,
-                                       GrpcWork* work, GrpcTag* tag) {
+void GrpcService::RequestUnary(int index, grpc::ServerContext* context,
+                               google::protobuf::Message* request,
+                               grpc::internal::ServerAsyncStreamingInterface* stream,
+                               GrpcWork* work, GrpcTag* tag) {
   RequestAsyncUnary(index, context, request, stream, work->queue(), work->queue(), tag);
 }
 

@@ -19,23 +19,23 @@
 
 namespace quorate {
 
-// Registers the methods of a service. With `authenticates` all are streams, which is the same on
-// the wire: gRPC buffers a whole unary request before it shows who has sent it. A stream costs one
-// more queue event, so unary methods otherwise stay unary.
+// Registers the methods of a service. With `authenticates_first` all are streams, which is the same
+// on the wire: gRPC buffers a whole unary request before it shows who has sent it. A stream costs
+// one more queue event, so unary methods otherwise stay unary.
 //
 // Owned by the server, and outlives its calls.
-class GrpcStreamedService final : public grpc::Service {
+class GrpcService final : public grpc::Service {
  public:
   // The method named `unserved` is left to GrpcUnknownMethods.
-  GrpcStreamedService(const google::protobuf::ServiceDescriptor* descriptor, bool authenticates,
-                      const std::string& unserved = "");
+  GrpcService(const google::protobuf::ServiceDescriptor* descriptor, bool authenticates_first,
+              const std::string& unserved = "");
 
   [[nodiscard]] const google::protobuf::ServiceDescriptor& descriptor() const {
     return *descriptor_;
   }
   // Returns whether gRPC reads the method's request before it announces a call.
   [[nodiscard]] bool IsUnary(const google::protobuf::MethodDescriptor& method) const {
-    return !authenticates_ && !method.client_streaming() && !method.server_streaming();
+    return !authenticates_first_ && !method.client_streaming() && !method.server_streaming();
   }
   using grpc::Service::RequestAsyncBidiStreaming;
   void RequestUnary(int index, grpc::ServerContext* context, google::protobuf::Message* request,
@@ -44,13 +44,13 @@ class GrpcStreamedService final : public grpc::Service {
 
  private:
   const google::protobuf::ServiceDescriptor* const descriptor_;
-  const bool authenticates_;
+  const bool authenticates_first_;
   std::deque<std::string> paths_;  // gRPC keeps pointers to them
 };
 
 // One method of such a service. It outlives its calls.
 struct GrpcMethod {
-  GrpcStreamedService* service = nullptr;
+  GrpcService* service = nullptr;
   const google::protobuf::MethodDescriptor* descriptor = nullptr;
   KeyValueService* authenticator = nullptr;  // null: anybody may call it
   RequestMethodMetrics* metrics = nullptr;   // null: not observed

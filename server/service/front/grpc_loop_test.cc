@@ -45,10 +45,10 @@ constexpr std::chrono::seconds kPatience(60);
 
 class GrpcLoopTest : public testing::Test {
  protected:
-  void Start(bool authenticates = true) {
-    auto server =
-        GrpcServer::Start({.listen = "127.0.0.1:0", .loop = &loop_, .authenticates = authenticates},
-                          &clock_, &key_value_, &admin_);
+  void Start(bool authenticates_first = true) {
+    auto server = GrpcServer::Start(
+        {.listen = "127.0.0.1:0", .loop = &loop_, .authenticates_first = authenticates_first},
+        &clock_, &key_value_, &admin_);
     ASSERT_TRUE(server.ok()) << server.status();
     server_ = *std::move(server);
     channel_ = grpc::CreateChannel(fmt::format("127.0.0.1:{}", server_->port()),
@@ -259,8 +259,8 @@ TEST_F(GrpcLoopTest, RefusesAnUnauthenticatedCallerWithoutWaitingForTheRequest) 
 }
 
 TEST_F(GrpcLoopTest, ServesSingleCallsAlikeWithAndWithoutAuthentication) {
-  for (const bool authenticates : {true, false}) {
-    Start(authenticates);
+  for (const bool authenticates_first : {true, false}) {
+    Start(authenticates_first);
     const auto get = [this](const auto& request) {
       grpc::ClientContext context;
       context.set_deadline(std::chrono::system_clock::now() + kPatience);
@@ -276,7 +276,7 @@ TEST_F(GrpcLoopTest, ServesSingleCallsAlikeWithAndWithoutAuthentication) {
     request.set_key("k");
     // More calls than there are accepts, so each must have been renewed.
     for (size_t i = 0; i <= GrpcServerOptions().accepts_per_method; ++i) {
-      ASSERT_EQ(get(request).second, "value of k") << authenticates;
+      ASSERT_EQ(get(request).second, "value of k") << authenticates_first;
     }
   }
 }

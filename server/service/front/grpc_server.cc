@@ -116,7 +116,7 @@ class GrpcServerImpl final : public GrpcServer {
     AdminService* admin;
   };
 
-  void Name(GrpcMethod* method, GrpcStreamedService* service, const std::string& name) {
+  void Name(GrpcMethod* method, GrpcService* service, const std::string& name) {
     *method = {.service = service,
                .descriptor = service->descriptor().FindMethodByName(name),
                .authenticator = services_.key_value,
@@ -125,7 +125,7 @@ class GrpcServerImpl final : public GrpcServer {
 
   // Connects a gRPC method to the service as its row says, and starts to accept calls.
   template <class Request, class Response, class Service>
-  void Bind(GrpcUnaryMethod<Request, Response>* method, GrpcStreamedService* grpc_service,
+  void Bind(GrpcUnaryMethod<Request, Response>* method, GrpcService* grpc_service,
             Service* service) {
     const auto& row = kMethodOf<Request>;
     Name(method, grpc_service, std::string(row.name));
@@ -181,10 +181,10 @@ class GrpcServerImpl final : public GrpcServer {
   std::atomic<bool> serving_{false};
   bool drained_ = false;
 
-  GrpcStreamedService key_value_{ServiceBeside<kv::v1::GetRequest>(), options_.authenticates};
-  GrpcStreamedService admin_{ServiceBeside<kv::v1::InitRequest>(), options_.authenticates};
-  GrpcStreamedService health_{ServiceBeside<health::HealthCheckRequest>(), /*authenticates=*/false,
-                              /*unserved=*/"Watch"};
+  GrpcService key_value_{ServiceBeside<kv::v1::GetRequest>(), options_.authenticates_first};
+  GrpcService admin_{ServiceBeside<kv::v1::InitRequest>(), options_.authenticates_first};
+  GrpcService health_{ServiceBeside<health::HealthCheckRequest>(), /*authenticates_first=*/false,
+                      /*unserved=*/"Watch"};
   GrpcReflection reflection_{{key_value_.descriptor().full_name(), admin_.descriptor().full_name(),
                               health_.descriptor().full_name(), GrpcReflection::name()}};
 

@@ -31,7 +31,7 @@ struct GrpcServerOptions {
   NodeTls* tls = nullptr;
   // Checks a caller's identity before its request is read. Otherwise a single call is cheaper, and
   // its identity is checked afterwards.
-  bool authenticates = true;
+  bool authenticates_first = true;
   // The largest message in either direction. It fits a 16 MiB value and its key.
   size_t message_bytes_max = size_t{20} << 20;
   // Connections open at a time; more are closed at once.

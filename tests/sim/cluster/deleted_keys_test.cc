@@ -45,7 +45,7 @@ TEST_F(DeletedKeysScanTest, AScanWithLittleTimeGetsBehindThem) {
   ASSERT_TRUE(Write("jobs", "job-9", "last").ok());
   std::vector<std::string> keys;
   client::ScanOptions options;
-  options.timeout = milliseconds(60);
+  options.timeout = milliseconds(25);
   options.limit = 1;
   options.page_bytes = 1;
   int pages = 0;

@@ -53,6 +53,15 @@ Knobs DrawKnobs(uint64_t seed, SeededRandom random) {
     knobs.repair = 0;
   }
   knobs.unrouted = Chance(random, 0.2) ? 1 : 0;
+  knobs.workers = 1 + UniformBelow(random, 3);
+  knobs.apply_loops = 1 + UniformBelow(random, knobs.workers);
+  knobs.readers = uint64_t{1} << UniformBelow(random, 4);
+  // Data beyond memory: most of it is in files, and the cache holds a few blocks at most.
+  if (Chance(random, 0.3)) {
+    knobs.write_buffer_bytes = 64 << 10;
+    knobs.cache_bytes = Chance(random, 0.5) ? 1 : 32 << 10;
+    knobs.read_delay_us = UniformBelow(random, 2000);
+  }
   return knobs;
 }
 

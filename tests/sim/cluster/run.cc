@@ -43,7 +43,10 @@ class Runner {
         options_(options),
         scheduler_(plan.knobs.seed),
         network_(&scheduler_),
-        cluster_(&scheduler_, &network_, static_cast<uint32_t>(plan.knobs.nodes)),
+        cluster_(&scheduler_, &network_, static_cast<uint32_t>(plan.knobs.nodes),
+                 {.workers = plan.knobs.workers,
+                  .apply_loops = plan.knobs.apply_loops,
+                  .readers = plan.knobs.readers}),
         observer_(&cluster_),
         admin_(&scheduler_, &network_, &cluster_, "admin", cluster_.Addresses(),
                scheduler_.RandomFor("admin").Next()),
@@ -134,6 +137,10 @@ class Runner {
       replication.pending_writes_max = knobs.open_writes_max;
     }
     cluster_.SetWriteBuffer(knobs.write_buffer_bytes);
+    cluster_.SetCache(knobs.cache_bytes);
+    for (uint32_t node = 1; node <= cluster_.size(); ++node) {
+      cluster_.machine(node).disk().SetReadDelay(std::chrono::microseconds(knobs.read_delay_us));
+    }
     if (knobs.open_bytes_max > 0) {
       replication.pending_write_bytes_max = knobs.open_bytes_max;
     }
@@ -444,6 +451,8 @@ class Runner {
         {"states_checked", observer_.states_checked()},
         {"messages_lost", network_.counts().lost},
         {"messages_flipped", network_.counts().flipped},
+        {"prefetches", cluster_.Sum("quorate_prefetches_total")},
+        {"reads_from_disk", cluster_.Sum("quorate_reads_from_disk_total")},
         {"keys_repaired", cluster_.Sum("quorate_repair_keys_total")},
         {"replicas_compared", cluster_.Sum("quorate_data_checks_total")},
         {"requests_passed", cluster_.Sum("quorate_requests_passed_total")},

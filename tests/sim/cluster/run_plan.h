@@ -58,6 +58,14 @@ struct Knobs {
   uint64_t open_bytes_max = 0;
   // What each of a node's stores gathers in memory before it writes a file.
   uint64_t write_buffer_bytes = 256 << 10;
+  // The loops of each node.
+  uint64_t workers = 1;
+  uint64_t apply_loops = 1;
+  uint64_t readers = 2;
+  // The block cache; 0: a megabyte or more, which holds what most runs read.
+  uint64_t cache_bytes = 0;
+  // Each read of a file takes up to this much longer.
+  uint64_t read_delay_us = 0;
   // This node stays down when all else is healed, until the others agree; 0: none does.
   uint64_t dead_node = 0;
   // Owners of quorum partitions are compared in the background. 0: then only reads mend them, which

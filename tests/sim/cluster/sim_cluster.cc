@@ -11,12 +11,14 @@
 
 namespace quorate::sim {
 
-SimCluster::SimCluster(SimScheduler* scheduler, SimNetwork* network, uint32_t nodes)
+SimCluster::SimCluster(SimScheduler* scheduler, SimNetwork* network, uint32_t nodes,
+                       const SimThreads& threads)
     : scheduler_(scheduler), network_(network), founders_(nodes) {
   for (uint32_t node = 1; node <= nodes; ++node) {
     SimRuntimeOptions options;
     options.node = node;
     options.address = AddressOf(node);
+    options.threads = threads;
     SeededRandom random = scheduler->RandomFor("boot offset", node);
     options.boot_offset =
         UniformDuration(random, std::chrono::seconds(0), std::chrono::seconds(1000));
@@ -72,6 +74,7 @@ absl::Status SimCluster::Start(uint32_t node) {
   // Tiny, so that reads take the disk. But the filter of a large file must fit, or each read loads
   // it.
   options.cache_bytes = size_t{write_buffer_bytes_ < (size_t{16} << 20) ? 1U : 64U} << 20;
+  options.cache_bytes = cache_bytes_ != 0 ? cache_bytes_ : options.cache_bytes;
   options.write_buffer_bytes = write_buffer_bytes_;
   rocksdb::Env* const env = machine.runtime->runtime().env;
   options.adjust_storage = [env](rocksdb::Options& rocks) { ApplySimOptions(&rocks, env); };

@@ -77,7 +77,8 @@ struct DiskDamage {
 // one thread, all calls from outside the nodes' tasks.
 class SimCluster {
  public:
-  SimCluster(SimScheduler* scheduler, SimNetwork* network, uint32_t nodes);
+  SimCluster(SimScheduler* scheduler, SimNetwork* network, uint32_t nodes,
+             const SimThreads& threads = {});
   ~SimCluster();
   SimCluster(const SimCluster&) = delete;
   SimCluster& operator=(const SimCluster&) = delete;
@@ -144,6 +145,8 @@ class SimCluster {
   // The same: of each of a node's stores. Small by default: more flushes and compactions to crash
   // in, and less to search; where much is written that is most of the work.
   void SetWriteBuffer(size_t bytes) { write_buffer_bytes_ = bytes; }
+  // 0: as small as the write buffer allows.
+  void SetCache(size_t bytes) { cache_bytes_ = bytes; }
   // The same: what they say of their ports.
   void SetRequiresTls(bool on) { requires_tls_ = on; }
   // Whom all nodes take clients for from now on.
@@ -162,7 +165,8 @@ class SimCluster {
       "quorate_hints_brought_total",     "quorate_purged_marks_total",
       "quorate_requests_passed_total",   "quorate_requests_passed_unanswered_total",
       "quorate_expired_records_total",   "quorate_watch_resets_total",
-      "quorate_watch_events_total",      "quorate_changes_stored_bytes_total"};
+      "quorate_watch_events_total",      "quorate_changes_stored_bytes_total",
+      "quorate_prefetches_total",        "quorate_reads_from_disk_total"};
 
  private:
   struct Machine {
@@ -241,6 +245,7 @@ class SimCluster {
   ReplicaHost::Options replication_ = NodeOptions().replication;
   WatchLimits watch_limits_;
   size_t write_buffer_bytes_ = size_t{256} << 10;
+  size_t cache_bytes_ = 0;
   std::map<std::string, uint64_t> of_past_lives_;
   Front front_;
   bool unrouted_ = false;

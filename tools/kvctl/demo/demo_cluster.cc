@@ -115,7 +115,7 @@ absl::Status DemoCluster::Start(uint32_t count, bool secure) {
     std::vector<std::string> command = {
         kvd_,     "--data-dir",       data_dir,        "--listen",         address(3 * i),
         "--http", address(3 * i + 1), "--peer-listen", address(3 * i + 2), "--join",
-        peers,    "--cache-bytes",    "32MiB"};
+        peers,    "--cache-bytes",    "32MiB",         "--cores",          "2"};
     command.insert(command.end(), tls_flags->begin(), tls_flags->end());
     auto process = ChildProcess::Start(
         {.command = std::move(command), .environment = {}, .dropped = "KVD_", .log_file = log});

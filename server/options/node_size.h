@@ -1,0 +1,52 @@
+// The defaults that follow the machine.
+#ifndef SERVER_OPTIONS_NODE_SIZE_H_
+#define SERVER_OPTIONS_NODE_SIZE_H_
+
+#include <algorithm>
+#include <cstddef>
+
+#include "server/options/option_table.h"
+
+namespace quorate {
+
+// What the process may use of the machine.
+struct MachineSize {
+  size_t cores = 1;
+  size_t memory_bytes = 0;
+};
+
+// A node's threads and buffers. The fields with a namesake in KvdOptions take its value if set.
+struct NodeSize {
+  size_t cores = 0;
+  size_t memory_limit_bytes = 0;  // 0: none
+  size_t workers = 0;
+  size_t grpc_threads = 0;
+  size_t compaction_jobs = 0;
+  size_t cache_bytes = 0;
+  size_t write_buffer_bytes = 0;
+};
+
+// The threads are in proportion to their shares of a write's processor time. The cache and the
+// seven write buffers of the two stores take at most about half of the memory limit.
+[[nodiscard]] inline NodeSize SizeNode(const KvdOptions& options, const MachineSize& machine) {
+  constexpr size_t kMiB = size_t{1} << 20;
+  constexpr size_t kCacheStep = 32 * kMiB;
+  const size_t cores = options.cores.value_or(machine.cores);
+  const size_t limit_by_default = machine.memory_bytes / 100 * 70;
+  const size_t limit = options.memory_limit_bytes.value_or(limit_by_default);
+  const size_t memory = limit != 0 ? limit : limit_by_default;
+  const size_t workers = options.workers.value_or(std::clamp<size_t>(cores / 3, 1, 16));
+  return {.cores = cores,
+          .memory_limit_bytes = limit,
+          .workers = workers,
+          .grpc_threads = options.grpc_threads.value_or(std::clamp<size_t>(cores / 4, 1, 16)),
+          .compaction_jobs = std::clamp<size_t>(cores / 4, 1, 8),
+          .cache_bytes = options.cache_bytes.value_or(
+              std::max(memory / 5 / kCacheStep * kCacheStep, kCacheStep)),
+          .write_buffer_bytes =
+              std::clamp(memory / 22 / kMiB, size_t{8}, 64 * std::min<size_t>(workers, 4)) * kMiB};
+}
+
+}  // namespace quorate
+
+#endif  // SERVER_OPTIONS_NODE_SIZE_H_

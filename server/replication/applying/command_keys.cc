@@ -1,0 +1,44 @@
+#include "server/replication/applying/command_keys.h"
+
+namespace quorate {
+namespace {
+
+// `write` is a Command or a BatchStep.
+template <class Write>
+void AddKeyOfWrite(const Write& write, bool with_plain_puts, CommandKeys* keys) {
+  if (write.has_put() &&
+      (with_plain_puts || write.put().condition().test_case() != kv::v1::Condition::TEST_NOT_SET)) {
+    keys->push_back(write.put().key());
+  } else if (write.has_delete_()) {
+    keys->push_back(write.delete_().key());
+  } else if (write.has_increment()) {
+    keys->push_back(write.increment().key());
+  } else if (write.has_touch()) {
+    keys->push_back(write.touch().key());
+  }
+}
+
+}  // namespace
+
+CommandKeys KeysReadBy(const internal::v1::Command& command, bool with_plain_puts) {
+  CommandKeys keys;
+  AddKeyOfWrite(command, with_plain_puts, &keys);
+  for (const internal::v1::BatchStep& step : command.batch().steps()) {
+    AddKeyOfWrite(step, with_plain_puts, &keys);
+    if (step.has_get() || step.has_check()) {
+      keys.push_back(step.has_get() ? step.get() : step.check().key());
+    }
+  }
+  if (command.has_merge() || command.has_sibling_write()) {
+    keys.push_back(command.has_merge() ? command.merge().key() : command.sibling_write().key());
+  }
+  for (const internal::v1::MergeCommand& merge : command.merges().merges()) {
+    keys.push_back(merge.key());
+  }
+  for (const internal::v1::ForgetCommand::Record& record : command.forget().records()) {
+    keys.push_back(record.key());
+  }
+  return keys;
+}
+
+}  // namespace quorate

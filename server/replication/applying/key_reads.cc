@@ -1,0 +1,134 @@
+#include "server/replication/applying/key_reads.h"
+
+#include <span>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "server/replication/applying/page_reader.h"
+#include "server/replication/applying/replica_state.h"
+
+namespace quorate {
+namespace {
+
+const Refusal kTooManyReads{.reason = kv::v1::REASON_QUEUE_FULL,
+                            .message = "too many reads wait for the disk of this node",
+                            .retry_delay_ms = 50};
+
+// One request, with the state of its replica at the moment of the read.
+class KeyRead {
+ public:
+  KeyRead(HostContext* context, const ReplicaState& replica, ReadRequest* request)
+      : context_(context),
+        request_(request),
+        keys_(request->get() != nullptr ? std::span(&request->get()->key, 1)
+                                        : std::span(request->get_many()->keys)),
+        replica_(replica.replica()),
+        position_(replica.Position()),
+        last_version_(replica.LastVersion()),
+        expired_through_us_(replica.meta().expired_through_us()) {}
+
+  // Reads keys until one is not in memory. With a snapshot, the first may come from the disk.
+  // Returns whether the request has ended.
+  bool Advance(const DataSnapshot* snapshot) {
+    bool room = true;
+    for (bool first = true; room && answers_.size() < keys_.size(); first = false) {
+      if (request_->ended()) {
+        return true;
+      }
+      const std::string& key = keys_[answers_.size()];
+      if (snapshot != nullptr && !first && !context_->data->IsInMemory(replica_, key, nullptr)) {
+        return false;
+      }
+      auto stored = key.empty()           ? std::optional<StoredValue>()
+                    : snapshot != nullptr ? context_->data->Get(*snapshot, replica_, key)
+                                          : context_->data->GetFromMemory(replica_, key);
+      if (snapshot == nullptr && absl::IsUnavailable(stored.status())) {
+        return false;
+      }
+      if (!stored.ok()) {
+        RefuseUnreadable(*context_, replica_, stored.status(), request_);
+        return true;
+      }
+      room = Add(key, *std::move(stored));
+    }
+    if (request_->get() != nullptr) {
+      request_->Answer(std::move(answers_.front()));
+    } else {
+      request_->Answer(std::move(answers_));
+    }
+    return true;
+  }
+
+  // Returns a task for the next miss. It posts another for the rest, so that a long multi-get does
+  // not keep a reader from other keyspaces.
+  static Task TaskOf(KeyRead read, ReaderPool::Queue queue,
+                     std::shared_ptr<const DataSnapshot> snapshot,
+                     std::shared_ptr<ReadRequest> request, std::shared_ptr<AppliedSink> worker) {
+    return [read = std::move(read), queue, snapshot = std::move(snapshot),
+            request = std::move(request), worker = std::move(worker)]() mutable {
+      if (read.Advance(snapshot.get())) {
+        FinishLate(request->group(), read.replica_, request, *worker);
+        return;
+      }
+      ReaderPool& readers = *read.context_->readers;
+      readers.PostRest(queue, TaskOf(std::move(read), queue, snapshot, request, worker));
+    };
+  }
+
+ private:
+  // Returns false, and adds nothing, if the answer is full.
+  bool Add(const std::string& key, std::optional<StoredValue> stored) {
+    if (!key.empty()) {
+      context_->metrics.CountRead(request_->served_by);
+    }
+    if (stored && HasExpired(stored->expiry_us, expired_through_us_)) {
+      stored.reset();
+    }
+    ReadAnswer answer = ReadAnswerOf(std::move(stored), request_->served_by);
+    bytes_ += answer.value.size();
+    if (!answers_.empty() && bytes_ > request_->get_many()->bytes_max) {
+      return false;
+    }
+    answer.applied_index = position_.index;
+    answer.era = position_.era;
+    answer.group = request_->group();
+    answer.partition_version = last_version_;
+    answer.ttl_ms = context_->TtlMsIn(answer.group, answer.expiry_us);
+    answers_.push_back(std::move(answer));
+    return true;
+  }
+
+  HostContext* context_;
+  ReadRequest* request_;
+  std::span<const std::string> keys_;  // in the request
+  ReplicaId replica_;
+  LogPosition position_;
+  Version last_version_;
+  uint64_t expired_through_us_;
+  std::vector<ReadAnswer> answers_;  // of the first keys
+  size_t bytes_ = 0;
+};
+
+}  // namespace
+
+void KeyReads::Serve(const ApplyWork& work, std::shared_ptr<ReadRequest>* read) {
+  KeyRead key_read(context_, *work.replica, read->get());
+  // This is atomic without a snapshot, since only this loop changes the replica's data.
+  if (key_read.Advance(/*snapshot=*/nullptr)) {
+    return;
+  }
+  const ReaderPool::Queue queue = context_->QueueOf(ReaderPool::Kind::kGets, work.replica->group());
+  if (!context_->readers->HasRoom(queue)) {
+    (*read)->Refuse(kTooManyReads);
+    return;
+  }
+  context_->metrics.reads_from_disk.Add();
+  if (snapshot_ == nullptr) {
+    snapshot_ = std::make_shared<const DataSnapshot>(context_->data->Snapshot());
+  }
+  context_->readers->Post(
+      queue, KeyRead::TaskOf(std::move(key_read), queue, snapshot_, std::move(*read), work.worker));
+}
+
+}  // namespace quorate

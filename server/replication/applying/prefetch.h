@@ -1,0 +1,33 @@
+// Reads the keys of committed entries into the cache, so that the apply loop does not wait for the
+// disk. A prefetch changes nothing, and applying reads again, so replicas stay equal without it.
+#ifndef SERVER_REPLICATION_APPLYING_PREFETCH_H_
+#define SERVER_REPLICATION_APPLYING_PREFETCH_H_
+
+#include <cstddef>
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
+#include "server/replication/applying/apply_work.h"
+#include "server/replication/applying/replica_state.h"
+#include "server/replication/host_context.h"
+
+namespace quorate {
+
+// One prefetch covers no further entry once it has reached either limit. If it read more, the cache
+// could evict the first records before they are applied.
+inline constexpr size_t kPrefetchKeysMax = 256;
+inline constexpr size_t kPrefetchBytesMax = size_t{8} << 20;
+
+// Returns whether the replica would wait for the disk if it applied `command` next, into `batch`.
+[[nodiscard]] bool NeedsPrefetch(const DataStore& data, const ReplicaState& replica,
+                                 const internal::v1::Command& command, ApplyBatch* batch);
+
+// Prefetches for the first entries of `work`, which is one replica's and starts with its next
+// entry. Call it on the apply loop. `done` runs on a reader, unless the host stops, and gets the
+// index of the last entry covered: at least the first, whatever errors there were.
+void StartPrefetch(HostContext* context, const std::vector<ApplyWork>& work,
+                   absl::AnyInvocable<void(raft::LogIndex through)> done);
+
+}  // namespace quorate
+
+#endif  // SERVER_REPLICATION_APPLYING_PREFETCH_H_
