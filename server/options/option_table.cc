@@ -154,20 +154,23 @@ std::vector<OptionSpec> OtherOptions() {
 std::vector<OptionSpec> SizeOptions() {
   return {
       {"cores", "N", "those of the machine or cgroup",
-       "Number of processors that the defaults for threads assume. Set it on a shared machine.",
+       "Number of cores that the defaults for threads assume, 1 to 4096. Set it on a shared "
+       "machine.",
        [](const auto& value, auto* options) {
          return SetNumber<size_t>(value, 1, 4096, &options->cores.emplace());
        }},
-      {"cache-bytes", "SIZE", "a fifth of the memory limit", "Size of the block cache for reads.",
+      {"cache-bytes", "SIZE", "about a fifth of the memory limit",
+       "Size of the block cache for reads.",
        [](const auto& value, auto* options) {
          return SetBytes(value, 0, kBytesMax, &options->cache_bytes.emplace());
        }},
-      {"workers", "N", "a third of the cores, 1 to 16",
-       "Number of event loops that run partitions. Each has a second thread that applies writes.",
+      {"workers", "N", "a third of the cores, at most 16",
+       "Number of event loops that run partitions, 1 to 64. Each has a thread that applies writes.",
        [](const auto& value, auto* options) {
          return SetNumber<size_t>(value, 1, 64, &options->workers.emplace());
        }},
-      {"grpc-threads", "N", "a quarter of the cores, 1 to 16", "Number of gRPC network threads.",
+      {"grpc-threads", "N", "a quarter of the cores, at most 16",
+       "Number of gRPC network threads, 1 to 64.",
        [](const auto& value, auto* options) {
          return SetNumber<size_t>(value, 1, 64, &options->grpc_threads.emplace());
        }},

@@ -245,11 +245,13 @@ struct Meter {
 
 Measurements Run(const Options& options, Target* target, Watchers* watchers) {
   Workload workload(options);
-  const TimePoint counted_from = Clock::now() + options.warm_up;
-  const TimePoint counted_to = counted_from + options.duration;
+  TimePoint counted_to;
   RequestLoop loop(target, options.clients, [&](TimePoint due) {
     return due < counted_to ? std::optional(workload.Next()) : std::nullopt;
   });
+  // The time starts only now, since opening the streams waits for a server that is down.
+  const TimePoint counted_from = Clock::now() + options.warm_up;
+  counted_to = counted_from + options.duration;
   loop.SetWorkload(&workload);
   loop.SetWatchers(watchers);
   if (options.rate > 0) {

@@ -56,7 +56,9 @@ int Measure(const Options& options) {
   fmt::print("{}", options.json ? ToJson(options, measured) : ToText(options, measured));
   if (measured.failures != 0 || measured.latencies.count() == 0) {
     fmt::print(stderr, "kvbench: {} operations failed, {} done; first error: {}\n",
-               measured.failures, measured.latencies.count(), measured.first_error);
+               measured.failures, measured.latencies.count(),
+               measured.first_error.empty() ? "none; no request ended within --seconds"
+                                            : measured.first_error);
     return kExitFailed;
   }
   if (measured.watched.ended != 0) {

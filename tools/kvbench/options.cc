@@ -1,6 +1,7 @@
 #include "tools/kvbench/options.h"
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <map>
 
 namespace quorate::kvbench {
@@ -14,8 +15,6 @@ constexpr int64_t kTtlMillisecondsMax = 3'155'760'000'000;
 
 const std::map<std::string, TargetKind> kTargets = {
     {"quorate", TargetKind::kQuorate}, {"echo", TargetKind::kEcho}, {"etcd", TargetKind::kEtcd}};
-const std::map<std::string, OperationKind> kLoads = {{"put", OperationKind::kPut},
-                                                     {"increment", OperationKind::kIncrement}};
 const std::map<std::string, bool> kWatched = {{"all", false}, {"own", true}};
 const std::map<std::string, bool> kOutputs = {{"text", false}, {"json", true}};
 const std::map<std::string, int64_t> kMillisecondsOfUnit = {
@@ -76,17 +75,21 @@ void AddCommon(CLI::App* app, Options* options) {
       ->option_text("text|json");
 }
 
+CLI::Option* AddOperation(CLI::App* app, Options* options, const std::vector<std::string>& names,
+                          const std::string& help) {
+  const auto set = [options](const std::string& name) {
+    options->operation = static_cast<OperationKind>(std::ranges::find(kOperationNames, name) -
+                                                    kOperationNames.begin());
+  };
+  return app->add_option_function<std::string>("--operation", set, help)
+      ->check(CLI::IsMember(names));
+}
+
 void AddRun(CLI::App* app, Options* options, Seconds* seconds) {
   AddCommon(app, options);
-  std::map<std::string, OperationKind> operations;
-  for (size_t i = 0; i < kOperationNames.size(); ++i) {
-    operations.emplace(kOperationNames[i], static_cast<OperationKind>(i));
-  }
-  app->add_option(
-         "--operation", options->operation,
-         "what to measure: one request with uniform keys, or a YCSB workload with zipfian keys")
-      ->transform(CLI::CheckedTransformer(operations).description(""))
-      ->option_text("get|put|conditional-put|increment|ycsb-a…ycsb-f")
+  AddOperation(
+      app, options, {kOperationNames.begin(), kOperationNames.end()},
+      "what to measure: one request with uniform keys, or a YCSB workload with zipfian keys")
       ->required();
   app->add_option("--warm-up", seconds->warm_up, "seconds to run before measuring")
       ->check(CLI::Range(0.0, 3600.0))
@@ -124,9 +127,8 @@ std::optional<Options> ParseCommandLine(int argc, const char* const* argv, int* 
   CLI::App* echo = app.add_subcommand(
       "echo-server", "Runs the server for --target echo, which echoes requests, until SIGTERM.");
   AddCommon(load, &options);
-  load->add_option("--operation", options.operation, "put (the default), or increment for counters")
-      ->transform(CLI::CheckedTransformer(kLoads).description(""))
-      ->option_text("put|increment");
+  AddOperation(load, &options, {"put", "increment"},
+               "put (the default), or increment for counters");
   AddRun(run, &options, &seconds);
   echo->add_option("--listen", options.listen, "host:port; port 0 takes a free one")
       ->capture_default_str();
