@@ -1,0 +1,47 @@
+# The manual is docs/operating/kubernetes.md.
+
+# Required: the image that you built and pushed, with its tag.
+image: ""
+# For example [{name: registry-login}].
+imagePullSecrets: []
+
+# The number of pods. Each is one node. Change it with `helm upgrade`, not with `kubectl scale`.
+replicas: 3
+
+# The names of two Secrets, each with tls.crt, tls.key and ca.crt.
+tls:
+  # The certificate that all nodes share.
+  nodeSecret: ""
+  # The certificate of the user admin. The nodes do not get it.
+  adminSecret: ""
+# Without TLS, this must be true. Anyone who reaches a pod can then read and write everything.
+insecure: false
+
+# Each pod's volume. Kubernetes refuses to change these after the installation.
+storage:
+  size: 20Gi
+  # Empty means the default class.
+  className: ""
+
+# kvd sizes its caches from the memory limit, and its threads from the CPU limit or the machine.
+resources:
+  requests: {cpu: "1", memory: 2Gi}
+  limits: {memory: 2Gi}
+
+# More options of kvd (docs/operating/kvd.md), for example {cores: 4, cache-bytes: 1GiB}.
+options: {}
+
+# What the scheduler does if it cannot spread the pods evenly: ScheduleAnyway or DoNotSchedule.
+spread:
+  zones: ScheduleAnyway
+  hosts: ScheduleAnyway
+
+# How long a restarted pod must be ready before a rolling upgrade stops the next one.
+minReadySeconds: 10
+
+nodeSelector: {}
+tolerations: []
+podAnnotations: {}
+
+# The DNS domain of the Kubernetes cluster.
+clusterDomain: cluster.local
