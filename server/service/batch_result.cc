@@ -5,6 +5,7 @@
 
 #include "proto/error_detail.h"
 #include "proto/result_status.h"
+#include "server/replication/applying/request.h"
 #include "server/service/receipt.h"
 
 namespace quorate {
@@ -97,9 +98,7 @@ BatchResult ReadResult(ReadAnswer answer) {
 BatchResult StepResult(AppliedResult step, bool is_get, const WriteAnswer& answer) {
   BatchResult result;
   if (step.expired_step()) {
-    return RefusedResult(MakeError(kv::v1::REASON_REQUEST_ID_EXPIRED, kv::v1::OUTCOME_UNKNOWN,
-                                   "the request id is older than what the partition remembers: "
-                                   "whether it was applied is not known; read the key"));
+    return RefusedResult(RequestIdExpired());
   }
   if (step.answer_too_large()) {
     return RefusedResult(AnswerTooLarge());

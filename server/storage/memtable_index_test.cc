@@ -5,6 +5,8 @@
 
 #include <deque>
 #include <new>
+#include <string>
+#include <thread>
 #include <vector>
 
 namespace quorate {
@@ -20,7 +22,10 @@ class MemtableIndexTest : public testing::Test {
     bytes[2 + key.size()] = static_cast<char>(sequence);
     return index_.Insert(entry, [this] { return Allocate(); });
   }
-  void* Allocate() { return memory_.emplace_back().data(); }
+  void* Allocate() {
+    const MutexLock lock(&mutex_);
+    return memory_.emplace_back().data();
+  }
 
   static std::vector<uint64_t> TagsFrom(const MemtableEntry* entry,
                                         std::atomic<MemtableEntry*> MemtableEntry::* link) {
@@ -31,6 +36,7 @@ class MemtableIndexTest : public testing::Test {
     return tags;
   }
 
+  Mutex mutex_;
   std::deque<std::array<uint64_t, 8>> memory_;
   MemtableIndex index_;
 };
@@ -59,6 +65,19 @@ TEST_F(MemtableIndexTest, PassesOverAKeyWithoutAStepForEachEntry) {
   ASSERT_TRUE(Insert("trap", 1));
   history.newest.load()->older = index_.Find("trap")->newest.load();
   EXPECT_EQ(history.AtMost(4 << 8), nullptr);
+}
+
+TEST_F(MemtableIndexTest, TwoWritersOfOneTreeLoseNothing) {
+  constexpr int kKeys = 100'000;
+  const auto write = [this](uint8_t sequence) {
+    for (int key = 0; key < kKeys; ++key) {
+      Insert("one tree" + std::to_string(key), sequence);
+    }
+  };
+  std::thread other(write, 1);
+  write(2);
+  other.join();
+  EXPECT_EQ(index_.EntriesBetween("one tree", "one tref"), 2 * kKeys);
 }
 
 TEST_F(MemtableIndexTest, CountsItsMemoryByKeys) {

@@ -23,7 +23,7 @@ struct Request {
 };
 
 // Draws ranks from 0, with probabilities in proportion to 1 / (rank + 1)^0.99 (Gray et al.,
-// "Quickly generating billion-record synthetic databases", SIGMOD 1994, section 3.2).
+// "Quickly generating billion-record synthetic databases", SIGMOD 1994).
 class Zipfian {
  public:
   explicit Zipfian(size_t count);
@@ -36,7 +36,7 @@ class Zipfian {
 };
 
 // The YCSB workloads are those of Cooper et al., "Benchmarking cloud serving systems with YCSB",
-// SoCC 2010, table 2, and its workload F. A record is one value.
+// SoCC 2010, and its later workload F. A record is one value.
 class Workload {
  public:
   explicit Workload(const Options& options);
