@@ -70,6 +70,17 @@ inline constexpr std::tuple kAdminMethods{
     Method<kv::v1::ChangeAccessRequest, kv::v1::ChangeAccessResponse>(
         "ChangeAccess", Permission::kChangeUsers, ServedAt::kMetaLeader,
         {.permission_for = PermissionForAccess, .repeatable = false, .purpose = "have users"}),
+    Method<kv::v1::ChangeSettingsRequest, kv::v1::ChangeSettingsResponse>(
+        "ChangeSettings", Permission::kClusterAdmin, ServedAt::kMetaLeader, {.purpose = "balance"}),
+    Method<kv::v1::GetBalanceRequest, kv::v1::GetBalanceResponse>(
+        "GetBalance", Permission::kAnyUser, ServedAt::kMetaLeader, {.purpose = "balance"}),
+    Method<kv::v1::UnpinPartitionRequest, kv::v1::UnpinPartitionResponse>(
+        "UnpinPartition", Permission::kClusterAdmin, ServedAt::kMetaLeader, {.purpose = "balance"}),
+    Method<kv::v1::ResizeKeyspaceRequest, kv::v1::ResizeKeyspaceResponse>(
+        "ResizeKeyspace", Permission::kKeyspaceAdmin, ServedAt::kMetaLeader,
+        {.purpose = "change a replica count"}),
+    Method<kv::v1::WhatIfRequest, kv::v1::WhatIfResponse>(
+        "WhatIf", Permission::kAnyUser, ServedAt::kMetaLeader, {.purpose = "predict a loss"}),
 };
 
 template <class AdminRequest>

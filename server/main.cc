@@ -137,6 +137,9 @@ int Refuse(int code, const absl::Status& status) {
   return code;
 }
 
+// Five minutes: longer than a reboot takes.
+constexpr uint64_t kFirstReplaceAfterMs = 300'000;
+
 NodeOptions ToNodeOptions(const KvdOptions& options, const NodeSize& size, Admission* admission,
                           AuditLog* audit) {
   NodeOptions node;
@@ -148,6 +151,8 @@ NodeOptions ToNodeOptions(const KvdOptions& options, const NodeSize& size, Admis
   node.peer_addresses = options.peer_addresses;
   node.zone = options.zone;
   node.weight = options.weight;
+  node.first_settings.set_balance(true);
+  node.first_settings.set_replace_after_ms(kFirstReplaceAfterMs);
   node.cache_bytes = size.cache_bytes;
   node.write_buffer_bytes = size.write_buffer_bytes;
   node.compaction_jobs = size.compaction_jobs;

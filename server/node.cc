@@ -255,14 +255,16 @@ void Node::ComposeOwners() {
       parts.conflicts.get(), parts.hint_store.get(), parts.identity.nonce);
   parts.placed_owners =
       std::make_unique<PlacedOwners>(parts.owners.get(), &parts.view, parts.liveness.get());
-  parts.owner_stream =
-      std::make_unique<OwnerStream>(OwnerStream::Parts{.clock = runtime_.clock,
-                                                       .control = runtime_.workers[0],
-                                                       .host = parts.host.get(),
-                                                       .owners = parts.placed_owners.get(),
-                                                       .pages = parts.pages.get(),
-                                                       .log = parts.writer.get(),
-                                                       .listener = parts.membership.get()});
+  parts.owner_stream = std::make_unique<OwnerStream>(
+      OwnerStream::Parts{.clock = runtime_.clock,
+                         .control = runtime_.workers[0],
+                         .host = parts.host.get(),
+                         .owners = parts.placed_owners.get(),
+                         .pages = parts.pages.get(),
+                         .log = parts.writer.get(),
+                         .listener = parts.membership.get(),
+                         .metrics = runtime_.metrics.get(),
+                         .bytes_per_second = options_.replication.snapshot_bytes_per_second});
 }
 
 void Node::ComposeExchanges() {
@@ -345,7 +347,8 @@ void Node::ComposeMembership() {
   MembershipOptions options{.announced = AnnouncedBy(options_),
                             .join = options_.join,
                             .timing = options_.membership,
-                            .data_dir = options_.data_dir};
+                            .data_dir = options_.data_dir,
+                            .first_settings = options_.first_settings};
   parts.membership =
       std::make_unique<Membership>(runtime_,
                                    Membership::Parts{.messenger = parts.messenger.get(),

@@ -67,6 +67,8 @@ struct NodeOptions {
   // monitors their leaders through node heartbeats.
   ReplicaHost::Options replication{.quiet_after = std::chrono::seconds(5)};
   MembershipTiming membership;
+  // The settings of a cluster that this node creates.
+  kv::v1::ClusterSettings first_settings{};
   // Anti-entropy repair, hinted handoff and tombstone purging in quorum keyspaces.
   RepairOptions repair;
   HintOptions hints;

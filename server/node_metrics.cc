@@ -8,6 +8,7 @@
 #include "kv/v1/admin.pb.h"
 #include "rocksdb/env.h"
 #include "server/cluster/state/partition_counts.h"
+#include "server/cluster/state/state_lookup.h"
 #include "server/runtime/volume.h"
 #include "server/storage/rocks_metrics.h"
 
@@ -324,20 +325,35 @@ void NodeMetrics::AddCluster() {
       });
 }
 
+namespace {
+
+bool IsSuperseded(const internal::v1::ClusterState& state, const kv::v1::Node& node) {
+  const auto succeeds = [&node](const internal::v1::NodeRecord& other) {
+    return other.node().node_id() > node.node_id() && other.node().address() == node.address();
+  };
+  return std::ranges::any_of(state.nodes(), succeeds) &&
+         !ReplicaCounts(state).contains(NodeId(node.node_id()));
+}
+
+}  // namespace
+
 void NodeMetrics::AddPeers() {
   // A node that was drained or removed is switched off sooner or later, and nobody misses it.
+  // Nor does anybody miss an empty one whose address a newer node has taken.
   const auto count = [this](bool alive_only) {
     const auto view = parts_.view->Get();
     double peers = 0;
     for (int i = 0; view != nullptr && i < view->state().nodes_size(); ++i) {
       const kv::v1::Node& node = view->state().nodes(i).node();
       const NodeId id(node.node_id());
-      const bool counts = id != view->self() && !node.drained() && !node.removed();
+      const bool counts = id != view->self() && !node.drained() && !node.removed() &&
+                          !IsSuperseded(view->state(), node);
       peers += counts && (!alive_only || parts_.liveness->IsAlive(id)) ? 1 : 0;
     }
     return peers;
   };
-  AddGauge("quorate_peers", "Other nodes of the cluster, without drained and removed ones.",
+  AddGauge("quorate_peers",
+           "Other nodes of the cluster, without drained, removed and superseded ones.",
            [count] { return count(false); });
   AddGauge("quorate_peers_alive", "Peers that sent a heartbeat recently.",
            [count] { return count(true); });

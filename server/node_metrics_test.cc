@@ -34,7 +34,9 @@ class NodeMetricsTest : public testing::Test {
     internal::v1::ClusterState state;
     state.set_epoch(12);
     for (const uint64_t id : {1, 2, 3}) {
-      state.add_nodes()->mutable_node()->set_node_id(id);
+      kv::v1::Node* node = state.add_nodes()->mutable_node();
+      node->set_node_id(id);
+      node->set_address(std::to_string(id));
     }
     kv::v1::Keyspace* keyspace = state.add_keyspaces();
     keyspace->set_name("orders");

@@ -27,7 +27,7 @@ static_assert(static_cast<int>(ServedBy::kReplica) == kv::v1::SERVED_BY_REPLICA)
 static_assert(static_cast<int>(QuorumSize::kAll) == kv::v1::QUORUM_SIZE_ALL);
 static_assert(static_cast<int>(OnPartition::kSloppy) == kv::v1::ON_PARTITION_SLOPPY);
 static_assert(static_cast<int>(Conflict::kSiblings) == kv::v1::CONFLICT_SIBLINGS);
-static_assert(static_cast<int>(ClusterTaskKind::kHeldUp) == kv::v1::TASK_KIND_HELD_UP);
+static_assert(static_cast<int>(ClusterTaskKind::kBalance) == kv::v1::TASK_KIND_BALANCE);
 
 std::optional<LogPosition> PositionOf(const kv::v1::ConsistencyReceipt& receipt) {
   if (receipt.group_id() == 0) {
@@ -98,6 +98,7 @@ Partition PartitionOf(const kv::v1::PartitionPlacement& placement) {
   out.partition = placement.partition();
   out.group_id = placement.group_id();
   out.epoch = placement.epoch();
+  out.pinned = placement.pinned();
   for (const auto& replica : placement.replicas()) {
     out.replicas.push_back({.node_id = replica.node_id(), .incarnation = replica.incarnation()});
   }
@@ -127,6 +128,17 @@ KeyspaceInfo KeyspaceOf(const kv::v1::Keyspace& keyspace) {
   return out;
 }
 
+ClusterSettings SettingsOf(const kv::v1::ClusterSettings& settings) {
+  ClusterSettings out;
+  if (settings.has_balance()) {
+    out.balance = settings.balance();
+  }
+  if (settings.has_replace_after_ms()) {
+    out.replace_after = std::chrono::milliseconds(settings.replace_after_ms());
+  }
+  return out;
+}
+
 ClusterState StateOf(const kv::v1::GetClusterStateResponse& state) {
   ClusterState out;
   out.cluster_id = state.cluster_id();
@@ -141,6 +153,7 @@ ClusterState StateOf(const kv::v1::GetClusterStateResponse& state) {
     out.leaders[hint.group_id()] = hint.node_id();
   }
   out.meta = PartitionOf(state.meta());
+  out.settings = SettingsOf(state.settings());
   return out;
 }
 
@@ -222,7 +235,7 @@ LostValue LostValueOf(const kv::v1::LostValue& lost) {
 }
 
 ClusterTask TaskOf(const kv::v1::Task& task) {
-  return {.kind = EnumOf(task.kind(), ClusterTaskKind::kHeldUp),
+  return {.kind = EnumOf(task.kind(), ClusterTaskKind::kBalance),
           .keyspace = task.keyspace(),
           .partition = task.has_partition() ? std::optional(task.partition()) : std::nullopt,
           .from_nodes = {task.from_nodes().begin(), task.from_nodes().end()},
@@ -233,7 +246,9 @@ ClusterTask TaskOf(const kv::v1::Task& task) {
           .age = std::chrono::milliseconds(task.age_ms()),
           .idle = std::chrono::milliseconds(task.idle_ms()),
           .waits_for = task.waits_for(),
-          .stuck = task.stuck()};
+          .stuck = task.stuck(),
+          .time_left = task.has_left_ms() ? std::optional(std::chrono::milliseconds(task.left_ms()))
+                                          : std::nullopt};
 }
 
 ReplicaStatus ReplicaOf(const kv::v1::ReplicaStatus& replica) {

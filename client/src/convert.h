@@ -29,6 +29,7 @@ Receipt ReceiptOf(const kv::v1::ConsistencyReceipt& receipt);
 ScanEntry EntryOf(kv::v1::ScanEntry&& entry);
 Node NodeOf(const kv::v1::Node& node);
 KeyspaceInfo KeyspaceOf(const kv::v1::Keyspace& keyspace);
+ClusterSettings SettingsOf(const kv::v1::ClusterSettings& settings);
 ClusterState StateOf(const kv::v1::GetClusterStateResponse& state);
 NodeStatus NodeStatusOf(const kv::v1::GetNodeStatusResponse& status);
 Partition PartitionOf(const kv::v1::PartitionPlacement& placement);

@@ -128,7 +128,8 @@ std::string PrintedText(ReplicaRole role) {
 }
 
 std::string PrintedText(ClusterTaskKind kind) {
-  return WordOf(kind, {"unknown", "move", "rebuild", "drain", "policy", "purge", "held-up"});
+  return WordOf(kind, {"unknown", "move", "rebuild", "drain", "policy", "purge", "held-up",
+                       "replace", "balance"});
 }
 
 }  // namespace quorate::client

@@ -36,7 +36,7 @@ Membership::Membership(const Runtime& runtime, const Parts& parts, const Members
       bootstrap_(
           runtime,
           {.own = &own_, .messenger = parts.messenger, .host = parts.host, .view = parts.view},
-          options.join, options.timing),
+          options.join, options.timing, options.first_settings),
       join_client_(runtime, {.own = &own_, .messenger = parts.messenger, .meta = parts.meta}),
       join_handler_(runtime, {.own = &own_,
                               .messenger = parts.messenger,

@@ -42,6 +42,8 @@ struct MembershipOptions {
   std::vector<std::string> join;
   MembershipTiming timing;
   std::string data_dir{};
+  // The settings of a cluster that this node creates.
+  kv::v1::ClusterSettings first_settings{};
 };
 
 // Ticks the cluster layer's components and routes control messages to them. This is the only place

@@ -51,6 +51,14 @@ internal::v1::Command MergesOfPage(ReadPageResponse page, uint64_t epoch, bool s
 
 }  // namespace
 
+OwnerStream::OwnerStream(const Parts& parts)
+    : parts_(parts),
+      rate_(parts.bytes_per_second),
+      bytes_(parts.metrics->GetCounter(
+          {.name = "quorate_owner_copy_bytes_total",
+           .help = "Bytes that new owners of quorum partitions have fetched from the old ones."})) {
+}
+
 void OwnerStream::OnView(std::shared_ptr<const ClusterView> view) {
   auto before = std::exchange(transfers_, {});  // those that stay in it are cancelled
   for (const kv::v1::Keyspace& keyspace : view->state().keyspaces()) {
@@ -66,6 +74,7 @@ void OwnerStream::OnView(std::shared_ptr<const ClusterView> view) {
       // A transfer restarts if the placement changed or a source's node was removed.
       if (old != before.end() && old->second->epoch == transfer->epoch &&
           old->second->sources.size() == transfer->sources.size()) {
+        old->second->must_read = transfer->must_read;
         transfers_.insert(before.extract(old));
         continue;
       }
@@ -110,6 +119,15 @@ std::unique_ptr<OwnerStream::Transfer> OwnerStream::PlanTransfer(
         FormerOwnersNeededBy(keyspace, placement, transfer->sources.size());
     transfer->to_read = needed.to_read;
     transfer->to_refuse = needed.to_refuse;
+    if (const kv::v1::ReplicaRef* leaving = LeavingBufferedOwner(keyspace, placement)) {
+      const internal::v1::NodeRecord* node = view.node(NodeId(leaving->node_id()));
+      const bool given_up = node == nullptr || node->node().drained() || placement.pinned();
+      transfer->must_read = given_up ? 0 : leaving->incarnation();
+      // It comes first, so that it is read whenever it answers.
+      std::ranges::partition(transfer->sources, [leaving](const Source& source) {
+        return source.owner == leaving->incarnation();
+      });
+    }
   }
   return transfer;
 }
@@ -119,6 +137,7 @@ bool OwnerStream::IsComplete(const Transfer& transfer) {
       std::count_if(transfer.quarantined.begin(), transfer.quarantined.end(),
                     [&transfer](uint64_t owner) { return !transfer.fenced.contains(owner); });
   return transfer.read.size() >= transfer.to_read &&
+         (transfer.must_read == 0 || transfer.read.contains(transfer.must_read)) &&
          transfer.fenced.size() + static_cast<size_t>(only_quarantined) >= transfer.to_refuse;
 }
 
@@ -192,6 +211,10 @@ Coroutine<> OwnerStream::CopyFrom(Transfer* transfer, Source source) {
     if (page.entries().empty()) {
       co_return absl::OkStatus();
     }
+    const size_t bytes = page.ByteSizeLong();
+    bytes_.Add(bytes);
+    rate_.Spend(bytes, parts_.clock->Now());
+    const MonotonicTime paid_at = rate_.free_at();
     const std::string next = page.more() ? page.entries().rbegin()->key() + '\0' : "";
     internal::v1::Command merges =
         MergesOfPage(std::move(page), transfer->epoch, transfer->siblings);
@@ -199,6 +222,7 @@ Coroutine<> OwnerStream::CopyFrom(Transfer* transfer, Source source) {
       parts_.host->Write(GroupOfOwner(transfer->self), std::move(merges),
                          {.deadline = After(kAnswerTimeout)}, std::move(done));
     });
+    co_await SleepUntil(paid_at);
     if (!written.ok() || written->result.fenced()) {
       co_await SleepUntil(After(kPauseAfterFailure));  // then fetch the same page again
     } else if (next.empty()) {

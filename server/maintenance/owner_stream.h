@@ -13,7 +13,9 @@
 #include "server/quorum/owner_client.h"
 #include "server/replication/replica_host.h"
 #include "server/replication/replica_listener.h"
+#include "server/runtime/byte_rate.h"
 #include "server/runtime/coroutine.h"
+#include "server/runtime/metrics.h"
 #include "server/runtime/runtime.h"
 
 namespace quorate {
@@ -42,9 +44,12 @@ class OwnerStream : public ViewListener {
     LogWriter* log = nullptr;
     // Is notified of a complete copy once a second, until the cluster state reflects it.
     ReplicaListener* listener = nullptr;
+    MetricsRegistry* metrics = nullptr;
+    // The combined rate of all copies to this node. It must not be 0.
+    uint64_t bytes_per_second = 0;
   };
 
-  explicit OwnerStream(const Parts& parts) : parts_(parts) {}
+  explicit OwnerStream(const Parts& parts);
 
   void OnView(std::shared_ptr<const ClusterView> view) override;
 
@@ -62,6 +67,7 @@ class OwnerStream : public ViewListener {
     std::vector<Source> sources{};
     size_t to_read = 0;           // how many sources must be read; may be 0
     size_t to_refuse = 0;         // how many must be fenced, including those read
+    uint64_t must_read = 0;       // a source that must be among those read, or 0
     bool siblings = false;        // QuorumPartition::siblings
     std::set<uint64_t> fenced{};  // sources that durably reject the old placement
     std::set<uint64_t> read{};    // sources that were read to the end
@@ -82,6 +88,8 @@ class OwnerStream : public ViewListener {
   [[nodiscard]] MonotonicTime After(Duration delay) const { return parts_.clock->Now() + delay; }
 
   const Parts parts_;
+  ByteRate rate_;
+  Counter& bytes_;
   std::map<uint64_t /*group*/, std::unique_ptr<Transfer>> transfers_;
 };
 

@@ -86,13 +86,16 @@ class OwnerStreamTest : public ::testing::Test, public ReplicaListener {
   absl::Status& synced_ = log_.status;  // how this node's log was synced
   fakes::FakeOwnerClient owners_;
   fakes::FakePageClient pages_;
+  MetricsRegistry metrics_;
   OwnerStream stream_{{.clock = &clock_,
                        .control = &loop_,
                        .host = &host_,
                        .owners = &owners_,
                        .pages = &pages_,
                        .log = &log_,
-                       .listener = this}};
+                       .listener = this,
+                       .metrics = &metrics_,
+                       .bytes_per_second = 1 << 30}};
 };
 
 TEST_F(OwnerStreamTest, WhoIsDamagedNeedOnlyRefuse) {

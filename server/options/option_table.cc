@@ -202,7 +202,8 @@ std::vector<OptionSpec> ReplicationOptions() {
          return SetBytes(value, kMiB, kBytesMax, &options->log_bytes_max);
        }},
       {"snapshot-bytes-per-second", "SIZE", "64MiB",
-       "Rate limit for all outgoing snapshots together. 1MiB to 64GiB.",
+       "Rate limit for all outgoing snapshots together, and for all incoming copies of quorum "
+       "partitions. It paces moves and repair. 1MiB to 64GiB.",
        [](const auto& value, auto* options) {
          return SetBytes(value, kMiB, 64 * kGiB, &options->snapshot_bytes_per_second);
        }},

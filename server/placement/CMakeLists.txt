@@ -1,5 +1,5 @@
 quorate_library(quorate_placement
-  SOURCES leader_balance.cc load_bounds.cc replacement_planner.cc node_loads.cc plan_notes.cc
+  SOURCES balance_planner.cc leader_balance.cc load_bounds.cc load_counter.cc replacement_planner.cc node_loads.cc plan_notes.cc
     planner.cc preference_list.cc replica_placer.cc ring.cc
     spread_check.cc spread_rule.cc eligible_nodes.cc zone_tree.cc
   DEPENDS quorate_common)

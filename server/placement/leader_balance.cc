@@ -48,8 +48,26 @@ void LeaderBalance::Balance() {
              return LevelOf(a, 1).IsBelow(LevelOf(b, 1));
            }));
   }
+  Improve(SIZE_MAX);
+}
+
+void LeaderBalance::Rebalance(size_t chains_max) {
+  for (size_t partition = 0; partition < partitions_->size(); ++partition) {
+    Choose(partition, (*partitions_)[partition].front());
+  }
+  for (NodeIndex node = 0; node < led_.size(); ++node) {
+    const double share = all_[node].leader_share;
+    if (LevelOf(node, 0).own > 0 || LevelOf(node, 1).own < 0 || leads_[node] < LeastFor(share) ||
+        leads_[node] > MostFor(share)) {
+      Improve(chains_max);
+      return;
+    }
+  }
+}
+
+void LeaderBalance::Improve(size_t chains_max) {
   // Each transfer evens the levels out; the limit only guards against rounding.
-  size_t chains_left = partitions_->size() * 10 + 1000;
+  size_t chains_left = std::min(chains_max, partitions_->size() * 10 + 1000);
   for (bool improved = true; improved;) {
     improved = false;
     for (NodeIndex node = 0; node < led_.size(); ++node) {

@@ -20,6 +20,10 @@ class LeaderBalance {
                 std::vector<uint64_t> leads, std::vector<std::vector<NodeIndex>>* partitions);
 
   void Balance();
+  // Starts from the leaders that are at the front already. It changes none if each node leads its
+  // share of this keyspace, and is within LeastFor and MostFor of its share of all. It stops
+  // after `chains_max` chains, each of which improves the balance.
+  void Rebalance(size_t chains_max);
   // Returns how many partitions of all keyspaces the node leads.
   [[nodiscard]] uint64_t leads(NodeIndex node) const { return leads_[node]; }
 
@@ -40,6 +44,7 @@ class LeaderBalance {
 
   [[nodiscard]] Level LevelOf(NodeIndex node, uint64_t more) const;
   void Choose(size_t partition, NodeIndex leader);
+  void Improve(size_t chains_max);
   // Returns the lowest level of any node with one more leadership. Only nodes above it can improve.
   [[nodiscard]] Level EvenLevel() const;
   [[nodiscard]] std::vector<Transfer> FindChain(NodeIndex start) const;

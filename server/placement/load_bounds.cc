@@ -13,6 +13,14 @@ constexpr double kShareRounding = 1e-9;
 
 }  // namespace
 
+uint64_t LeastFor(double share) {
+  return static_cast<uint64_t>(std::floor(0.95 * share + kShareRounding));
+}
+
+uint64_t MostFor(double share) {
+  return static_cast<uint64_t>(std::ceil(1.10 * share - kShareRounding));
+}
+
 std::vector<LoadBounds> ComputeLoadBounds(const std::vector<PlacementNode>& nodes,
                                           const PartitionCounts& partitions) {
   std::vector<PlacementNode> without_zones = nodes;
@@ -36,8 +44,8 @@ std::vector<LoadBounds> ComputeLoadBounds(const std::vector<PlacementNode>& node
     }
   }
   for (LoadBounds& bound : bounds) {
-    bound.least = static_cast<uint64_t>(std::floor(0.95 * bound.fair_share + kShareRounding));
-    bound.most = static_cast<uint64_t>(std::ceil(1.10 * bound.fair_share - kShareRounding));
+    bound.least = LeastFor(bound.fair_share);
+    bound.most = MostFor(bound.fair_share);
   }
   return bounds;
 }

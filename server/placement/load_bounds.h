@@ -21,6 +21,10 @@ struct LoadBounds {
   uint64_t most = 0;   // ceil(1.10 × fair_share)
 };
 
+// Return the limits of a load whose fair share is `share`.
+[[nodiscard]] uint64_t LeastFor(double share);
+[[nodiscard]] uint64_t MostFor(double share);
+
 // Maps a replica count to the number of partitions that have it.
 using PartitionCounts = std::map<uint32_t, uint64_t>;
 

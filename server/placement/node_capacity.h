@@ -9,6 +9,10 @@ namespace quorate {
 // A replica is not placed on a disk that it would fill beyond this. The rest is kept for growth,
 // logs and compactions.
 inline constexpr int64_t kDiskPercentMax = 80;
+// Balancing moves replicas off a disk that is fuller than this.
+inline constexpr int64_t kDiskPercentShedAbove = 85;
+// A replica up to this size counts as empty, since sizes are only accurate to a block.
+inline constexpr int64_t kEmptyReplicaBytes = 64 << 10;
 
 // How well a replica fits on a disk, best first.
 enum class DiskFit : uint8_t {

@@ -43,10 +43,10 @@ NodeLoads::Strain NodeLoads::OfOneLess(NodeIndex node) const {
   return {StrainOf(own_, node, -1), StrainOf(of_all_, node, -1)};
 }
 
-bool NodeLoads::Helps(NodeIndex from, NodeIndex to) const {
+NodeLoads::Strain NodeLoads::OfMove(NodeIndex from, NodeIndex to) const {
   const Strain less = OfOneLess(from);
   const Strain more = OfOneMore(to);
-  return Strain{less[0] + more[0], less[1] + more[1]} < Strain{};
+  return {less[0] + more[0], less[1] + more[1]};
 }
 
 }  // namespace quorate

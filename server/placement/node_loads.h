@@ -38,10 +38,18 @@ class NodeLoads {
 
   [[nodiscard]] Strain OfOneMore(NodeIndex node) const { return more_[node].strain; }
   [[nodiscard]] Strain OfOneLess(NodeIndex node) const;
+  [[nodiscard]] Strain OfMove(NodeIndex from, NodeIndex to) const;
   // Returns true if moving a replica lowers the strain.
-  [[nodiscard]] bool Helps(NodeIndex from, NodeIndex to) const;
+  [[nodiscard]] bool Helps(NodeIndex from, NodeIndex to) const {
+    return OfMove(from, to) < Strain{};
+  }
   // Returns true if `a` is the better node for another replica: by strain, then by fullness.
   [[nodiscard]] bool Prefers(NodeIndex a, NodeIndex b) const { return more_[a] < more_[b]; }
+  // The same for the node to take a replica from.
+  [[nodiscard]] bool PrefersToGive(NodeIndex a, NodeIndex b) const {
+    return std::pair(OfOneLess(a), -more_[a].fullness) <
+           std::pair(OfOneLess(b), -more_[b].fullness);
+  }
 
  private:
   // The cost of adding one replica to a node.

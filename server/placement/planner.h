@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -53,6 +54,15 @@ struct PlacedKeyspace {
   std::vector<PartitionOwners> partitions;  // their number is a power of two
   std::vector<int64_t> bytes{};             // each partition's replica size; empty if all are 0
   std::set<uint32_t> in_need{};             // the under-replicated partitions; see NodeCapacity
+  // The replicas that are unavailable or damaged.
+  std::set<std::pair<uint32_t /*partition*/, NodeId>> unfit{};
+  std::set<uint32_t> fixed{};   // the partitions that balancing must leave alone
+  std::set<uint32_t> moving{};  // the other partitions with an unfinished move
+  bool has_leaders = true;
+
+  [[nodiscard]] int64_t BytesOf(uint32_t partition) const {
+    return bytes.empty() ? 0 : bytes[partition];
+  }
 };
 
 // A replica to create on node `to`.
@@ -60,7 +70,7 @@ struct ReplicaMove {
   uint64_t keyspace_id = 0;
   uint32_t partition = 0;
   NodeId from{};  // the node that it replaces, alive or not; zero if a replica was missing
-  NodeId to{};
+  NodeId to{};    // zero if a replica is only dropped
   friend bool operator==(const ReplicaMove&, const ReplicaMove&) = default;
 };
 

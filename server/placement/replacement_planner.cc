@@ -3,17 +3,17 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <map>
 #include <optional>
 #include <utility>
 
 #include "server/placement/eligible_nodes.h"
-#include "server/placement/load_bounds.h"
+#include "server/placement/load_counter.h"
 #include "server/placement/node_list.h"
 #include "server/placement/node_loads.h"
 #include "server/placement/replica_placer.h"
 #include "server/placement/spread_check.h"
 #include "server/placement/zone_tree.h"
+#include "server/placement/zone_use.h"
 
 namespace quorate {
 namespace {
@@ -54,10 +54,6 @@ std::vector<NodeCapacity> CapacitiesOf(const std::vector<FleetNode>& nodes,
   return capacities;
 }
 
-int64_t BytesOf(const PlacedKeyspace& keyspace, uint32_t partition) {
-  return keyspace.bytes.empty() ? 0 : keyspace.bytes[partition];
-}
-
 // A partition with replicas to place.
 struct OpenPartition {
   uint32_t partition = 0;
@@ -65,6 +61,7 @@ struct OpenPartition {
   // The node that each one replaces, or zero for a missing replica. Missing replicas come first,
   // because there may be too few targets for all.
   std::vector<NodeId> from{};
+  std::vector<NodeId> surplus{};  // the replicas to drop; then none is placed
 };
 
 class ReplacementPlanner {
@@ -102,12 +99,14 @@ class ReplacementPlanner {
           staying.push_back(*index);
         }
       }
-      if (staying.size() < std::max<size_t>(owners.size(), keyspace.replicas)) {
+      if (owners.size() > keyspace.replicas) {
+        open.push_back({.partition = i});
+      } else if (staying.size() < keyspace.replicas) {
         OpenPartition& at = open.emplace_back(OpenPartition{.partition = i, .staying = staying});
-        at.from.resize(keyspace.replicas - std::min<size_t>(keyspace.replicas, owners.size()));
+        at.from.resize(keyspace.replicas - owners.size());
         std::copy_if(owners.begin(), owners.end(), std::back_inserter(at.from),
                      [this](NodeId owner) { return !nodes_.IndexOf(owner).has_value(); });
-      } else if (spread_.CanBeBetter(staying, BytesOf(keyspace, i))) {
+      } else if (spread_.CanBeBetter(staying, keyspace.BytesOf(i))) {
         open.push_back({.partition = i, .staying = staying});
       }
     }
@@ -116,16 +115,15 @@ class ReplacementPlanner {
 
   void Place(const PlacedKeyspace& keyspace, std::vector<OpenPartition> open) {
     if (!loads_.has_value()) {
-      CountLoads();
+      loads_.emplace(counter_.Of(keyspaces_));
     }
-    HeldReplicas own{.bounds = BoundsOf(keyspace),
-                     .replicas = std::vector<uint64_t>(nodes_.size())};
-    CountReplicas(keyspace, &own);
-    loads_->BeginKeyspace(std::move(own));
+    loads_->BeginKeyspace(counter_.Of({&keyspace}));
     ReplicaPlacer placer(tree_, takes_, &*loads_, &work_left_);
     for (OpenPartition& at : open) {
-      const int64_t bytes = BytesOf(keyspace, at.partition);
-      if (at.from.empty()) {
+      const int64_t bytes = keyspace.BytesOf(at.partition);
+      if (keyspace.partitions[at.partition].size() > keyspace.replicas) {
+        at.surplus = DropSurplus(keyspace, at.partition);
+      } else if (at.from.empty()) {
         if (const auto moved = spread_.ToExchange(at.staying, bytes, &*loads_)) {
           at.from.push_back(nodes_.IdOf(*moved));
           std::erase(at.staying, *moved);
@@ -142,39 +140,45 @@ class ReplacementPlanner {
     }
   }
 
-  void CountLoads() {
-    PartitionCounts counts;
-    HeldReplicas all{.replicas = std::vector<uint64_t>(nodes_.size())};
-    for (const PlacedKeyspace* keyspace : keyspaces_) {
-      counts[std::min(keyspace->replicas, nodes_.size())] += keyspace->partitions.size();
-      CountReplicas(*keyspace, &all);
-    }
-    all.bounds = ComputeLoadBounds(nodes_.nodes(), counts);
-    loads_.emplace(std::move(all));
-  }
-
-  void CountReplicas(const PlacedKeyspace& keyspace, HeldReplicas* held) const {
-    for (const PartitionOwners& owners : keyspace.partitions) {
+  std::vector<NodeId> DropSurplus(const PlacedKeyspace& keyspace, uint32_t partition) {
+    std::vector<NodeId> dropped;
+    for (PartitionOwners owners = keyspace.partitions[partition];
+         owners.size() > keyspace.replicas;) {
+      ZoneUse use(tree_);
       for (const NodeId owner : owners) {
         if (const auto index = nodes_.IndexOf(owner)) {
-          ++held->replicas[*index];
+          use.Add(*index);
         }
       }
+      const auto rank = [&](NodeId owner) {
+        return std::pair(!keyspace.unfit.contains({partition, owner}),
+                         nodes_.IndexOf(owner).has_value());
+      };
+      const auto first = std::ranges::min_element(owners, [&](NodeId a, NodeId b) {
+        const auto at_a = nodes_.IndexOf(a);
+        const auto at_b = nodes_.IndexOf(b);
+        if (rank(a) != rank(b) || !at_a || !at_b) {
+          return rank(a) < rank(b);
+        }
+        const auto crowding = use.Compare(*at_a, *at_b);
+        return crowding > 0 || (crowding == 0 && loads_->PrefersToGive(*at_a, *at_b));
+      });
+      if (const auto index = nodes_.IndexOf(*first)) {
+        loads_->Remove(*index);
+      }
+      dropped.push_back(*first);
+      owners.erase(first);
     }
-  }
-
-  // Many keyspaces are alike.
-  const std::vector<LoadBounds>& BoundsOf(const PlacedKeyspace& keyspace) {
-    const uint32_t replicas = std::min(keyspace.replicas, nodes_.size());
-    std::vector<LoadBounds>& bounds = bounds_[{replicas, keyspace.partitions.size()}];
-    if (bounds.empty()) {
-      bounds = ComputeLoadBounds(nodes_.nodes(), {{replicas, keyspace.partitions.size()}});
-    }
-    return bounds;
+    return dropped;
   }
 
   void AddToPlan(const PlacedKeyspace& keyspace, const OpenPartition& open,
                  const CompletedPartition& completed) {
+    for (const NodeId from : open.surplus) {
+      plan_.replacements.push_back(
+          {.move = {.keyspace_id = keyspace.keyspace_id, .partition = open.partition, .from = from},
+           .reason = MoveReason::kSurplus});
+    }
     const size_t placed = completed.owners.size() - completed.staying;
     for (size_t i = 0; i < placed; ++i) {
       const NodeId from = open.from[i];
@@ -223,7 +227,7 @@ class ReplacementPlanner {
   const std::vector<const PlacedKeyspace*>& keyspaces_;
   SpreadCheck spread_;
   std::optional<NodeLoads> loads_;  // counted only once something is to be placed
-  std::map<std::pair<uint32_t, size_t>, std::vector<LoadBounds>> bounds_;
+  LoadCounter counter_{nodes_};
   uint64_t work_left_ = kReplacementWorkMax;
   ReplacementPlan plan_;
 };
@@ -232,13 +236,7 @@ class ReplacementPlanner {
 
 ReplacementPlan PlanReplacements(const std::vector<FleetNode>& nodes,
                                  const std::vector<PlacedKeyspace>& keyspaces) {
-  std::vector<const PlacedKeyspace*> sorted;
-  for (const PlacedKeyspace& keyspace : keyspaces) {
-    sorted.push_back(&keyspace);
-  }
-  std::sort(sorted.begin(), sorted.end(),
-            [](const auto* a, const auto* b) { return a->keyspace_id < b->keyspace_id; });
-  return ReplacementPlanner(nodes, sorted).Plan();
+  return ReplacementPlanner(nodes, SortedById(keyspaces)).Plan();
 }
 
 }  // namespace quorate

@@ -22,12 +22,14 @@ struct FleetNode {
   PlacementNode node{};
   NodeUse use = NodeUse::kTakes;
   NodeCapacity capacity{};  // what is left after its current and incoming replicas
+  bool sheds = false;       // its disk is so full that balancing moves a replica away
 };
 
 enum class MoveReason : uint8_t {
-  kLacks,   // the partition has fewer replicas than its keyspace wants
-  kLeaves,  // the replica's node is leaving, or is not in the list
-  kSpread,  // the move improves the partition's zone spread
+  kLacks,    // the partition has fewer replicas than its keyspace wants
+  kLeaves,   // the replica's node is leaving, or is not in the list
+  kSpread,   // the move improves the partition's zone spread
+  kSurplus,  // the partition has more replicas than its keyspace wants, and drops this one
 };
 
 struct PlannedReplacement {
@@ -51,7 +53,8 @@ struct ReplacementPlan {
 // Plans one replacement for each missing or leaving replica. `keyspaces` must show unfinished moves
 // as done. The target is chosen by zone spread, given the replicas that stay (spread_rule.h), then
 // by load bounds, then by fullness. A complete partition gets one move if that improves its spread,
-// but replicas on NodeUse::kKeeps nodes never move.
+// but replicas on NodeUse::kKeeps nodes never move. A partition with too many replicas only drops
+// the surplus: unfit replicas first, then leaving ones, then by spread, then by load.
 //
 // A target must have disk space for the replica. Each replacement is checked alone and reserves
 // nothing, or a move that cannot start would block one that can. A caller that starts several moves

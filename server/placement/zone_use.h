@@ -20,8 +20,8 @@ class ZoneUse {
   [[nodiscard]] bool Has(NodeIndex node) const { return used_[tree_.leaf(node)] > 0; }
 
   // Returns less if another replica on `a` gives a more even spread than on `b`. Neither may have
-  // one yet. A zone's k-th replica adds 2k-1 to the sum of squares, so it suffices to compare the
-  // counts, from the top level down.
+  // one yet, or else both. A zone's k-th replica adds 2k-1 to the sum of squares, so it suffices to
+  // compare the counts, from the top level down.
   [[nodiscard]] std::strong_ordering Compare(NodeIndex a, NodeIndex b) const {
     for (size_t step = tree_.height() - 1; step > 0; --step) {
       const auto order = used_[tree_.Above(a, step)] <=> used_[tree_.Above(b, step)];

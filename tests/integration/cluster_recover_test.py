@@ -1,9 +1,10 @@
 """Two of three nodes are lost with their disks; the cluster goes on from the third, and grows again."""
 
 import json
+import shutil
 import unittest
 
-from cluster import CANNOT_SERVE, DONE, PATIENCE_S, REFUSED, USAGE, ClusterTest, Result, wait_until
+from cluster import CANNOT_SERVE, DONE, PATIENCE_S, REFUSED, USAGE, ClusterTest, Node, Result, wait_until
 
 PARTITIONS = 4
 RECORDS = {f"k{i}": f"v{i}" for i in range(100)}
@@ -41,6 +42,14 @@ class ClusterRecoverTest(ClusterTest):
     def export(self) -> dict[str, str]:
         lines = self.kvctl("export", "t", output="jsonl").output.splitlines()
         return {each["key"]: each["value"] for each in map(json.loads, lines)}
+
+    def join_two(self, survivor: Node) -> None:
+        for name in ("new-1", "new-2"):
+            node = self.cluster.add_node(name)
+            node.join = [survivor.peer_address]
+            node.start()
+            node.wait_ready()
+            self.left.append(node)
 
     def goes_on_from(self, index: int) -> None:
         refused = self.once("cluster", "recover", "--accept-loss")
@@ -82,17 +91,50 @@ class ClusterRecoverTest(ClusterTest):
             self.kvctl("partition", "recover", "t", str(partition), "--accept-loss")
         self.assertEqual(self.export(), RECORDS)
 
-        for name in ("new-1", "new-2"):
-            node = self.cluster.add_node(name)
-            node.join = [survivor.peer_address]
-            node.start()
-            node.wait_ready()
-            self.left.append(node)
+        self.join_two(survivor)
         wait_until(lambda: self.is_whole() and len(self.kvctl("status").json()["meta_nodes"]) == 3
                    and not self.kvctl("tasks").json()["tasks"], PATIENCE_S, "three replicas and voters again")
         self.left.pop(0).kill()
         self.kvctl("put", "t", "k0", "later")
         self.assertEqual(self.export(), {**RECORDS, "k0": "later"})
+
+    def test_one_command_recovers_all(self) -> None:
+        self.cluster.create_keyspace("q", "--replication", "quorum", "--partitions", "2", "--write", "all")
+        self.kvctl("put", "q", "k", "v")
+        self.kvctl("cluster", "set", "--replace-after", "10s")
+        self.assertFalse(self.kvctl("cluster", "recover", "--all", "--accept-loss").json()["changed"])
+        wait_until(lambda: self.quiet_at(0) >= PARTITIONS, PATIENCE_S, "leaders are idle, and notice no loss")
+        survivor = self.cluster.nodes[0]
+        for node in self.cluster.nodes[1:]:
+            node.kill()
+        self.left = [survivor]
+        self.assert_code(USAGE, self.once("cluster", "recover", "--all"))
+        planned = self.kvctl("cluster", "recover", "--all", "--dry-run").json()
+        self.assertEqual((planned["changed"], planned["state_from_node"], planned["removed_nodes"]), (False, 1, [2, 3]))
+        self.assertEqual(sorted((each["keyspace"], each["may_lose"]) for each in planned["partitions"]),
+                         [("q", "nothing")] * 2 + [("t", "some writes")] * PARTITIONS)
+        self.assertFalse(any(node["line"] or node["removed"] for node in self.kvctl("status").json()["nodes"]))
+
+        done = self.once("cluster", "recover", "--all", "--accept-loss")
+        self.assert_code(DONE, done)
+        self.assertEqual(done.json(), {**planned, "changed": True})
+        self.assertFalse(self.kvctl("cluster", "recover", "--all", "--accept-loss").json()["changed"])
+        self.assertEqual(self.export(), RECORDS)
+        self.join_two(survivor)
+        self.kvctl("health", "--wait", f"{PATIENCE_S}s")
+        self.assertEqual(self.kvctl("get", "q", "k").json()["value"], "v")
+        wait_until(lambda: len({each["leader_node"] for each in self.kvctl("partition", "list", "t").json()[
+            "partitions"]} - {0}) == 3, PATIENCE_S, "each node leads a partition")
+
+    def test_a_node_that_lost_its_disk_leaves_the_cluster_healthy(self) -> None:
+        self.kvctl("cluster", "set", "--replace-after", "10s")
+        node = self.cluster.nodes[0]
+        node.kill()
+        shutil.rmtree(node.data_dir)
+        node.start()
+        self.assertIn("kvctl node remove 1", self.kvctl("health", "--wait", f"{PATIENCE_S}s").output)
+        self.assertIn("\nquorate_peers 2\n", node.get("/metrics")[1])
+        self.assertEqual(self.export(), RECORDS)
 
     def test_from_the_node_that_led(self) -> None:
         self.goes_on_from(0)

@@ -36,6 +36,7 @@ add_seeds(sim_mutant_without_fsync 1..3 1..10 --set lying_log_syncs=1 --kind cra
 # Each of these runs one workload, with the faults that it is for.
 add_seeds(sim_freshness 32..33 32..43 --workload freshness)
 add_seeds(sim_slow 1 1..5 --workload slow)
+add_seeds(sim_ring 1..2 1..10 --workload ring --demand)
 add_seeds(sim_rivals 1..2 1..8 --workload rivals --demand)
 add_seeds(sim_watch 1..2 1..12 --workload watch --demand)
 add_seeds(sim_expiry 1..2 1..10 --workload expiry --demand)

@@ -5,6 +5,7 @@ quorate_library(quorate_kvctl
           admin/init_command.cc admin/keyspace_command.cc admin/node_command.cc admin/node_statuses.cc
           admin/partition_command.cc admin/partition_move_command.cc admin/partition_recover_command.cc
           admin/policy_flags.cc admin/policy_text.cc admin/repair_command.cc admin/replica_statuses.cc
+          admin/balance_command.cc admin/disaster_recovery.cc admin/partition_survivor.cc admin/what_if_command.cc
           admin/status_command.cc admin/task_rows.cc admin/tasks_command.cc cli/byte_argument.cc cli/cli.cc
           cli/command.cc cli/command_info.cc cli/config_file.cc cli/context.cc cli/context_command.cc
           cli/duration.cc cli/exit_code.cc cli/help_command.cc cli/man_page.cc cli/resolve_settings.cc

@@ -35,6 +35,9 @@ DEMANDED_OF = {"rivals": """
     rivals_drain_at_once rivals_undrain_at_once rivals_move_at_once rivals_cancel_at_once rivals_create_at_once
     rivals_drop_at_once rivals_alter_at_once rivals_drain_lost rivals_move_lost rivals_create_lost
     rivals_unknown rivals_joined reads_ok writes_ok crashes partitions elections
+    """.split(), "ring": """
+    ring_resized ring_replacing ring_balancing_replicas ring_balancing_leaders
+    reads_ok writes_ok crashes partitions elections
     """.split(), "watch": """
     watch_puts watch_deletes watch_expiries watch_changes_together watch_changes_amid_state watch_states_in_pages
     watch_resets watch_resumed watch_resumed_with_changes watch_unknown_writes_told watch_copies_compared

@@ -116,6 +116,7 @@ struct Partition {
   std::vector<ReplicaRef> replicas;
   // During a move, the full target set of replicas; otherwise empty.
   std::vector<ReplicaRef> coming;
+  bool pinned = false;  // it was moved by hand, and balancing leaves it alone
 };
 
 struct KeyspaceInfo {
@@ -128,6 +129,13 @@ struct KeyspaceInfo {
   std::optional<PolicyChange> change{};
 };
 
+// What the cluster does without an operator. Unset means off: it was upgraded, and nobody chose.
+struct ClusterSettings {
+  std::optional<bool> balance{};
+  // The silence after which a node's replicas are rebuilt on other nodes; zero means never.
+  std::optional<std::chrono::milliseconds> replace_after{};
+};
+
 struct ClusterState {
   std::string cluster_id;  // 32 hexadecimal digits
   uint64_t epoch = 0;
@@ -135,6 +143,7 @@ struct ClusterState {
   std::vector<KeyspaceInfo> keyspaces;   // by name
   std::map<uint64_t, uint64_t> leaders;  // group → node; hints; group 0 is the meta group
   Partition meta;                        // where the meta group is
+  ClusterSettings settings{};
 };
 
 struct PeerView {
@@ -361,6 +370,8 @@ enum class ClusterTaskKind : uint8_t {
   kPolicyChange,  // a keyspace's policy changes
   kPurge,         // tombstones in a quorum keyspace are removed
   kHeldUp,        // a partition needs a move, but none can start
+  kReplace,       // an unavailable node's replicas are rebuilt on others, or will be
+  kBalance,       // replicas or leaders move to even out the load
 };
 
 // A long-running change to the cluster. Times count from when the current meta leader first saw it.
@@ -372,12 +383,13 @@ struct ClusterTask {
   std::vector<uint64_t> to_nodes{};     // nodes that gain replicas
   uint64_t done = 0;                    // in `unit`
   uint64_t left = 0;                    // in `unit`
-  std::string unit{};  // "bytes", "replicas" or "nodes"; empty if progress is unknown
+  std::string unit{};  // "bytes", "replicas", "leaders" or "nodes"; empty if unknown
   std::chrono::milliseconds age{0};
   std::chrono::milliseconds idle{0};  // time since the last progress
   std::string waits_for{};            // human-readable, with advice
   // The task needs a node to return or an operator to act, or has long made no progress.
   bool stuck = false;
+  std::optional<std::chrono::milliseconds> time_left{};  // at the pace so far, if there is one
 };
 
 struct ListTasksResult : Result {

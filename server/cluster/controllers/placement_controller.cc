@@ -76,6 +76,7 @@ void PlacementController::FinishMove(const internal::v1::MembershipSettled& sett
                          NodeConditions(view->state(), report->observed).BytesOf(*placement),
                          clock_->Now());
   }
+  timers_.RecordDepartures(*placement, clock_->Now());
   internal::v1::ClusterCommand command;
   command.mutable_finish_move()->set_group_id(settled.group_id());
   command.mutable_finish_move()->set_placement_epoch(settled.placement_epoch());
@@ -159,6 +160,7 @@ NodeObservations PlacementController::Observe(const ClusterView& view) {
     }
   }
   sizes_.AddTo(now, &observed);
+  timers_.AddTo(view.state(), now, &observed);
   if (parts_.gauge != nullptr) {
     observed[view.self()].sizes = parts_.gauge->sizes();
   }
@@ -217,6 +219,7 @@ void PlacementController::Reconcile() {
     blocked_.Set(0);
     Publish(nullptr);
     led_since_.reset();
+    timers_ = {};
     if (led_until_ && clock_->Now() - *led_until_ > kSizesKept) {
       led_until_.reset();
       sizes_ = {};
@@ -232,8 +235,10 @@ void PlacementController::Reconcile() {
   if (last_pass_.view == nullptr) {
     return;  // without a plan, we do not know what is blocked
   }
-  Publish(std::make_shared<const ReconcileReport>(ReconcileReport{
-      .view = std::move(view), .observed = std::move(observed), .blocked = last_pass_.blocked}));
+  Publish(std::make_shared<const ReconcileReport>(ReconcileReport{.view = std::move(view),
+                                                                  .observed = std::move(observed),
+                                                                  .blocked = last_pass_.blocked,
+                                                                  .passes = last_pass_.number}));
 }
 
 void PlacementController::Publish(std::shared_ptr<const ReconcileReport> report) {
@@ -249,6 +254,7 @@ void PlacementController::RunPass(std::shared_ptr<const ClusterView> view,
   last_pass_.observed = observed;
   last_pass_.at = clock_->Now();
   last_pass_.disks_are_tight = plan.disks_are_tight;
+  ++last_pass_.number;
   passes_.Add(1);
   nothing_to_do_ = plan.steps.empty();
   for (internal::v1::ClusterCommand& step : plan.steps) {

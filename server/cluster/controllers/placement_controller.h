@@ -18,6 +18,7 @@
 #include "server/cluster/meta_client.h"
 #include "server/cluster/peers/liveness.h"
 #include "server/cluster/state/cluster_view.h"
+#include "server/cluster/state/node_timers.h"
 #include "server/cluster/state/reconciler.h"
 #include "server/replication/replica_host.h"
 #include "server/runtime/metrics.h"
@@ -32,6 +33,7 @@ struct ReconcileReport {
   NodeObservations observed;
   // Never null.
   std::shared_ptr<const std::vector<BlockedPartition>> blocked;
+  uint64_t passes = 0;  // grows whenever the reconciler has planned again
 };
 
 // On the meta leader, runs the reconciler, starts replica moves and finishes completed ones. On
@@ -103,6 +105,7 @@ class PlacementController {
     std::shared_ptr<const ClusterView> view;
     NodeObservations observed;
     MonotonicTime at;
+    uint64_t number = 0;
     bool disks_are_tight = false;
     std::shared_ptr<const std::vector<BlockedPartition>> blocked =
         std::make_shared<const std::vector<BlockedPartition>>();
@@ -124,6 +127,7 @@ class PlacementController {
   bool stopped_ = false;
   std::map<NodeId, Damage> damage_;
   KnownSizes sizes_;
+  NodeTimers timers_;
   // The local replica sizes that were last reported, and their recipient.
   std::shared_ptr<const ReplicaBytes> sizes_sent_;
   NodeId sizes_sent_to_;

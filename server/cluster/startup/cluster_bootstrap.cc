@@ -23,12 +23,14 @@ constexpr Duration kAnswerMarginMax = std::chrono::milliseconds(200);
 
 ClusterBootstrap::ClusterBootstrap(const Runtime& runtime, const Parts& parts,
                                    const std::vector<std::string>& join,
-                                   const MembershipTiming& timing)
+                                   const MembershipTiming& timing,
+                                   kv::v1::ClusterSettings first_settings)
     : clock_(runtime.clock),
       control_(runtime.workers[0]),
       seed_(runtime.seed),
       parts_(parts),
       proposal_interval_(timing.founding_interval),
+      first_settings_(std::move(first_settings)),
       bootstrap_probe_(runtime, parts.messenger, parts.own->address(), join, timing,
                        parts.own->identity().nonce) {}
 
@@ -133,6 +135,9 @@ void ClusterBootstrap::Propose() {
   command.mutable_init()->set_cluster_id(parts_.own->identity().cluster_id);
   *command.mutable_init()->mutable_first_node() = parts_.own->Announcement();
   command.mutable_init()->set_meta_incarnation(kFounderMetaReplica.value());
+  if (first_settings_.ByteSizeLong() > 0) {
+    *command.mutable_init()->mutable_settings() = first_settings_;
+  }
   // Retry until the state is published: the sole voter may still be electing itself.
   parts_.host->ProposeCluster(std::move(command), clock_->Now() + kFoundingProposalTimeout,
                               [this](const absl::Status& status) {

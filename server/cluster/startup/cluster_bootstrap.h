@@ -45,7 +45,7 @@ class ClusterBootstrap {
   };
 
   ClusterBootstrap(const Runtime& runtime, const Parts& parts, const std::vector<std::string>& join,
-                   const MembershipTiming& timing);
+                   const MembershipTiming& timing, kv::v1::ClusterSettings first_settings = {});
 
   // Calls `done` by the deadline. Thread-safe.
   void Init(bool force, MonotonicTime deadline, Callback<InitAnswer> done);
@@ -83,6 +83,7 @@ class ClusterBootstrap {
   const uint64_t seed_;
   const Parts parts_;
   const Duration proposal_interval_;
+  const kv::v1::ClusterSettings first_settings_;
   BootstrapProbe bootstrap_probe_;
   bool stopped_ = false;
   uint64_t next_waiter_ = 0;

@@ -77,6 +77,62 @@ void AddPartition(const ClusterState& after, uint64_t group_id, ClusterDelta* de
   }
 }
 
+// Adds the nodes and keyspaces that the command changed. Returns false if it has no delta.
+bool AddChanged(const ClusterCommand& command, const ClusterState& after, ClusterDelta* delta) {
+  switch (command.change_case()) {
+    case ClusterCommand::kUpsertNode:
+      AddNode(FindNodeByDisk(after, command.upsert_node().node().disk_id()), delta);
+      break;
+    case ClusterCommand::kSetNodeState:
+      AddNode(FindNode(after, NodeId(command.set_node_state().node_id())), delta);
+      break;
+    case ClusterCommand::kCreateKeyspace:
+      AddKeyspace(FindKeyspace(after, command.create_keyspace().keyspace().name()), delta);
+      break;
+    // With all partitions: owners are fenced by the epochs of their placements.
+    case ClusterCommand::kAlterKeyspace:
+      AddKeyspace(FindKeyspaceById(after, command.alter_keyspace().keyspace_id()), delta);
+      break;
+    case ClusterCommand::kAdvanceAlter:
+      AddKeyspace(FindKeyspaceById(after, command.advance_alter().keyspace_id()), delta);
+      break;
+    case ClusterCommand::kBeginPurge:
+      AddKeyspace(FindKeyspaceById(after, command.begin_purge().keyspace_id()), delta);
+      break;
+    case ClusterCommand::kDropKeyspace:
+      delta->add_dropped_keyspaces(command.drop_keyspace().keyspace_id());
+      break;
+    case ClusterCommand::kBeginMove:
+      AddPartition(after, command.begin_move().group_id(), delta);
+      break;
+    case ClusterCommand::kFinishMove:
+      AddPartition(after, command.finish_move().group_id(), delta);
+      break;
+    case ClusterCommand::kCancelMove:
+      AddPartition(after, command.cancel_move().group_id(), delta);
+      break;
+    case ClusterCommand::kRecoverPartition:
+      AddPartition(after, command.recover_partition().group_id(), delta);
+      break;
+    case ClusterCommand::kPreferLeader:
+      AddPartition(after, command.prefer_leader().group_id(), delta);
+      break;
+    case ClusterCommand::kUnpinPartition:
+      AddPartition(after, command.unpin_partition().group_id(), delta);
+      break;
+    case ClusterCommand::kResizeKeyspace:
+      AddKeyspace(FindKeyspaceById(after, command.resize_keyspace().keyspace_id()), delta);
+      break;
+    case ClusterCommand::kChangeSettings:
+    case ClusterCommand::kChangeAccess:
+    case ClusterCommand::kSetFullKeyspaces:
+      break;
+    default:
+      return false;
+  }
+  return true;
+}
+
 // Every partition that is named is there, or comes right behind those that are.
 bool FitsPartitions(const Keyspace* before, const Keyspace& change) {
   uint32_t partitions = before == nullptr ? 0 : static_cast<uint32_t>(before->partitions_size());
@@ -135,46 +191,8 @@ ClusterState HeadOf(const ClusterState& state) {
 
 std::optional<ClusterDelta> DeltaOf(const ClusterCommand& command, const ClusterState& after) {
   ClusterDelta delta;
-  switch (command.change_case()) {
-    case ClusterCommand::kUpsertNode:
-      AddNode(FindNodeByDisk(after, command.upsert_node().node().disk_id()), &delta);
-      break;
-    case ClusterCommand::kSetNodeState:
-      AddNode(FindNode(after, NodeId(command.set_node_state().node_id())), &delta);
-      break;
-    case ClusterCommand::kCreateKeyspace:
-      AddKeyspace(FindKeyspace(after, command.create_keyspace().keyspace().name()), &delta);
-      break;
-    // With all partitions: owners are fenced by the epochs of their placements.
-    case ClusterCommand::kAlterKeyspace:
-      AddKeyspace(FindKeyspaceById(after, command.alter_keyspace().keyspace_id()), &delta);
-      break;
-    case ClusterCommand::kAdvanceAlter:
-      AddKeyspace(FindKeyspaceById(after, command.advance_alter().keyspace_id()), &delta);
-      break;
-    case ClusterCommand::kBeginPurge:
-      AddKeyspace(FindKeyspaceById(after, command.begin_purge().keyspace_id()), &delta);
-      break;
-    case ClusterCommand::kDropKeyspace:
-      delta.add_dropped_keyspaces(command.drop_keyspace().keyspace_id());
-      break;
-    case ClusterCommand::kBeginMove:
-      AddPartition(after, command.begin_move().group_id(), &delta);
-      break;
-    case ClusterCommand::kFinishMove:
-      AddPartition(after, command.finish_move().group_id(), &delta);
-      break;
-    case ClusterCommand::kCancelMove:
-      AddPartition(after, command.cancel_move().group_id(), &delta);
-      break;
-    case ClusterCommand::kRecoverPartition:
-      AddPartition(after, command.recover_partition().group_id(), &delta);
-      break;
-    case ClusterCommand::kChangeAccess:
-    case ClusterCommand::kSetFullKeyspaces:
-      break;
-    default:
-      return std::nullopt;
+  if (!AddChanged(command, after, &delta)) {
+    return std::nullopt;
   }
   delta.set_from_epoch(after.epoch() - 1);
   *delta.mutable_head() = HeadOf(after);

@@ -72,6 +72,9 @@ absl::Status ApplyInit(ClusterState* state, const internal::v1::InitCluster& ini
   NodeRecord* node = state->add_nodes();
   *node = init.first_node();
   node->mutable_node()->set_node_id(1);
+  if (init.has_settings()) {
+    *state->mutable_settings() = init.settings();
+  }
   state->set_next_node_id(2);
   state->set_next_keyspace_id(1);
   state->set_next_group_id(1);
@@ -235,6 +238,22 @@ absl::Status ApplyDropKeyspace(ClusterState* state, const internal::v1::DropKeys
   return absl::OkStatus();
 }
 
+absl::Status ApplyChangeSettings(ClusterState* state, const kv::v1::ClusterSettings& change) {
+  // The lower limit is above the time after which a silent node counts as dead.
+  const uint64_t after_ms = change.replace_after_ms();
+  if (after_ms != 0 && (after_ms < 5'000 || after_ms > 86'400'000)) {
+    return InvalidField("replace_after_ms",
+                        fmt::format("must be 5 s to 24 h, or 0 for never, not {} ms", after_ms));
+  }
+  kv::v1::ClusterSettings settings = state->settings();
+  settings.MergeFrom(change);
+  if (settings.SerializeAsString() != state->settings().SerializeAsString()) {
+    *state->mutable_settings() = std::move(settings);
+    state->set_epoch(state->epoch() + 1);
+  }
+  return absl::OkStatus();
+}
+
 absl::Status ApplyChange(ClusterState* state, const ClusterCommand& command) {
   switch (command.change_case()) {
     case ClusterCommand::kUpsertNode:
@@ -264,6 +283,14 @@ absl::Status ApplyChange(ClusterState* state, const ClusterCommand& command) {
     case ClusterCommand::kSetFullKeyspaces:
       ApplySetFullKeyspaces(state, command.set_full_keyspaces());
       return absl::OkStatus();
+    case ClusterCommand::kChangeSettings:
+      return ApplyChangeSettings(state, command.change_settings());
+    case ClusterCommand::kPreferLeader:
+      return ApplyPreferLeader(state, command.prefer_leader());
+    case ClusterCommand::kUnpinPartition:
+      return ApplyUnpinPartition(state, command.unpin_partition());
+    case ClusterCommand::kResizeKeyspace:
+      return ApplyResizeKeyspace(state, command.resize_keyspace());
     default:
       // A kind that is added needs a new level (feature_level.cc): else builds that refuse it here
       // end up with another state than the others.

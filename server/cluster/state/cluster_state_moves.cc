@@ -136,14 +136,15 @@ absl::Status CheckLeaving(const PartitionPlacement& placement, const BeginMove& 
   return absl::OkStatus();
 }
 
-// A partition may grow up to its replication factor. The reconciler sizes the meta group.
+// A partition may grow or shrink towards its replication factor. The reconciler sizes the meta
+// group.
 bool IsSizeAllowed(const ClusterState& state, const PartitionPlacement& placement, int after) {
   if (placement.group_id() == kMetaGroup.value()) {
     return after >= 1 && after <= kReplicasMax;
   }
-  return after == placement.replicas_size() ||
-         (after > placement.replicas_size() &&
-          static_cast<uint32_t>(after) <= ReplicasWanted(state, placement.group_id()));
+  const auto wanted = static_cast<int>(ReplicasWanted(state, placement.group_id()));
+  return after >= std::min(placement.replicas_size(), wanted) &&
+         after <= std::max(placement.replicas_size(), wanted);
 }
 
 absl::Status CheckComing(const ClusterState& state, const PartitionPlacement& placement,
@@ -278,6 +279,17 @@ const ReplicaRef* Retractable(const PartitionPlacement& placement) {
   return one_for_one ? OnlyIn(placement.coming(), placement.replicas()) : nullptr;
 }
 
+std::vector<NodeId> NodesLeaving(const PartitionPlacement& placement) {
+  std::vector<NodeId> leaving;
+  for (const ReplicaRef& replica : placement.replicas()) {
+    const NodeId node(replica.node_id());
+    if (!placement.coming().empty() && ReplicaOn(node, placement.coming()) == nullptr) {
+      leaving.push_back(node);
+    }
+  }
+  return leaving;
+}
+
 bool WasCancelled(const PartitionPlacement& placement) {
   // Incarnations are counted up: whoever came by the move is the newest.
   return !placement.coming().empty() &&
@@ -294,6 +306,7 @@ PartitionPlacement WithMove(const PartitionPlacement& placement, const BeginMove
                             uint64_t first_incarnation) {
   PartitionPlacement moved = placement;
   moved.clear_coming();
+  moved.set_pinned(placement.pinned() || begin.pin());
   auto next = begin.to_nodes().begin();
   const auto add_next = [&] {
     ReplicaRef* replica = moved.add_coming();
@@ -391,6 +404,7 @@ absl::Status ApplyCancelMove(ClusterState* state, const internal::v1::CancelMove
                                     cancel.group_id()));
   }
   placement->mutable_replicas()->Swap(placement->mutable_coming());
+  placement->set_pinned(placement->pinned() || cancel.pin());
   StorePlacement(state, *std::move(placement));
   return absl::OkStatus();
 }
@@ -433,8 +447,45 @@ absl::Status ApplyRecoverPartition(ClusterState* state,
   placement->set_era(state->era());
   placement->clear_coming();
   placement->clear_replicas();
+  placement->clear_pinned();
   *placement->add_replicas() = std::move(recovered);
   StorePlacement(state, *std::move(placement));
+  return absl::OkStatus();
+}
+
+absl::Status ApplyPreferLeader(ClusterState* state, const internal::v1::PreferLeader& prefer) {
+  const PartitionPlacement* const found = FindGroup(state, prefer.group_id()).placement;
+  if (found == nullptr) {
+    return NoSuchGroup(prefer.group_id());
+  }
+  PartitionPlacement placement = *found;
+  auto& replicas = *placement.mutable_replicas();
+  const auto leader = std::ranges::find(replicas, prefer.node_id(), &ReplicaRef::node_id);
+  if (leader == replicas.begin()) {
+    return absl::OkStatus();
+  }
+  if (placement.epoch() != prefer.placement_epoch()) {
+    return PlannedOnAnother(prefer.placement_epoch(), placement);
+  }
+  if (leader == replicas.end() || !placement.coming().empty()) {
+    return InvalidField("node_id", fmt::format("group {} is moving, or has no replica on node {}",
+                                               prefer.group_id(), prefer.node_id()));
+  }
+  std::rotate(replicas.begin(), leader, leader + 1);
+  StorePlacement(state, std::move(placement));
+  return absl::OkStatus();
+}
+
+absl::Status ApplyUnpinPartition(ClusterState* state, const internal::v1::UnpinPartition& unpin) {
+  PartitionPlacement* const placement = FindGroup(state, unpin.group_id()).placement;
+  if (placement == nullptr) {
+    return NoSuchGroup(unpin.group_id());
+  }
+  // The placement's epoch stays, or an open move of a quorum partition would start again.
+  if (placement->pinned()) {
+    placement->clear_pinned();
+    state->set_epoch(state->epoch() + 1);
+  }
   return absl::OkStatus();
 }
 

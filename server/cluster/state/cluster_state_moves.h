@@ -22,9 +22,11 @@
 #define SERVER_CLUSTER_STATE_CLUSTER_STATE_MOVES_H_
 
 #include <cstdint>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "internal/v1/cluster_state.pb.h"
+#include "raft/types.h"
 
 namespace quorate {
 
@@ -34,8 +36,11 @@ namespace quorate {
 // Returns the incoming replica of an open one-for-one move, which may still be replaced, or null.
 [[nodiscard]] const kv::v1::ReplicaRef* Retractable(const kv::v1::PartitionPlacement& placement);
 
-// Returns whether the open move is going back to the original replicas. The result is valid for a
-// partition, and for any move of a single replica.
+// Returns the nodes that hold no replica once the open move is complete.
+[[nodiscard]] std::vector<NodeId> NodesLeaving(const kv::v1::PartitionPlacement& placement);
+
+// Returns whether the open move is going back to the original replicas. The result is not
+// valid for a move that only drops replicas, or for its cancellation.
 [[nodiscard]] bool WasCancelled(const kv::v1::PartitionPlacement& placement);
 
 // Returns whether the placement still contains the replica that was recovered from `survivor`.
@@ -57,6 +62,10 @@ namespace quorate {
                                            const internal::v1::CancelMove& cancel);
 [[nodiscard]] absl::Status ApplyRecoverPartition(internal::v1::ClusterState* state,
                                                  const internal::v1::RecoverPartition& recover);
+[[nodiscard]] absl::Status ApplyPreferLeader(internal::v1::ClusterState* state,
+                                             const internal::v1::PreferLeader& prefer);
+[[nodiscard]] absl::Status ApplyUnpinPartition(internal::v1::ClusterState* state,
+                                               const internal::v1::UnpinPartition& unpin);
 // Rejects a drain that would leave a keyspace too few nodes, once all nodes support this check.
 [[nodiscard]] absl::Status ApplySetNodeState(internal::v1::ClusterState* state,
                                              const internal::v1::SetNodeState& change);

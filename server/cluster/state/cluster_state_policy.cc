@@ -19,6 +19,16 @@ Keyspace* FindById(ClusterState* state, uint64_t keyspace_id) {
   return found == state->mutable_keyspaces()->end() ? nullptr : &*found;
 }
 
+absl::Status KeyspaceDropped() {
+  return MakeError(kv::v1::REASON_KEYSPACE_NOT_FOUND, kv::v1::OUTCOME_NOT_DONE,
+                   "the keyspace was dropped");
+}
+
+absl::Status PlannedOnOtherPolicy(uint64_t planned, const Keyspace& keyspace) {
+  return absl::AbortedError(fmt::format("planned on the policy's epoch {}, it is at {}", planned,
+                                        keyspace.policy_epoch()));
+}
+
 void Raise(ClusterState* state, Keyspace* keyspace) {
   keyspace->set_policy_epoch(keyspace->policy_epoch() + 1);
   state->set_epoch(state->epoch() + 1);
@@ -47,8 +57,7 @@ void End(const kv::v1::KeyspacePolicy& policy, Keyspace* keyspace) {
 absl::Status ApplyAlterKeyspace(ClusterState* state, const internal::v1::AlterKeyspace& alter) {
   Keyspace* const keyspace = FindById(state, alter.keyspace_id());
   if (keyspace == nullptr) {
-    return MakeError(kv::v1::REASON_KEYSPACE_NOT_FOUND, kv::v1::OUTCOME_NOT_DONE,
-                     "the keyspace was dropped");
+    return KeyspaceDropped();
   }
   const auto policy = CompletePolicy(alter.policy());
   if (!policy.ok()) {
@@ -59,8 +68,7 @@ absl::Status ApplyAlterKeyspace(ClusterState* state, const internal::v1::AlterKe
     return absl::OkStatus();
   }
   if (alter.policy_epoch() != keyspace->policy_epoch()) {
-    return absl::AbortedError(fmt::format("planned on the policy's epoch {}, it is at {}",
-                                          alter.policy_epoch(), keyspace->policy_epoch()));
+    return PlannedOnOtherPolicy(alter.policy_epoch(), *keyspace);
   }
   if (changing) {
     if (!SamePolicy(keyspace->change().from(), *policy)) {
@@ -89,6 +97,46 @@ absl::Status ApplyAlterKeyspace(ClusterState* state, const internal::v1::AlterKe
   if (IsQuorum(*keyspace)) {
     Fence(keyspace);
   }
+  Raise(state, keyspace);
+  return absl::OkStatus();
+}
+
+absl::Status ApplyResizeKeyspace(ClusterState* state, const internal::v1::ResizeKeyspace& resize) {
+  Keyspace* const keyspace = FindById(state, resize.keyspace_id());
+  if (keyspace == nullptr) {
+    return KeyspaceDropped();
+  }
+  const uint32_t before = keyspace->policy().replicas();
+  if (resize.replicas() == before) {
+    return absl::OkStatus();
+  }
+  if (resize.policy_epoch() != keyspace->policy_epoch()) {
+    return PlannedOnOtherPolicy(resize.policy_epoch(), *keyspace);
+  }
+  if (IsQuorum(*keyspace)) {
+    return MakeError(kv::v1::REASON_NEEDS_RAFT, kv::v1::OUTCOME_NOT_DONE,
+                     fmt::format("the replica count of {} is fixed: it has replication = quorum",
+                                 keyspace->name()));
+  }
+  if (keyspace->has_change()) {
+    return InvalidField("replicas", fmt::format("{} is being altered: wait until that completes",
+                                                keyspace->name()));
+  }
+  kv::v1::KeyspacePolicy policy = keyspace->policy();
+  policy.set_replicas(resize.replicas());
+  absl::Status status = CheckRaftReplicas(resize.replicas());
+  if (resize.replicas() > before) {
+    const auto takes = [](const auto& record) { return !record.node().drained(); };
+    status.Update(CheckEnoughNodes(
+        policy, static_cast<size_t>(std::ranges::count_if(state->nodes(), takes))));
+  }
+  if (!status.ok()) {
+    return status;
+  }
+  if (keyspace->first_replicas() == 0) {
+    keyspace->set_first_replicas(before);
+  }
+  *keyspace->mutable_policy() = policy;
   Raise(state, keyspace);
   return absl::OkStatus();
 }

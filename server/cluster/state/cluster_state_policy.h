@@ -26,6 +26,8 @@ namespace quorate {
 // These have the contract of ApplyClusterCommand. ABORTED means that the policy epoch differs.
 [[nodiscard]] absl::Status ApplyAlterKeyspace(internal::v1::ClusterState* state,
                                               const internal::v1::AlterKeyspace& alter);
+[[nodiscard]] absl::Status ApplyResizeKeyspace(internal::v1::ClusterState* state,
+                                               const internal::v1::ResizeKeyspace& resize);
 [[nodiscard]] absl::Status ApplyAdvanceAlter(internal::v1::ClusterState* state,
                                              const internal::v1::AdvanceAlter& advance);
 [[nodiscard]] absl::Status ApplyBeginPurge(internal::v1::ClusterState* state,

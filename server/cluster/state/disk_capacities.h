@@ -12,8 +12,6 @@
 
 namespace quorate {
 
-// A replica up to this size counts as empty, since sizes are only accurate to a block.
-inline constexpr int64_t kEmptyReplicaBytes = 64 << 10;
 // A node whose replicas use at most this share of a volume is a guest: other data fills the disk.
 inline constexpr int64_t kGuestPercentMax = 1;
 // The fill limit for under-replicated partitions. Without it, the replicas of a lost node, each
@@ -49,6 +47,8 @@ class DiskCapacities {
   [[nodiscard]] std::set<NodeId> FullNodes() const;
   // Returns whether some replica does not fit on some node. If not, more space changes no plan.
   [[nodiscard]] bool IsTight() const;
+  // Returns whether some disk is known to be at most kDiskPercentMax full.
+  [[nodiscard]] bool AnyHasSpace() const { return any_has_space_; }
 
   // Reserves space on the node for one replica of the group.
   void Take(NodeId node, uint64_t group_id);

@@ -54,6 +54,8 @@ ClusterCommand DrawnChanges::Draw() {
   const uint64_t kind = Below(20);
   if (kind < 2 || state_.nodes_size() < 3) {
     DrawNode(command.mutable_upsert_node());
+  } else if (kind == 3) {
+    command.mutable_change_settings()->set_balance(Below(2) == 0);
   } else if (kind < 4) {
     auto* const node = command.mutable_set_node_state();
     node->set_node_id(AnyNode());
@@ -103,7 +105,7 @@ void DrawnChanges::DrawNewKeyspace(internal::v1::CreateKeyspace* create) {
 }
 
 void DrawnChanges::DrawPolicyChange(const kv::v1::Keyspace& keyspace, ClusterCommand* command) {
-  switch (Below(4)) {
+  switch (Below(5)) {
     case 0: {
       auto* const alter = command->mutable_alter_keyspace();
       alter->set_keyspace_id(keyspace.keyspace_id());
@@ -119,6 +121,11 @@ void DrawnChanges::DrawPolicyChange(const kv::v1::Keyspace& keyspace, ClusterCom
       purge->set_floor(state_.epoch());
       break;
     }
+    case 2:
+      command->mutable_resize_keyspace()->set_keyspace_id(keyspace.keyspace_id());
+      command->mutable_resize_keyspace()->set_policy_epoch(keyspace.policy_epoch());
+      command->mutable_resize_keyspace()->set_replicas(static_cast<uint32_t>(1 + 2 * Below(2)));
+      break;
     default:
       command->mutable_advance_alter()->set_keyspace_id(keyspace.keyspace_id());
       command->mutable_advance_alter()->set_policy_epoch(keyspace.policy_epoch());
@@ -130,8 +137,15 @@ void DrawnChanges::DrawMove(const PartitionPlacement& placement, ClusterCommand*
     command->mutable_recover_partition()->set_group_id(placement.group_id());
     command->mutable_recover_partition()->set_survivor(placement.replicas(0).incarnation());
     command->mutable_recover_partition()->set_placement_epoch(placement.epoch());
+  } else if (placement.pinned()) {
+    command->mutable_unpin_partition()->set_group_id(placement.group_id());
+  } else if (Below(8) == 0) {
+    command->mutable_prefer_leader()->set_group_id(placement.group_id());
+    command->mutable_prefer_leader()->set_node_id(AnyNode());
+    command->mutable_prefer_leader()->set_placement_epoch(placement.epoch());
   } else if (placement.coming().empty()) {
     auto* const begin = command->mutable_begin_move();
+    begin->set_pin(Below(4) == 0);
     begin->set_group_id(placement.group_id());
     begin->set_placement_epoch(placement.epoch());
     begin->add_to_nodes(AnyNode());

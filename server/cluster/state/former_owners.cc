@@ -2,8 +2,11 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <vector>
 
+#include "server/cluster/state/cluster_state_moves.h"
 #include "server/cluster/state/keyspace_policy.h"
+#include "server/cluster/state/state_lookup.h"
 
 namespace quorate {
 
@@ -23,6 +26,13 @@ FormerOwnersNeeded FormerOwnersNeededBy(const kv::v1::Keyspace& keyspace,
   }
   return {.to_read = std::min<size_t>(owners - wrote + 1, left),
           .to_refuse = std::min<size_t>(owners - std::min(wrote, read) + 1, left)};
+}
+
+const kv::v1::ReplicaRef* LeavingBufferedOwner(const kv::v1::Keyspace& keyspace,
+                                               const kv::v1::PartitionPlacement& move) {
+  const std::vector<NodeId> leaving = NodesLeaving(move);
+  const bool buffered = IsBuffered(keyspace.policy()) || IsBuffered(keyspace.change().from());
+  return buffered && !leaving.empty() ? ReplicaOn(leaving.front(), move.replicas()) : nullptr;
 }
 
 }  // namespace quorate

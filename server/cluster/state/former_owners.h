@@ -21,6 +21,12 @@ struct FormerOwnersNeeded {
                                                       const kv::v1::PartitionPlacement& placement,
                                                       size_t left);
 
+// Returns the owner that an open move takes from its node if the keyspace is buffered, or else
+// null. The other owners may have lost a write with their power, so the move must read this one
+// too, unless an operator has given it up by draining its node or by moving it.
+[[nodiscard]] const kv::v1::ReplicaRef* LeavingBufferedOwner(
+    const kv::v1::Keyspace& keyspace, const kv::v1::PartitionPlacement& move);
+
 }  // namespace quorate
 
 #endif  // SERVER_CLUSTER_STATE_FORMER_OWNERS_H_

@@ -83,9 +83,8 @@ absl::Status CheckCombination(const KeyspacePolicy& policy) {
   if (policy.replication() == kv::v1::REPLICATION_QUORUM) {
     return CheckQuorumKeyspace(policy);
   }
-  const uint32_t replicas = policy.replicas();
-  if (replicas != 1 && replicas != 3 && replicas != 5 && replicas != 7) {
-    return InvalidField("policy.replicas", fmt::format("must be 1, 3, 5 or 7, not {}", replicas));
+  if (absl::Status status = CheckRaftReplicas(policy.replicas()); !status.ok()) {
+    return status;
   }
   if (policy.staleness_bound_ms() != 0 && policy.read() != kv::v1::READ_MODE_BOUNDED) {
     return InvalidField("policy.staleness_bound_ms", "is for read = bounded");
@@ -201,6 +200,13 @@ uint32_t OwnersIn(kv::v1::QuorumSize size, uint32_t replicas) {
     default:
       return static_cast<uint32_t>(size);
   }
+}
+
+absl::Status CheckRaftReplicas(uint32_t replicas) {
+  return replicas % 2 == 1 && replicas <= 7
+             ? absl::OkStatus()
+             : InvalidField("policy.replicas",
+                            fmt::format("must be 1, 3, 5 or 7, not {}", replicas));
 }
 
 absl::Status CheckEnoughNodes(const KeyspacePolicy& policy, size_t nodes) {

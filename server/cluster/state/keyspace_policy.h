@@ -70,6 +70,9 @@ inline constexpr size_t kKeyspaceNameBytesMax = 64;
 // Compares every setting of two complete policies.
 [[nodiscard]] bool SamePolicy(const kv::v1::KeyspacePolicy& a, const kv::v1::KeyspacePolicy& b);
 
+// Checks the replica count of a raft keyspace.
+[[nodiscard]] absl::Status CheckRaftReplicas(uint32_t replicas);
+
 }  // namespace quorate
 
 #endif  // SERVER_CLUSTER_STATE_KEYSPACE_POLICY_H_

@@ -32,9 +32,11 @@ VoterGoal VoterGoalFor(const ClusterState& state, const Replicas& voters,
     const NodeId node_id(node.node_id());
     const PlacementNode placed{.node_id = node_id, .zone = node.zone(), .weight = node.weight()};
     const bool alive = conditions.ObservationOf(node_id).IsAvailable();
-    const bool leaves = node.drained() || node.removed();
-    staying += leaves ? 0 : 1;
-    if (ReplicaOn(node_id, voters) != nullptr) {
+    const bool leaves = conditions.IsDrained(node_id);
+    const bool votes = ReplicaOn(node_id, voters) != nullptr;
+    // A replaced voter counts, so that repair exchanges voters but never lowers their number.
+    staying += !leaves || (votes && conditions.ObservationOf(node_id).replaced) ? 1 : 0;
+    if (votes) {
       // Silent ones as well: a voter that is restarted keeps its place.
       (leaves ? goal.nodes.leaving : goal.nodes.voters).push_back(placed);
       if (!alive) {

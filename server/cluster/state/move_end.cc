@@ -77,7 +77,11 @@ std::string WhyTooFewOwners(const Keyspace& keyspace, const PartitionPlacement& 
     refusing += nodes.ObservationOf(owner).IsAvailable() ? 1 : 0;
   }
   const FormerOwnersNeeded needed = FormerOwnersNeededBy(keyspace, moving, left);
-  if (readable >= needed.to_read && refusing >= needed.to_refuse) {
+  const ReplicaRef* const leaving = LeavingBufferedOwner(keyspace, moving);
+  const bool awaits_leaving =
+      leaving != nullptr && !nodes.IsFit(*leaving) &&
+      (nodes.ObservationOf(*leaving).replaced || (!nodes.IsDrained(*leaving) && !moving.pinned()));
+  if (readable >= needed.to_read && refusing >= needed.to_refuse && !awaits_leaving) {
     return "";
   }
   const std::vector<NodeId> missing = NodesWithout(

@@ -17,9 +17,11 @@ NodeConditions::NodeConditions(const internal::v1::ClusterState& state,
   for (const internal::v1::NodeRecord& record : state.nodes()) {
     const NodeId node(record.node().node_id());
     const auto seen = observed.find(node);
-    nodes_[node] = {.seen = seen == observed.end() ? &Unseen() : &seen->second,
-                    .drained = record.node().drained() || record.node().removed(),
-                    .removed = record.node().removed()};
+    const NodeObservation& observation = seen == observed.end() ? Unseen() : seen->second;
+    nodes_[node] = {
+        .seen = &observation,
+        .drained = record.node().drained() || record.node().removed() || observation.replaced,
+        .removed = record.node().removed()};
   }
 }
 

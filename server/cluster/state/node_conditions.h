@@ -34,6 +34,10 @@ struct NodeObservation {
   std::shared_ptr<const ReplicaBytes> sizes{};
   // The sizes of replicas that arrived so recently that `disk` and `sizes` may not include them.
   std::map<uint64_t /*incarnation*/, uint64_t> arrived{};
+  // NodeTimers sets these three.
+  bool changed_lately = false;  // it came or went, so balancing waits
+  bool replaced = false;        // it has been unavailable for so long that its replicas must leave
+  bool sheds = false;           // its disk is too full, and nothing has left it lately
 
   // Returns whether its replicas can work. A node with a failed store only sends heartbeats.
   [[nodiscard]] bool IsAvailable() const { return alive && !disk.failed; }
@@ -55,10 +59,11 @@ class NodeConditions {
   [[nodiscard]] const NodeObservation& ObservationOf(const kv::v1::ReplicaRef& replica) const {
     return ObservationOf(NodeId(replica.node_id()));
   }
-  // Removed nodes count as drained too.
+  // Removed and replaced nodes count as drained too.
   [[nodiscard]] bool IsDrained(const kv::v1::ReplicaRef& replica) const {
-    return Of(NodeId(replica.node_id())).drained;
+    return IsDrained(NodeId(replica.node_id()));
   }
+  [[nodiscard]] bool IsDrained(NodeId node) const { return Of(node).drained; }
   [[nodiscard]] bool IsRemoved(const kv::v1::ReplicaRef& replica) const {
     return Of(NodeId(replica.node_id())).removed;
   }

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "fmt/format.h"
+#include "server/cluster/state/balancing.h"
 #include "server/cluster/state/cluster_state_moves.h"
 #include "server/cluster/state/disk_capacities.h"
 #include "server/cluster/state/meta_step.h"
@@ -80,7 +81,8 @@ bool ShouldCancel(const Keyspace* keyspace, const PartitionPlacement& move,
   }
   // Cancelling would also delete finished copies, which may be the only ones besides a recovered
   // partition's survivor. So cancel only if another move could then begin.
-  if (leaving.empty() && keyspace != nullptr) {
+  if (leaving.empty() && keyspace != nullptr &&
+      static_cast<uint32_t>(move.replicas_size()) < keyspace->policy().replicas()) {
     std::set<NodeId> free = nodes.FreeFor(move.replicas());
     // Incoming replicas already have their space reserved.
     std::erase_if(free, [&](NodeId node) {
@@ -130,7 +132,11 @@ class ReconcilePass {
     });
     AddRebuilds();
     AddMetaStep();
+    const bool balances = WhyNotBalancing(state_, observed_, replacements_).empty();
     AddReplacements();
+    if (balances) {
+      AddBalancing();
+    }
     ReconcilePlan plan;
     for (auto& [group, blocked] : blocked_) {
       if (!steps_.Touches(group)) {
@@ -229,6 +235,32 @@ class ReconcilePass {
     }
   }
 
+  void AddBalancing() {
+    std::map<uint64_t, const Keyspace*> keyspaces;
+    for (const Keyspace& keyspace : state_.keyspaces()) {
+      keyspaces[keyspace.keyspace_id()] = &keyspace;
+    }
+    const auto placement_of = [&keyspaces](const ReplicaMove& move) -> const PartitionPlacement& {
+      return keyspaces.at(move.keyspace_id)->partitions(static_cast<int>(move.partition));
+    };
+    const BalancePlan plan = BalancePlanFor(state_, observed_, disks_);
+    for (const ReplicaMove& move : plan.ready) {
+      if (!steps_.IsBelowMoveLimit({move.from, move.to}, kBalanceMovesPerNodeMax)) {
+        continue;
+      }
+      const PartitionPlacement& placement = placement_of(move);
+      internal::v1::BeginMove begin;
+      begin.set_group_id(placement.group_id());
+      begin.set_placement_epoch(placement.epoch());
+      begin.add_leaving(ReplicaOn(move.from, placement.replicas())->incarnation());
+      begin.add_to_nodes(move.to.value());
+      steps_.BeginWithinLimits(std::move(begin), {move.from, move.to});
+    }
+    for (const ReplicaMove& change : plan.leaders) {
+      steps_.PreferLeader(placement_of(change), change.to);
+    }
+  }
+
   const ClusterState& state_;
   const NodeObservations& observed_;
   const NodeConditions nodes_;
@@ -249,7 +281,9 @@ ReconcilePlan PlanReconciliation(const ClusterState& state, const NodeObservatio
   ReconcilePlan plan = ReconcilePass(state, observed, disks).Take();
   if (plan.steps.empty() && disks.IsTight()) {
     const DiskCapacities boundless(state, {});
-    plan.disks_are_tight = !ReconcilePass(state, observed, boundless).Take().steps.empty();
+    plan.disks_are_tight =
+        std::ranges::any_of(observed, [](const auto& each) { return each.second.sheds; }) ||
+        !ReconcilePass(state, observed, boundless).Take().steps.empty();
   }
   return plan;
 }

@@ -36,7 +36,9 @@ struct ReconcilePlan {
 //      or if its destination is drained and the outgoing replica is healthy.
 //   2. Rebuild damaged replicas (rebuilds.h).
 //   3. Adjust the meta group's voters (meta_step.h).
-//   4. Add missing replicas, empty drained nodes and improve zone spread (replacements.h).
+//   4. Add and drop replicas, empty drained and replaced nodes, and improve zone spread
+//      (replacements.h).
+//   5. Balance replicas, and then leaders (balancing.h).
 //
 // Blocked work delays nothing else: a move begins only if it can complete (move_end.h), and a stuck
 // move does not count against any node's limit. A move also needs disk space to begin

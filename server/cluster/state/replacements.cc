@@ -21,26 +21,12 @@ using kv::v1::Keyspace;
 using kv::v1::PartitionPlacement;
 using kv::v1::ReplicaRef;
 
-PlacedKeyspace AsPlaced(const Keyspace& keyspace, const DiskCapacities& disks) {
-  PlacedKeyspace placed{.keyspace_id = keyspace.keyspace_id(),
-                        .replicas = keyspace.policy().replicas(),
-                        .partitions = {}};
-  placed.partitions.reserve(static_cast<size_t>(keyspace.partitions_size()));
-  for (const PartitionPlacement& placement : keyspace.partitions()) {
-    placed.partitions.push_back(TargetOwners(placement));
-    placed.bytes.push_back(disks.BytesOf(placement.group_id()));
-    if (disks.IsInNeed(placement.group_id())) {
-      placed.in_need.insert(static_cast<uint32_t>(placed.partitions.size() - 1));
-    }
-  }
-  return placed;
-}
-
 // What the planner says of one partition.
 struct Need {
   std::vector<NodeId> lacking{};                     // nodes for replicas that it lacks
   std::vector<std::pair<NodeId, NodeId>> leaving{};  // from a drained node to another one
   std::optional<ReplicaMove> spread{};
+  std::vector<NodeId> surplus{};
   std::string why_unplaced{};
 };
 using Needs = std::map<std::pair<uint64_t /*keyspace*/, uint32_t /*partition*/>, Need>;
@@ -54,6 +40,8 @@ Needs NeedsIn(ReplacementPlan plan) {
       need.lacking.push_back(move.to);
     } else if (planned.reason == MoveReason::kLeaves) {
       need.leaving.emplace_back(move.from, move.to);
+    } else if (planned.reason == MoveReason::kSurplus) {
+      need.surplus.push_back(move.from);
     } else {
       need.spread = move;
     }
@@ -74,6 +62,8 @@ class MoveChooser {
   Replacement Choose(const Need& need) {
     if (result_.placement->coming_size() > 0) {
       ReplaceIncoming(need);
+    } else if (!need.surplus.empty()) {
+      Shrink(need.surplus);
     } else if (need.spread) {
       Spread(*need.spread);
     } else {
@@ -85,21 +75,21 @@ class MoveChooser {
     if (!result_.begin && result_.why_not.empty()) {
       result_.why_not = need.why_unplaced;
     }
+    result_.copies = need.lacking.size() + need.leaving.size();
     return std::move(result_);
   }
 
  private:
-  // `leaving` is null where nothing leaves.
-  void Try(const ReplicaRef* leaving, const std::vector<NodeId>& to) {
+  void Try(const std::vector<const ReplicaRef*>& leaving, const std::vector<NodeId>& to) {
     BeginMove begin;
     begin.set_group_id(result_.placement->group_id());
     begin.set_placement_epoch(result_.placement->epoch());
     std::set<NodeId> busy(to.begin(), to.end());
-    if (leaving != nullptr) {
-      begin.add_leaving(leaving->incarnation());
+    for (const ReplicaRef* replica : leaving) {
+      begin.add_leaving(replica->incarnation());
       // An unavailable node sends no data, so it does not count as busy.
-      if (nodes_.ObservationOf(*leaving).IsAvailable()) {
-        busy.emplace(leaving->node_id());
+      if (nodes_.ObservationOf(*replica).IsAvailable()) {
+        busy.emplace(replica->node_id());
       }
     }
     for (const NodeId node : to) {
@@ -128,11 +118,14 @@ class MoveChooser {
     if (replicas.size() == 1 && !IsQuorum(*result_.keyspace)) {
       return;
     }
+    if (!need.surplus.empty()) {
+      Try({newcomer}, {});
+    }
     // Use any planned destination. Other leaving replicas can move later.
     for (const auto& [from, to] : need.leaving) {
       // Of two replicas none can be rebuilt beside itself.
       if (!result_.begin && (replicas.size() > 2 || ReplicaOn(to, replicas) == nullptr)) {
-        Try(newcomer, {to});
+        Try({newcomer}, {to});
       }
     }
   }
@@ -140,7 +133,7 @@ class MoveChooser {
   void Spread(const ReplicaMove& move) {
     const ReplicaRef* const leaving = ReplicaOn(move.from, result_.placement->replicas());
     if (nodes_.ObservationOf(*leaving).IsAvailable()) {
-      Try(leaving, {move.to});
+      Try({leaving}, {move.to});
     }
     result_.rank = 2;
     result_.why_not.clear();  // it has all replicas that it wants
@@ -160,7 +153,26 @@ class MoveChooser {
       result_.why_not = "no replica is known to be healthy enough to copy from";
       return;
     }
-    Try(nullptr, to);
+    Try({}, to);
+  }
+
+  // Drops the surplus in one move, but only once most of the rest are confirmed healthy.
+  void Shrink(const std::vector<NodeId>& surplus) {
+    std::vector<const ReplicaRef*> leaving;
+    uint32_t sound = 0;
+    for (const ReplicaRef& replica : result_.placement->replicas()) {
+      if (std::ranges::find(surplus, NodeId(replica.node_id())) != surplus.end()) {
+        leaving.push_back(&replica);
+      } else if (nodes_.IsSound(replica)) {
+        ++sound;
+      }
+    }
+    result_.rank = 1;
+    if (2 * sound > result_.keyspace->policy().replicas()) {
+      Try(leaving, {});
+    } else {
+      result_.why_not = "too few of the replicas that stay are known to be healthy";
+    }
   }
 
   // Moves one replica off a drained node, preferring a lost replica and an available destination.
@@ -186,7 +198,7 @@ class MoveChooser {
     const NodeId there = *std::max_element(to.begin(), to.end(), [this](NodeId a, NodeId b) {
       return nodes_.ObservationOf(a).IsAvailable() < nodes_.ObservationOf(b).IsAvailable();
     });
-    Try(first, {there});
+    Try({first}, {there});
     result_.rank = nodes_.IsFit(*first) ? 1 : 0;
   }
 
@@ -211,14 +223,13 @@ std::string FailedDisksNote(const std::vector<FleetNode>& fleet, const NodeObser
 template <class Keeps>
 ReplacementPlan PlanFor(const ClusterState& state, const NodeObservations& observed,
                         const DiskCapacities& disks, const Keeps& keeps) {
-  static const NodeObservation unseen;
+  const NodeConditions nodes(state, observed);
   std::vector<FleetNode> fleet;
   for (const internal::v1::NodeRecord& record : state.nodes()) {
     const kv::v1::Node& node = record.node();
     const NodeId node_id(node.node_id());
-    const auto seen = observed.find(node_id);
-    const bool leaves = node.drained() || node.removed();
-    const bool takes = !keeps(seen == observed.end() ? unseen : seen->second);
+    const bool leaves = nodes.IsDrained(node_id);
+    const bool takes = !keeps(nodes.ObservationOf(node_id));
     fleet.push_back({.node = {.node_id = node_id, .zone = node.zone(), .weight = node.weight()},
                      .use = leaves  ? NodeUse::kLeaves
                             : takes ? NodeUse::kTakes
@@ -227,7 +238,7 @@ ReplacementPlan PlanFor(const ClusterState& state, const NodeObservations& obser
   }
   std::vector<PlacedKeyspace> keyspaces;
   for (const Keyspace& keyspace : state.keyspaces()) {
-    keyspaces.push_back(AsPlaced(keyspace, disks));
+    keyspaces.push_back(AsPlaced(keyspace, nodes, disks));
   }
   ReplacementPlan plan = PlanReplacements(fleet, keyspaces);
   const std::string failed = FailedDisksNote(fleet, observed);
@@ -246,6 +257,32 @@ PartitionOwners TargetOwners(const PartitionPlacement& placement) {
     owners.emplace_back(replica.node_id());
   }
   return owners;
+}
+
+PlacedKeyspace AsPlaced(const Keyspace& keyspace, const NodeConditions& nodes,
+                        const DiskCapacities& disks) {
+  PlacedKeyspace placed{.keyspace_id = keyspace.keyspace_id(),
+                        .replicas = keyspace.policy().replicas(),
+                        .partitions = {},
+                        .has_leaders = !IsQuorum(keyspace)};
+  placed.partitions.reserve(static_cast<size_t>(keyspace.partitions_size()));
+  for (const PartitionPlacement& placement : keyspace.partitions()) {
+    const auto partition = static_cast<uint32_t>(placed.partitions.size());
+    placed.partitions.push_back(TargetOwners(placement));
+    placed.bytes.push_back(disks.BytesOf(placement.group_id()));
+    if (disks.IsInNeed(placement.group_id())) {
+      placed.in_need.insert(partition);
+    }
+    if (placed.partitions.back().size() <= placed.replicas) {
+      continue;  // only a partition with a surplus needs `unfit`
+    }
+    for (const ReplicaRef& replica : placement.replicas()) {
+      if (!nodes.IsFit(replica)) {
+        placed.unfit.emplace(partition, replica.node_id());
+      }
+    }
+  }
+  return placed;
 }
 
 absl::StatusOr<std::vector<ReplicaMove>> PlanMoves(const ClusterState& state,

@@ -1,4 +1,4 @@
-// Pure functions that plan moves to add missing replicas, drain nodes and improve zone spread.
+// Pure functions that plan moves to add or drop replicas, empty nodes and improve zone spread.
 #ifndef SERVER_CLUSTER_STATE_REPLACEMENTS_H_
 #define SERVER_CLUSTER_STATE_REPLACEMENTS_H_
 
@@ -27,10 +27,16 @@ struct Replacement {
   std::string why_not{};
   // 0 if a replica is missing or unavailable, 1 if it still serves, 2 if it is only badly placed.
   int rank = 0;
+  // How many replicas this move and the partition's later ones will copy.
+  size_t copies = 0;
 };
 
 // Returns where a partition's replicas will be once any open move completes.
 [[nodiscard]] PartitionOwners TargetOwners(const kv::v1::PartitionPlacement& placement);
+
+// Returns a keyspace as the planners take it.
+[[nodiscard]] PlacedKeyspace AsPlaced(const kv::v1::Keyspace& keyspace, const NodeConditions& nodes,
+                                      const DiskCapacities& disks);
 
 // Returns a destination for every replica on a drained node and every missing replica (whose source
 // is node 0). Unavailable nodes are not used. An error names a partition that cannot be placed.

@@ -67,6 +67,10 @@ std::optional<ReplicaSpec> SpecOf(const PartitionPlacement& placement, size_t fo
   return spec;
 }
 
+size_t FoundersOf(const kv::v1::Keyspace& keyspace) {
+  return keyspace.first_replicas() != 0 ? keyspace.first_replicas() : keyspace.policy().replicas();
+}
+
 // Of a quorum keyspace's partition: one for each owner on the node. There are two while a damaged
 // one is rebuilt beside itself.
 std::vector<ReplicaSpec> OwnerSpecsOf(const PartitionPlacement& placement, NodeId node_id,
@@ -150,7 +154,7 @@ std::vector<ReplicaSpec> SpecsOf(const internal::v1::ClusterState& state, NodeId
       std::vector<ReplicaSpec> here;
       if (IsQuorum(keyspace)) {
         here = OwnerSpecsOf(placement, node_id, removed);
-      } else if (auto spec = SpecOf(placement, keyspace.policy().replicas(), node_id)) {
+      } else if (auto spec = SpecOf(placement, FoundersOf(keyspace), node_id)) {
         here.push_back(*std::move(spec));
       }
       for (ReplicaSpec& spec : here) {

@@ -88,4 +88,24 @@ std::optional<PartitionPlacement> PlacementOf(const ClusterState& state, uint64_
   return placement == nullptr ? std::nullopt : std::make_optional(*placement);
 }
 
+std::map<NodeId, uint64_t> ReplicaCounts(const internal::v1::ClusterState& state) {
+  std::map<NodeId, uint64_t> counts;
+  const auto count = [&counts](const auto& replicas, const auto& coming) {
+    for (const kv::v1::ReplicaRef& replica : replicas) {
+      ++counts[NodeId(replica.node_id())];
+    }
+    for (const kv::v1::ReplicaRef& replica : coming) {
+      const NodeId node(replica.node_id());
+      counts[node] += ReplicaOn(node, replicas) == nullptr ? 1 : 0;
+    }
+  };
+  count(state.meta_replicas(), state.meta_coming());
+  for (const kv::v1::Keyspace& keyspace : state.keyspaces()) {
+    for (const kv::v1::PartitionPlacement& placement : keyspace.partitions()) {
+      count(placement.replicas(), placement.coming());
+    }
+  }
+  return counts;
+}
+
 }  // namespace quorate

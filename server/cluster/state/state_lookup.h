@@ -3,6 +3,7 @@
 #define SERVER_CLUSTER_STATE_STATE_LOOKUP_H_
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string_view>
 
@@ -37,6 +38,10 @@ struct GroupPlace {
 // Returns the placement of any group, including the meta group, or nullopt if it does not exist.
 [[nodiscard]] std::optional<kv::v1::PartitionPlacement> PlacementOf(
     const internal::v1::ClusterState& state, uint64_t group_id);
+
+// Returns how many groups, including the meta group, have or are getting a replica on each node.
+// Nodes without any are absent.
+[[nodiscard]] std::map<NodeId, uint64_t> ReplicaCounts(const internal::v1::ClusterState& state);
 
 }  // namespace quorate
 

@@ -38,16 +38,24 @@ void StepList::Cancel(const kv::v1::PartitionPlacement& move) {
   cancel->set_placement_epoch(move.epoch());
 }
 
+void StepList::PreferLeader(const kv::v1::PartitionPlacement& placement, NodeId node) {
+  touched_.insert(placement.group_id());
+  internal::v1::PreferLeader* const prefer = steps_.emplace_back().mutable_prefer_leader();
+  prefer->set_group_id(placement.group_id());
+  prefer->set_node_id(node.value());
+  prefer->set_placement_epoch(placement.epoch());
+}
+
 void StepList::BeginAtOnce(internal::v1::BeginMove begin) {
   if (touched_.insert(begin.group_id()).second) {
     *steps_.emplace_back().mutable_begin_move() = std::move(begin);
   }
 }
 
-bool StepList::IsBelowMoveLimit(const std::set<NodeId>& nodes) const {
-  return std::all_of(nodes.begin(), nodes.end(), [this](NodeId node) {
+bool StepList::IsBelowMoveLimit(const std::set<NodeId>& nodes, uint32_t moves_max) const {
+  return std::all_of(nodes.begin(), nodes.end(), [this, moves_max](NodeId node) {
     const auto moves = moves_.find(node);
-    return moves == moves_.end() || moves->second < kMovesPerNodeMax;
+    return moves == moves_.end() || moves->second < moves_max;
   });
 }
 

@@ -15,6 +15,8 @@ namespace quorate {
 
 // The limit on concurrent moves from or to one node.
 inline constexpr uint32_t kMovesPerNodeMax = 2;
+// Balancing begins a move only on nodes with fewer, which leaves room for more urgent ones.
+inline constexpr uint32_t kBalanceMovesPerNodeMax = 1;
 
 // Collects the commands of one planning pass. It allows one command per group, enforces
 // kMovesPerNodeMax, and ensures that the new moves fit on their disks together. Stuck moves do not
@@ -32,11 +34,13 @@ class StepList {
   void Cancel(const kv::v1::PartitionPlacement& move);
   // Adds the move regardless of the nodes' limits.
   void BeginAtOnce(internal::v1::BeginMove begin);
-  // Returns whether all these nodes are below kMovesPerNodeMax.
-  [[nodiscard]] bool IsBelowMoveLimit(const std::set<NodeId>& nodes) const;
+  // Returns whether all these nodes have fewer moves than `moves_max`.
+  [[nodiscard]] bool IsBelowMoveLimit(const std::set<NodeId>& nodes,
+                                      uint32_t moves_max = kMovesPerNodeMax) const;
   // Adds the move unless a node is at its limit, earlier steps took the disk space, or the group
   // already has a command. A skipped move is left to a later pass.
   void BeginWithinLimits(internal::v1::BeginMove begin, const std::set<NodeId>& nodes);
+  void PreferLeader(const kv::v1::PartitionPlacement& placement, NodeId node);
 
   [[nodiscard]] std::vector<internal::v1::ClusterCommand> Take() { return std::move(steps_); }
 

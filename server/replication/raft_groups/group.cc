@@ -126,7 +126,7 @@ void Group::Tick(MonotonicTime now) {
   }
   leadership_.Check(node_);
   if (ticks_ % kTicksBetweenMembershipChecks == 0) {
-    if (membership_.Drive(spec_, &node_, now)) {
+    if (membership_.Drive(spec_, log_->ByteSize(), &node_, now)) {
       for (ReplicaListener* const listener : context_->listeners) {
         listener->OnSettled(spec_.group, spec_.placement_epoch, spec_.target_voters);
       }
@@ -179,7 +179,8 @@ void Group::TruncateLog(const raft::RaftStatus& status, MonotonicTime now) {
                            {.log_bytes = log_->ByteSize(),
                             .last_by_size = log_->LastBefore(context_->options.log_keep_bytes),
                             .flushed = context_->data->FlushedIndex(spec_.self),
-                            .sends_snapshot = sends_snapshot},
+                            .sends_snapshot = sends_snapshot,
+                            .moves = spec_.moving && IsLeader()},
                            now);
   if (!last.IsZero() && node_.CompactTo(last)) {
     log_compaction_.Drop(last);
@@ -240,8 +241,11 @@ void Group::ProposeGathered(MonotonicTime now) {
   }
   WriteRequest& first = *writes.front();
   std::optional<Refusal> refusal = WhyNotServed();  // the turn may have deposed this leader
-  if (const absl::Status status = refusal ? absl::OkStatus() : ProposeWrite(first, now).status();
-      !status.ok()) {
+  absl::Status status;
+  if (!refusal) {
+    status = ProposeWrite(first, now).status();
+  }
+  if (!status.ok()) {
     const bool handing_over = absl::IsUnavailable(status);
     refusal = {.reason = handing_over ? kv::v1::REASON_NO_LEADER : kv::v1::REASON_QUEUE_FULL,
                .message = std::string(status.message()),

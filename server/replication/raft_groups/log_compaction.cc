@@ -13,7 +13,8 @@ raft::LogIndex LogCompaction::Poll(const raft::RaftStatus& status, const Stored&
                        .last_by_age = ages_.Note(status.applied, now),
                        .flushed = std::min(stored.flushed, status.applied),
                        .followers_hold = HeldByFollowers(status, stored.sends_snapshot),
-                       .sends_snapshot = stored.sends_snapshot};
+                       .sends_snapshot = stored.sends_snapshot,
+                       .moves = stored.moves};
   TruncationStep step = DecideTruncation(facts, keep_bytes_, bytes_max_ / 2);
   LogFacts own_facts = facts;
   own_facts.followers_hold.reset();

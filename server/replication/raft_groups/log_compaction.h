@@ -29,6 +29,7 @@ class LogCompaction {
     raft::LogIndex last_by_size;  // LogFacts::last_by_size
     raft::LogIndex flushed;       // the data is durable up to here
     bool sends_snapshot = false;  // a snapshot is being read for a follower
+    bool moves = false;           // LogFacts::moves
   };
   // Returns the last index that may be dropped, or zero.
   [[nodiscard]] raft::LogIndex Poll(const raft::RaftStatus& status, const Stored& stored,

@@ -13,8 +13,12 @@ TruncationStep DecideTruncation(const LogFacts& facts, uint64_t keep_bytes, uint
   if (facts.followers_hold && facts.bytes <= hard_bytes) {
     wanted = std::min(wanted, *facts.followers_hold);
   }
+  const bool holds_up_move = facts.moves && WouldBeSentWhole(facts.compacted, facts.bytes);
+  if (holds_up_move) {
+    wanted = std::max(wanted, raft::LogIndex(1));
+  }
   TruncationStep step;
-  step.flush = large && wanted > facts.flushed;
+  step.flush = (large || holds_up_move) && wanted > facts.flushed;
   const raft::LogIndex last = std::min(wanted, facts.flushed);
   if (last > facts.compacted) {
     step.drop_to = last;

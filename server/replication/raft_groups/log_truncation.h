@@ -28,7 +28,15 @@ struct LogFacts {
   std::optional<raft::LogIndex> followers_hold;
   // On a leader, a snapshot is being read for a follower, which will need the entries after it.
   bool sends_snapshot = false;
+  // The group's leader has a move to make; see WouldBeSentWhole.
+  bool moves = false;
 };
+
+// Returns whether a new replica would be sent a log of this size instead of a snapshot, because no
+// entry was ever dropped. Only snapshots have a rate limit, so a move first drops one entry.
+[[nodiscard]] inline bool WouldBeSentWhole(raft::LogIndex compacted, uint64_t log_bytes) {
+  return compacted.IsZero() && log_bytes > (uint64_t{1} << 20);
+}
 
 struct TruncationStep {
   // The last entry to drop, or zero.

@@ -3,6 +3,7 @@
 #include <chrono>
 #include <vector>
 
+#include "server/replication/raft_groups/log_truncation.h"
 #include "server/replication/raft_groups/next_membership.h"
 #include "server/runtime/log.h"
 
@@ -21,7 +22,8 @@ bool HasStrayed(const ReplicaSpec& spec, const raft::Configuration& configuratio
           !configuration.outgoing.empty());
 }
 
-bool MembershipDriver::Drive(const ReplicaSpec& spec, raft::RaftNode* node, MonotonicTime now) {
+bool MembershipDriver::Drive(const ReplicaSpec& spec, uint64_t log_bytes, raft::RaftNode* node,
+                             MonotonicTime now) {
   const bool leads = node->role() == raft::Role::kLeader;
   // A sole voter whose move is cancelled may have lost leadership because the others are silent.
   const bool alone = spec.target_voters == std::vector<ReplicaId>{spec.self};
@@ -33,6 +35,10 @@ bool MembershipDriver::Drive(const ReplicaSpec& spec, raft::RaftNode* node, Mono
   const raft::RaftStatus status = node->Status();
   const auto next = NextMembership(status.configuration, spec.target_voters, spec.placement_epoch);
   if (next) {
+    if (spec.moving && !next->learners.empty() &&
+        WouldBeSentWhole(status.compacted_index, log_bytes)) {
+      return false;
+    }
     if (node->ProposeConfiguration(*next, now).ok()) {
       LogInfo("replica/membership_changes", {{"group", spec.group.value()},
                                              {"epoch", spec.placement_epoch},

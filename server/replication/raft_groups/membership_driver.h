@@ -1,6 +1,7 @@
 #ifndef SERVER_REPLICATION_RAFT_GROUPS_MEMBERSHIP_DRIVER_H_
 #define SERVER_REPLICATION_RAFT_GROUPS_MEMBERSHIP_DRIVER_H_
 
+#include <cstdint>
 #include <optional>
 
 #include "raft/raft_node.h"
@@ -21,7 +22,8 @@ class MembershipDriver {
  public:
   // Proposes the next change, if any. Returns true if the target membership is committed and the
   // caller should report that. It does so once a second, since a report may be lost.
-  [[nodiscard]] bool Drive(const ReplicaSpec& spec, raft::RaftNode* node, MonotonicTime now);
+  [[nodiscard]] bool Drive(const ReplicaSpec& spec, uint64_t log_bytes, raft::RaftNode* node,
+                           MonotonicTime now);
   void OnNewSpec() { reported_at_.reset(); }
 
  private:

@@ -15,7 +15,7 @@ class MembershipDriverTest : public GroupPartTest {
   }
 
   bool Drive(uint64_t replica = 1) {
-    const bool told = driver_.Drive(spec_, &raft_.node(replica), raft_.now());
+    const bool told = driver_.Drive(spec_, /*log_bytes=*/0, &raft_.node(replica), raft_.now());
     raft_.Pump(replica);
     return told;
   }

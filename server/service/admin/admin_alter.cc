@@ -1,6 +1,7 @@
-// NodeAdminService: changes of a keyspace's policy.
+// NodeAdminService: changes of a keyspace's policy, and of the cluster's settings.
 #include <memory>
 #include <set>
+#include <string>
 #include <utility>
 
 #include "fmt/format.h"
@@ -47,11 +48,19 @@ absl::StatusOr<std::optional<ClusterCommand>> PlanAlteration(
   *command.mutable_alter_keyspace()->mutable_policy() = *policy;
   command.mutable_alter_keyspace()->set_policy_epoch(keyspace.policy_epoch());
   command.mutable_alter_keyspace()->set_waits_for_ttl(FeatureLevelIn(state) >= kPolicyEpochsFrom);
-  ClusterState tried = state;
-  if (absl::Status status = ApplyClusterCommand(&tried, command); !status.ok()) {
-    return status;
+  return IfItChanges(state, command);
+}
+
+absl::StatusOr<kv::v1::Keyspace> KeyspaceAfter(const absl::StatusOr<ClusterState>& state,
+                                               const std::string& name) {
+  if (!state.ok()) {
+    return state.status();
   }
-  return command;
+  if (const kv::v1::Keyspace* const keyspace = FindKeyspace(*state, name); keyspace != nullptr) {
+    return *keyspace;
+  }
+  return MakeError(kv::v1::REASON_KEYSPACE_NOT_FOUND, kv::v1::OUTCOME_UNKNOWN,
+                   fmt::format("{} was dropped meanwhile", name));
 }
 
 }  // namespace
@@ -71,11 +80,9 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::AlterKeyspa
   };
   change->done = [this, name = request.name(), reply = std::move(reply)](
                      absl::StatusOr<ClusterState> state, bool changed) mutable {
-    const kv::v1::Keyspace* const keyspace = state.ok() ? FindKeyspace(*state, name) : nullptr;
-    if (keyspace == nullptr) {
-      reply(state.ok() ? MakeError(kv::v1::REASON_KEYSPACE_NOT_FOUND, kv::v1::OUTCOME_UNKNOWN,
-                                   fmt::format("{} was dropped meanwhile", name))
-                       : state.status());
+    const auto keyspace = KeyspaceAfter(state, name);
+    if (!keyspace.ok()) {
+      reply(keyspace.status());
       return;
     }
     kv::v1::AlterKeyspaceResponse response;
@@ -93,6 +100,66 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::AlterKeyspa
           }
           reply(std::move(response));
         });
+  };
+  changes_.Run(change);
+}
+
+void NodeAdminService::Handle(const CallContext& call, const kv::v1::ResizeKeyspaceRequest& request,
+                              Reply<kv::v1::ResizeKeyspaceResponse> reply) {
+  auto change = std::make_shared<AdminChange>();
+  change->dry_run = request.dry_run();
+  change->deadline = DeadlineOf(call, 0, context_->clock->Now()) - kChangeAnswerMargin;
+  auto before = std::make_shared<uint32_t>(request.replicas());
+  change->plan =
+      [request, before](const ClusterView& view) -> absl::StatusOr<std::optional<ClusterCommand>> {
+    const auto keyspace = RequireKeyspace(view, request.name());
+    if (!keyspace.ok()) {
+      return keyspace.status();
+    }
+    if (const uint32_t now = (*keyspace)->policy().replicas(); now != request.replicas()) {
+      *before = now;
+    }
+    ClusterCommand command;
+    command.mutable_resize_keyspace()->set_keyspace_id((*keyspace)->keyspace_id());
+    command.mutable_resize_keyspace()->set_replicas(request.replicas());
+    command.mutable_resize_keyspace()->set_policy_epoch((*keyspace)->policy_epoch());
+    return IfItChanges(view.state(), command);
+  };
+  change->done = [name = request.name(), before, reply = std::move(reply)](
+                     const absl::StatusOr<ClusterState>& state, bool /*changed*/) mutable {
+    auto keyspace = KeyspaceAfter(state, name);
+    if (!keyspace.ok()) {
+      reply(keyspace.status());
+      return;
+    }
+    kv::v1::ResizeKeyspaceResponse response;
+    *response.mutable_keyspace() = *std::move(keyspace);
+    response.set_replicas_before(*before);
+    reply(std::move(response));
+  };
+  changes_.Run(change);
+}
+
+void NodeAdminService::Handle(const CallContext& call, const kv::v1::ChangeSettingsRequest& request,
+                              Reply<kv::v1::ChangeSettingsResponse> reply) {
+  auto change = std::make_shared<AdminChange>();
+  change->dry_run = request.dry_run();
+  change->deadline = DeadlineOf(call, 0, context_->clock->Now()) - kChangeAnswerMargin;
+  ClusterCommand command;
+  *command.mutable_change_settings() = request.settings();
+  // A setting that only a later version knows would be stored without taking effect.
+  command.mutable_change_settings()->DiscardUnknownFields();
+  change->plan = [command](const ClusterView& view) { return IfItChanges(view.state(), command); };
+  change->done = [reply = std::move(reply)](const absl::StatusOr<ClusterState>& state,
+                                            bool changed) mutable {
+    if (!state.ok()) {
+      reply(state.status());
+      return;
+    }
+    kv::v1::ChangeSettingsResponse response;
+    *response.mutable_settings() = state->settings();
+    response.set_changed(changed);
+    reply(std::move(response));
   };
   changes_.Run(change);
 }

@@ -38,6 +38,15 @@ absl::StatusOr<kv::v1::PartitionPlacement> RequirePartition(const ClusterView& v
   return (*keyspace)->partitions(static_cast<int>(partition));
 }
 
+absl::StatusOr<std::optional<internal::v1::ClusterCommand>> IfItChanges(
+    internal::v1::ClusterState state, const internal::v1::ClusterCommand& command) {
+  const uint64_t epoch = state.epoch();
+  if (absl::Status status = ApplyClusterCommand(&state, command); !status.ok()) {
+    return status;
+  }
+  return state.epoch() == epoch ? std::nullopt : std::optional(command);
+}
+
 void AdminChanges::Run(const std::shared_ptr<AdminChange>& change) const {
   const auto view = ViewOfLeader();
   if (!view.ok()) {

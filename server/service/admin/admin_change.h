@@ -25,6 +25,11 @@ inline constexpr Duration kChangeAnswerMargin = std::chrono::milliseconds(50);
 [[nodiscard]] absl::StatusOr<kv::v1::PartitionPlacement> RequirePartition(
     const ClusterView& view, const std::string& keyspace_name, uint32_t partition);
 
+// Tries the command on a copy of the state. Returns it, or its refusal, or nullopt if it changes
+// nothing.
+[[nodiscard]] absl::StatusOr<std::optional<internal::v1::ClusterCommand>> IfItChanges(
+    internal::v1::ClusterState state, const internal::v1::ClusterCommand& command);
+
 struct AdminChange {
   // Returns the command to propose, or nullopt if the state is already as requested.
   std::function<absl::StatusOr<std::optional<internal::v1::ClusterCommand>>(const ClusterView&)>

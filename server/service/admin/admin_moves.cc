@@ -10,6 +10,7 @@
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/cluster/state/reconciler.h"
 #include "server/cluster/state/state_lookup.h"
+#include "server/replication/feature_level.h"
 #include "server/service/admin/admin_change.h"
 #include "server/service/admin/admin_service.h"
 #include "server/service/admin/last_copies.h"
@@ -30,6 +31,7 @@ absl::StatusOr<std::optional<ClusterCommand>> PlanMove(const ClusterState& state
                                                        const PartitionPlacement& placement,
                                                        const kv::v1::MovePartitionRequest& asked) {
   const bool open = placement.coming_size() > 0;
+  const bool pins = FeatureLevelIn(state) >= kBalancingFrom;
   ClusterCommand command;
   if (asked.cancel()) {
     if (!open || WasCancelled(placement)) {
@@ -37,6 +39,7 @@ absl::StatusOr<std::optional<ClusterCommand>> PlanMove(const ClusterState& state
     }
     command.mutable_cancel_move()->set_group_id(placement.group_id());
     command.mutable_cancel_move()->set_placement_epoch(placement.epoch());
+    command.mutable_cancel_move()->set_pin(pins);
     return command;
   }
   const Replicas& target = open ? placement.coming() : placement.replicas();
@@ -67,11 +70,8 @@ absl::StatusOr<std::optional<ClusterCommand>> PlanMove(const ClusterState& state
   command.mutable_begin_move()->add_leaving(leaving->incarnation());
   command.mutable_begin_move()->add_to_nodes(asked.to_node());
   command.mutable_begin_move()->set_placement_epoch(placement.epoch());
-  ClusterState tried = state;
-  if (absl::Status status = ApplyClusterCommand(&tried, command); !status.ok()) {
-    return status;
-  }
-  return command;
+  command.mutable_begin_move()->set_pin(pins);
+  return IfItChanges(state, command);
 }
 
 // `leads` is true if this node leads the partition. Hints about other leaders may be stale.
@@ -234,6 +234,16 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::MovePartiti
   RunPartitionChange(call, request, std::move(reply),
                      [request](const ClusterView& view, const PartitionPlacement& placement) {
                        return PlanMove(view.state(), placement, request);
+                     });
+}
+
+void NodeAdminService::Handle(const CallContext& call, const kv::v1::UnpinPartitionRequest& request,
+                              Reply<kv::v1::UnpinPartitionResponse> reply) {
+  RunPartitionChange(call, request, std::move(reply),
+                     [](const ClusterView& /*view*/, const PartitionPlacement& placement) {
+                       ClusterCommand command;
+                       command.mutable_unpin_partition()->set_group_id(placement.group_id());
+                       return placement.pinned() ? std::optional(command) : std::nullopt;
                      });
 }
 

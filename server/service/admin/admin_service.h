@@ -82,7 +82,15 @@ class NodeAdminService final : public AdminService {
   MethodHandler<kv::v1::RecoverClusterRequest> Handle;
   MethodHandler<kv::v1::GetAccessRequest> Handle;
   MethodHandler<kv::v1::ChangeAccessRequest> Handle;
+  MethodHandler<kv::v1::ChangeSettingsRequest> Handle;
+  MethodHandler<kv::v1::GetBalanceRequest> Handle;
+  MethodHandler<kv::v1::UnpinPartitionRequest> Handle;
+  MethodHandler<kv::v1::ResizeKeyspaceRequest> Handle;
+  MethodHandler<kv::v1::WhatIfRequest> Handle;
 
+  // Replies with `answer(report)`, which runs on the meta leader's control loop.
+  template <class Response, class Answer>
+  void AnswerFromReport(const CallContext& call, Reply<Response> reply, Answer answer);
   // Runs a change to one partition. `plan` receives the view and the partition's placement.
   template <class Request, class Response, class Plan>
   void RunPartitionChange(const CallContext& call, const Request& request, Reply<Response> reply,

@@ -135,7 +135,10 @@ class Explainer {
       return "; the node was removed";
     }
     return fmt::format(
-        "{}{}{}{}", standings_.IsDrained(replica) ? "; the node is drained" : "",
+        "{}{}{}{}",
+        standings_.ObservationOf(replica).replaced ? "; the node is being replaced"
+        : standings_.IsDrained(replica)            ? "; the node is drained"
+                                                   : "",
         standings_.ObservationOf(replica).alive ? "" : "; the node does not answer",
         standings_.ObservationOf(replica).disk.failed ? "; the node's store has failed" : "",
         standings_.IsDamaged(replica) ? "; it is damaged" : "");
@@ -150,9 +153,16 @@ class Explainer {
       return "; it is to leave";
     }
     if (!WillOwn(NodeId(now.node_id()))) {
-      return "; it is to leave, for a better spread over zones";
+      return next_.begin && next_.begin->to_nodes().empty()
+                 ? "; it is surplus, and is to be dropped"
+                 : "; it is to leave, for a better spread over zones";
     }
-    return standings_.ObservationOf(now).alive ? "" : "; silence alone moves no replica";
+    if (standings_.ObservationOf(now).alive) {
+      return "";
+    }
+    return state_.settings().replace_after_ms() == 0
+               ? "; silence alone moves no replica"
+               : "; it leaves if the node stays silent for --replace-after";
   }
 
   // Says who shares the node's zone. It is empty if the cluster has only one zone.
@@ -231,8 +241,10 @@ class Explainer {
     if (equal.empty()) {
       return "zones: in the place of any replica it would spread the partition worse";
     }
-    return fmt::format("by zones as good as {}, and no replica moves for load alone",
-                       NamesOf(equal));
+    return fmt::format("by zones as good as {}, and {}", NamesOf(equal),
+                       !state_.settings().balance() ? "no replica moves for load alone"
+                       : placement_.pinned()        ? "the partition is pinned"
+                                                    : "replicas move only for nodes out of bounds");
   }
 
   [[nodiscard]] std::string OutlookWith(const std::string& blocked) const {
@@ -245,7 +257,8 @@ class Explainer {
       for (const uint64_t node : next_.begin->to_nodes()) {
         to.emplace_back(node);
       }
-      return fmt::format("a move to {} begins when it is its turn", NamesOf(to));
+      return to.empty() ? "it drops its surplus replicas when it is its turn"
+                        : fmt::format("a move to {} begins when it is its turn", NamesOf(to));
     }
     if (const std::string& why = next_.why_not.empty() ? blocked : next_.why_not; !why.empty()) {
       return "it is held up: " + why;
@@ -256,7 +269,9 @@ class Explainer {
         })) {
       return "a damaged replica is to be rebuilt";
     }
-    return "no move is planned";
+    return placement_.pinned() ? "no move is planned; it is pinned (kvctl partition unpin)"
+           : state_.settings().balance() ? "no move is planned, unless balancing chooses it"
+                                         : "no move is planned";
   }
 
   const internal::v1::ClusterState& state_;

@@ -6,9 +6,11 @@
 #include <utility>
 
 #include "fmt/format.h"
+#include "server/cluster/state/balancing.h"
 #include "server/cluster/state/cluster_state_moves.h"
 #include "server/cluster/state/cluster_state_policy.h"
 #include "server/cluster/state/move_end.h"
+#include "server/cluster/state/node_timers.h"
 #include "server/cluster/state/replacements.h"
 #include "server/cluster/state/step_list.h"
 
@@ -74,16 +76,29 @@ void SurveyBlocked(const Keyspace* keyspace, const PartitionPlacement& placement
 }
 
 // Leaves out replicas on drained nodes, which the drain's task reports.
-void SurveyQueued(const ClusterState& state, const NodeObservations& observed,
-                  const NodeConditions& nodes, TaskSurvey* survey) {
-  for (const Replacement& replacement : ReplacementsFor(state, observed)) {
+void SurveyQueued(const std::vector<Replacement>& replacements, const NodeConditions& nodes,
+                  TaskSurvey* survey) {
+  for (const Replacement& replacement : replacements) {
     bool drains = false;
     ForDrainedOf(*replacement.placement, nodes, [&drains](NodeId /*node*/) { drains = true; });
     if (replacement.begin && !drains) {
-      survey->queued[replacement.keyspace->keyspace_id()] +=
-          static_cast<uint64_t>(replacement.begin->to_nodes_size());
+      survey->queued[replacement.keyspace->keyspace_id()] += static_cast<uint64_t>(
+          std::max(replacement.begin->to_nodes_size(), replacement.begin->leaving_size()));
     }
   }
+}
+
+void SurveyNodesToReplace(const ClusterState& state, const NodeObservations& observed,
+                          TaskSurvey* survey) {
+  const std::vector<NodeId> awaited = AwaitedNodesOf(state, observed);
+  if (state.settings().replace_after_ms() == 0 || awaited.empty()) {
+    return;
+  }
+  survey->to_replace = ReplicaCounts(state);
+  survey->too_many_unavailable = TooManyAreUnavailable(state, observed, survey->to_replace);
+  std::erase_if(survey->to_replace, [&awaited](const auto& each) {
+    return !std::ranges::binary_search(awaited, each.first);
+  });
 }
 
 // Assumes that each new replica grows to the size of the largest existing one.
@@ -133,17 +148,17 @@ OpenTask TaskOfMove(const Keyspace* keyspace, const PartitionPlacement& move,
     SetByteProgress(move, coming, nodes, &open);
   }
   if (!task.stuck()) {
-    task.set_waits_for(WasCancelled(move)
+    task.set_waits_for(to.empty() ? "the replicas that stay have to agree"
+                       : WasCancelled(move)
                            ? "it was cancelled: its replicas return to where they were"
-                       : to.empty() ? "the replicas that stay have to agree"
-                                    : fmt::format("{} must catch up", NamesOf(to)));
+                           : fmt::format("{} must catch up", NamesOf(to)));
   }
   return open;
 }
 
-OpenTask TaskOfDrain(NodeId node, const TaskSurvey::Drain& drain) {
+OpenTask TaskOfDrain(NodeId node, const TaskSurvey::Drain& drain, bool replaced) {
   OpenTask open{.subject = node.value(), .made_of_moves = true};
-  open.task.set_kind(kv::v1::TASK_KIND_DRAIN);
+  open.task.set_kind(replaced ? kv::v1::TASK_KIND_REPLACE : kv::v1::TASK_KIND_DRAIN);
   open.task.add_from_nodes(node.value());
   open.task.set_left(drain.replicas);
   open.task.set_unit("replicas");
@@ -155,6 +170,36 @@ OpenTask TaskOfDrain(NodeId node, const TaskSurvey::Drain& drain) {
   return open;
 }
 
+// It has a round of its own, so that the wait does not count for the pace of the copies.
+OpenTask TaskOfAbsence(const ClusterState& state, NodeId node, uint64_t replicas, bool too_many) {
+  OpenTask open{.subject = node.value(), .round = 1, .made_of_moves = true};
+  open.task.set_kind(kv::v1::TASK_KIND_REPLACE);
+  open.task.add_from_nodes(node.value());
+  open.task.set_left(replicas);
+  open.task.set_unit("replicas");
+  open.task.set_stuck(too_many);
+  open.task.set_waits_for(
+      too_many ? "over a third of the nodes are unavailable, so none is replaced by itself: bring "
+                 "them back, or drain those that are gone for good (kvctl node drain)"
+               : fmt::format("its replicas are rebuilt on other nodes once it has been unavailable "
+                             "for {} s",
+                             state.settings().replace_after_ms() / 1000));
+  return open;
+}
+
+OpenTask TaskOfBalancing(const TaskSurvey& survey) {
+  const bool leaders = survey.balance_moves == 0;
+  const bool waits = !survey.why_not_balancing.empty();
+  OpenTask open{.subject = leaders ? 1u : 0u, .round = waits ? 1u : 0u, .made_of_moves = true};
+  open.task.set_kind(kv::v1::TASK_KIND_BALANCE);
+  open.task.set_left(leaders ? survey.balance_leaders : survey.balance_moves);
+  open.task.set_unit(leaders ? "leaders" : "replicas");
+  open.task.set_waits_for(waits     ? survey.why_not_balancing
+                          : leaders ? "leaders change to nodes that have too few"
+                                    : "replicas move to nodes that have too few, one at a time");
+  return open;
+}
+
 OpenTask TaskOfQueue(const Keyspace& keyspace, uint64_t replicas) {
   // No move has round 0: placements begin with epoch 1.
   OpenTask open{.subject = keyspace.keyspace_id(), .made_of_moves = true};
@@ -162,10 +207,10 @@ OpenTask TaskOfQueue(const Keyspace& keyspace, uint64_t replicas) {
   open.task.set_keyspace(keyspace.name());
   open.task.set_left(replicas);
   open.task.set_unit("replicas");
-  open.task.set_waits_for(
-      fmt::format("replicas that are missing or badly spread wait for their turn: a node gives or "
-                  "takes {} at a time",
-                  kMovesPerNodeMax));
+  open.task.set_waits_for(fmt::format(
+      "replicas that are missing, surplus or badly spread wait for their turn: a node gives or "
+      "takes {} at a time",
+      kMovesPerNodeMax));
   return open;
 }
 
@@ -239,9 +284,15 @@ TaskSurvey SurveyTasks(const ClusterView& view, const NodeObservations& observed
       SurveyBlocked(keyspace, keyspace->partitions(partition), each, nodes, &survey);
     }
   }
-  // Nothing waits for its turn while no move is open.
-  if (!survey.moves.empty()) {
-    SurveyQueued(state, observed, nodes, &survey);
+  SurveyNodesToReplace(state, observed, &survey);
+  const DiskCapacities disks(state, observed);
+  const std::vector<Replacement> replacements = ReplacementsFor(state, observed, disks);
+  SurveyQueued(replacements, nodes, &survey);
+  if (state.settings().balance() && !AnyCanBegin(replacements)) {
+    const BalancePlan plan = BalancePlanFor(state, observed, disks);
+    survey.balance_moves = plan.moves;
+    survey.balance_leaders = plan.leader_changes;
+    survey.why_not_balancing = WhyNotBalancing(state, observed, replacements);
   }
   return survey;
 }
@@ -252,7 +303,13 @@ std::vector<OpenTask> OpenTasks(const ClusterView& view, const NodeObservations&
   const NodeConditions nodes(state, observed);
   std::vector<OpenTask> tasks;
   for (const auto& [node, drain] : survey.drains) {
-    tasks.push_back(TaskOfDrain(node, drain));
+    tasks.push_back(TaskOfDrain(node, drain, nodes.ObservationOf(node).replaced));
+  }
+  for (const auto& [node, replicas] : survey.to_replace) {
+    tasks.push_back(TaskOfAbsence(state, node, replicas, survey.too_many_unavailable));
+  }
+  if (survey.balance_moves + survey.balance_leaders > 0) {
+    tasks.push_back(TaskOfBalancing(survey));
   }
   for (const Keyspace& keyspace : state.keyspaces()) {
     if (keyspace.has_change()) {

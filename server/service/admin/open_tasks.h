@@ -22,8 +22,8 @@ namespace quorate {
 // could otherwise crowd the running tasks out of a response.
 inline constexpr size_t kBlockedTasksMax = 500;
 
-// The result of a pass over all partitions. It stays valid until the state or the set of blocked
-// partitions changes, so an idle cluster is not scanned again. It points into the view.
+// The result of a pass over all partitions. It stays valid until the state changes or the
+// reconciler plans again, so an idle cluster is not scanned again. It points into the view.
 struct TaskSurvey {
   struct Drain {
     uint64_t replicas = 0;
@@ -36,12 +36,19 @@ struct TaskSurvey {
   };
 
   std::vector<GroupPlace> moves{};   // unfinished moves, except the meta group's
-  std::map<NodeId, Drain> drains{};  // drained nodes that still have replicas
+  std::map<NodeId, Drain> drains{};  // drained and replaced nodes that still have replicas
   // Replicas that can be added or spread better, and wait for other moves to end.
   std::map<uint64_t /*keyspace*/, uint64_t> queued{};
   // Excludes partitions with a blocked move, because the move's own task reports that.
   std::vector<Blocked> blocked{};
   uint64_t blocked_unlisted = 0;
+  // Unavailable nodes that will be replaced unless they return, with their replica counts.
+  std::map<NodeId, uint64_t> to_replace{};
+  bool too_many_unavailable = false;
+  // What balancing has left to do. Both are 0 if it is off, or other moves come first.
+  uint64_t balance_moves = 0;
+  uint64_t balance_leaders = 0;
+  std::string why_not_balancing{};
 };
 
 [[nodiscard]] TaskSurvey SurveyTasks(const ClusterView& view, const NodeObservations& observed,

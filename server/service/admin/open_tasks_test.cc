@@ -71,6 +71,30 @@ TEST_F(TasksTest, AMoveTellsItsBytesAndIsForgottenWhenItEnds) {
   EXPECT_EQ(history_.size(), 0);
 }
 
+TEST_F(TasksTest, BalancingTellsTheTimeLeftByItsPaceWithoutTheWait) {
+  Begin(6, 8);
+  Run();
+  state_.mutable_settings()->set_balance(true);
+  Sight(6).changed_lately = true;
+  EXPECT_THAT(OneAfter(kMinute, kv::v1::TASK_KIND_BALANCE).waits_for(), HasSubstr("lately"));
+  Sight(6).changed_lately = false;
+  EXPECT_FALSE(OneAfter(kMinute, kv::v1::TASK_KIND_BALANCE).has_left_ms());
+  ASSERT_EQ(Step().size(), 3);
+  const kv::v1::Task task = OneAfter(kMinute, kv::v1::TASK_KIND_BALANCE);
+  EXPECT_EQ(task.done(), 3);
+  EXPECT_EQ(task.left(), 6);
+  EXPECT_EQ(task.left_ms(), 120'000);
+}
+
+TEST_F(TasksTest, ASilentNodeIsToBeReplacedUnlessTooManyAre) {
+  Begin(5, 2);
+  state_.mutable_settings()->set_replace_after_ms(300'000);
+  Lose(3);
+  EXPECT_THAT(OneAfter(kMinute, kv::v1::TASK_KIND_REPLACE).waits_for(), HasSubstr("for 300 s"));
+  Lose(2);
+  EXPECT_TRUE(OneAfter(kMinute, kv::v1::TASK_KIND_REPLACE).stuck());
+}
+
 TEST_F(TasksTest, ASlowMoveIsNotStuckAndOneThatStandsStillIs) {
   Begin(4, 1);
   Drain(3);

@@ -72,6 +72,9 @@ kv::v1::GetClusterStateResponse StateAnswerOf(const ClusterView& view, const Rep
     *response.mutable_keyspaces() = state.keyspaces();
   }
   *response.mutable_meta() = *PlacementOf(state, kMetaGroup.value());
+  if (state.has_settings()) {
+    *response.mutable_settings() = state.settings();
+  }
   return response;
 }
 

@@ -14,6 +14,15 @@ uint64_t WholeMilliseconds(Duration duration) {
       std::chrono::duration_cast<std::chrono::milliseconds>(duration).count());
 }
 
+// `advanced` is the work that was done during the task's age.
+void EstimateTimeLeft(uint64_t advanced, kv::v1::Task* task) {
+  if (advanced > 0 && !task->stuck()) {
+    const double pace = static_cast<double>(task->age_ms()) / static_cast<double>(advanced);
+    task->set_left_ms(
+        static_cast<uint64_t>(std::min(pace * static_cast<double>(task->left()), 1e15)));
+  }
+}
+
 void MarkStuckIfIdle(kv::v1::Task* task) {
   const Duration idle_max = task->unit() == "bytes" ? kBytesIdleMax : kStepsIdleMax;
   if (!task->stuck() && task->idle_ms() >= WholeMilliseconds(idle_max)) {
@@ -32,10 +41,12 @@ std::vector<kv::v1::Task> TaskHistory::Note(std::vector<OpenTask> open, Monotoni
     kv::v1::Task& task = each.task;
     const Key key(task.kind(), each.subject, each.round);
     const auto known = before.find(key);
-    Entry entry =
-        known != before.end()
-            ? known->second
-            : Entry{.seen = now, .progressed = now, .mark = each.mark, .left = task.left()};
+    Entry entry = known != before.end() ? known->second
+                                        : Entry{.seen = now,
+                                                .progressed = now,
+                                                .mark = each.mark,
+                                                .left = task.left(),
+                                                .first_mark = each.mark};
     if (each.made_of_moves) {
       each.mark = entry.mark + entry.left - std::min(entry.left, task.left());
       task.set_done(each.mark);
@@ -47,6 +58,9 @@ std::vector<kv::v1::Task> TaskHistory::Note(std::vector<OpenTask> open, Monotoni
     entry.left = task.left();
     task.set_age_ms(WholeMilliseconds(now - entry.seen));
     task.set_idle_ms(WholeMilliseconds(now - entry.progressed));
+    if (each.made_of_moves || task.unit() == "bytes") {
+      EstimateTimeLeft(entry.mark - entry.first_mark, &task);
+    }
     entries_.emplace(key, entry);
     if (!each.made_of_moves) {
       MarkStuckIfIdle(&task);

@@ -32,6 +32,7 @@ class TaskHistory {
     MonotonicTime progressed;
     uint64_t mark = 0;  // the maximum seen, because compactions make sizes fluctuate
     uint64_t left = 0;
+    uint64_t first_mark = 0;
   };
 
   std::map<Key, Entry> entries_;

@@ -14,13 +14,15 @@ namespace {
 constexpr Duration kTaskPollInterval = std::chrono::seconds(2);
 constexpr size_t kTasksListedMax = 1000;
 
-constexpr std::array<std::pair<kv::v1::TaskKind, const char*>, 6> kTaskLabels = {{
+constexpr std::array<std::pair<kv::v1::TaskKind, const char*>, 8> kTaskLabels = {{
     {kv::v1::TASK_KIND_MOVE, "move"},
     {kv::v1::TASK_KIND_REBUILD, "rebuild"},
     {kv::v1::TASK_KIND_DRAIN, "drain"},
     {kv::v1::TASK_KIND_POLICY_CHANGE, "policy"},
     {kv::v1::TASK_KIND_PURGE, "purge"},
     {kv::v1::TASK_KIND_HELD_UP, "held-up"},
+    {kv::v1::TASK_KIND_REPLACE, "replace"},
+    {kv::v1::TASK_KIND_BALANCE, "balance"},
 }};
 
 }  // namespace
@@ -43,30 +45,23 @@ TaskMonitor::TaskMonitor(const Parts& parts) : parts_(parts) {
 
 void TaskMonitor::Start() {
   plan_ = {};
-  Poll();
+  Poll(parts_.membership->LatestReport());
   parts_.control->PostAt(parts_.clock->Now() + kTaskPollInterval, [this] { Start(); });
 }
 
-std::optional<kv::v1::ListTasksResponse> TaskMonitor::List() {
-  auto tasks = Poll();
-  if (!tasks) {
-    return std::nullopt;
-  }
+kv::v1::ListTasksResponse TaskMonitor::List(const Report& report) {
+  std::vector<kv::v1::Task> tasks = Poll(report);
   kv::v1::ListTasksResponse response;
-  const size_t listed = std::min(tasks->size(), kTasksListedMax);
+  const size_t listed = std::min(tasks.size(), kTasksListedMax);
   for (size_t i = 0; i < listed; ++i) {
-    *response.add_tasks() = std::move((*tasks)[i]);
+    *response.add_tasks() = std::move(tasks[i]);
   }
-  response.set_left_out(tasks->size() - listed + survey_.blocked_unlisted);
+  response.set_left_out(tasks.size() - listed + survey_.blocked_unlisted);
   return response;
 }
 
-std::optional<kv::v1::ExplainPartitionResponse> TaskMonitor::Explain(
-    const std::shared_ptr<const ClusterView>& view, uint64_t group_id) {
-  const std::shared_ptr<const ReconcileReport> report = parts_.membership->LatestReport();
-  if (report == nullptr) {
-    return std::nullopt;
-  }
+kv::v1::ExplainPartitionResponse TaskMonitor::Explain(
+    const Report& report, const std::shared_ptr<const ClusterView>& view, uint64_t group_id) {
   if (plan_.view != view || plan_.report != report) {
     plan_ = {.view = view,
              .report = report,
@@ -76,18 +71,17 @@ std::optional<kv::v1::ExplainPartitionResponse> TaskMonitor::Explain(
                           view->group(group_id));
 }
 
-std::optional<std::vector<kv::v1::Task>> TaskMonitor::Poll() {
-  const std::shared_ptr<const ReconcileReport> report = parts_.membership->LatestReport();
+std::vector<kv::v1::Task> TaskMonitor::Poll(const Report& report) {
   if (report == nullptr) {
     survey_ = {};
     surveyed_ = nullptr;
     history_ = {};
     UpdateGauges({});
-    return std::nullopt;
+    return {};
   }
   const ClusterView& view = *report->view;
   if (surveyed_ == nullptr || surveyed_->view != report->view ||
-      surveyed_->blocked != report->blocked) {
+      surveyed_->passes != report->passes) {
     survey_ = SurveyTasks(view, report->observed, *report->blocked);
     surveyed_ = report;
   }

@@ -3,7 +3,6 @@
 
 #include <cstdint>
 #include <memory>
-#include <optional>
 #include <vector>
 
 #include "kv/v1/admin.pb.h"
@@ -23,6 +22,8 @@ namespace quorate {
 // The node owns it, and it runs on the control loop.
 class TaskMonitor {
  public:
+  using Report = std::shared_ptr<const ReconcileReport>;
+
   // These must outlive the monitor.
   struct Parts {
     const Clock* clock = nullptr;
@@ -36,12 +37,12 @@ class TaskMonitor {
 
   // Starts polling, which continues until the loop stops.
   void Start();
-  // Returns nullopt if this node is not the meta leader, or has only just become it.
-  [[nodiscard]] std::optional<kv::v1::ListTasksResponse> List();
+  // Both take the latest report, which must not be null.
+  [[nodiscard]] kv::v1::ListTasksResponse List(const Report& report);
   // Explains a group by `view`, which may be newer than the report, so that callers see their own
-  // moves. Calls share one plan per report. Returns nullopt when List would.
-  [[nodiscard]] std::optional<kv::v1::ExplainPartitionResponse> Explain(
-      const std::shared_ptr<const ClusterView>& view, uint64_t group_id);
+  // moves. Calls share one plan per report.
+  [[nodiscard]] kv::v1::ExplainPartitionResponse Explain(
+      const Report& report, const std::shared_ptr<const ClusterView>& view, uint64_t group_id);
 
  private:
   struct Gauges {
@@ -52,18 +53,18 @@ class TaskMonitor {
 
   struct Plan {
     std::shared_ptr<const ClusterView> view{};  // `replacements` point into it
-    std::shared_ptr<const ReconcileReport> report{};
+    Report report{};
     std::vector<Replacement> replacements{};
   };
 
-  // Updates the metrics and returns the tasks, or nullopt when List would.
-  std::optional<std::vector<kv::v1::Task>> Poll();
+  // Updates the metrics and returns the tasks. `report` is null except on the meta leader.
+  std::vector<kv::v1::Task> Poll(const Report& report);
   void UpdateGauges(const std::vector<kv::v1::Task>& tasks);
 
   const Parts parts_;
   std::vector<Gauges> gauges_;
   // The report that `survey_` was computed from and points into.
-  std::shared_ptr<const ReconcileReport> surveyed_;
+  Report surveyed_;
   TaskSurvey survey_;
   TaskHistory history_;
   Plan plan_;

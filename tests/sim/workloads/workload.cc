@@ -19,6 +19,7 @@
 #include "tests/sim/workloads/pair_workload.h"
 #include "tests/sim/workloads/quorum_workload.h"
 #include "tests/sim/workloads/register_workload.h"
+#include "tests/sim/workloads/ring_workload.h"
 #include "tests/sim/workloads/rivals_workload.h"
 #include "tests/sim/workloads/set_workload.h"
 #include "tests/sim/workloads/siblings_workload.h"
@@ -149,6 +150,14 @@ std::vector<WorkloadKind> WithThoseOfOperators(std::vector<WorkloadKind> kinds) 
        {},
        {{"nodes", 5}, {"late_nodes", 1}},
        "operator"},
+      // No node stays down after the faults: its replicas would move while the others are compared.
+      {.name = "ring",
+       .gap = milliseconds(500),
+       .draw = DrawRing,
+       .make = MakeWorkload<RingWorkload>,
+       .share = 0,
+       .knobs = {{"nodes", 6}, {"late_nodes", 2}, {"dead_node", 0}},
+       .instead_of = "operator"},
       {.name = "watch",
        .gap = milliseconds(25),
        .draw = DrawWatch,

@@ -6,6 +6,7 @@
 #include "fmt/format.h"
 #include "fmt/ranges.h"
 #include "tools/kvctl/admin/cluster_survivor.h"
+#include "tools/kvctl/admin/disaster_recovery.h"
 #include "tools/kvctl/admin/node_statuses.h"
 #include "tools/kvctl/cli/commands.h"
 #include "tools/kvctl/output/json.h"
@@ -15,6 +16,7 @@ namespace {
 
 struct ClusterRecoverFlags {
   uint64_t node = 0;  // 0: that of the newest state
+  bool all = false;
   bool accept_loss = false;
   bool dry_run = false;
 };
@@ -84,29 +86,28 @@ void PrintClusterRecovery(Context& context, const ClusterRecoverFlags& flags,
 int RunClusterRecover(Context& context, const ClusterRecoverFlags& flags) {
   if (!flags.accept_loss && !flags.dry_run) {
     return context.FailUsage(
-        "changes of the cluster state that the chosen node has not seen are lost for good: "
-        "--dry-run shows which node would be used, --accept-loss does it");
+        flags.all
+            ? "what only the missing nodes have is lost for good: --dry-run lists it, "
+              "--accept-loss does it"
+            : "changes of the cluster state that the chosen node has not seen are lost for good: "
+              "--dry-run shows which node would be used, --accept-loss does it");
   }
   NodeStatuses answers;
   if (int code = kExitDone; !AskNodes(context, &answers, &code)) {
     return code;
   }
+  if (flags.all) {
+    return RecoverAll(context, std::move(answers), flags.node, flags.dry_run);
+  }
   const Survivor survivor = ChooseSurvivor(answers, flags.node);
   if (survivor.node_id == 0) {
     return context.FailAs(survivor.code, survivor.reason, survivor.why_not);
   }
-  const auto node =
-      std::find_if(answers.state.nodes.begin(), answers.state.nodes.end(),
-                   [&survivor](const client::Node& each) { return each.id == survivor.node_id; });
-  const auto result = context.Connect()->RecoverCluster(node->address,
-                                                        {.node_id = node->id,
-                                                         .line = answers.StatusOf(node->id)->line,
-                                                         .accept_loss = flags.accept_loss},
-                                                        context.admin_options(flags.dry_run));
+  const auto result = RecoverClusterAt(context, answers, survivor.node_id, flags.dry_run);
   if (!result.ok()) {
     return context.Fail(result);
   }
-  PrintClusterRecovery(context, flags, answers, node->id, result);
+  PrintClusterRecovery(context, flags, answers, survivor.node_id, result);
   return kExitDone;
 }
 
@@ -114,18 +115,25 @@ int RunClusterRecover(Context& context, const ClusterRecoverFlags& flags) {
 
 void AddClusterCommand(Command& root) {
   auto& flags = root.NewFlags<ClusterRecoverFlags>();
-  Command& cluster = root.Add("cluster", "Recover the cluster state");
+  Command& cluster = root.Add("cluster", "Change the cluster's settings, or recover it");
+  AddClusterSetCommand(cluster);
   Command& recover =
       cluster.Add("recover", "Recover from one node after losing the meta group's majority",
                   RunClusterRecover, flags);
+  recover
+      .Flag("--all", &flags.all,
+            "also remove the lost nodes, and recover each partition without a majority")
+      .NoEnvironment();
   recover.Flag("--node NODE", &flags.node,
                "the node to recover from; default: the one with the newest state");
   recover.Flag("--accept-loss", &flags.accept_loss, "accept losing changes that it has not seen");
   recover.Flag("--dry-run", &flags.dry_run, "only show what would be done");
-  recover.examples = {{"kvctl cluster recover --dry-run",
-                       "show which node has the newest cluster state, and which are missing"},
-                      {"kvctl cluster recover --accept-loss",
-                       "recover from that node; changes that it has not seen are lost"}};
+  recover.examples = {
+      {"kvctl cluster recover --dry-run",
+       "show which node has the newest cluster state, and which are missing"},
+      {"kvctl cluster recover --accept-loss",
+       "recover from that node; changes that it has not seen are lost"},
+      {"kvctl cluster recover --all --dry-run", "list all that a disaster may have lost"}};
 }
 
 }  // namespace quorate::kvctl

@@ -1,4 +1,4 @@
-// Pure functions that detect a lost meta group majority and choose the node to recover from.
+// Detects a lost meta group majority, and chooses the node to recover from.
 #ifndef TOOLS_KVCTL_ADMIN_CLUSTER_SURVIVOR_H_
 #define TOOLS_KVCTL_ADMIN_CLUSTER_SURVIVOR_H_
 
@@ -27,6 +27,10 @@ struct Survivor {
 // Chooses node `requested`, or if that is 0 the node with the newest state. Ties go to a ready
 // node, then to the first.
 [[nodiscard]] Survivor ChooseSurvivor(const NodeStatuses& answers, uint64_t requested);
+
+// Makes the survivor, which must have answered, the meta group's only voter.
+client::RecoverClusterResult RecoverClusterAt(Context& context, const NodeStatuses& answers,
+                                              uint64_t survivor, bool dry_run);
 
 }  // namespace quorate::kvctl
 

@@ -64,13 +64,6 @@ class Holdings {
   std::set<uint64_t> led_;      // groups
 };
 
-size_t OwnersFor(client::QuorumSize size, size_t replicas) {
-  if (size == client::QuorumSize::kDefault || size == client::QuorumSize::kQuorum) {
-    return replicas / 2 + 1;
-  }
-  return size == client::QuorumSize::kAll ? replicas : static_cast<size_t>(size);
-}
-
 // The worst first.
 enum class Lack : uint8_t { kAll, kMajority, kOwners, kLeader, kSome, kNothing };
 
@@ -130,9 +123,18 @@ void AddPartitionFindings(const NodeStatuses& answers, std::vector<Finding>* fin
   }
 }
 
-// A drained node that holds nothing may be switched off.
+// Returns whether a newer node answers at its address, as after the loss of a disk.
+bool HasSuccessor(const NodeStatuses& answers, const client::Node& node) {
+  return std::ranges::any_of(answers.state.nodes, [&](const client::Node& other) {
+    return other.id > node.id && other.address == node.address &&
+           answers.StatusOf(other.id) != nullptr;
+  });
+}
+
+// A node that holds nothing may be off if it is drained, or has a successor.
 bool IsNeeded(const NodeStatuses& answers, const client::Node& node) {
-  return !node.removed && (!node.drained || ReplicasAt(answers.state, node.id) > 0);
+  return !node.removed && ((!node.drained && !HasSuccessor(answers, node)) ||
+                           ReplicasAt(answers.state, node.id) > 0);
 }
 
 void AddNodeFindings(const NodeStatuses& answers, size_t index, std::vector<Finding>* findings) {
@@ -142,6 +144,11 @@ void AddNodeFindings(const NodeStatuses& answers, size_t index, std::vector<Find
     findings->push_back({health, fmt::format("node {}{}", node.id, text)});
   };
   if (!IsNeeded(answers, node)) {
+    if (!node.drained) {
+      add(Health::kHealthy,
+          fmt::format(" holds nothing, and a newer node has its address: kvctl node remove {}",
+                      node.id));
+    }
     return;
   }
   if (!answer.ok()) {
@@ -187,6 +194,8 @@ void AddTaskFindings(const NodeStatuses& answers, std::vector<Finding>* findings
   for (const client::ClusterTask& task : answers.tasks) {
     if (task.stuck) {
       stuck.push_back(TaskName(task));
+    } else if (task.unit == "replicas" || task.unit == "leaders") {
+      findings->push_back({Health::kHealthy, TaskProgress(task)});
     }
   }
   if (!stuck.empty()) {
@@ -212,6 +221,13 @@ std::string NodesBehind(const std::vector<client::Node>& nodes) {
 }
 
 }  // namespace
+
+size_t OwnersFor(client::QuorumSize size, size_t replicas) {
+  if (size == client::QuorumSize::kDefault || size == client::QuorumSize::kQuorum) {
+    return replicas / 2 + 1;
+  }
+  return size == client::QuorumSize::kAll ? replicas : static_cast<size_t>(size);
+}
 
 std::string_view NameOf(Health health) {
   return health == Health::kHealthy    ? "healthy"

@@ -33,6 +33,9 @@ struct Finding {
 [[nodiscard]] std::string FindingsText(const std::vector<Finding>& findings);
 [[nodiscard]] Json HealthJson(const std::vector<Finding>& findings);
 
+// Returns how many of `replicas` owners a quorum of this size needs.
+[[nodiscard]] size_t OwnersFor(client::QuorumSize size, size_t replicas);
+
 }  // namespace quorate::kvctl
 
 #endif  // TOOLS_KVCTL_ADMIN_HEALTH_H_

@@ -3,16 +3,20 @@
 #include <algorithm>
 #include <cstdio>
 #include <map>
+#include <optional>
 #include <sstream>
 #include <string>
+#include <string_view>
 #include <thread>
 #include <utility>
 
 #include <vector>
 
+#include "client/src/convert.h"
 #include "fmt/format.h"
 #include "fmt/ranges.h"
 #include "quorate/explain.h"
+#include "tools/kvctl/admin/meta_call.h"
 #include "tools/kvctl/admin/node_statuses.h"
 #include "tools/kvctl/admin/policy_flags.h"
 #include "tools/kvctl/admin/policy_text.h"
@@ -29,6 +33,7 @@ namespace {
 struct KeyspaceFlags {
   std::string name;
   PolicyFlags policy;
+  std::optional<uint32_t> replicas{};  // of alter
   bool dry_run = false;
   bool yes = false;
   bool wait = false;
@@ -36,10 +41,20 @@ struct KeyspaceFlags {
 
 // Beside the longest name of a property.
 constexpr size_t kValueWidth = 60;
+constexpr std::string_view kReplacedChange = "another keyspace alter replaced this change";
 
 // The policy with what it means, one property a row.
 void PrintDescription(Context& context, const client::KeyspaceInfo& keyspace, Json json) {
-  const client::PolicyExplanation explained = client::Explain(keyspace.policy);
+  // While replicas are being added, only those that all partitions have can be promised.
+  client::Policy promised = keyspace.policy;
+  for (const client::Partition& partition : keyspace.partitions) {
+    promised.replicas =
+        std::min(promised.replicas, static_cast<uint32_t>(partition.replicas.size()));
+  }
+  if (promised != keyspace.policy) {
+    json["replicas_so_far"] = promised.replicas;
+  }
+  const client::PolicyExplanation explained = client::Explain(promised);
   json["pacelc"] = explained.pacelc;
   json["during_partition"] = explained.during_partition;
   json["read_cost"] = explained.read_cost;
@@ -73,7 +88,7 @@ std::string WaitingText(const client::KeyspaceInfo& keyspace) {
 }
 
 void PrintChange(Context& context, const client::KeyspaceInfo& keyspace,
-                 const client::ChangeExplanation& explained, bool changed) {
+                 const client::ChangeExplanation& explained, bool changed, size_t to_resize = 0) {
   Table table({"keyspace", "change", "what"});
   for (const std::string& text : explained.gained) {
     table.Add({keyspace.name, "gained", text});
@@ -81,12 +96,15 @@ void PrintChange(Context& context, const client::KeyspaceInfo& keyspace,
   for (const std::string& text : explained.lost) {
     table.Add({keyspace.name, "lost", text});
   }
-  table.Add({keyspace.name, "state", keyspace.change ? WaitingText(keyspace) : "through"});
+  table.Add({keyspace.name, "state",
+             keyspace.change ? WaitingText(keyspace)
+             : to_resize > 0 ? Counted(to_resize, "partition") + " left to change"
+                             : "through"});
   Json json = {{"name", keyspace.name},
                {"changed", changed},
                {"gained", explained.gained},
                {"lost", explained.lost},
-               {"through", !keyspace.change.has_value()}};
+               {"through", !keyspace.change && to_resize == 0}};
   if (keyspace.change) {
     json["catching_up"] = keyspace.change->catching_up;
     json["waits_for"] = keyspace.change->waits_for;
@@ -148,12 +166,73 @@ int RunKeyspaceDescribe(Context& context, client::Client* client, const Keyspace
   return kExitDone;
 }
 
-bool IsTransient(client::Reason reason) {
-  return reason == client::Reason::kUnreachable || reason == client::Reason::kDeadline ||
-         reason == client::Reason::kCannotServe || reason == client::Reason::kOverloaded;
+// Returns how many partitions have another number of replicas than the policy says, or are moving.
+size_t PartitionsToResize(const client::KeyspaceInfo& keyspace) {
+  return static_cast<size_t>(std::ranges::count_if(keyspace.partitions, [&](const auto& each) {
+    return each.replicas.size() != keyspace.policy.replicas ||
+           (!each.coming.empty() && each.coming.size() != each.replicas.size());
+  }));
+}
+
+// Polls until each partition has the new count, and updates `keyspace`. Returns the exit code.
+int AwaitResize(Context& context, client::Client* client, client::KeyspaceInfo* keyspace) {
+  for (WaitNotice notice(context); PartitionsToResize(*keyspace) > 0;) {
+    notice.Report([&] {
+      return fmt::format("{}: {} left{}", keyspace->name,
+                         Counted(PartitionsToResize(*keyspace), "partition"),
+                         BlockerOf(context, client, [keyspace](const client::ClusterTask& task) {
+                           return task.stuck && task.keyspace == keyspace->name;
+                         }));
+    });
+    std::this_thread::sleep_for(kPollInterval);
+    const auto state = client->GetClusterState(context.admin_options());
+    const client::KeyspaceInfo* const now = FindKeyspace(state.state, keyspace->name);
+    if (!state.ok() && !IsTransient(state.reason)) {
+      return context.Fail(state);
+    }
+    if (state.ok() && now == nullptr) {
+      return FailNoKeyspace(context, keyspace->name);
+    }
+    if (now != nullptr && now->policy_epoch >= keyspace->policy_epoch) {
+      if (now->policy.replicas != keyspace->policy.replicas) {
+        return context.FailAs(kExitRefused, "CANCELLED", kReplacedChange);
+      }
+      *keyspace = *now;
+    }
+  }
+  return kExitDone;
+}
+
+int RunKeyspaceResize(Context& context, client::Client* client, const KeyspaceFlags& flags) {
+  if (std::ranges::any_of(flags.policy, [](const auto& flag) {
+        return flag.second.text || flag.second.number != 0 || flag.second.on;
+      })) {
+    return context.FailUsage("--replicas is changed alone: use another command for the rest");
+  }
+  kv::v1::ResizeKeyspaceRequest request;
+  request.set_name(flags.name);
+  request.set_replicas(flags.replicas.value_or(0));
+  const auto result = CallMetaLeader(client, request, context.admin_options(flags.dry_run));
+  if (!result.ok()) {
+    return context.Fail(result);
+  }
+  client::KeyspaceInfo keyspace = client::KeyspaceOf(result.response.keyspace());
+  client::Policy from = keyspace.policy;
+  from.replicas = result.response.replicas_before();
+  if (flags.wait && !flags.dry_run) {
+    if (const int code = AwaitResize(context, client, &keyspace); code != kExitDone) {
+      return code;
+    }
+  }
+  PrintChange(context, keyspace, client::ExplainChange(from, keyspace.policy),
+              from != keyspace.policy && !flags.dry_run, PartitionsToResize(keyspace));
+  return kExitDone;
 }
 
 int RunKeyspaceAlter(Context& context, client::Client* client, const KeyspaceFlags& flags) {
+  if (flags.replicas) {
+    return RunKeyspaceResize(context, client, flags);
+  }
   const auto knobs = KnobsOf(flags.policy);
   if (!knobs.ok()) {
     return context.FailUsage(knobs.status());
@@ -187,8 +266,7 @@ int RunKeyspaceAlter(Context& context, client::Client* client, const KeyspaceFla
       return context.Fail(polled);
     }
     if (polled.ok() && polled.changed) {
-      return context.FailAs(kExitRefused, "CANCELLED",
-                            "another keyspace alter replaced this change");
+      return context.FailAs(kExitRefused, "CANCELLED", kReplacedChange);
     }
     if (polled.ok()) {
       result = std::move(polled);
@@ -335,12 +413,15 @@ void AddKeyspaceCommand(Command& root) {
       keyspace.Add("alter", "Change a keyspace's policy online", RunKeyspaceAlter, flags);
   alter.Argument("NAME", &flags.name).CompleteAs("KEYSPACE");
   AddPolicyFlags(alter, flags.policy, /*creates=*/false);
+  alter.Flag("--replicas", &flags.replicas, "with raft: copies of each key: 1, 3, 5 or 7")
+      .NoEnvironment();
   alter.Flag("--dry-run", &flags.dry_run, "only show what clients would gain and lose");
   alter.Flag("--wait", &flags.wait, "wait until the change is complete");
   alter.examples = {
       {"kvctl keyspace alter carts --write quorum --dry-run", "show the effect on clients"},
       {"kvctl keyspace alter carts --write quorum --wait",
        "wait until existing data meets the new policy"},
+      {"kvctl keyspace alter orders --replicas 5 --wait", "add two copies of each partition"},
       {"kvctl keyspace alter carts --on-partition sloppy", "accept writes on any live node"},
       {"kvctl keyspace alter sessions --ttl never", "later writes never expire; earlier ones do"}};
 

@@ -135,14 +135,6 @@ int RunNodeSettings(Context& context, client::Client* client, const NodeSettings
 // Wait this many polls for a node that its peers can reach but kvctl cannot.
 constexpr int kSilentPollsMax = 100;
 
-bool IsHeardByOthers(const NodeStatuses& answers, uint64_t node_id) {
-  return std::any_of(answers.statuses.begin(), answers.statuses.end(), [node_id](const auto& each) {
-    return std::any_of(each.node.peers.begin(), each.node.peers.end(), [node_id](const auto& peer) {
-      return peer.node_id == node_id && peer.alive;
-    });
-  });
-}
-
 void PrintMoves(Context& context, uint64_t node, const client::DrainNodeResult& result,
                 bool changed, bool last_copies_known = true) {
   Table table({"node", "drained", "keyspace", "partition", "to"});

@@ -255,6 +255,19 @@ void AskForHealth(Context& context, NodeStatuses* answers) {
   }
 }
 
+bool IsHeardByOthers(const NodeStatuses& answers, uint64_t node_id) {
+  return std::any_of(answers.statuses.begin(), answers.statuses.end(), [node_id](const auto& each) {
+    return std::any_of(each.node.peers.begin(), each.node.peers.end(), [node_id](const auto& peer) {
+      return peer.node_id == node_id && peer.alive;
+    });
+  });
+}
+
+bool IsTransient(client::Reason reason) {
+  return reason == client::Reason::kUnreachable || reason == client::Reason::kDeadline ||
+         reason == client::Reason::kCannotServe || reason == client::Reason::kOverloaded;
+}
+
 int FailAtMetaLeader(Context& context, client::Result result) {
   if (result.reason == client::Reason::kCannotServe) {
     result.status = absl::Status(

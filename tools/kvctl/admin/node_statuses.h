@@ -40,6 +40,11 @@ NodeStatuses AskNodesOf(const Context& context, client::Client* client, client::
 void AskForHealth(Context& context, NodeStatuses* answers);
 std::vector<client::Node> NodesThatAnswer(const NodeStatuses& answers);
 
+// Returns whether some node gets heartbeats from this one.
+bool IsHeardByOthers(const NodeStatuses& answers, uint64_t node_id);
+
+// Returns whether a command that polls should go on after such a failure.
+bool IsTransient(client::Reason reason);
 // Like Context::Fail, but adds advice for a meta group that has no leader.
 int FailAtMetaLeader(Context& context, client::Result result);
 

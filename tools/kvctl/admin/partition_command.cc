@@ -207,6 +207,7 @@ int RunPartitionDescribe(Context& context, client::Client* client, const Partiti
                  {"group", partition.group_id},
                  {"epoch", partition.epoch},
                  {"moving", !partition.coming.empty()},
+                 {"pinned", partition.pinned},
                  {"leader_node", view.leader},
                  {"term", view.term},
                  {"replicas", std::move(view.replicas)}},
@@ -326,6 +327,7 @@ void AddPartitionCommand(Command& root) {
   explain.examples = {
       {"kvctl partition explain orders 3", "show why each node has a replica or not"}};
   AddPartitionMoveCommands(partition);
+  AddPartitionUnpinCommand(partition);
   AddPartitionRecoverCommand(partition);
 
   Command& locate =

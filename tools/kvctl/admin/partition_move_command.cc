@@ -209,9 +209,9 @@ void AddPartitionMoveCommands(Command& partition) {
   move.Flag("--to NODE", &flags.to, "the node that receives it");
   move.Flag("--cancel", &flags.cancel, "cancel the partition's unfinished move");
   move.Flag("--wait", &flags.wait, "wait until the move is complete");
-  move.examples = {
-      {"kvctl partition move orders 3 --from 1 --to 4 --wait", "move it from node 1 to node 4"},
-      {"kvctl partition move orders 3 --cancel", "undo the unfinished move"}};
+  move.examples = {{"kvctl partition move orders 3 --from 1 --to 4 --wait",
+                    "move it to node 4, and pin the partition"},
+                   {"kvctl partition move orders 3 --cancel", "undo the unfinished move"}};
 
   Command& transfer =
       partition.Add("transfer-leader", "Make another replica the leader", RunTransferLeader, flags);

@@ -1,15 +1,13 @@
 #include <algorithm>
-#include <chrono>
 #include <iterator>
 #include <string>
-#include <tuple>
 #include <utility>
 #include <vector>
 
-#include "common/routing_key.h"
 #include "fmt/format.h"
 #include "tools/kvctl/admin/cluster_survivor.h"
 #include "tools/kvctl/admin/node_statuses.h"
+#include "tools/kvctl/admin/partition_survivor.h"
 #include "tools/kvctl/admin/replica_statuses.h"
 #include "tools/kvctl/cli/commands.h"
 #include "tools/kvctl/output/json.h"
@@ -24,56 +22,6 @@ struct RecoverFlags {
   bool dry_run = false;
   bool accept_loss = false;
 };
-
-// `status` is null if the node did not answer, or reported another incarnation.
-struct Contender {
-  client::ReplicaRef ref;
-  const client::ReplicaStatus* status = nullptr;
-};
-
-std::vector<Contender> ContendersOf(const client::Partition& partition,
-                                    const ReplicaStatuses& answers) {
-  std::vector<Contender> contenders;
-  for (const client::ReplicaRef& ref : AllReplicas(partition)) {
-    const client::ReplicaStatus* status = StatusOf(answers, ref.node_id, partition.group_id);
-    const bool is_this = status != nullptr && status->incarnation == ref.incarnation;
-    contenders.push_back({.ref = ref, .status = is_this ? status : nullptr});
-  }
-  return contenders;
-}
-
-bool IsSound(const Contender& contender) {
-  return contender.status != nullptr && contender.status->fault.empty();
-}
-
-// The node has restarted, and holds the replica back until its peers rule out a disk rollback.
-bool IsHeld(const Contender& contender) {
-  return IsSound(contender) && contender.status->role == client::ReplicaRole::kUnspecified;
-}
-
-bool Leads(const Contender& contender) {
-  return IsSound(contender) && contender.status->role == client::ReplicaRole::kLeader;
-}
-
-// Prefers the most up-to-date log, then a replica that lost no writes. The target of an unfinished
-// move may be incomplete, so it is chosen only if `from` names it.
-const Contender* BestOf(const client::Partition& partition,
-                        const std::vector<Contender>& contenders, uint64_t from) {
-  const auto rank = [](const Contender& contender) {
-    return std::tuple(contender.status->last_term, contender.status->last_index,
-                      !contender.status->returning, !IsHeld(contender));
-  };
-  const Contender* best = nullptr;
-  for (const Contender& contender : contenders) {
-    const bool eligible =
-        from == 0 ? HasReplica(partition.replicas, contender.ref) : contender.ref.node_id == from;
-    if (IsSound(contender) && eligible && contender.status->last_index > 0 &&
-        (best == nullptr || rank(contender) > rank(*best))) {
-      best = &contender;
-    }
-  }
-  return best;
-}
 
 std::string StateOf(const Contender& contender) {
   if (contender.status == nullptr) {
@@ -95,56 +43,11 @@ std::string WhyNot(const client::Partition& partition, const std::vector<Contend
   if (leader != contenders.end()) {
     return fmt::format("node {} leads the partition: it has a majority", leader->ref.node_id);
   }
-  const auto whole =
-      std::count_if(contenders.begin(), contenders.end(), [&partition](const Contender& contender) {
-        return IsSound(contender) && !IsHeld(contender) && !contender.status->returning &&
-               HasReplica(partition.replicas, contender.ref);
-      });
-  if (static_cast<size_t>(whole) > partition.replicas.size() / 2 && flags.from == 0) {
-    return fmt::format(
-        "{} of {} replicas are sound, a majority: they will elect a leader; if they never do, "
-        "--from names the one to recover from",
-        whole, partition.replicas.size());
+  if (flags.from == 0 && HasMajority(partition, contenders)) {
+    return "the sound replicas are a majority: they will elect a leader; if they never do, --from "
+           "names the one to recover from";
   }
   return "";
-}
-
-// Some key of the partition; hashes are even, so one of the first few thousand is.
-std::string SomeKeyOf(uint32_t partition, uint32_t partitions) {
-  constexpr uint32_t kTriesMax = 1'000'000;
-  uint32_t number = 0;
-  while (number < kTriesMax &&
-         PartitionOfKey(fmt::to_string(number), RoutingRule::kWhole, partitions) != partition) {
-    ++number;
-  }
-  return fmt::to_string(number);
-}
-
-// An idle leader never notices that its followers are gone, and would block recovery for ever. A
-// linearizable read makes it either answer or step down.
-ReplicaStatuses AskReplicasAwake(Context& context, client::Client* client,
-                                 const client::ClusterState& state, const std::string& keyspace,
-                                 const client::Partition& partition) {
-  constexpr int kReadsMax = 5;
-  constexpr std::chrono::seconds kReadTimeout(2);
-  const auto partitions = static_cast<uint32_t>(FindKeyspace(state, keyspace)->partitions.size());
-  for (int reads = 0;; ++reads) {
-    ReplicaStatuses answers =
-        AskReplicas(context, client, state.nodes, keyspace, /*checksum=*/false);
-    const std::vector<Contender> contenders = ContendersOf(partition, answers);
-    const auto sound =
-        static_cast<size_t>(std::count_if(contenders.begin(), contenders.end(), IsSound));
-    if (reads == kReadsMax || 2 * sound > contenders.size() ||
-        std::none_of(contenders.begin(), contenders.end(), Leads)) {
-      return answers;
-    }
-    const client::GetResult read = client->UncheckedKeyspace(keyspace).Get(
-        SomeKeyOf(partition.partition, partitions),
-        {.timeout = kReadTimeout, .read = client::ReadMode::kLinearizable});
-    if (read.ok() || read.reason == client::Reason::kKeyNotFound) {
-      return answers;
-    }
-  }
 }
 
 // Reads the whole survivor first, because recovery deletes the other replicas. "" means success.
@@ -222,8 +125,8 @@ int RunPartitionRecover(Context& context, const RecoverFlags& flags) {
         kExitNotFound, "KEYSPACE_NOT_FOUND",
         fmt::format("no partition {} of a keyspace {}", flags.partition, flags.keyspace));
   }
-  const ReplicaStatuses answers =
-      AskReplicasAwake(context, client, nodes.state, flags.keyspace, *partition);
+  const ReplicaStatuses answers = AskReplicasAwake(
+      context, nodes.state.nodes, *FindKeyspace(nodes.state, flags.keyspace), {partition, 1});
   const std::vector<Contender> contenders = ContendersOf(*partition, answers);
   if (const std::string why = WhyNot(*partition, contenders, flags); !why.empty()) {
     return context.FailAs(kExitRefused, "NOT_LOST", why);

@@ -6,6 +6,7 @@
 #include "client/src/admin/policy_knobs.h"
 #include "fmt/format.h"
 #include "tools/kvctl/cli/duration.h"
+#include "tools/kvctl/output/text_format.h"
 #include "tools/kvctl/output/ttl_text.h"
 
 namespace quorate::kvctl {
@@ -190,6 +191,19 @@ const std::vector<std::string>& QuorumNames() {
   static const std::vector<std::string> names = {"one", "quorum", "all", "1", "2",
                                                  "3",   "4",      "5",   "6", "7"};
   return names;
+}
+
+std::string SettingsText(const client::ClusterSettings& settings) {
+  const auto after = settings.replace_after.value_or(std::chrono::milliseconds(0)).count();
+  return fmt::format("balance {}, replace after {}",
+                     settings.balance.value_or(false) ? "on" : "off",
+                     after == 0 ? "never" : DurationText(static_cast<uint64_t>(after)));
+}
+
+Json SettingsJson(const client::ClusterSettings& settings) {
+  return {
+      {"balance", settings.balance.value_or(false)},
+      {"replace_after_ms", settings.replace_after.value_or(std::chrono::milliseconds(0)).count()}};
 }
 
 }  // namespace quorate::kvctl

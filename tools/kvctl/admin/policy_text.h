@@ -37,6 +37,10 @@ Table KeyspaceTable(const std::vector<client::KeyspaceInfo>& keyspaces);
 const std::vector<std::string>& ReadModeNames();
 const std::vector<std::string>& QuorumNames();
 
+// As in "balance on, replace after 5m00s".
+std::string SettingsText(const client::ClusterSettings& settings);
+Json SettingsJson(const client::ClusterSettings& settings);
+
 }  // namespace quorate::kvctl
 
 #endif  // TOOLS_KVCTL_ADMIN_POLICY_TEXT_H_

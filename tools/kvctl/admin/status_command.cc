@@ -27,6 +27,17 @@ struct StatusFlags {
   uint64_t count = 0;  // 0: unlimited
 };
 
+// Adds what only `status` mentions.
+std::vector<Finding> StatusFindings(const NodeStatuses& answers) {
+  std::vector<Finding> findings = FindingsOf(answers);
+  if (!answers.state.settings.balance && !answers.state.settings.replace_after) {
+    findings.push_back({Health::kHealthy,
+                        "balancing and automatic repair are off, as in every upgraded cluster: "
+                        "kvctl cluster set turns them on"});
+  }
+  return findings;
+}
+
 Json StatusJson(const NodeStatuses& answers, const NodeStatuses* before) {
   Json keyspaces = Json::array();
   for (const auto& keyspace : answers.state.keyspaces) {
@@ -38,14 +49,15 @@ Json StatusJson(const NodeStatuses& answers, const NodeStatuses* before) {
                {"meta_nodes", NodesOf(answers.state.meta.replicas)},
                {"nodes", NodesJson(answers, before)},
                {"keyspaces", std::move(keyspaces)}};
-  json.update(HealthJson(FindingsOf(answers)));
+  json.update(HealthJson(StatusFindings(answers)));
+  json["settings"] = SettingsJson(answers.state.settings);
   return json;
 }
 
 std::string StatusText(const Context& context, const NodeStatuses& answers,
                        const NodeStatuses* before) {
   const uint64_t leader = MetaLeader(answers.state);
-  const std::vector<Finding> findings = FindingsOf(answers);
+  const std::vector<Finding> findings = StatusFindings(answers);
   return fmt::format(
       "cluster {}, epoch {}, meta leader {}\n{}\n\n{}\n{}{}{}", answers.state.cluster_id,
       answers.state.epoch, leader == 0 ? "unknown" : fmt::to_string(leader),
@@ -156,7 +168,7 @@ int RunStatus(Context& context, const StatusFlags& flags) {
   }
   context.Print(NodeTable(answers), StatusJson(answers, nullptr));
   std::fflush(stdout);
-  for (const Finding& finding : FindingsOf(answers)) {
+  for (const Finding& finding : StatusFindings(answers)) {
     context.Remark(finding.text);
   }
   return kExitDone;

@@ -13,35 +13,19 @@
 namespace quorate::kvctl {
 namespace {
 
-// With the other columns at their widest these make 80.
+// With the other columns at their widest, and without the age, these make 80.
 constexpr size_t kSubjectWidth = 19;
 constexpr size_t kNodesWidth = 10;
 // At most this many tasks are named for one reason.
 constexpr size_t kSubjectsNamed = 3;
 
-std::string KindName(client::ClusterTaskKind kind) {
-  switch (kind) {
-    case client::ClusterTaskKind::kMove:
-      return "move";
-    case client::ClusterTaskKind::kRebuild:
-      return "rebuild";
-    case client::ClusterTaskKind::kDrain:
-      return "drain";
-    case client::ClusterTaskKind::kPolicyChange:
-      return "policy";
-    case client::ClusterTaskKind::kPurge:
-      return "purge";
-    case client::ClusterTaskKind::kHeldUp:
-      return "held-up";
-    case client::ClusterTaskKind::kUnspecified:
-      break;
-  }
-  return "unknown";
-}
-
 // `width`: the keyspace's name is cut so that all fits; the partition never is.
 std::string SubjectOf(const client::ClusterTask& task, size_t width = std::string::npos) {
-  if (task.kind == client::ClusterTaskKind::kDrain) {
+  if (task.kind == client::ClusterTaskKind::kBalance) {
+    return "cluster";
+  }
+  if (task.kind == client::ClusterTaskKind::kDrain ||
+      task.kind == client::ClusterTaskKind::kReplace) {
     return fmt::format("node {}", fmt::join(task.from_nodes, ","));
   }
   if (task.keyspace.empty()) {
@@ -71,6 +55,11 @@ std::string LeftCell(const client::ClusterTask& task) {
 std::string ShareCell(const client::ClusterTask& task) {
   const uint64_t whole = task.done + task.left;
   return task.unit.empty() || whole == 0 ? "-" : fmt::format("{} %", task.done * 100 / whole);
+}
+
+// Returns "" if there is no estimate.
+std::string TimeLeftText(const client::ClusterTask& task) {
+  return task.time_left ? DurationText(static_cast<uint64_t>(task.time_left->count())) : "";
 }
 
 // Lists each reason once, with its tasks.
@@ -123,12 +112,17 @@ std::string WhatRepairWaitsFor(uint64_t node_id, const RepairSum& sum) {
 }  // namespace
 
 TaskRow RowOf(client::ClusterTask task) {
-  std::string kind = KindName(task.kind);
+  std::string kind = client::PrintedText(task.kind);
   return {.kind = std::move(kind), .task = std::move(task)};
 }
 
 std::string TaskName(const client::ClusterTask& task) {
-  return KindName(task.kind) + " " + SubjectOf(task);
+  return client::PrintedText(task.kind) + " " + SubjectOf(task);
+}
+
+std::string TaskProgress(const client::ClusterTask& task) {
+  return fmt::format("{}: {} left{}{}", TaskName(task), LeftCell(task),
+                     task.time_left ? ", about " : "", TimeLeftText(task));
 }
 
 std::vector<TaskRow> RepairRows(uint64_t node_id,
@@ -180,27 +174,27 @@ std::string TasksText(const std::vector<TaskRow>& rows, bool colour) {
   if (rows.empty()) {
     return "nothing is under way, and nothing waits\n";
   }
-  Table table({"kind", "of", "nodes", "done", "left", "for", "stuck"});
+  Table table({"kind", "of", "nodes", "done", "left", "for", "eta", "stuck"});
   for (const auto& [kind, task, timed] : rows) {
     table.Add(
         {kind, SubjectOf(task, kSubjectWidth), Cut(NodesCell(task), kNodesWidth), ShareCell(task),
          LeftCell(task), timed ? DurationText(static_cast<uint64_t>(task.age.count())) : "-",
-         task.stuck ? "yes" : "no"},
+         task.time_left ? TimeLeftText(task) : "-", task.stuck ? "yes" : "no"},
         task.stuck ? Table::Mark::kBad : Table::Mark::kNone);
   }
-  return table.Aligned(colour) + "\n" + ReasonsText(rows);
+  return table.Fitted({"for"}).Aligned(colour) + "\n" + ReasonsText(rows);
 }
 
 Table TasksTable(const std::vector<TaskRow>& rows) {
   Table table({"kind", "keyspace", "partition", "from", "to", "done", "left", "unit", "age_ms",
-               "idle_ms", "stuck", "waits_for"});
+               "idle_ms", "stuck", "waits_for", "left_ms"});
   for (const auto& [kind, task, timed] : rows) {
     table.Add({kind, task.keyspace, task.partition ? fmt::to_string(*task.partition) : "",
                fmt::format("{}", fmt::join(task.from_nodes, ",")),
                fmt::format("{}", fmt::join(task.to_nodes, ",")), fmt::to_string(task.done),
                fmt::to_string(task.left), task.unit, timed ? fmt::to_string(task.age.count()) : "",
                timed ? fmt::to_string(task.idle.count()) : "", task.stuck ? "yes" : "no",
-               task.waits_for});
+               task.waits_for, task.time_left ? fmt::to_string(task.time_left->count()) : ""});
   }
   return table;
 }
@@ -219,7 +213,8 @@ Json TasksJson(const std::vector<TaskRow>& rows) {
                      {"age_ms", timed ? Json(task.age.count()) : Json()},
                      {"idle_ms", timed ? Json(task.idle.count()) : Json()},
                      {"stuck", task.stuck},
-                     {"waits_for", task.waits_for}});
+                     {"waits_for", task.waits_for},
+                     {"left_ms", task.time_left ? Json(task.time_left->count()) : Json()}});
   }
   return tasks;
 }

@@ -32,6 +32,8 @@ struct TaskRow {
 
 // As in "move orders/3".
 [[nodiscard]] std::string TaskName(const client::ClusterTask& task);
+// As in "drain node 3: 12 replicas left, about 40s".
+[[nodiscard]] std::string TaskProgress(const client::ClusterTask& task);
 
 // Returns a table for 80 columns, followed by what each task waits for.
 [[nodiscard]] std::string TasksText(const std::vector<TaskRow>& rows, bool colour);

@@ -194,7 +194,8 @@ TEST(KeyspaceAlterTest, EachFlagNamesItsKnobAndNoOther) {
                                                      {"--value-bytes-max", "4096"}};
   int knobs = 0;
   for (const FlagInfo& flag : alter->flags) {
-    if (flag.name == "--wait" || flag.name == "--dry-run" || flag.name.starts_with("--help")) {
+    if (flag.name == "--wait" || flag.name == "--dry-run" || flag.name == "--replicas" ||
+        flag.name.starts_with("--help")) {
       continue;
     }
     std::vector<std::string> words = {flag.name};

@@ -14,18 +14,20 @@ AddCommandFunction AddInitCommand, AddStatusCommand, AddHealthCommand, AddTasksC
     AddDelCommand, AddIncrCommand, AddTouchCommand, AddBatchCommand, AddScanCommand,
     AddImportCommand, AddExportCommand, AddLoadCommand, AddWatchCommand, AddLockCommand,
     AddCertCommand, AddUserCommand, AddAuthCommand, AddQuotaCommand, AddDemoCommand,
-    AddShellCommand, AddHelpCommand, AddPartitionMoveCommands, AddPartitionRecoverCommand;
+    AddShellCommand, AddHelpCommand, AddPartitionMoveCommands, AddPartitionRecoverCommand,
+    AddPartitionUnpinCommand, AddClusterSetCommand, AddBalanceCommand, AddWhatIfCommand;
 
 // The top-level commands, in the order in which help lists them.
 inline constexpr AddCommandFunction* kCommands[] = {
-    AddInitCommand,     AddStatusCommand,    AddHealthCommand,  AddTasksCommand,
-    AddVersionCommand,  AddNodeCommand,      AddClusterCommand, AddContextCommand,
-    AddKeyspaceCommand, AddPartitionCommand, AddRepairCommand,  AddConflictsCommand,
-    AddPutCommand,      AddGetCommand,       AddDelCommand,     AddIncrCommand,
-    AddTouchCommand,    AddBatchCommand,     AddScanCommand,    AddImportCommand,
-    AddExportCommand,   AddLoadCommand,      AddWatchCommand,   AddLockCommand,
-    AddCertCommand,     AddUserCommand,      AddAuthCommand,    AddQuotaCommand,
-    AddDemoCommand,     AddShellCommand,     AddHelpCommand};
+    AddInitCommand,    AddStatusCommand,    AddHealthCommand,   AddTasksCommand,
+    AddVersionCommand, AddNodeCommand,      AddClusterCommand,  AddBalanceCommand,
+    AddWhatIfCommand,  AddContextCommand,   AddKeyspaceCommand, AddPartitionCommand,
+    AddRepairCommand,  AddConflictsCommand, AddPutCommand,      AddGetCommand,
+    AddDelCommand,     AddIncrCommand,      AddTouchCommand,    AddBatchCommand,
+    AddScanCommand,    AddImportCommand,    AddExportCommand,   AddLoadCommand,
+    AddWatchCommand,   AddLockCommand,      AddCertCommand,     AddUserCommand,
+    AddAuthCommand,    AddQuotaCommand,     AddDemoCommand,     AddShellCommand,
+    AddHelpCommand};
 
 }  // namespace quorate::kvctl
 

@@ -8,4 +8,4 @@ quorate_library(quorate_fleet
 
 quorate_binary(fleet_soak SOURCES fleet_soak.cc DEPENDS quorate_fleet)
 
-quorate_test(fleet_test ONE_THREAD OPTIMISED SOURCES fleet_test.cc DEPENDS quorate_fleet)
+quorate_test(fleet_test ONE_THREAD OPTIMISED SOURCES fleet_balance_test.cc fleet_test.cc DEPENDS quorate_fleet)

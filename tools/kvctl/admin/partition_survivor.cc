@@ -1,0 +1,129 @@
+#include "tools/kvctl/admin/partition_survivor.h"
+
+#include <algorithm>
+#include <chrono>
+#include <string>
+#include <tuple>
+#include <utility>
+
+#include "common/routing_key.h"
+#include "fmt/format.h"
+#include "tools/kvctl/cli/fan_out.h"
+
+namespace quorate::kvctl {
+namespace {
+
+bool IsSound(const Contender& contender) {
+  return contender.status != nullptr && contender.status->fault.empty();
+}
+
+bool IsAmong(const std::vector<uint64_t>& voters, const Contender& contender) {
+  return std::ranges::find(voters, contender.ref.incarnation) != voters.end();
+}
+
+// Some key of the partition; hashes are even, so one of the first few thousand is.
+std::string SomeKeyOf(uint32_t partition, uint32_t partitions) {
+  constexpr uint32_t kTriesMax = 1'000'000;
+  uint32_t number = 0;
+  while (number < kTriesMax &&
+         PartitionOfKey(fmt::to_string(number), RoutingRule::kWhole, partitions) != partition) {
+    ++number;
+  }
+  return fmt::to_string(number);
+}
+
+}  // namespace
+
+std::vector<Contender> ContendersOf(const client::Partition& partition,
+                                    const ReplicaStatuses& answers) {
+  std::vector<Contender> contenders;
+  for (const client::ReplicaRef& ref : AllReplicas(partition)) {
+    const client::ReplicaStatus* status = StatusOf(answers, ref.node_id, partition.group_id);
+    const bool is_this = status != nullptr && status->incarnation == ref.incarnation;
+    contenders.push_back({.ref = ref, .status = is_this ? status : nullptr});
+  }
+  return contenders;
+}
+
+bool IsHeld(const Contender& contender) {
+  return IsSound(contender) && contender.status->role == client::ReplicaRole::kUnspecified;
+}
+
+bool Leads(const Contender& contender) {
+  return IsSound(contender) && contender.status->role == client::ReplicaRole::kLeader;
+}
+
+bool HasMajority(const client::Partition& partition, const std::vector<Contender>& contenders) {
+  const auto has_majority = [&contenders](const std::vector<uint64_t>& voters) {
+    const auto whole = std::ranges::count_if(contenders, [&voters](const Contender& each) {
+      return IsSound(each) && !IsHeld(each) && !each.status->returning && IsAmong(voters, each);
+    });
+    return voters.empty() || static_cast<size_t>(whole) > voters.size() / 2;
+  };
+  // During a move only the log says who votes.
+  const Contender* const best = BestOf(partition, contenders, /*from=*/0);
+  if (best != nullptr && !best->status->voters.empty()) {
+    return has_majority(best->status->voters) && has_majority(best->status->voters_outgoing);
+  }
+  std::vector<uint64_t> placed;
+  for (const client::ReplicaRef& replica : partition.replicas) {
+    placed.push_back(replica.incarnation);
+  }
+  return has_majority(placed);
+}
+
+const Contender* BestOf(const client::Partition& partition,
+                        const std::vector<Contender>& contenders, uint64_t from) {
+  const auto rank = [](const Contender& contender) {
+    return std::tuple(contender.status->last_term, contender.status->last_index,
+                      !contender.status->returning, !IsHeld(contender));
+  };
+  const Contender* best = nullptr;
+  for (const Contender& contender : contenders) {
+    if (!IsSound(contender) || contender.status->last_index == 0) {
+      continue;
+    }
+    const bool eligible = from != 0 ? contender.ref.node_id == from
+                                    : HasReplica(partition.replicas, contender.ref) ||
+                                          IsAmong(contender.status->voters, contender);
+    if (eligible && (best == nullptr || rank(contender) > rank(*best))) {
+      best = &contender;
+    }
+  }
+  return best;
+}
+
+ReplicaStatuses AskReplicasAwake(Context& context, const std::vector<client::Node>& nodes,
+                                 const client::KeyspaceInfo& keyspace,
+                                 std::span<const client::Partition> partitions) {
+  constexpr int kRoundsMax = 5;
+  constexpr std::chrono::seconds kReadTimeout(2);
+  client::Client* client = context.Connect();
+  const client::Keyspace data = client->UncheckedKeyspace(keyspace.name);
+  for (int round = 0;; ++round) {
+    ReplicaStatuses answers =
+        AskReplicas(context, client, nodes, keyspace.name, /*checksum=*/false);
+    std::vector<std::string> keys;
+    for (const client::Partition& partition : partitions) {
+      const std::vector<Contender> contenders = ContendersOf(partition, answers);
+      if (std::ranges::any_of(contenders, Leads) && !HasMajority(partition, contenders)) {
+        keys.push_back(
+            SomeKeyOf(partition.partition, static_cast<uint32_t>(keyspace.partitions.size())));
+      }
+    }
+    if (round == kRoundsMax) {
+      return answers;
+    }
+    const auto reads = FanOut<client::GetResult>(keys.size(), [&](size_t i, auto handler) {
+      data.GetAsync(keys[i], {.timeout = kReadTimeout, .read = client::ReadMode::kLinearizable},
+                    std::move(handler));
+    });
+    if (std::ranges::all_of(reads, [](const client::GetResult& read) {
+          return read.ok() || read.reason == client::Reason::kKeyNotFound;
+        })) {
+      return answers;
+    }
+  }
+}
+
+}  // namespace quorate::kvctl
