@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "common/random.h"
 #include "server/placement/leader_balance.h"
 #include "server/placement/load_counter.h"
 #include "server/placement/node_list.h"
@@ -94,6 +95,12 @@ class BalancePlanner {
       for (const NodeId owner : keyspace.partitions[partition]) {
         offers[IndexOf(owner)].push_back(partition);
       }
+    }
+    // In one order for all nodes, the same partitions would leave them all. Old and new nodes would
+    // then share none, and the replicas of a dead node could go to only a few others.
+    for (NodeIndex node = 0; node < offers.size(); ++node) {
+      const uint64_t seed = MixSeed(keyspace.keyspace_id, nodes_.IdOf(node).value());
+      std::ranges::sort(offers[node], {}, [seed](uint32_t each) { return MixSeed(seed, each); });
     }
     return offers;
   }

@@ -47,7 +47,8 @@ bool CameWithExpiry(const internal::v1::Command& command) {
 uint32_t LevelWithoutSettings(const ClusterCommand& command) {
   if (command.has_change_settings() || command.has_prefer_leader() ||
       command.has_unpin_partition() || command.has_resize_keyspace() ||
-      command.begin_move().pin() || command.cancel_move().pin()) {
+      command.begin_move().pin() || command.cancel_move().pin() ||
+      command.recover_partition().empty_on_node() != 0) {
     return kBalancingFrom;
   }
   if (command.alter_keyspace().waits_for_ttl() ||

@@ -18,15 +18,15 @@ class ClusterRecoverTest(ClusterTest):
         self.left = self.cluster.nodes
         wait_until(lambda: len(self.cluster.status()["meta_nodes"]) == 3, PATIENCE_S, "three voters")
         self.cluster.create_keyspace("t", "--partitions", str(PARTITIONS))
-        lines = "".join(json.dumps({"key": key, "value": value}) + "\n" for key, value in RECORDS.items())
-        self.assert_code(DONE, self.cluster.kvctl_again("import", "t", "-", stdin=lines.encode()))
+        self.lines = "\n".join(json.dumps({"key": key, "value": value}) for key, value in RECORDS.items()).encode()
+        self.kvctl("import", "t", "-", stdin=self.lines)
         wait_until(self.is_whole, PATIENCE_S, "all replicas have all")
 
     def once(self, *words: str, output: str = "json") -> Result:
         return self.cluster.kvctl(*words, endpoints=self.left, output=output)
 
-    def kvctl(self, *words: str, output: str = "json") -> Result:
-        result = self.cluster.kvctl_again(*words, endpoints=self.left, output=output)
+    def kvctl(self, *words: str, output: str = "json", stdin: bytes = b"") -> Result:
+        result = self.cluster.kvctl_again(*words, endpoints=self.left, output=output, stdin=stdin)
         self.assert_code(DONE, result)
         return result
 
@@ -125,6 +125,21 @@ class ClusterRecoverTest(ClusterTest):
         self.assertEqual(self.kvctl("get", "q", "k").json()["value"], "v")
         wait_until(lambda: len({each["leader_node"] for each in self.kvctl("partition", "list", "t").json()[
             "partitions"]} - {0}) == 3, PATIENCE_S, "each node leads a partition")
+
+    def test_a_last_copy_is_given_up_only_by_removing_its_node(self) -> None:
+        self.cluster.create_keyspace("one", "--partitions", "4", replicas=1)
+        self.kvctl("import", "one", "-", stdin=self.lines)
+        lost = next(node["id"] for node in self.cluster.status()["nodes"]
+                    if node["address"] == self.cluster.nodes[2].address)
+        self.cluster.nodes[2].kill()
+        self.left = self.cluster.nodes[:2]
+        wait_until(lambda: self.once("cluster", "recover", "--all", "--accept-loss").code == CANNOT_SERVE, PATIENCE_S,
+                   "the partition is found, and left alone")
+        self.assertTrue(self.kvctl("node", "remove", str(lost), "--yes").json()["changed"])
+        self.assertTrue(self.kvctl("cluster", "recover", "--all", "--accept-loss").json()["changed"])
+        self.assertTrue(0 < self.kvctl("count", "one").json()["count"] < len(RECORDS))
+        self.kvctl("import", "one", "-", stdin=self.lines)
+        self.assertEqual(self.kvctl("count", "one").json()["count"], len(RECORDS))
 
     def test_a_node_that_lost_its_disk_leaves_the_cluster_healthy(self) -> None:
         self.kvctl("cluster", "set", "--replace-after", "10s")

@@ -4,6 +4,7 @@ import collections
 import contextlib
 import json
 import os
+import re
 import signal
 import subprocess
 import time
@@ -16,7 +17,7 @@ from journal import check_stored, outcomes
 PARTITIONS = 16
 # Records of 8 KiB that nobody changes, so that they make up most of the bytes that move.
 BALLAST = int(os.environ.get("QUORATE_GROWTH_RECORDS", "4000"))
-RAFT_BYTES, QUORUM_BYTES = "quorate_snapshot_sent_bytes_total", "quorate_owner_copy_bytes_total"
+SENT = ("quorate_snapshot_sent_bytes_total", "quorate_owner_copy_bytes_total")
 
 
 class GrowthTest(ClusterTest):
@@ -52,7 +53,13 @@ class GrowthTest(ClusterTest):
 
     def counters(self):
         return {(node.name, line.split()[0]): float(line.split()[1]) for node in self.cluster.nodes
-                for line in node.get("/metrics")[1].splitlines() if line.startswith((RAFT_BYTES, QUORUM_BYTES))}
+                for line in node.get("/metrics")[1].splitlines() if line.startswith(SENT)}
+
+    def copies(self):
+        """How many replicas the reconciler has had copied, by group, without the meta group."""
+        steps = {step for node in {*self.cluster.nodes, *self.cluster.extra}
+                 for step in re.findall(r'begin_move \{ group_id: (\d+) ([^"]*)" status=OK', node.log())}
+        return collections.Counter(int(group) for group, rest in steps for _ in range(rest.count("to_nodes")))
 
     def placements(self):
         return {each["name"]: self.kvctl("partition", "list", each["name"])["partitions"]
@@ -69,7 +76,7 @@ class GrowthTest(ClusterTest):
         def held():
             return collections.Counter((name, replica["node"]) for name, partitions in self.placements().items()
                                        for partition in partitions for replica in partition["replicas"])
-        held_before, counted, began = held(), self.counters(), time.monotonic()
+        held_before, copies_before, counted, began = held(), self.copies(), self.counters(), time.monotonic()
         yield
         wait_until(lambda: len(self.kvctl("balance", "status")["nodes"]) == nodes, PATIENCE_S, f"{nodes} nodes")
         balance = self.kvctl("balance", "status", "--wait")
@@ -77,16 +84,15 @@ class GrowthTest(ClusterTest):
             self.assertTrue(node["replicas_min"] <= node["replicas"] <= node["replicas_max"], balance)
         wait_until(lambda: self.is_led_as_planned(balance), PATIENCE_S, "the leaders are within their bounds")
         sizes = {each["name"]: each["bytes"] / PARTITIONS for each in self.kvctl("keyspace", "stats")["keyspaces"]}
-        least, copied = collections.Counter(), collections.Counter()
-        for (name, _), gained in (held() - held_before).items():
-            # A new owner of a quorum partition must read two of the three old ones.
-            least.update({QUORUM_BYTES: 2 * gained * sizes[name]} if name.startswith("quorum")
-                         else {RAFT_BYTES: gained * sizes[name]})
+        least = sum(gained * sizes[name] for (name, _), gained in (held() - held_before).items())
+        names = {each["group"]: name for name, partitions in self.placements().items() for each in partitions}
+        moved = sum(sizes[names[group]] * copies for group, copies in (self.copies() - copies_before).items())
+        sent = collections.Counter()
         for (node, metric), value in self.counters().items():
-            copied[metric] += value - counted.get((node, metric), 0)
-        ratios = {metric: round(copied[metric] / least[metric], 2) for metric in least}
-        print(f"{what}: {time.monotonic() - began:.0f} s; bytes copied ÷ the fewest: {ratios}", flush=True)
-        self.assertTrue(ratios and all(0.5 < ratio <= 1.25 for ratio in ratios.values()), ratios)
+            sent[metric] += round((value - counted.get((node, metric), 0)) / 1e6, 1)
+        print(f"{what}: {time.monotonic() - began:.0f} s; replicas of {moved / 1e6:.1f} MB moved, and at least "
+              f"{least / 1e6:.1f} had to; MB sent: {dict(sent)}", flush=True)
+        self.assertTrue(least / 2 < moved <= 1.25 * least)
 
     def report_latency(self, history, started, windows):
         def p99(window):

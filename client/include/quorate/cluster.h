@@ -257,7 +257,8 @@ struct PartitionRecovery {
   std::string keyspace;
   uint32_t partition = 0;
   uint64_t from_node = 0;
-  uint64_t incarnation = 0;  // of the replica there
+  // Of the replica there. With 0 the partition restarts empty, if all its nodes were removed.
+  uint64_t incarnation = 0;
   bool accept_loss = false;  // accepts losing what only others have; required unless a dry run
 };
 

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/status/statusor.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "server/cluster/state/keyspace_policy.h"
@@ -262,6 +263,48 @@ PartitionPlacement PlannedOn(const PartitionPlacement& placement, bool is_quorum
   return base;
 }
 
+// These return a recovered partition's only replica, without its incarnation.
+absl::StatusOr<ReplicaRef> SuccessorOf(const PartitionPlacement& placement, uint64_t survivor) {
+  for (const auto* replicas : {&placement.replicas(), &placement.coming()}) {
+    for (const ReplicaRef& replica : *replicas) {
+      if (replica.incarnation() == survivor) {
+        ReplicaRef successor;
+        successor.set_node_id(replica.node_id());
+        successor.set_joined(true);
+        successor.set_recovered_from(survivor);
+        return successor;
+      }
+    }
+  }
+  return InvalidField("survivor",
+                      fmt::format("group {} has no replica {}", placement.group_id(), survivor));
+}
+
+absl::StatusOr<ReplicaRef> EmptyFounder(const ClusterState& state,
+                                        const PartitionPlacement& placement, NodeId node) {
+  for (const ReplicaRef& replica : placement.replicas()) {
+    const internal::v1::NodeRecord* holder = FindNode(state, NodeId(replica.node_id()));
+    if (holder != nullptr && !holder->node().removed()) {
+      return InvalidField("incarnation",
+                          fmt::format("partition {} cannot restart empty: node {} has a replica",
+                                      placement.partition(), replica.node_id()));
+    }
+  }
+  const internal::v1::NodeRecord* record = FindNode(state, node);
+  if (record == nullptr || record->node().removed()) {
+    return InvalidField("from_node", fmt::format("there is no node {}", node.value()));
+  }
+  ReplicaRef founder;
+  founder.set_node_id(node.value());
+  return founder;
+}
+
+// After a recovery, only the founder of an empty partition has not joined.
+bool RestartedEmptyOn(const PartitionPlacement& placement, NodeId node) {
+  const ReplicaRef* const replica = ReplicaOn(node, placement.replicas());
+  return placement.era() != 0 && replica != nullptr && !replica->joined();
+}
+
 }  // namespace
 
 const ReplicaRef* Rebuilt(const PartitionPlacement& placement) {
@@ -415,40 +458,34 @@ absl::Status ApplyRecoverPartition(ClusterState* state,
   if (!placement) {
     return NoSuchGroup(recover.group_id());
   }
-  if (recover.group_id() == kMetaGroup.value() || recover.survivor() == 0) {
+  if (recover.group_id() == kMetaGroup.value() ||
+      (recover.survivor() == 0) == (recover.empty_on_node() == 0)) {
     return InvalidField("group_id", "only a partition can be recovered, from a named replica");
   }
   if (absl::Status status = RefuseQuorumRecovery(state, recover.group_id()); !status.ok()) {
     return status;
   }
-  if (RecoveredFrom(*placement, recover.survivor())) {
+  if (recover.survivor() == 0 ? RestartedEmptyOn(*placement, NodeId(recover.empty_on_node()))
+                              : RecoveredFrom(*placement, recover.survivor())) {
     return absl::OkStatus();
   }
   if (placement->epoch() != recover.placement_epoch()) {
     return PlannedOnAnother(recover.placement_epoch(), *placement);
   }
-  const ReplicaRef* survivor = nullptr;
-  for (const auto* replicas : {&placement->replicas(), &placement->coming()}) {
-    for (const ReplicaRef& replica : *replicas) {
-      survivor = replica.incarnation() == recover.survivor() ? &replica : survivor;
-    }
+  absl::StatusOr<ReplicaRef> recovered =
+      recover.survivor() == 0 ? EmptyFounder(*state, *placement, NodeId(recover.empty_on_node()))
+                              : SuccessorOf(*placement, recover.survivor());
+  if (!recovered.ok()) {
+    return recovered.status();
   }
-  if (survivor == nullptr) {
-    return InvalidField("survivor", fmt::format("group {} has no replica {}", recover.group_id(),
-                                                recover.survivor()));
-  }
-  ReplicaRef recovered;
-  recovered.set_node_id(survivor->node_id());
-  recovered.set_incarnation(state->next_incarnation());
-  recovered.set_joined(true);
-  recovered.set_recovered_from(recover.survivor());
+  recovered->set_incarnation(state->next_incarnation());
   state->set_next_incarnation(state->next_incarnation() + 1);
   state->set_era(state->era() + 1);
   placement->set_era(state->era());
   placement->clear_coming();
   placement->clear_replicas();
   placement->clear_pinned();
-  *placement->add_replicas() = std::move(recovered);
+  *placement->add_replicas() = *std::move(recovered);
   StorePlacement(state, *std::move(placement));
   return absl::OkStatus();
 }

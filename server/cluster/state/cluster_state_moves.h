@@ -17,7 +17,8 @@
 // RecoverPartition is not a move, since the group does not agree to it. It makes one survivor the
 // only replica of a group that lost its majority. The survivor gets a new incarnation
 // (server/replication/applying/take_over.h), which fences off the old group, and a new era, so that
-// no version is reused. Ordinary moves then add the missing replicas.
+// no version is reused. Ordinary moves then add the missing replicas. If all replicas were on
+// removed nodes, a new and empty one founds the group again, also in a new era.
 #ifndef SERVER_CLUSTER_STATE_CLUSTER_STATE_MOVES_H_
 #define SERVER_CLUSTER_STATE_CLUSTER_STATE_MOVES_H_
 

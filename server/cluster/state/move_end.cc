@@ -57,8 +57,10 @@ std::string WhyNoMajority(const Replicas& replicas, const Replicas& coming,
       std::any_of(replicas.begin(), replicas.end(),
                   [&nodes](const ReplicaRef& replica) { return !nodes.IsRemoved(replica); });
   if (!any_left) {
-    return fmt::format("all its replicas were on {}, removed since: what they held is lost",
-                       NamesOf(missing));
+    return fmt::format(
+        "all its replicas were on {}, removed since: what they held is lost, and kvctl "
+        "cluster recover --all restarts it empty",
+        NamesOf(missing));
   }
   return fmt::format(
       "it has no majority without {}: bring a node back, or see kvctl partition recover",

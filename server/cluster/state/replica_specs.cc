@@ -67,7 +67,10 @@ std::optional<ReplicaSpec> SpecOf(const PartitionPlacement& placement, size_t fo
   return spec;
 }
 
-size_t FoundersOf(const kv::v1::Keyspace& keyspace) {
+size_t FoundersOf(const kv::v1::Keyspace& keyspace, const PartitionPlacement& placement) {
+  if (placement.era() != 0) {
+    return 1;  // it was recovered
+  }
   return keyspace.first_replicas() != 0 ? keyspace.first_replicas() : keyspace.policy().replicas();
 }
 
@@ -154,7 +157,7 @@ std::vector<ReplicaSpec> SpecsOf(const internal::v1::ClusterState& state, NodeId
       std::vector<ReplicaSpec> here;
       if (IsQuorum(keyspace)) {
         here = OwnerSpecsOf(placement, node_id, removed);
-      } else if (auto spec = SpecOf(placement, FoundersOf(keyspace), node_id)) {
+      } else if (auto spec = SpecOf(placement, FoundersOf(keyspace, placement), node_id)) {
         here.push_back(*std::move(spec));
       }
       for (ReplicaSpec& spec : here) {

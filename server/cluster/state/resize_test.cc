@@ -86,12 +86,30 @@ TEST_F(ResizeTest, AMoveBetweenLostNodesEndsOnceItsReplicaIsSurplus) {
   EXPECT_EQ(Partitions()[0].coming_size(), 4);
 }
 
+TEST_F(ResizeTest, APartitionRestartsEmptyOnlyOnceAllItsNodesAreRemoved) {
+  Begin(4, 1);
+  ClusterCommand command;
+  command.mutable_recover_partition()->set_group_id(Partitions()[0].group_id());
+  command.mutable_recover_partition()->set_placement_epoch(Partitions()[0].epoch());
+  command.mutable_recover_partition()->set_empty_on_node(4);
+  for (const uint64_t node : {1, 2, 3}) {
+    EXPECT_THAT(Refusal(command), HasSubstr("has a replica"));
+    Drain(node, /*remove=*/true);
+  }
+  Apply(command);
+  EXPECT_EQ(Refusal(command), "") << "a repeat changes nothing";
+  const ReplicaSpec spec = SpecsOf(state_, NodeId(4)).back();
+  EXPECT_EQ(spec.FirstVoters(), std::vector{spec.self});
+  EXPECT_GT(spec.era, state_.keyspaces(0).era());
+}
+
 TEST_F(ResizeTest, NodesOfAnEarlierVersionGetNoneOfTheNewCommands) {
   Begin(3, 1);
   for (internal::v1::NodeRecord& record : *state_.mutable_nodes()) {
     record.mutable_node()->set_feature_level(16);
   }
-  std::vector<ClusterCommand> commands(5);
+  std::vector<ClusterCommand> commands(6);
+  commands[5].mutable_recover_partition()->set_empty_on_node(1);
   commands[0].mutable_change_settings();
   commands[1].mutable_prefer_leader();
   commands[2].mutable_unpin_partition();

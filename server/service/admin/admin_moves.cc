@@ -76,9 +76,18 @@ absl::StatusOr<std::optional<ClusterCommand>> PlanMove(const ClusterState& state
 
 // `leads` is true if this node leads the partition. Hints about other leaders may be stale.
 absl::StatusOr<std::optional<ClusterCommand>> PlanRecovery(
-    const PartitionPlacement& placement, const kv::v1::RecoverPartitionRequest& asked, bool leads) {
+    const ClusterState& state, const PartitionPlacement& placement,
+    const kv::v1::RecoverPartitionRequest& asked, bool leads) {
+  ClusterCommand command;
+  command.mutable_recover_partition()->set_group_id(placement.group_id());
+  command.mutable_recover_partition()->set_survivor(asked.incarnation());
+  command.mutable_recover_partition()->set_placement_epoch(placement.epoch());
+  if (asked.incarnation() == 0 && (asked.accept_loss() || asked.dry_run())) {
+    command.mutable_recover_partition()->set_empty_on_node(asked.from_node());
+    return IfItChanges(state, command);
+  }
   // This precedes the checks below, because a retry finds that the partition has a leader again.
-  if (RecoveredFrom(placement, asked.incarnation())) {
+  if (asked.incarnation() != 0 && RecoveredFrom(placement, asked.incarnation())) {
     return std::nullopt;
   }
   if (leads) {
@@ -98,10 +107,6 @@ absl::StatusOr<std::optional<ClusterCommand>> PlanRecovery(
         "incarnation", fmt::format("node {} holds no replica {} of partition {}", asked.from_node(),
                                    asked.incarnation(), placement.partition()));
   }
-  ClusterCommand command;
-  command.mutable_recover_partition()->set_group_id(placement.group_id());
-  command.mutable_recover_partition()->set_survivor(asked.incarnation());
-  command.mutable_recover_partition()->set_placement_epoch(placement.epoch());
   return command;
 }
 
@@ -254,7 +259,7 @@ void NodeAdminService::Handle(const CallContext& call,
                      [this, request](const ClusterView& view, const PartitionPlacement& placement) {
                        const NodeId leader =
                            context_->host->LeaderOf(GroupId(placement.group_id()));
-                       return PlanRecovery(placement, request, leader == view.self());
+                       return PlanRecovery(view.state(), placement, request, leader == view.self());
                      });
 }
 

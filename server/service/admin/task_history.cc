@@ -9,6 +9,8 @@
 namespace quorate {
 namespace {
 
+constexpr Duration kBytesPaceAfter = std::chrono::minutes(1);
+
 uint64_t WholeMilliseconds(Duration duration) {
   return static_cast<uint64_t>(
       std::chrono::duration_cast<std::chrono::milliseconds>(duration).count());
@@ -58,7 +60,8 @@ std::vector<kv::v1::Task> TaskHistory::Note(std::vector<OpenTask> open, Monotoni
     entry.left = task.left();
     task.set_age_ms(WholeMilliseconds(now - entry.seen));
     task.set_idle_ms(WholeMilliseconds(now - entry.progressed));
-    if (each.made_of_moves || task.unit() == "bytes") {
+    // Sizes arrive late and in steps, so they show no pace at first.
+    if (each.made_of_moves || (task.unit() == "bytes" && now - entry.seen >= kBytesPaceAfter)) {
       EstimateTimeLeft(entry.mark - entry.first_mark, &task);
     }
     entries_.emplace(key, entry);

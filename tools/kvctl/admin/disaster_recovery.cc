@@ -31,7 +31,9 @@ struct Loss {
   uint32_t partition = 0;
   std::vector<uint64_t> silent_nodes;
   Extent extent = Extent::kSomeWrites;
-  client::ReplicaRef survivor{};  // of a raft partition that can be recovered; else zero
+  // Where a raft partition goes on; with incarnation 0 it restarts empty. Else both are zero.
+  client::ReplicaRef survivor{};
+  bool stays_down = false;
 };
 
 std::string_view ExtentName(Loss::Extent extent) {
@@ -85,6 +87,7 @@ class DisasterRecovery {
       return code;
     }
     AddLossesOfRemoval();
+    PlanEmptyRestarts();
     code = dry_run_ ? kExitDone : GiveUpWhatIsLost();
     return code == kExitDone ? Print() : code;
   }
@@ -100,9 +103,15 @@ class DisasterRecovery {
     return {silent.begin(), silent.end()};
   }
 
+  [[nodiscard]] bool IsGivenUp(uint64_t node) const {
+    return to_remove_.contains(node) ||
+           std::ranges::find(nodes_.state.nodes, node, &client::Node::id)->removed;
+  }
+
+  // Call it only where the removal brings something back: the nodes may just be rebooting.
   void MarkForRemoval(const client::Partition& lost) {
     for (const uint64_t node : SilentNodesOf(lost)) {
-      if (!std::ranges::find(nodes_.state.nodes, node, &client::Node::id)->removed) {
+      if (!IsGivenUp(node)) {
         to_remove_.insert(node);
       }
     }
@@ -142,7 +151,8 @@ class DisasterRecovery {
       return FindLostGroups(keyspace);
     }
     for (const client::Partition& partition : keyspace.partitions) {
-      if (2 * SilentOwnersOf(partition) >= partition.replicas.size()) {
+      const size_t silent = SilentOwnersOf(partition);
+      if (2 * silent >= partition.replicas.size() && silent < partition.replicas.size()) {
         MarkForRemoval(partition);
       }
     }
@@ -182,7 +192,9 @@ class DisasterRecovery {
         if (best == nullptr) {  // a replica of an unfinished move is better than none
           best = BestOf({.replicas = AllReplicas(partition), .coming = {}}, contenders, /*from=*/0);
         }
-        MarkForRemoval(partition);
+        if (best != nullptr) {
+          MarkForRemoval(partition);
+        }
         losses_.push_back(
             {.keyspace = keyspace.name,
              .partition = partition.partition,
@@ -199,7 +211,7 @@ class DisasterRecovery {
   void AddLossesOfRemoval() {
     const auto is_removed = [this](uint64_t node) { return to_remove_.contains(node); };
     for (const client::KeyspaceInfo& keyspace : nodes_.state.keyspaces) {
-      if (keyspace.policy.replication != client::Replication::kQuorum || to_remove_.empty()) {
+      if (keyspace.policy.replication != client::Replication::kQuorum) {
         continue;
       }
       const size_t writers =
@@ -207,8 +219,9 @@ class DisasterRecovery {
                    FewestOwnersOfAWrite(keyspace.change ? keyspace.change->from : keyspace.policy));
       for (const client::Partition& partition : keyspace.partitions) {
         const size_t silent = SilentOwnersOf(partition);
-        const bool affected =
-            writers == 0 || std::ranges::any_of(SilentNodesOf(partition), is_removed);
+        const bool affected = (writers == 0 && !to_remove_.empty()) ||
+                              silent == partition.replicas.size() ||
+                              std::ranges::any_of(SilentNodesOf(partition), is_removed);
         if (affected && (silent >= writers || 2 * silent >= partition.replicas.size())) {
           losses_.push_back({.keyspace = keyspace.name,
                              .partition = partition.partition,
@@ -218,6 +231,25 @@ class DisasterRecovery {
                                        : silent >= writers ? Loss::Extent::kSomeWrites
                                                            : Loss::Extent::kNothing});
         }
+      }
+    }
+  }
+
+  // A partition without any replica serves again, empty, once all its nodes are given up. A quorum
+  // partition does so by itself.
+  void PlanEmptyRestarts() {
+    const std::vector<client::Node> answering = NodesThatAnswer(nodes_);
+    for (Loss& loss : losses_) {
+      if (loss.extent != Loss::Extent::kEverything) {
+        continue;
+      }
+      const client::KeyspaceInfo& keyspace = *FindKeyspace(nodes_.state, loss.keyspace);
+      loss.stays_down =
+          answering.empty() ||
+          !std::ranges::all_of(keyspace.partitions[loss.partition].replicas,
+                               [this](const auto& each) { return IsGivenUp(each.node_id); });
+      if (!loss.stays_down && keyspace.policy.replication != client::Replication::kQuorum) {
+        loss.survivor.node_id = answering[loss.partition % answering.size()].id;
       }
     }
   }
@@ -256,25 +288,28 @@ class DisasterRecovery {
   }
 
   int Print() {
-    Table table({"keyspace", "partition", "silent nodes", "goes on from", "may lose"});
+    Table table({"keyspace", "partition", "silent nodes", "goes on", "may lose"});
     Json partitions = Json::array();
     for (const Loss& loss : losses_) {
       const uint64_t from = loss.survivor.node_id;
       table.Add({loss.keyspace, fmt::to_string(loss.partition),
                  fmt::format("{}", fmt::join(loss.silent_nodes, ",")),
-                 from != 0                                  ? fmt::format("node {}", from)
-                 : loss.extent == Loss::Extent::kEverything ? "-"
-                                                            : "its other owners",
+                 loss.stays_down                            ? "stays down"
+                 : loss.extent == Loss::Extent::kEverything ? "empty"
+                 : from != 0                                ? fmt::format("from node {}", from)
+                                                            : "from its other owners",
                  std::string(ExtentName(loss.extent))});
       partitions.push_back({{"keyspace", loss.keyspace},
                             {"partition", loss.partition},
                             {"silent_nodes", loss.silent_nodes},
                             {"from_node", from == 0 ? Json() : Json(from)},
-                            {"may_lose", ExtentName(loss.extent)}});
+                            {"may_lose", ExtentName(loss.extent)},
+                            {"stays_down", loss.stays_down}});
     }
-    const auto gone =
-        static_cast<size_t>(std::ranges::count(losses_, Loss::Extent::kEverything, &Loss::extent));
-    const bool acts = state_from_ != 0 || !to_remove_.empty() || losses_.size() > gone;
+    const auto gone = static_cast<size_t>(std::ranges::count(losses_, true, &Loss::stays_down));
+    const bool acts =
+        state_from_ != 0 || !to_remove_.empty() ||
+        std::ranges::any_of(losses_, [](const Loss& each) { return each.survivor.node_id != 0; });
     context_.Print(table, {{"changed", acts && !dry_run_},
                            {"state_from_node", state_from_ == 0 ? Json() : Json(state_from_)},
                            {"removed_nodes", to_remove_},
@@ -290,16 +325,16 @@ class DisasterRecovery {
   }
 
   void Explain(bool acts) {
-    const std::string_view was = dry_run_ ? "would be" : "was";
     if (state_from_ != 0) {
       context_.Remark(
           fmt::format("The cluster state {} recovered from node {}. Changes of it that "
                       "this node has not seen (keyspaces, moves, nodes) are lost.",
-                      was, state_from_));
+                      dry_run_ ? "would be" : "was", state_from_));
     }
     if (!to_remove_.empty()) {
-      context_.Remark(fmt::format("Node {} {} removed for good, with all that no other node has.",
-                                  fmt::join(to_remove_, ", "), was));
+      context_.Remark(fmt::format("{} for good, with all that no other node has: node {}.",
+                                  dry_run_ ? "To be removed" : "Removed",
+                                  fmt::join(to_remove_, ", ")));
     }
     if (!acts && losses_.empty()) {
       context_.Remark("Nothing has lost its majority.");

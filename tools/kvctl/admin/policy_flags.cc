@@ -54,9 +54,11 @@ absl::StatusOr<std::optional<uint64_t>> ValueOfFlag(const KeyspaceSetting& setti
 
 Option& AddPolicyFlag(Command& command, const KeyspaceSetting& setting, PolicyFlag& value) {
   const std::string flag(setting.flag);
-  const std::string help =
-      fmt::format("{}{}{}", setting.only == kv::v1::REPLICATION_QUORUM ? "with quorum: " : "",
-                  setting.help, setting.can_be_altered() ? "" : "; cannot be altered");
+  const std::string help = fmt::format(
+      "{}{}{}", setting.only == kv::v1::REPLICATION_QUORUM ? "with quorum: " : "", setting.help,
+      setting.can_be_altered()     ? ""
+      : setting.name == "replicas" ? "; with quorum it cannot be altered"
+                                   : "; cannot be altered");
   switch (setting.syntax) {
     case Syntax::kSwitch:
       return command.Flag(flag, &value.on, help);

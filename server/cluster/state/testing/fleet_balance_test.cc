@@ -109,14 +109,16 @@ class TimedFleet {
     return held;
   }
   [[nodiscard]] int64_t HeldBy(uint64_t node) const { return ByKeyspaceAndNode()[{1, node}]; }
-  // Returns the nodes that are outside their bounds over all keyspaces.
+  // Returns the nodes that are outside their bounds over all keyspaces. Leaders may be one off,
+  // since the share of each keyspace comes first.
   std::string Outliers() {
     const NodeObservations observed = Observe();
     std::string text;
     for (const PlannedLoad& load :
          BalancePlanFor(fleet.state(), observed, DiskCapacities(fleet.state(), observed)).loads) {
       if (load.replicas < load.least || load.replicas > load.most ||
-          load.leaders < LeastFor(load.leader_share) || load.leaders > MostFor(load.leader_share)) {
+          load.leaders + 1 < LeastFor(load.leader_share) ||
+          load.leaders > MostFor(load.leader_share) + 1) {
         text +=
             fmt::format("node {} holds {} of {:.1f} and leads {} of {:.1f}; ", load.node_id.value(),
                         load.replicas, load.fair_share, load.leaders, load.leader_share);
@@ -427,6 +429,23 @@ TEST(FleetBalanceTest, LeadersSpreadFromOneNodeOverManyPasses) {
     ++led[placement.replicas(0).node_id()];
   }
   EXPECT_THAT((std::vector{led[1], led[2], led[3]}), ::testing::UnorderedElementsAre(85, 85, 86));
+}
+
+TEST(FleetBalanceTest, AfterGrowthTheReplicasOfAnyDeadNodeCanGoWhereTheyAreNeeded) {
+  for (uint64_t dead = 1; dead <= 6; ++dead) {
+    TimedFleet timed;
+    timed.Join(3);
+    for (int keyspace = 0; keyspace < 4; ++keyspace) {
+      timed.Create(16, 3);
+    }
+    timed.Join(3);
+    timed.Set(true, minutes(5));
+    timed.Settle();
+    const auto before = timed.ByKeyspaceAndNode();
+    timed.SetLife(dead, NodeLife::kGone);
+    timed.Settle();
+    EXPECT_LE(10 * timed.copies, 11 * Inflow(before, timed)) << dead;
+  }
 }
 
 TEST(FleetBalanceTest, KeyspacesOfOnePartitionAreBalancedTogether) {
