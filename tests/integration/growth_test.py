@@ -3,6 +3,7 @@
 import collections
 import contextlib
 import json
+import math
 import os
 import re
 import signal
@@ -94,11 +95,11 @@ class GrowthTest(ClusterTest):
               f"{least / 1e6:.1f} had to; MB sent: {dict(sent)}", flush=True)
         self.assertTrue(least / 2 < moved <= 1.25 * least)
 
-    def report_latency(self, history, started, windows):
+    def report_latency(self, history, windows):
         def p99(window):
             took = sorted(end["time"] - begin["time"] for begin, end in operations(history)
-                          if end and window[0] <= started + begin["time"] / 1e9 <= window[1])
-            return took[len(took) * 99 // 100] / 1e6
+                          if end and window[0] <= begin["time"] / 1e9 <= window[1])
+            return took[len(took) * 99 // 100] / 1e6 if took else math.nan
         before, during = map(p99, windows)
         print(f"p99 before the moves {before:.1f} ms, during them {during:.1f} ms: {during / before:.2f}", flush=True)
 
@@ -118,7 +119,7 @@ class GrowthTest(ClusterTest):
         self.create("raft-ballast", replicas=1, ballast=True)
         self.create("raft", replicas=1)
         self.create("registers", replicas=1)
-        history, started = os.path.join(self.cluster.folder, "history"), time.monotonic()
+        history = os.path.join(self.cluster.folder, "history")
         self.begin(os.path.join(cluster.BIN, "history_load"), self.cluster.nodes[0].address, "registers", history, "1",
                    "--users", "2")
         self.begin_journal("raft")
@@ -145,7 +146,7 @@ class GrowthTest(ClusterTest):
         for load in self.loads:
             errors = load.communicate(timeout=PATIENCE_S)[1]
             self.assertEqual(load.returncode, DONE, errors.decode())
-        self.report_latency(history, started, windows)
+        self.report_latency(history, windows)
         for name in ("raft", "quorum"):
             written = outcomes(os.path.join(self.cluster.folder, name))
             self.assertGreater(len(written["acknowledged"]), 500)

@@ -45,6 +45,9 @@ COMMANDS = {
     "partition list": ["partition", "list", "t", "--checksum"],
     "partition describe": ["partition", "describe", "t", "0"],
     "partition explain": ["partition", "explain", "t", "0"],
+    "partition unpin": ["partition", "unpin", "t", "0"],
+    "cluster set": ["cluster", "set", "--balance", "off", "--dry-run"],
+    "balance status": ["balance", "status"],
     "locate": ["locate", "t", "a,\"b\"\n{tag}"],
     "put": ["put", "t", "k", "v"],
     "get": ["get", "t", "a,\"b\"\n{tag}"],
@@ -60,8 +63,9 @@ COMMANDS = {
 # Print one text whatever the format; help prints JSON where JSON is asked for.
 TEXTS = {"man": ["man"], "completion": ["completion", "bash"], "help": ["help", "put"]}
 # Tested where what they need is: demo_test.py, data_test.py, everyday_test.py, move_test.py,
-# policy_test.py, repair_test.py, tasks_test.py, cluster_recover_test.py, kvctl_watch_test.py, access_test.py.
-ELSEWHERE = {"demo", "shell", "batch", "partition move", "partition recover",
+# policy_test.py, repair_test.py, tasks_test.py, cluster_recover_test.py, kvctl_watch_test.py, access_test.py,
+# growth_test.py.
+ELSEWHERE = {"what-if lose", "demo", "shell", "batch", "partition move", "partition recover",
              "partition transfer-leader", "node drain", "node remove", "repair run", "repair status",
              "conflicts", "tasks", "cluster recover", "watch", "lock", "whoami", "user create", "user list", "user drop",
              "token create", "token drop", "grant", "revoke", "names require", "names waive",

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <cstdint>
 #include <string_view>
-#include <type_traits>
 
 #include "proto/admin_methods.h"
 #include "proto/key_value_methods.h"
@@ -42,9 +41,7 @@ template <class Request>
     keyspace = request.header().keyspace();
   } else if constexpr (requires { request.keyspace(); }) {
     keyspace = request.keyspace();
-  } else if constexpr (std::is_same_v<Request, kv::v1::CreateKeyspaceRequest> ||
-                       std::is_same_v<Request, kv::v1::AlterKeyspaceRequest> ||
-                       std::is_same_v<Request, kv::v1::DropKeyspaceRequest>) {
+  } else if constexpr (requires { request.name(); }) {
     keyspace = request.name();
   }
   CallDescription call(kMethodOf<Request>.name, kMethodOf<Request>.PermissionFor(request),
