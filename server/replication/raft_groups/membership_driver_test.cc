@@ -14,8 +14,8 @@ class MembershipDriverTest : public GroupPartTest {
     spec_.placement_epoch = 4;
   }
 
-  bool Drive(uint64_t replica = 1) {
-    const bool told = driver_.Drive(spec_, /*log_bytes=*/0, &raft_.node(replica), raft_.now());
+  bool Drive(uint64_t replica = 1, uint64_t log_bytes = 0) {
+    const bool told = driver_.Drive(spec_, log_bytes, &raft_.node(replica), raft_.now());
     raft_.Pump(replica);
     return told;
   }
@@ -37,6 +37,14 @@ TEST_F(MembershipDriverTest, TellsOfTheNewVotersOnceTheyAreCommitted) {
   EXPECT_TRUE(Drive()) << "the news may have been lost";
   driver_.OnNewSpec();
   EXPECT_TRUE(Drive());
+}
+
+TEST_F(MembershipDriverTest, AddsNoLearnerThatWouldBeSentALargeLog) {
+  spec_.target_voters.emplace_back(4);
+  Drive(1, /*log_bytes=*/2 << 20);
+  EXPECT_TRUE(raft_.node(1).configuration().learners.empty());
+  Drive(1, /*log_bytes=*/1 << 20);
+  EXPECT_FALSE(raft_.node(1).configuration().learners.empty());
 }
 
 TEST_F(MembershipDriverTest, OnlyTheLeaderTells) {

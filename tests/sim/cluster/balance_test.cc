@@ -135,7 +135,7 @@ TEST_F(BalanceTest, AReplicaCountGoesDownAndUpWithAllWrites) {
   }
 }
 
-TEST_F(BalanceTest, ARaftPartitionMovesWithinTheByteRateEvenIfItsLogIsWhole) {
+TEST_F(BalanceTest, ARaftPartitionMovesWithinTheByteRate) {
   cluster_.replication().snapshot_bytes_per_second = 128 << 10;
   Found("t", 1);
   EXPECT_GT(TimeOfAMove(), std::chrono::seconds(15));
