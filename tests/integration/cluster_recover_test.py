@@ -135,6 +135,7 @@ class ClusterRecoverTest(ClusterTest):
         self.left = self.cluster.nodes[:2]
         wait_until(lambda: self.once("cluster", "recover", "--all", "--accept-loss").code == CANNOT_SERVE, PATIENCE_S,
                    "the partition is found, and left alone")
+        self.assertIn("bring their nodes back", self.once("cluster", "recover", "--all", "--accept-loss").errors)
         self.assertTrue(self.kvctl("node", "remove", str(lost), "--yes").json()["changed"])
         self.assertTrue(self.kvctl("cluster", "recover", "--all", "--accept-loss").json()["changed"])
         self.assertTrue(0 < self.kvctl("count", "one").json()["count"] < len(RECORDS))

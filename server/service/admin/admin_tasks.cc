@@ -65,8 +65,8 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::GetBalanceR
 
 void NodeAdminService::Handle(const CallContext& call, const kv::v1::WhatIfRequest& request,
                               Reply<kv::v1::WhatIfResponse> reply) {
-  AnswerFromReport(call, std::move(reply), [request](const auto& report) {
-    return WhatIf(report->view->state(), report->observed, request);
+  AnswerFromReport(call, std::move(reply), [this, request](const auto& report) {
+    return WhatIf(context_->view->Get()->state(), report->observed, request);
   });
 }
 

@@ -320,7 +320,8 @@ class DisasterRecovery {
                : context_.FailAs(
                      kExitCannotServe, "NO_REPLICA",
                      fmt::format(
-                         "no replica is left of {}: drop their keyspaces, and import a backup",
+                         "no sound replica answers for {}: bring their nodes back, or give them up "
+                         "(kvctl node remove) and repeat this",
                          Counted(gone, "partition")));
   }
 
