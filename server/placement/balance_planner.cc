@@ -1,12 +1,13 @@
 #include "server/placement/balance_planner.h"
 
+#include <xxhash.h>
+
 #include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <set>
 #include <utility>
 
-#include "common/random.h"
 #include "server/placement/leader_balance.h"
 #include "server/placement/load_counter.h"
 #include "server/placement/node_list.h"
@@ -99,8 +100,10 @@ class BalancePlanner {
     // In one order for all nodes, the same partitions would leave them all. Old and new nodes would
     // then share none, and the replicas of a dead node could go to only a few others.
     for (NodeIndex node = 0; node < offers.size(); ++node) {
-      const uint64_t seed = MixSeed(keyspace.keyspace_id, nodes_.IdOf(node).value());
-      std::ranges::sort(offers[node], {}, [seed](uint32_t each) { return MixSeed(seed, each); });
+      const uint64_t seed = keyspace.keyspace_id << 32 ^ nodes_.IdOf(node).value();
+      std::ranges::sort(offers[node], {}, [seed](uint32_t each) {
+        return XXH3_64bits_withSeed(&each, sizeof(each), seed);
+      });
     }
     return offers;
   }
