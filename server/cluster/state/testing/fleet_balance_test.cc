@@ -88,7 +88,7 @@ class TimedFleet {
     left_.clear();
     copies = 0;
     for (int quiet = 0, rounds = 0; quiet < 3; ++rounds) {
-      ASSERT_LT(rounds, 5000) << "moves do not end";
+      ASSERT_LT(rounds, 600) << "moves do not end";
       const auto go = random == nullptr || quiet > 0
                           ? GroupsGo::kAll
                           : static_cast<GroupsGo>(UniformBelow(*random, 3));
