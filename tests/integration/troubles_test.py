@@ -161,8 +161,10 @@ class MachineTest(ClusterTest):
         nodes = self.new_cluster(3)
         wrong = nodes.nodes[2]
         clocks.give_own(wrong)
-        wrong.clock.set(600)
         nodes.start_and_init()
+        # Only now: gRPC hands the kernel its timers as wall times, which libfaketime does not translate. With a clock
+        # that is ahead from the start, a node whose first dial fails would dial again after ten minutes.
+        wrong.clock.set(600)
 
         def minutes_off():
             return [round((metric(node, "quorate_clock_offset_seconds") or 0) / 60) for node in nodes.nodes]
