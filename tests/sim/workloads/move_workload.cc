@@ -187,13 +187,12 @@ void MoveWorkload::Act(const ClusterState& state, const Task& task) {
 
 void MoveWorkload::Transfer(const ClusterState& state, const Partition& partition,
                             const Task& task) {
-  const auto leader = state.leaders.find(partition.group_id);
-  if (leader == state.leaders.end()) {
-    return;
-  }
-  const auto at =
-      std::find_if(state.nodes.begin(), state.nodes.end(),
-                   [leader](const client::Node& node) { return node.id == leader->second; });
+  // A node names only the leaders of the partitions that it has a replica of.
+  const auto known = state.leaders.find(partition.group_id);
+  const uint64_t leader =
+      known == state.leaders.end() ? partition.replicas.front().node_id : known->second;
+  const auto at = std::find_if(state.nodes.begin(), state.nodes.end(),
+                               [leader](const client::Node& node) { return node.id == leader; });
   const uint64_t to = partition.replicas[task.numbers[1] % partition.replicas.size()].node_id;
   if (at == state.nodes.end() || to == at->id) {
     return;
