@@ -3,7 +3,8 @@ quorate_library(quorate_client_core
   SOURCES src/client_core.cc src/convert.cc src/printed_text.cc src/result.cc src/session.cc
           src/admin/access_convert.cc src/admin/alter_call.cc src/admin/client_core_admin.cc
           src/admin/explain.cc src/admin/explain_change.cc src/admin/policy_knobs.cc
-          src/batch/batch_call.cc src/batch/partition_batch.cc src/batch/split_batch.cc
+          src/batch/batch_call.cc src/batch/client_core_transact.cc src/batch/partition_batch.cc
+          src/batch/split_batch.cc
           src/calls/attempt_timeouts.cc src/calls/feature_gate.cc src/calls/operation.cc
           src/calls/request_ids.cc src/calls/retry_policy.cc src/calls/scan_call.cc
           src/calls/stale_read_detector.cc src/calls/wait_list.cc src/calls/write_validation.cc
@@ -18,7 +19,7 @@ target_include_directories(quorate_client_core PUBLIC include)
 
 # What users link.
 quorate_library(quorate_client
-  SOURCES src/call_future.cc src/client.cc src/keyspace.cc src/scanned_entries.cc
+  SOURCES src/call_future.cc src/client.cc src/keyspace.cc src/scanned_entries.cc src/transaction.cc
           src/lock/election.cc src/lock/lock.cc
           src/transport/grpc_call.cc src/transport/grpc_pipeline.cc src/transport/grpc_transport.cc
           src/transport/grpc_watch.cc src/transport/token_file.cc

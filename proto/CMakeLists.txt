@@ -17,3 +17,8 @@ quorate_library(quorate_errors SOURCES error_detail.cc grpc_status.cc keyspace_s
 
 quorate_test(proto_test ONE_THREAD SOURCES method_test.cc
   DEPENDS quorate_errors quorate_proto_kv_service absl::statusor)
+
+if(QUORATE_WITH_PROGRAMS)
+  quorate_library(quorate_json_lines SOURCES json_lines.cc
+    DEPENDS quorate_common quorate_proto_kv_service nlohmann_json::nlohmann_json)
+endif()

@@ -38,6 +38,10 @@ inline constexpr std::tuple kAdminMethods{
     // A retry could drop a new keyspace of the same name.
     Method<kv::v1::DropKeyspaceRequest, kv::v1::DropKeyspaceResponse>(
         "DropKeyspace", Permission::kKeyspaceAdmin, ServedAt::kMetaLeader, {.repeatable = false}),
+    // It can leave half a transaction in other keyspaces.
+    Method<kv::v1::PurgeKeyspaceRequest, kv::v1::PurgeKeyspaceResponse>(
+        "PurgeKeyspace", Permission::kClusterAdmin, ServedAt::kMetaLeader,
+        {.purpose = "purge a keyspace"}),
     // Checksums read all data of the node.
     Method<kv::v1::ListReplicasRequest, kv::v1::ListReplicasResponse>(
         "ListReplicas", Permission::kRead, ServedAt::kNamedNode,

@@ -60,6 +60,7 @@ absl::StatusCode CodeOf(kv::v1::Reason reason) {
       return absl::StatusCode::kPermissionDenied;
     case kv::v1::REASON_REQUEST_ID_EXPIRED:
     case kv::v1::REASON_BATCH_NOT_APPLIED:
+    case kv::v1::REASON_CONFLICT:
       return absl::StatusCode::kAborted;
     case kv::v1::REASON_CORRUPT:
       return absl::StatusCode::kDataLoss;

@@ -2,6 +2,8 @@
 #ifndef PROTO_KEY_VALUE_METHODS_H_
 #define PROTO_KEY_VALUE_METHODS_H_
 
+#include <algorithm>
+#include <string>
 #include <tuple>
 #include <type_traits>
 
@@ -24,6 +26,28 @@ namespace quorate {
   return needed;
 }
 
+// Checks need only the right to read, so that a reader can validate what it has read.
+[[nodiscard]] inline Permission PermissionForStep(const kv::v1::BatchOperation& operation) {
+  if (operation.has_put() || operation.has_increment()) {
+    return Permission::kStore;
+  }
+  return operation.has_delete_() || operation.has_touch() ? Permission::kWrite : Permission::kRead;
+}
+
+// Returns the most that any of the keyspaces needs.
+[[nodiscard]] inline Permission PermissionForTransact(const kv::v1::TransactRequest& request) {
+  Permission needed = Permission::kRead;
+  for (const kv::v1::BatchOperation& each : request.operations()) {
+    needed = std::max(needed, PermissionForStep(each));
+  }
+  return needed;
+}
+
+[[nodiscard]] inline const std::string& KeyspaceOf(const kv::v1::TransactRequest& request,
+                                                   const kv::v1::BatchOperation& operation) {
+  return operation.keyspace().empty() ? request.header().keyspace() : operation.keyspace();
+}
+
 inline constexpr std::tuple kKeyValueMethods{
     Method<kv::v1::GetRequest, kv::v1::GetResponse>("Get", Permission::kRead, ServedAt::kPartition),
     Method<kv::v1::PutRequest, kv::v1::PutResponse>("Put", Permission::kStore,
@@ -36,6 +60,9 @@ inline constexpr std::tuple kKeyValueMethods{
                                                         ServedAt::kPartition),
     Method<kv::v1::BatchRequest, kv::v1::BatchResponse>(
         "Batch", Permission::kStore, ServedAt::kPartition, {.permission_for = PermissionForBatch}),
+    Method<kv::v1::TransactRequest, kv::v1::BatchResponse>(
+        "Transact", Permission::kStore, ServedAt::kPartition,
+        {.permission_for = PermissionForTransact}),
     // One call returns one page. A stream asks for the next one when the network has taken it.
     Method<kv::v1::ScanRequest, kv::v1::ScanResponse>("Scan", Permission::kRead,
                                                       ServedAt::kAllPartitions),
@@ -70,6 +97,8 @@ template <class Request, class Holder>
     return holder->mutable_increment();
   } else if constexpr (std::is_same_v<Request, kv::v1::TouchRequest>) {
     return holder->mutable_touch();
+  } else if constexpr (std::is_same_v<Request, kv::v1::TransactRequest>) {
+    return holder->mutable_transact();
   } else {
     static_assert(std::is_same_v<Request, kv::v1::BatchRequest>);
     return holder->mutable_batch();

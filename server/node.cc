@@ -57,6 +57,7 @@ absl::Status Node::Start() {
     parts.policies->Start();
     parts.purges->Start();
     parts.data_checks->Start();
+    parts.transactions->Start();
     parts.tasks->Start();
   });
   if (options_.reclaimer != nullptr) {
@@ -156,11 +157,22 @@ void Node::ComposeKeyValue() {
                              .metrics = runtime_.metrics.get(),
                              .nonce = parts.identity.nonce,
                              .silence_max = options_.membership.dead_after / 2});
-  parts.key_value = std::make_unique<ForwardingService>(
-      parts.served_here.get(), ForwardingContext::Parts{.clock = parts.context.clock,
-                                                        .control = parts.context.control,
-                                                        .view = &parts.view,
-                                                        .client = parts.requests.get()});
+  const ForwardingContext::Parts forwarding{.clock = parts.context.clock,
+                                            .control = parts.context.control,
+                                            .view = &parts.view,
+                                            .client = parts.requests.get()};
+  parts.transactions =
+      std::make_unique<Transactions>(Transactions::Parts{.forwarding = forwarding,
+                                                         .polls = runtime_.workers[0],
+                                                         .poll_clock = runtime_.clock,
+                                                         .host = parts.host.get(),
+                                                         .meta = parts.meta_client.get(),
+                                                         .metrics = runtime_.metrics.get(),
+                                                         .nonce = parts.identity.nonce});
+  parts.requests->ServeTransactionsBy(parts.transactions.get());
+  parts.context.transactions = parts.transactions->runner();
+  parts.context_of_loops.transactions = parts.transactions->runner();
+  parts.key_value = std::make_unique<ForwardingService>(parts.served_here.get(), forwarding);
   parts.guarded_key_value = Guarded(parts.guard.get(), parts.key_value.get(), CallOrigin::kClient);
 }
 
@@ -187,6 +199,7 @@ void Node::ComposeServices() {
                                                        .control = runtime_.workers[0],
                                                        .membership = parts.membership.get(),
                                                        .policies = parts.policies.get(),
+                                                       .transactions = parts.transactions.get(),
                                                        .metrics = runtime_.metrics.get()});
   parts.admin = std::make_unique<NodeAdminService>(
       NodeAdminService::Parts{.context = &parts.context,

@@ -32,6 +32,7 @@
 #include "server/service/guard/guarded_services.h"
 #include "server/service/key_value_service.h"
 #include "server/service/service_context.h"
+#include "server/service/transactions/transactions.h"
 #include "server/service/watch_service.h"
 #include "server/storage/data_store.h"
 #include "server/storage/log_store.h"
@@ -94,13 +95,14 @@ struct NodeParts {
   std::unique_ptr<PolicyChanger> policies;
   std::unique_ptr<TombstonePurger> purges;
   std::unique_ptr<ConsistencyChecker> data_checks;
-  std::unique_ptr<TaskMonitor> tasks;
   // The services that execute requests locally: one for client threads, one for the node's loops.
   std::unique_ptr<NodeKeyValueService> served_here;
   ServiceContext context_of_loops;
   std::unique_ptr<NodeKeyValueService> served_on_loops;
   std::unique_ptr<KeyValueService> for_nodes;
   std::unique_ptr<RequestExchange> requests;
+  std::unique_ptr<Transactions> transactions;
+  std::unique_ptr<TaskMonitor> tasks;
   std::unique_ptr<ForwardingService> key_value;
   std::unique_ptr<Watches> watches;
   std::unique_ptr<NodeWatchService> watch;

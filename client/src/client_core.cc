@@ -419,13 +419,17 @@ class FindOperation final : public Operation {
 
 }  // namespace
 
+void StartLookup(std::shared_ptr<CoreParts> parts, OperationSpec spec, Handler<Result> handler) {
+  std::make_shared<FindOperation>(std::move(parts), std::move(spec), std::move(handler))->Start();
+}
+
 void ClientCore::FindKeyspace(const std::string& keyspace, const ReadOptions& options,
                               Handler<Result> handler) {
   OperationSpec spec;
   spec.scope = Scope::kKeyspace;
   spec.keyspace = keyspace;
   spec.deadline = DeadlineAfter(options.timeout);
-  std::make_shared<FindOperation>(parts_, std::move(spec), std::move(handler))->Start();
+  StartLookup(parts_, std::move(spec), std::move(handler));
 }
 
 void ClientCore::Batch(const std::string& keyspace, const BatchOperations& operations,

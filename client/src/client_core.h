@@ -22,12 +22,17 @@
 #include "quorate/cluster.h"
 #include "quorate/options.h"
 #include "quorate/result.h"
+#include "quorate/transaction.h"
 #include "quorate/watch.h"
 
 namespace quorate::client {
 
 class Client;
 struct CoreParts;
+struct OperationSpec;
+
+// ClientCore::FindKeyspace, for a call that may outlive the core.
+void StartLookup(std::shared_ptr<CoreParts> parts, OperationSpec spec, Handler<Result> handler);
 
 struct ClientCoreOptions {
   // The nodes to contact first, as host:port.
@@ -87,6 +92,8 @@ class ClientCore {
                  const IncrementOptions& options, Handler<IncrementResult> handler);
   void Batch(const std::string& keyspace, const BatchOperations& operations,
              const BatchOptions& options, Handler<BatchResult> handler);
+  void Transact(const std::vector<TransactionStep>& steps, const TransactionOptions& options,
+                Handler<TransactionResult> handler);
   void Scan(const std::string& keyspace, const ScanRange& range, const ScanOptions& options,
             Handler<ScanPage> handler);
   // Never null; see client/src/watch/watch_call.h.
@@ -148,6 +155,7 @@ class ClientCore {
 
  private:
   friend class LockLoop;
+  friend class TransactionRuns;
 
   [[nodiscard]] MonotonicTime DeadlineAfter(std::chrono::nanoseconds timeout) const;
 

@@ -52,6 +52,7 @@ constexpr std::pair<ExactReason, std::string_view> kExactReasonWords[] = {
     {ExactReason::kNoName, "no-name"},
     {ExactReason::kNoGrant, "no-grant"},
     {ExactReason::kQuotaExceeded, "quota-exceeded"},
+    {ExactReason::kConflict, "conflict"},
 };
 
 // `words` in the order of the enumerators; what has none is printed as its number.
@@ -129,7 +130,7 @@ std::string PrintedText(ReplicaRole role) {
 
 std::string PrintedText(ClusterTaskKind kind) {
   return WordOf(kind, {"unknown", "move", "rebuild", "drain", "policy", "purge", "held-up",
-                       "replace", "balance"});
+                       "replace", "balance", "lock", "drop"});
 }
 
 }  // namespace quorate::client

@@ -32,6 +32,8 @@ quorate_library(quorate_replication
     applying/deduplication_table.cc
     applying/sibling_set.cc
     applying/take_over.cc
+    applying/transaction_table.cc
+    applying/transaction_writes.cc
     snapshots/snapshot_exchange.cc
     snapshots/snapshot_receiver.cc
     snapshots/snapshot_sender.cc
@@ -40,9 +42,11 @@ quorate_library(quorate_replication
     raft_groups/expiry_pace.cc
     raft_groups/expiry_schedule.cc
     raft_groups/group.cc
+    raft_groups/group_locks.cc
     raft_groups/group_publisher.cc
     raft_groups/group_times.cc
     raft_groups/host.cc
+    raft_groups/lock_waiters.cc
     raft_groups/log_compaction.cc
     raft_groups/log_truncation.cc
     raft_groups/membership_driver.cc

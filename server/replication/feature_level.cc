@@ -45,6 +45,9 @@ bool CameWithExpiry(const internal::v1::Command& command) {
 }
 
 uint32_t LevelWithoutSettings(const ClusterCommand& command) {
+  if (command.has_mark_deciding() || command.has_erase_keyspaces()) {
+    return kTransactionsFrom;
+  }
   if (command.has_change_settings() || command.has_prefer_leader() ||
       command.has_unpin_partition() || command.has_resize_keyspace() ||
       command.begin_move().pin() || command.cancel_move().pin() ||
@@ -93,6 +96,9 @@ uint32_t FeatureLevelOf(const internal::v1::Command& command) {
   const auto& merges = command.merges().merges();
   if (command.has_cluster()) {
     return FeatureLevelOf(command.cluster());
+  }
+  if (command.has_transaction()) {
+    return kTransactionsFrom;
   }
   if (CameWithExpiry(command)) {
     return kExpiryFrom;

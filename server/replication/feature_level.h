@@ -14,7 +14,7 @@
 namespace quorate {
 
 // The level of this build. feature_level.cc maps commands to levels.
-inline constexpr uint32_t kFeatureLevelKnown = 17;
+inline constexpr uint32_t kFeatureLevelKnown = 18;
 // The level assumed for builds that announce none.
 inline constexpr uint32_t kFeatureLevelBase = 4;
 // From this level, applying a drain fails if the other nodes lack the disk space. The command
@@ -39,6 +39,8 @@ inline constexpr uint32_t kOverdueHiddenFrom = 16;
 inline constexpr uint32_t kPolicyEpochsFrom = 16;
 // This level adds the cluster's settings, balancing, pins and changes of a replica count.
 inline constexpr uint32_t kBalancingFrom = 17;
+// This level adds transactions and hidden keyspaces.
+inline constexpr uint32_t kTransactionsFrom = 18;
 
 // Returns the lowest level that can apply the command.
 [[nodiscard]] uint32_t FeatureLevelOf(const internal::v1::Command& command);

@@ -49,6 +49,11 @@ struct GroupSlot {
   std::atomic<MonotonicTime> time_zero{};
   // At least ReplicaMeta.expired_through_us, while the replica leads. The apply loop writes it.
   std::atomic<uint64_t> expired_through_us{0};
+  // A filter of the keys with intents (TransactionTable::FilterBit). The apply loop sets a bit
+  // before it answers the prepare, and clears it only when the resolved write is in the store.
+  std::atomic<uint64_t> intent_filter{0};
+  // The term in which the replica here leads, or 0.
+  std::atomic<uint64_t> led_term{0};
   // This node has a replica of the group, or is about to start one. The host writes this.
   std::atomic<bool> wanted{false};
   // The host copies this from the ReplicaSpec.

@@ -21,6 +21,7 @@
 #include "server/replication/replica_transport.h"
 #include "server/replication/retained_logs.h"
 #include "server/replication/rollback_check.h"
+#include "server/replication/transaction_directory.h"
 #include "server/runtime/log.h"
 #include "server/runtime/runtime.h"
 
@@ -103,6 +104,7 @@ struct HostContext {
 
   const std::shared_ptr<ReaderPool> readers = std::make_shared<ReaderPool>(runtime);
   GroupDirectory directory;
+  TransactionDirectory transactions;
   DamageList damaged;
   RollbackCheck rollback_check = RollbackCheck::Of(log, options.held_at_start);
   // The quiet groups that this node leads, by follower node, and that it follows, by leader node.

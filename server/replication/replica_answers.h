@@ -5,6 +5,7 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -35,6 +36,9 @@ struct ReadAnswer {
   Version partition_version{};
   uint64_t expiry_us = 0;  // as it is stored
   uint64_t ttl_ms = 0;     // as in kv.v1.GetResponse; quorum owners leave it 0
+  // A transaction has prepared a write of the key, and may have committed it. Only reads that need
+  // not be linearizable are answered then.
+  bool has_intent = false;
 };
 
 struct WriteAnswer {
@@ -47,6 +51,10 @@ struct WriteAnswer {
   GroupId group{};
   uint32_t era = 0;
 };
+
+// A replica's unfinished transactions, by the log index of their prepare or commit.
+using TransactionRecords =
+    std::map<uint64_t, std::shared_ptr<const internal::v1::TransactionRecord>>;
 
 struct PageQuery {
   std::string begin;

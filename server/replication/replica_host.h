@@ -154,7 +154,8 @@ class ReplicaHost {
   virtual void StepSnapshot(NodeId from_node, internal::v1::SnapshotMessage message) = 0;
 
   // Proposes `command` (format, feature_level and stamp are filled in here) and answers when it is
-  // applied on this leader. Errors as in kv/v1/errors.proto, with the outcome.
+  // applied on this leader. Errors as in kv/v1/errors.proto, with the outcome. Writes and
+  // linearizable reads wait for the keys that transactions have locked.
   virtual void Write(GroupId group, internal::v1::Command command, CallOptions options,
                      Callback<WriteAnswer> done) = 0;
   // Like Write, but proposes a cluster state change to the meta group.
@@ -205,6 +206,10 @@ class ReplicaHost {
   // Returns the leader's node, or 0 if it is unknown or the group has no replica here.
   [[nodiscard]] virtual NodeId LeaderOf(GroupId group) const = 0;
   [[nodiscard]] virtual std::map<GroupId, NodeId> Leaders() const = 0;
+  // Returns the term in which the local replica leads, or 0 if it does not.
+  [[nodiscard]] virtual uint64_t LedTerm(GroupId group) const = 0;
+  // Returns the unfinished transactions of the local replicas that have any.
+  [[nodiscard]] virtual std::map<GroupId, TransactionRecords> Transactions() const = 0;
   // Returns the local replicas whose log or data is corrupt or partly missing.
   [[nodiscard]] virtual std::vector<DamagedReplica> Damaged() const = 0;
   // Returns whether every replica has started or been found damaged. None is then waiting for the

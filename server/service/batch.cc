@@ -7,7 +7,6 @@
 
 #include "common/step_pump.h"
 #include "server/service/batch_result.h"
-#include "server/service/key_operation.h"
 
 namespace quorate {
 namespace {
@@ -15,27 +14,6 @@ namespace {
 using kv::v1::BatchOperation;
 using kv::v1::BatchRequest;
 using kv::v1::BatchResult;
-
-// The step of a command; takes key and value out of the operation.
-internal::v1::BatchStep StepOf(BatchOperation&& operation, int position,
-                               const kv::v1::KeyspacePolicy& policy) {
-  internal::v1::BatchStep step;
-  step.set_position(static_cast<uint32_t>(position));
-  if (operation.has_put()) {
-    BuildCommand(operation.mutable_put(), policy, step.mutable_put());
-  } else if (operation.has_delete_()) {
-    BuildCommand(operation.mutable_delete_(), policy, step.mutable_delete_());
-  } else if (operation.has_increment()) {
-    BuildCommand(operation.mutable_increment(), policy, step.mutable_increment());
-  } else if (operation.has_touch()) {
-    BuildCommand(operation.mutable_touch(), policy, step.mutable_touch());
-  } else if (operation.has_check()) {
-    *step.mutable_check() = std::move(*operation.mutable_check());
-  } else {
-    step.set_get(std::move(*operation.mutable_get()->mutable_key()));
-  }
-  return step;
-}
 
 void ReadAtomically(const ServiceContext* context, GroupId group, BatchPlan plan,
                     Callback<BatchResults> done) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <utility>
 
 #include "absl/container/flat_hash_set.h"
 #include "fmt/format.h"
@@ -22,17 +23,6 @@ std::string PathOf(const BatchRequest& request, int position) {
   return fmt::format("operations[{}]{}", position, kind == nullptr ? "" : "." + kind->name());
 }
 
-// The error of a single operation with its field's path in the batch.
-absl::Status Within(const BatchRequest& request, int position, const absl::Status& status) {
-  auto detail = DetailOf(status);
-  if (!detail) {
-    return status;
-  }
-  const std::string path = PathOf(request, position);
-  detail->set_field(path + "." + detail->field());
-  return MakeError(*detail, path + "." + std::string(status.message()));
-}
-
 absl::Status CheckOne(const BatchOperation& operation, bool atomic) {
   if (operation.kind_case() == BatchOperation::KIND_NOT_SET) {
     return InvalidField("kind", "needs one of get, put, delete, increment, touch and check");
@@ -43,6 +33,9 @@ absl::Status CheckOne(const BatchOperation& operation, bool atomic) {
     return status;
   }
   const kv::v1::Condition& condition = ConditionOf(operation);
+  if (!operation.keyspace().empty()) {
+    return InvalidField("keyspace", "is only for the operations of a transaction");
+  }
   if (operation.has_check() && !atomic) {
     return InvalidField("condition", "has no effect in a batch that is not atomic");
   }
@@ -82,6 +75,17 @@ absl::Status CheckSequences(const BatchRequest& request) {
 
 }  // namespace
 
+absl::Status ErrorOfOperation(const BatchRequest& request, int position,
+                              const absl::Status& status) {
+  auto detail = DetailOf(status);
+  if (!detail) {
+    return status;
+  }
+  const std::string path = PathOf(request, position);
+  detail->set_field(path + "." + detail->field());
+  return MakeError(*detail, path + "." + std::string(status.message()));
+}
+
 const std::string& KeyOf(const BatchOperation& operation) {
   return *VisitOperation(operation, [](const auto& each) { return &each.key(); });
 }
@@ -97,6 +101,26 @@ bool IsWrite(const BatchOperation& operation) {
   return operation.kind_case() != BatchOperation::KIND_NOT_SET && !operation.has_get();
 }
 
+internal::v1::BatchStep StepOf(BatchOperation&& operation, int position,
+                               const kv::v1::KeyspacePolicy& policy) {
+  internal::v1::BatchStep step;
+  step.set_position(static_cast<uint32_t>(position));
+  if (operation.has_put()) {
+    BuildCommand(operation.mutable_put(), policy, step.mutable_put());
+  } else if (operation.has_delete_()) {
+    BuildCommand(operation.mutable_delete_(), policy, step.mutable_delete_());
+  } else if (operation.has_increment()) {
+    BuildCommand(operation.mutable_increment(), policy, step.mutable_increment());
+  } else if (operation.has_touch()) {
+    BuildCommand(operation.mutable_touch(), policy, step.mutable_touch());
+  } else if (operation.has_check()) {
+    *step.mutable_check() = std::move(*operation.mutable_check());
+  } else {
+    step.set_get(std::move(*operation.mutable_get()->mutable_key()));
+  }
+  return step;
+}
+
 uint64_t SequenceOf(const BatchRequest& request, int position) {
   // A retry that omits some operations carries explicit sequence numbers.
   const uint64_t own = request.operations(position).sequence();
@@ -104,14 +128,14 @@ uint64_t SequenceOf(const BatchRequest& request, int position) {
                   : request.header().request_id().sequence() + static_cast<uint64_t>(position);
 }
 
-absl::Status CheckBatch(const BatchRequest& request) {
+absl::Status CheckBatch(const BatchRequest& request, std::string_view what) {
   if (absl::Status status = CheckReadHeader(request.header()); !status.ok()) {
     return status;
   }
   if (absl::Status status = CheckWriteHeader(request.header()); !status.ok()) {
     return status;
   }
-  if (absl::Status status = CheckLinearizable(request.header(), "batches"); !status.ok()) {
+  if (absl::Status status = CheckLinearizable(request.header(), what); !status.ok()) {
     return status;
   }
   if (request.operations().empty() || request.operations_size() > kBatchOperationsMax) {
@@ -121,7 +145,7 @@ absl::Status CheckBatch(const BatchRequest& request) {
   size_t bytes = 0;
   for (int i = 0; i < request.operations_size(); ++i) {
     if (absl::Status status = CheckOne(request.operations(i), request.atomic()); !status.ok()) {
-      return Within(request, i, status);
+      return ErrorOfOperation(request, i, status);
     }
     bytes += KeyOf(request.operations(i)).size() + request.operations(i).put().value().size() +
              ConditionOf(request.operations(i)).if_value().size();
@@ -142,7 +166,7 @@ absl::Status CheckBatchIn(const BatchRequest& request, RoutingRule rule,
   for (int i = 0; i < request.operations_size(); ++i) {
     const BatchOperation& operation = request.operations(i);
     if (absl::Status status = VisitOperation(operation, check); !status.ok()) {
-      return Within(request, i, status);
+      return ErrorOfOperation(request, i, status);
     }
     if (!request.atomic()) {
       continue;

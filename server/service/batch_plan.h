@@ -4,11 +4,13 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/status/status.h"
 #include "common/routing_key.h"
+#include "internal/v1/command.pb.h"
 #include "kv/v1/key_value.pb.h"
 
 namespace quorate {
@@ -23,11 +25,20 @@ inline constexpr size_t kBatchBytesMax = size_t{4} << 20;
 [[nodiscard]] bool IsWrite(const kv::v1::BatchOperation& operation);
 
 // Checks what does not depend on the keyspace. An error is INVALID_FIELD, and its field includes
-// the operation's position: operations[3].put.key.
-[[nodiscard]] absl::Status CheckBatch(const kv::v1::BatchRequest& request);
+// the operation's position: operations[3].put.key. `what` is as for CheckLinearizable.
+[[nodiscard]] absl::Status CheckBatch(const kv::v1::BatchRequest& request,
+                                      std::string_view what = "batches");
 // Checks the batch against the keyspace's routing rule and policy.
 [[nodiscard]] absl::Status CheckBatchIn(const kv::v1::BatchRequest& request, RoutingRule rule,
                                         const kv::v1::KeyspacePolicy& policy);
+
+// Adds the operation's path to the field of a validation error.
+[[nodiscard]] absl::Status ErrorOfOperation(const kv::v1::BatchRequest& request, int position,
+                                            const absl::Status& status);
+
+// Returns the step of a log command. It takes key and value out of the operation.
+[[nodiscard]] internal::v1::BatchStep StepOf(kv::v1::BatchOperation&& operation, int position,
+                                             const kv::v1::KeyspacePolicy& policy);
 
 // Returns the sequence number in the request id of one write of a non-atomic batch.
 [[nodiscard]] uint64_t SequenceOf(const kv::v1::BatchRequest& request, int position);

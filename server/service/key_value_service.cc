@@ -16,6 +16,7 @@
 #include "server/service/known_fields.h"
 #include "server/service/receipt.h"
 #include "server/service/scan_token.h"
+#include "server/service/transaction_plan.h"
 #include "server/service/validate.h"
 #include "server/storage/version.h"
 
@@ -196,7 +197,7 @@ absl::StatusOr<kv::v1::GetResponse> NodeKeyValueService::GetResponseOf(const Clu
   SetPosition(answer, &receipt);
   if (age) {
     SetAge(age, &receipt);
-    receipt.set_linearizable(*age == Duration::zero());
+    receipt.set_linearizable(*age == Duration::zero() && !answer.has_intent);
   }
   if (!answer.found) {
     return WithReceipt(KeyNotFound(), std::move(receipt));
@@ -386,6 +387,46 @@ void NodeKeyValueService::Handle(const CallContext& call, const kv::v1::BatchReq
   } else {
     BatchRun::Start(context_, std::move(plan), std::move(answer));
   }
+}
+
+void NodeKeyValueService::Handle(const CallContext& call, const kv::v1::TransactRequest& request,
+                                 Reply<kv::v1::BatchResponse> reply) {
+  const auto view = context_->view->Served();
+  const absl::Status known = FirstError({CheckAllKnown(request), view.status()});
+  auto plan = known.ok() ? PlanTransaction(**view, request) : known;
+  if (!plan.ok()) {
+    reply(plan.status());
+    return;
+  }
+  kv::v1::RequestHeader header = request.header();
+  header.set_keyspace(KeyspaceOf(request, request.operations(0)));
+  const auto admitted =
+      AdmitKey(absl::OkStatus(), call, Use::kWrite, header, KeyOf(request.operations(0)));
+  if (!admitted.ok()) {
+    reply(admitted.status());
+    return;
+  }
+  auto done = [this, view = admitted->view, gets = plan->gets,
+               reply = std::move(reply)](absl::StatusOr<WriteAnswer> answer) mutable {
+    if (!answer.ok()) {
+      reply(WithLeaderAddress(answer.status(), *view));
+      return;
+    }
+    auto receipt = ReceiptOf(view->self(), ServedByOf(*answer));
+    SetPosition(*answer, &receipt);
+    auto results = TransactionResults(gets, *std::move(answer));
+    if (!results.ok()) {
+      reply(WithReceipt(results.status(), std::move(receipt)));
+      return;
+    }
+    kv::v1::BatchResponse response;
+    FillHeader("", std::move(receipt), response.mutable_header());
+    for (kv::v1::BatchResult& result : *results) {
+      *response.add_results() = std::move(result);
+    }
+    reply(std::move(response));
+  };
+  context_->transactions->Run(*std::move(plan), admitted->deadline, std::move(done));
 }
 
 absl::StatusOr<ScanPlan> NodeKeyValueService::PlanScan(const Admitted& admitted,

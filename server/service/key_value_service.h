@@ -43,6 +43,7 @@ class NodeKeyValueService final : public KeyValueService {
 
   MethodHandler<kv::v1::GetRequest> Handle;
   MethodHandler<kv::v1::BatchRequest> Handle;
+  MethodHandler<kv::v1::TransactRequest> Handle;
   MethodHandler<kv::v1::ScanRequest> Handle;
   // Serves puts, deletes, increments and touches.
   template <class Request, class Response>

@@ -16,6 +16,7 @@ namespace quorate {
 class Liveness;
 class PageClient;
 class ReplicaReader;
+class TransactionRunner;
 
 // The thread-safe dependencies of a node's services. The node owns it, and it outlives them.
 struct ServiceContext {
@@ -32,6 +33,7 @@ struct ServiceContext {
   Coordinator* coordinator = nullptr;
   // Serves reads of raft keyspaces that may be stale.
   ReplicaReader* replica_reader = nullptr;
+  TransactionRunner* transactions = nullptr;
 
   // Whether a read may block the calling thread on disk. It must not on threads with peer traffic.
   bool reads_in_place = true;

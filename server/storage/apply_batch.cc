@@ -137,6 +137,15 @@ void ApplyBatch::CloseRecords() {
   open_records_.clear();
 }
 
+void ApplyBatch::PutTransaction(ReplicaId replica, uint64_t index,
+                                const internal::v1::TransactionRecord& record) {
+  batch_->Put(TransactionKey(replica, index), SealRecord(replica, record.SerializeAsString()));
+}
+
+void ApplyBatch::DeleteTransaction(ReplicaId replica, uint64_t index) {
+  batch_->Delete(TransactionKey(replica, index));
+}
+
 void ApplyBatch::PutClusterState(ReplicaId replica, std::string_view state) {
   for (const auto& [name, content] : StateRecordsOf(state)) {
     const std::string key = RecordKey(replica, RecordKind::kMeta, name);

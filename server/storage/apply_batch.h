@@ -56,6 +56,10 @@ class ApplyBatch {
   // that record. A deleted record never reappears.
   uint64_t PutRequestRow(ReplicaId replica, const internal::v1::RequestRow& row);
   void DeleteRequestRecord(ReplicaId replica, uint64_t record);
+  // `index` is that of the log entry that made the record.
+  void PutTransaction(ReplicaId replica, uint64_t index,
+                      const internal::v1::TransactionRecord& record);
+  void DeleteTransaction(ReplicaId replica, uint64_t index);
   // Stores the meta group's applied cluster state, given as a text (state_row.h).
   void PutClusterState(ReplicaId replica, std::string_view state);
 

@@ -448,6 +448,15 @@ absl::StatusOr<std::vector<StoredRequestRow>> DataStore::LoadRequestRows(Replica
   return rows;
 }
 
+absl::StatusOr<internal::v1::TransactionRecord> DataStore::LoadTransaction(ReplicaId replica,
+                                                                           uint64_t index) const {
+  const auto bytes = GetRecord(TransactionKey(replica, index));
+  if (!bytes.ok()) {
+    return bytes.status();
+  }
+  return ParseRecord<internal::v1::TransactionRecord>(bytes->value_or(""), replica, "transactions");
+}
+
 absl::StatusOr<std::string> DataStore::LoadClusterState(ReplicaId replica) const {
   auto text =
       ReadStateText([&](const std::string& name) -> absl::StatusOr<std::optional<std::string>> {

@@ -216,6 +216,9 @@ class DataStore {
   // Returns the deduplication rows in log order, starting at `from` (ReplicaMeta.requests_from).
   [[nodiscard]] absl::StatusOr<std::vector<StoredRequestRow>> LoadRequestRows(
       ReplicaId replica, uint64_t from = 0) const;
+  // Reads a record that ReplicaMeta.transactions lists. A missing one is kDataLoss.
+  [[nodiscard]] absl::StatusOr<internal::v1::TransactionRecord> LoadTransaction(
+      ReplicaId replica, uint64_t index) const;
   // Returns a text (state_row.h), empty if none is stored. The replica must not be applying.
   [[nodiscard]] absl::StatusOr<std::string> LoadClusterState(ReplicaId replica) const;
 

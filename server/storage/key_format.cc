@@ -49,6 +49,12 @@ std::string DedupKey(ReplicaId replica, uint64_t log_index) {
   return key;
 }
 
+std::string TransactionKey(ReplicaId replica, uint64_t log_index) {
+  std::string key = RecordKey(replica, RecordKind::kMeta, "transaction");
+  AppendBigEndian64(&key, log_index);
+  return key;
+}
+
 std::string ChangesKey(ReplicaId replica, uint64_t stamp) {
   std::string key = Prefix(replica, RecordKind::kChanges, 8);
   AppendBigEndian64(&key, stamp);

@@ -26,7 +26,7 @@ namespace quorate {
 
 // Kinds of records of a replica. Values are on disk; never reuse one.
 enum class RecordKind : uint8_t {
-  kMeta = 1,     // suffix: a name; applied index, cluster state
+  kMeta = 1,     // suffix: a name; applied index, cluster state, transactions
   kData = 2,     // suffix: the user's key; in key order
   kChanges = 3,  // suffix: stamp; what one log entry changed
   kDedup = 4,    // suffix: log index; the deduplication table
@@ -56,6 +56,7 @@ void AppendBigEndian64(std::string* out, uint64_t value);
 [[nodiscard]] std::string RecordKey(ReplicaId replica, RecordKind kind, std::string_view suffix);
 [[nodiscard]] std::string DataKey(ReplicaId replica, std::string_view key);
 [[nodiscard]] std::string DedupKey(ReplicaId replica, uint64_t log_index);
+[[nodiscard]] std::string TransactionKey(ReplicaId replica, uint64_t log_index);
 [[nodiscard]] std::string ChangesKey(ReplicaId replica, uint64_t stamp);
 [[nodiscard]] std::string ExpiryKey(ReplicaId replica, uint64_t due_us, std::string_view key);
 // The End functions return the first key after all records of that kind or replica.

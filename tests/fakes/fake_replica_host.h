@@ -191,6 +191,8 @@ class FakeReplicaHost final : public ReplicaHost {
     done(std::move(page));
   }
 
+  [[nodiscard]] uint64_t LedTerm(GroupId /*group*/) const override { return 0; }
+  [[nodiscard]] std::map<GroupId, TransactionRecords> Transactions() const override { return {}; }
   [[nodiscard]] QuietDigest LedQuietly(NodeId /*node*/) const override { return {}; }
   [[nodiscard]] QuietDigest FollowedQuietly(NodeId /*node*/) const override { return {}; }
   [[nodiscard]] std::vector<QuietGroup> ListFollowedQuietly(NodeId /*node*/) const override {

@@ -63,7 +63,7 @@ def request_for(call):
     for field, value in (("keyspace", "k"), ("name", "k"), ("key", b"tried"), ("dry_run", True)):
         if field in fields:
             setattr(inner, field, value)
-    if name == "Batch":
+    if name in ("Batch", "Transact"):
         request.operations.add().put.key = b"tried"
     if name == "ChangeAccess":
         request.change.set_rule.keyspaces = "k"
@@ -202,6 +202,23 @@ class OneNodeTest(Secured):
         with self.assertRaises(grpc.RpcError) as refused:
             as_admin.stream_unary(calls_of_protos()["Peer.Deliver"])(iter([b""]), PATIENCE_S, wait_for_ready=True)
         self.assertIn("node", refused.exception.details())
+
+    def test_a_transaction_is_judged_charged_and_audited_in_each_of_its_keyspaces(self):
+        self.admin("keyspace", "create", "prices", "--replicas", "1", "--partitions", "1")
+        self.admin("audit", "prices", "all")
+        self.add_user("shop", ("write", "k"), ("read", "prices"))
+        self.add_user("blind", ("write", "k"))
+        self.admin("names", "require")
+
+        def transact(user, **second):
+            lines = [{"op": "increment", "keyspace": "k", "key": "a"}, {"keyspace": "prices", "key": "tea", **second}]
+            return self.kvctl(user, "transact", "-", stdin="\n".join(map(json.dumps, lines)).encode())
+        self.assertIn("shop lacks write on prices", transact("shop", op="del").errors)
+        self.assert_code(NOT_AUTHORISED, transact("blind", op="get"))
+        self.assertEqual(transact("shop", op="check", if_absent=True).json()["results"][0]["value"], 2)
+        self.audit("data", {"call": "Transact", "keyspace": "prices", "operations": [{"op": "check", "key": "tea"}]})
+        self.assertEqual(self.by_http(None, "POST", "/v1/transact", None, {"Content-Type": "application/json"},
+                                      "{}").status, 401)
 
     def test_who_is_refused_is_told_what_to_ask_for(self):
         self.assert_refused("authentication required", self.kvctl(None, "user", "create", "planted"))

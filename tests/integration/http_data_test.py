@@ -7,6 +7,7 @@ import os
 import random
 import socket
 import subprocess
+import time
 import urllib.parse
 from typing import Any
 
@@ -112,6 +113,28 @@ class DataTest(HttpTest):
         for name in ("orders", "copy", "scanned"):
             cls.nodes.create_keyspace(name, "--partitions", "4")
         cls.nodes.create_keyspace("carts", "--partitions", "1", "--replication", "quorum", "--conflict", "siblings")
+
+    def test_a_transaction_applies_all_or_nothing_and_once(self) -> None:
+        def transact(lines: list[Any], query: str = "", kind: str = "application/x-ndjson") -> Answer:
+            return self.port.curl(f"/v1/transact{query}", "-H", f"Content-Type: {kind}", "--data-binary", "@-",
+                                  stdin="\n".join(map(json.dumps, lines)).encode())
+        lines = [{"op": "increment", "keyspace": "orders", "key": "sold", "delta": 3},
+                 {"op": "put", "keyspace": "copy", "key": "sale", "value": "<b>", "if_absent": True},
+                 {"op": "get", "keyspace": "copy", "key": "sale"}]
+        query = f"?request_id={'ab' * 16}-1-{time.time_ns() // 1000}"
+        for _ in range(2):
+            results = self.expect(transact(lines, query), 200).lines()
+            self.assertEqual([each.get("value", "none") for each in results], [3, "none", None])
+        refused = self.expect(transact(lines), 412, "not-done", "CONDITION_FALSE").json()
+        self.assertEqual((refused["operation"], refused["current_value"]), (1, "<b>"))
+        self.expect(transact(lines[:1], kind="text/plain"), 400, "not-done")  # as a web page may send it
+        self.expect(transact([lines[0], {**lines[0], "keyspace": "carts"}]), 501, "not-done", "NEEDS_RAFT")
+        for wrong, why in (([lines[0], {"op": "get", "key": "k"}], 'line 2: "keyspace" is missing'),
+                           ([lines[0], [[0]] * 100_000], "line 2: not one JSON object"),
+                           ([lines[2]] * 257, "at most 256"), ([], "must be 1..256")):
+            self.assertIn(why, self.expect(transact(wrong), 400, "not-done").json()["message"])
+        self.assertEqual(self.port.curl(f"{ORDERS}/sold").body, b"3")
+        self.assertEqual(self.port.curl("/v1/transact").headers["Allow"], "POST")
 
     def test_puts_gets_and_deletes_under_conditions(self) -> None:
         port, key = self.port, f"{ORDERS}/cart"

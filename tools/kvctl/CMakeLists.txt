@@ -22,7 +22,7 @@ quorate_library(quorate_kvctl
           output/record.cc output/retry_notice.cc output/table.cc output/text_format.cc output/ttl_text.cc
           output/wait_notice.cc process/child_process.cc process/signals.cc process/supervisor.cc
           shell/complete_command.cc shell/completion.cc shell/shell_command.cc
-  DEPENDS quorate_client quorate_man CLI11::CLI11 nlohmann_json::nlohmann_json PkgConfig::XXHASH
+  DEPENDS quorate_client quorate_json_lines quorate_man CLI11::CLI11 PkgConfig::XXHASH
           PkgConfig::LIBEDIT PkgConfig::UNPACKERS BZip2::BZip2 absl::flat_hash_map absl::strings fmt::fmt)
 target_compile_definitions(quorate_kvctl PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")
 

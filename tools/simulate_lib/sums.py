@@ -42,6 +42,11 @@ DEMANDED_OF = {"rivals": """
     watch_puts watch_deletes watch_expiries watch_changes_together watch_changes_amid_state watch_states_in_pages
     watch_resets watch_resumed watch_resumed_with_changes watch_unknown_writes_told watch_copies_compared
     crashes partitions elections snapshot_installed move_finished
+    """.split(), "bank-across": """
+    bank_transfers transaction_conflicts transactions_recovered crashes partitions elections move_finished
+    """.split(), "append-across": """
+    append_transactions transaction_conflicts transactions_recovered crashes partitions elections
+    snapshot_installed move_finished
     """.split(), "lock": """
     lock_taken_at_once lock_taken_after_another lock_gave_up lock_lost lock_late_write_refused
     lock_writes_judged crashes partitions elections

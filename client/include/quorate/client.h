@@ -8,9 +8,11 @@
 #define QUORATE_CLIENT_H_
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "quorate/access.h"
@@ -19,6 +21,7 @@
 #include "quorate/keyspace.h"
 #include "quorate/options.h"
 #include "quorate/result.h"
+#include "quorate/transaction.h"
 
 namespace quorate::client {
 
@@ -54,6 +57,21 @@ class Client {
   [[nodiscard]] Keyspace UncheckedKeyspace(const std::string& name);
   // As UncheckedKeyspace, for programs that hold names, keys and values as std::string_view.
   [[nodiscard]] KeyspaceHandle keyspace(std::string_view name);
+
+  // Runs `function`, and applies its writes if it returns OK and nothing that it read has changed.
+  // After a change it runs the function again, until the timeout (kOverloaded). If the function
+  // returns an error, that is the result (kRefused), but only once its reads are validated too. It
+  // blocks, so it is refused inside a handler. Needs feature level 18 on all nodes.
+  [[nodiscard]] TransactionResult Transact(
+      const std::function<absl::Status(Transaction&)>& function,
+      const TransactionOptions& options = {});
+  // Applies fixed steps under the rules of an atomic batch, on any keys. Gets may read 1 MiB.
+  // Writes in different partitions get different versions; after a retry, some results may have
+  // none.
+  [[nodiscard]] TransactionResult Transact(const std::vector<TransactionStep>& steps,
+                                           const TransactionOptions& options = {});
+  void TransactAsync(const std::vector<TransactionStep>& steps, const TransactionOptions& options,
+                     Handler<TransactionResult> handler);
 
   // Makes the node at `address` the first of a new cluster; with `force`, even if nodes that it
   // should join do not respond. The request is sent at most once, and only to this node. A

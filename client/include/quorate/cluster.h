@@ -373,6 +373,8 @@ enum class ClusterTaskKind : uint8_t {
   kHeldUp,        // a partition needs a move, but none can start
   kReplace,       // an unavailable node's replicas are rebuilt on others, or will be
   kBalance,       // replicas or leaders move to even out the load
+  kTransaction,   // transactions in a partition cannot finish, and may keep keys locked
+  kDrop,          // a dropped keyspace is erased once its transactions are finished
 };
 
 // A long-running change to the cluster. Times count from when the current meta leader first saw it.
@@ -384,7 +386,7 @@ struct ClusterTask {
   std::vector<uint64_t> to_nodes{};     // nodes that gain replicas
   uint64_t done = 0;                    // in `unit`
   uint64_t left = 0;                    // in `unit`
-  std::string unit{};  // "bytes", "replicas", "leaders" or "nodes"; empty if unknown
+  std::string unit{};                   // what is counted, such as "bytes"; empty if unknown
   std::chrono::milliseconds age{0};
   std::chrono::milliseconds idle{0};  // time since the last progress
   std::string waits_for{};            // human-readable, with advice

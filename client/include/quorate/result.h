@@ -100,6 +100,7 @@ enum class ExactReason : int32_t {
   kNoName = 33,
   kNoGrant = 34,
   kQuotaExceeded = 35,
+  kConflict = 36,
 };
 
 // "key-not-found" and the like: stable names for scripts and logs.

@@ -11,6 +11,7 @@ namespace {
 constexpr uint64_t kLevelThatExpires = 12;
 constexpr uint64_t kLevelThatWatches = 13;
 constexpr uint64_t kLevelThatReverses = 15;
+constexpr uint64_t kLevelThatTransacts = 18;
 constexpr uint64_t kMarkOfLevels = uint64_t{1} << 63;
 
 bool IsNovel(const kv::v1::Condition& condition) {
@@ -42,7 +43,8 @@ bool RefusesFeature(RequiredFeature feature, const absl::Status& error) {
   const auto detail = DetailOf(error);
   if (!detail) {
     // gRPC's own answer to a call that the node does not have: nothing of the node has seen it.
-    return feature == RequiredFeature::kTouchCall && absl::IsUnimplemented(error);
+    return (feature == RequiredFeature::kTouchCall || feature == RequiredFeature::kTransactCall) &&
+           absl::IsUnimplemented(error);
   }
   if (detail->outcome() != kv::v1::OUTCOME_NOT_DONE) {
     return false;
@@ -119,6 +121,9 @@ absl::Status WithUpgradeAdvice(RequiredFeature feature, const absl::Status& erro
   } else if (feature == RequiredFeature::kReverse) {
     what = "a scan in reverse";
     level = kLevelThatReverses;
+  } else if (feature == RequiredFeature::kTransactCall) {
+    what = "a transaction";
+    level = kLevelThatTransacts;
   }
   return MakeError(detail, fmt::format("{} needs feature level {}, which not all nodes have yet: "
                                        "upgrade the nodes",

@@ -16,11 +16,12 @@ namespace quorate::client {
 // The feature of a request that older nodes lack. They refuse each with a different error.
 enum class RequiredFeature : uint8_t {
   kNone,
-  kMarked,       // a ttl, a condition, or a kind of operation in a batch
-  kTouchCall,    // the call itself; marked too
-  kTtlKnob,      // a policy's ttl; nodes refuse unknown settings without a marker
-  kChangesKnob,  // a policy's `changes`, likewise; feature level 13
-  kReverse,      // the order of a scan; marked with feature level 15
+  kMarked,        // a ttl, a condition, or a kind of operation in a batch
+  kTouchCall,     // the call itself; marked too
+  kTtlKnob,       // a policy's ttl; nodes refuse unknown settings without a marker
+  kChangesKnob,   // a policy's `changes`, likewise; feature level 13
+  kReverse,       // the order of a scan; marked with feature level 15
+  kTransactCall,  // the call itself; feature level 18
 };
 
 // Marks the request if it needs feature level 12 or more. A ttl of 0 does not: nothing expires
@@ -30,6 +31,9 @@ enum class RequiredFeature : uint8_t {
 [[nodiscard]] RequiredFeature MarkRequiredFeature(kv::v1::IncrementRequest* request);
 [[nodiscard]] RequiredFeature MarkRequiredFeature(kv::v1::TouchRequest* request);
 [[nodiscard]] RequiredFeature MarkRequiredFeature(kv::v1::BatchRequest* request);
+[[nodiscard]] inline RequiredFeature MarkRequiredFeature(kv::v1::TransactRequest* /*request*/) {
+  return RequiredFeature::kTransactCall;
+}
 [[nodiscard]] RequiredFeature MarkRequiredFeature(kv::v1::ScanRequest* request);
 [[nodiscard]] RequiredFeature MarkRequiredFeature(kv::v1::CreateKeyspaceRequest* request);
 [[nodiscard]] RequiredFeature MarkRequiredFeature(kv::v1::AlterKeyspaceRequest* request);

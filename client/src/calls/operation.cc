@@ -115,6 +115,7 @@ Reason PublicReason(const absl::Status& status) {
     case kv::v1::REASON_QUEUE_FULL:
     case kv::v1::REASON_LOG_FULL:
     case kv::v1::REASON_MEMORY_PRESSURE:
+    case kv::v1::REASON_CONFLICT:
       return Reason::kOverloaded;
     case kv::v1::REASON_QUOTA_EXCEEDED:  // programs wait where they are told kOverloaded
       return DetailOf(status)->retry_delay_ms() > 0 ? Reason::kOverloaded : Reason::kRefused;

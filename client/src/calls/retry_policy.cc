@@ -87,6 +87,7 @@ Decision DecideTyped(const AttemptEnd& end) {
       return {.action = Action::kElsewhere, .forget_leader = true, .refresh = true};
     case kv::v1::REASON_QUEUE_FULL:
     case kv::v1::REASON_MEMORY_PRESSURE:
+    case kv::v1::REASON_CONFLICT:
       return {.action = Action::kLater};
     case kv::v1::REASON_LOG_FULL:
     case kv::v1::REASON_QUOTA_EXCEEDED:

@@ -68,6 +68,11 @@ void AddKeyspace(const Keyspace* keyspace, ClusterDelta* delta) {
   }
 }
 
+void AddDrop(const ClusterState& after, uint64_t keyspace_id, ClusterDelta* delta) {
+  const Keyspace* const hidden = FindKeyspaceById(after, keyspace_id);
+  hidden != nullptr ? AddKeyspace(hidden, delta) : delta->add_dropped_keyspaces(keyspace_id);
+}
+
 void AddPartition(const ClusterState& after, uint64_t group_id, ClusterDelta* delta) {
   const GroupPlace place = FindGroupPlace(after, group_id);
   if (place.keyspace != nullptr) {  // else it is the meta group, which stands in the head
@@ -100,7 +105,13 @@ bool AddChanged(const ClusterCommand& command, const ClusterState& after, Cluste
       AddKeyspace(FindKeyspaceById(after, command.begin_purge().keyspace_id()), delta);
       break;
     case ClusterCommand::kDropKeyspace:
-      delta->add_dropped_keyspaces(command.drop_keyspace().keyspace_id());
+      AddDrop(after, command.drop_keyspace().keyspace_id(), delta);
+      break;
+    case ClusterCommand::kMarkDeciding:
+      AddKeyspace(FindKeyspaceById(after, command.mark_deciding().keyspace_id()), delta);
+      break;
+    case ClusterCommand::kEraseKeyspaces:
+      *delta->mutable_dropped_keyspaces() = command.erase_keyspaces().keyspace_ids();
       break;
     case ClusterCommand::kBeginMove:
       AddPartition(after, command.begin_move().group_id(), delta);

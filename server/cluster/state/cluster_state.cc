@@ -183,6 +183,12 @@ void AssignIds(ClusterState* state, kv::v1::Keyspace* keyspace) {
   }
 }
 
+void SortKeyspaces(ClusterState* state) {
+  std::sort(
+      state->mutable_keyspaces()->begin(), state->mutable_keyspaces()->end(),
+      [](const kv::v1::Keyspace& a, const kv::v1::Keyspace& b) { return a.name() < b.name(); });
+}
+
 absl::Status ApplyCreateKeyspace(ClusterState* state, const internal::v1::CreateKeyspace& create) {
   const kv::v1::Keyspace& asked = create.keyspace();
   if (absl::Status status = CheckKeyspaceName("name", asked.name()); !status.ok()) {
@@ -211,9 +217,7 @@ absl::Status ApplyCreateKeyspace(ClusterState* state, const internal::v1::Create
   // After the last check: a refusal leaves the state as it was.
   AssignIds(state, &keyspace);
   *state->add_keyspaces() = std::move(keyspace);
-  std::sort(
-      state->mutable_keyspaces()->begin(), state->mutable_keyspaces()->end(),
-      [](const kv::v1::Keyspace& a, const kv::v1::Keyspace& b) { return a.name() < b.name(); });
+  SortKeyspaces(state);
   state->set_epoch(state->epoch() + 1);
   return absl::OkStatus();
 }
@@ -233,9 +237,35 @@ absl::Status ApplyDropKeyspace(ClusterState* state, const internal::v1::DropKeys
     return NotDone(kv::v1::REASON_KEYSPACE_NOT_FOUND,
                    fmt::format("no keyspace is named {}", drop.name()));
   }
-  keyspaces->erase(found);
+  if (found->decides_for_others()) {
+    // No client can give a keyspace such a name.
+    found->set_dropped_name(drop.name());
+    found->set_name(fmt::format("{}~{}", drop.name(), drop.keyspace_id()));
+    SortKeyspaces(state);
+  } else {
+    keyspaces->erase(found);
+  }
   state->set_epoch(state->epoch() + 1);
   return absl::OkStatus();
+}
+
+void ApplyMarkDeciding(ClusterState* state, const internal::v1::MarkDeciding& mark) {
+  for (kv::v1::Keyspace& keyspace : *state->mutable_keyspaces()) {
+    if (keyspace.keyspace_id() == mark.keyspace_id() && !keyspace.decides_for_others()) {
+      keyspace.set_decides_for_others(true);
+      state->set_epoch(state->epoch() + 1);
+    }
+  }
+}
+
+void ApplyEraseKeyspaces(ClusterState* state, const internal::v1::EraseKeyspaces& erase) {
+  auto* const keyspaces = state->mutable_keyspaces();
+  const auto erased =
+      std::remove_if(keyspaces->begin(), keyspaces->end(), [&erase](const kv::v1::Keyspace& each) {
+        return std::ranges::count(erase.keyspace_ids(), each.keyspace_id()) != 0;
+      });
+  state->set_epoch(state->epoch() + (erased == keyspaces->end() ? 0 : 1));
+  keyspaces->erase(erased, keyspaces->end());
 }
 
 absl::Status ApplyChangeSettings(ClusterState* state, const kv::v1::ClusterSettings& change) {
@@ -268,6 +298,12 @@ absl::Status ApplyChange(ClusterState* state, const ClusterCommand& command) {
       return ApplyBeginPurge(state, command.begin_purge());
     case ClusterCommand::kDropKeyspace:
       return ApplyDropKeyspace(state, command.drop_keyspace());
+    case ClusterCommand::kMarkDeciding:
+      ApplyMarkDeciding(state, command.mark_deciding());
+      return absl::OkStatus();
+    case ClusterCommand::kEraseKeyspaces:
+      ApplyEraseKeyspaces(state, command.erase_keyspaces());
+      return absl::OkStatus();
     case ClusterCommand::kBeginMove:
       return ApplyBeginMove(state, command.begin_move());
     case ClusterCommand::kFinishMove:

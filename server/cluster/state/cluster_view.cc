@@ -17,7 +17,9 @@ ClusterView::ClusterView(std::shared_ptr<const SharedState> shared, NodeId self)
     nodes_[NodeId(node.node().node_id())] = &node;
   }
   for (const kv::v1::Keyspace& keyspace : state().keyspaces()) {
-    keyspaces_[keyspace.name()] = &keyspace;
+    if (!IsHidden(keyspace)) {
+      keyspaces_[keyspace.name()] = &keyspace;
+    }
   }
 }
 

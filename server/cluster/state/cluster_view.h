@@ -40,7 +40,7 @@ class ClusterView {
   [[nodiscard]] const kv::v1::Access& access() const { return *access_; }
   [[nodiscard]] NodeId self() const { return self_; }
   [[nodiscard]] uint64_t epoch() const { return state_->epoch(); }
-  // These return null if there is no match.
+  // These return null if there is no match, or the keyspace is hidden.
   [[nodiscard]] const internal::v1::NodeRecord* node(NodeId node_id) const;
   [[nodiscard]] const kv::v1::Keyspace* keyspace(std::string_view name) const;
   // The result's fields are null for an unknown group and for the meta group.

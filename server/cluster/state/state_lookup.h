@@ -43,6 +43,12 @@ struct GroupPlace {
 // Nodes without any are absent.
 [[nodiscard]] std::map<NodeId, uint64_t> ReplicaCounts(const internal::v1::ClusterState& state);
 
+// A hidden keyspace is placed, moved and repaired like any other, but clients cannot list or use
+// it.
+[[nodiscard]] inline bool IsHidden(const kv::v1::Keyspace& keyspace) {
+  return !keyspace.dropped_name().empty();
+}
+
 }  // namespace quorate
 
 #endif  // SERVER_CLUSTER_STATE_STATE_LOOKUP_H_

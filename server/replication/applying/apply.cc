@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <iterator>
+#include <span>
 #include <string>
 
 #include "common/burst.h"
@@ -47,6 +48,17 @@ void SetPosition(const ReplicaState& replica, absl::StatusOr<WriteAnswer>& answe
   answer->group = replica.group();
   answer->era = position.era;
   answer->partition_version = replica.LastVersion();
+}
+
+// Takes back the writes of one entry, which `lock` has stopped.
+void Block(std::span<const std::shared_ptr<WriteRequest>> writes, const KeyLock& lock,
+           std::vector<BlockedRequest>* blocked) {
+  for (const std::shared_ptr<WriteRequest>& write : writes) {
+    blocked->push_back({.request = write, .lock = write->shares_entry() ? KeyLock() : lock});
+  }
+  for (size_t i = writes.size(); i > 0; --i) {
+    writes[i - 1]->Retract(*writes.front());
+  }
 }
 
 }  // namespace
@@ -233,6 +245,18 @@ void Applier::CountOutcome(ReplicaState::Outcome& outcome, const ReplicaState& r
   }
 }
 
+void Applier::TakeOutcome(std::span<const std::shared_ptr<WriteRequest>> writes,
+                          ReplicaState::Outcome& outcome, ApplyWork& work) {
+  if (outcome.blocked_by) {
+    Block(writes, *outcome.blocked_by, &work.blocked);
+    return;
+  }
+  for (const std::shared_ptr<WriteRequest>& write : writes) {
+    answers_.push_back({.request = write, .answer = write->PartOf(outcome.answer)});
+    SetPosition(*work.replica, answers_.back().answer);
+  }
+}
+
 void Applier::ApplyEntries(ApplyWork& work, raft::LogIndex prefetched, ChangeFeed::Update* update) {
   ReplicaState& replica = *work.replica;
   auto write = work.writes.begin();
@@ -270,11 +294,12 @@ void Applier::ApplyEntries(ApplyWork& work, raft::LogIndex prefetched, ChangeFee
       // Listing a replica twice does no harm.
       in_batch_.emplace_back(&replica, context_->directory.FindOrMake(replica.group()));
     }
-    for (; write != work.writes.end() && (*write)->index() == entry.index; ++write) {
-      answers_.push_back({.request = *write, .answer = (*write)->PartOf(outcome->answer)});
-      SetPosition(replica, answers_.back().answer);
-    }
-    if (command != nullptr && command->has_check() && Commit()) {
+    const bool checks = command != nullptr && command->has_check();
+    const auto next = std::find_if(write, work.writes.end(), [&entry](const auto& each) {
+      return each->index() != entry.index;
+    });
+    TakeOutcome(std::span(std::exchange(write, next), next), *outcome, work);
+    if (checks && Commit()) {
       checks_.Begin(replica.group(), replica.replica(), entry.index.value());
     }
     // If the log were rolled back to when this was the only voter, the replica would skip the
@@ -323,6 +348,9 @@ bool Applier::Commit() {
   batch_.Clear();  // even an empty one may hold a record that a snapshot is about to replace
   // Before anybody is answered: see PositionSlot.
   for (const auto& [replica, slot] : in_batch_) {
+    if (replica->transactions().TakeChanged()) {
+      PublishTransactions(*context_, *replica);
+    }
     slot->applied.Publish(replica->Position());
   }
   in_batch_.clear();
@@ -348,15 +376,33 @@ void Applier::ServeReads(ApplyWork& work, KeyReads* keys) {
     } else if (read->get() != nullptr || read->get_many() != nullptr) {
       keys->Serve(work, &read);
     } else if (read->page() != nullptr) {
-      pages_->Add({.group = work.replica->group(),
-                   .replica = work.replica->replica(),
-                   .position = work.replica->Position(),
-                   .read = std::move(read),
-                   .worker = work.worker});
+      ServePage(work, std::move(read), keys);
     } else {
       ServeDigest(work.replica, std::move(read), work.worker);
     }
   }
+}
+
+void Applier::ServePage(const ApplyWork& work, std::shared_ptr<ReadRequest> read, KeyReads* keys) {
+  const ReplicaState& replica = *work.replica;
+  const PageQuery& query = read->page()->query;
+  PageReader::Work page{.group = replica.group(),
+                        .replica = replica.replica(),
+                        .position = replica.Position(),
+                        .read = std::move(read),
+                        .worker = work.worker};
+  if (!query.applied_from && !query.for_watch && !IsGroupOfOwner(replica.group())) {
+    // The data must be of the same moment as the locks. A page would hide an overdue record even
+    // though a shared lock keeps it alive.
+    page.data = keys->Snapshot();
+    const uint64_t hidden_through_us = replica.meta().expired_through_us();
+    page.ends_before = replica.transactions().FirstLockIn(query, [&](std::string_view key) {
+      const auto stored = context_->data->GetFromMemory(replica.replica(), key);
+      return stored.ok() ? HasExpired(stored->value_or(StoredValue()).expiry_us, hidden_through_us)
+                         : hidden_through_us != 0;
+    });
+  }
+  pages_->Add(std::move(page));
 }
 
 void Applier::ServeDigest(const std::shared_ptr<ReplicaState>& replica,
@@ -415,7 +461,8 @@ void Applier::Notify(ApplyWork& work, Notices* notices) {
                        .due_left = work.replica->due_left(),
                        .snapshot_installed = work.snapshot != nullptr && !poisoned_,
                        .fault = work.replica->fault(),
-                       .damaged = work.replica->damaged()};
+                       .damaged = work.replica->damaged(),
+                       .blocked = std::move(work.blocked)};
   notice.finished.reserve(work.writes.size() + work.reads.size());
   std::move(work.writes.begin(), work.writes.end(), std::back_inserter(notice.finished));
   for (auto& read : work.reads) {

@@ -3,6 +3,7 @@
 
 #include <map>
 #include <memory>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -80,9 +81,13 @@ class Applier : public std::enable_shared_from_this<Applier> {
   ChangeFeed::Update* BeginFeedUpdate(ReplicaState& replica);
   void CountOutcome(ReplicaState::Outcome& outcome, const ReplicaState& replica,
                     ChangeFeed::Update* update);
+  // Queues the answers to the writes of one entry, or hands them back if it met a lock.
+  void TakeOutcome(std::span<const std::shared_ptr<WriteRequest>> writes,
+                   ReplicaState::Outcome& outcome, ApplyWork& work);
   // Writes the batch and answers its writes. Returns false if the store is poisoned.
   bool Commit();
   void ServeReads(ApplyWork& work, KeyReads* keys);
+  void ServePage(const ApplyWork& work, std::shared_ptr<ReadRequest> read, KeyReads* keys);
   // Builds the digest, one page per turn, and answers once it is complete.
   void ServeDigest(const std::shared_ptr<ReplicaState>& replica, std::shared_ptr<ReadRequest> read,
                    std::shared_ptr<AppliedSink> worker);

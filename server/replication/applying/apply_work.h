@@ -12,11 +12,18 @@
 
 #include "raft/types.h"
 #include "server/replication/applying/request.h"
+#include "server/replication/applying/transaction_table.h"
 
 namespace quorate {
 
 class ReplicaState;
 class StagedSnapshot;
+
+// A request that met a lock. It has not been answered, and has had no effect.
+struct BlockedRequest {
+  std::shared_ptr<OpenRequest> request;
+  KeyLock lock;  // index 0: the lock may be another's, so try again at once
+};
 
 // Reports the result of one replica's ApplyWork to its worker.
 struct AppliedNotice {
@@ -33,8 +40,9 @@ struct AppliedNotice {
   std::string fault{};
   // The fault is damage to this replica's own log or data, so its peers may be healthy.
   bool damaged = false;
-  // The requests that have been answered.
+  // The requests that have been answered, or are in `blocked`.
   std::vector<std::shared_ptr<OpenRequest>> finished{};
+  std::vector<BlockedRequest> blocked{};
 };
 
 // The interface through which the apply loops and the readers reach a worker. Thread-safe.
@@ -48,8 +56,11 @@ class AppliedSink {
 
 // Notifies the worker of a read that took more than one turn of the apply loop.
 inline void FinishLate(GroupId group, ReplicaId replica, std::shared_ptr<ReadRequest> read,
-                       AppliedSink& worker) {
+                       AppliedSink& worker, std::optional<KeyLock> blocked_by = std::nullopt) {
   AppliedNotice notice{.group = group, .replica = replica};
+  if (blocked_by) {
+    notice.blocked.push_back({.request = read, .lock = *std::move(blocked_by)});
+  }
   notice.finished.push_back(std::move(read));
   std::vector<AppliedNotice> notices;
   notices.push_back(std::move(notice));
@@ -68,6 +79,8 @@ struct ApplyWork {
   std::shared_ptr<StagedSnapshot> snapshot{};
   // Set with entries or a snapshot: a local time by which the group time had reached theirs.
   std::optional<MonotonicTime> time_runs_from{};
+  // The apply loop collects here those of `writes` and `reads` that met a lock.
+  std::vector<BlockedRequest> blocked{};
 };
 
 }  // namespace quorate

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "server/replication/applying/command_keys.h"
 #include "server/replication/expiry_time.h"
 
 namespace quorate {
@@ -25,14 +26,8 @@ auto VisitWrite(const BatchStep& step, const Visitor& visitor) {
                               : visitor(step.increment());
 }
 
-// This and the next two functions accept any step except a get.
-std::string_view KeyOf(const BatchStep& step) {
-  return step.has_check()
-             ? step.check().key()
-             : VisitWrite(step, [](const auto& write) { return std::string_view(write.key()); });
-}
-
-// Like KeyWrites::BytesNeeded, but without the value that a touch rewrites.
+// Like KeyWrites::BytesNeeded, but without the value that a touch rewrites. This and the next
+// function accept any step except a get.
 std::optional<size_t> BytesToCheck(const BatchStep& step) {
   if (step.has_check() || step.has_touch()) {
     return KeyWrites::BytesToCheck(step.has_check() ? step.check().condition()
@@ -61,7 +56,7 @@ absl::Status BatchWrites::ReadKeys(const BatchCommand& batch) {
   std::vector<std::string_view> in_order;  // so that the first touch always fits the limit
   for (const BatchStep& step : batch.steps()) {
     if (const auto bytes = step.has_get() ? std::nullopt : BytesToCheck(step)) {
-      const auto [need, is_new] = needs.try_emplace(KeyOf(step));
+      const auto [need, is_new] = needs.try_emplace(KeyOfStep(step));
       need->second = {.bytes = std::max(need->second.bytes, *bytes),
                       .touched = need->second.touched || step.has_touch()};
       if (is_new) {
@@ -88,7 +83,7 @@ bool BatchWrites::ChargeTouch(const BatchStep& step) {
   if (!step.has_touch()) {
     return true;
   }
-  const KeyWrites::Current& current = keys_[KeyOf(step)];
+  const KeyWrites::Current& current = keys_[KeyOfStep(step)];
   if (!current.value) {
     return !current.version;
   }
@@ -97,7 +92,7 @@ bool BatchWrites::ChargeTouch(const BatchStep& step) {
 }
 
 AppliedResult BatchWrites::ApplyStep(const BatchStep& step, uint64_t stamp) {
-  const auto known = keys_.find(KeyOf(step));
+  const auto known = keys_.find(KeyOfStep(step));
   if (known == keys_.end()) {
     return writes_.Write(step.put(), {}, stamp);  // an unconditional put
   }
@@ -109,6 +104,22 @@ AppliedResult BatchWrites::ApplyStep(const BatchStep& step, uint64_t stamp) {
   AppliedResult result = VisitWrite(
       step, [&](const auto& write) { return writes_.Write(write, current, stamp, &after); });
   known->second = std::move(after);
+  return result;
+}
+
+AppliedResult BatchWrites::Preview(const BatchStep& step) const {
+  AppliedResult result;
+  if (step.has_put()) {
+    return result;
+  }
+  const KeyWrites::Current& current = keys_.at(KeyOfStep(step));
+  if (step.has_increment()) {
+    result.set_number(KeyWrites::SumOf(step.increment(), current));
+  } else if (step.has_touch()) {
+    result.set_version(current.version.value_or(Version()).ToBytes());
+  } else {
+    result.set_existed(current.version.has_value());
+  }
   return result;
 }
 
@@ -156,12 +167,12 @@ absl::StatusOr<BatchWrites::StepResults> BatchWrites::ApplySteps(
   return applied;
 }
 
-absl::Status BatchWrites::ReadValues(const BatchCommand& batch, AppliedResult* result) const {
-  size_t bytes = 0;
+absl::Status BatchWrites::ReadValues(const BatchCommand& batch, size_t bytes,
+                                     AppliedResult* result) const {
   for (const BatchStep& step : batch.steps()) {
     AppliedResult* const read = result->add_steps();
     if (step.has_check()) {
-      const std::optional<Version>& version = keys_.at(KeyOf(step)).version;
+      const std::optional<Version>& version = keys_.at(KeyOfStep(step)).version;
       read->set_version(version ? version->ToBytes() : "");
     }
     if (!step.has_get()) {
@@ -195,7 +206,7 @@ bool BatchWrites::CheckSteps(const BatchCommand& batch, AppliedResult* result) c
     if (step.has_get()) {
       continue;
     }
-    const auto known = keys_.find(KeyOf(step));
+    const auto known = keys_.find(KeyOfStep(step));
     if (known == keys_.end()) {
       continue;  // a plain put
     }
@@ -208,7 +219,8 @@ bool BatchWrites::CheckSteps(const BatchCommand& batch, AppliedResult* result) c
   return !refused;
 }
 
-absl::StatusOr<AppliedResult> BatchWrites::ApplyAtomic(const BatchCommand& batch, uint64_t stamp) {
+absl::StatusOr<AppliedResult> BatchWrites::ApplyAtomic(const BatchCommand& batch, uint64_t stamp,
+                                                       AtomicOptions options) {
   if (absl::Status read = ReadKeys(batch); !read.ok()) {
     return read;
   }
@@ -222,15 +234,15 @@ absl::StatusOr<AppliedResult> BatchWrites::ApplyAtomic(const BatchCommand& batch
     result.set_answer_too_large(true);
     return result;
   }
-  if (absl::Status read = ReadValues(batch, &result); !read.ok()) {
+  if (absl::Status read = ReadValues(batch, options.bytes_read, &result); !read.ok()) {
     return read;
   }
   if (result.answer_too_large()) {
     return result;
   }
   for (int i = 0; i < batch.steps_size(); ++i) {
-    if (!batch.steps(i).has_get() && !batch.steps(i).has_check()) {
-      *result.mutable_steps(i) = ApplyStep(batch.steps(i), stamp);
+    if (const BatchStep& step = batch.steps(i); WritesKey(step)) {
+      *result.mutable_steps(i) = options.dry_run ? Preview(step) : ApplyStep(step, stamp);
     }
   }
   result.set_version(Version::Make(data_.era, stamp).ToBytes());

@@ -15,6 +15,14 @@
 
 namespace quorate {
 
+// For one partition's part of a transaction.
+struct AtomicOptions {
+  // Computes the results, except for new versions, and writes nothing.
+  bool dry_run = false;
+  // What other partitions have read, which counts towards the limit.
+  size_t bytes_read = 0;
+};
+
 // Applies a batch: many operations in one log entry. It first reads and caches the state of the
 // keys, so everything that can fail happens before anything is added to the store's write batch.
 //
@@ -37,9 +45,11 @@ class BatchWrites {
 
   explicit BatchWrites(const ReplicaData& data) : data_(data), writes_(data) {}
 
-  // Applies all steps, or applies none and reports why.
+  // Applies all steps, or applies none and reports why. Only in the first case has the result a
+  // version.
   absl::StatusOr<internal::v1::AppliedResult> ApplyAtomic(const internal::v1::BatchCommand& batch,
-                                                          uint64_t stamp);
+                                                          uint64_t stamp,
+                                                          AtomicOptions options = {});
   // Applies a non-atomic batch. Each step has its own request id, and a stamp above `last_stamp`.
   absl::StatusOr<StepResults> ApplySteps(const internal::v1::Command& command,
                                          const DeduplicationTable& deduplication,
@@ -47,8 +57,8 @@ class BatchWrites {
 
  private:
   absl::Status ReadKeys(const internal::v1::BatchCommand& batch);
-  // Fills in the results of the get and check steps.
-  absl::Status ReadValues(const internal::v1::BatchCommand& batch,
+  // Fills in the results of the get and check steps. `bytes` were read already.
+  absl::Status ReadValues(const internal::v1::BatchCommand& batch, size_t bytes,
                           internal::v1::AppliedResult* result) const;
   // Returns whether every step is allowed, given the state before the batch.
   [[nodiscard]] bool CheckSteps(const internal::v1::BatchCommand& batch,
@@ -57,6 +67,8 @@ class BatchWrites {
   [[nodiscard]] bool ChargeTouch(const internal::v1::BatchStep& step);
   // `step` must be a write, not a get or a check.
   internal::v1::AppliedResult ApplyStep(const internal::v1::BatchStep& step, uint64_t stamp);
+  // Likewise, for a dry run.
+  [[nodiscard]] internal::v1::AppliedResult Preview(const internal::v1::BatchStep& step) const;
 
   const ReplicaData data_;
   const KeyWrites writes_;

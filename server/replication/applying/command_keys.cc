@@ -20,13 +20,22 @@ void AddKeyOfWrite(const Write& write, bool with_plain_puts, CommandKeys* keys) 
 
 }  // namespace
 
+std::string_view KeyOfStep(const internal::v1::BatchStep& step) {
+  if (!WritesKey(step)) {
+    return step.has_get() ? step.get() : step.check().key();
+  }
+  CommandKeys keys;
+  AddKeyOfWrite(step, /*with_plain_puts=*/true, &keys);
+  return keys.empty() ? std::string_view() : keys.front();
+}
+
 CommandKeys KeysReadBy(const internal::v1::Command& command, bool with_plain_puts) {
   CommandKeys keys;
   AddKeyOfWrite(command, with_plain_puts, &keys);
   for (const internal::v1::BatchStep& step : command.batch().steps()) {
     AddKeyOfWrite(step, with_plain_puts, &keys);
-    if (step.has_get() || step.has_check()) {
-      keys.push_back(step.has_get() ? step.get() : step.check().key());
+    if (!WritesKey(step)) {
+      keys.push_back(KeyOfStep(step));
     }
   }
   if (command.has_merge() || command.has_sibling_write()) {

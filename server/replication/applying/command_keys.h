@@ -16,6 +16,18 @@ using CommandKeys = absl::InlinedVector<std::string_view, 1>;
 // `with_plain_puts` then. The keys of an ExpireCommand are in the store, and are not listed.
 [[nodiscard]] CommandKeys KeysReadBy(const internal::v1::Command& command, bool with_plain_puts);
 
+[[nodiscard]] std::string_view KeyOfStep(const internal::v1::BatchStep& step);
+// Returns false for gets and checks.
+[[nodiscard]] inline bool WritesKey(const internal::v1::BatchStep& step) {
+  return !step.has_get() && !step.has_check();
+}
+
+// Returns whether the command is a step of a transaction that takes no lock and carries no data.
+// Limits do not apply to those, since locks would otherwise stay just when the load is high.
+[[nodiscard]] inline bool EndsTransaction(const internal::v1::Command& command) {
+  return command.transaction().kind() >= internal::v1::TransactionCommand::KIND_RESOLVE;
+}
+
 }  // namespace quorate
 
 #endif  // SERVER_REPLICATION_APPLYING_COMMAND_KEYS_H_

@@ -47,7 +47,7 @@ absl::StatusOr<uint64_t> ExpiryIndex::Expire(uint32_t rows_max) const {
       expiry->second = record.expiry_us;
       bytes += record.value_bytes;
     }
-    goes.push_back(expiry->second == row.due_us);
+    goes.push_back(expiry->second == row.due_us && !data_.IsLocked(row.key));
   }
   for (size_t i = 0; i < goes.size(); ++i) {
     data_.batch->DeleteExpiryRow(data_.replica, due->rows[i].due_us, due->rows[i].key);
@@ -70,7 +70,7 @@ absl::StatusOr<uint64_t> ExpiryIndex::ExpireKeysOf(const internal::v1::Command& 
     if (!stored.ok()) {
       return stored.status();
     }
-    if (HasExpired(stored->value_or(StoredValue()).expiry_us, through_us)) {
+    if (HasExpired(stored->value_or(StoredValue()).expiry_us, through_us) && !data_.IsLocked(key)) {
       expired.push_back(key);
     }
   }

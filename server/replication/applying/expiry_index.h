@@ -18,8 +18,11 @@ namespace quorate {
 // Removing many records takes time, so overdue ones are hidden first. Reads treat records due by
 // ReplicaMeta.expired_through_us as absent, and a command first removes those among its own keys.
 //
-// Invariants: every expiring record has a row for its due time, and `*data.next_due_us` is the
-// first row's time. The object lives for one entry, on the apply loop.
+// A locked key does not expire. Its row is dropped all the same, so that it holds up no other, and
+// comes back when the lock is removed (transaction_writes.h).
+//
+// Invariants: every expiring record that is not locked has a row for its due time, and
+// `*data.next_due_us` is the first row's time. The object lives for one entry, on the apply loop.
 class ExpiryIndex {
  public:
   // Limits on the rows that one command processes, and on the value bytes that it reads for them.

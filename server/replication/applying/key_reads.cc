@@ -1,5 +1,6 @@
 #include "server/replication/applying/key_reads.h"
 
+#include <optional>
 #include <span>
 #include <string>
 #include <utility>
@@ -21,12 +22,25 @@ class KeyRead {
   KeyRead(HostContext* context, const ReplicaState& replica, ReadRequest* request)
       : context_(context),
         request_(request),
-        keys_(request->get() != nullptr ? std::span(&request->get()->key, 1)
-                                        : std::span(request->get_many()->keys)),
+        keys_(request->keys()),
         replica_(replica.replica()),
         position_(replica.Position()),
         last_version_(replica.LastVersion()),
         expired_through_us_(replica.meta().expired_through_us()) {}
+
+  // Notes which keys are locked. Returns the intent that a linearizable read must wait for: its
+  // transaction may have committed, and be visible in other partitions.
+  std::optional<KeyLock> MeetLocks(const TransactionTable& transactions) {
+    for (const std::string& key : transactions.HasLocks() ? keys_ : keys_.first(0)) {
+      auto intent = transactions.LockOn(key, TransactionTable::Locks::kExclusive);
+      if (intent && !request_->applied_from) {
+        return intent;
+      }
+      has_intent_ = has_intent_ || intent.has_value();
+      locked_.push_back(transactions.IsLocked(key));
+    }
+    return std::nullopt;
+  }
 
   // Reads keys until one is not in memory. With a snapshot, the first may come from the disk.
   // Returns whether the request has ended.
@@ -82,7 +96,8 @@ class KeyRead {
     if (!key.empty()) {
       context_->metrics.CountRead(request_->served_by);
     }
-    if (stored && HasExpired(stored->expiry_us, expired_through_us_)) {
+    const bool is_locked = !locked_.empty() && locked_[answers_.size()];
+    if (stored && HasExpired(stored->expiry_us, expired_through_us_) && !is_locked) {
       stored.reset();
     }
     ReadAnswer answer = ReadAnswerOf(std::move(stored), request_->served_by);
@@ -94,6 +109,7 @@ class KeyRead {
     answer.era = position_.era;
     answer.group = request_->group();
     answer.partition_version = last_version_;
+    answer.has_intent = has_intent_;
     answer.ttl_ms = context_->TtlMsIn(answer.group, answer.expiry_us);
     answers_.push_back(std::move(answer));
     return true;
@@ -106,14 +122,27 @@ class KeyRead {
   LogPosition position_;
   Version last_version_;
   uint64_t expired_through_us_;
+  std::vector<bool> locked_;  // for each key; empty if the replica has no locks
+  bool has_intent_ = false;
   std::vector<ReadAnswer> answers_;  // of the first keys
   size_t bytes_ = 0;
 };
 
 }  // namespace
 
-void KeyReads::Serve(const ApplyWork& work, std::shared_ptr<ReadRequest>* read) {
+const std::shared_ptr<const DataSnapshot>& KeyReads::Snapshot() {
+  if (snapshot_ == nullptr) {
+    snapshot_ = std::make_shared<const DataSnapshot>(context_->data->Snapshot());
+  }
+  return snapshot_;
+}
+
+void KeyReads::Serve(ApplyWork& work, std::shared_ptr<ReadRequest>* read) {
   KeyRead key_read(context_, *work.replica, read->get());
+  if (auto intent = key_read.MeetLocks(work.replica->transactions())) {
+    work.blocked.push_back({.request = *read, .lock = *std::move(intent)});
+    return;
+  }
   // This is atomic without a snapshot, since only this loop changes the replica's data.
   if (key_read.Advance(/*snapshot=*/nullptr)) {
     return;
@@ -124,11 +153,8 @@ void KeyReads::Serve(const ApplyWork& work, std::shared_ptr<ReadRequest>* read) 
     return;
   }
   context_->metrics.reads_from_disk.Add();
-  if (snapshot_ == nullptr) {
-    snapshot_ = std::make_shared<const DataSnapshot>(context_->data->Snapshot());
-  }
-  context_->readers->Post(
-      queue, KeyRead::TaskOf(std::move(key_read), queue, snapshot_, std::move(*read), work.worker));
+  context_->readers->Post(queue, KeyRead::TaskOf(std::move(key_read), queue, Snapshot(),
+                                                 std::move(*read), work.worker));
 }
 
 }  // namespace quorate

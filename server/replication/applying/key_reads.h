@@ -16,12 +16,15 @@ class KeyReads {
  public:
   explicit KeyReads(HostContext* context) : context_(context) {}
 
-  // Ends the request, or else takes it out of `read` and later reports it with FinishLate.
-  void Serve(const ApplyWork& work, std::shared_ptr<ReadRequest>* read);
+  // Ends the request, adds it to `work.blocked`, or else takes it out of `read` and later reports
+  // it with FinishLate.
+  void Serve(ApplyWork& work, std::shared_ptr<ReadRequest>* read);
+  // Returns a snapshot of this moment.
+  [[nodiscard]] const std::shared_ptr<const DataSnapshot>& Snapshot();
 
  private:
   HostContext* const context_;
-  std::shared_ptr<const DataSnapshot> snapshot_;  // taken at the first miss, and shared by all
+  std::shared_ptr<const DataSnapshot> snapshot_;  // taken on demand, and shared by all
 };
 
 }  // namespace quorate

@@ -124,6 +124,10 @@ std::optional<AppliedResult> KeyWrites::WhyNot(const TouchCommand& command,
   return refused;
 }
 
+int64_t KeyWrites::SumOf(const IncrementCommand& command, const Current& current) {
+  return NumberIn(current).value_or(0) + command.delta();
+}
+
 uint64_t KeyWrites::ScheduleExpiry(std::string_view key, uint64_t ttl_ms) const {
   const uint64_t due_us = ExpiryAfter(ttl_ms, data_.age_us);
   ExpiryIndex(data_).Add(due_us, key);
@@ -174,7 +178,7 @@ AppliedResult KeyWrites::Write(const DeleteCommand& command, const Current& curr
 
 AppliedResult KeyWrites::Write(const IncrementCommand& command, const Current& current,
                                uint64_t stamp, Current* after) const {
-  const int64_t sum = NumberIn(current).value_or(0) + command.delta();
+  const int64_t sum = SumOf(command, current);
   const uint64_t due_us =
       current.version ? current.expiry_us : ScheduleExpiry(command.key(), command.ttl_ms());
   AppliedResult result = Store(command.key(),

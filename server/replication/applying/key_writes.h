@@ -82,6 +82,9 @@ class KeyWrites {
   [[nodiscard]] static std::optional<internal::v1::AppliedResult> WhyNot(
       const internal::v1::TouchCommand& command, const Current& current);
 
+  // For an increment that WhyNot allowed.
+  [[nodiscard]] static int64_t SumOf(const internal::v1::IncrementCommand& command,
+                                     const Current& current);
   // Performs a write that WhyNot allowed. `after`, unless null, receives the key's new state.
   internal::v1::AppliedResult Write(const internal::v1::PutCommand& put, const Current& current,
                                     uint64_t stamp, Current* after = nullptr) const;

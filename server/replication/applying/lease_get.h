@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "server/replication/applying/request.h"
+#include "server/replication/applying/transaction_table.h"
 #include "server/replication/host_context.h"
 #include "server/replication/lease_view.h"
 #include "server/storage/data_store.h"
@@ -13,20 +14,24 @@
 namespace quorate {
 
 // Implements ReplicaHost::TryLeaseGet on the calling thread. That thread also carries all peer
-// messages, so reads that need the disk or find damage are left to the worker.
+// messages, so reads that need the disk, find damage or may meet a lock are left to the worker.
 inline std::optional<ReadAnswer> LeaseGet(HostContext& context, GroupId group,
                                           std::string_view key) {
   const GroupSlot* const slot = context.directory.Find(group);
   if (slot == nullptr) {
     return std::nullopt;
   }
+  bool may_have_intent = false;
   auto read = ReadUnderLease(
       slot->lease, [&] { return context.Now(); },
       [&](const LeaseView& lease) {
+        // Before the value: a resolve in between would leave no trace of the intent.
+        const uint64_t filter = slot->intent_filter;
+        may_have_intent = filter != 0 && (filter & TransactionTable::FilterBit(key)) != 0;
         return ReadWithPosition(slot->applied,
                                 [&] { return context.data->GetFromMemory(lease.replica, key); });
       });
-  if (!read || !read->second.ok()) {
+  if (!read || !read->second.ok() || may_have_intent) {
     return std::nullopt;
   }
   ReadAnswer answer = ReadAnswerOf(*std::move(read->second), kv::v1::SERVED_BY_LEADER_LEASE);

@@ -192,9 +192,13 @@ void PageReader::EndTurn(uint64_t turn, std::optional<Work> rest) {
 absl::Status PageReader::OpenSnapshot(Work* work) const {
   const PageQuery& query = work->read->page()->query;
   const MonotonicTime now = context_->Now();
-  work->data = std::make_shared<const DataSnapshot>(context_->data->Snapshot());
-  work->begin = query.begin;
-  work->end = query.end;
+  work->opened = true;
+  if (work->data == nullptr) {
+    work->data = std::make_shared<const DataSnapshot>(context_->data->Snapshot());
+  }
+  const std::optional<KeyLock>& lock = work->ends_before;
+  work->begin = lock && query.order.reverse ? lock->key + '\0' : query.begin;
+  work->end = lock && !query.order.reverse ? lock->key : query.end;
   work->until = now + std::min(query.reading_max, (work->read->deadline() - now) / 2);
   if (IsGroupOfOwner(work->group)) {
     return absl::OkStatus();  // owners hide no records and serve no watches
@@ -210,7 +214,7 @@ absl::Status PageReader::OpenSnapshot(Work* work) const {
 
 std::optional<PageReader::Work> PageReader::Read(Work work) {
   const PageQuery& query = work.read->page()->query;
-  const absl::Status opened = work.data == nullptr ? OpenSnapshot(&work) : absl::OkStatus();
+  const absl::Status opened = work.opened ? absl::OkStatus() : OpenSnapshot(&work);
   // A removal starts after Forget, so the snapshot is whole if that has not been called by now.
   if (IsForgotten(work.turn)) {
     EndWork(std::move(work), kReplicaGone);
@@ -232,6 +236,13 @@ std::optional<PageReader::Work> PageReader::Read(Work work) {
       context_->Now() + kTurnMin <= work.until) {
     query.order.ResumeAfterKey(page->through, &work);
     return work;
+  }
+  if (page.ok() && !page->more && work.ends_before) {
+    if (page->entries.empty()) {
+      FinishLate(work.group, work.replica, std::move(work.read), *work.worker, work.ends_before);
+      return std::nullopt;
+    }
+    page->more = true;
   }
   if (page.ok()) {
     context_->metrics.pages.Add();

@@ -42,7 +42,10 @@ class PageReader {
     std::shared_ptr<ReadRequest> read;
     std::shared_ptr<AppliedSink> worker;
     MonotonicTime since{};  // filled in by Add
-    // Set in the first turn: the snapshot, the range left to read, and the time limit.
+    // The page stops short of this lock, and waits for it if it would be empty.
+    std::optional<KeyLock> ends_before{};
+    // Set in the first turn: the snapshot unless given, the range left to read, and the time limit.
+    bool opened = false;
     std::shared_ptr<const DataSnapshot> data{};
     std::string begin{};
     std::string end{};

@@ -179,6 +179,19 @@ absl::StatusOr<std::shared_ptr<ReplicaState>> LoadState(HostContext& context,
                                         context.options.feature_level);
 }
 
+absl::Status LoadTransactions(HostContext& context, ReplicaState* state) {
+  state->transactions() = TransactionTable();
+  for (const uint64_t index : state->meta().transactions()) {
+    auto record = context.data->LoadTransaction(state->replica(), index);
+    if (!record.ok()) {
+      return record.status();
+    }
+    state->transactions().Add(index, *std::move(record));
+  }
+  PublishTransactions(context, *state);
+  return absl::OkStatus();
+}
+
 absl::Status RestoreCluster(HostContext& context, GroupId group, ReplicaId replica) {
   if (!group.IsZero() || context.cluster == nullptr) {
     return absl::OkStatus();
@@ -201,6 +214,11 @@ absl::Status CheckNoGap(raft::LogIndex applied, const GroupLog& log) {
                   applied.value(), log.CompactedIndex().value()));
 }
 
+void PublishTransactions(HostContext& context, const ReplicaState& state) {
+  context.directory.FindOrMake(state.group())->intent_filter = state.transactions().IntentFilter();
+  context.transactions.Publish(state.group(), state.transactions().records());
+}
+
 absl::Status ReloadState(HostContext& context, ReplicaState* state) {
   auto meta = LoadMeta(context, state->replica());
   if (!meta.ok()) {
@@ -216,6 +234,9 @@ absl::Status ReloadState(HostContext& context, ReplicaState* state) {
   // The snapshot has an older era if its leader has applied nothing since a forced recovery.
   (*meta)->set_era(std::max((*meta)->era(), state->meta().era()));
   state->Reload(*std::move(*meta), *std::move(deduplication));
+  if (absl::Status status = LoadTransactions(context, state); !status.ok()) {
+    return status;
+  }
   context.SawStamp(state->meta().last_stamp());
   context.directory.FindOrMake(state->group())->applied.Publish(state->Position());
   return RestoreCluster(context, state->group(), state->replica());
@@ -245,6 +266,9 @@ absl::StatusOr<RecoveredReplica> RecoverReplica(HostContext& context, const Repl
     return log.status();
   }
   if (absl::Status status = RestoreCluster(context, spec.group, spec.self); !status.ok()) {
+    return status;
+  }
+  if (absl::Status status = LoadTransactions(context, state->get()); !status.ok()) {
     return status;
   }
   context.SawStamp((*state)->meta().last_stamp());

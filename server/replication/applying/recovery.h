@@ -33,6 +33,9 @@ struct RecoveredReplica {
 // that the store does not hold what was installed.
 [[nodiscard]] absl::Status ReloadState(HostContext& context, ReplicaState* state);
 
+// Shows other threads the replica's unfinished transactions. The store must have them already.
+void PublishTransactions(HostContext& context, const ReplicaState& state);
+
 }  // namespace quorate
 
 #endif  // SERVER_REPLICATION_APPLYING_RECOVERY_H_

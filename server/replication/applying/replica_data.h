@@ -9,6 +9,7 @@
 #include "absl/status/statusor.h"
 #include "common/routing_key.h"
 #include "raft/types.h"
+#include "server/replication/applying/transaction_table.h"
 #include "server/storage/apply_batch.h"
 #include "server/storage/data_store.h"
 
@@ -21,11 +22,16 @@ struct ReplicaData {
   ApplyBatch* batch;
   ReplicaId replica;
   RoutingRule routing{};
-  uint32_t era = 0;                            // for new versions
-  uint64_t age_us = 0;                         // the group's time as of the entry
-  uint64_t* next_due_us = nullptr;             // ExpiryIndex updates this ReplicaMeta field
-  internal::v1::ChangeRow* changes = nullptr;  // collects the entry's changes, unless null
+  uint32_t era = 0;                                // for new versions
+  uint64_t age_us = 0;                             // the group's time as of the entry
+  uint64_t* next_due_us = nullptr;                 // ExpiryIndex updates this ReplicaMeta field
+  internal::v1::ChangeRow* changes = nullptr;      // collects the entry's changes, unless null
+  uint64_t term = 0;                               // of the entry
+  const TransactionTable* transactions = nullptr;  // null: nothing is locked
 
+  [[nodiscard]] bool IsLocked(std::string_view key) const {
+    return transactions != nullptr && transactions->IsLocked(key);
+  }
   // Sees the pending writes in the batch. Omits a value longer than `value_bytes_max`.
   [[nodiscard]] absl::StatusOr<std::optional<StoredValue>> Read(
       std::string_view key, size_t value_bytes_max = SIZE_MAX) const {

@@ -6,11 +6,13 @@
 
 #include "common/check.h"
 #include "fmt/format.h"
+#include "proto/error_detail.h"
 #include "server/replication/applying/batch_writes.h"
 #include "server/replication/applying/change_history.h"
 #include "server/replication/applying/expiry_index.h"
 #include "server/replication/applying/key_writes.h"
 #include "server/replication/applying/request.h"
+#include "server/replication/applying/transaction_writes.h"
 #include "server/replication/expiry_time.h"
 #include "server/replication/feature_level.h"
 #include "server/storage/byte_codec.h"
@@ -38,7 +40,8 @@ absl::Status CheckKnown(const Command& command, uint32_t feature_level) {
         fmt::format("the command needs feature level {}, this build has {}: upgrade this node",
                     command.feature_level(), feature_level));
   }
-  if (command.body_case() == Command::BODY_NOT_SET) {
+  if (command.has_transaction() ? !TransactionWrites::IsWellFormed(command)
+                                : command.body_case() == Command::BODY_NOT_SET) {
     return absl::InternalError("the command has no body that this build knows");
   }
   for (const internal::v1::BatchStep& step : command.batch().steps()) {
@@ -149,7 +152,9 @@ absl::StatusOr<ReplicaState::Outcome> ReplicaState::Apply(const raft::Entry& ent
                             .era = meta_.era(),
                             .age_us = meta_.age_us(),
                             .next_due_us = &next_due_us,
-                            .changes = row.get()},
+                            .changes = row.get(),
+                            .term = entry.term.value(),
+                            .transactions = &transactions_},
                            cluster);
     if (!outcome.ok()) {
       meta_.set_age_us(before.age_us);
@@ -180,6 +185,15 @@ absl::StatusOr<ReplicaState::Outcome> ReplicaState::ApplyCommand(const Command& 
   }
   const uint64_t through_us =
       std::max(meta_.expired_through_us(), HiddenThrough(command, data.age_us));
+  if (transactions_.HasLocks()) {
+    auto stopped = MeetLocks(command, through_us, data);
+    if (!stopped.ok()) {
+      return stopped.status();
+    }
+    if (std::optional<Outcome>& outcome = *stopped) {
+      return *std::move(outcome);
+    }
+  }
   if (!HasExpired(*data.next_due_us, through_us)) {
     return ApplyBody(command, index, data, cluster);
   }
@@ -201,6 +215,26 @@ absl::StatusOr<ReplicaState::Outcome> ReplicaState::ApplyCommand(const Command& 
   return outcome;
 }
 
+absl::StatusOr<std::optional<ReplicaState::Outcome>> ReplicaState::MeetLocks(
+    const Command& command, uint64_t through_us, const ReplicaData& data) {
+  auto found = TransactionWrites(data, &transactions_, &meta_).LockInTheWay(command, through_us);
+  if (!found.ok()) {
+    return found.status();
+  }
+  std::optional<KeyLock>& lock = *found;
+  // A retry gets its first answer. The steps of a non-atomic batch have ids of their own.
+  const bool has_one_id = !command.has_batch() || command.batch().atomic();
+  if (!lock || (has_one_id && DeduplicatedAnswer(deduplication_, command))) {
+    return std::nullopt;
+  }
+  // Wait-die (Rosenkrantz, Stearns and Lewis, 1978): only an older transaction may wait.
+  if (command.has_transaction() && command.transaction().began_us() >= lock->began_us) {
+    return Outcome{MakeError(kv::v1::REASON_CONFLICT, kv::v1::OUTCOME_NOT_DONE,
+                             "another transaction has locked one of the keys")};
+  }
+  return Outcome{.answer = WriteAnswer{}, .blocked_by = std::move(lock)};
+}
+
 absl::StatusOr<ReplicaState::Outcome> ReplicaState::ApplyBody(const Command& command,
                                                               uint64_t index,
                                                               const ReplicaData& data,
@@ -212,6 +246,9 @@ absl::StatusOr<ReplicaState::Outcome> ReplicaState::ApplyBody(const Command& com
     return Outcome{*std::move(remembered)};
   }
   const uint64_t stamp = NextStamp(meta_.last_stamp(), ProposedStamp(command));
+  if (command.has_transaction()) {
+    return ApplyTransaction(command, index, stamp, data);
+  }
   absl::StatusOr<AppliedResult> result = AppliedResult();
   switch (command.body_case()) {
     case Command::kPut:
@@ -244,12 +281,29 @@ absl::StatusOr<ReplicaState::Outcome> ReplicaState::ApplyBody(const Command& com
     case Command::BODY_NOT_SET:  // refused by CheckKnown
       break;
   }
+  return Conclude(command, index, stamp, std::move(result), data.batch);
+}
+
+absl::StatusOr<ReplicaState::Outcome> ReplicaState::ApplyTransaction(const Command& command,
+                                                                     uint64_t index, uint64_t stamp,
+                                                                     const ReplicaData& data) {
+  TransactionWrites writes(data, &transactions_, &meta_);
+  if (absl::Status refused = writes.WhyRefused(command.transaction()); !refused.ok()) {
+    return Outcome{std::move(refused)};
+  }
+  return Conclude(command, index, stamp, writes.Apply(command, index, stamp), data.batch);
+}
+
+absl::StatusOr<ReplicaState::Outcome> ReplicaState::Conclude(const Command& command, uint64_t index,
+                                                             uint64_t stamp,
+                                                             absl::StatusOr<AppliedResult> result,
+                                                             ApplyBatch* batch) {
   if (!result.ok()) {
     return result.status();
   }
   meta_.set_last_stamp(stamp);
   if (DeduplicationTable::IsValid(command.request_id()) && !IsRefusedSibling(*result)) {
-    Remember(RowOf(command, *result), index, data.batch);
+    Remember(RowOf(command, *result), index, batch);
   }
   return Outcome{WriteAnswer{.result = *std::move(result), .repeated = false}};
 }

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -15,6 +16,7 @@
 #include "server/replication/applying/owner_records.h"
 #include "server/replication/applying/record_digest.h"
 #include "server/replication/applying/replica_data.h"
+#include "server/replication/applying/transaction_table.h"
 #include "server/replication/cluster_applier.h"
 #include "server/replication/lease_view.h"
 #include "server/replication/replica_answers.h"
@@ -24,9 +26,10 @@
 namespace quorate {
 
 // A replica's state machine. It turns committed entries into batched writes, using KeyWrites,
-// BatchWrites, ExpiryIndex and OwnerRecords. Equal logs give equal states, including the
-// deduplication table and rolling hash: nothing here reads a clock, the spec's node list or other
-// local state. Only the stored change history may differ between replicas (change_history.h).
+// BatchWrites, TransactionWrites, ExpiryIndex and OwnerRecords. Equal logs give equal states,
+// including the deduplication table and rolling hash: nothing here reads a clock, the spec's node
+// list or other local state. Only the stored change history may differ between replicas
+// (change_history.h).
 //
 // The group and pending ApplyWork share ownership. Only its apply loop uses it.
 class ReplicaState {
@@ -41,6 +44,8 @@ class ReplicaState {
     uint64_t expired = 0;  // the number of records that expired
     // The changed keys. Null if there are none, or GatherChanges has not asked for them.
     std::shared_ptr<const internal::v1::ChangeRow> changes{};
+    // If set, the entry changed nothing, and its command must be proposed again after this lock.
+    std::optional<KeyLock> blocked_by{};
   };
 
   // Sets whether later entries collect their changes. `keep_ms` is ReplicaSpec::changes_ms.
@@ -87,6 +92,10 @@ class ReplicaState {
     deduplication_ = std::move(deduplication);
   }
 
+  // Whoever loads the replica's meta record fills this with the records that it lists.
+  [[nodiscard]] TransactionTable& transactions() { return transactions_; }
+  [[nodiscard]] const TransactionTable& transactions() const { return transactions_; }
+
   // Returns a quorum owner's digest. From the first call on, every write updates it.
   [[nodiscard]] RecordDigest& KeepDigest() { return owner_.KeepDigest(); }
 
@@ -118,9 +127,19 @@ class ReplicaState {
  private:
   absl::StatusOr<Outcome> ApplyCommand(const internal::v1::Command& command, uint64_t index,
                                        const ReplicaData& data, ClusterApplier* cluster);
+  // Returns the outcome of a command that a lock stops, or nullopt if none does.
+  absl::StatusOr<std::optional<Outcome>> MeetLocks(const internal::v1::Command& command,
+                                                   uint64_t through_us, const ReplicaData& data);
   // The rest of ApplyCommand, once none of the command's keys has a hidden record.
   absl::StatusOr<Outcome> ApplyBody(const internal::v1::Command& command, uint64_t index,
                                     const ReplicaData& data, ClusterApplier* cluster);
+  absl::StatusOr<Outcome> ApplyTransaction(const internal::v1::Command& command, uint64_t index,
+                                           uint64_t stamp, const ReplicaData& data);
+  // Takes the stamp, and remembers the result for retries.
+  absl::StatusOr<Outcome> Conclude(const internal::v1::Command& command, uint64_t index,
+                                   uint64_t stamp,
+                                   absl::StatusOr<internal::v1::AppliedResult> result,
+                                   ApplyBatch* batch);
   absl::StatusOr<Outcome> ApplyToCluster(const internal::v1::ClusterCommand& command,
                                          uint64_t stamp, ClusterApplier* cluster,
                                          ApplyBatch* batch);
@@ -143,6 +162,7 @@ class ReplicaState {
   const RoutingRule routing_;
   internal::v1::ReplicaMeta meta_;
   DeduplicationTable deduplication_;
+  TransactionTable transactions_;
   std::string fault_;
   bool damaged_ = false;
   bool due_left_ = false;

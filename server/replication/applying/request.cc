@@ -80,15 +80,30 @@ void OpenRequest::Refuse(const Refusal& refusal) {
   Finish(MakeError(detail, refusal.message));
 }
 
+const char* OpenRequest::WhyLate() const {
+  if (has_waited) {
+    return "the deadline passed after a wait for a key that a transaction had locked; `kvctl "
+           "tasks` "
+           "names transactions that are stuck";
+  }
+  return is_write() ? "the deadline passed before a majority had the write"
+                    : "the deadline passed before the read was confirmed";
+}
+
 WriteRequest::WriteRequest(GroupId group, internal::v1::Command command, CallOptions options,
                            Callback<WriteAnswer> done)
     : OpenRequest(group, options), command_(std::move(command)), done_(std::move(done)) {
   command_.set_format(kCommandFormat);
   command_.set_feature_level(FeatureLevelOf(command_));
+  Encode();
+  bytes_ = encoded_.size() + kTimesBytesMax;
+}
+
+void WriteRequest::Encode() {
   command_.clear_stamp();
   command_.clear_elapsed_us();
-  bytes_ = command_.ByteSizeLong() + kTimesBytesMax;
-  encoded_.reserve(bytes_);
+  encoded_.clear();
+  encoded_.reserve(command_.ByteSizeLong() + kTimesBytesMax);
   command_.AppendToString(&encoded_);
 }
 
@@ -118,8 +133,8 @@ bool WriteRequest::Charge(std::shared_ptr<std::atomic<size_t>> all, std::atomic<
 }
 
 bool WriteRequest::Absorb(WriteRequest& next) {
-  if (!(step_ || IsPlainPut(command_)) || !IsPlainPut(next.command_) ||
-      bytes_ + absorbed_bytes_ + next.bytes_ > kSharedEntryBytesMax) {
+  if (has_waited || next.has_waited || !(step_ || IsPlainPut(command_)) ||
+      !IsPlainPut(next.command_) || bytes_ + absorbed_bytes_ + next.bytes_ > kSharedEntryBytesMax) {
     return false;
   }
   // A row has one client and one time. Rising sequences keep a retry out of its first try's entry,
@@ -187,6 +202,14 @@ void WriteRequest::MarkProposed(raft::Term term, raft::LogIndex index) {
   term_ = term;
   index_ = index;
   proposed_.store(true, std::memory_order_relaxed);
+}
+
+void WriteRequest::Retract(WriteRequest& first) {
+  if (const std::optional<int> step = std::exchange(step_, std::nullopt)) {
+    command_.set_allocated_put(first.command_.mutable_batch()->mutable_steps(*step)->release_put());
+  }
+  Encode();
+  proposed_.store(false, std::memory_order_relaxed);
 }
 
 void WriteRequest::Answer(absl::StatusOr<WriteAnswer> answer) {

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -65,7 +66,11 @@ class OpenRequest {
   // Fails the request, unless it has ended. Thread-safe.
   void Refuse(const Refusal& refusal);
 
-  DeadlineTicket ticket;  // worker only
+  // Describes what the request was waiting for when its deadline passed. Worker only.
+  [[nodiscard]] const char* WhyLate() const;
+
+  DeadlineTicket ticket;    // worker only
+  bool has_waited = false;  // for a lock; worker only
   StageTimes stages;
 
  protected:
@@ -107,6 +112,12 @@ class WriteRequest final : public OpenRequest {
   // Called by the worker. From now on, a failure has an unknown outcome.
   void MarkProposed(raft::Term term, raft::LogIndex index);
 
+  // Called by the apply loop if a lock kept the entry from being applied. The write counts as not
+  // proposed again, and will have an entry of its own. `first` has the entry's command, so it must
+  // be the last to be retracted.
+  void Retract(WriteRequest& first);
+
+  [[nodiscard]] bool shares_entry() const { return step_.has_value(); }
   [[nodiscard]] bool proposed() const { return proposed_.load(std::memory_order_relaxed); }
   [[nodiscard]] raft::Term term() const { return term_; }
   [[nodiscard]] raft::LogIndex index() const { return index_; }
@@ -126,6 +137,7 @@ class WriteRequest final : public OpenRequest {
     return proposed() ? kv::v1::OUTCOME_UNKNOWN : kv::v1::OUTCOME_NOT_DONE;
   }
 
+  void Encode();
   void AddStep(WriteRequest& from);
 
   internal::v1::Command command_;
@@ -196,6 +208,11 @@ class ReadRequest final : public OpenRequest {
   [[nodiscard]] const GetMany* get_many() const { return std::get_if<GetMany>(&what_); }
   [[nodiscard]] const Page* page() const { return std::get_if<Page>(&what_); }
   [[nodiscard]] const Digest* digest() const { return std::get_if<Digest>(&what_); }
+
+  // Returns the keys of a get or multi-get.
+  [[nodiscard]] std::span<const std::string> keys() const {
+    return get() != nullptr ? std::span(&get()->key, 1) : std::span(get_many()->keys);
+  }
 
   // Returns whether the caller is still waiting and the deadline has not passed.
   [[nodiscard]] bool IsWanted(MonotonicTime now) const;

@@ -6,6 +6,7 @@
 
 #include "fmt/format.h"
 #include "raft/configuration.h"
+#include "server/replication/applying/command_keys.h"
 #include "server/replication/change_feed.h"
 #include "server/replication/raft_groups/append_budget.h"
 #include "server/replication/raft_groups/raft_codec.h"
@@ -62,6 +63,7 @@ Group::Group(HostContext* context, DeadlineQueue* deadlines, std::shared_ptr<App
       times_(state_->meta().last_stamp(), now),
       writes_(deadlines),
       reads_(deadlines),
+      lock_waiters_(deadlines),
       leadership_(context, deadlines),
       snapshots_(context->snapshots),
       log_compaction_(spec_.group, context->options, &context->retained_logs),
@@ -207,9 +209,12 @@ std::optional<Refusal> Group::WhyNotServed() const {
                  .leader_node = leader};
 }
 
-std::optional<Refusal> Group::WhyNotWritten() const {
-  if (auto refusal = WhyNotServed()) {
+std::optional<Refusal> Group::WhyNotWritten(const WriteRequest& write) const {
+  if (auto refusal = WhyNotServed(); refusal || EndsTransaction(write.command())) {
     return refusal;
+  }
+  if (lock_waiters_.HoldsBack(write)) {
+    return Refusal{.reason = kv::v1::REASON_CONFLICT, .message = "other requests wait for a key"};
   }
   if (writes_.size() >= context_->options.pending_writes_max) {
     return QueueFull(fmt::format("{} writes are pending in this partition", writes_.size()));
@@ -225,7 +230,7 @@ std::optional<Refusal> Group::WhyNotWritten() const {
 
 void Group::Write(std::shared_ptr<WriteRequest> request, MonotonicTime now) {
   node_.Wake(now);  // a follower too: whoever asks it may have found the leader dead
-  if (const auto refusal = WhyNotWritten()) {
+  if (const auto refusal = WhyNotWritten(*request)) {
     request->Refuse(*refusal);
     return;
   }
@@ -375,6 +380,7 @@ void Group::OnApplied(AppliedNotice notice, MonotonicTime now) {
   if (!notice.fault.empty() && fault_.empty()) {
     SetFault(std::move(notice.fault), notice.damaged, now);
   }
+  AwaitLocks(std::move(notice.blocked), now);
 }
 
 void Group::Quarantine(std::string_view why, MonotonicTime now) {
@@ -402,6 +408,7 @@ void Group::Stop(const Refusal& refusal) {
   writes_.RefuseAll(refusal);
   leadership_.Stop(refusal);
   reads_.RefuseAll(refusal);
+  lock_waiters_.RefuseAll(refusal);
 }
 
 // ---- What goes out, at the end of a turn.
@@ -557,6 +564,9 @@ void Group::OnRoleChanged() {
   const raft::Term led = IsLeader() ? node_.term() : raft::Term();
   snapshots_.OnRoleChanged(spec_.group, led);
   writes_.OnRoleChanged(led);
+  if (const auto refusal = WhyNotServed()) {
+    lock_waiters_.RefuseAll(*refusal);
+  }
 }
 
 // ---- The worker's AppendBudget.

@@ -20,6 +20,7 @@
 #include "server/replication/raft_groups/inflight_reads.h"
 #include "server/replication/raft_groups/inflight_writes.h"
 #include "server/replication/raft_groups/leadership_control.h"
+#include "server/replication/raft_groups/lock_waiters.h"
 #include "server/replication/raft_groups/log_compaction.h"
 #include "server/replication/raft_groups/membership_driver.h"
 #include "server/replication/raft_groups/snapshot_installer.h"
@@ -112,9 +113,11 @@ class Group : public std::enable_shared_from_this<Group> {
 
   // These return why a request cannot be served here now, or nullopt if it can.
   [[nodiscard]] std::optional<Refusal> WhyNotServed() const;
-  [[nodiscard]] std::optional<Refusal> WhyNotWritten() const;
+  [[nodiscard]] std::optional<Refusal> WhyNotWritten(const WriteRequest& write) const;
   [[nodiscard]] std::optional<Refusal> WhyNoMoreReads() const;
   void ReadApplied(std::shared_ptr<ReadRequest> request);
+  // Makes `blocked` wait, and starts again the requests whose locks are gone (group_locks.cc).
+  void AwaitLocks(std::vector<BlockedRequest> blocked, MonotonicTime now);
 
   // Stamps the command and proposes it (group_times.cc).
   [[nodiscard]] absl::StatusOr<raft::LogIndex> Propose(WriteRequest& request, MonotonicTime now);
@@ -164,6 +167,7 @@ class Group : public std::enable_shared_from_this<Group> {
   ExpiryPace expiry_;
   InflightWrites writes_;
   InflightReads reads_;
+  LockWaiters lock_waiters_;
   LeadershipControl leadership_;
   MembershipDriver membership_;
   SnapshotInstaller snapshots_;

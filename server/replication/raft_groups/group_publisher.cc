@@ -10,6 +10,7 @@ namespace quorate {
 
 void GroupPublisher::PublishRole(raft::Role role, raft::Term term) {
   slot_->stats.role.store(RoleOf(role), std::memory_order_relaxed);
+  slot_->led_term = role == raft::Role::kLeader ? term.value() : 0;
   // A candidate of one voter is leader before anybody sees it, so elections are known by their
   // term.
   const bool elects = role == raft::Role::kCandidate || role == raft::Role::kLeader;
@@ -98,6 +99,7 @@ void GroupPublisher::Withdraw() {
   PublishQuiet(false);
   slot_->lease.Withdraw();
   slot_->leader_node.store(NodeId(), std::memory_order_relaxed);
+  slot_->led_term = 0;
   slot_->stats.role.store(kv::v1::REPLICA_ROLE_UNSPECIFIED, std::memory_order_relaxed);
   slot_->stats.quarantined.store(false, std::memory_order_relaxed);
   if (slot_->stats.returning.exchange(false)) {

@@ -7,6 +7,7 @@
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "server/replication/applying/apply.h"
+#include "server/replication/applying/command_keys.h"
 #include "server/replication/applying/lease_get.h"
 #include "server/replication/host_context.h"
 #include "server/replication/raft_groups/raft_codec.h"
@@ -114,6 +115,13 @@ class ReplicaHostImpl final : public ReplicaHost {
   [[nodiscard]] NodeId LeaderOf(GroupId group) const override;
   [[nodiscard]] std::map<GroupId, NodeId> Leaders() const override {
     return context_->directory.Leaders();
+  }
+  [[nodiscard]] uint64_t LedTerm(GroupId group) const override {
+    const GroupSlot* const slot = context_->directory.Find(group);
+    return slot == nullptr ? 0 : slot->led_term.load();
+  }
+  [[nodiscard]] std::map<GroupId, TransactionRecords> Transactions() const override {
+    return context_->transactions.List(context_->directory);
   }
   [[nodiscard]] std::vector<DamagedReplica> Damaged() const override {
     return context_->damaged.List();
@@ -251,8 +259,9 @@ void ReplicaHostImpl::Write(GroupId group, internal::v1::Command command, CallOp
   }
   // The request keeps the context's counters alive. Without a slot, the worker will refuse it.
   GroupSlot* const slot = context_->directory.Find(group);
-  if (slot != nullptr && !request->Charge({context_, &context_->write_bytes}, &slot->write_bytes,
-                                          context_->options.pending_write_bytes_max)) {
+  if (slot != nullptr && !EndsTransaction(request->command()) &&
+      !request->Charge({context_, &context_->write_bytes}, &slot->write_bytes,
+                       context_->options.pending_write_bytes_max)) {
     request->Refuse({.reason = kv::v1::REASON_QUEUE_FULL,
                      .message = "too many bytes of pending writes in this partition or node",
                      .retry_delay_ms = 20});

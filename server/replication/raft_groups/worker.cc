@@ -422,7 +422,9 @@ void Worker::Take(std::vector<AppliedNotice>& notices) {
     }
     // Its group, which would do this, is gone.
     for (const auto& request : notice.finished) {
-      deadlines_.Remove(*request);
+      // Only a request that met a lock has no answer yet.
+      deadlines_.Refuse(*request, {.reason = kv::v1::REASON_WRONG_NODE,
+                                   .message = "the replica here was removed"});
     }
   }
 }
@@ -581,10 +583,7 @@ void Worker::OnDeadline() {
     // Only the answer is given here. A write that was proposed goes on, and a read is passed over
     // when its turn comes.
     for (const auto& request : deadlines_.TakeDue(now_)) {
-      request->Refuse({.reason = kv::v1::REASON_DEADLINE,
-                       .message = request->is_write()
-                                      ? "the deadline passed before a majority had the write"
-                                      : "the deadline passed before the read was confirmed"});
+      request->Refuse({.reason = kv::v1::REASON_DEADLINE, .message = request->WhyLate()});
     }
     ArmDeadlineTimer();
   });

@@ -74,7 +74,8 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::GetAccessRe
   }
   for (const kv::v1::Keyspace& keyspace : state.keyspaces()) {
     kv::v1::KeyspaceRule rule = RuleFor(access, keyspace.name());
-    if (rule.ByteSizeLong() == 0 || !Has(call, **view, kv::v1::RIGHT_READ, keyspace.name())) {
+    if (rule.ByteSizeLong() == 0 || IsHidden(keyspace) ||
+        !Has(call, **view, kv::v1::RIGHT_READ, keyspace.name())) {
       continue;
     }
     kv::v1::KeyspaceLimits& limits = *response.add_limits();

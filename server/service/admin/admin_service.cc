@@ -232,48 +232,6 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::CreateKeysp
   changes_.Run(change);
 }
 
-void NodeAdminService::Handle(const CallContext& call, const kv::v1::DropKeyspaceRequest& request,
-                              Reply<kv::v1::DropKeyspaceResponse> reply) {
-  absl::Status status = CheckKeyspaceName("name", request.name());
-  if (!status.ok()) {
-    reply(std::move(status));
-    return;
-  }
-  auto change = std::make_shared<AdminChange>();
-  change->dry_run = request.dry_run();
-  change->deadline = DeadlineOf(call, 0, context_->clock->Now()) - kChangeAnswerMargin;
-  auto dropped = std::make_shared<kv::v1::Keyspace>();
-  change->plan = [name = request.name(), dropped](
-                     const ClusterView& view) -> absl::StatusOr<std::optional<ClusterCommand>> {
-    const auto keyspace = RequireKeyspace(view, name);
-    if (!keyspace.ok()) {
-      return keyspace.status();
-    }
-    *dropped = **keyspace;
-    ClusterCommand command;
-    command.mutable_drop_keyspace()->set_name(name);
-    // So that a drop that arrives late leaves a later keyspace of this name alone.
-    command.mutable_drop_keyspace()->set_keyspace_id(dropped->keyspace_id());
-    return command;
-  };
-  change->is_visible = [dropped](const ClusterView& view) {
-    const kv::v1::Keyspace* left = view.keyspace(dropped->name());
-    // Another keyspace may have the name by now.
-    return left == nullptr || left->keyspace_id() != dropped->keyspace_id();
-  };
-  change->done = [dropped, reply = std::move(reply)](const absl::StatusOr<ClusterState>& state,
-                                                     bool /*changed*/) mutable {
-    if (!state.ok()) {
-      reply(state.status());
-      return;
-    }
-    kv::v1::DropKeyspaceResponse response;
-    *response.mutable_keyspace() = std::move(*dropped);
-    reply(std::move(response));
-  };
-  changes_.Run(change);
-}
-
 void NodeAdminService::Handle(const CallContext& call, const kv::v1::ListReplicasRequest& request,
                               Reply<kv::v1::ListReplicasResponse> reply) {
   const auto view = context_->view->Served();

@@ -69,6 +69,7 @@ class NodeAdminService final : public AdminService {
   MethodHandler<kv::v1::CreateKeyspaceRequest> Handle;
   MethodHandler<kv::v1::AlterKeyspaceRequest> Handle;
   MethodHandler<kv::v1::DropKeyspaceRequest> Handle;
+  MethodHandler<kv::v1::PurgeKeyspaceRequest> Handle;
   MethodHandler<kv::v1::ListReplicasRequest> Handle;
   MethodHandler<kv::v1::MovePartitionRequest> Handle;
   MethodHandler<kv::v1::RecoverPartitionRequest> Handle;

@@ -69,7 +69,11 @@ kv::v1::GetClusterStateResponse StateAnswerOf(const ClusterView& view, const Rep
       *response.add_keyspaces() = *keyspace;
     }
   } else {
-    *response.mutable_keyspaces() = state.keyspaces();
+    for (const kv::v1::Keyspace& keyspace : state.keyspaces()) {
+      if (!IsHidden(keyspace)) {
+        *response.add_keyspaces() = keyspace;
+      }
+    }
   }
   *response.mutable_meta() = *PlacementOf(state, kMetaGroup.value());
   if (state.has_settings()) {

@@ -14,7 +14,7 @@ namespace {
 constexpr Duration kTaskPollInterval = std::chrono::seconds(2);
 constexpr size_t kTasksListedMax = 1000;
 
-constexpr std::array<std::pair<kv::v1::TaskKind, const char*>, 8> kTaskLabels = {{
+constexpr std::array<std::pair<kv::v1::TaskKind, const char*>, 10> kTaskLabels = {{
     {kv::v1::TASK_KIND_MOVE, "move"},
     {kv::v1::TASK_KIND_REBUILD, "rebuild"},
     {kv::v1::TASK_KIND_DRAIN, "drain"},
@@ -23,6 +23,8 @@ constexpr std::array<std::pair<kv::v1::TaskKind, const char*>, 8> kTaskLabels = 
     {kv::v1::TASK_KIND_HELD_UP, "held-up"},
     {kv::v1::TASK_KIND_REPLACE, "replace"},
     {kv::v1::TASK_KIND_BALANCE, "balance"},
+    {kv::v1::TASK_KIND_TRANSACTION, "lock"},
+    {kv::v1::TASK_KIND_DROP, "drop"},
 }};
 
 }  // namespace
@@ -90,6 +92,10 @@ std::vector<kv::v1::Task> TaskMonitor::Poll(const Report& report) {
   };
   std::vector<kv::v1::Task> tasks =
       history_.Note(OpenTasks(view, report->observed, survey_, awaited), parts_.clock->Now());
+  for (const kv::v1::Task& task : parts_.transactions->Tasks()) {
+    tasks.insert(task.stuck() ? std::ranges::find(tasks, false, &kv::v1::Task::stuck) : tasks.end(),
+                 task);
+  }
   UpdateGauges(tasks);
   return tasks;
 }

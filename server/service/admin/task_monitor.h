@@ -13,6 +13,7 @@
 #include "server/runtime/runtime.h"
 #include "server/service/admin/open_tasks.h"
 #include "server/service/admin/task_history.h"
+#include "server/service/transactions/transactions.h"
 
 namespace quorate {
 
@@ -30,6 +31,7 @@ class TaskMonitor {
     Executor* control = nullptr;
     const Membership* membership = nullptr;
     const PolicyChanger* policies = nullptr;
+    const Transactions* transactions = nullptr;
     MetricsRegistry* metrics = nullptr;
   };
 

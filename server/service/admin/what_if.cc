@@ -131,8 +131,10 @@ absl::StatusOr<kv::v1::WhatIfResponse> WhatIf(const ClusterState& state, NodeObs
   const auto meta = PlacementOf(state, kMetaGroup.value());
   response.set_meta_survives(meta && HasMajority(*meta, nodes));
   std::map<const kv::v1::Keyspace*, kv::v1::KeyspaceOutlook*> outlooks;
+  kv::v1::KeyspaceOutlook unlisted;
   for (const kv::v1::Keyspace& keyspace : state.keyspaces()) {
-    kv::v1::KeyspaceOutlook* const outlook = outlooks[&keyspace] = response.add_keyspaces();
+    kv::v1::KeyspaceOutlook* const outlook = outlooks[&keyspace] =
+        IsHidden(keyspace) ? &unlisted : response.add_keyspaces();
     outlook->set_keyspace(keyspace.name());
     for (const PartitionPlacement& placement : keyspace.partitions()) {
       Count(keyspace, placement, nodes, outlook);

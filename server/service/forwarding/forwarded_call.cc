@@ -11,6 +11,20 @@
 namespace quorate {
 namespace {
 
+// Returns the primary, or nullopt if any of the keyspaces cannot be served.
+std::optional<Destination> PrimaryOf(const ForwardingContext& context,
+                                     const kv::v1::TransactRequest& request) {
+  std::optional<Destination> found;
+  for (int i = request.operations_size() - 1; i >= 0; --i) {
+    const kv::v1::BatchOperation& operation = request.operations(i);
+    found = context.Find(KeyspaceOf(request, operation), KeyOf(operation));
+    if (!found) {
+      break;
+    }
+  }
+  return found;
+}
+
 std::optional<Destination> DestinationOf(const ForwardingContext& context,
                                          const internal::v1::PassedRequest& request) {
   using internal::v1::PassedRequest;
@@ -31,6 +45,12 @@ std::optional<Destination> DestinationOf(const ForwardingContext& context,
     case PassedRequest::kBatch:
       return context.Find(request.batch().header().keyspace(),
                           KeyOf(request.batch().operations(0)));
+    case PassedRequest::kTransact:
+      return PrimaryOf(context, request.transact());
+    case PassedRequest::kStep:
+      return context.Find(GroupId(request.step().group_id()));
+    case PassedRequest::kStuck:
+    case PassedRequest::kMarkDeciding:
     case PassedRequest::REQUEST_NOT_SET:
       break;
   }
@@ -64,6 +84,18 @@ void ForwardedCall::Start(ForwardingContext* context, CallContext call,
   const std::shared_ptr<ForwardedCall> forwarded(
       new ForwardedCall(context, std::move(call), std::move(request), std::move(done)));
   forwarded->search_.Refused(destination->view->self(), std::move(refusal));
+  forwarded->Step();
+}
+
+void ForwardedCall::StartRound(ForwardingContext* context, NodeId first,
+                               internal::v1::PassedRequest request, MonotonicTime deadline,
+                               Callback<internal::v1::PassedAnswer> done) {
+  CallContext call;
+  call.deadline = deadline;
+  const std::shared_ptr<ForwardedCall> forwarded(
+      new ForwardedCall(context, std::move(call), std::move(request), std::move(done)));
+  const MonotonicTime now = context->parts().clock->Now();
+  forwarded->search_ = LeaderSearch(now, now, first);
   forwarded->Step();
 }
 

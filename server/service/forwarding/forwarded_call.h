@@ -23,6 +23,11 @@ class ForwardedCall : public std::enable_shared_from_this<ForwardedCall> {
   static void Start(ForwardingContext* context, CallContext call,
                     internal::v1::PassedRequest request, absl::Status refusal,
                     Callback<internal::v1::PassedAnswer> done);
+  // For a node's own request. It asks `first`, if not zero, and then each replica once, this node's
+  // too. It does not wait for an election.
+  static void StartRound(ForwardingContext* context, NodeId first,
+                         internal::v1::PassedRequest request, MonotonicTime deadline,
+                         Callback<internal::v1::PassedAnswer> done);
 
  private:
   ForwardedCall(ForwardingContext* context, CallContext call, internal::v1::PassedRequest request,

@@ -10,6 +10,9 @@
 namespace quorate {
 
 bool Writes(const internal::v1::PassedRequest& request) {
+  if (request.has_transact()) {
+    return PermissionForTransact(request.transact()) != Permission::kRead;
+  }
   const auto& operations = request.batch().operations();
   return request.has_batch() ? std::any_of(operations.begin(), operations.end(), IsWrite)
                              : !request.has_get();
@@ -55,6 +58,11 @@ void ServeForwarded(KeyValueService* service, CallContext call,
       return serve(request.touch());
     case PassedRequest::kBatch:
       return serve(request.batch());
+    case PassedRequest::kTransact:
+      return serve(request.transact());
+    case PassedRequest::kStep:
+    case PassedRequest::kStuck:
+    case PassedRequest::kMarkDeciding:
     case PassedRequest::REQUEST_NOT_SET:
       break;
   }

@@ -21,6 +21,15 @@ class ForwardingClient {
                    Callback<internal::v1::PassedAnswer> done) = 0;
 };
 
+// Serves the requests that nodes send for their own transactions. It is thread-safe.
+class TransactionServer {
+ public:
+  virtual ~TransactionServer() = default;
+  // `request` has no client behind it. `done` is called at most once, and not if this node stops.
+  virtual void Serve(const internal::v1::PassedRequest& request, MonotonicTime deadline,
+                     Callback<internal::v1::PassedAnswer> done) = 0;
+};
+
 // Returns true if the request may change data, so that a lost response means an unknown outcome.
 [[nodiscard]] bool Writes(const internal::v1::PassedRequest& request);
 

@@ -46,6 +46,16 @@ std::optional<Destination> ForwardingContext::Find(std::string_view keyspace,
                      .placement = &found->partitions(static_cast<int>(partition))};
 }
 
+std::optional<Destination> ForwardingContext::Find(GroupId group) const {
+  auto view = parts_.view->Served();
+  const GroupPlace place = view.ok() ? (*view)->group(group.value()) : GroupPlace();
+  if (place.keyspace == nullptr) {
+    return std::nullopt;
+  }
+  return Destination{
+      .view = *std::move(view), .keyspace = place.keyspace, .placement = place.placement};
+}
+
 LeaderSearch::Step ForwardingContext::Next(const Destination& destination, LeaderSearch* search) {
   std::atomic<uint64_t>& named = leader_hints_[destination.group().value() % kLeaderHints];
   if (const NodeId leader = LeaderNamedIn(search->refusal()); !leader.IsZero()) {

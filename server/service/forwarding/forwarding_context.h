@@ -46,6 +46,8 @@ class ForwardingContext {
   // gone or is a quorum keyspace, or some node is too old to support forwarding.
   [[nodiscard]] std::optional<Destination> Find(std::string_view keyspace,
                                                 std::string_view key) const;
+  // Likewise, for a raft partition, which may be hidden.
+  [[nodiscard]] std::optional<Destination> Find(GroupId group) const;
   [[nodiscard]] LeaderSearch::Step Next(const Destination& destination, LeaderSearch* search);
   // Returns the error for a failed search, with the last rejection and the unreachable nodes.
   [[nodiscard]] absl::Status NotFound(const Destination& destination,

@@ -9,6 +9,7 @@
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "proto/result_status.h"
+#include "server/replication/applying/command_keys.h"
 #include "server/service/validate.h"
 
 namespace quorate {
@@ -63,7 +64,7 @@ void RequestExchange::Ask(NodeId node_id, PassedRequest request, MonotonicTime d
   if (rpc_.IsLocal(node_id)) {
     CallContext call;
     call.deadline = deadline;
-    ServeForwarded(parts_.here, std::move(call), request, std::move(done));
+    Dispatch(std::move(call), request, std::move(done));
     return;
   }
   if (absl::Status status = CheckQueueTo(node_id); !status.ok()) {
@@ -213,14 +214,15 @@ void RequestExchange::Serve(NodeId sender, const PassedRequest& request) {
   const bool writes = Writes(request);
   auto ticket = std::make_unique<AdmissionTicket>(
       parts_.admission, writes ? RequestKind::kWrite : RequestKind::kRead);
+  const bool counts = !EndsTransaction(request.step().command());
   absl::Status status = CheckQueueTo(sender);
-  status = status.ok() ? ticket->Enter(request.ByteSizeLong()) : status;
+  status = status.ok() && counts ? ticket->Enter(request.ByteSizeLong()) : status;
   CallContext call;
   call.deadline = parts_.clock->Now() + std::chrono::milliseconds(request.timeout_ms());
   call.ticket = ticket.get();
-  auto reply = [this, sender, writes, number = request.question(),
+  auto reply = [this, sender, writes, counts, number = request.question(),
                 ticket = std::move(ticket)](absl::StatusOr<PassedAnswer> answer) {
-    if (answer.ok()) {
+    if (answer.ok() && counts) {
       ticket->Answered(answer->ByteSizeLong());
       // Many small reads may arrive together and return more data than the queue holds.
       if (absl::Status full = writes ? absl::OkStatus() : CheckQueueTo(sender); !full.ok()) {
@@ -230,9 +232,18 @@ void RequestExchange::Serve(NodeId sender, const PassedRequest& request) {
     Answer(sender, number, std::move(answer));
   };
   if (status.ok()) {
-    ServeForwarded(parts_.here, std::move(call), request, std::move(reply));
+    Dispatch(std::move(call), request, std::move(reply));
   } else {
     reply(status);
+  }
+}
+
+void RequestExchange::Dispatch(CallContext call, const PassedRequest& request,
+                               Callback<PassedAnswer> done) {
+  if (request.has_step() || request.has_stuck() || request.has_mark_deciding()) {
+    transactions_->Serve(request, call.deadline, std::move(done));
+  } else {
+    ServeForwarded(parts_.here, std::move(call), request, std::move(done));
   }
 }
 

@@ -60,6 +60,9 @@ class RequestExchange final : public ForwardingClient, public EnvelopeReceiver {
 
   explicit RequestExchange(const Parts& parts);
 
+  // Call this once, before the first request. The server itself sends through this exchange.
+  void ServeTransactionsBy(TransactionServer* server) { transactions_ = server; }
+
   [[nodiscard]] bool Reaches(NodeId node_id) const override;
   void Ask(NodeId node_id, internal::v1::PassedRequest request, MonotonicTime deadline,
            Callback<internal::v1::PassedAnswer> done) override;
@@ -98,9 +101,12 @@ class RequestExchange final : public ForwardingClient, public EnvelopeReceiver {
   [[nodiscard]] Arrival Arrive(const internal::v1::Envelope& envelope,
                                const internal::v1::PassedRequest& request);
   void Serve(NodeId sender, const internal::v1::PassedRequest& request);
+  void Dispatch(CallContext call, const internal::v1::PassedRequest& request,
+                Callback<internal::v1::PassedAnswer> done);
   void Answer(NodeId sender, uint64_t number, absl::StatusOr<internal::v1::PassedAnswer> answer);
 
   const Parts parts_;
+  TransactionServer* transactions_ = nullptr;
   Counter& forwarded_;
   Counter& unanswered_;
   // Admission control limits how many calls are open.

@@ -26,9 +26,9 @@ if(NOT QUORATE_WITH_PROGRAMS)
 endif()
 # What requests and answers mean.
 quorate_library(quorate_http_translation
-  SOURCES http_answer.cc http_request.cc http_text.cc http_watch_events.cc
+  SOURCES http_answer.cc http_request.cc http_text.cc http_transact.cc http_watch_events.cc
   ALONE http_head.cc
-  DEPENDS quorate_service quorate_cluster_state quorate_errors Boost::headers fmt::fmt)
+  DEPENDS quorate_service quorate_cluster_state quorate_errors quorate_json_lines Boost::headers fmt::fmt)
 # No input may abort the node.
 set_source_files_properties(http_head.cc PROPERTIES COMPILE_DEFINITIONS BOOST_DISABLE_ASSERTS)
 quorate_test(http_translation_test ONE_THREAD

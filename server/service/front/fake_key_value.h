@@ -66,6 +66,14 @@ class FakeKeyValue : public KeyValueService {
     }
     reply(std::move(response));
   }
+  void Handle(const CallContext&, const kv::v1::TransactRequest& request,
+              Reply<kv::v1::BatchResponse> reply) {
+    kv::v1::BatchResponse response;
+    for (const auto& operation : request.operations()) {
+      response.add_results()->set_value(operation.keyspace() + "/" + operation.get().key());
+    }
+    reply(std::move(response));
+  }
   void Handle(const CallContext& context, const kv::v1::ScanRequest& request,
               Reply<kv::v1::ScanResponse> reply) {
     scan(context, request, std::move(reply));

@@ -121,6 +121,9 @@ std::string ErrorJson(const absl::Status& error, const kv::v1::ErrorDetail& deta
     json += R"(,"field":)";
     AppendJsonString(detail.field(), &json);
   }
+  if (detail.has_operation()) {
+    json += fmt::format(R"(,"operation":{})", detail.operation());
+  }
   if (detail.retry_delay_ms() != 0) {
     json += fmt::format(R"(,"retry_delay_ms":{})", detail.retry_delay_ms());
   }

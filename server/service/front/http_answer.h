@@ -28,7 +28,7 @@ struct HttpAnswer {
 [[nodiscard]] HttpAnswer HttpDeleteAnswer(const kv::v1::DeleteResponse& response);
 [[nodiscard]] HttpAnswer HttpTouchAnswer(const kv::v1::TouchResponse& response);
 
-// Returns the status and headers of a scan.
+// Returns the status and headers of a scan or a transaction.
 [[nodiscard]] HttpAnswer HttpScanAnswer();
 // Returns one line per entry, in the format that `kvctl import` reads.
 [[nodiscard]] std::string HttpScanLines(const kv::v1::ScanResponse& page, bool keys_only);

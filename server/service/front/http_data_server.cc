@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <atomic>
 #include <optional>
-#include <type_traits>
 #include <utility>
 #include <variant>
 
@@ -13,6 +12,7 @@
 #include "server/service/front/http_answer.h"
 #include "server/service/front/http_exchange.h"
 #include "server/service/front/http_request.h"
+#include "server/service/front/http_transact.h"
 #include "server/service/front/http_watch_call.h"
 #include "server/service/validate.h"
 
@@ -65,6 +65,7 @@ struct DataPort {
   RequestMethodMetrics* puts = nullptr;
   RequestMethodMetrics* deletes = nullptr;
   RequestMethodMetrics* touches = nullptr;
+  RequestMethodMetrics* transactions = nullptr;
   RequestMethodMetrics* pages = nullptr;
   size_t scans_max = 0;
   std::atomic<size_t> scans{0};
@@ -80,7 +81,6 @@ struct DataPort {
 template <class Request, class Response>
 class ServiceCall {
  public:
-  static constexpr bool kScans = std::is_same_v<Request, kv::v1::ScanRequest>;
   static constexpr bool kWrites = kMethodOf<Request>.writes();
 
   ServiceCall(DataPort* port, RequestMethodMetrics* metrics, Request request, std::string peer)
@@ -119,7 +119,7 @@ class ServiceCall {
   void End(absl::StatusOr<Response> answer) {
     observation_.End(answer.status(), *port_->clock, [this] {
       RequestDescription description{.peer = peer_, .header = &request_.header()};
-      if constexpr (!kScans) {
+      if constexpr (requires { request_.key(); }) {
         description.key_bytes = request_.key().size();
       }
       return description;
@@ -238,6 +238,9 @@ class DataCall {
     if (auto* touch = std::get_if<kv::v1::TouchRequest>(&request_.call)) {
       return {.answer = Touch(*touch)};
     }
+    if (auto* transact = std::get_if<kv::v1::TransactRequest>(&request_.call)) {
+      return {.answer = Transact(*transact, body)};
+    }
     if (auto* watch = std::get_if<kv::v1::WatchRequest>(&request_.call)) {
       return watch_.emplace(port_->watches.get(), connection_, std::move(*watch)).Begin(*head_);
     }
@@ -291,8 +294,8 @@ class DataCall {
     return answer;
   }
 
-  absl::Status ReadValue(const HttpBodyReader& body,
-                         ServiceCall<kv::v1::PutRequest, kv::v1::PutResponse>* pending) {
+  template <class Call>
+  absl::Status ReadBody(const HttpBodyReader& body, Call* pending, std::string& value) {
     const size_t other_bytes = pending->request().ByteSizeLong();
     const size_t most = head_->chunked ? SIZE_MAX : head_->content_length;
     size_t admitted = std::min(kFirstBodyBytes, most);
@@ -300,7 +303,6 @@ class DataCall {
     if (!status.ok() || !head_->has_body()) {
       return status;
     }
-    std::string& value = *pending->request().mutable_value();
     const MonotonicTime reading_from = port_->clock->Now();
     const bool whole = body([&](std::string_view piece) {
       const size_t bytes = value.size() + piece.size();
@@ -332,7 +334,7 @@ class DataCall {
     caller.caller = connection_->CallerWith(*head_);
     absl::Status allowed = port_->service->CheckPutCaller(caller, put);
     if (allowed.ok()) {
-      allowed = ReadValue(body, pending.get());
+      allowed = ReadBody(body, pending.get(), *pending->request().mutable_value());
     }
     const auto response = Ask(pending, std::move(allowed));
     return response.ok() ? HttpPutAnswer(request_.conditions, *response)
@@ -357,6 +359,26 @@ class DataCall {
     }
     return response.ok() ? HttpTouchAnswer(*response)
                          : HttpErrorAnswer(response.status(), /*writes=*/true);
+  }
+
+  HttpAnswer Transact(const kv::v1::TransactRequest& transact, const HttpBodyReader& body) {
+    const auto pending = NewServiceCall<kv::v1::BatchResponse>(port_->transactions, transact);
+    // As for a put. The keyspaces, and so the grants, are known only from the body.
+    absl::Status allowed =
+        port_->service->Authenticate(connection_->CallerWith(*head_), "Transact");
+    if (allowed.ok()) {
+      std::string lines;
+      allowed = ReadBody(body, pending.get(), lines);
+      allowed = allowed.ok() ? ParseHttpOperations(lines, &pending->request()) : allowed;
+    }
+    const auto response = Ask(pending, std::move(allowed));
+    if (!response.ok()) {
+      return HttpErrorAnswer(response.status(), /*writes=*/true);
+    }
+    HttpAnswer answer = HttpScanAnswer();
+    answer.body = HttpTransactLines(pending->request(), *response);
+    pending->Answered(answer.body.size());
+    return answer;
   }
 
   absl::Status TakeScanThread() {
@@ -464,6 +486,7 @@ class HttpDataServerImpl final : public HttpDataServer {
     port_.puts = metrics->MethodOf("Put");
     port_.deletes = metrics->MethodOf("Delete");
     port_.touches = metrics->MethodOf("Touch");
+    port_.transactions = metrics->MethodOf("Transact");
     port_.pages = metrics->MethodOf("Scan");
     port_.watches = std::make_unique<HttpWatches>(watches, metrics->MethodOf("Watch"), port_.clock,
                                                   threads_ / kThreadsForOneWatch);

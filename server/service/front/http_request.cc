@@ -1,12 +1,9 @@
 #include "server/service/front/http_request.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
-#include <charconv>
 #include <chrono>
-#include <map>
 #include <type_traits>
 #include <utility>
 
@@ -14,7 +11,9 @@
 #include "proto/error_detail.h"
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/replication/feature_level.h"
+#include "server/service/front/http_query.h"
 #include "server/service/front/http_text.h"
+#include "server/service/front/http_transact.h"
 #include "server/service/validate.h"
 
 namespace quorate {
@@ -23,8 +22,6 @@ namespace {
 constexpr size_t kTagBytes = 16;
 // The feature level mark for a request with a ttl, a touch or if_present.
 constexpr uint64_t kMarkOfExpiry = kLevelMark + kExpiryFrom;
-constexpr uint64_t kDayMs = 86'400'000;
-constexpr uint64_t kTtlDaysMax = 36'525;
 
 // Of /v1/keyspaces/NAME/keys[/KEY][?QUERY] or /v1/keyspaces/NAME/watch[?QUERY], not decoded.
 struct TargetParts {
@@ -57,138 +54,6 @@ std::optional<TargetParts> SplitTarget(std::string_view target) {
   parts.key = path.substr(kKeys.size() + 1);
   return parts;
 }
-
-absl::Status BadPercent(const std::string& field) {
-  return InvalidField(field, "has a % without two hexadecimal digits; write % itself as %25");
-}
-
-// The parameters of a query. Whoever takes them names the ones that exist; the first mistake is
-// kept for Finish.
-class QueryParameters {
- public:
-  explicit QueryParameters(std::string_view query) {
-    for (const std::string_view part : PartsOf(query, '&')) {
-      if (!part.empty()) {
-        Add(std::string(part));
-      }
-    }
-  }
-
-  std::optional<std::string> Bytes(const std::string& name) {
-    known_.push_back(name);
-    auto given = given_.extract(name);
-    return given.empty() ? std::nullopt : std::optional(std::move(given.mapped()));
-  }
-
-  template <class T>
-  T Choice(const std::string& name, const std::vector<std::pair<std::string, T>>& choices) {
-    const std::optional<std::string> text = Bytes(name);
-    std::vector<std::string> words;
-    for (const auto& [word, value] : choices) {
-      if (text == word) {
-        return value;
-      }
-      if (!word.empty()) {
-        words.push_back(word);
-      }
-    }
-    if (text) {
-      Refuse(name, fmt::format("must be one of {}", fmt::join(words, ", ")));
-    }
-    return T();
-  }
-
-  bool Flag(const std::string& name) {
-    return Choice<bool>(name, {{"", true}, {"true", true}, {"false", false}});
-  }
-
-  // 0: not given.
-  uint64_t Count(const std::string& name) {
-    const std::optional<std::string> text = Bytes(name);
-    if (!text) {
-      return 0;
-    }
-    const auto [count, rest] = LeadingNumber(*text);
-    if (count == 0 || !rest.empty()) {
-      Refuse(name, "must be a positive integer");
-    }
-    return count;
-  }
-
-  // 0: not given.
-  uint32_t Milliseconds(const std::string& name) {
-    const std::optional<std::string> text = Bytes(name);
-    if (!text) {
-      return 0;
-    }
-    const uint64_t time_ms = MillisecondsOf(*text, kTimeoutMsMax);
-    if (time_ms == 0) {
-      Refuse(name, "must be a time from 1ms to 1h, such as 500ms, 30s, 2m");
-    }
-    return static_cast<uint32_t>(time_ms);
-  }
-
-  // As PutRequest.ttl_ms. "0s" is refused: some would mean "at once" by it, and some "never".
-  std::optional<uint64_t> Ttl() {
-    const std::optional<std::string> text = Bytes("ttl");
-    if (!text) {
-      return std::nullopt;
-    }
-    const uint64_t ttl_ms = MillisecondsOf(*text, kTtlDaysMax * kDayMs);
-    if (ttl_ms == 0 && *text != "never") {
-      Refuse("ttl", fmt::format("must be a time with its unit from 1ms to {}d, such as 500ms, 30s, "
-                                "15m, 12h, 7d; or never, for a key that does not expire",
-                                kTtlDaysMax));
-    }
-    return ttl_ms;
-  }
-
-  absl::Status Finish() {
-    if (!given_.empty()) {
-      // ErrorDetail.field has to be text, which a name may not be.
-      Refuse("query", fmt::format("'{}' is not a parameter of this request; it takes {}",
-                                  given_.begin()->first, fmt::join(known_, ", ")));
-    }
-    return mistake_;
-  }
-
- private:
-  // 0 where there is none.
-  static std::pair<uint64_t, std::string> LeadingNumber(const std::string& text) {
-    uint64_t number = 0;
-    const char* const end = text.data() + text.size();
-    const char* const rest = std::from_chars(text.data(), end, number).ptr;
-    return {number, std::string(rest, end)};
-  }
-
-  // 0: it is no time from 1 ms to `most`.
-  static uint64_t MillisecondsOf(const std::string& text, uint64_t most) {
-    const std::map<std::string, uint64_t> units = {
-        {"ms", 1}, {"s", 1000}, {"m", 60'000}, {"h", 3'600'000}, {"d", kDayMs}};
-    const auto [count, rest] = LeadingNumber(text);
-    const auto unit = units.find(rest);
-    return unit == units.end() || count > most / unit->second ? 0 : count * unit->second;
-  }
-
-  void Add(std::string part) {
-    std::replace(part.begin(), part.end(), '+', ' ');
-    const size_t equals = part.find('=');
-    const auto name = PercentDecoded(part.substr(0, equals));
-    const auto value = PercentDecoded(equals == std::string::npos ? "" : part.substr(equals + 1));
-    if (!name || !value) {
-      mistake_.Update(BadPercent("query"));
-    } else if (!given_.emplace(*name, *value).second) {
-      Refuse("query", fmt::format("'{}' is given twice", *name));
-    }
-  }
-  void Refuse(const std::string& field, const std::string& why) {
-    mistake_.Update(InvalidField(field, why));
-  }
-
-  std::map<std::string, std::string> given_;
-  std::vector<std::string> known_;
-  absl::Status mistake_;
-};
 
 // RFC 9110, sections 8.8.3 and 13.1. Nothing: malformed, or empty.
 std::optional<HttpTags> ParseTags(std::string_view list, bool weak_ones_match) {
@@ -264,7 +129,7 @@ absl::Status CheckHeaders(const HttpHead& head, bool of_key) {
     return InvalidField("body",
                         "a PATCH has none: it sets ?ttl=TIME and leaves the value as it is");
   }
-  if (head.has_body() && head.method != "PUT") {
+  if (head.has_body() && head.method != "PUT" && head.method != "POST") {
     return InvalidField("body", "only a PUT has one; with curl, -G puts parameters into the URL");
   }
   for (const auto& [name, value] : head.headers) {
@@ -470,6 +335,34 @@ absl::Status FillKeyCall(const HttpHead& head, const kv::v1::RequestHeader& head
   return status;
 }
 
+bool IsTransactTarget(std::string_view target) {
+  return target.substr(0, target.find('?')) == kHttpTransactPath;
+}
+
+void TakeTimeout(QueryParameters* query, HttpRequest* request) {
+  if (const uint32_t timeout_ms = query->Milliseconds("timeout"); timeout_ms != 0) {
+    request->timeout = std::chrono::milliseconds(timeout_ms);
+  }
+}
+
+absl::StatusOr<HttpRequest> TranslateTransact(const HttpHead& head) {
+  if (head.method != "POST") {
+    return InvalidField("method", fmt::format("must be POST here, not {}", head.method));
+  }
+  HttpRequest request;
+  auto& transact = request.call.emplace<kv::v1::TransactRequest>();
+  absl::Status status = CheckHeaders(head, /*of_key=*/false);
+  status.Update(CheckHttpTransactHead(head));
+  QueryParameters query(std::string_view(head.target)
+                            .substr(std::min(kHttpTransactPath.size() + 1, head.target.size())));
+  TakeTimeout(&query, &request);
+  if (const auto id = query.Bytes("request_id")) {
+    status.Update(ParseHttpRequestId(*id, transact.mutable_header()->mutable_request_id()));
+  }
+  status.Update(query.Finish());
+  return status.ok() ? absl::StatusOr<HttpRequest>(std::move(request)) : status;
+}
+
 // Of HOST or HOST:PORT, in small letters.
 std::string HostWithoutPort(std::string_view address) {
   const size_t bracket = address.starts_with('[') ? address.find(']') : 0;
@@ -511,7 +404,7 @@ absl::Status CheckHttpHost(const HttpHead& head, std::string_view listen_address
 std::string_view HttpMethodsOf(std::string_view target) {
   const std::optional<TargetParts> parts = SplitTarget(target);
   if (!parts) {
-    return "";
+    return IsTransactTarget(target) ? "POST" : "";
   }
   if (parts->watches) {
     return "GET";
@@ -529,9 +422,12 @@ absl::Status CheckHttpBodyBytes(uint64_t bytes) {
 absl::StatusOr<HttpRequest> TranslateHttpRequest(const HttpHead& head) {
   const std::optional<TargetParts> parts = SplitTarget(head.target);
   if (!parts) {
-    return InvalidField("path",
-                        "must be /v1/keyspaces/NAME/keys/KEY, or /v1/keyspaces/NAME/keys to scan, "
-                        "or /v1/keyspaces/NAME/watch");
+    return IsTransactTarget(head.target)
+               ? TranslateTransact(head)
+               : InvalidField(
+                     "path",
+                     "must be /v1/keyspaces/NAME/keys/KEY, or /v1/keyspaces/NAME/keys to scan, "
+                     "or /v1/keyspaces/NAME/watch, or /v1/transact");
   }
   const bool reads = head.method == "GET" || (head.method == "HEAD" && !parts->watches);
   const bool writes = head.method == "PUT" || head.method == "PATCH" || head.method == "DELETE";
@@ -554,9 +450,7 @@ absl::StatusOr<HttpRequest> TranslateHttpRequest(const HttpHead& head) {
   status.Update(ReadSession(head, &header));
   QueryParameters query(parts->query);
   if (!parts->watches) {
-    if (const uint32_t timeout_ms = query.Milliseconds("timeout"); timeout_ms != 0) {
-      request.timeout = std::chrono::milliseconds(timeout_ms);
-    }
+    TakeTimeout(&query, &request);
     TakeHeaderParameters(reads, &query, &header);
   }
   if (parts->watches) {

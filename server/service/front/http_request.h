@@ -38,9 +38,10 @@ struct HttpConditions {
 };
 
 struct HttpRequest {
-  // A put has no value yet, since that is the body. No request is marked as routed by the client.
+  // A put has no value yet and a transaction no operations, since they are the body. No request is
+  // marked as routed by the client.
   std::variant<kv::v1::GetRequest, kv::v1::PutRequest, kv::v1::DeleteRequest, kv::v1::TouchRequest,
-               kv::v1::ScanRequest, kv::v1::WatchRequest>
+               kv::v1::ScanRequest, kv::v1::WatchRequest, kv::v1::TransactRequest>
       call;
   HttpConditions conditions;
   std::optional<Duration> timeout;

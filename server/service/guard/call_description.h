@@ -21,6 +21,7 @@ struct CallDescription {
     return permission >= Permission::kRead && permission <= Permission::kStore;
   }
   [[nodiscard]] bool changes() const { return permission >= Permission::kWrite; }
+  [[nodiscard]] bool is_final() const { return changes() || beside_write; }
   [[nodiscard]] bool changes_access() const { return permission >= Permission::kChangeRules; }
   [[nodiscard]] bool needs_cluster() const {
     return permission >= Permission::kAnyUser && permission != Permission::kBootstrap;
@@ -30,6 +31,8 @@ struct CallDescription {
   Permission permission;
   Need need;
   uint32_t operations = 1;
+  // It is part of a transaction that writes another keyspace, so its answer cannot be withheld.
+  bool beside_write = false;
 };
 
 // A request without a `keyspace` field needs its grant on "*". The handler must authorize any

@@ -88,7 +88,7 @@ absl::Status Guard::Enter(CallState* state, const google::protobuf::Message* req
   }
   absl::Status status = CheckCaller(state, request);
   state->entered_ = true;
-  if (status.ok() && call.changes() && !call.changes_access() &&
+  if (status.ok() && call.is_final() && !call.changes_access() &&
       (parts_.requires_tls || IsEnforced(*state))) {
     state->registration_.emplace(parts_.authorized_writes, &state->caller(), &call.need,
                                  parts_.closed && state->from_ == CallOrigin::kClient);
@@ -141,7 +141,7 @@ absl::Status Guard::CountAnswer(CallState* state, const google::protobuf::Messag
   const std::string& keyspace = state->call_.need.keyspace;
   const MonotonicTime now = parts_.clock->Now();
   absl::Status status =
-      state->call_.changes() ? absl::OkStatus() : rates_.CheckAnswer(keyspace, now);
+      state->call_.is_final() ? absl::OkStatus() : rates_.CheckAnswer(keyspace, now);
   if (status.ok()) {
     rates_.AddBytes(keyspace, answer.ByteSizeLong(), now);
   } else {
@@ -174,7 +174,7 @@ absl::Status Guard::Recheck(CallState* state) {
 absl::Status Guard::Leave(CallState* state, const absl::Status& end,
                           const google::protobuf::Message* answer) {
   state->registration_.reset();
-  absl::Status refused = state->call_.changes() ? absl::OkStatus() : CheckAgainstLatest(state);
+  absl::Status refused = state->call_.is_final() ? absl::OkStatus() : CheckAgainstLatest(state);
   if (refused.ok() && state->counts_bytes_ && answer != nullptr) {
     refused = CountAnswer(state, *answer);
   }

@@ -1,10 +1,61 @@
 #include "server/service/guard/guarded_services.h"
 
+#include <algorithm>
+#include <string>
 #include <type_traits>
 #include <utility>
+#include <vector>
+
+#include "server/service/transaction_plan.h"
 
 namespace quorate {
 namespace {
+
+// The operations of a transaction in one keyspace.
+struct KeyspaceShare {
+  kv::v1::BatchRequest batch;
+  std::vector<int> positions;
+  Permission permission = Permission::kRead;
+  std::unique_ptr<Guard::CallState> state;  // null unless it has entered
+};
+
+// A request with too many or no operations is refused later, but needs a grant all the same.
+std::vector<KeyspaceShare> SharesOf(const kv::v1::TransactRequest& request) {
+  std::vector<KeyspaceShare> shares;
+  for (int i = 0; i < std::min(request.operations_size(), kTransactionOperationsMax); ++i) {
+    const kv::v1::BatchOperation& operation = request.operations(i);
+    const std::string& name = KeyspaceOf(request, operation);
+    auto share = std::ranges::find_if(
+        shares, [&name](const auto& each) { return each.batch.header().keyspace() == name; });
+    if (share == shares.end()) {
+      share = shares.emplace(shares.end());
+      share->batch.mutable_header()->set_keyspace(name);
+    }
+    *share->batch.add_operations() = operation;
+    share->positions.push_back(i);
+    share->permission = std::max(share->permission, PermissionForStep(operation));
+  }
+  if (shares.empty()) {
+    *shares.emplace_back().batch.mutable_header() = request.header();
+  }
+  return shares;
+}
+
+absl::Status LeaveAll(Guard* guard, const std::vector<KeyspaceShare>& shares,
+                      const absl::StatusOr<kv::v1::BatchResponse>& answer) {
+  absl::Status refused;
+  for (const KeyspaceShare& share : shares) {
+    kv::v1::BatchResponse own;
+    for (size_t i = 0; answer.ok() && i < share.positions.size(); ++i) {
+      *own.add_results() = answer->results(share.positions[i]);
+    }
+    if (share.state != nullptr) {
+      refused.Update(
+          guard->Leave(share.state.get(), answer.status(), answer.ok() ? &own : nullptr));
+    }
+  }
+  return refused;
+}
 
 template <class Service, class AnyRpc>
 class GuardedService : public Service {
@@ -37,6 +88,31 @@ class GuardedService : public Service {
                        guard->Leave(state.get(), answer.status(), answer.ok() ? &*answer : nullptr);
                    refused.ok() ? reply(std::move(answer)) : reply(std::move(refused));
                  });
+  }
+
+  // Judges, charges and audits a transaction as one batch for each of its keyspaces.
+  void Intercept(const CallContext& call, const kv::v1::TransactRequest& request,
+                 Reply<kv::v1::BatchResponse> reply) {
+    std::vector<KeyspaceShare> shares = SharesOf(request);
+    const bool writes = PermissionForTransact(request) != Permission::kRead;
+    absl::Status refused;
+    for (auto share = shares.begin(); share != shares.end() && refused.ok(); ++share) {
+      CallDescription described("Transact", share->permission, share->batch.header().keyspace());
+      described.operations = static_cast<uint32_t>(std::max<size_t>(share->positions.size(), 1));
+      described.beside_write = writes;
+      auto state = std::make_unique<Guard::CallState>(call.caller, from_, std::move(described));
+      refused = guard_->Enter(state.get(), &share->batch);
+      share->state = refused.ok() ? std::move(state) : nullptr;
+      share->batch = {};
+    }
+    auto done = [guard = guard_, shares = std::move(shares),
+                 reply = std::move(reply)](absl::StatusOr<kv::v1::BatchResponse> answer) mutable {
+      absl::Status withheld = LeaveAll(guard, shares, answer);
+      withheld.ok() ? reply(std::move(answer)) : reply(std::move(withheld));
+    };
+    if constexpr (std::is_same_v<Service, KeyValueService>) {
+      refused.ok() ? inner_->Call(call, request, std::move(done)) : done(std::move(refused));
+    }
   }
 
   [[nodiscard]] absl::Status Precheck(std::shared_ptr<const internal::v1::Caller> caller,

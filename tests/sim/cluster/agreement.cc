@@ -172,6 +172,11 @@ Agreement FindAgreement(
       agreement.missing = fmt::format("group {} has {} leaders", group.first, seen.leaders);
     }
   }
+  for (const uint32_t node : running) {
+    if (cluster->IsRunning(node) && !cluster->node(node)->replica_host()->Transactions().empty()) {
+      agreement.missing = fmt::format("node {} has unfinished transactions", node);
+    }
+  }
   if (agreement.missing.empty()) {
     std::set<GroupKey> may_come;
     const std::set<GroupKey> wanted = GroupsWanted(cluster, running, &may_come);

@@ -453,6 +453,8 @@ class Runner {
         {"messages_flipped", network_.counts().flipped},
         {"prefetches", cluster_.Sum("quorate_prefetches_total")},
         {"reads_from_disk", cluster_.Sum("quorate_reads_from_disk_total")},
+        {"transaction_conflicts", cluster_.Sum("quorate_transaction_conflicts_total")},
+        {"transactions_recovered", cluster_.Sum("quorate_transactions_recovered_total")},
         {"keys_repaired", cluster_.Sum("quorate_repair_keys_total")},
         {"replicas_compared", cluster_.Sum("quorate_data_checks_total")},
         {"requests_passed", cluster_.Sum("quorate_requests_passed_total")},

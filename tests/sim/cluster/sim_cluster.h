@@ -158,15 +158,24 @@ class SimCluster {
   [[nodiscard]] bool repairs() const { return repair_.interval < std::chrono::minutes(1); }
   // A counter of the nodes' metrics, summed up over all nodes and lives; one of kSummed.
   [[nodiscard]] uint64_t Sum(const std::string& metric) const;
-  static constexpr const char* kSummed[] = {
-      "quorate_snapshots_sent_total",    "quorate_snapshots_installed_total",
-      "quorate_snapshots_resumed_total", "quorate_peer_envelopes_damaged_total",
-      "quorate_repair_keys_total",       "quorate_data_checks_total",
-      "quorate_hints_brought_total",     "quorate_purged_marks_total",
-      "quorate_requests_passed_total",   "quorate_requests_passed_unanswered_total",
-      "quorate_expired_records_total",   "quorate_watch_resets_total",
-      "quorate_watch_events_total",      "quorate_changes_stored_bytes_total",
-      "quorate_prefetches_total",        "quorate_reads_from_disk_total"};
+  static constexpr const char* kSummed[] = {"quorate_snapshots_sent_total",
+                                            "quorate_snapshots_installed_total",
+                                            "quorate_snapshots_resumed_total",
+                                            "quorate_peer_envelopes_damaged_total",
+                                            "quorate_repair_keys_total",
+                                            "quorate_data_checks_total",
+                                            "quorate_hints_brought_total",
+                                            "quorate_purged_marks_total",
+                                            "quorate_requests_passed_total",
+                                            "quorate_requests_passed_unanswered_total",
+                                            "quorate_expired_records_total",
+                                            "quorate_watch_resets_total",
+                                            "quorate_watch_events_total",
+                                            "quorate_changes_stored_bytes_total",
+                                            "quorate_prefetches_total",
+                                            "quorate_reads_from_disk_total",
+                                            "quorate_transaction_conflicts_total",
+                                            "quorate_transactions_recovered_total"};
 
  private:
   struct Machine {

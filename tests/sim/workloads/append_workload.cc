@@ -16,16 +16,24 @@ constexpr uint64_t kListsPerTag = 3;
 // Then other lists take their place, since each read carries all of a list.
 constexpr uint64_t kTransactionsPerTag = 150;
 
-std::vector<std::string> ElementsOf(const client::BatchOperationResult& read) {
+constexpr uint64_t kListsAcross = 5;
+
+std::vector<std::string> ElementsOf(const std::string& list) {
   std::vector<std::string> elements;
-  std::istringstream stream(read.ok() ? read.value : "");
+  std::istringstream stream(list);
   for (std::string element; std::getline(stream, element, ',');) {
     elements.push_back(element);
   }
   return elements;
 }
 
-std::string TagOf(const std::string& key) { return key.substr(0, key.find('}') + 1); }
+std::string TagOf(const std::string& key) { return key.substr(0, key.find('/') + 1); }
+
+// A get, or a get and a put of its key.
+bool IsSingleCall(const client::BatchOperations& operations) {
+  return operations.all().size() <= 2 &&
+         operations.all().front().key == operations.all().back().key;
+}
 
 }  // namespace
 
@@ -48,9 +56,27 @@ std::vector<Operation> DrawAppend(const WorkloadMix& mix, SeededRandom random) {
   return operations;
 }
 
-AppendWorkload::AppendWorkload(const WorkloadContext& context) : Workload(context) {
+std::vector<Operation> DrawAppendAcross(const WorkloadMix& mix, SeededRandom random) {
+  std::vector<Operation> operations = DrawAppend(mix, random.Fork());
+  for (Operation& operation : operations) {
+    operation.workload = "append-across";
+    for (std::string& word : operation.words) {
+      if (word.starts_with('{')) {
+        word = fmt::format("{}/{}", word.substr(1, word.find('}') - 1),
+                           UniformBelow(random, kListsAcross));
+      }
+    }
+    if (Chance(random, 0.15)) {
+      operation.words = {"scan", operation.words[1]};
+    }
+  }
+  return operations;
+}
+
+AppendWorkload::AppendWorkload(const WorkloadContext& context, bool across)
+    : Workload(context), across_(across) {
   for (uint32_t index = 0; index < kAppendClients; ++index) {
-    users_.push_back({MakeClient(fmt::format("append{}", index + 1))});
+    users_.push_back({MakeClient(fmt::format("{}{}", across ? "lists" : "append", index + 1))});
   }
 }
 
@@ -60,7 +86,8 @@ std::optional<AppendWorkload::Transaction> AppendWorkload::TransactionOf(
   Transaction transaction{.keys = {}, .appends = {}, .timeout = operation.timeout};
   for (size_t i = 0; i < words.size();) {
     const bool append = words[i] == "append";
-    if ((!append && words[i] != "read") || i + (append ? 2 : 1) >= words.size()) {
+    if ((!append && words[i] != "read" && words[i] != "scan") ||
+        i + (append ? 2 : 1) >= words.size()) {
       return std::nullopt;
     }
     const std::string& key = words[i + 1];
@@ -88,7 +115,8 @@ absl::Status AppendWorkload::Begin(const Operation& operation) {
     for (const std::string& key : transaction->keys) {
       keys_[TagOf(key)].insert(key);
     }
-    Read(user, *transaction);
+    operation.words.front() == "scan" ? Scan(user, operation.words[1], operation.timeout)
+                                      : Read(user, *transaction);
   }
   return absl::OkStatus();
 }
@@ -97,13 +125,28 @@ void AppendWorkload::Send(User* user, const client::BatchOperations& operations,
                           client::Handler<client::BatchResult> handler) {
   ++under_way_;
   user->busy = true;
-  user->client->core().Batch(
-      context_.keyspace, operations, {.timeout = timeout, .atomic = true},
-      [this, user, handler = std::move(handler)](client::BatchResult result) mutable {
-        --under_way_;
-        user->busy = false;
-        handler(std::move(result));
-      });
+  if (across_ && operations.all().size() == 1) {
+    user->client->core().Get(
+        context_.keyspace, operations.all().front().key, {.timeout = timeout},
+        [this, user, handler = std::move(handler)](const client::GetResult& got) mutable {
+          --under_way_;
+          user->busy = false;
+          client::BatchResult result;
+          client::BatchOperationResult& only = result.operations.emplace_back();
+          static_cast<client::Result&>(only) = got;
+          only.value = got.value;
+          only.version = got.version;
+          only.receipt = got.receipt;
+          handler(std::move(result));
+        });
+    return;
+  }
+  SendAtomically(user->client.get(), operations, across_ && !IsSingleCall(operations), timeout,
+                 [this, user, handler = std::move(handler)](client::BatchResult result) mutable {
+                   --under_way_;
+                   user->busy = false;
+                   handler(std::move(result));
+                 });
 }
 
 std::optional<std::vector<HistoryStep>> AppendWorkload::Seen(const std::set<std::string>& keys,
@@ -114,7 +157,7 @@ std::optional<std::vector<HistoryStep>> AppendWorkload::Seen(const std::set<std:
     if (!each.ok() && each.reason != client::Reason::kKeyNotFound) {
       return std::nullopt;
     }
-    steps.push_back(HistoryStep::ReadList(key, ElementsOf(each)));
+    steps.push_back(HistoryStep::ReadList(key, ElementsOf(each.value_or(""))));
   }
   return steps;
 }
@@ -148,6 +191,36 @@ void AppendWorkload::Read(User* user, const Transaction& transaction) {
        });
 }
 
+void AppendWorkload::Scan(User* user, const std::string& key, Duration timeout) {
+  const size_t entry = history_.Invoke({.process = ++next_process_,
+                                        .op = HistoryOp::kTxn,
+                                        .steps = {HistoryStep::ReadList(key)},
+                                        .begin = Now()});
+  ++under_way_;
+  user->busy = true;
+  const bool reverse = next_process_ % 2 == 0;
+  user->client->core().Scan(
+      context_.keyspace, {.prefix = TagOf(key), .routing_key = key},
+      {.timeout = timeout, .reverse = reverse},
+      [this, user, key, entry](const client::ScanPage& page) {
+        --under_way_;
+        user->busy = false;
+        CountRead(page.ok());
+        history_.Place(entry, page.receipt);
+        std::vector<HistoryStep> steps;
+        bool has_key = false;
+        for (const client::ScanEntry& each : page.entries) {
+          steps.push_back(HistoryStep::ReadList(each.key, ElementsOf(each.value)));
+          has_key = has_key || each.key == key;
+        }
+        if (!has_key && page.next_page_token.empty()) {
+          steps.push_back(HistoryStep::ReadList(key, {}));
+        }
+        page.ok() && !steps.empty() ? history_.Ok(entry, std::move(steps), Now())
+                                    : history_.Fail(entry, Now());
+      });
+}
+
 void AppendWorkload::Append(User* user, const Transaction& transaction,
                             const client::BatchResult& read) {
   client::BatchOperations operations;
@@ -171,6 +244,12 @@ void AppendWorkload::Append(User* user, const Transaction& transaction,
     operations.Put(
         key, list,
         before.ok() ? client::Condition::IfVersion(before.version) : client::Condition::IfAbsent());
+  }
+  if (across_ && !IsSingleCall(operations)) {
+    operations.Add({.kind = client::BatchOperation::Kind::kIncrement,
+                    .key = fmt::format("expiring/{}", next_process_ % kListsAcross),
+                    .delta = 1,
+                    .ttl = std::chrono::milliseconds(100)});
   }
   const size_t entry = history_.Invoke(
       {.process = ++next_process_, .op = HistoryOp::kTxn, .steps = steps, .begin = Now()});

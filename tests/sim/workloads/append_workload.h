@@ -6,6 +6,10 @@
 //
 // Appends happen in two calls: one atomic batch reads the lists, and a second one puts them longer,
 // on the condition that they are as they were, and reads the others.
+//
+// In `append-across` the keys have no hash tag, and transactions take the place of atomic batches.
+// A step alone is a single get and an atomic batch, and `scan K` reads K's partition in one page.
+// Each writing transaction also adds to a counter that expires, at times while it is locked.
 #ifndef TESTS_SIM_WORKLOADS_APPEND_WORKLOAD_H_
 #define TESTS_SIM_WORKLOADS_APPEND_WORKLOAD_H_
 
@@ -24,10 +28,11 @@
 namespace quorate::sim {
 
 [[nodiscard]] std::vector<Operation> DrawAppend(const WorkloadMix& mix, SeededRandom random);
+[[nodiscard]] std::vector<Operation> DrawAppendAcross(const WorkloadMix& mix, SeededRandom random);
 
 class AppendWorkload final : public Workload {
  public:
-  explicit AppendWorkload(const WorkloadContext& context);
+  explicit AppendWorkload(const WorkloadContext& context, bool across = false);
 
   absl::Status Begin(const Operation& operation) override;
   [[nodiscard]] bool Idle() const override { return under_way_ == 0; }
@@ -50,6 +55,7 @@ class AppendWorkload final : public Workload {
   [[nodiscard]] std::vector<std::string> Judge() const override;
 
   void Read(User* user, const Transaction& transaction);
+  void Scan(User* user, const std::string& key, Duration timeout);
   void Append(User* user, const Transaction& transaction, const client::BatchResult& read);
   void Send(User* user, const client::BatchOperations& operations, Duration timeout,
             client::Handler<client::BatchResult> handler);
@@ -57,7 +63,8 @@ class AppendWorkload final : public Workload {
   static std::optional<std::vector<HistoryStep>> Seen(const std::set<std::string>& keys,
                                                       const client::BatchResult& result);
 
-  // By hash tag: what one transaction can read.
+  const bool across_;
+  // By hash tag, or by prefix: what one transaction can read.
   std::map<std::string, std::set<std::string>> keys_;
   uint64_t next_process_ = 0;
   uint64_t under_way_ = 0;

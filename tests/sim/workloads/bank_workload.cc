@@ -18,8 +18,6 @@ constexpr int64_t kDeposit = 100;
 constexpr uint64_t kAmountMax = 1'000'000;
 constexpr char kBankTag[] = "bank";
 
-std::string AccountKey(uint64_t account) { return fmt::format("{{{}}}/{}", kBankTag, account); }
-
 // The words after the first: accounts, and an amount at the end. Nothing where one makes no sense.
 std::optional<std::vector<uint64_t>> NumbersOf(const std::vector<std::string>& words) {
   std::vector<uint64_t> numbers;
@@ -57,9 +55,23 @@ std::vector<Operation> DrawBank(const WorkloadMix& mix, SeededRandom random) {
   return operations;
 }
 
-BankWorkload::BankWorkload(const WorkloadContext& context) : Workload(context) {
+std::vector<Operation> DrawBankAcross(const WorkloadMix& mix, SeededRandom random) {
+  std::vector<Operation> operations = DrawBank(mix, random);
+  for (Operation& operation : operations) {
+    operation.workload = "bank-across";
+    std::ranges::replace(operation.words, std::string("scan"), std::string("read"));
+  }
+  return operations;
+}
+
+std::string BankWorkload::AccountKey(uint64_t account) const {
+  return across_ ? fmt::format("account/{}", account) : fmt::format("{{{}}}/{}", kBankTag, account);
+}
+
+BankWorkload::BankWorkload(const WorkloadContext& context, bool across)
+    : Workload(context), across_(across) {
   for (uint32_t index = 0; index < kBankClients; ++index) {
-    users_.push_back({MakeClient(fmt::format("bank{}", index + 1))});
+    users_.push_back({MakeClient(fmt::format("{}{}", across ? "transfer" : "bank", index + 1))});
   }
 }
 
@@ -92,13 +104,12 @@ void BankWorkload::Send(User* user, const client::BatchOperations& operations, D
                         client::Handler<client::BatchResult> handler) {
   ++under_way_;
   user->busy = true;
-  user->client->core().Batch(
-      context_.keyspace, operations, {.timeout = timeout, .atomic = true},
-      [this, user, handler = std::move(handler)](client::BatchResult result) mutable {
-        --under_way_;
-        user->busy = false;
-        handler(std::move(result));
-      });
+  SendAtomically(user->client.get(), operations, across_, timeout,
+                 [this, user, handler = std::move(handler)](client::BatchResult result) mutable {
+                   --under_way_;
+                   user->busy = false;
+                   handler(std::move(result));
+                 });
 }
 
 void BankWorkload::Read(User* user, Duration timeout, const Transfer& then) {
@@ -214,7 +225,9 @@ void BankWorkload::EndWrite(size_t entry, std::vector<HistoryStep> steps,
 
 void BankWorkload::ReadEverything() {
   Read(&users_.back(), std::chrono::seconds(5), {});
-  Scan(&users_.back(), std::chrono::seconds(5));
+  if (!across_) {
+    Scan(&users_.back(), std::chrono::seconds(5));
+  }
 }
 
 std::vector<std::string> BankWorkload::Judge() const {

@@ -6,6 +6,9 @@
 // A transfer reads first. It then writes the one balance on the condition that it is as it was, and
 // adds to the other one, in one atomic batch. One that finds no account at all deposits instead: an
 // outage may have taken all deposits of the plan.
+//
+// In `bank-across` the accounts have no hash tag, transactions take the place of atomic batches,
+// and nothing is scanned.
 #ifndef TESTS_SIM_WORKLOADS_BANK_WORKLOAD_H_
 #define TESTS_SIM_WORKLOADS_BANK_WORKLOAD_H_
 
@@ -22,10 +25,11 @@
 namespace quorate::sim {
 
 [[nodiscard]] std::vector<Operation> DrawBank(const WorkloadMix& mix, SeededRandom random);
+[[nodiscard]] std::vector<Operation> DrawBankAcross(const WorkloadMix& mix, SeededRandom random);
 
 class BankWorkload final : public Workload {
  public:
-  explicit BankWorkload(const WorkloadContext& context);
+  explicit BankWorkload(const WorkloadContext& context, bool across = false);
 
   absl::Status Begin(const Operation& operation) override;
   [[nodiscard]] bool Idle() const override { return under_way_ == 0; }
@@ -55,6 +59,9 @@ class BankWorkload final : public Workload {
             client::Handler<client::BatchResult> handler);
   void EndWrite(size_t entry, std::vector<HistoryStep> steps, const client::BatchResult& result);
 
+  [[nodiscard]] std::string AccountKey(uint64_t account) const;
+
+  const bool across_;
   uint64_t next_process_ = 0;
   uint64_t under_way_ = 0;
   uint64_t transfers_ = 0;

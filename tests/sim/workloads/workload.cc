@@ -47,6 +47,21 @@ std::unique_ptr<SimClient> Workload::MakeClient(const std::string& name) const {
                                      context_.scheduler->RandomFor(name).Next());
 }
 
+void Workload::SendAtomically(SimClient* sender, const client::BatchOperations& operations,
+                              bool across, Duration timeout,
+                              client::Handler<client::BatchResult> handler) const {
+  if (!across) {
+    sender->core().Batch(context_.keyspace, operations, {.timeout = timeout, .atomic = true},
+                         std::move(handler));
+    return;
+  }
+  std::vector<client::TransactionStep> steps;
+  for (const client::BatchOperation& operation : operations.all()) {
+    steps.push_back({.keyspace = context_.keyspace, .operation = operation});
+  }
+  sender->core().Transact(steps, {.timeout = timeout}, std::move(handler));
+}
+
 void Workload::CountRead(bool served) {
   ++(served ? tally_.reads_ok : tally_.fail);
   if (last_reads_ && !served) {
@@ -171,6 +186,18 @@ std::vector<WorkloadKind> WithThoseOfOperators(std::vector<WorkloadKind> kinds) 
        .gap = milliseconds(25),
        .draw = DrawExpiry,
        .make = MakeWorkload<ExpiryWorkload>,
+       .share = 0,
+       .together_with = "operator"},
+      {.name = "bank-across",
+       .gap = milliseconds(30),
+       .draw = DrawBankAcross,
+       .make = MakeWorkload<BankWorkload, true>,
+       .share = 0,
+       .together_with = "operator"},
+      {.name = "append-across",
+       .gap = milliseconds(15),
+       .draw = DrawAppendAcross,
+       .make = MakeWorkload<AppendWorkload, true>,
        .share = 0,
        .together_with = "operator"},
       // Locks rest on the bound on clock rates, as leases do, and on writes that stay.

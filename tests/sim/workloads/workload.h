@@ -105,6 +105,9 @@ class Workload {
   [[nodiscard]] std::chrono::nanoseconds Now() const { return context_.scheduler->Now() - began_; }
   // A client that knows all nodes.
   [[nodiscard]] std::unique_ptr<SimClient> MakeClient(const std::string& name) const;
+  // Sends an atomic batch, or with `across` a transaction.
+  void SendAtomically(SimClient* sender, const client::BatchOperations& operations, bool across,
+                      Duration timeout, client::Handler<client::BatchResult> handler) const;
   void CountRead(bool served);
   // `outcome` of a write.
   void CountWrite(client::Outcome outcome);
@@ -167,9 +170,9 @@ struct WorkloadKind {
   std::vector<std::pair<std::string, std::vector<uint64_t>>> drawn_knobs{};
 };
 
-template <class Kind>
+template <class Kind, auto... kArguments>
 std::unique_ptr<Workload> MakeWorkload(const WorkloadContext& context) {
-  return std::make_unique<Kind>(context);
+  return std::make_unique<Kind>(context, kArguments...);
 }
 
 // All there are, in a fixed order.

@@ -37,6 +37,7 @@ struct KeyspaceFlags {
   bool dry_run = false;
   bool yes = false;
   bool wait = false;
+  bool accept_loss = false;
 };
 
 // Beside the longest name of a property.
@@ -312,6 +313,25 @@ int RunKeyspaceDrop(Context& context, client::Client* client, const KeyspaceFlag
   return kExitDone;
 }
 
+int RunKeyspacePurge(Context& context, client::Client* client, const KeyspaceFlags& flags) {
+  kv::v1::PurgeKeyspaceRequest request;
+  request.set_name(flags.name);
+  request.set_accept_loss(flags.accept_loss);
+  request.set_dry_run(flags.dry_run);
+  const auto result = CallMetaLeader(client, request, context.admin_options(flags.dry_run));
+  if (!result.ok()) {
+    return context.Fail(result);
+  }
+  const bool found = !result.response.keyspace_ids().empty();
+  Table table({"keyspace", "purged"});
+  table.Add({flags.name, !found          ? "no (nothing dropped is left under this name)"
+                         : flags.dry_run ? "no (dry run; it needs --accept-loss)"
+                                         : "yes"});
+  context.Print(table,
+                {{"name", flags.name}, {"found", found}, {"purged", found && !flags.dry_run}});
+  return kExitDone;
+}
+
 // By keyspace and partition.
 using SizedReplicas = std::map<std::string, std::map<uint32_t, const client::ReplicaStatus*>>;
 
@@ -446,6 +466,14 @@ void AddKeyspaceCommand(Command& root) {
   drop.Flag("--dry-run", &flags.dry_run, "only show what would be dropped");
   drop.examples = {{"kvctl keyspace drop orders", "ask for confirmation first"},
                    {"kvctl keyspace drop orders --yes", "do not ask; for scripts"}};
+
+  Command& purge = keyspace.Add("purge", "Erase a dropped keyspace that lost a partition",
+                                RunKeyspacePurge, flags);
+  purge.Argument("NAME", &flags.name);
+  purge.Flag("--accept-loss", &flags.accept_loss,
+             "its transactions may stay half applied in other keyspaces");
+  purge.Flag("--dry-run", &flags.dry_run, "only show whether anything is left");
+  purge.examples = {{"kvctl keyspace purge orders --accept-loss", "if `kvctl tasks` advises it"}};
 }
 
 }  // namespace quorate::kvctl

@@ -111,8 +111,8 @@ void PrintRecovery(Context& context, const RecoverFlags& flags,
 int RunPartitionRecover(Context& context, const RecoverFlags& flags) {
   if (!flags.accept_loss && !flags.dry_run) {
     return context.FailUsage(
-        "writes that only the other replicas have are lost for good: --dry-run shows which replica "
-        "would be used, --accept-loss does it");
+        "writes that only the other replicas have are lost for good, which can leave half a "
+        "transaction: --dry-run shows which replica would be used, --accept-loss does it");
   }
   NodeStatuses nodes;
   if (int code = kExitDone; !AskNodes(context, &nodes, &code)) {

@@ -23,6 +23,7 @@ struct BatchFlags {
   bool atomic = false;
   std::string request_id;
   bool receipt = false;
+  bool transacts = false;  // the command is `transact`
 };
 
 using OperationKind = client::BatchOperation::Kind;
@@ -33,13 +34,20 @@ bool Served(const client::BatchOperation& operation, const client::BatchOperatio
          (operation.kind == OperationKind::kGet && result.reason == client::Reason::kKeyNotFound);
 }
 
+// A retried transaction lacks some versions.
+bool HasVersion(const client::BatchOperationResult& result) {
+  return result.ok() && result.version != client::Version();
+}
+
 Json ResultJson(const client::BatchOperation& operation, const client::BatchOperationResult& result,
                 bool base64) {
   Json json = {{"op", OpName(operation.kind)}};
   SetBytes(json, "key", operation.key, base64);
   json["outcome"] = OutcomeName(result.outcome);
   if (result.ok()) {
-    json["version"] = result.version.ToHex();
+    // A released `batch` gives a check of an absent key a version of zeros.
+    const bool is_known = HasVersion(result) || operation.kind == OperationKind::kCheck;
+    json["version"] = is_known ? Json(result.version.ToHex()) : Json(nullptr);
     if (operation.kind == OperationKind::kGet) {
       SetBytes(json, "value", result.value, base64);
       if (result.ttl) {
@@ -80,7 +88,7 @@ std::vector<std::string> ResultRow(const Context& context, const client::BatchOp
   return {OpName(operation.kind),
           BytesCell(context, operation.key),
           std::string(OutcomeName(result.outcome)),
-          result.ok() ? result.version.ToHex() : "",
+          HasVersion(result) ? result.version.ToHex() : "",
           result.ok() && operation.kind == OperationKind::kIncrement
               ? fmt::format("{}", result.number)
               : BytesCell(context, result.current_value.value_or(result.value)),
@@ -103,7 +111,8 @@ void PrintReceipts(const Context& context, const client::BatchResult& result, Js
 }
 
 int Print(Context& context, const client::BatchOperations& operations,
-          const client::BatchResult& result, bool receipt) {
+          const client::BatchResult& result, bool receipt,
+          const std::vector<std::string>& keyspaces = {}) {
   const bool base64 = context.base64();
   Table table({"op", "key", "outcome", "version", "value", "detail"});
   Json results = Json::array();
@@ -112,6 +121,9 @@ int Print(Context& context, const client::BatchOperations& operations,
     failed += Served(operations.all()[i], result.operations[i]) ? 0 : 1;
     table.Add(ResultRow(context, operations.all()[i], result.operations[i]));
     results.push_back(ResultJson(operations.all()[i], result.operations[i], base64));
+    if (!keyspaces.empty()) {
+      results.back()["keyspace"] = keyspaces[i];
+    }
   }
   if (receipt) {
     PrintReceipts(context, result, &results);
@@ -123,11 +135,25 @@ int Print(Context& context, const client::BatchOperations& operations,
   client::WriteResult whole;
   static_cast<client::Result&>(whole) = result;
   whole.request_id = result.request_id;
-  whole.status =
-      absl::Status(result.status.code(),
-                   fmt::format("{} of {} operations are not done; the first: {}", failed,
-                               result.operations.size(), std::string(result.status.message())));
+  if (keyspaces.empty()) {
+    whole.status =
+        absl::Status(result.status.code(),
+                     fmt::format("{} of {} operations are not done; the first: {}", failed,
+                                 result.operations.size(), std::string(result.status.message())));
+  }
   return context.Fail(whole);
+}
+
+client::BatchResult Transact(client::Client* client, const client::BatchOperations& operations,
+                             const std::vector<std::string>& keyspaces,
+                             const client::BatchOptions& options) {
+  std::vector<client::TransactionStep> steps;
+  for (const client::BatchOperation& operation : operations.all()) {
+    steps.push_back({.keyspace = keyspaces[steps.size()], .operation = operation});
+  }
+  const client::TransactionResult result =
+      client->Transact(steps, {.timeout = options.timeout, .request_id = options.request_id});
+  return static_cast<const client::BatchResult&>(result);
 }
 
 int RunBatch(Context& context, const BatchFlags& flags) {
@@ -138,7 +164,9 @@ int RunBatch(Context& context, const BatchFlags& flags) {
       return context.FailUsage("cannot read " + flags.file);
     }
   }
-  const auto operations = ReadBatch(flags.file == "-" ? std::cin : file);
+  std::vector<std::string> keyspaces;
+  const auto operations =
+      ReadBatch(flags.file == "-" ? std::cin : file, flags.transacts ? &keyspaces : nullptr);
   if (!operations.ok()) {
     return context.FailUsage(operations.status());
   }
@@ -156,11 +184,13 @@ int RunBatch(Context& context, const BatchFlags& flags) {
   if (client == nullptr) {
     return kExitUsage;
   }
-  const auto result = client->UncheckedKeyspace(flags.keyspace).Batch(*operations, options);
+  const auto result = flags.transacts
+                          ? Transact(client, *operations, keyspaces, options)
+                          : client->UncheckedKeyspace(flags.keyspace).Batch(*operations, options);
   if (result.operations.empty()) {
     return context.Fail(result);
   }
-  return Print(context, *operations, result, flags.receipt);
+  return Print(context, *operations, result, flags.receipt, keyspaces);
 }
 
 }  // namespace
@@ -177,6 +207,17 @@ void AddBatchCommand(Command& root) {
   batch.examples = {
       {"kvctl batch orders changes.jsonl", "each line of JSON is a read, write or check"},
       {"kvctl batch orders changes.jsonl --atomic", "apply all or none"}};
+
+  auto& own = root.NewFlags<BatchFlags>();
+  own.transacts = true;
+  Command& transact =
+      root.Add("transact", "Apply operations on any keys, all or nothing", RunBatch, own);
+  transact.Argument("FILE", &own.file,
+                    "JSON lines as for batch, each with a keyspace; - for stdin");
+  transact.Flag("--request-id", &own.request_id,
+                "retry a transaction of unknown outcome with the id that it printed");
+  transact.Flag("--receipt", &own.receipt, "show how the transaction was served");
+  transact.examples = {{"kvctl transact transfer.jsonl", "a false condition applies nothing"}};
 }
 
 }  // namespace quorate::kvctl

@@ -1,9 +1,11 @@
-// The lines of a batch: one operation each, as JSON.
+// The lines of a batch or transaction: one operation each, as proto/json_lines.h describes.
 #ifndef TOOLS_KVCTL_DATA_BATCH_INPUT_H_
 #define TOOLS_KVCTL_DATA_BATCH_INPUT_H_
 
 #include <istream>
+#include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "quorate/batch.h"
@@ -13,15 +15,14 @@ namespace quorate::kvctl {
 // Returns the value of the "op" field for this kind.
 const char* OpName(client::BatchOperation::Kind kind);
 
-// {"op":"get"|"put"|"del"|"increment"|"touch"|"check", "key":…, "value":…, "delta":1}, with one of
-// "ttl":"30m" and "ttl_ms":1800000, and one of "if_absent":true, "if_present":true, "if_value":…
-// and "if_version":"<32 hex digits>"; key_b64, value_b64 and if_value_b64 for bytes that are not
-// UTF-8. INVALID_ARGUMENT saying what is wrong: a field that is missing, of a wrong type, unknown,
-// or has no meaning for the operation.
-absl::StatusOr<client::BatchOperation> ParseBatchLine(std::string_view line);
+// A line must have a "keyspace" exactly if `keyspace` is not null. Errors are INVALID_ARGUMENT.
+absl::StatusOr<client::BatchOperation> ParseBatchLine(std::string_view line,
+                                                      std::string* keyspace = nullptr);
 
-// Parses all lines, skipping empty ones. Errors, including too large a batch, name the line.
-absl::StatusOr<client::BatchOperations> ReadBatch(std::istream& in);
+// Parses all lines, skipping empty ones. Errors, including too large a batch, name the line. For a
+// transaction, `keyspaces` receives the keyspace of each operation.
+absl::StatusOr<client::BatchOperations> ReadBatch(std::istream& in,
+                                                  std::vector<std::string>* keyspaces = nullptr);
 
 }  // namespace quorate::kvctl
 

@@ -11,67 +11,12 @@
 
 namespace quorate::kvctl {
 
-absl::StatusOr<std::string> TakeBytes(Json& json, const std::string& name) {
-  const auto text = json.find(name);
-  const auto base64 = json.find(name + "_b64");
-  if (text != json.end() && base64 != json.end()) {
-    return absl::InvalidArgumentError(
-        fmt::format("both \"{}\" and \"{}_b64\" are given", name, name));
-  }
-  if (text == json.end() && base64 == json.end()) {
-    return absl::InvalidArgumentError(
-        fmt::format("neither \"{}\" nor \"{}_b64\" is given", name, name));
-  }
-  const auto given = text != json.end() ? text : base64;
-  if (!given->is_string()) {
-    return absl::InvalidArgumentError(fmt::format("\"{}\" is not a string", given.key()));
-  }
-  if (text != json.end()) {
-    return std::move(given->get_ref<std::string&>());
-  }
-  auto bytes = FromBase64(given->get_ref<const std::string&>());
-  if (!bytes.ok()) {
-    return absl::InvalidArgumentError(
-        fmt::format("\"{}_b64\" is {}", name, std::string(bytes.status().message())));
-  }
-  return bytes;
-}
-
 void SetBytes(Json& json, const std::string& name, std::string_view bytes, bool base64) {
   if (!base64 && IsUtf8(bytes)) {
     json[name] = bytes;
   } else {
     json[name + "_b64"] = ToBase64(bytes);
   }
-}
-
-absl::StatusOr<Ttl> TakeTtl(const Json& json) {
-  const auto text = json.find("ttl");
-  const auto number = json.find("ttl_ms");
-  if (text != json.end() && number != json.end()) {
-    return absl::InvalidArgumentError(R"(both "ttl" and "ttl_ms" are given)");
-  }
-  if (number != json.end()) {
-    if (!number->is_number_unsigned() ||
-        number->get<uint64_t>() > static_cast<uint64_t>(client::kTtlMax.count())) {
-      return absl::InvalidArgumentError(
-          fmt::format(R"("ttl_ms" is not an integer from 0 (never) to {}, which is 100 years)",
-                      client::kTtlMax.count()));
-    }
-    return Ttl(std::chrono::milliseconds(number->get<int64_t>()));
-  }
-  if (text == json.end()) {
-    return Ttl();
-  }
-  if (!text->is_string()) {
-    return absl::InvalidArgumentError(
-        R"("ttl" is not a string such as "30m"; "ttl_ms" takes a number)");
-  }
-  const auto ttl = ParseTtl(text->get_ref<const std::string&>());
-  if (!ttl.ok()) {
-    return absl::InvalidArgumentError("\"ttl\": " + std::string(ttl.status().message()));
-  }
-  return Ttl(*ttl);
 }
 
 std::string RecordLine(const Record& record) {

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "proto/json_lines.h"
 #include "tools/kvctl/output/json.h"
 #include "tools/kvctl/output/ttl_text.h"
 
@@ -21,13 +22,6 @@ struct Record {
 
 // Sets `name` when the bytes are UTF-8 and `base64` is not asked for, else `name`_b64.
 void SetBytes(Json& json, const std::string& name, std::string_view bytes, bool base64 = false);
-
-// Extracts `name` or `name`_b64. Returns INVALID_ARGUMENT unless exactly one is there and valid.
-absl::StatusOr<std::string> TakeBytes(Json& json, const std::string& name);
-
-// Reads the optional "ttl_ms" (a number; 0 means never) or "ttl" (written like --ttl). Returns
-// INVALID_ARGUMENT if both are there or the time is invalid.
-absl::StatusOr<Ttl> TakeTtl(const Json& json);
 
 // Returns {"key": …, "value": …} without a newline, with "siblings": [{"value": …}] and "ttl_ms" if
 // the record has them. Bytes that are not UTF-8 go into key_b64 and value_b64.

@@ -1,43 +1,20 @@
 #include "tools/kvctl/output/ttl_text.h"
 
-#include <cmath>
 #include <cstdint>
 #include <utility>
 
-#include "common/text_parsing.h"
 #include "fmt/format.h"
+#include "proto/json_lines.h"
 #include "quorate/options.h"
 #include "tools/kvctl/output/encoding.h"
 
 namespace quorate::kvctl {
 
 absl::StatusOr<std::chrono::milliseconds> ParseTtl(std::string_view text) {
-  if (text == "never") {
-    return client::kNeverExpires;
-  }
-  const auto refuse = [text](std::string_view why) {
-    return absl::InvalidArgumentError(fmt::format("'{}' {}", Printable(text), why));
-  };
-  const auto bare = ParsePlainNumber(text);
-  const auto milliseconds = bare ? bare : ParseMilliseconds(text);
-  if (!milliseconds) {
-    return refuse("is not a time such as 500ms, 90s, 30m, 1h30m, 7d or 2w, nor never");
-  }
-  if (*milliseconds == 0) {
-    return refuse("is no time: say never for no expiry; kvctl del removes a key now");
-  }
-  if (bare) {
-    return refuse(fmt::format("has no unit: say {0}ms, {0}s, {0}m, {0}h, {0}d or {0}w", text));
-  }
-  // To whole microseconds first: 1.1s is a little more than 1100 in binary.
-  const double rounded = std::round(*milliseconds * 1000) / 1000;
-  if (rounded < 1) {
-    return refuse("is less than a millisecond: say 1ms or more");
-  }
-  if (rounded > static_cast<double>(client::kTtlMax.count())) {
-    return refuse("is more than 100 years: say never for no expiry");
-  }
-  return std::chrono::milliseconds(static_cast<int64_t>(std::ceil(rounded)));
+  const auto ttl = TtlOfText(text);
+  return ttl.ok() ? ttl
+                  : absl::InvalidArgumentError(fmt::format("'{}' {}", Printable(text),
+                                                           std::string(ttl.status().message())));
 }
 
 absl::StatusOr<Ttl> TtlOfFlag(const std::optional<std::string>& typed) {

@@ -1,0 +1,145 @@
+#include "server/service/transaction_plan.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "common/routing_key.h"
+#include "fmt/format.h"
+#include "proto/error_detail.h"
+#include "proto/key_value_methods.h"
+#include "server/cluster/state/cluster_state.h"
+#include "server/cluster/state/keyspace_policy.h"
+#include "server/replication/feature_level.h"
+#include "server/service/batch_plan.h"
+#include "server/service/batch_result.h"
+#include "server/service/key_operation.h"
+#include "server/service/routing.h"
+
+namespace quorate {
+namespace {
+
+// Returns the atomic batch with the same operations, so that the rules for those apply.
+absl::StatusOr<kv::v1::BatchRequest> CheckedAsBatch(const kv::v1::TransactRequest& request) {
+  if (request.operations().empty() || request.operations_size() > kTransactionOperationsMax) {
+    return InvalidField(
+        "operations",
+        fmt::format("must be 1..{}, not {}", kTransactionOperationsMax, request.operations_size()));
+  }
+  kv::v1::BatchRequest batch;
+  *batch.mutable_header() = request.header();
+  batch.mutable_header()->set_keyspace(KeyspaceOf(request, request.operations(0)));
+  batch.set_atomic(true);
+  *batch.mutable_operations() = request.operations();
+  for (int i = 0; i < request.operations_size(); ++i) {
+    const absl::Status named = CheckKeyspaceName(fmt::format("operations[{}].keyspace", i),
+                                                 KeyspaceOf(request, request.operations(i)));
+    if (!named.ok()) {
+      return named;
+    }
+    batch.mutable_operations(i)->clear_keyspace();
+  }
+  if (absl::Status valid = CheckBatch(batch, "transactions"); !valid.ok()) {
+    return valid;
+  }
+  return batch;
+}
+
+absl::Status CheckInKeyspace(const kv::v1::BatchRequest& batch, int position,
+                             const kv::v1::Keyspace& keyspace) {
+  if (IsQuorum(keyspace)) {
+    return MakeError(
+        kv::v1::REASON_NEEDS_RAFT, kv::v1::OUTCOME_NOT_DONE,
+        fmt::format("operations[{}]: {} has replication = quorum, whose replicas share "
+                    "no log in which to lock a key; transactions need replication = raft",
+                    position, keyspace.name()));
+  }
+  const kv::v1::BatchOperation& operation = batch.operations(position);
+  absl::Status status = VisitOperation(operation, [&keyspace](const auto& each) {
+    return CheckOperationIn(each, keyspace.policy());
+  });
+  if (!operation.put().context().empty() || !operation.delete_().context().empty()) {
+    status = InvalidField("context", "is for keyspaces with replication = quorum");
+  }
+  return ErrorOfOperation(batch, position, status);
+}
+
+TransactionPlan::Part& PartOf(const kv::v1::Keyspace& keyspace, std::string_view key,
+                              TransactionPlan* plan) {
+  const uint32_t partition =
+      PartitionOfKey(key, RoutingRuleOf(keyspace), keyspace.policy().partitions());
+  const GroupId group(keyspace.partitions(static_cast<int>(partition)).group_id());
+  const auto found = std::ranges::find(plan->parts, group, &TransactionPlan::Part::group);
+  if (found != plan->parts.end()) {
+    return *found;
+  }
+  plan->parts.push_back({.group = group});
+  plan->parts.back().batch.set_atomic(true);
+  return plan->parts.back();
+}
+
+}  // namespace
+
+absl::StatusOr<TransactionPlan> PlanTransaction(const ClusterView& view,
+                                                const kv::v1::TransactRequest& request) {
+  auto batch = CheckedAsBatch(request);
+  if (!batch.ok()) {
+    return batch.status();
+  }
+  if (const uint32_t level = FeatureLevelIn(view.state()); level < kTransactionsFrom) {
+    return NotAvailableYet("operations", fmt::format("feature level {} (the cluster has {})",
+                                                     kTransactionsFrom, level));
+  }
+  TransactionPlan plan;
+  std::set<std::pair<GroupId, std::string_view>> written;
+  for (int i = 0; i < request.operations_size(); ++i) {
+    const kv::v1::BatchOperation& operation = request.operations(i);
+    const auto keyspace = RequireKeyspace(view, KeyspaceOf(request, operation));
+    const absl::Status allowed =
+        keyspace.ok() ? CheckInKeyspace(*batch, i, **keyspace) : keyspace.status();
+    if (!allowed.ok()) {
+      return allowed;
+    }
+    TransactionPlan::Part& part = PartOf(**keyspace, KeyOf(operation), &plan);
+    if (PermissionForStep(operation) != Permission::kRead) {
+      if (!written.emplace(part.group, KeyOf(operation)).second) {
+        return ErrorOfOperation(*batch, i,
+                                InvalidField("key", "is written twice in a transaction"));
+      }
+      plan.writes = part.writes = true;
+      plan.writes_other_keyspace |= (*keyspace)->name() != batch->header().keyspace();
+    }
+    plan.gets.push_back(operation.has_get());
+    *part.batch.add_steps() =
+        StepOf(std::move(*batch->mutable_operations(i)), i, (*keyspace)->policy());
+  }
+  if (plan.writes && request.header().has_request_id()) {
+    plan.request_id = request.header().request_id();
+  }
+  return plan;
+}
+
+absl::StatusOr<std::vector<kv::v1::BatchResult>> TransactionResults(const std::vector<bool>& gets,
+                                                                    WriteAnswer answer) {
+  if (answer.result.answer_too_large()) {
+    return AnswerTooLarge();
+  }
+  auto& steps = *answer.result.mutable_steps();
+  if (static_cast<size_t>(steps.size()) != gets.size()) {
+    return InvalidField("header.request_id", "was used for another request");
+  }
+  std::vector<kv::v1::BatchResult> results;
+  for (internal::v1::AppliedResult& step : steps) {
+    if (const absl::Status refused = RefusalOf(step); !refused.ok()) {
+      kv::v1::ErrorDetail detail = DetailOf(refused).value_or(kv::v1::ErrorDetail());
+      detail.set_operation(static_cast<uint32_t>(results.size()));
+      return MakeError(detail, fmt::format("operations[{}]: {}; nothing was applied",
+                                           results.size(), std::string(refused.message())));
+    }
+    results.push_back(StepResult(std::move(step), gets[results.size()], answer));
+    results.back().clear_receipt();  // the position is the primary's
+  }
+  return results;
+}
+
+}  // namespace quorate

@@ -1,0 +1,69 @@
+#include "server/service/transactions/step_sender.h"
+
+#include <utility>
+
+#include "fmt/format.h"
+#include "proto/error_detail.h"
+#include "server/service/forwarding/forwarded_call.h"
+
+namespace quorate {
+
+using internal::v1::AppliedResult;
+using internal::v1::Command;
+
+Command StepSender::CommandOf(TransactionKind kind, const internal::v1::AttemptId& attempt) {
+  Command command;
+  command.mutable_transaction()->set_kind(kind);
+  *command.mutable_transaction()->mutable_attempt() = attempt;
+  return command;
+}
+
+Coroutine<AppliedResult> StepSender::Send(GroupId group, Command command, MonotonicTime deadline) {
+  internal::v1::PassedRequest request;
+  request.mutable_step()->set_group_id(group.value());
+  *request.mutable_step()->mutable_command() = std::move(command);
+  auto answer = co_await Await<internal::v1::PassedAnswer>([&](auto done) {
+    ForwardedCall::StartRound(&forwarding_, host_->LeaderOf(group), std::move(request), deadline,
+                              std::move(done));
+  });
+  if (answer.ok()) {
+    co_return std::move(*answer->mutable_step());
+  }
+  const absl::Status& error = answer.status();
+  co_return MakeError(IsForAnotherNode(error) ? kv::v1::REASON_NO_LEADER : ReasonOf(error),
+                      OutcomeOf(error),
+                      fmt::format("{}: {}", NameOf(group), std::string(error.message())));
+}
+
+Coroutine<AppliedResult> StepSender::Tell(GroupId group, TransactionKind kind,
+                                          internal::v1::AttemptId attempt, MonotonicTime deadline) {
+  // A group with a higher id may be one that this node has not heard of yet.
+  if (const auto view = parts().view->Get(); view->group(group.value()).keyspace == nullptr &&
+                                             group.value() < view->state().next_group_id()) {
+    co_return AppliedResult();
+  }
+  co_return co_await Send(group, CommandOf(kind, attempt), deadline);
+}
+
+Coroutine<> StepSender::Finish(GroupId group, TransactionKind kind,
+                               internal::v1::AttemptId attempt) {
+  CO_TRY(Tell(group, kind, std::move(attempt), Now() + kTimeout));
+  co_return absl::OkStatus();
+}
+
+void StepSender::TellMetaLeader(internal::v1::PassedRequest request) const {
+  if (const NodeId leader = meta_->leader(); !leader.IsZero() && parts().client->Reaches(leader)) {
+    parts().client->Ask(leader, std::move(request), Now() + kTimeout,
+                        [](const auto& /*answer*/) {});
+  }
+}
+
+std::string StepSender::NameOf(GroupId group) const {
+  const auto view = parts().view->Get();
+  const GroupPlace place = view->group(group.value());
+  return place.keyspace == nullptr ? fmt::format("group {}", group.value())
+                                   : fmt::format("partition {} of {}", place.placement->partition(),
+                                                 place.keyspace->name());
+}
+
+}  // namespace quorate

@@ -1,0 +1,137 @@
+// Transactions as functions, from the public client to the server and back.
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <memory>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "quorate/lock.h"
+#include "quorate/testing/local_node.h"
+
+namespace quorate::testing {
+namespace {
+
+class LocalNodeTransactionTest : public ::testing::Test {
+ protected:
+  using Transaction = client::Transaction;
+
+  void SetUp() override {
+    node_ = LocalNode::Start().value();
+    client_ = client::Client::Connect(
+                  {.endpoints = {node_->endpoint()}, .default_timeout = std::chrono::minutes(5)})
+                  .value();
+    for (const char* name : {"left", "right"}) {
+      ASSERT_TRUE(node_->CreateKeyspace(name, {.partitions = 4}).ok());
+      ASSERT_TRUE(client_->keyspace(name).Put("k", "old").ok());
+    }
+  }
+
+  std::unique_ptr<LocalNode> node_;
+  std::unique_ptr<client::Client> client_;
+};
+
+TEST_F(LocalNodeTransactionTest, AFunctionReadsItsOwnWritesAndOthersSeeThemAtTheEnd) {
+  const auto result = client_->Transact([&](Transaction& transaction) {
+    transaction.Put("left", "k", "new");
+    transaction.Delete("right", "k");
+    EXPECT_TRUE(transaction.Get("right", "never").absent());
+    transaction.Delete("right", "never");
+    EXPECT_EQ(transaction.Get("left", "k").value, "new");
+    EXPECT_TRUE(transaction.Get("right", "k").absent());
+    EXPECT_EQ(client_->keyspace("left").Get("k").value, "old");
+    return absl::OkStatus();
+  });
+  ASSERT_TRUE(result.ok()) << result.status;
+  EXPECT_EQ(result.runs, 1);
+  EXPECT_EQ(client_->keyspace("left").Get("k").value, "new");
+  EXPECT_TRUE(client_->keyspace("right").Get("k").absent());
+}
+
+TEST_F(LocalNodeTransactionTest, AFunctionRunsAgainIfWhatItReadHasChangedHoweverItEnds) {
+  for (const std::string ending : {"writes", "only reads", "gives up", "checks", "errs"}) {
+    for (const std::string& key : {std::string("k"), "absent while it " + ending}) {
+      std::vector<std::string> seen;
+      const auto result = client_->Transact([&](Transaction& transaction) {
+        seen.push_back(transaction.Get("right", key).value_or(""));
+        EXPECT_TRUE(seen.size() > 1 || client_->keyspace("right").Put(key, ending).ok());
+        if (ending == "writes") {
+          transaction.Put("left", "copy", seen.back());
+        } else if (ending == "errs") {
+          EXPECT_FALSE(transaction.Get("left", "").ok());
+        } else if (ending == "checks") {
+          transaction.Put("left", "copy", "never");
+          transaction.Check("left", "k", client::Condition::IfAbsent());
+        }
+        return ending == "gives up" ? absl::NotFoundError(seen.back()) : absl::OkStatus();
+      });
+      EXPECT_EQ(result.runs, 2) << ending;
+      EXPECT_EQ(seen.back(), ending);
+      EXPECT_EQ(result.ok(), ending == "writes" || ending == "only reads") << result.status;
+      EXPECT_EQ(result.status == absl::NotFoundError(ending), ending == "gives up");
+      EXPECT_EQ(client_->keyspace("left").Get("copy").value, "writes");
+    }
+  }
+}
+
+TEST_F(LocalNodeTransactionTest, AFailedReadEndsTheTransactionEvenIfTheFunctionIgnoresIt) {
+  const auto result = client_->Transact([](Transaction& transaction) {
+    transaction.Put("left", "k", transaction.Get("missing", "k").value_or("default"));
+    return absl::OkStatus();
+  });
+  EXPECT_EQ(result.reason, client::Reason::kKeyspaceNotFound);
+  EXPECT_EQ(client_->keyspace("left").Get("k").value, "old");
+}
+
+TEST_F(LocalNodeTransactionTest, ALockFencesWritesInAnotherKeyspace) {
+  auto taken = client::Lock::Acquire(client_->keyspace("left"), "job", std::chrono::hours(1));
+  ASSERT_TRUE(taken.ok()) << taken.status;
+  const client::Condition held = client::Condition::IfVersion(taken.lock.token());
+  const auto write = [&](const std::string& value) {
+    return client_->Transact([&](Transaction& transaction) {
+      transaction.Check("left", "job", held);
+      transaction.Put("right", "k", value);
+      return absl::OkStatus();
+    });
+  };
+  EXPECT_TRUE(write("in time").ok());
+  ASSERT_TRUE(taken.lock.Release().ok());
+  EXPECT_EQ(write("too late").reason, client::Reason::kConditionFalse);
+  EXPECT_EQ(client_->keyspace("right").Get("k").value, "in time");
+}
+
+TEST_F(LocalNodeTransactionTest, SixtyFourThreadsOnTenAccountsAllFinishAndLoseNothing) {
+  constexpr int kThreads = 64;
+  constexpr int kTransfers = 5;
+  const auto add = [](Transaction& transaction, int account, int amount) {
+    const std::string key = std::to_string(account % 10);
+    const int balance = std::stoi(transaction.Get("left", key).value_or("0"));
+    transaction.Put("left", key, std::to_string(balance + amount));
+  };
+  std::vector<int> expected(10);
+  std::vector<std::jthread> threads;
+  for (int i = 0; i < kThreads; ++i) {
+    const int to = i + 1 + i / 10;
+    expected[static_cast<size_t>(i % 10)] -= kTransfers;
+    expected[static_cast<size_t>(to % 10)] += kTransfers;
+    threads.emplace_back([&, i, to] {
+      for (int transfer = 0; transfer < kTransfers; ++transfer) {
+        const auto result = client_->Transact([&](Transaction& transaction) {
+          add(transaction, i, -1);
+          add(transaction, to, 1);
+          return absl::OkStatus();
+        });
+        EXPECT_TRUE(result.ok()) << result.status;
+      }
+    });
+  }
+  threads.clear();
+  for (size_t account = 0; account < expected.size(); ++account) {
+    EXPECT_EQ(client_->keyspace("left").Get(std::to_string(account)).value,
+              std::to_string(expected[account]));
+  }
+}
+
+}  // namespace
+}  // namespace quorate::testing

@@ -1,0 +1,544 @@
+// Transactions across partitions, on whole nodes.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <chrono>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "client/src/watch/watch_call.h"
+#include "tests/sim/cluster/meta_call.h"
+#include "tests/sim/cluster/whole_nodes.h"
+
+namespace quorate::sim {
+namespace {
+
+using ::testing::HasSubstr;
+
+class TransactionTest : public ::testing::Test, protected WholeNodes {
+ protected:
+  using Kind = client::BatchOperation::Kind;
+  using Step = client::TransactionStep;
+  using Pending = std::shared_ptr<std::optional<client::TransactionResult>>;
+  static constexpr std::chrono::milliseconds kBriefly{300};
+  static constexpr std::chrono::seconds kSecond{1};
+
+  // "three" has three replicas. "a", "b" and "c" have one, each on another node.
+  TransactionTest() : WholeNodes(/*seed=*/49, /*nodes=*/5) {
+    cluster_.replication().log_keep_bytes = 1;
+    Found("three", 1);
+    for (const char* name : {"a", "b", "c"}) {
+      Create(name, {.replicas = 1, .partitions = 1});
+      EXPECT_TRUE(Write(name, "k", "0").ok());
+    }
+    EXPECT_TRUE(Write("three", "k", "0").ok());
+    EXPECT_NE(LeaderOf("a"), LeaderOf("b"));
+    // The first transaction of a keyspace waits for the meta group.
+    for (const char* name : {"a", "three"}) {
+      EXPECT_TRUE(Transact({Get(name), {"c", {.kind = Kind::kDelete, .key = "none"}}}).ok());
+    }
+    Until([&] { return AllAreFinished(); });
+  }
+
+  void Create(const std::string& name, const client::Policy& policy) {
+    ASSERT_TRUE(Await<client::CreateKeyspaceResult>([&](auto done) {
+                  client_.core().CreateKeyspace(name, policy, {}, done);
+                }).ok());
+  }
+  static Step Add(const std::string& keyspace, const std::string& key = "k", int64_t delta = 1) {
+    return {keyspace, {.kind = Kind::kIncrement, .key = key, .delta = delta}};
+  }
+  static Step Get(const std::string& keyspace, const std::string& key = "k") {
+    return {keyspace, {.kind = Kind::kGet, .key = key}};
+  }
+  static Step Check(const std::string& keyspace, const std::string& value) {
+    return {keyspace, {.kind = Kind::kCheck, .key = "k", .condition = {.if_value = value}}};
+  }
+  Pending Begin(const std::vector<Step>& steps, client::TransactionOptions options) {
+    auto pending = std::make_shared<std::optional<client::TransactionResult>>();
+    client_.core().Transact(steps, options, [pending](auto result) { *pending = result; });
+    return pending;
+  }
+  client::TransactionResult End(const Pending& pending) {
+    Until([&] { return pending->has_value(); });
+    return pending->value_or(client::TransactionResult());
+  }
+  client::TransactionResult Transact(const std::vector<Step>& steps,
+                                     std::optional<client::RequestId> id = {}) {
+    return End(Begin(steps, {.timeout = kTimeout, .request_id = id}));
+  }
+  void Until(const std::function<bool()>& done) {
+    EXPECT_TRUE(scheduler_.RunUntilTrue(done, 30 * kSecond));
+  }
+
+  GroupId GroupOf(const std::string& keyspace) {
+    for (uint32_t machine = 1; !groups_.contains(keyspace); ++machine) {
+      if (const auto* found = cluster_.node(machine)->cluster_view()->keyspace(keyspace)) {
+        groups_[keyspace] = GroupId(found->partitions(0).group_id());
+      }
+    }
+    return groups_[keyspace];
+  }
+  // Returns a machine, or 0.
+  uint32_t LeaderOf(const std::string& keyspace) {
+    for (uint32_t machine = 1; machine <= cluster_.size(); ++machine) {
+      if (cluster_.IsRunning(machine) &&
+          cluster_.node(machine)->replica_host()->LedTerm(GroupOf(keyspace)) != 0) {
+        return machine;
+      }
+    }
+    return 0;
+  }
+  bool HasRecord(const std::string& keyspace) {
+    const uint32_t leader = LeaderOf(keyspace);
+    return leader != 0 &&
+           cluster_.node(leader)->replica_host()->Transactions().contains(GroupOf(keyspace));
+  }
+  bool AllAreFinished() {
+    for (uint32_t machine = 1; machine <= cluster_.size(); ++machine) {
+      if (cluster_.IsRunning(machine) &&
+          !cluster_.node(machine)->replica_host()->Transactions().empty()) {
+        return false;
+      }
+    }
+    return true;
+  }
+  // Runs a transaction whose primary is "a" and which locks keys of "b". Crashes the node of
+  // `victim` as soon as `has_record` has the transaction's record, and returns its machine.
+  uint32_t Interrupt(std::vector<Step> in_b, const std::string& has_record,
+                     const std::string& victim) {
+    in_b.insert(in_b.begin(), Add("a"));
+    const Pending pending = Begin(in_b, {.timeout = kBriefly});
+    Until([&] { return HasRecord(has_record); });
+    const uint32_t machine = LeaderOf(victim);
+    cluster_.Crash(machine, CrashKind::kProcess);
+    EXPECT_EQ(End(pending).outcome, client::Outcome::kUnknown);
+    return machine;
+  }
+  uint32_t LeavePrepared(const std::vector<Step>& in_b) { return Interrupt(in_b, "b", "a"); }
+  uint32_t LeaveCommitted() { return Interrupt({Add("b")}, "a", "b"); }
+  void Revive(uint32_t machine) {
+    ASSERT_TRUE(cluster_.Start(machine).ok());
+    Until([&] { return LeaderOf("a") != 0 && LeaderOf("b") != 0 && AllAreFinished(); });
+  }
+  client::ScanPage Scan(const client::ScanRange& range, bool reverse = false) {
+    return Await<client::ScanPage>([&](auto done) {
+      client_.core().Scan("b", range, {.timeout = kBriefly, .reverse = reverse}, done);
+    });
+  }
+  std::vector<client::ClusterTask> Tasks() {
+    return Await<client::ListTasksResult>(
+               [&](auto done) { client_.core().ListTasks({.timeout = kTimeout}, done); })
+        .tasks;
+  }
+  void Drop(const std::string& name) {
+    const auto dropped = Await<client::DropKeyspaceResult>(
+        [&](auto done) { client_.core().DropKeyspace(name, {.timeout = kTimeout}, done); });
+    EXPECT_TRUE(dropped.ok()) << dropped.status;
+  }
+  void HandOver(uint32_t to) {
+    const client::PartitionMove move{.keyspace = "three",
+                                     .to_node = cluster_.node(to)->identity().node_id.value()};
+    EXPECT_TRUE(Await<client::TransferLeaderResult>([&](auto done) {
+                  client_.core().TransferLeader(SimCluster::AddressOf(LeaderOf("three")), move, {},
+                                                done);
+                }).ok());
+    Until([&] { return LeaderOf("three") == to; });
+  }
+
+  std::map<std::string, GroupId> groups_;
+};
+
+TEST_F(TransactionTest, AppliesEveryKindOfStepAcrossKeyspaces) {
+  const client::WriteResult before = Write("c", "gone", "x");
+  const auto result = Transact({Add("a", "k", 5),
+                                Add("b", "k", 7),
+                                Get("b"),
+                                Get("c", "absent"),
+                                {"c", {.kind = Kind::kDelete, .key = "gone"}},
+                                {"c", {.kind = Kind::kTouch, .key = "k", .ttl = 60 * kSecond}},
+                                {"three", {.kind = Kind::kPut, .key = "new", .value = "v"}},
+                                Check("three", "0")});
+  ASSERT_TRUE(result.ok()) << result.status;
+  EXPECT_EQ(result.operations[0].number, 5);
+  EXPECT_EQ(result.operations[1].number, 7);
+  EXPECT_EQ(result.operations[1].version, Read("b", "k").version);
+  EXPECT_EQ(result.operations[2].value, "0") << "a get sees the state before the transaction";
+  EXPECT_TRUE(result.operations[3].absent());
+  EXPECT_TRUE(result.operations[4].existed);
+  EXPECT_GT(result.operations[4].version, before.version);
+  EXPECT_EQ(result.operations[5].version, Read("c", "k").version);
+  EXPECT_TRUE(Read("c", "k").ttl.has_value());
+  EXPECT_TRUE(Read("c", "gone").absent());
+  EXPECT_EQ(Read("three", "new").value, "v");
+  scheduler_.RunFor(kBriefly);
+  EXPECT_TRUE(AllAreFinished());
+}
+
+TEST_F(TransactionTest, AFalseConditionAnywhereAppliesNothingAndIsNamed) {
+  const std::vector<std::string> names = {"a", "b", "c"};
+  for (const std::string& name : names) {
+    const auto result = Transact({Add("a"), Add("b"), Add("c"), Check(name, "other")});
+    EXPECT_EQ(result.outcome, client::Outcome::kNotDone);
+    EXPECT_EQ(result.reason, client::Reason::kConditionFalse);
+    EXPECT_EQ(result.failed_step, 3U);
+    EXPECT_EQ(result.operations[3].current_value, "0");
+    scheduler_.RunFor(kBriefly);
+    EXPECT_TRUE(AllAreFinished()) << name;
+    for (const std::string& each : names) {
+      EXPECT_EQ(Read(each, "k").value, "0");
+    }
+  }
+}
+
+TEST_F(TransactionTest, ARetryGetsTheFirstAnswerWhetherOrNotItsConditionsStillHold) {
+  for (const std::vector<Step>& steps : {std::vector{Add("a"), Add("b"), Check("b", "0")},
+                                         std::vector{Add("a"), Add("b"), Get("b")}}) {
+    const auto first = Transact(steps);
+    const auto again = Transact(steps, first.request_id);
+    ASSERT_TRUE(first.ok() && again.ok()) << again.status;
+    EXPECT_EQ(again.operations[1].number, first.operations[1].number);
+    EXPECT_EQ(again.operations[2].value, first.operations[2].value);
+    EXPECT_EQ(Read("b", "k").value, std::to_string(first.operations[1].number));
+  }
+}
+
+TEST_F(TransactionTest, RefusesBadInputBeforeItLogsAnything) {
+  Create("leaderless", {.replication = client::Replication::kQuorum, .partitions = 1});
+  const Step large{"c", {.kind = Kind::kPut, .key = "k", .value = std::string(2 << 20, 'v')}};
+  const auto index = [this] { return Read("b", "k").receipt.position.value().applied_index; };
+  const uint64_t before = index();
+  for (const auto& [last, why] :
+       {std::pair(std::vector(255, Get("b")), "must be 1 to 256"),
+        std::pair(std::vector{Add("b")}, "operations[2].increment.key: is written twice"),
+        std::pair(std::vector{large}, "operations[2].put.value"),
+        std::pair(std::vector{Get("leaderless")}, "transactions need replication = raft"),
+        std::pair(std::vector{Get("missing")}, "no keyspace is named missing")}) {
+    std::vector steps{Add("a"), Add("b")};
+    steps.insert(steps.end(), last.begin(), last.end());
+    const auto result = Transact(steps);
+    EXPECT_EQ(result.outcome, client::Outcome::kNotDone);
+    EXPECT_THAT(std::string(result.status.message()), HasSubstr(why));
+  }
+  EXPECT_EQ(index(), before);
+}
+
+TEST_F(TransactionTest, ReadsAreLimitedOverAllPartitions) {
+  for (const char* name : {"a", "b", "c"}) {
+    ASSERT_TRUE(Write(name, "large", std::string(600 << 10, 'v')).ok());
+  }
+  for (const char* other : {"a", "c"}) {
+    const auto result = Transact({Add("a"), Add("b"), Get("b", "large"), Get(other, "large")});
+    EXPECT_EQ(result.exact_reason(), client::ExactReason::kAnswerTooLarge) << result.status;
+    EXPECT_EQ(Read("b", "k").value, "0");
+  }
+}
+
+// Each round crashes a node one event later, until the transaction has left no trace by then.
+TEST_F(TransactionTest, ACrashAtAnyStepAppliesAllOrNothingAndLeavesNoLock) {
+  const std::vector steps{Add("three"), Add("b"), Add("c"), Get("a")};
+  int applied = 0;
+  int undone = 0;
+  for (const char* victim : {"three", "b", "a"}) {
+    for (int events = 0, ended = 0; ended < 3; ++events) {
+      ASSERT_TRUE(Transact(steps).ok());  // wakes the groups
+      Until([&] { return AllAreFinished(); });
+      ++applied;
+      const uint32_t machine = LeaderOf(victim);
+      const Pending pending = Begin(steps, {.timeout = kBriefly});
+      for (int i = 0; i < events; ++i) {
+        scheduler_.RunOne();
+      }
+      ended += pending->has_value() && AllAreFinished() ? 1 : 0;
+      cluster_.Crash(machine, CrashKind::kPowerLoss);
+      const auto first = End(pending);
+      Revive(machine);
+      const std::string value = Read("three", "k").value;
+      const bool is_applied = value == std::to_string(applied + 1);
+      ASSERT_NE(first.outcome, is_applied ? client::Outcome::kNotDone : client::Outcome::kDone);
+      ASSERT_EQ(Read("b", "k").value, value) << victim << " after " << events;
+      ASSERT_EQ(Read("c", "k").value, value) << victim << " after " << events;
+      undone += is_applied ? 0 : 1;
+      ASSERT_EQ(Transact(steps, first.request_id).operations[2].number, ++applied);
+    }
+  }
+  EXPECT_GT(undone, 10);
+  EXPECT_GT(cluster_.Sum("quorate_transactions_recovered_total"), 10U);
+}
+
+TEST_F(TransactionTest, AnIntentBlocksOnlyItsOwnKeyAndIsNamedWhileItIsStuck) {
+  ASSERT_TRUE(Write("b", "before", "v").ok() && Write("b", "last", "v").ok());
+  const uint32_t primary = LeavePrepared({Add("b"), Add("b", "key that is absent")});
+  EXPECT_THAT(std::string(Read("b", "k", kBriefly).status.message()), HasSubstr("had locked"));
+  EXPECT_FALSE(Read("b", "key that is absent", kBriefly).absent());
+  const auto stale = Await<client::GetResult>(
+      [&](auto done) { client_.core().Get("b", "k", {.read = client::ReadMode::kBounded}, done); });
+  EXPECT_EQ(stale.value, "0");
+  EXPECT_FALSE(stale.receipt.linearizable);
+  std::vector<client::Outcome> puts(3, client::Outcome::kUnknown);  // they may share a log entry
+  for (size_t i = 0; i < puts.size(); ++i) {
+    client_.core().Put("b", i == 1 ? "k" : "x" + KeyOf(static_cast<int>(i)), "v",
+                       {.timeout = kBriefly}, [&puts, i](auto put) { puts[i] = put.outcome; });
+  }
+  scheduler_.RunFor(kSecond);
+  EXPECT_THAT(puts, testing::ElementsAre(client::Outcome::kDone, client::Outcome::kNotDone,
+                                         client::Outcome::kDone));
+  for (const bool reverse : {false, true}) {
+    const client::ScanPage page = Scan({.end = "x"}, reverse);
+    ASSERT_EQ(page.entries.size(), 1U) << page.status;
+    EXPECT_EQ(page.entries[0].key, reverse ? "last" : "before");
+    EXPECT_NE(page.next_page_token, "");
+    EXPECT_FALSE(Scan({.prefix = "k"}, reverse).ok());
+  }
+  scheduler_.RunFor(6 * kSecond);
+  const auto tasks = Tasks();
+  ASSERT_EQ(tasks.size(), 1U);
+  EXPECT_TRUE(tasks[0].stuck && tasks[0].kind == client::ClusterTaskKind::kTransaction);
+  EXPECT_EQ(tasks[0].keyspace, "b");
+  EXPECT_THAT(tasks[0].waits_for, HasSubstr("partition 0 of a"));
+  EXPECT_GE(cluster_.Sum("quorate_transaction_lock_age_seconds"), 6U);
+
+  std::optional<client::WriteResult> put;
+  client_.core().Put("b", "k", "9", {.timeout = kTimeout}, [&put](auto done) { put = done; });
+  scheduler_.RunFor(kBriefly);
+  Revive(primary);
+  Until([&] { return put.has_value(); });
+  EXPECT_EQ(put.value().attempts, 1) << "the node proposes it again";
+  EXPECT_EQ(Read("b", "k").value, "9");
+}
+
+TEST_F(TransactionTest, ACommitIsReadEverywhereOnceItIsReadAnywhere) {
+  const auto watch = client_.core().Watch("b", {}, {});
+  std::vector<std::string> watched;
+  const std::function<void()> next = [&] {
+    watch->Next([&](const client::WatchUpdate& update) {
+      for (const client::WatchEvent& event : update.events) {
+        watched.push_back(event.value);
+      }
+      if (update.ok()) {
+        next();
+      }
+    });
+  };
+  next();
+  Until([&] { return watched.size() == 2; });  // the key, and "ready"
+  const uint32_t participant = LeaveCommitted();
+  EXPECT_EQ(Read("a", "k").value, "1");
+  const uint32_t primary = LeaderOf("a");
+  cluster_.Crash(primary, CrashKind::kPowerLoss);
+  ASSERT_TRUE(cluster_.Start(participant).ok());
+  EXPECT_FALSE(Read("b", "k", 3 * kSecond).ok());
+  Revive(primary);
+  EXPECT_EQ(Read("b", "k").value, "1");
+  Until([&] { return watched.back() == "1"; });
+  watch->Cancel();
+  scheduler_.RunFor(kSecond);
+}
+
+TEST_F(TransactionTest, ASharedLockAdmitsReadsAndTouchesAndKeepsItsKeyFromExpiring) {
+  for (const char* key : {"k", "other"}) {
+    ASSERT_TRUE(Await<client::WriteResult>([&](auto done) {
+                  client_.core().Put("b", key, "0", {.ttl = 3 * kSecond}, done);
+                }).ok());
+  }
+  const uint32_t primary = LeavePrepared({Check("b", "0")});
+  const auto touch = [this] {
+    return Await<client::WriteResult>([&](auto done) {
+      client_.core().Touch("b", "k", {.timeout = kBriefly, .ttl = kSecond}, done);
+    });
+  };
+  EXPECT_TRUE(Transact({Add("c"), Check("b", "0")}).ok());
+  EXPECT_EQ(Write("b", "k", "1", kBriefly).outcome, client::Outcome::kNotDone);
+  EXPECT_EQ(Scan({}).entries.size(), 2U);
+  EXPECT_TRUE(touch().ok());
+  scheduler_.RunFor(5 * kSecond);
+  EXPECT_EQ(cluster_.Sum("quorate_expired_records_total"), 1U) << "the other key";
+  EXPECT_EQ(Read("b", "k").value, "0");
+  EXPECT_FALSE(Scan({}).ok()) << "it would hide the key";
+  EXPECT_FALSE(touch().ok()) << "it is too late to keep it";
+  Revive(primary);
+  Until([&] { return cluster_.Sum("quorate_expired_records_total") == 2; });
+}
+
+TEST_F(TransactionTest, LocksTravelInASnapshot) {
+  const uint32_t primary = LeavePrepared({Add("b")});
+  const uint32_t from = LeaderOf("b");
+  ASSERT_TRUE(Await<client::DrainNodeResult>([&](auto done) {
+                client_.core().DrainNode(cluster_.node(from)->identity().node_id.value(), false,
+                                         {.timeout = kTimeout}, done);
+              }).ok());
+  Until([&] { return LeaderOf("b") != 0 && LeaderOf("b") != from; });
+  EXPECT_GT(cluster_.Sum("quorate_snapshots_installed_total"), 0U);
+  EXPECT_FALSE(Read("b", "k", kSecond).ok());
+  Revive(primary);
+  EXPECT_EQ(Read("b", "k").value, Read("a", "k").value);
+}
+
+// "b" asks the primary about its lock while the prepare in "c" is still on its way to the disk.
+TEST_F(TransactionTest, ASlowAttemptIsNotAbortedInPart) {
+  cluster_.machine(LeaderOf("c")).disk().SetExtraLogSync(2 * kSecond);
+  EXPECT_TRUE(Transact({Add("a"), Add("b"), Add("c")}).ok());
+  EXPECT_EQ(Read("b", "k").value, "1");
+}
+
+TEST_F(TransactionTest, AnAttemptDoesNotCommitAfterAnotherLeaderHasAbortedIt) {
+  const uint32_t coordinator = LeaderOf("three");
+  const auto placed = cluster_.node(coordinator)->cluster_view()->group(GroupOf("three").value());
+  std::vector<uint32_t> followers;
+  for (uint32_t machine = 1; machine <= cluster_.size(); ++machine) {
+    if (machine != coordinator &&
+        ReplicaOn(cluster_.node(machine)->identity().node_id, placed.placement->replicas())) {
+      followers.push_back(machine);
+    }
+  }
+  const uint32_t slow = LeaderOf("c");
+  ASSERT_TRUE(slow != coordinator && slow != LeaderOf("b"));
+  cluster_.machine(slow).disk().SetExtraLogSync(std::chrono::milliseconds(2500));
+  const Pending pending = Begin({Add("three"), Add("b"), Add("c")}, {.timeout = kTimeout});
+  Until([&] { return HasRecord("b"); });
+  HandOver(followers[followers[0] == slow ? 1 : 0]);
+  Until([&] { return !HasRecord("b"); });
+  HandOver(coordinator);
+  ASSERT_FALSE(HasRecord("c"));
+  cluster_.machine(slow).disk().SetExtraLogSync({});
+  EXPECT_TRUE(End(pending).ok());
+  EXPECT_EQ(Read("b", "k").value, "1");
+}
+
+TEST_F(TransactionTest, ADroppedPrimaryIsKeptUntilItsTransactionsAreFinished) {
+  const GroupId dropped = GroupOf("a");
+  const uint32_t participant = LeaveCommitted();
+  Node* const node = cluster_.node(LeaderOf("a"));
+  const std::string hidden =
+      fmt::format("a~{}", node->cluster_view()->keyspace("a")->keyspace_id());
+  Drop("a");
+  scheduler_.RunFor(15 * kSecond);
+  ASSERT_EQ(node->cluster_view()->group(dropped.value()).keyspace->name(), hidden);
+  EXPECT_EQ(node->cluster_view()->keyspace(hidden), nullptr);
+  EXPECT_EQ(Await<client::ClusterStateResult>([&](auto done) {
+              client_.core().GetClusterState({}, done);
+            }).state.keyspaces.size(),
+            3U);
+  EXPECT_THAT(Tasks(), testing::Contains(
+                           testing::Field(&client::ClusterTask::waits_for,
+                                          HasSubstr("`kvctl keyspace purge a --accept-loss`"))));
+  Create("a", {.replicas = 1, .partitions = 1});
+  ASSERT_TRUE(cluster_.Start(participant).ok());
+  Until([&] { return node->cluster_view()->group(dropped.value()).keyspace == nullptr; });
+  EXPECT_EQ(Read("b", "k").value, "1");
+  EXPECT_TRUE(Read("a", "k").absent());
+}
+
+TEST_F(TransactionTest, ARetryIsAnsweredOnlyWhenTheFirstAttemptIsResolved) {
+  const std::vector steps{Add("a"), Add("b"), Add("c"), Check("c", "0")};
+  const Pending pending = Begin(steps, {.timeout = kBriefly});
+  Until([&] { return HasRecord("a"); });
+  const uint32_t participant = LeaderOf("b");
+  cluster_.Crash(participant, CrashKind::kProcess);
+  const auto id = End(pending).request_id;
+  EXPECT_EQ(End(Begin(steps, {.timeout = 3 * kSecond, .request_id = id})).outcome,
+            client::Outcome::kUnknown);
+  Revive(participant);
+  EXPECT_TRUE(Transact(steps, id).ok());
+}
+
+TEST_F(TransactionTest, AKeyspaceThatDecidedForNoOtherIsErasedAtOnceEvenIfItIsLost) {
+  ASSERT_TRUE(Transact({Add("a"), Add("b")}).ok());
+  Until([&] { return AllAreFinished(); });
+  cluster_.Crash(LeaderOf("b"), CrashKind::kProcess);
+  Drop("b");
+  scheduler_.RunFor(kSecond);
+  EXPECT_EQ(cluster_.node(LeaderOf("a"))->cluster_view()->group(GroupOf("b").value()).keyspace,
+            nullptr);
+}
+
+// Once its partition is closed, the keyspace may be erased with any commit record that came later.
+TEST_F(TransactionTest, NothingCommitsInAClosedPartition) {
+  internal::v1::Command close;
+  close.mutable_transaction()->set_kind(internal::v1::TransactionCommand::KIND_CLOSE);
+  ASSERT_TRUE(Await<absl::StatusOr<WriteAnswer>>([&](auto done) {
+                cluster_.node(LeaderOf("a"))
+                    ->replica_host()
+                    ->Write(GroupOf("a"), close, {.deadline = MonotonicTime::max()}, done);
+              }).ok());
+  EXPECT_EQ(End(Begin({Add("a"), Add("b")}, {})).outcome, client::Outcome::kNotDone);
+  EXPECT_EQ(Read("b", "k").value, "0");
+}
+
+TEST_F(TransactionTest, PurgingALostPrimaryReleasesItsLocks) {
+  LeavePrepared({Add("b")});
+  Drop("a");
+  kv::v1::PurgeKeyspaceRequest request;
+  request.set_name("a");
+  const auto purge = [&] {
+    return Await<client::AdminResult<kv::v1::PurgeKeyspaceRequest>>(
+        [&](auto done) { CallMetaLeader(&client_, request, kTimeout, done); });
+  };
+  EXPECT_THAT(std::string(purge().status.message()), HasSubstr("half applied"));
+  EXPECT_FALSE(Read("b", "k", 2 * kSecond).ok());
+  request.set_accept_loss(true);
+  EXPECT_EQ(purge().response.keyspace_ids_size(), 1);
+  EXPECT_EQ(Read("b", "k").value, "0");
+  EXPECT_EQ(purge().response.keyspace_ids_size(), 0);
+}
+
+// Each client keeps one call under way for five seconds.
+class HotKeysTest : public TransactionTest {
+ protected:
+  // Returns how many calls of the least successful of the clients from `counted_from` succeeded.
+  int LeastOf(int clients, int counted_from,
+              const std::function<void(int, client::Handler<client::Result>)>& call) {
+    const MonotonicTime end = scheduler_.Now() + 5 * kSecond;
+    std::vector<int> done(static_cast<size_t>(clients));
+    int running = clients;
+    const std::function<void(int)> next = [&](int number) {
+      call(number, [&, number](const client::Result& result) {
+        const bool goes_on = scheduler_.Now() < end;
+        done[static_cast<size_t>(number)] += result.ok() && goes_on ? 1 : 0;
+        goes_on ? next(number) : void(--running);
+      });
+    };
+    for (int number = 0; number < clients; ++number) {
+      next(number);
+    }
+    Until([&] { return running == 0; });
+    return *std::min_element(done.begin() + counted_from, done.end());
+  }
+};
+
+TEST_F(HotKeysTest, SixtyFourClientsOnTenAccountsAllMakeProgress) {
+  Create("bank", {.replicas = 3, .partitions = 8});
+  SeededRandom random(49);
+  const int least = LeastOf(64, 0, [&](int /*number*/, auto done) {
+    const auto from = static_cast<int>(UniformBelow(random, 10));
+    const int to = (from + 1 + static_cast<int>(UniformBelow(random, 9))) % 10;
+    client_.core().Transact({Add("bank", KeyOf(from), -1), Add("bank", KeyOf(to))}, {},
+                            std::move(done));
+  });
+  EXPECT_GE(least, 10);
+  int64_t total = 0;
+  for (int account = 0; account < 10; ++account) {
+    total += std::stoll(Read("bank", KeyOf(account)).value);
+  }
+  EXPECT_EQ(total, 0);
+}
+
+TEST_F(HotKeysTest, OverlappingReadersDoNotStarveAWriter) {
+  const int least = LeastOf(17, 16, [&](int number, auto done) {
+    if (number == 16) {
+      client_.core().Put("b", "k", "v", {}, std::move(done));
+    } else {
+      client_.core().Transact({Get(number % 2 == 0 ? "a" : "three"), Get("b")}, {},
+                              std::move(done));
+    }
+  });
+  EXPECT_GE(least, 200);
+}
+
+}  // namespace
+}  // namespace quorate::sim
