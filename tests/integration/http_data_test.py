@@ -110,7 +110,7 @@ class DataTest(HttpTest):
         cls.nodes, cls.port = cluster.Cluster(1), Port()
         cls.addClassCleanup(cls.nodes.close)
         cls.nodes.start_and_init("--http-data", cls.port.address)
-        for name in ("orders", "copy", "scanned"):
+        for name in ("orders", "copy", "sales", "scanned"):
             cls.nodes.create_keyspace(name, "--partitions", "4")
         cls.nodes.create_keyspace("carts", "--partitions", "1", "--replication", "quorum", "--conflict", "siblings")
 
@@ -119,8 +119,8 @@ class DataTest(HttpTest):
             return self.port.curl(f"/v1/transact{query}", "-H", f"Content-Type: {kind}", "--data-binary", "@-",
                                   stdin="\n".join(map(json.dumps, lines)).encode())
         lines = [{"op": "increment", "keyspace": "orders", "key": "sold", "delta": 3},
-                 {"op": "put", "keyspace": "copy", "key": "sale", "value": "<b>", "if_absent": True},
-                 {"op": "get", "keyspace": "copy", "key": "sale"}]
+                 {"op": "put", "keyspace": "sales", "key": "sale", "value": "<b>", "if_absent": True},
+                 {"op": "get", "keyspace": "sales", "key": "sale"}]
         query = f"?request_id={'ab' * 16}-1-{time.time_ns() // 1000}"
         for _ in range(2):
             results = self.expect(transact(lines, query), 200).lines()

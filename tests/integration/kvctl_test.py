@@ -58,6 +58,7 @@ COMMANDS = {
     "count": ["count", "t"],
     "import": ["import", "t", "FOLDER/records.jsonl"],
     "export": ["export", "t"],
+    "transact": ["transact", "FOLDER/transaction.jsonl"],
     "load": ["load", "t", "--seconds", "0.1", "--clients", "1", "--prefix", "zz/"],
 }
 # Print one text whatever the format; help prints JSON where JSON is asked for.
@@ -68,6 +69,7 @@ TEXTS = {"man": ["man"], "completion": ["completion", "bash"], "help": ["help", 
 ELSEWHERE = {"what-if lose", "demo", "shell", "batch", "partition move", "partition recover",
              "partition transfer-leader", "node drain", "node remove", "repair run", "repair status",
              "conflicts", "tasks", "cluster recover", "watch", "lock", "whoami", "user create", "user list", "user drop",
+             "keyspace purge",
              "token create", "token drop", "grant", "revoke", "names require", "names waive",
              "auth enable", "auth disable", "auth status"}
 # One object a line under json, too.
@@ -88,6 +90,8 @@ class KvctlTest(ClusterTest):
         cls.cluster.create_keyspace("t")
         with open(os.path.join(cls.folder, "records.jsonl"), "w", encoding="utf-8") as file:
             file.write('{"key":"r","value":"1"}\n')
+        with open(os.path.join(cls.folder, "transaction.jsonl"), "w", encoding="utf-8") as file:
+            file.write('{"op":"put","keyspace":"t","key":"k","value":"v"}\n{"op":"get","keyspace":"t","key":"r"}\n')
         cls.environment = {
             **{name: value for name, value in os.environ.items() if not name.startswith("KVCTL_")},
             "KVCTL_ENDPOINTS": cls.cluster.nodes[0].address, "XDG_CONFIG_HOME": cls.folder,
@@ -188,6 +192,7 @@ class KvctlTest(ClusterTest):
         for name, words in {**COMMANDS, "health": ["health"]}.items():
             if name in offline:
                 continue
+            words = [word.replace("FOLDER", self.folder) for word in words]
             for form in ("json", "plain"):
                 with self.subTest(command=name, format=form):
                     result = self.kvctl_run(*words, "-o", form, "--timeout", "200ms",

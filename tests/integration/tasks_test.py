@@ -6,7 +6,8 @@ import subprocess
 import unittest
 from typing import Any
 
-from cluster import DONE, NOT_FOUND, PATIENCE_S, REFUSED, REQUEST_S, USAGE, ClusterTest, Result, wait_until
+from cluster import (CONDITION_FALSE, DONE, NOT_FOUND, PATIENCE_S, REFUSED, REQUEST_S, USAGE, ClusterTest, Result,
+                     wait_until)
 
 
 class TasksTest(ClusterTest):
@@ -44,6 +45,27 @@ class TasksTest(ClusterTest):
         command = self.cluster.kvctl_command("node", "remove", node, endpoints=self.left, timeout=120)
         return subprocess.run(command, stdin=terminal, capture_output=True, text=True, timeout=PATIENCE_S,
                               check=False)
+
+    def test_a_drop_that_waits_for_a_lost_partition_is_purged(self) -> None:
+        self.cluster.create_keyspace("other", "--partitions", "1")
+        lines = b"""{"op":"put","keyspace":"single","key":"k","value":"1"}
+                    {"op":"put","keyspace":"other","key":"k","value":"2","if_absent":true}"""
+        for code in (DONE, CONDITION_FALSE):
+            self.assert_code(code, self.cluster.kvctl_again("transact", "-", stdin=lines))
+        self.cluster.nodes[2].kill()
+        self.left = self.cluster.nodes[:2]
+        wait_until(lambda: self.kvctl("keyspace", "drop", "single", "--yes").code in (DONE, NOT_FOUND), PATIENCE_S,
+                   "the keyspace is dropped")
+        self.assertEqual([each["name"] for each in self.kvctl("keyspace", "list").json()["keyspaces"]],
+                         ["carts", "other"])
+        wait_until(lambda: any(task["stuck"] for task in self.tasks("drop")), PATIENCE_S, "the drop is stuck")
+        self.assertIn("keyspace purge single", self.tasks("drop")[0]["waits_for"])
+        self.assert_code(REFUSED, self.kvctl("keyspace", "purge", "single"))
+        self.assertEqual(self.kvctl("keyspace", "purge", "single", "--dry-run").json(),
+                         {"name": "single", "found": True, "purged": False})
+        self.assertTrue(self.kvctl("keyspace", "purge", "single", "--accept-loss").json()["purged"])
+        wait_until(lambda: not self.tasks("drop"), PATIENCE_S, "nothing is left of it")
+        self.assertEqual(self.kvctl("get", "other", "k", output="raw").output, "2")
 
     def test_what_waits_for_a_lost_node_is_told(self) -> None:
         self.assert_code(DONE, self.kvctl("repair", "run"))

@@ -373,6 +373,16 @@ void Operation::OnFailure(const Target& target, const absl::Status& status) {
     EndRefused(status, false);
     return;
   }
+  // The node used all the time. Another attempt could only turn "not done" into "unknown".
+  if (end.reason == kv::v1::REASON_DEADLINE && spec_.write && !maybe_applied_ &&
+      spec_.deadline - parts_->clock->Now() <= 2 * kAnswerMargin) {
+    EndAtDeadline();
+    return;
+  }
+  ActOn(decision, status, std::chrono::milliseconds(end.retry_delay_ms));
+}
+
+void Operation::ActOn(const Decision& decision, const absl::Status& status, Duration advice) {
   switch (decision.action) {
     case Action::kGiveUp:
       EndRefused(status, decision.settles_earlier_attempts);
@@ -380,11 +390,9 @@ void Operation::OnFailure(const Target& target, const absl::Status& status) {
     case Action::kLater:
       tried_.clear();
       [[fallthrough]];
-    case Action::kElsewhereLater: {
-      const Duration advice = std::chrono::milliseconds(end.retry_delay_ms);
+    case Action::kElsewhereLater:
       Pause(parts_->AdvisedPause(advice, ++round_));
       return;
-    }
     case Action::kRenewRequestId:
       if (++renewals_ > kRenewalsMax) {
         EndRefused(status, false);

@@ -234,6 +234,7 @@ class Operation : public std::enable_shared_from_this<Operation> {
   void OnFailure(const Target& target, const absl::Status& status);
   void NoteRoundTrip(const Target& target);
   void LearnFrom(const Target& target, const absl::Status& status, const Decision& decision);
+  void ActOn(const Decision& decision, const absl::Status& status, Duration advice);
 
   // Waits for the cluster state, at most until the deadline, and goes on.
   void AwaitRefresh();

@@ -82,9 +82,8 @@ void OpenRequest::Refuse(const Refusal& refusal) {
 
 const char* OpenRequest::WhyLate() const {
   if (has_waited) {
-    return "the deadline passed after a wait for a key that a transaction had locked; `kvctl "
-           "tasks` "
-           "names transactions that are stuck";
+    return "the deadline passed after a wait for a key that a transaction had locked; "
+           "`kvctl tasks` names transactions that are stuck";
   }
   return is_write() ? "the deadline passed before a majority had the write"
                     : "the deadline passed before the read was confirmed";

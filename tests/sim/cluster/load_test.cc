@@ -112,8 +112,9 @@ class LargeExpiryTest : public testing::Test, protected ExpiringNodes {
 };
 
 // Method: all records of one partition are due at one moment, while a client writes and reads
-// there. Oracle: each of its calls takes a tenth of a second at most; neither entries that wait,
-// timers nor what waits for the network grow; and removals come a thousand an entry.
+// there. Oracle: each of its calls takes a fifth of a second at most; neither entries that wait,
+// timers nor what waits for the network grow; and removals come a thousand an entry. Once the
+// records are flushed, an entry needs about 65 ms of reads, and a call may wait for two.
 TEST_F(LargeExpiryTest, RecordsDueInOneSecondStopNoRequestAndFillNoQueue) {
   const char* const said = std::getenv("QUORATE_DUE_RECORDS");
   const int records = said == nullptr ? 50'000 : std::atoi(said);
@@ -140,7 +141,7 @@ TEST_F(LargeExpiryTest, RecordsDueInOneSecondStopNoRequestAndFillNoQueue) {
   }
   RecordProperty("virtual_ms", std::to_string((scheduler_.Now() - due) / milliseconds(1)));
   RecordProperty("slowest_ms", std::to_string(slowest / milliseconds(1)));
-  EXPECT_LE(slowest, milliseconds(100));
+  EXPECT_LE(slowest, milliseconds(200));
   EXPECT_GE(writes, static_cast<uint64_t>(records) / 10'000);
   EXPECT_LE(Leader().last - before.last, writes + static_cast<uint64_t>(records) / 1000 + 20);
   EXPECT_EQ(network_.counts().queue_bytes_peak, queued);

@@ -351,7 +351,8 @@ void RaftObserver::CheckBounds(uint32_t machine) {
   };
   check("bytes of writes waiting", figures.pending_write_bytes, bounds.pending_write_bytes_max);
   for (const ReplicaStats& replica : figures.replicas) {
-    check("writes open in a group", replica.open_writes, bounds.pending_writes_max);
+    check("writes open in a group", replica.open_writes,
+          bounds.pending_writes_max + (has_transactions_ ? TransactionTable::kRecordsMax : 0));
     check("request rows in a group", replica.request_rows, bounds.request_rows_max);
   }
 }

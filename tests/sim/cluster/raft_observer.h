@@ -33,6 +33,8 @@ class RaftObserver {
 
   // After each event.
   void AfterEvent();
+  // Steps that end a transaction are exempt from the limit on open writes.
+  void ExpectTransactions() { has_transactions_ = true; }
   [[nodiscard]] const std::vector<std::string>& violations() const { return violations_; }
   [[nodiscard]] uint64_t elections() const { return elections_; }
   [[nodiscard]] uint64_t committed_entries() const;
@@ -113,6 +115,7 @@ class RaftObserver {
   std::vector<Watched*> shown_;  // of the present look
   std::vector<Group*> changed_;
   uint64_t lives_ = 0;  // SimCluster::lives at the last look at all
+  bool has_transactions_ = false;
   std::vector<std::string> violations_;
   uint64_t messages_checked_ = 0;
   uint64_t states_checked_ = 0;

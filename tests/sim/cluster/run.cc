@@ -210,6 +210,9 @@ class Runner {
     }
     for (const Operation& operation : plan_.operations) {
       std::unique_ptr<Workload>& workload = workloads_[operation.workload];
+      if (operation.workload.ends_with("-across")) {
+        observer_.ExpectTransactions();
+      }
       const WorkloadKind* const kind = FindWorkload(operation.workload);
       if (kind == nullptr) {
         return Fail("no such workload: " + operation.workload);

@@ -28,16 +28,24 @@ class TransactionTest : public ::testing::Test, protected WholeNodes {
   static constexpr std::chrono::milliseconds kBriefly{300};
   static constexpr std::chrono::seconds kSecond{1};
 
-  // "three" has three replicas. "a", "b" and "c" have one, each on another node.
+  // "three" has three replicas. "a", "b" and "c" have one, each on another node. Only that of "b"
+  // has a replica of "three", a follower.
   TransactionTest() : WholeNodes(/*seed=*/49, /*nodes=*/5) {
     cluster_.replication().log_keep_bytes = 1;
     Found("three", 1);
-    for (const char* name : {"a", "b", "c"}) {
-      Create(name, {.replicas = 1, .partitions = 1});
-      EXPECT_TRUE(Write(name, "k", "0").ok());
-    }
     EXPECT_TRUE(Write("three", "k", "0").ok());
-    EXPECT_NE(LeaderOf("a"), LeaderOf("b"));
+    const auto view = cluster_.node(LeaderOf("three"))->cluster_view();
+    const auto& replicas = view->group(GroupOf("three").value()).placement->replicas();
+    std::vector<uint32_t> followers;
+    std::vector<uint32_t> others;
+    for (uint32_t machine = 1; machine <= cluster_.size(); ++machine) {
+      if (machine != LeaderOf("three")) {
+        (ReplicaOn(NodeId(IdOf(machine)), replicas) ? followers : others).push_back(machine);
+      }
+    }
+    CreateOn("a", others.at(0));
+    CreateOn("b", followers.at(0));
+    CreateOn("c", others.at(1));
     // The first transaction of a keyspace waits for the meta group.
     for (const char* name : {"a", "three"}) {
       EXPECT_TRUE(Transact({Get(name), {"c", {.kind = Kind::kDelete, .key = "none"}}}).ok());
@@ -50,6 +58,20 @@ class TransactionTest : public ::testing::Test, protected WholeNodes {
                   client_.core().CreateKeyspace(name, policy, {}, done);
                 }).ok());
   }
+  void CreateOn(const std::string& name, uint32_t machine) {
+    Create(name, {.replicas = 1, .partitions = 1});
+    EXPECT_TRUE(Write(name, "k", "0").ok());
+    const client::PartitionMove move{
+        .keyspace = name, .from_node = IdOf(LeaderOf(name)), .to_node = IdOf(machine)};
+    if (move.from_node != move.to_node) {
+      EXPECT_TRUE(Await<client::MovePartitionResult>([&](auto done) {
+                    client_.core().MovePartition(move, /*cancel=*/false, {}, done);
+                  }).ok());
+    }
+    Until([&] { return LeaderOf(name) == machine; });
+    scheduler_.RunFor(3 * kSecond);  // the old replica leaves
+  }
+  uint64_t IdOf(uint32_t machine) { return cluster_.node(machine)->identity().node_id.value(); }
   static Step Add(const std::string& keyspace, const std::string& key = "k", int64_t delta = 1) {
     return {keyspace, {.kind = Kind::kIncrement, .key = key, .delta = delta}};
   }
@@ -142,8 +164,7 @@ class TransactionTest : public ::testing::Test, protected WholeNodes {
     EXPECT_TRUE(dropped.ok()) << dropped.status;
   }
   void HandOver(uint32_t to) {
-    const client::PartitionMove move{.keyspace = "three",
-                                     .to_node = cluster_.node(to)->identity().node_id.value()};
+    const client::PartitionMove move{.keyspace = "three", .to_node = IdOf(to)};
     EXPECT_TRUE(Await<client::TransferLeaderResult>([&](auto done) {
                   client_.core().TransferLeader(SimCluster::AddressOf(LeaderOf("three")), move, {},
                                                 done);
@@ -296,9 +317,11 @@ TEST_F(TransactionTest, AnIntentBlocksOnlyItsOwnKeyAndIsNamedWhileItIsStuck) {
     EXPECT_FALSE(Scan({.prefix = "k"}, reverse).ok());
   }
   scheduler_.RunFor(6 * kSecond);
-  const auto tasks = Tasks();
+  auto tasks = Tasks();
+  std::erase_if(tasks,
+                [](auto& task) { return task.kind != client::ClusterTaskKind::kTransaction; });
   ASSERT_EQ(tasks.size(), 1U);
-  EXPECT_TRUE(tasks[0].stuck && tasks[0].kind == client::ClusterTaskKind::kTransaction);
+  EXPECT_TRUE(tasks[0].stuck);
   EXPECT_EQ(tasks[0].keyspace, "b");
   EXPECT_THAT(tasks[0].waits_for, HasSubstr("partition 0 of a"));
   EXPECT_GE(cluster_.Sum("quorate_transaction_lock_age_seconds"), 6U);
@@ -335,7 +358,7 @@ TEST_F(TransactionTest, ACommitIsReadEverywhereOnceItIsReadAnywhere) {
   EXPECT_FALSE(Read("b", "k", 3 * kSecond).ok());
   Revive(primary);
   EXPECT_EQ(Read("b", "k").value, "1");
-  Until([&] { return watched.back() == "1"; });
+  Until([&] { return std::ranges::count(watched, "1") != 0; });
   watch->Cancel();
   scheduler_.RunFor(kSecond);
 }
@@ -366,14 +389,17 @@ TEST_F(TransactionTest, ASharedLockAdmitsReadsAndTouchesAndKeepsItsKeyFromExpiri
 }
 
 TEST_F(TransactionTest, LocksTravelInASnapshot) {
+  for (const char* key : {"large", "larger"}) {  // a short log would be sent whole
+    ASSERT_TRUE(Write("b", key, std::string(size_t{1} << 20U, 'v')).ok());
+  }
   const uint32_t primary = LeavePrepared({Add("b")});
   const uint32_t from = LeaderOf("b");
+  const uint64_t snapshots = cluster_.Sum("quorate_snapshots_installed_total");
   ASSERT_TRUE(Await<client::DrainNodeResult>([&](auto done) {
-                client_.core().DrainNode(cluster_.node(from)->identity().node_id.value(), false,
-                                         {.timeout = kTimeout}, done);
+                client_.core().DrainNode(IdOf(from), false, {.timeout = kTimeout}, done);
               }).ok());
   Until([&] { return LeaderOf("b") != 0 && LeaderOf("b") != from; });
-  EXPECT_GT(cluster_.Sum("quorate_snapshots_installed_total"), 0U);
+  EXPECT_GT(cluster_.Sum("quorate_snapshots_installed_total"), snapshots);
   EXPECT_FALSE(Read("b", "k", kSecond).ok());
   Revive(primary);
   EXPECT_EQ(Read("b", "k").value, Read("a", "k").value);
@@ -388,20 +414,11 @@ TEST_F(TransactionTest, ASlowAttemptIsNotAbortedInPart) {
 
 TEST_F(TransactionTest, AnAttemptDoesNotCommitAfterAnotherLeaderHasAbortedIt) {
   const uint32_t coordinator = LeaderOf("three");
-  const auto placed = cluster_.node(coordinator)->cluster_view()->group(GroupOf("three").value());
-  std::vector<uint32_t> followers;
-  for (uint32_t machine = 1; machine <= cluster_.size(); ++machine) {
-    if (machine != coordinator &&
-        ReplicaOn(cluster_.node(machine)->identity().node_id, placed.placement->replicas())) {
-      followers.push_back(machine);
-    }
-  }
   const uint32_t slow = LeaderOf("c");
-  ASSERT_TRUE(slow != coordinator && slow != LeaderOf("b"));
   cluster_.machine(slow).disk().SetExtraLogSync(std::chrono::milliseconds(2500));
   const Pending pending = Begin({Add("three"), Add("b"), Add("c")}, {.timeout = kTimeout});
   Until([&] { return HasRecord("b"); });
-  HandOver(followers[followers[0] == slow ? 1 : 0]);
+  HandOver(LeaderOf("b"));
   Until([&] { return !HasRecord("b"); });
   HandOver(coordinator);
   ASSERT_FALSE(HasRecord("c"));
