@@ -12,7 +12,7 @@ import nemeses
 from clients import WORKLOADS
 
 RUN_S = 60
-RUNS_MAX = 40
+RUNS_MAX = 44
 
 
 def plan(seed, nodes):

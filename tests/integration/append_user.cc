@@ -18,7 +18,7 @@ using sim::HistoryOp;
 using sim::HistoryStep;
 using std::chrono::nanoseconds;
 
-constexpr size_t kListsOfOneTag = 3;
+constexpr size_t kListsOfOneKey = 3;
 
 // A list is stored as the text of its elements with blanks between them.
 std::vector<std::string> Elements(const std::string& text) {
@@ -47,12 +47,13 @@ class AppendUser : public HistoryUser {
   };
   using Seen = std::map<std::string, Known>;
 
-  // The lists that go with a hot key, all in one partition.
-  static std::vector<std::string> Lists(const std::string& hot) {
+  // The lists that go with a hot key. Unless they are spread, all are in one partition.
+  [[nodiscard]] std::vector<std::string> Lists(const std::string& hot) const {
     std::vector<std::string> lists;
     const std::string number = hot.substr(hot.find('k'));
-    for (size_t i = 0; i < kListsOfOneTag; ++i) {
-      lists.push_back(fmt::format("{{{}}}{}", number, i));
+    for (size_t i = 0; i < kListsOfOneKey; ++i) {
+      lists.push_back(is_spread() ? fmt::format("{}/{}", number, i)
+                                  : fmt::format("{{{}}}{}", number, i));
     }
     return lists;
   }
@@ -60,10 +61,30 @@ class AppendUser : public HistoryUser {
   void Next(nanoseconds timeout) override {
     std::vector<std::string> lists = Lists(record_->PickKey(random_));
     lists.erase(lists.begin() + static_cast<std::ptrdiff_t>(UniformBelow(random_, lists.size())));
+    if (is_spread() && UniformBelow(random_, 100) < 30) {
+      // Once one get has shown a transaction, the next must show it too, in any partition.
+      for (const std::string& list : lists) {
+        Get(list, timeout);
+      }
+      return;
+    }
     const std::optional<Seen> seen = Read(lists, timeout);
     if (seen && UniformBelow(random_, 100) < 60) {
       Append(*seen, timeout);
     }
+  }
+
+  // A single get, recorded as a transaction of one step.
+  void Get(const std::string& list, nanoseconds timeout) {
+    HistoryStep step = HistoryStep::ReadList(list);
+    const size_t operation =
+        record_->Begin({.process = process_, .op = HistoryOp::kTxn, .steps = {step}});
+    const client::GetResult got = keyspace().Get(list, {.timeout = timeout});
+    const client::Result result = got.absent() ? client::Result() : client::Result(got);
+    step.list = Elements(got.value);
+    record_->Place(operation, got.receipt);
+    record_->EndSteps(operation, result, {step});
+    record_->CountEnd("get", result);
   }
 
   // All at one moment; nothing when it was not served.
@@ -76,7 +97,7 @@ class AppendUser : public HistoryUser {
     }
     const size_t operation =
         record_->Begin({.process = process_, .op = HistoryOp::kTxn, .steps = steps});
-    const BatchResult result = keyspace().Batch(gets, {.timeout = timeout, .atomic = true});
+    const BatchResult result = Atomically(gets, {.timeout = timeout});
     const std::optional<Seen> seen = Look(result, &steps);
     record_->Place(operation, result.operations.front().receipt);
     record_->EndSteps(operation, result, steps);
@@ -131,7 +152,7 @@ class AppendUser : public HistoryUser {
     }
     const size_t operation =
         record_->Begin({.process = process_, .op = HistoryOp::kTxn, .steps = steps});
-    const BatchResult result = keyspace().Batch(batch, {.timeout = timeout, .atomic = true});
+    const BatchResult result = Atomically(batch, {.timeout = timeout});
     const bool is_done = Look(result, &steps).has_value();
     record_->Place(operation, result.operations.front().receipt);
     record_->EndSteps(operation, result, steps);

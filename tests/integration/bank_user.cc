@@ -20,8 +20,6 @@ constexpr size_t kAccounts = 8;
 constexpr int64_t kDeposit = 100;
 constexpr const char* kTag = "bank";
 
-std::string AccountKey(size_t account) { return fmt::format("{{{}}}{}", kTag, account); }
-
 class BankUser : public HistoryUser {
  public:
   using HistoryUser::HistoryUser;
@@ -36,11 +34,11 @@ class BankUser : public HistoryUser {
     }
     const size_t operation =
         record_->Begin({.process = process_, .op = HistoryOp::kTxn, .steps = steps});
-    client::BatchOptions options{.timeout = kPatience, .atomic = true};
-    BatchResult result = keyspace().Batch(puts, options);
+    client::TransactionOptions options{.timeout = kPatience};
+    BatchResult result = Atomically(puts, options);
     if (result.outcome == Outcome::kUnknown) {
       options.request_id = result.request_id;
-      result = keyspace().Batch(puts, options);
+      result = Atomically(puts, options);
     }
     record_->Place(operation, result.operations.front().receipt);
     record_->EndSteps(operation, result, steps);
@@ -51,7 +49,7 @@ class BankUser : public HistoryUser {
   }
 
   void ReadAll() override {
-    if (!Read(PatienceLeft()) || !Scan(PatienceLeft())) {
+    if (!Read(PatienceLeft()) || (!is_spread() && !Scan(PatienceLeft()))) {
       record_->AddViolation("the accounts cannot be read at the end");
     }
   }
@@ -62,8 +60,14 @@ class BankUser : public HistoryUser {
     client::Version version;
   };
 
+  [[nodiscard]] std::string AccountKey(size_t account) const {
+    return is_spread() ? fmt::format("{}{}", kTag, account)
+                       : fmt::format("{{{}}}{}", kTag, account);
+  }
+
   void Next(nanoseconds timeout) override {
-    if (UniformBelow(random_, 100) < 25) {
+    // A scan of several partitions is no snapshot, so its total proves nothing.
+    if (!is_spread() && UniformBelow(random_, 100) < 25) {
       Scan(timeout);
       return;
     }
@@ -83,7 +87,7 @@ class BankUser : public HistoryUser {
     }
     const size_t operation =
         record_->Begin({.process = process_, .op = HistoryOp::kTxn, .steps = steps});
-    const BatchResult result = keyspace().Batch(gets, {.timeout = timeout, .atomic = true});
+    const BatchResult result = Atomically(gets, {.timeout = timeout});
     std::vector<Account> accounts;
     for (size_t i = 0; i < kAccounts && result.ok(); ++i) {
       const client::BatchOperationResult& got = result.operations[i];
@@ -130,7 +134,7 @@ class BankUser : public HistoryUser {
                                    random_, static_cast<uint64_t>(accounts[from].balance)));
     const std::vector<HistoryStep> steps = {HistoryStep::Add(AccountKey(from), -amount),
                                             HistoryStep::Add(AccountKey(to), amount)};
-    const auto put = [&accounts](BatchOperations* batch, size_t account, int64_t balance) {
+    const auto put = [this, &accounts](BatchOperations* batch, size_t account, int64_t balance) {
       batch->Put(AccountKey(account), std::to_string(balance),
                  Condition::IfVersion(accounts[account].version));
     };
@@ -139,7 +143,7 @@ class BankUser : public HistoryUser {
     put(&batch, to, accounts[to].balance + amount);
     const size_t operation =
         record_->Begin({.process = process_, .op = HistoryOp::kTxn, .steps = steps});
-    const BatchResult result = keyspace().Batch(batch, {.timeout = timeout, .atomic = true});
+    const BatchResult result = Atomically(batch, {.timeout = timeout});
     record_->Place(operation, result.operations.front().receipt);
     record_->EndSteps(operation, result, steps);
     record_->CountEnd("transfer", result);

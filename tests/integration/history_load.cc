@@ -12,6 +12,8 @@
 //   session    read and write few hot keys in sessions, through any replica
 //   latest     as quorum without atomic keys: of concurrent values the latest stays
 //   siblings   the same where all concurrent values stay
+//   append-across, bank-across
+//              as append and bank, but across partitions, in transactions
 //
 // --users    clients at work at one time, 1 to 100; 6 if not said
 // --guest    more clients of the same keyspace, named after where they run. They begin when the
@@ -57,12 +59,18 @@ constexpr int kNotDecided = 3;
 struct Workload {
   std::string_view name;
   NewUser new_user;
+  bool is_spread = false;
 };
-constexpr std::array kWorkloads = {
-    Workload{"register", NewRegisterUser}, Workload{"quorum", NewQuorumUser},
-    Workload{"append", NewAppendUser},     Workload{"set", NewSetUser},
-    Workload{"bank", NewBankUser},         Workload{"session", NewSessionUser},
-    Workload{"latest", NewLatestUser},     Workload{"siblings", NewSiblingsUser}};
+constexpr std::array kWorkloads = {Workload{"register", NewRegisterUser},
+                                   Workload{"quorum", NewQuorumUser},
+                                   Workload{"append", NewAppendUser},
+                                   Workload{"set", NewSetUser},
+                                   Workload{"bank", NewBankUser},
+                                   Workload{"session", NewSessionUser},
+                                   Workload{"latest", NewLatestUser},
+                                   Workload{"siblings", NewSiblingsUser},
+                                   Workload{"append-across", NewAppendUser, true},
+                                   Workload{"bank-across", NewBankUser, true}};
 
 struct Options {
   HistoryTarget target;
@@ -89,6 +97,7 @@ bool ParseOption(std::string_view name, const std::string& value, Options* optio
       return false;
     }
     options->new_user = found->new_user;
+    options->target.is_spread = found->is_spread;
     return true;
   }
   if (name == "--with") {
@@ -214,7 +223,7 @@ int Main(int argc, char** argv) {
   }
   std::fputs(
       "usage: history_load HOST:PORT,… KEYSPACE FILE SEED [--workload "
-      "register|quorum|append|set|bank|session|latest|siblings]\n"
+      "register|quorum|append|set|bank|session|latest|siblings|append-across|bank-across]\n"
       "                    [--users N] [--guest NUMBER:NAME] [--with FILE]…\n",
       stderr);
   return kUsage;

@@ -15,7 +15,9 @@ from history import write_with_a_read_put_back
 SECONDS = 4
 # Far below what a slow machine does, far above what proves nothing.
 OPERATIONS_MIN = {"append": {"read": 200, "append": 50},
-                  "bank": {"read": 200, "scan": 50, "transfer": 50}}
+                  "bank": {"read": 200, "scan": 50, "transfer": 50},
+                  "append-across": {"read": 100, "get": 50, "append": 25},
+                  "bank-across": {"read": 50, "transfer": 10}}
 
 
 class HistoryTest(ClusterTest):
@@ -51,7 +53,7 @@ class HistoryTest(ClusterTest):
             print(f"{workload}: {counts}", flush=True)
             for what, at_least in OPERATIONS_MIN[workload].items():
                 self.assertGreater(counts.get(what, 0), at_least, what)
-            self.check_again(os.path.join(nodes.folder, workload), workload)
+            self.check_again(os.path.join(nodes.folder, workload), workload.removesuffix("-across"))
 
     def test_simulated_clients(self):
         """What the simulator's clients saw goes the same way."""

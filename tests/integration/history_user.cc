@@ -44,6 +44,19 @@ void HistoryUser::RunUntil(const std::atomic<bool>& stopped) {
   }
 }
 
+client::BatchResult HistoryUser::Atomically(const client::BatchOperations& operations,
+                                            const client::TransactionOptions& options) {
+  if (!is_spread()) {
+    return keyspace().Batch(
+        operations, {.timeout = options.timeout, .atomic = true, .request_id = options.request_id});
+  }
+  std::vector<client::TransactionStep> steps;
+  for (const client::BatchOperation& operation : operations.all()) {
+    steps.push_back({target_.keyspace, operation});
+  }
+  return client_->Transact(steps, options);
+}
+
 void HistoryUser::AwaitHints() {
   const auto begin = steady_clock::now();
   for (int looks = 0; looks < kLooksWithoutHints; ++looks) {

@@ -21,6 +21,8 @@ namespace quorate {
 struct HistoryTarget {
   std::vector<std::string> endpoints;
   std::string keyspace;
+  // Bank and append: keys share no hash tag, and transactions replace atomic batches.
+  bool is_spread = false;
 };
 
 // Does one operation at a time, on one thread. Owned by the program.
@@ -60,7 +62,11 @@ class HistoryUser {
   // Calls `read` for each key that was used until it is served. Too few owners of a quorum keyspace
   // are told at once, also by a node that has not heard from them again yet.
   void ReadEach(const std::function<bool(const std::string& key)>& read);
+  // Applies all operations or none: as a transaction if the keys are spread, else as a batch.
+  client::BatchResult Atomically(const client::BatchOperations& operations,
+                                 const client::TransactionOptions& options);
 
+  [[nodiscard]] bool is_spread() const { return target_.is_spread; }
   [[nodiscard]] client::Keyspace keyspace() const {
     return client_->UncheckedKeyspace(target_.keyspace);
   }
