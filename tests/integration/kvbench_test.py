@@ -24,19 +24,19 @@ class KvbenchTest(ClusterTest):
     def kvbench(self, *words):
         return run([KVBENCH, *words, "--output", "json"])
 
-    def on_quorate(self, command, *words):
+    def on_quorate(self, command, *words, keys=KEYS):
         endpoints = ",".join(node.address for node in self.cluster.nodes)
         return self.kvbench(command, "--target", "quorate", "--endpoints", endpoints, "--keys",
-                            str(KEYS), *words)
+                            str(keys), *words)
 
-    def short_run(self, operation, *words):
+    def short_run(self, operation, *words, keys=KEYS):
         pids = ",".join(str(node.process.pid) for node in self.cluster.nodes)
         results = []
 
         def runs():
             results.append(self.on_quorate("run", "--operation", operation, "--warm-up", "0.2",
                                            "--seconds", "1", "--clients", "8", "--server-pids",
-                                           pids, *words))
+                                           pids, *words, keys=keys))
             return results[-1].code == DONE and results[-1].json()["failures"] == 0
         # A node on a busy machine may lose its leaderships for a while, and then requests fail.
         wait_until(runs, PATIENCE_S, "a run without failures")
@@ -116,6 +116,21 @@ class KvbenchTest(ClusterTest):
         self.assertEqual(list(self.cluster.export("counters").values()), ["1"] * KEYS)
         figures = self.short_run("increment", "--keyspace", "counters")
         self.assertGreaterEqual(sum(map(int, self.cluster.export("counters").values())), KEYS + figures["operations"])
+
+    def test_a_transaction_writes_two_keys(self):
+        self.cluster.create_keyspace("pairs", "--partitions", "2")
+        # One is due within the run.
+        self.assert_code(DONE, self.on_quorate("run", "--operation", "transaction", "--keyspace", "pairs", "--rate", "1",
+                                               "--warm-up", "0", "--seconds", "0.9"))
+        self.assertEqual(len(self.cluster.export("pairs")), 2)
+
+    def test_transfers_start_again_after_a_conflict(self):
+        self.cluster.create_keyspace("accounts")
+        self.assert_code(DONE, self.on_quorate("load", "--keyspace", "accounts"))
+        # All eight clients want the same two accounts, so most attempts find them changed.
+        figures = self.short_run("transfer", "--keyspace", "accounts", "--pipeline", "--value-bytes", "9", keys=2)
+        self.assertGreater(figures["attempts_again"], figures["operations"])
+        self.assertEqual(list(self.cluster.export("accounts").values()).count("v" * 9), 2)
 
     def test_reading_what_was_never_loaded_fails(self):
         self.cluster.create_keyspace("empty")

@@ -81,6 +81,17 @@ class YcsbTest(unittest.TestCase):
         self.assertEqual((len(found), found["ycsb-a spread ÷ etcd"], found["ycsb-f spread-pipeline ÷ etcd"]), (12, 2, 3))
 
 
+class TransactionsTest(unittest.TestCase):
+
+    def test_a_transaction_is_compared_with_a_put_and_transfers_with_etcd(self):
+        rates = {"put": 60, "transaction": 20, "transfer": 10}
+        plan = figures.plan(1, [1], [100], main.beside_etcd(main.parse(["--transactions"])))
+        runs = [run(name, operation, 0, 5 if name == "etcd" else rates[operation]) for *_, operation, name in plan]
+        self.assertEqual({name: round(spreads["p50"].median, 2) for name, _, _, spreads in figures.ratios(runs)},
+                         {"transaction spread ÷ put": 3, "transfer quorate ÷ etcd": 0.5, "transfer spread ÷ etcd": 0.5,
+                          "transfer spread-pipeline ÷ etcd": 0.5})
+
+
 class SlowDiskTest(unittest.TestCase):
 
     def test_ratios_are_of_one_round_and_db_bench_may_be_missing(self):

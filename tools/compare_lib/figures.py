@@ -23,6 +23,10 @@ RATIOS = (
     # With --ycsb.
     *((f"{workload} {name} ÷ etcd", (name, workload), ("etcd", workload))
       for name in ("spread", "spread-pipeline") for workload in YCSB),
+    # With --transactions.
+    ("transaction spread ÷ put", ("spread", "transaction"), ("spread", "put")),
+    *((f"transfer {name} ÷ etcd", (name, "transfer"), ("etcd", "transfer"))
+      for name in ("quorate", "spread", "spread-pipeline")),
     # With --modes.
     *((f"{operation} {mode} ÷ raft", (mode, operation), ("quorate", operation))
       for mode in ("passed", "any", "one", "quorum", "atomic") for operation in ("get", "put")
@@ -101,7 +105,7 @@ def plan(rounds, clients, value_bytes, series):
     for number in range(rounds):
         for size in value_bytes:
             for count in clients:
-                for operation in ("get", "put", *YCSB):
+                for operation in ("get", "put", "transaction", "transfer", *YCSB):
                     names = [name for name, operations in series if operation in operations]
                     turn = number % max(len(names), 1)
                     runs.extend((number, size, count, operation, name)

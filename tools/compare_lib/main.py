@@ -33,6 +33,8 @@ Series = tuple[str, tuple[str, ...]]
 # Of --ceiling: the default keyspace, then without a call for each put, then without replication.
 CEILING: list[Series] = [(name, ("put",)) for name in ("etcd", "spread", "spread-pipeline", servers.BARE)]
 YCSB: list[Series] = [(name, figures.YCSB) for name in ("etcd", "spread", "spread-pipeline")]
+TRANSACTIONS: list[Series] = [("spread", ("put", "transaction", "transfer")),
+                              *((name, ("transfer",)) for name in ("etcd", "spread-pipeline", "quorate"))]
 
 
 def parse(arguments):
@@ -55,6 +57,8 @@ def parse(arguments):
     others.add_argument("--ceiling", action="store_true",
                         help="beside etcd alone: puts to 16 partitions, also with one copy and no fsync")
     others.add_argument("--ycsb", action="store_true", help="beside etcd alone: the YCSB workloads A to F")
+    others.add_argument("--transactions", action="store_true",
+                        help="a transaction on two partitions beside a put, and transfers beside etcd's")
     others.add_argument("--slow-disk", action="store_true",
                         help="beside db_bench: one node with data ten times its cache, where a read takes 1 ms")
     others.add_argument("--cores", type=int, metavar="N",
@@ -94,9 +98,9 @@ def check_together(parser: argparse.ArgumentParser, options: argparse.Namespace)
         parser.error("--peers needs --against or --against-programs, and goes with no other comparison")
     if options.modes and options.expiry:
         parser.error("--modes and --expiry are two comparisons; run one after the other")
-    alone = options.ceiling or options.ycsb or options.slow_disk or options.cores
+    alone = beside_etcd(options) or options.slow_disk or options.cores
     if alone and (options.expiry or watching_series(options)):
-        parser.error("--ceiling, --ycsb, --slow-disk and --cores go with no other comparison")
+        parser.error("--ceiling, --ycsb, --transactions, --slow-disk and --cores go with no other comparison")
     if options.cores is not None and options.cores < 1:
         parser.error("--cores must be above 0")
     if watching_series(options) and (options.modes or options.expiry or options.against or options.against_programs):
@@ -130,6 +134,11 @@ def chosen(series: list[Series], names: list[str] | None) -> list[Series]:
         if name not in known:
             raise CompareError(f"--series: no '{name}' in this comparison; it has {', '.join(known)}")
     return [each for each in series if not names or each[0].removesuffix(figures.BEFORE) in names]
+
+
+def beside_etcd(options: argparse.Namespace) -> list[Series]:
+    """Those of a comparison that needs no other server than etcd."""
+    return CEILING if options.ceiling else YCSB if options.ycsb else TRANSACTIONS if options.transactions else []
 
 
 def watching_series(options: argparse.Namespace) -> list[Series]:
@@ -211,7 +220,7 @@ class Comparison:
         if program:
             self.etcd = servers.Etcd(folder, program)
             self.versions["etcd"] = servers.etcd_version(program)
-        if options.ceiling or options.ycsb:
+        if beside_etcd(options):
             return
         self.echo = servers.Echo(folder, BINARIES)
         program = not options.rate and servers.unpacked(os.path.join("build", "redis"), "redis-server",
@@ -231,8 +240,8 @@ class Comparison:
     def _all_series(self) -> list[Series]:
         if watching := watching_series(self._options):
             return watching
-        if self._options.ceiling or self._options.ycsb:
-            return [each for each in (YCSB if self._options.ycsb else CEILING) if self.etcd or each[0] != "etcd"]
+        if beside := beside_etcd(self._options):
+            return [each for each in beside if self.etcd or each[0] != "etcd"]
         if self._options.modes:
             return [("quorate", ("get", "put")), ("passed", ("get", "put")),
                     *((mode, ("get",) if mode == "any" else ("get", "put")) for mode in servers.MODES)]

@@ -178,12 +178,19 @@ void RequestLoop::OnAnswer(Slot* slot, TimePoint now) {
                     static_cast<GrpcEvent*>(slot));
     return;
   }
-  if (outcome == Outcome::kDone && slot->request.then_put) {
-    Start(slot, {.kind = RequestKind::kPut, .key = slot->request.key});
+  const Request& request = slot->request;
+  if (outcome == Outcome::kConflict && now - slot->begin < kAttemptsEnd) {
+    ++measured_.attempts_again;
+    Start(slot, AfterConflict(request));
+    return;
+  }
+  if (outcome == Outcome::kDone && request.kind == RequestKind::kGet &&
+      (request.then_put || request.is_transfer)) {
+    Start(slot, AfterGet(request, slot->operation->version()));
     return;
   }
   if (workload_ != nullptr) {
-    workload_->Ended(slot->request);
+    workload_->Ended(request);
   }
   if (outcome == Outcome::kDone) {
     measured_.latencies.Record(now - slot->begin);
@@ -244,7 +251,7 @@ struct Meter {
 }  // namespace
 
 Measurements Run(const Options& options, Target* target, Watchers* watchers) {
-  Workload workload(options);
+  Workload workload(options, std::bind_front(&Target::AreApart, target));
   TimePoint counted_to;
   RequestLoop loop(target, options.clients, [&](TimePoint due) {
     return due < counted_to ? std::optional(workload.Next()) : std::nullopt;

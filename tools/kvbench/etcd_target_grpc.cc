@@ -1,4 +1,5 @@
 // etcd by its own API. All requests go to the leader, which is what it does best.
+#include <string>
 #include <utility>
 
 #include "bench/etcd.grpc.pb.h"
@@ -40,6 +41,9 @@ class EtcdRange final
   [[nodiscard]] std::string error() const override {
     return status().ok() ? "the key is absent: was it loaded?" : UnaryOperation::error();
   }
+  [[nodiscard]] std::string version() const override {
+    return std::to_string(response().kvs(0).mod_revision());
+  }
 
  private:
   EtcdStub* const stub_;
@@ -68,6 +72,47 @@ class EtcdPut final
   etcdserverpb::PutRequest request_;
 };
 
+class EtcdTransaction final
+    : public UnaryOperation<EtcdStub, etcdserverpb::TxnRequest, etcdserverpb::TxnResponse> {
+ public:
+  EtcdTransaction(EtcdStub* stub, ValueSource* values)
+      : UnaryOperation(&EtcdStub::AsyncTxn), stub_(stub), values_(values) {}
+
+  void Start(const Request& request, bool repeated, grpc::CompletionQueue* queue,
+             GrpcEvent* answered) override {
+    if (!repeated) {
+      FillPuts(request);
+    }
+    Send(stub_, request_, queue, answered);
+  }
+  Outcome End() override {
+    return status().ok() && !response().succeeded() ? Outcome::kConflict : OutcomeOf(status());
+  }
+  [[nodiscard]] std::string error() const override {
+    return status().ok() ? "a key has changed since it was read" : UnaryOperation::error();
+  }
+
+ private:
+  void FillPuts(const Request& request) {
+    request_.Clear();
+    for (size_t i = 0; i < 2; ++i) {
+      etcdserverpb::PutRequest* const put = request_.add_success()->mutable_request_put();
+      put->set_key(KeyName(i == 0 ? request.key : request.other_key));
+      values_->Renew(put->mutable_value());
+      if (request.is_transfer) {
+        etcdserverpb::Compare* const compare = request_.add_compare();
+        compare->set_target(etcdserverpb::Compare::MOD);
+        compare->set_key(put->key());
+        compare->set_mod_revision(std::stoll(request.versions[i]));
+      }
+    }
+  }
+
+  EtcdStub* const stub_;
+  ValueSource* const values_;
+  etcdserverpb::TxnRequest request_;
+};
+
 class EtcdTarget final : public Target {
  public:
   EtcdTarget(const Options& options, const std::string& leader) : values_(options) {
@@ -78,6 +123,9 @@ class EtcdTarget final : public Target {
 
   std::unique_ptr<Operation> NewOperation(RequestKind kind, size_t client) override {
     EtcdStub* stub = stubs_[client % stubs_.size()].get();
+    if (kind == RequestKind::kTransaction) {
+      return std::make_unique<EtcdTransaction>(stub, &values_);
+    }
     if (kind != RequestKind::kPut) {
       return std::make_unique<EtcdRange>(stub);
     }

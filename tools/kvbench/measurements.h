@@ -21,7 +21,7 @@ struct WatchMeasurements {
 
 struct Measurements {
   double seconds = 0;           // the measured duration
-  uint64_t attempts_again = 0;  // retries after transient errors
+  uint64_t attempts_again = 0;  // retries after transient errors and conflicts
   uint64_t failures = 0;
   std::string first_error;          // from a failure or a retried attempt; may be empty
   double client_cpu_seconds = 0;    // of this process

@@ -89,7 +89,7 @@ void AddRun(CLI::App* app, Options* options, Seconds* seconds) {
   AddCommon(app, options);
   AddOperation(
       app, options, {kOperationNames.begin(), kOperationNames.end()},
-      "what to measure: one request with uniform keys, or a YCSB workload with zipfian keys")
+      "what to measure: one operation with uniform keys, or a YCSB workload with zipfian keys")
       ->required();
   app->add_option("--warm-up", seconds->warm_up, "seconds to run before measuring")
       ->check(CLI::Range(0.0, 3600.0))
@@ -140,6 +140,10 @@ std::optional<Options> ParseCommandLine(int argc, const char* const* argv, int* 
          options.operation == OperationKind::kIncrement)) {
       throw CLI::ValidationError("--operation",
                                  "conditional-put and increment need --target quorate");
+    }
+    if (options.keys < 2 && (options.operation == OperationKind::kTransaction ||
+                             options.operation == OperationKind::kTransfer)) {
+      throw CLI::ValidationError("--keys", "transaction and transfer need at least 2");
     }
     if (options.ttl && !(puts && options.target == TargetKind::kQuorate)) {
       throw CLI::ValidationError("--ttl", "is for puts to --target quorate");

@@ -20,7 +20,9 @@ enum class OperationKind : uint8_t {
   kPut,
   kConditionalPut,
   kIncrement,
-  kYcsbA,  // these are mixtures of requests (workload.h)
+  kTransaction,  // puts two keys
+  kTransfer,     // gets two keys, then puts both unless one has changed
+  kYcsbA,        // these are mixtures of requests (workload.h)
   kYcsbB,
   kYcsbC,
   kYcsbD,
@@ -28,9 +30,9 @@ enum class OperationKind : uint8_t {
   kYcsbF,
 };
 // Their names on the command line and in reports.
-inline constexpr std::array<std::string_view, 10> kOperationNames = {
-    "get",    "put",    "conditional-put", "increment", "ycsb-a",
-    "ycsb-b", "ycsb-c", "ycsb-d",          "ycsb-e",    "ycsb-f"};
+inline constexpr std::array<std::string_view, 12> kOperationNames = {
+    "get",    "put",    "conditional-put", "increment", "transaction", "transfer",
+    "ycsb-a", "ycsb-b", "ycsb-c",          "ycsb-d",    "ycsb-e",      "ycsb-f"};
 
 struct Options {
   Command command = Command::kRun;

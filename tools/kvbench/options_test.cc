@@ -102,6 +102,7 @@ TEST(KvbenchOptionsTest, RefusesWrongLines) {
       {"run", "--target", "redis", "--endpoints", "a:1", "--operation", "get"},
       {"run", "--target", "echo", "--endpoints", "a:1", "--operation", "scan"},
       {"run", "--target", "etcd", "--endpoints", "a:1", "--operation", "increment"},
+      {"run", "--target", "etcd", "--endpoints", "a:1", "--operation", "transfer", "--keys", "1"},
       {"load", "--target", "quorate", "--endpoints", "a:1", "--operation", "ycsb-a"},
       {"load", "--target", "echo", "--endpoints", "a:1", "--clients", "0"},
       {"load", "--target", "echo", "--endpoints", "a:1", "--output", "xml"},

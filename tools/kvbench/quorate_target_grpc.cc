@@ -27,6 +27,13 @@ constexpr std::chrono::seconds kTimeout{10};
 // RequestHeader.fence of a put with a ttl: a node that knows no expiry refuses it.
 constexpr uint64_t kNeedsExpiry = (uint64_t{1} << 63) + 12;
 
+bool IsConflict(const grpc::Status& status) {
+  const auto detail = DetailOf(FromGrpc(status));
+  return detail && detail->outcome() == kv::v1::OUTCOME_NOT_DONE &&
+         (detail->reason() == kv::v1::REASON_CONDITION_FALSE ||
+          detail->reason() == kv::v1::REASON_CONFLICT);
+}
+
 class QuorateTarget final : public Target {
  public:
   QuorateTarget(const Options& options, const kv::v1::GetClusterStateResponse& state,
@@ -35,6 +42,10 @@ class QuorateTarget final : public Target {
   void Open(grpc::CompletionQueue* queue) override;
   void Close(grpc::CompletionQueue* queue) override;
   std::unique_ptr<Operation> NewOperation(RequestKind kind, size_t client) override;
+  [[nodiscard]] bool AreApart(size_t key, size_t other_key) const override {
+    return partitions_.size() == 1 ? key != other_key
+                                   : PartitionOf(KeyName(key)) != PartitionOf(KeyName(other_key));
+  }
 
   // ---- For the operations.
   [[nodiscard]] uint32_t PartitionOf(const std::string& key) const {
@@ -117,8 +128,13 @@ class QuorateOperation : public UnaryOperation<QuorateStub, Message, Response> {
   void Start(const Request& request, bool repeated, grpc::CompletionQueue* queue,
              GrpcEvent* answered) override {
     if (!repeated) {
-      request_.set_key(KeyName(request.key));
-      partition_ = target_->PartitionOf(request_.key());
+      std::string key = KeyName(request.key);
+      partition_ = target_->PartitionOf(key);
+      if constexpr (kIsTransaction) {
+        FillPuts(request);
+      } else {
+        request_.set_key(std::move(key));
+      }
       if constexpr (!std::is_same_v<Message, kv::v1::GetRequest>) {
         target_->FillRequestId(request_.mutable_header()->mutable_request_id());
       }
@@ -126,11 +142,13 @@ class QuorateOperation : public UnaryOperation<QuorateStub, Message, Response> {
         target_->RenewValue(request_.mutable_value());
       }
     }
-    if (client::GrpcPipeline* const pipeline = target_->PipelineTo(partition_, client_)) {
-      SendBy(*pipeline, answered);
-    } else {
-      Base::Send(target_->LeaderOf(partition_, client_), request_, queue, answered);
+    if constexpr (!kIsTransaction) {  // pipelines carry none
+      if (client::GrpcPipeline* const pipeline = target_->PipelineTo(partition_, client_)) {
+        SendBy(*pipeline, answered);
+        return;
+      }
     }
+    Base::Send(target_->LeaderOf(partition_, client_), request_, queue, answered);
   }
 
   Outcome End() override {
@@ -139,6 +157,9 @@ class QuorateOperation : public UnaryOperation<QuorateStub, Message, Response> {
       target_->NoteServed(partition_, Base::response().header().receipt());
       return Outcome::kDone;
     }
+    if (kIsTransaction && IsConflict(Base::status())) {
+      return Outcome::kConflict;
+    }
     if (!IsTransient(Base::status())) {
       return Outcome::kFailed;
     }
@@ -146,14 +167,26 @@ class QuorateOperation : public UnaryOperation<QuorateStub, Message, Response> {
     return Outcome::kTryAgain;
   }
 
-  [[nodiscard]] std::string_view version() const override {
-    return Base::response().header().version();
-  }
+  [[nodiscard]] std::string version() const override { return Base::response().header().version(); }
 
  protected:
   Message request_;
 
  private:
+  static constexpr bool kIsTransaction = std::is_same_v<Message, kv::v1::TransactRequest>;
+
+  void FillPuts(const Request& request) {
+    request_.clear_operations();
+    for (size_t i = 0; i < 2; ++i) {
+      kv::v1::BatchPut* const put = request_.add_operations()->mutable_put();
+      put->set_key(KeyName(i == 0 ? request.key : request.other_key));
+      target_->RenewValue(put->mutable_value());
+      if (request.is_transfer) {
+        put->mutable_condition()->set_if_version(request.versions[i]);
+      }
+    }
+  }
+
   void SendBy(client::GrpcPipeline& pipeline, GrpcEvent* answered) {
     kv::v1::PipelineOperation operation;
     *FieldFor<Message>(&operation) = request_;
@@ -176,6 +209,7 @@ class QuorateOperation : public UnaryOperation<QuorateStub, Message, Response> {
 };
 
 using QuorateGet = QuorateOperation<kv::v1::GetRequest, kv::v1::GetResponse>;
+using QuorateTransaction = QuorateOperation<kv::v1::TransactRequest, kv::v1::BatchResponse>;
 
 class QuoratePut final : public QuorateOperation<kv::v1::PutRequest, kv::v1::PutResponse> {
  public:
@@ -351,6 +385,8 @@ std::unique_ptr<Operation> QuorateTarget::NewOperation(RequestKind kind, size_t 
       return std::make_unique<QuorateIncrement>(this, client);
     case RequestKind::kScan:
       return std::make_unique<QuorateScan>(this, client);
+    case RequestKind::kTransaction:
+      return std::make_unique<QuorateTransaction>(&QuorateStub::AsyncTransact, this, client);
     default:
       return std::make_unique<QuoratePut>(this, client, kind == RequestKind::kConditionalPut, ttl_);
   }

@@ -9,7 +9,6 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -39,6 +38,7 @@ void Poll(grpc::CompletionQueue* queue, std::chrono::system_clock::time_point un
 enum class Outcome : uint8_t {
   kDone,
   kTryAgain,  // a transient error; the retry may go to another server
+  kConflict,  // a transaction lost to another one, and wrote nothing
   kFailed,
 };
 
@@ -58,8 +58,8 @@ class Operation {
   virtual Outcome End() = 0;
   // Why the last attempt was not done.
   [[nodiscard]] virtual std::string error() const = 0;
-  // Returns the version of a successful write; empty if the target has no versions.
-  [[nodiscard]] virtual std::string_view version() const { return {}; }
+  // Returns the version that was read or written; empty if the operation has none.
+  [[nodiscard]] virtual std::string version() const { return {}; }
 };
 
 // The servers under test. It must outlive its operations, and is not thread-safe.
@@ -75,6 +75,10 @@ class Target {
   virtual void Close(grpc::CompletionQueue* /*queue*/) {}
   // `client` is the index, below Options.clients, of the client that will use the operation.
   virtual std::unique_ptr<Operation> NewOperation(RequestKind kind, size_t client) = 0;
+  // Returns whether two keys are in different partitions, or merely differ if there is only one.
+  [[nodiscard]] virtual bool AreApart(size_t key, size_t other_key) const {
+    return key != other_key;
+  }
 };
 
 // Connects; an error says which server or keyspace is not there.

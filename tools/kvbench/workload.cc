@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <utility>
 
 namespace quorate::kvbench {
 namespace {
@@ -14,6 +15,22 @@ constexpr uint64_t kScatter = 2'654'435'761;
 double WeightOf(double rank) { return std::pow(rank + 1, -kTheta); }
 
 }  // namespace
+
+Request AfterGet(Request get, std::string version) {
+  if (get.then_put) {
+    return {.kind = RequestKind::kPut, .key = get.key};
+  }
+  get.versions.push_back(std::move(version));
+  std::swap(get.key, get.other_key);
+  get.kind = get.versions.size() < 2 ? RequestKind::kGet : RequestKind::kTransaction;
+  return get;
+}
+
+Request AfterConflict(Request transaction) {
+  transaction.kind = transaction.is_transfer ? RequestKind::kGet : RequestKind::kTransaction;
+  transaction.versions.clear();
+  return transaction;
+}
 
 Zipfian::Zipfian(size_t count) : count_(static_cast<double>(count)) {
   for (size_t rank = 0; rank < count; ++rank) {
@@ -33,9 +50,10 @@ size_t Zipfian::Next(std::mt19937_64& random) const {
   return static_cast<size_t>(std::min(rank, count_ - 1));
 }
 
-Workload::Workload(const Options& options)
+Workload::Workload(const Options& options, AreApart are_apart)
     : operation_(options.operation),
       keys_(options.keys),
+      are_apart_(std::move(are_apart)),
       zipfian_(operation_ >= OperationKind::kYcsbA ? keys_ : 1),
       random_(options.seed),
       next_new_key_(keys_) {}
@@ -45,6 +63,16 @@ size_t Workload::PopularKey() { return zipfian_.Next(random_) * kScatter % keys_
 Request Workload::Insert() {
   inserting_.insert(next_new_key_);
   return {.kind = RequestKind::kPut, .key = next_new_key_++};
+}
+
+Request Workload::Pair(RequestKind kind) {
+  const size_t key = random_() % keys_;
+  size_t other_key = (key + 1 + random_() % (keys_ - 1)) % keys_;
+  for (size_t tried = 0; tried < keys_ && !are_apart_(key, other_key); ++tried) {
+    other_key = (other_key + 1) % keys_;
+  }
+  return {
+      .kind = kind, .key = key, .other_key = other_key, .is_transfer = kind == RequestKind::kGet};
 }
 
 Request Workload::Next() {
@@ -59,6 +87,10 @@ Request Workload::Next() {
       return uniform(RequestKind::kConditionalPut);
     case OperationKind::kIncrement:
       return uniform(RequestKind::kIncrement);
+    case OperationKind::kTransaction:
+      return Pair(RequestKind::kTransaction);
+    case OperationKind::kTransfer:
+      return Pair(RequestKind::kGet);
     case OperationKind::kYcsbA:
       return {.kind = percent(50) ? RequestKind::kPut : RequestKind::kGet, .key = PopularKey()};
     case OperationKind::kYcsbB:

@@ -79,5 +79,35 @@ TEST(WorkloadTest, ReadsANewKeyMostButOnlyOnceItIsWritten) {
   }
 }
 
+TEST(WorkloadTest, TransactionTakesKeysThatAreApartOrElseAnyTwo) {
+  Options options;
+  options.operation = OperationKind::kTransaction;
+  options.keys = 4;
+  Workload two_partitions(options, [](size_t key, size_t other) { return key % 2 != other % 2; });
+  Workload none_apart(options, [](size_t, size_t) { return false; });
+  for (int i = 0; i < 100; ++i) {
+    const Request apart = two_partitions.Next();
+    EXPECT_NE(apart.key % 2, apart.other_key % 2);
+    const Request any = none_apart.Next();
+    EXPECT_NE(any.key, any.other_key);
+  }
+}
+
+TEST(WorkloadTest, TransferReadsBothKeysBeforeEachTransaction) {
+  const Request first = WorkloadOf(OperationKind::kTransfer).Next();
+  Request request = first;
+  for (int run = 0; run < 2; ++run) {
+    for (const size_t key : {first.key, first.other_key}) {
+      EXPECT_EQ(request.kind, RequestKind::kGet);
+      EXPECT_EQ(request.key, key);
+      request = AfterGet(request, std::to_string(key));
+    }
+    EXPECT_EQ(request.kind, RequestKind::kTransaction);
+    EXPECT_EQ(request.versions,
+              (std::vector{std::to_string(request.key), std::to_string(request.other_key)}));
+    request = AfterConflict(request);
+  }
+}
+
 }  // namespace
 }  // namespace quorate::kvbench
