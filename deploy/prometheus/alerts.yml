@@ -257,6 +257,15 @@ groups:
           action: >-
             A node is down or slow; quorate_raft_group_follower_lag_entries names the partitions,
             kvctl status the node.
+      - alert: QuorateTransactionStuck
+        expr: quorate_transaction_lock_age_seconds > 30
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            A transaction has locked keys on {{ $labels.instance }} for
+            {{ $value | humanizeDuration }}
+          action: >-
+            kvctl tasks names the partition that it waits for. Bring that one back.
       - alert: QuorateExpiryLagging
         expr: quorate_expiry_lag_seconds > 60
         for: 5m

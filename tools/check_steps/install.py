@@ -39,7 +39,10 @@ COOKBOOK = {
     "leaderboard": ["cleo 200", "anna 120", "dan 30"],
     "rate_limiter": ["allowed: 5 of 20", "counted: 20, until the window ends", "allowed in the next window: 5 of 20"],
     "session_store": ["visit: anna", "prolonged: yes", "after logout: key-not-found", "after idling: key-not-found"],
+    "transfer": ["paid: 3 of 8", "anna 10, ben 90"],
     "unique_ids": ["a server handed out 250 ids"] * 4 + ["different ones: 1000"],
+    "unique_index": ["ben tries: another user has info@example.com", "after anna changes hers: ben",
+                     "after ben leaves: key-not-found"],
     "web_cache": ["overtaken: 200 apples cost 3"] + ["then: 200 apples cost 4"] * 3 + ["the origin was asked 2 times"],
 }
 
