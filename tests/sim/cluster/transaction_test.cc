@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "client/src/watch/watch_call.h"
+#include "fmt/format.h"
 #include "tests/sim/cluster/meta_call.h"
 #include "tests/sim/cluster/whole_nodes.h"
 
