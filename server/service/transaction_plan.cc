@@ -1,7 +1,8 @@
 #include "server/service/transaction_plan.h"
 
 #include <algorithm>
-#include <set>
+#include <map>
+#include <string>
 #include <utility>
 
 #include "common/routing_key.h"
@@ -91,7 +92,7 @@ absl::StatusOr<TransactionPlan> PlanTransaction(const ClusterView& view,
                                                      kTransactionsFrom, level));
   }
   TransactionPlan plan;
-  std::set<std::pair<GroupId, std::string_view>> written;
+  std::map<std::pair<GroupId, std::string_view>, int> written;
   for (int i = 0; i < request.operations_size(); ++i) {
     const kv::v1::BatchOperation& operation = request.operations(i);
     const auto keyspace = RequireKeyspace(view, KeyspaceOf(request, operation));
@@ -102,9 +103,11 @@ absl::StatusOr<TransactionPlan> PlanTransaction(const ClusterView& view,
     }
     TransactionPlan::Part& part = PartOf(**keyspace, KeyOf(operation), &plan);
     if (PermissionForStep(operation) != Permission::kRead) {
-      if (!written.emplace(part.group, KeyOf(operation)).second) {
-        return ErrorOfOperation(*batch, i,
-                                InvalidField("key", "is written twice in a transaction"));
+      const auto [first, is_new] = written.try_emplace({part.group, KeyOf(operation)}, i);
+      if (!is_new) {
+        const std::string why = fmt::format(
+            "is written twice in a transaction, first by operations[{}]", first->second);
+        return ErrorOfOperation(*batch, i, InvalidField("key", why));
       }
       plan.writes = part.writes = true;
       plan.writes_other_keyspace |= (*keyspace)->name() != batch->header().keyspace();

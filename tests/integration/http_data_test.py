@@ -125,6 +125,8 @@ class DataTest(HttpTest):
         for _ in range(2):
             results = self.expect(transact(lines, query), 200).lines()
             self.assertEqual([each.get("value", "none") for each in results], [3, "none", None])
+        early = transact(lines, f"?request_id={'ab' * 16}-2-{time.time_ns() // 1000 + 300_000_000}")
+        self.assertIn("ahead of this node's clock", self.expect(early, 400, "not-done").json()["message"])
         refused = self.expect(transact(lines), 412, "not-done", "CONDITION_FALSE").json()
         self.assertEqual((refused["operation"], refused["current_value"]), (1, "<b>"))
         self.expect(transact(lines[:1], kind="text/plain"), 400, "not-done")  # as a web page may send it

@@ -48,10 +48,13 @@ class TasksTest(ClusterTest):
 
     def test_a_drop_that_waits_for_a_lost_partition_is_purged(self) -> None:
         self.cluster.create_keyspace("other", "--partitions", "1")
-        lines = b"""{"op":"put","keyspace":"single","key":"k","value":"1"}
+        lines = b"""{"op":"put","key":"k","value":"1"}
                     {"op":"put","keyspace":"other","key":"k","value":"2","if_absent":true}"""
         for code in (DONE, CONDITION_FALSE):
-            self.assert_code(code, self.cluster.kvctl_again("transact", "-", stdin=lines))
+            result = self.cluster.kvctl_again("--keyspace", "single", "transact", "-", stdin=lines, output="raw")
+            self.assert_code(code, result)
+        self.assertEqual([(row.split("\t")[1], row.split("\t")[-1]) for row in result.output.splitlines()],
+                         [("single", "another operation failed"), ("other", "condition-false")])
         self.cluster.nodes[2].kill()
         self.left = self.cluster.nodes[:2]
         wait_until(lambda: self.kvctl("keyspace", "drop", "single", "--yes").code in (DONE, NOT_FOUND), PATIENCE_S,

@@ -46,7 +46,7 @@ DEMANDED_OF = {"rivals": """
     bank_transfers transaction_conflicts transactions_recovered crashes partitions elections move_finished
     """.split(), "append-across": """
     append_transactions transaction_conflicts transactions_recovered crashes partitions elections
-    snapshot_installed move_finished
+    snapshot_installed move_finished append_changes_watched
     """.split(), "lock": """
     lock_taken_at_once lock_taken_after_another lock_gave_up lock_lost lock_late_write_refused
     lock_writes_judged crashes partitions elections

@@ -35,6 +35,11 @@ int Weight(Reason reason) {
   }
 }
 
+// Ranks their messages. A redirect explains less than what the leader said, or that it is slow.
+int WeightOfMessage(const absl::Status& status) {
+  return ReasonOf(status) == kv::v1::REASON_NOT_LEADER ? 1 : 2 * Weight(PublicReason(status));
+}
+
 // Maps an error that did not come from a Quorate node.
 Reason ReasonOfCode(absl::StatusCode code) {
   switch (code) {
@@ -413,10 +418,12 @@ void Operation::LearnFrom(const Target& target, const absl::Status& status,
                           const Decision& decision) {
   const Reason reason = PublicReason(status);
   // That one node went to another cluster says nothing of the others.
-  if (ReasonOf(status) != kv::v1::REASON_WRONG_CLUSTER &&
-      Weight(reason) >= Weight(failure_reason_)) {
-    failure_reason_ = reason;
-    failure_status_ = ErrorAtNode(target.address, status);
+  if (ReasonOf(status) != kv::v1::REASON_WRONG_CLUSTER) {
+    failure_reason_ = Weight(reason) >= Weight(failure_reason_) ? reason : failure_reason_;
+    if (WeightOfMessage(status) >= message_weight_) {
+      message_weight_ = WeightOfMessage(status);
+      failure_status_ = ErrorAtNode(target.address, status);
+    }
   }
   if (!decision.settles_earlier_attempts &&
       MayBeWrongNode(status, target.address, target.node_id)) {
@@ -493,6 +500,7 @@ void Operation::OnKeyspaceUnknown() {
   }
   if (can_exist && parts_->router->KnownEpoch({spec_.keyspace}) < parts_->router->epoch()) {
     failure_reason_ = Reason::kCannotServe;
+    message_weight_ = 2 * Weight(failure_reason_);
     failure_status_ = absl::UnavailableError(fmt::format(
         "only lagging nodes answered, and they know of no keyspace {}", spec_.keyspace));
     NextRound();

@@ -277,6 +277,7 @@ class Operation : public std::enable_shared_from_this<Operation> {
   // The most informative failure so far, which is reported at the deadline.
   Reason failure_reason_ = Reason::kUnreachable;
   absl::Status failure_status_;
+  int message_weight_ = 0;  // of `failure_status_`
 };
 
 // The public reason of a server's or transport's error.

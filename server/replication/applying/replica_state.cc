@@ -229,8 +229,9 @@ absl::StatusOr<std::optional<ReplicaState::Outcome>> ReplicaState::MeetLocks(
   }
   // Wait-die (Rosenkrantz, Stearns and Lewis, 1978): only an older transaction may wait.
   if (command.has_transaction() && command.transaction().began_us() >= lock->began_us) {
-    return Outcome{MakeError(kv::v1::REASON_CONFLICT, kv::v1::OUTCOME_NOT_DONE,
-                             "another transaction has locked one of the keys")};
+    return Outcome{MakeError(
+        kv::v1::REASON_CONFLICT, kv::v1::OUTCOME_NOT_DONE,
+        "another transaction has locked one of the keys; `kvctl tasks` names any that is stuck")};
   }
   return Outcome{.answer = WriteAnswer{}, .blocked_by = std::move(lock)};
 }

@@ -366,6 +366,7 @@ class DataCall {
     // As for a put. The keyspaces, and so the grants, are known only from the body.
     absl::Status allowed =
         port_->service->Authenticate(connection_->CallerWith(*head_), "Transact");
+    allowed.Update(CheckHttpRequestIdTime(transact.header().request_id(), port_->clock->WallNow()));
     if (allowed.ok()) {
       std::string lines;
       allowed = ReadBody(body, pending.get(), lines);

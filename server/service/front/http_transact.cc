@@ -53,6 +53,18 @@ absl::Status ParseHttpRequestId(std::string_view text, kv::v1::RequestId* id) {
                             "microseconds since 1970, joined by -");
 }
 
+absl::Status CheckHttpRequestIdTime(const kv::v1::RequestId& id, WallMicros now) {
+  constexpr uint64_t kSecondUs = 1'000'000;
+  const auto now_us = static_cast<uint64_t>(now);
+  return id.cluster_time_us() <= now_us + kSecondUs
+             ? absl::OkStatus()
+             : InvalidField(
+                   "request_id",
+                   fmt::format("has a time {} s ahead of this node's clock; at most 1 s "
+                               "is allowed",
+                               (id.cluster_time_us() - now_us + kSecondUs - 1) / kSecondUs));
+}
+
 absl::Status ParseHttpOperations(std::string_view body, kv::v1::TransactRequest* request) {
   for (uint64_t number = 1; !body.empty(); ++number) {
     const std::string_view line = body.substr(0, body.find('\n'));
@@ -72,6 +84,9 @@ absl::Status ParseHttpOperations(std::string_view body, kv::v1::TransactRequest*
       return InvalidField(
           "body", fmt::format("line {}: {:.{}}", number, std::string(operation.status().message()),
                               kShownMax));
+    }
+    if (request->operations().empty()) {  // for the log
+      request->mutable_header()->set_keyspace(operation->keyspace());
     }
     *request->add_operations() = *std::move(operation);
   }

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "absl/status/status.h"
+#include "common/executor.h"
 #include "kv/v1/key_value.pb.h"
 #include "server/service/front/http_head.h"
 
@@ -17,6 +18,8 @@ inline constexpr std::string_view kHttpTransactPath = "/v1/transact";
 [[nodiscard]] absl::Status CheckHttpTransactHead(const HttpHead& head);
 // Parses an id as kvctl prints it: "<32 hex digits>-<sequence>-<microseconds since 1970>".
 [[nodiscard]] absl::Status ParseHttpRequestId(std::string_view text, kv::v1::RequestId* id);
+// Refuses an id from a fast clock. Once it was evicted, other clients' ids would look expired.
+[[nodiscard]] absl::Status CheckHttpRequestIdTime(const kv::v1::RequestId& id, WallMicros now);
 // Adds an operation for each line of the body.
 [[nodiscard]] absl::Status ParseHttpOperations(std::string_view body,
                                                kv::v1::TransactRequest* request);

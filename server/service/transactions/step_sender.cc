@@ -61,9 +61,12 @@ void StepSender::TellMetaLeader(internal::v1::PassedRequest request) const {
 std::string StepSender::NameOf(GroupId group) const {
   const auto view = parts().view->Get();
   const GroupPlace place = view->group(group.value());
-  return place.keyspace == nullptr ? fmt::format("group {}", group.value())
-                                   : fmt::format("partition {} of {}", place.placement->partition(),
-                                                 place.keyspace->name());
+  if (place.keyspace == nullptr) {
+    return fmt::format("group {}", group.value());
+  }
+  return fmt::format("partition {} of {}", place.placement->partition(),
+                     IsHidden(*place.keyspace) ? "the dropped " + place.keyspace->dropped_name()
+                                               : place.keyspace->name());
 }
 
 }  // namespace quorate

@@ -58,6 +58,7 @@ struct TransactionCoordinator::Call {
   Callback<WriteAnswer> done;  // null once it is answered
   TimerId timer = 0;
   bool may_commit = false;  // a commit was proposed, and is not known to have had no effect
+  TransactionQueue::Member place{};
 
   [[nodiscard]] GroupId primary() const { return plan.parts.front().group; }
 };
@@ -134,24 +135,54 @@ uint64_t TransactionCoordinator::BeganUs(const TransactionPlan& plan) {
 
 Coroutine<> TransactionCoordinator::Coordinate(std::shared_ptr<Call> call) {
   const MonotonicTime until = std::min(call->deadline, sender_->Now() + kAttemptsTime);
+  // Those ahead may be stuck at a key that this one does not need.
+  const MonotonicTime queued_until =
+      std::min(until, sender_->Now() + (call->deadline - sender_->Now()) / 2);
   call->began_us = BeganUs(call->plan);
   absl::StatusOr<WriteAnswer> answer;
+  bool conflicted = false;
   for (int round = 0;; ++round) {
+    if (conflicted || !queue_.empty()) {
+      CO_TRY(AwaitTurn(call, conflicted, queued_until));
+    }
     const absl::StatusOr<uint64_t> term = co_await TermOf(call.get());
     if (!term.ok()) {
       answer = term.status();
       break;
     }
     answer = co_await Try(call.get(), *term);
-    conflicts_.Add(ReasonOf(answer.status()) == kv::v1::REASON_CONFLICT ? 1 : 0);
+    conflicted = ReasonOf(answer.status()) == kv::v1::REASON_CONFLICT;
+    conflicts_.Add(conflicted ? 1 : 0);
     const MonotonicTime next = AfterBackoff(round);
     if (answer.ok() || call->may_commit || next >= until) {
       break;
     }
     co_await SleepUntil(next);
   }
+  queue_.Leave(&call->place);
   sender_->parts().control->Cancel(call->timer);
   Answer(call.get(), std::move(answer));
+  co_return absl::OkStatus();
+}
+
+Coroutine<> TransactionCoordinator::AwaitTurn(std::shared_ptr<Call> call, bool has_conflicted,
+                                              MonotonicTime until) {
+  TransactionQueue::Member& place = call->place;
+  if (!place.has_joined) {
+    place = {.rank = {call->began_us, ++last_number_},
+             .keys = TransactionQueue::KeysOf(call->plan)};
+    if (has_conflicted || queue_.MustWait(place)) {
+      queue_.Join(&place);
+    }
+  }
+  if (queue_.MustWait(place)) {
+    Executor& control = *sender_->parts().control;
+    const TimerId timer = control.PostAt(until, [call] { call->place.Wake(); });
+    CO_TRY(Await([&](auto done) {
+      place.on_turn = [done = std::move(done)]() mutable { done(absl::OkStatus()); };
+    }));
+    control.Cancel(timer);
+  }
   co_return absl::OkStatus();
 }
 

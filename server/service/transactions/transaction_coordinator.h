@@ -9,6 +9,7 @@
 #include "server/runtime/metrics.h"
 #include "server/service/transaction_plan.h"
 #include "server/service/transactions/step_sender.h"
+#include "server/service/transactions/transaction_queue.h"
 
 namespace quorate {
 
@@ -35,6 +36,9 @@ class TransactionCoordinator final : public TransactionRunner {
 
   // Makes attempts until one is decided or time runs out, and answers.
   Coroutine<> Coordinate(std::shared_ptr<Call> call);
+  // Queues the call if it has met a lock or would overtake one that has. Waits at most until
+  // `until`.
+  Coroutine<> AwaitTurn(std::shared_ptr<Call> call, bool has_conflicted, MonotonicTime until);
   void Answer(Call* call, absl::StatusOr<WriteAnswer> answer);
   // Fails if a keyspace was dropped. Sets Keyspace.decides_for_others first if the call needs it.
   Coroutine<> AwaitKeyspaces(const Call* call);
@@ -60,6 +64,7 @@ class TransactionCoordinator final : public TransactionRunner {
   SeededRandom random_;
   uint64_t last_number_;
   std::set<uint64_t> deciding_;  // admission control limits how many
+  TransactionQueue queue_;
   CoroutineScope scope_;
 };
 

@@ -336,6 +336,11 @@ TEST_F(TransactionTest, AnIntentBlocksOnlyItsOwnKeyAndIsNamedWhileItIsStuck) {
   EXPECT_EQ(Read("b", "k").value, "9");
 }
 
+TEST_F(TransactionTest, AFollowersRedirectDoesNotHideThatAKeyIsLocked) {
+  LeavePrepared({Add("b"), Add("three")});
+  EXPECT_THAT(std::string(Read("three", "k", 5 * kSecond).status.message()), HasSubstr("locked"));
+}
+
 TEST_F(TransactionTest, ACommitIsReadEverywhereOnceItIsReadAnywhere) {
   const auto watch = client_.core().Watch("b", {}, {});
   std::vector<std::string> watched;
@@ -411,6 +416,14 @@ TEST_F(TransactionTest, ASlowAttemptIsNotAbortedInPart) {
   cluster_.machine(LeaderOf("c")).disk().SetExtraLogSync(2 * kSecond);
   EXPECT_TRUE(Transact({Add("a"), Add("b"), Add("c")}).ok());
   EXPECT_EQ(Read("b", "k").value, "1");
+}
+
+TEST_F(TransactionTest, ACommitThatOutlastsItsCallIsAppliedEverywhere) {
+  cluster_.machine(LeaderOf("a")).disk().SetExtraLogSync(2 * kBriefly);
+  EXPECT_EQ(End(Begin({Add("a"), Add("b")}, {.timeout = kBriefly})).outcome,
+            client::Outcome::kUnknown);
+  EXPECT_EQ(Read("b", "k").value, "1");
+  EXPECT_EQ(Read("a", "k").value, "1");
 }
 
 TEST_F(TransactionTest, AnAttemptDoesNotCommitAfterAnotherLeaderHasAbortedIt) {
@@ -538,7 +551,10 @@ TEST_F(HotKeysTest, SixtyFourClientsOnTenAccountsAllMakeProgress) {
     client_.core().Transact({Add("bank", KeyOf(from), -1), Add("bank", KeyOf(to))}, {},
                             std::move(done));
   });
-  EXPECT_GE(least, 10);
+  EXPECT_GE(least, 30);
+  EXPECT_LT(cluster_.Sum("quorate_transaction_conflicts_total"),
+            4 * cluster_.Sum("quorate_transactions_total"))
+      << "they take turns";
   int64_t total = 0;
   for (int account = 0; account < 10; ++account) {
     total += std::stoll(Read("bank", KeyOf(account)).value);

@@ -17,6 +17,7 @@ constexpr uint64_t kListsPerTag = 3;
 constexpr uint64_t kTransactionsPerTag = 150;
 
 constexpr uint64_t kListsAcross = 5;
+constexpr Duration kListsWatchedWithin = std::chrono::seconds(30);
 
 std::vector<std::string> ElementsOf(const std::string& list) {
   std::vector<std::string> elements;
@@ -77,6 +78,37 @@ AppendWorkload::AppendWorkload(const WorkloadContext& context, bool across)
     : Workload(context), across_(across) {
   for (uint32_t index = 0; index < kAppendClients; ++index) {
     users_.push_back({MakeClient(fmt::format("{}{}", across ? "lists" : "append", index + 1))});
+  }
+  if (across) {
+    watcher_ = std::make_unique<SimWatcher>(
+        SimWatcher::Setting{.scheduler = context.scheduler,
+                            .network = context.network,
+                            .cluster = context.cluster,
+                            .keyspace = context.keyspace,
+                            .address = "watcher of lists",
+                            .on_message = [this](SeenMessage* message) { Hear(*message); }},
+        SeenWatch{.range = {.prefix = "lists"}});
+    watcher_->Open();
+  }
+}
+
+bool AppendWorkload::Idle() const {
+  return under_way_ == 0 &&
+         (!watched_until_ || watched_ == final_ || context_.scheduler->Now() >= *watched_until_);
+}
+
+void AppendWorkload::Hear(const SeenMessage& message) {
+  for (const client::WatchEvent& event : message.events) {
+    if (event.key.empty()) {
+      continue;
+    }
+    std::string& list = watched_[event.key];
+    if (!(event.value + ",").starts_with(list.empty() ? "" : list + ",")) {
+      wrongly_watched_.push_back(
+          fmt::format("the watch showed {} as [{}] and then [{}]", event.key, list, event.value));
+    }
+    list = event.value;
+    changes_watched_ += event.kind == client::WatchEvent::Kind::kPut ? 1 : 0;
   }
 }
 
@@ -181,6 +213,11 @@ void AppendWorkload::Read(User* user, const Transaction& transaction) {
          if (!seen) {
            return history_.Fail(entry, Now());
          }
+         for (size_t i = 0; watched_until_ && i < seen->size(); ++i) {
+           if (result.operations[i].ok()) {
+             final_[(*seen)[i].key] = result.operations[i].value;
+           }
+         }
          history_.Ok(entry, std::move(*seen), Now());
          if (traced()) {
            Trace(Describe(history_.entries()[entry]));
@@ -275,21 +312,29 @@ void AppendWorkload::Append(User* user, const Transaction& transaction,
 }
 
 void AppendWorkload::ReadEverything() {
+  if (across_) {
+    watched_until_ = context_.scheduler->Now() + kListsWatchedWithin;
+  }
   for (const auto& [tag, keys] : keys_) {
     Read(&users_.back(), {.keys = keys, .appends = {}, .timeout = std::chrono::seconds(5)});
   }
 }
 
 std::vector<std::string> AppendWorkload::Judge() const {
-  const CheckResult result = CheckAppend(history_);
-  if (result.ok) {
-    return {};
+  std::vector<std::string> violations = wrongly_watched_;
+  if (watched_ != final_) {
+    violations.push_back("the watch did not end with the lists as they are; its status: " +
+                         watcher_->error().ToString());
   }
-  return {"not strictly serializable: " + result.explanation};
+  if (const CheckResult result = CheckAppend(history_); !result.ok) {
+    violations.push_back("not strictly serializable: " + result.explanation);
+  }
+  return violations;
 }
 
 void AppendWorkload::Count(std::map<std::string, uint64_t>* counts) const {
   (*counts)["append_transactions"] += appended_;
+  (*counts)["append_changes_watched"] += changes_watched_;
 }
 
 }  // namespace quorate::sim

@@ -9,7 +9,8 @@
 //
 // In `append-across` the keys have no hash tag, and transactions take the place of atomic batches.
 // A step alone is a single get and an atomic batch, and `scan K` reads K's partition in one page.
-// Each writing transaction also adds to a counter that expires, at times while it is locked.
+// Each writing transaction also adds to a counter that expires, at times while it is locked. A
+// watch of all lists must show nothing that is aborted, and in the end all that is committed.
 #ifndef TESTS_SIM_WORKLOADS_APPEND_WORKLOAD_H_
 #define TESTS_SIM_WORKLOADS_APPEND_WORKLOAD_H_
 
@@ -23,6 +24,7 @@
 
 #include "tests/sim/checkers/history.h"
 #include "tests/sim/cluster/sim_client.h"
+#include "tests/sim/workloads/sim_watcher.h"
 #include "tests/sim/workloads/workload.h"
 
 namespace quorate::sim {
@@ -35,7 +37,7 @@ class AppendWorkload final : public Workload {
   explicit AppendWorkload(const WorkloadContext& context, bool across = false);
 
   absl::Status Begin(const Operation& operation) override;
-  [[nodiscard]] bool Idle() const override { return under_way_ == 0; }
+  [[nodiscard]] bool Idle() const override;
   void Count(std::map<std::string, uint64_t>* counts) const override;
 
  private:
@@ -54,6 +56,7 @@ class AppendWorkload final : public Workload {
   void ReadEverything() override;
   [[nodiscard]] std::vector<std::string> Judge() const override;
 
+  void Hear(const SeenMessage& message);
   void Read(User* user, const Transaction& transaction);
   void Scan(User* user, const std::string& key, Duration timeout);
   void Append(User* user, const Transaction& transaction, const client::BatchResult& read);
@@ -69,6 +72,13 @@ class AppendWorkload final : public Workload {
   uint64_t next_process_ = 0;
   uint64_t under_way_ = 0;
   uint64_t appended_ = 0;
+  // By key, the lists as the watch showed them last, and as the last reads found them.
+  std::map<std::string, std::string> watched_;
+  std::map<std::string, std::string> final_;
+  std::optional<MonotonicTime> watched_until_;  // set with the last reads
+  std::vector<std::string> wrongly_watched_;
+  uint64_t changes_watched_ = 0;
+  std::unique_ptr<SimWatcher> watcher_;
   // Last, so that it goes first: calls that are under way then still end, and tell the rest.
   std::vector<User> users_;
 };

@@ -298,7 +298,8 @@ void PrintError(bool as_json, const ErrorReport& report) {
   if (report.code == kExitCannotServe) {
     fmt::print(stderr, "kvctl status shows what is missing\n");
   }
-  if (!report.request_id.empty()) {
+  if (!report.request_id.empty() &&
+      report.reason != ReasonName(client::Reason::kRequestIdExpired)) {
     fmt::print(stderr, "repeat it safely with: --request-id {}\n", report.request_id);
   }
   if (report.receipt) {

@@ -2,9 +2,11 @@
 #include <fstream>
 #include <iostream>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "fmt/format.h"
+#include "proto/error_detail.h"
 #include "tools/kvctl/cli/commands.h"
 #include "tools/kvctl/data/batch_input.h"
 #include "tools/kvctl/data/key_flags.h"
@@ -114,21 +116,35 @@ int Print(Context& context, const client::BatchOperations& operations,
           const client::BatchResult& result, bool receipt,
           const std::vector<std::string>& keyspaces = {}) {
   const bool base64 = context.base64();
-  Table table({"op", "key", "outcome", "version", "value", "detail"});
+  std::vector<std::string> columns = {"op", "key", "outcome", "version", "value", "detail"};
+  if (!keyspaces.empty()) {
+    columns.insert(columns.begin() + 1, "keyspace");
+  }
+  Table table(std::move(columns));
   Json results = Json::array();
   size_t failed = 0;
   for (size_t i = 0; i < result.operations.size(); ++i) {
     failed += Served(operations.all()[i], result.operations[i]) ? 0 : 1;
-    table.Add(ResultRow(context, operations.all()[i], result.operations[i]));
+    std::vector<std::string> row = ResultRow(context, operations.all()[i], result.operations[i]);
     results.push_back(ResultJson(operations.all()[i], result.operations[i], base64));
     if (!keyspaces.empty()) {
       results.back()["keyspace"] = keyspaces[i];
+      row.insert(row.begin() + 1, keyspaces[i]);
+      if (ReasonOf(result.operations[i].status) == kv::v1::REASON_BATCH_NOT_APPLIED) {
+        row.back() = "another operation failed";
+      }
     }
+    table.Add(std::move(row));
   }
   if (receipt) {
     PrintReceipts(context, result, &results);
   }
-  context.Print(table, {{"outcome", OutcomeName(result.outcome)}, {"results", results}}, "results");
+  // The rows of a transaction would only repeat an error that names no operation.
+  if (const auto detail = DetailOf(result.status);
+      keyspaces.empty() || result.ok() || (detail && detail->has_operation())) {
+    context.Print(table, {{"outcome", OutcomeName(result.outcome)}, {"results", results}},
+                  "results");
+  }
   if (result.ok()) {
     return kExitDone;
   }
@@ -166,7 +182,8 @@ int RunBatch(Context& context, const BatchFlags& flags) {
   }
   std::vector<std::string> keyspaces;
   const auto operations =
-      ReadBatch(flags.file == "-" ? std::cin : file, flags.transacts ? &keyspaces : nullptr);
+      ReadBatch(flags.file == "-" ? std::cin : file, flags.transacts ? &keyspaces : nullptr,
+                context.options().keyspace);
   if (!operations.ok()) {
     return context.FailUsage(operations.status());
   }

@@ -55,12 +55,13 @@ absl::StatusOr<client::BatchOperation> ParseBatchLine(std::string_view line,
   if (!wire.ok()) {
     return wire.status();
   }
-  if (wire->keyspace().empty() != (keyspace == nullptr)) {
-    return Invalid(keyspace != nullptr ? R"("keyspace" is missing)"
-                                       : R"(field "keyspace" is for `kvctl transact`)");
-  }
-  if (keyspace != nullptr) {
+  if (!wire->keyspace().empty()) {
+    if (keyspace == nullptr) {
+      return Invalid(R"(field "keyspace" is for `kvctl transact`)");
+    }
     *keyspace = wire->keyspace();
+  } else if (keyspace != nullptr && keyspace->empty()) {
+    return Invalid(R"("keyspace" is missing)");
   }
   return wire->has_put()         ? OperationOf(OperationKind::kPut, wire->put())
          : wire->has_delete_()   ? OperationOf(OperationKind::kDelete, wire->delete_())
@@ -71,7 +72,8 @@ absl::StatusOr<client::BatchOperation> ParseBatchLine(std::string_view line,
 }
 
 absl::StatusOr<client::BatchOperations> ReadBatch(std::istream& in,
-                                                  std::vector<std::string>* keyspaces) {
+                                                  std::vector<std::string>* keyspaces,
+                                                  const std::string& default_keyspace) {
   const bool transacts = keyspaces != nullptr;
   const size_t most = transacts ? client::kTransactionStepsMax : client::kBatchOperationsMax;
   client::BatchOperations operations;
@@ -80,7 +82,8 @@ absl::StatusOr<client::BatchOperations> ReadBatch(std::istream& in,
     if (text.find_first_not_of(" \t\r") == std::string::npos) {
       continue;
     }
-    auto operation = ParseBatchLine(text, transacts ? &keyspaces->emplace_back() : nullptr);
+    auto operation =
+        ParseBatchLine(text, transacts ? &keyspaces->emplace_back(default_keyspace) : nullptr);
     if (!operation.ok()) {
       return Invalid(fmt::format("line {}: {}", line, std::string(operation.status().message())));
     }

@@ -15,14 +15,16 @@ namespace quorate::kvctl {
 // Returns the value of the "op" field for this kind.
 const char* OpName(client::BatchOperation::Kind kind);
 
-// A line must have a "keyspace" exactly if `keyspace` is not null. Errors are INVALID_ARGUMENT.
+// A line may have a "keyspace" only if `keyspace` is not null, and must if that is empty. Errors
+// are INVALID_ARGUMENT.
 absl::StatusOr<client::BatchOperation> ParseBatchLine(std::string_view line,
                                                       std::string* keyspace = nullptr);
 
 // Parses all lines, skipping empty ones. Errors, including too large a batch, name the line. For a
 // transaction, `keyspaces` receives the keyspace of each operation.
 absl::StatusOr<client::BatchOperations> ReadBatch(std::istream& in,
-                                                  std::vector<std::string>* keyspaces = nullptr);
+                                                  std::vector<std::string>* keyspaces = nullptr,
+                                                  const std::string& default_keyspace = "");
 
 }  // namespace quorate::kvctl
 
