@@ -104,8 +104,16 @@ absl::StatusOr<AppliedResult> TransactionWrites::Apply(const Command& command, u
   switch (step.kind()) {
     case TransactionCommand::KIND_PREPARE:
       return Prepare(command, index, stamp);
-    case TransactionCommand::KIND_COMMIT:
-      return Commit(command, index, stamp);
+    case TransactionCommand::KIND_COMMIT: {
+      auto committed = Commit(command, index, stamp);
+      for (const internal::v1::AttemptId& finished : step.finished()) {
+        if (const auto found = table_->Find(finished);
+            committed.ok() && found != table_->records().end()) {
+          Erase(found->first);
+        }
+      }
+      return committed;
+    }
     case TransactionCommand::KIND_INQUIRE:
       result.set_existed(table_->Find(step.attempt()) != table_->records().end());
       return result;
@@ -187,17 +195,22 @@ absl::StatusOr<AppliedResult> TransactionWrites::Finish(const TransactionCommand
   for (const auto& [due_us, key] : overdue) {
     ExpiryIndex(data_).Add(due_us, key);
   }
+  Erase(index);
+  return result;
+}
+
+void TransactionWrites::Erase(uint64_t index) {
   data_.batch->DeleteTransaction(data_.replica, index);
   auto* const listed = meta_->mutable_transactions();
   listed->erase(std::ranges::find(*listed, index));
   table_->Remove(index);
-  return result;
 }
 
 void TransactionWrites::Store(const Command& command, uint64_t index) {
   internal::v1::TransactionRecord record;
   *record.mutable_transaction() = command.transaction();
   record.mutable_transaction()->clear_elsewhere();
+  record.mutable_transaction()->clear_finished();
   if (command.transaction().kind() == TransactionCommand::KIND_PREPARE) {
     *record.mutable_batch() = command.batch();
   }

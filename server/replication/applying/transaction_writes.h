@@ -43,6 +43,7 @@ class TransactionWrites {
   // Resolves or releases. A repeat finds no record and does nothing.
   absl::StatusOr<internal::v1::AppliedResult> Finish(const internal::v1::TransactionCommand& step,
                                                      uint64_t stamp);
+  void Erase(uint64_t index);
   void Store(const internal::v1::Command& command, uint64_t index);
 
   const ReplicaData data_;

@@ -84,6 +84,7 @@ TransactionCoordinator::TransactionCoordinator(StepSender* sender, MetricsRegist
            .help = "Attempts at a transaction that gave way to another one's lock."})),
       random_(nonce),
       last_number_(nonce),
+      finished_(sender),
       scope_(sender->parts().control) {}
 
 void TransactionCoordinator::Run(TransactionPlan plan, MonotonicTime deadline,
@@ -267,7 +268,7 @@ Coroutine<WriteAnswer> TransactionCoordinator::Try(Call* call, uint64_t term) {
     CO_TRY(ForEachIndex(writers.size(), StepSender::kParallelMax, [&](size_t i) {
       return Resolve(call, attempt.id, &parts[writers[i]], &answer->result);
     }));
-    scope_.Spawn(sender_->Finish(call->primary(), TransactionCommand::KIND_RELEASE, attempt.id));
+    finished_.Add(attempt.id);
   } else if (answer.ok() && answer->repeated) {
     CO_TRY(ResolveEarlier(call));
   }
@@ -327,12 +328,17 @@ Coroutine<WriteAnswer> TransactionCoordinator::Commit(Attempt* attempt) {
       }
     }
   }
+  std::vector<internal::v1::AttemptId> finished = finished_.Take(call.primary());
+  commit.mutable_finished()->Add(finished.begin(), finished.end());
   call.may_commit = true;
   const CallOptions options{.deadline = call.deadline};
   auto answer = co_await Await<WriteAnswer>([&](auto done) {
     sender_->host().Write(call.primary(), std::move(command), options, std::move(done));
   });
   call.may_commit = answer.ok() || OutcomeOf(answer.status()) != kv::v1::OUTCOME_NOT_DONE;
+  for (size_t i = 0; i < finished.size() && (!answer.ok() || answer->repeated); ++i) {
+    finished_.Add(std::move(finished[i]));
+  }
   co_return answer;
 }
 

@@ -8,6 +8,7 @@
 #include "common/random.h"
 #include "server/runtime/metrics.h"
 #include "server/service/transaction_plan.h"
+#include "server/service/transactions/finished_attempts.h"
 #include "server/service/transactions/step_sender.h"
 #include "server/service/transactions/transaction_queue.h"
 
@@ -65,6 +66,7 @@ class TransactionCoordinator final : public TransactionRunner {
   uint64_t last_number_;
   std::set<uint64_t> deciding_;  // admission control limits how many
   TransactionQueue queue_;
+  FinishedAttempts finished_;
   CoroutineScope scope_;
 };
 

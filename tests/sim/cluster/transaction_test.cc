@@ -13,6 +13,7 @@
 
 #include "client/src/watch/watch_call.h"
 #include "fmt/format.h"
+#include "server/service/transactions/finished_attempts.h"
 #include "tests/sim/cluster/meta_call.h"
 #include "tests/sim/cluster/whole_nodes.h"
 
@@ -202,6 +203,20 @@ TEST_F(TransactionTest, AppliesEveryKindOfStepAcrossKeyspaces) {
   EXPECT_TRUE(AllAreFinished());
 }
 
+TEST_F(TransactionTest, ACommitRecordGoesWithTheNextCommitOrSoonAfter) {
+  scheduler_.RunFor(kSecond);
+  const auto index = [](const auto& result) {
+    return result.operations.at(0).receipt.position.value().applied_index;
+  };
+  const uint64_t first = index(Transact({Add("a"), Add("b")}));
+  scheduler_.RunFor(kBriefly / 10);
+  EXPECT_EQ(index(Transact({Add("a")})), first + 1);
+  EXPECT_FALSE(HasRecord("a"));
+  ASSERT_TRUE(Transact({Add("a"), Add("b")}).ok() && HasRecord("a"));
+  scheduler_.RunFor(kBriefly);
+  EXPECT_FALSE(HasRecord("a"));
+}
+
 TEST_F(TransactionTest, AFalseConditionAnywhereAppliesNothingAndIsNamed) {
   const std::vector<std::string> names = {"a", "b", "c"};
   for (const std::string& name : names) {
@@ -274,7 +289,11 @@ TEST_F(TransactionTest, ACrashAtAnyStepAppliesAllOrNothingAndLeavesNoLock) {
       const uint32_t machine = LeaderOf(victim);
       const Pending pending = Begin(steps, {.timeout = kBriefly});
       for (int i = 0; i < events; ++i) {
+        const bool was_open = !pending->has_value();
         scheduler_.RunOne();
+        if (was_open && pending->has_value() && i + 1 < events) {  // on to the last release
+          scheduler_.RunFor(FinishedAttempts::kReleaseAfter - std::chrono::milliseconds(2));
+        }
       }
       ended += pending->has_value() && AllAreFinished() ? 1 : 0;
       cluster_.Crash(machine, CrashKind::kPowerLoss);
