@@ -292,8 +292,8 @@ absl::StatusOr<kv::v1::BatchOperation> ParseOperationLine(std::string_view line)
   }
   kv::v1::BatchOperation operation;
   if (const auto keyspace = json.find("keyspace"); keyspace != json.end()) {
-    if (!keyspace->is_string()) {
-      return Invalid(R"("keyspace" is not a string)");
+    if (!keyspace->is_string() || keyspace->get<std::string>().empty()) {
+      return Invalid(R"("keyspace" must be a string that is not empty)");
     }
     operation.set_keyspace(keyspace->get<std::string>());
   }

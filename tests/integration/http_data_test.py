@@ -133,6 +133,7 @@ class DataTest(HttpTest):
         self.expect(transact([lines[0], {**lines[0], "keyspace": "carts"}]), 501, "not-done", "NEEDS_RAFT")
         for wrong, why in (([lines[0], {"op": "get", "key": "k"}], 'line 2: "keyspace" is missing'),
                            ([lines[0], [[0]] * 100_000], "line 2: not one JSON object"),
+                           ([{**lines[0], "keyspace": ""}], "not empty"),
                            ([lines[2]] * 257, "at most 256"), ([], "must be 1..256")):
             self.assertIn(why, self.expect(transact(wrong), 400, "not-done").json()["message"])
         self.assertEqual(self.port.curl(f"{ORDERS}/sold").body, b"3")

@@ -35,11 +35,6 @@ int Weight(Reason reason) {
   }
 }
 
-// Ranks their messages. A redirect explains less than what the leader said, or that it is slow.
-int WeightOfMessage(const absl::Status& status) {
-  return ReasonOf(status) == kv::v1::REASON_NOT_LEADER ? 1 : 2 * Weight(PublicReason(status));
-}
-
 // Maps an error that did not come from a Quorate node.
 Reason ReasonOfCode(absl::StatusCode code) {
   switch (code) {
@@ -414,17 +409,32 @@ void Operation::ActOn(const Decision& decision, const absl::Status& status, Dura
   }
 }
 
+void Operation::NoteFailure(const Target& target, const absl::Status& status) {
+  const kv::v1::ErrorDetail detail = DetailOf(status).value_or(kv::v1::ErrorDetail());
+  if (detail.reason() == kv::v1::REASON_WRONG_CLUSTER) {
+    return;  // that one node went to another cluster says nothing of the others
+  }
+  bool replaces_message = false;
+  if (const Reason reason = PublicReason(status);
+      Weight(reason) >= Weight(failure_reason_) || detail.reason() == kv::v1::REASON_CONFLICT) {
+    failure_reason_ = reason;
+    replaces_message = true;
+  }
+  // What the leader says explains more than a redirect to it.
+  const bool redirects = detail.reason() == kv::v1::REASON_NOT_LEADER;
+  const uint64_t about = redirects ? detail.leader().node_id() : target.node_id;
+  if (about != 0 && about == failure_about_ && detail.reason() != kv::v1::REASON_UNSPECIFIED) {
+    replaces_message = !redirects;
+  }
+  if (replaces_message) {
+    failure_status_ = ErrorAtNode(target.address, status);
+    failure_about_ = detail.reason() != kv::v1::REASON_UNSPECIFIED ? about : 0;
+  }
+}
+
 void Operation::LearnFrom(const Target& target, const absl::Status& status,
                           const Decision& decision) {
-  const Reason reason = PublicReason(status);
-  // That one node went to another cluster says nothing of the others.
-  if (ReasonOf(status) != kv::v1::REASON_WRONG_CLUSTER) {
-    failure_reason_ = Weight(reason) >= Weight(failure_reason_) ? reason : failure_reason_;
-    if (WeightOfMessage(status) >= message_weight_) {
-      message_weight_ = WeightOfMessage(status);
-      failure_status_ = ErrorAtNode(target.address, status);
-    }
-  }
+  NoteFailure(target, status);
   if (!decision.settles_earlier_attempts &&
       MayBeWrongNode(status, target.address, target.node_id)) {
     parts_->transport->Reconnect(target.address);
@@ -500,7 +510,6 @@ void Operation::OnKeyspaceUnknown() {
   }
   if (can_exist && parts_->router->KnownEpoch({spec_.keyspace}) < parts_->router->epoch()) {
     failure_reason_ = Reason::kCannotServe;
-    message_weight_ = 2 * Weight(failure_reason_);
     failure_status_ = absl::UnavailableError(fmt::format(
         "only lagging nodes answered, and they know of no keyspace {}", spec_.keyspace));
     NextRound();

@@ -233,6 +233,8 @@ class Operation : public std::enable_shared_from_this<Operation> {
   void SendTo(const Target& target, MonotonicTime now);
   void OnFailure(const Target& target, const absl::Status& status);
   void NoteRoundTrip(const Target& target);
+  // Keeps the failure that explains best why the call has not succeeded.
+  void NoteFailure(const Target& target, const absl::Status& status);
   void LearnFrom(const Target& target, const absl::Status& status, const Decision& decision);
   void ActOn(const Decision& decision, const absl::Status& status, Duration advice);
 
@@ -277,7 +279,7 @@ class Operation : public std::enable_shared_from_this<Operation> {
   // The most informative failure so far, which is reported at the deadline.
   Reason failure_reason_ = Reason::kUnreachable;
   absl::Status failure_status_;
-  int message_weight_ = 0;  // of `failure_status_`
+  uint64_t failure_about_ = 0;  // the node that sent it, or the leader that it names
 };
 
 // The public reason of a server's or transport's error.

@@ -60,8 +60,8 @@ absl::Status CheckHttpRequestIdTime(const kv::v1::RequestId& id, WallMicros now)
              ? absl::OkStatus()
              : InvalidField(
                    "request_id",
-                   fmt::format("has a time {} s ahead of this node's clock; at most 1 s "
-                               "is allowed",
+                   fmt::format("has a time {} s ahead of this node's clock; at most 1 s is "
+                               "allowed. If this is a retry, keep the id and try later",
                                (id.cluster_time_us() - now_us + kSecondUs - 1) / kSecondUs));
 }
 

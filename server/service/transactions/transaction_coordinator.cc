@@ -39,6 +39,8 @@ absl::Status AsNotDone(const absl::Status& error) {
   return MakeError(detail, std::string(error.message()));
 }
 
+bool IsConflict(const absl::Status& status) { return ReasonOf(status) == kv::v1::REASON_CONFLICT; }
+
 Counter& TransactionsCounter(MetricsRegistry* metrics, const char* result) {
   return metrics
       ->CounterFamily({.name = "quorate_transactions_total",
@@ -136,15 +138,15 @@ uint64_t TransactionCoordinator::BeganUs(const TransactionPlan& plan) {
 
 Coroutine<> TransactionCoordinator::Coordinate(std::shared_ptr<Call> call) {
   const MonotonicTime until = std::min(call->deadline, sender_->Now() + kAttemptsTime);
-  // Those ahead may be stuck at a key that this one does not need.
+  // Those ahead may be stuck at another key of the same partition.
   const MonotonicTime queued_until =
       std::min(until, sender_->Now() + (call->deadline - sender_->Now()) / 2);
   call->began_us = BeganUs(call->plan);
   absl::StatusOr<WriteAnswer> answer;
-  bool conflicted = false;
+  call->place.rank = {call->began_us, ++last_number_};
   for (int round = 0;; ++round) {
-    if (conflicted || !queue_.empty()) {
-      CO_TRY(AwaitTurn(call, conflicted, queued_until));
+    if (!queue_.empty()) {
+      CO_TRY(AwaitTurn(call, queued_until));
     }
     const absl::StatusOr<uint64_t> term = co_await TermOf(call.get());
     if (!term.ok()) {
@@ -152,8 +154,11 @@ Coroutine<> TransactionCoordinator::Coordinate(std::shared_ptr<Call> call) {
       break;
     }
     answer = co_await Try(call.get(), *term);
-    conflicted = ReasonOf(answer.status()) == kv::v1::REASON_CONFLICT;
-    conflicts_.Add(conflicted ? 1 : 0);
+    if (IsConflict(answer.status())) {
+      conflicts_.Add();
+    } else {
+      queue_.Leave(&call->place);
+    }
     const MonotonicTime next = AfterBackoff(round);
     if (answer.ok() || call->may_commit || next >= until) {
       break;
@@ -166,15 +171,11 @@ Coroutine<> TransactionCoordinator::Coordinate(std::shared_ptr<Call> call) {
   co_return absl::OkStatus();
 }
 
-Coroutine<> TransactionCoordinator::AwaitTurn(std::shared_ptr<Call> call, bool has_conflicted,
-                                              MonotonicTime until) {
+Coroutine<> TransactionCoordinator::AwaitTurn(std::shared_ptr<Call> call, MonotonicTime until) {
   TransactionQueue::Member& place = call->place;
-  if (!place.has_joined) {
-    place = {.rank = {call->began_us, ++last_number_},
-             .keys = TransactionQueue::KeysOf(call->plan)};
-    if (has_conflicted || queue_.MustWait(place)) {
-      queue_.Join(&place);
-    }
+  // The primary takes no locks, so any number can use its keys at once.
+  for (size_t i = 1; i < call->plan.parts.size(); ++i) {
+    queue_.Join(&place, call->plan.parts[i], /*has_conflicted=*/false);
   }
   if (queue_.MustWait(place)) {
     Executor& control = *sender_->parts().control;
@@ -286,6 +287,9 @@ Coroutine<> TransactionCoordinator::Prepare(Attempt* attempt, size_t part) {
                   : OutcomeOf(result.status()) != kv::v1::OUTCOME_NOT_DONE) {
     attempt->locked.push_back(part);
   }
+  if (IsConflict(result.status())) {
+    queue_.Join(&attempt->call->place, own, /*has_conflicted=*/true);
+  }
   if (!result.ok()) {
     co_return result.status();
   }
@@ -339,10 +343,13 @@ Coroutine<WriteAnswer> TransactionCoordinator::Commit(Attempt* attempt) {
   for (size_t i = 0; i < finished.size() && (!answer.ok() || answer->repeated); ++i) {
     finished_.Add(std::move(finished[i]));
   }
+  if (IsConflict(answer.status())) {
+    queue_.Join(&call.place, call.plan.parts.front(), /*has_conflicted=*/true);
+  }
   co_return answer;
 }
 
-Coroutine<> TransactionCoordinator::Resolve(const Call* call, internal::v1::AttemptId attempt,
+Coroutine<> TransactionCoordinator::Resolve(Call* call, internal::v1::AttemptId attempt,
                                             const TransactionPlan::Part* part,
                                             AppliedResult* result) {
   for (int round = 0;; ++round) {
@@ -357,6 +364,7 @@ Coroutine<> TransactionCoordinator::Resolve(const Call* call, internal::v1::Atte
       }
       co_return absl::OkStatus();
     }
+    queue_.Leave(&call->place);  // its keys in other partitions are free
     const MonotonicTime next = AfterBackoff(round);
     if (next >= call->deadline) {
       co_return MakeError(kv::v1::REASON_DEADLINE, kv::v1::OUTCOME_UNKNOWN,
@@ -368,7 +376,7 @@ Coroutine<> TransactionCoordinator::Resolve(const Call* call, internal::v1::Atte
 }
 
 // The first attempt's coordinator may have failed before it had resolved everything.
-Coroutine<> TransactionCoordinator::ResolveEarlier(const Call* call) {
+Coroutine<> TransactionCoordinator::ResolveEarlier(Call* call) {
   const TransactionRecords records = sender_->host().Transactions()[call->primary()];
   for (const auto& [index, record] : records) {
     for (const TransactionPlan::Part& part : call->plan.parts) {

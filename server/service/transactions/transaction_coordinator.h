@@ -37,9 +37,8 @@ class TransactionCoordinator final : public TransactionRunner {
 
   // Makes attempts until one is decided or time runs out, and answers.
   Coroutine<> Coordinate(std::shared_ptr<Call> call);
-  // Queues the call if it has met a lock or would overtake one that has. Waits at most until
-  // `until`.
-  Coroutine<> AwaitTurn(std::shared_ptr<Call> call, bool has_conflicted, MonotonicTime until);
+  // Queues the call where it would overtake one that has met a lock. Waits at most until `until`.
+  Coroutine<> AwaitTurn(std::shared_ptr<Call> call, MonotonicTime until);
   void Answer(Call* call, absl::StatusOr<WriteAnswer> answer);
   // Fails if a keyspace was dropped. Sets Keyspace.decides_for_others first if the call needs it.
   Coroutine<> AwaitKeyspaces(const Call* call);
@@ -49,10 +48,10 @@ class TransactionCoordinator final : public TransactionRunner {
   Coroutine<> Prepare(Attempt* attempt, size_t part);
   Coroutine<WriteAnswer> Commit(Attempt* attempt);
   // Repeats the step until the call's time is up. Adds the new versions to `result`, unless null.
-  Coroutine<> Resolve(const Call* call, internal::v1::AttemptId attempt,
+  Coroutine<> Resolve(Call* call, internal::v1::AttemptId attempt,
                       const TransactionPlan::Part* part, internal::v1::AppliedResult* result);
   // For a retry: resolves all that the primary has committed in the call's partitions.
-  Coroutine<> ResolveEarlier(const Call* call);
+  Coroutine<> ResolveEarlier(Call* call);
   // Returns TransactionCommand.began_us.
   [[nodiscard]] uint64_t BeganUs(const TransactionPlan& plan);
   [[nodiscard]] MonotonicTime AfterBackoff(int round);

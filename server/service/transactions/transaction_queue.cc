@@ -13,37 +13,30 @@ void TransactionQueue::Member::Wake() {
   }
 }
 
-std::map<uint64_t, bool> TransactionQueue::KeysOf(const TransactionPlan& plan) {
-  std::map<uint64_t, bool> keys;
-  for (size_t i = 1; i < plan.parts.size(); ++i) {
-    for (const internal::v1::BatchStep& step : plan.parts[i].batch.steps()) {
-      keys[RoutingHash(KeyOfStep(step)) + plan.parts[i].group.value()] |= WritesKey(step);
+bool TransactionQueue::IsBehind(Rank rank, uint64_t key, bool writes) const {
+  const auto line = lines_.find(key);
+  return line != lines_.end() &&
+         std::any_of(line->second.begin(), line->second.lower_bound(rank),
+                     [&](const auto& older) { return writes || older.second->keys.at(key); });
+}
+
+void TransactionQueue::Join(Member* member, const TransactionPlan::Part& part,
+                            bool has_conflicted) {
+  for (const internal::v1::BatchStep& step : part.batch.steps()) {
+    const uint64_t key = RoutingHash(KeyOfStep(step)) + part.group.value();
+    if (has_conflicted || IsBehind(member->rank, key, WritesKey(step))) {
+      member->keys[key] |= WritesKey(step);
+      lines_[key].emplace(member->rank, member);
     }
   }
-  return keys;
 }
 
 bool TransactionQueue::MustWait(const Member& member) const {
-  return std::ranges::any_of(member.keys, [&](const auto& key) {
-    const auto line = lines_.find(key.first);
-    return line != lines_.end() &&
-           std::any_of(
-               line->second.begin(), line->second.lower_bound(member.rank),
-               [&](const auto& older) { return key.second || older.second->keys.at(key.first); });
-  });
-}
-
-void TransactionQueue::Join(Member* member) {
-  member->has_joined = true;
-  for (const auto& [key, writes] : member->keys) {
-    lines_[key].emplace(member->rank, member);
-  }
+  return std::ranges::any_of(
+      member.keys, [&](const auto& key) { return IsBehind(member.rank, key.first, key.second); });
 }
 
 void TransactionQueue::Leave(Member* member) {
-  if (!std::exchange(member->has_joined, false)) {
-    return;
-  }
   for (const auto& [key, writes] : member->keys) {
     std::map<Rank, Member*>& line = lines_.at(key);
     line.erase(member->rank);
@@ -59,6 +52,7 @@ void TransactionQueue::Leave(Member* member) {
       lines_.erase(key);
     }
   }
+  member->keys.clear();
 }
 
 }  // namespace quorate

@@ -19,29 +19,30 @@ class TransactionQueue {
  public:
   // When the transaction began, and a number that makes it unique.
   using Rank = std::pair<uint64_t, uint64_t>;
+  // By the hash of a key: whether the transaction writes it.
+  using Keys = std::map<uint64_t, bool>;
 
   struct Member {
     Rank rank{};
-    std::map<uint64_t, bool> keys{};  // by hash: whether it writes the key
+    Keys keys{};  // only those in whose lines it stands, so that it holds up no others
     absl::AnyInvocable<void()> on_turn{};
-    bool has_joined = false;
 
     // Calls `on_turn`, if it is set, and clears it.
     void Wake();
   };
 
-  // Returns the keys that the transaction locks. Those of its primary are not among them.
-  [[nodiscard]] static std::map<uint64_t, bool> KeysOf(const TransactionPlan& plan);
-
   [[nodiscard]] bool empty() const { return lines_.empty(); }
-  // Returns whether an older member wants one of its keys, and either of the two writes it.
+  // Joins the lines of the part's keys: all of them after a conflict there, or else only those in
+  // which it has to wait. `member` must stay where it is until it leaves.
+  void Join(Member* member, const TransactionPlan::Part& part, bool has_conflicted);
   [[nodiscard]] bool MustWait(const Member& member) const;
-  // `member` must stay where it is until it leaves.
-  void Join(Member* member);
-  // Wakes those whose turn has come. It does nothing for one that has not joined.
+  // Leaves all lines, and wakes those whose turn has come.
   void Leave(Member* member);
 
  private:
+  // Returns whether an older member wants the key, and either of the two writes it.
+  [[nodiscard]] bool IsBehind(Rank rank, uint64_t key, bool writes) const;
+
   std::map<uint64_t, std::map<Rank, Member*>> lines_;  // by the hash of a key; none is empty
 };
 

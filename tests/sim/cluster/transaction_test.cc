@@ -355,6 +355,16 @@ TEST_F(TransactionTest, AnIntentBlocksOnlyItsOwnKeyAndIsNamedWhileItIsStuck) {
   EXPECT_EQ(Read("b", "k").value, "9");
 }
 
+TEST_F(TransactionTest, OneThatQueuesForAStuckKeyHoldsUpNobodyAtItsOtherKeys) {
+  LeavePrepared({Add("b")});
+  const Pending stuck = Begin({Add("three"), Add("c", "free"), Add("b")}, {.timeout = kTimeout});
+  scheduler_.RunFor(kBriefly);
+  const MonotonicTime began = scheduler_.Now();
+  EXPECT_TRUE(Transact({Add("three"), Add("c", "free")}).ok());
+  EXPECT_LT(scheduler_.Now() - began, kBriefly);
+  EXPECT_EQ(End(stuck).reason, client::Reason::kOverloaded);
+}
+
 TEST_F(TransactionTest, AFollowersRedirectDoesNotHideThatAKeyIsLocked) {
   LeavePrepared({Add("b"), Add("three")});
   EXPECT_THAT(std::string(Read("three", "k", 5 * kSecond).status.message()), HasSubstr("locked"));
