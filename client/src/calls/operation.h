@@ -11,6 +11,7 @@
 
 #include "absl/status/status.h"
 #include "client/src/calls/attempt_timeouts.h"
+#include "client/src/calls/public_reason.h"
 #include "client/src/calls/request_ids.h"
 #include "client/src/calls/retry_policy.h"
 #include "client/src/calls/stale_read_detector.h"
@@ -281,9 +282,6 @@ class Operation : public std::enable_shared_from_this<Operation> {
   absl::Status failure_status_;
   uint64_t failure_about_ = 0;  // the node that sent it, or the leader that it names
 };
-
-// The public reason of a server's or transport's error.
-Reason PublicReason(const absl::Status& status);
 
 // Builds the result of a call that is refused before it is sent.
 template <class R>

@@ -20,6 +20,7 @@ quorate_add_to_tests(sim-fast cluster_sim)
 quorate_test(sim_cluster_test
   LABELS sim-fast
   SOURCES alter_test.cc balance_test.cc broken_store_test.cc buffered_owners_test.cc buffered_test.cc conflict_test.cc deleted_keys_test.cc disk_room_test.cc disk_time_test.cc expiry_judge_test.cc expiry_test.cc quorum_expiry_test.cc fault_draw_test.cc fault_injection_test.cc fault_schedule_test.cc file_damage_test.cc full_disk_test.cc
+    hot_keys_test.cc
     lock_test.cc meta_outage_test.cc node_repair_test.cc outage_test.cc pacelc_test.cc partition_shape_test.cc purge_test.cc quorum_batch_test.cc receipt_check_test.cc receipt_test.cc rebuild_test.cc recover_test.cc rejoin_test.cc repair_test.cc replica_read_test.cc rivals_judge_test.cc run_plan_test.cc run_test.cc sloppy_test.cc upgrade_test.cc histories_test.cc any_node_test.cc watch_judge_test.cc watch_test.cc access_test.cc slow_link_test.cc stale_policy_test.cc transaction_test.cc ${QUORATE_SIM_MAIN}
   DEPENDS quorate_sim_run)
 
