@@ -48,7 +48,7 @@ WORKLOADS = {
     "append": Workload("lists, read and appended to by atomic batches", (Part("append"),)),
     "set": Workload("elements added, and all of them looked at", (Part("set"),)),
     "bank": Workload("money moved between accounts, of which the sum never changes", (Part("bank"),)),
-    "append-across": Workload("lists in different partitions, used by transactions and read by single gets",
+    "append-across": Workload("lists in different partitions, used by transactions, single gets, scans and watches",
                               (Part("append-across"),)),
     "bank-across": Workload("accounts in different partitions, read and changed by transactions", (Part("bank-across"),)),
     "session": Workload("sessions that read through any replica, and reads that may be old, but not older than they say",

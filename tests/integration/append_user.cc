@@ -1,6 +1,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <chrono>
 #include <map>
 #include <optional>
 #include <sstream>
@@ -19,6 +20,7 @@ using sim::HistoryStep;
 using std::chrono::nanoseconds;
 
 constexpr size_t kListsOfOneKey = 3;
+constexpr int kUpdatesAtOnce = 100;
 
 // A list is stored as the text of its elements with blanks between them.
 std::vector<std::string> Elements(const std::string& text) {
@@ -35,8 +37,19 @@ class AppendUser : public HistoryUser {
   using HistoryUser::HistoryUser;
 
   void ReadAll() override {
-    ReadEach(
-        [this](const std::string& hot) { return Read(Lists(hot), PatienceLeft()).has_value(); });
+    ReadEach([this](const std::string& hot) {
+      const std::optional<Seen> seen = Read(Lists(hot), PatienceLeft());
+      for (const auto& [list, known] : seen&& is_spread() ? *seen : Seen()) {
+        const auto until = std::chrono::steady_clock::now() + PatienceLeft();
+        while (watched_[list] != known.text && std::chrono::steady_clock::now() < until &&
+               Hear(until - std::chrono::steady_clock::now())) {
+        }
+        if (watched_[list] != known.text) {
+          record_->AddViolation(fmt::format("the watch did not end with {} as it is", list));
+        }
+      }
+      return seen.has_value();
+    });
   }
 
  private:
@@ -62,9 +75,11 @@ class AppendUser : public HistoryUser {
     std::vector<std::string> lists = Lists(record_->PickKey(random_));
     lists.erase(lists.begin() + static_cast<std::ptrdiff_t>(UniformBelow(random_, lists.size())));
     if (is_spread() && UniformBelow(random_, 100) < 30) {
-      // Once one get has shown a transaction, the next must show it too, in any partition.
+      // Once one read has shown a transaction, the next must show it too, in any partition.
       for (const std::string& list : lists) {
-        Get(list, timeout);
+        UniformBelow(random_, 3) == 0 ? Scan(list, timeout) : Get(list, timeout);
+      }
+      for (int updates = 0; updates < kUpdatesAtOnce && Hear(nanoseconds(0)); ++updates) {
       }
       return;
     }
@@ -85,6 +100,40 @@ class AppendUser : public HistoryUser {
     record_->Place(operation, got.receipt);
     record_->EndSteps(operation, result, {step});
     record_->CountEnd("get", result);
+  }
+
+  // The same by a scan of its partition.
+  void Scan(const std::string& list, nanoseconds timeout) {
+    HistoryStep step = HistoryStep::ReadList(list);
+    const size_t operation =
+        record_->Begin({.process = process_, .op = HistoryOp::kTxn, .steps = {step}});
+    const client::ScanPage page =
+        keyspace().Scan({.prefix = list, .routing_key = list}, {.timeout = timeout});
+    step.list = Elements(page.entries.empty() ? "" : page.entries.front().value);
+    record_->Place(operation, page.receipt);
+    record_->EndSteps(operation, page, {step});
+    record_->CountEnd("scan", page);
+  }
+
+  // Takes one update of a watch of all lists, which may only grow. Returns whether one came.
+  bool Hear(nanoseconds timeout) {
+    if (!watch_) {
+      watch_ = keyspace().Watch({.prefix = "k"});
+    }
+    const std::optional<client::WatchUpdate> update = watch_->NextFor(timeout);
+    if (!update || !update->ok()) {
+      return false;
+    }
+    for (const client::WatchEvent& event : update->events) {
+      std::string& text = watched_[event.key];
+      if (!text.empty() && !(event.value + " ").starts_with(text + " ")) {
+        record_->AddViolation(
+            fmt::format("the watch showed {} as [{}] and then [{}]", event.key, text, event.value));
+      }
+      text = event.value;
+      record_->Count("watched");
+    }
+    return true;
   }
 
   // All at one moment; nothing when it was not served.
@@ -150,6 +199,12 @@ class AppendUser : public HistoryUser {
         break;
       }
     }
+    if (is_spread()) {  // a key that expires, at times while it is locked
+      batch.Add({.kind = client::BatchOperation::Kind::kIncrement,
+                 .key = fmt::format("expiring/{}", UniformBelow(random_, kListsOfOneKey)),
+                 .delta = 1,
+                 .ttl = std::chrono::milliseconds(100)});
+    }
     const size_t operation =
         record_->Begin({.process = process_, .op = HistoryOp::kTxn, .steps = steps});
     const BatchResult result = Atomically(batch, {.timeout = timeout});
@@ -163,6 +218,9 @@ class AppendUser : public HistoryUser {
     }
     GoOnAfter(result);
   }
+
+  std::optional<client::Watch> watch_;
+  std::map<std::string, std::string> watched_;  // the last text of each list
 };
 
 }  // namespace

@@ -16,7 +16,7 @@ SECONDS = 4
 # Far below what a slow machine does, far above what proves nothing.
 OPERATIONS_MIN = {"append": {"read": 200, "append": 50},
                   "bank": {"read": 200, "scan": 50, "transfer": 50},
-                  "append-across": {"read": 100, "get": 50, "append": 25},
+                  "append-across": {"read": 100, "get": 25, "scan": 10, "watched": 10, "append": 25},
                   "bank-across": {"read": 50, "transfer": 10}}
 
 
