@@ -22,7 +22,7 @@ quorate_fuzz(kvctl_encoding
           ${kvctl}/import/record_reader_table.cc ${kvctl}/import/text_stream.cc ${kvctl}/import/byte_filter.cc
           ${kvctl}/output/text_format.cc ${kvctl}/output/table.cc
   DEPENDS quorate_runtime absl::flat_hash_map nlohmann_json::nlohmann_json PkgConfig::XXHASH
-          PkgConfig::UNPACKERS BZip2::BZip2)
+          PkgConfig::UNPACKERS BZip2::BZip2 quorate_json_lines)
 target_include_directories(kvctl_encoding_fuzz PRIVATE ${client}/include)
 quorate_fuzz(log_record SOURCES log_record_fuzz.cc DEPENDS quorate_storage)
 quorate_fuzz(node_records SOURCES node_records_fuzz.cc DEPENDS quorate_storage)
