@@ -106,6 +106,12 @@ class DataTest(ClusterTest):
         self.assert_code(REFUSED, result)
         self.assertIn("operations[1].put.key", result.errors)
 
+    def test_batch_prints_zeros_as_the_version_of_an_absent_key_that_it_checked(self):
+        result = self.kvctl("batch", "t", "-", "--atomic", output="raw",
+                            stdin=b'{"op":"check","key":"never written","if_absent":true}')
+        self.assert_code(DONE, result)
+        self.assertEqual(result.output.split("\t")[2:4], ["done", "0" * 32])
+
     def test_batch_increments(self):
         lines = [{"op": "increment", "key": "{i}/n"},
                  {"op": "increment", "key": "{i}/n", "delta": 5},

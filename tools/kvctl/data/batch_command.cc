@@ -30,15 +30,12 @@ struct BatchFlags {
 
 using OperationKind = client::BatchOperation::Kind;
 
+constexpr size_t kVersionColumn = 3;  // in a ResultRow
+
 // To a get an absent key is an answer, not a failure.
 bool Served(const client::BatchOperation& operation, const client::BatchOperationResult& result) {
   return result.ok() ||
          (operation.kind == OperationKind::kGet && result.reason == client::Reason::kKeyNotFound);
-}
-
-// A retried transaction lacks some versions.
-bool HasVersion(const client::BatchOperationResult& result) {
-  return result.ok() && result.version != client::Version();
 }
 
 Json ResultJson(const client::BatchOperation& operation, const client::BatchOperationResult& result,
@@ -47,9 +44,7 @@ Json ResultJson(const client::BatchOperation& operation, const client::BatchOper
   SetBytes(json, "key", operation.key, base64);
   json["outcome"] = OutcomeName(result.outcome);
   if (result.ok()) {
-    // A released `batch` gives a check of an absent key a version of zeros.
-    const bool is_known = HasVersion(result) || operation.kind == OperationKind::kCheck;
-    json["version"] = is_known ? Json(result.version.ToHex()) : Json(nullptr);
+    json["version"] = result.version.ToHex();
     if (operation.kind == OperationKind::kGet) {
       SetBytes(json, "value", result.value, base64);
       if (result.ttl) {
@@ -90,7 +85,7 @@ std::vector<std::string> ResultRow(const Context& context, const client::BatchOp
   return {OpName(operation.kind),
           BytesCell(context, operation.key),
           std::string(OutcomeName(result.outcome)),
-          HasVersion(result) ? result.version.ToHex() : "",
+          result.ok() ? result.version.ToHex() : "",
           result.ok() && operation.kind == OperationKind::kIncrement
               ? fmt::format("{}", result.number)
               : BytesCell(context, result.current_value.value_or(result.value)),
@@ -128,6 +123,12 @@ int Print(Context& context, const client::BatchOperations& operations,
     std::vector<std::string> row = ResultRow(context, operations.all()[i], result.operations[i]);
     results.push_back(ResultJson(operations.all()[i], result.operations[i], base64));
     if (!keyspaces.empty()) {
+      // A retried transaction lacks some versions. A check of an absent key has none to lack.
+      if (result.operations[i].ok() && result.operations[i].version == client::Version() &&
+          operations.all()[i].kind != OperationKind::kCheck) {
+        results.back()["version"] = nullptr;
+        row[kVersionColumn].clear();
+      }
       results.back()["keyspace"] = keyspaces[i];
       row.insert(row.begin() + 1, keyspaces[i]);
       if (ReasonOf(result.operations[i].status) == kv::v1::REASON_BATCH_NOT_APPLIED) {
