@@ -19,6 +19,7 @@ quorate_test(proto_test ONE_THREAD SOURCES method_test.cc
   DEPENDS quorate_errors quorate_proto_kv_service absl::statusor)
 
 if(QUORATE_WITH_PROGRAMS)
+  quorate_proto(quorate_proto_manifest PROTOS internal/v1/manifest.proto DEPENDS quorate_proto_kv_service)
   quorate_library(quorate_json_lines SOURCES json_lines.cc
     DEPENDS quorate_common quorate_proto_kv_service nlohmann_json::nlohmann_json)
 endif()

@@ -23,6 +23,16 @@ namespace quorate {
   return request.change().has_set_rule() ? Permission::kChangeRules : Permission::kChangeUsers;
 }
 
+// It can leave half a transaction in other keyspaces.
+[[nodiscard]] inline Permission PermissionForPurge(const kv::v1::PurgeKeyspaceRequest& request) {
+  return request.accept_loss() ? Permission::kClusterAdmin : Permission::kKeyspaceAdmin;
+}
+
+// The whole cluster shares the eras, and they can run out.
+[[nodiscard]] inline Permission PermissionForRestore(const kv::v1::BeginRestoreRequest& request) {
+  return request.source_era() != 0 ? Permission::kClusterAdmin : Permission::kKeyspaceAdmin;
+}
+
 inline constexpr std::tuple kAdminMethods{
     Method<kv::v1::InitRequest, kv::v1::InitResponse>("Init", Permission::kBootstrap,
                                                       ServedAt::kNamedNode),
@@ -38,10 +48,9 @@ inline constexpr std::tuple kAdminMethods{
     // A retry could drop a new keyspace of the same name.
     Method<kv::v1::DropKeyspaceRequest, kv::v1::DropKeyspaceResponse>(
         "DropKeyspace", Permission::kKeyspaceAdmin, ServedAt::kMetaLeader, {.repeatable = false}),
-    // It can leave half a transaction in other keyspaces.
     Method<kv::v1::PurgeKeyspaceRequest, kv::v1::PurgeKeyspaceResponse>(
         "PurgeKeyspace", Permission::kClusterAdmin, ServedAt::kMetaLeader,
-        {.purpose = "purge a keyspace"}),
+        {.permission_for = PermissionForPurge, .purpose = "purge a keyspace"}),
     // Checksums read all data of the node.
     Method<kv::v1::ListReplicasRequest, kv::v1::ListReplicasResponse>(
         "ListReplicas", Permission::kRead, ServedAt::kNamedNode,
@@ -85,6 +94,28 @@ inline constexpr std::tuple kAdminMethods{
         {.purpose = "change a replica count"}),
     Method<kv::v1::WhatIfRequest, kv::v1::WhatIfResponse>(
         "WhatIf", Permission::kAnyUser, ServedAt::kMetaLeader, {.purpose = "predict a loss"}),
+    // A retry would find nothing to undrop.
+    Method<kv::v1::UndropKeyspaceRequest, kv::v1::UndropKeyspaceResponse>(
+        "UndropKeyspace", Permission::kKeyspaceAdmin, ServedAt::kMetaLeader,
+        {.repeatable = false, .purpose = "undrop a keyspace"}),
+    Method<kv::v1::RegisterBackupRequest, kv::v1::RegisterBackupResponse>(
+        "RegisterBackup", Permission::kKeyspaceAdmin, ServedAt::kMetaLeader,
+        {.purpose = "back up"}),
+    Method<kv::v1::ReadRecordsRequest, kv::v1::RecordPage>(
+        "ReadRecords", Permission::kRead, ServedAt::kAnyNode, {.bulk = true, .purpose = "back up"}),
+    Method<kv::v1::TakeSnapshotRequest, kv::v1::TakeSnapshotResponse>(
+        "TakeSnapshot", Permission::kKeyspaceAdmin, ServedAt::kAnyNode,
+        {.bulk = true, .purpose = "back up"}),
+    Method<kv::v1::ExportAccessRequest, kv::v1::Access>(
+        "ExportAccess", Permission::kChangeUsers, ServedAt::kMetaLeader, {.purpose = "back up"}),
+    Method<kv::v1::BeginRestoreRequest, kv::v1::BeginRestoreResponse>(
+        "BeginRestore", Permission::kClusterAdmin, ServedAt::kMetaLeader,
+        {.permission_for = PermissionForRestore, .purpose = "restore"}),
+    Method<kv::v1::LoadRecordsRequest, kv::v1::LoadRecordsResponse>(
+        "LoadRecords", Permission::kKeyspaceAdmin, ServedAt::kAnyNode,
+        {.bulk = true, .purpose = "restore"}),
+    Method<kv::v1::FinishRestoreRequest, kv::v1::FinishRestoreResponse>(
+        "FinishRestore", Permission::kKeyspaceAdmin, ServedAt::kMetaLeader, {.purpose = "restore"}),
 };
 
 template <class AdminRequest>

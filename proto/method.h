@@ -43,6 +43,8 @@ enum class ServedAt : uint8_t {
   kNamedNode,  // the node that the caller names; the request is sent once
 };
 
+inline constexpr std::chrono::seconds kBulkAttemptMax{60};
+
 template <class Request>
 struct MethodOptions {
   // Returns the permission for one request, where some need less than the row's.
@@ -53,6 +55,9 @@ struct MethodOptions {
   bool repeatable = true;
   // The call only starts background work early, so a client reports every failure as not done.
   bool only_schedules = false;
+  // The call belongs to a backup or restore. It is admitted like a scan, and a client waits for as
+  // long as kBulkAttemptMax while the node is alive.
+  bool bulk = false;
   // For methods that some releases lack: completes "runs an earlier version, which cannot …".
   std::string_view purpose{};
 };

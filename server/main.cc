@@ -139,6 +139,7 @@ int Refuse(int code, const absl::Status& status) {
 
 // Five minutes: longer than a reboot takes.
 constexpr uint64_t kFirstReplaceAfterMs = 300'000;
+constexpr uint64_t kFirstKeepDroppedMs = 86'400'000;
 
 NodeOptions ToNodeOptions(const KvdOptions& options, const NodeSize& size, Admission* admission,
                           AuditLog* audit) {
@@ -153,6 +154,7 @@ NodeOptions ToNodeOptions(const KvdOptions& options, const NodeSize& size, Admis
   node.weight = options.weight;
   node.first_settings.set_balance(true);
   node.first_settings.set_replace_after_ms(kFirstReplaceAfterMs);
+  node.first_settings.set_keep_dropped_ms(kFirstKeepDroppedMs);
   node.cache_bytes = size.cache_bytes;
   node.write_buffer_bytes = size.write_buffer_bytes;
   node.compaction_jobs = size.compaction_jobs;

@@ -58,6 +58,7 @@ absl::Status Node::Start() {
     parts.purges->Start();
     parts.data_checks->Start();
     parts.transactions->Start();
+    parts.backups->Start();
     parts.tasks->Start();
   });
   if (options_.reclaimer != nullptr) {
@@ -194,6 +195,14 @@ void Node::ComposeWatches() {
 
 void Node::ComposeServices() {
   Parts& parts = *parts_;
+  parts.backups = std::make_unique<Backups>(Backups::Parts{.sender = parts.transactions->sender(),
+                                                           .polls = runtime_.workers[0],
+                                                           .poll_clock = runtime_.clock,
+                                                           .quorum = parts.coordinator.get(),
+                                                           .data = parts.data.get(),
+                                                           .membership = parts.membership.get(),
+                                                           .seed = parts.identity.nonce});
+  parts.requests->ServeRecordsBy(parts.backups->replica_reads());
   parts.tasks =
       std::make_unique<TaskMonitor>(TaskMonitor::Parts{.clock = runtime_.clock,
                                                        .control = runtime_.workers[0],
@@ -215,6 +224,7 @@ void Node::ComposeServices() {
                               .data_checks = parts.data_checks.get(),
                               .conflicts = parts.conflicts.get(),
                               .tasks = parts.tasks.get(),
+                              .backups = parts.backups.get(),
                               .guard = parts.guard.get(),
                               .authorized_writes = &parts.authorized_writes,
                               .data = parts.data.get(),

@@ -58,6 +58,7 @@ NodeMetrics::NodeMetrics(const Runtime& runtime, Parts parts)
   AddLoops();
   AddCluster();
   AddPeers();
+  AddBackups();
 }
 
 NodeMetrics::Summary NodeMetrics::Summarize() const {
@@ -336,6 +337,28 @@ bool IsSuperseded(const internal::v1::ClusterState& state, const kv::v1::Node& n
 }
 
 }  // namespace
+
+void NodeMetrics::AddBackups() {
+  Add({.name = "quorate_backup_age_seconds",
+       .help = "Time since the last complete backup of a keyspace that has had one.",
+       .labels = {"keyspace"}},
+      "gauge", [this] {
+        Samples samples;
+        const auto view = parts_.view->Get();
+        if (view == nullptr) {
+          return samples;
+        }
+        for (const kv::v1::Keyspace& keyspace : view->state().keyspaces()) {
+          const int64_t age_us =
+              runtime_.clock->WallNow() - static_cast<int64_t>(keyspace.backed_up_us());
+          if (keyspace.backed_up_us() != 0 && !IsHidden(keyspace)) {
+            samples.push_back(
+                {{keyspace.name()}, std::max(0.0, static_cast<double>(age_us) / 1e6)});
+          }
+        }
+        return samples;
+      });
+}
 
 void NodeMetrics::AddPeers() {
   // A node that was drained or removed is switched off sooner or later, and nobody misses it.

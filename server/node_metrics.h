@@ -97,6 +97,7 @@ class NodeMetrics {
   void AddLoops();
   void AddCluster();
   void AddPeers();
+  void AddBackups();
 
   const Runtime runtime_;
   const Parts parts_;

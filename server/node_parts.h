@@ -102,6 +102,7 @@ struct NodeParts {
   std::unique_ptr<KeyValueService> for_nodes;
   std::unique_ptr<RequestExchange> requests;
   std::unique_ptr<Transactions> transactions;
+  std::unique_ptr<Backups> backups;
   std::unique_ptr<TaskMonitor> tasks;
   std::unique_ptr<ForwardingService> key_value;
   std::unique_ptr<Watches> watches;

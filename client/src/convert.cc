@@ -136,6 +136,9 @@ ClusterSettings SettingsOf(const kv::v1::ClusterSettings& settings) {
   if (settings.has_replace_after_ms()) {
     out.replace_after = std::chrono::milliseconds(settings.replace_after_ms());
   }
+  if (settings.has_keep_dropped_ms()) {
+    out.keep_dropped = std::chrono::milliseconds(settings.keep_dropped_ms());
+  }
   return out;
 }
 

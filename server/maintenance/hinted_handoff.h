@@ -10,13 +10,13 @@
 #include <vector>
 
 #include "absl/container/flat_hash_set.h"
+#include "common/byte_rate.h"
 #include "internal/v1/command.pb.h"
 #include "server/cluster/state/cluster_view.h"
 #include "server/quorum/hint_store.h"
 #include "server/quorum/owner_round.h"
 #include "server/quorum/quorum_partition.h"
 #include "server/replication/replica_host.h"
-#include "server/runtime/byte_rate.h"
 #include "server/runtime/coroutine.h"
 #include "server/runtime/metrics.h"
 #include "server/runtime/runtime.h"

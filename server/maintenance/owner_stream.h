@@ -8,12 +8,12 @@
 #include <set>
 #include <vector>
 
+#include "common/byte_rate.h"
 #include "server/cluster/state/cluster_view.h"
 #include "server/exchange/page_exchange.h"
 #include "server/quorum/owner_client.h"
 #include "server/replication/replica_host.h"
 #include "server/replication/replica_listener.h"
-#include "server/runtime/byte_rate.h"
 #include "server/runtime/coroutine.h"
 #include "server/runtime/metrics.h"
 #include "server/runtime/runtime.h"

@@ -7,12 +7,12 @@
 #include <utility>
 
 #include "absl/status/status.h"
+#include "common/byte_rate.h"
 #include "internal/v1/peer.pb.h"
 #include "server/quorum/coordinator.h"
 #include "server/quorum/digest_tracker.h"
 #include "server/quorum/quorum_partition.h"
 #include "server/replication/replica_host.h"
-#include "server/runtime/byte_rate.h"
 #include "server/runtime/coroutine.h"
 #include "server/runtime/runtime.h"
 

@@ -44,7 +44,17 @@ bool CameWithExpiry(const internal::v1::Command& command) {
                      [](const auto& merge) { return merge.expiry_us() != 0; });
 }
 
+bool CameWithBackups(const ClusterCommand& command) {
+  return command.has_show_keyspaces() || command.has_register_backup() ||
+         command.has_count_down() || command.erase_keyspaces().after_transactions() ||
+         command.create_keyspace().keyspace().restoring() ||
+         command.drop_keyspace().keep_ms() != 0 || command.change_settings().has_keep_dropped_ms();
+}
+
 uint32_t LevelWithoutSettings(const ClusterCommand& command) {
+  if (CameWithBackups(command)) {
+    return kBackupsFrom;
+  }
   if (command.has_mark_deciding() || command.has_erase_keyspaces()) {
     return kTransactionsFrom;
   }
@@ -96,6 +106,9 @@ uint32_t FeatureLevelOf(const internal::v1::Command& command) {
   const auto& merges = command.merges().merges();
   if (command.has_cluster()) {
     return FeatureLevelOf(command.cluster());
+  }
+  if (command.has_load() || command.has_pause() || command.merges().loaded() != 0) {
+    return kBackupsFrom;
   }
   if (command.has_transaction()) {
     return kTransactionsFrom;

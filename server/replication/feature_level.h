@@ -14,7 +14,7 @@
 namespace quorate {
 
 // The level of this build. feature_level.cc maps commands to levels.
-inline constexpr uint32_t kFeatureLevelKnown = 18;
+inline constexpr uint32_t kFeatureLevelKnown = 19;
 // The level assumed for builds that announce none.
 inline constexpr uint32_t kFeatureLevelBase = 4;
 // From this level, applying a drain fails if the other nodes lack the disk space. The command
@@ -41,6 +41,8 @@ inline constexpr uint32_t kPolicyEpochsFrom = 16;
 inline constexpr uint32_t kBalancingFrom = 17;
 // This level adds transactions and hidden keyspaces.
 inline constexpr uint32_t kTransactionsFrom = 18;
+// This level adds backups, restores and kept keyspaces.
+inline constexpr uint32_t kBackupsFrom = 19;
 
 // Returns the lowest level that can apply the command.
 [[nodiscard]] uint32_t FeatureLevelOf(const internal::v1::Command& command);

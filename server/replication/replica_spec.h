@@ -44,8 +44,10 @@ struct ReplicaSpec {
   bool was_buffered = false;
   // The keyspace's routing rule. Each record stores its routing key's hash, for use by a split.
   RoutingRule routing = RoutingRule::kTag;
-  // The keyspace setting `changes`, or 0 if it is off.
+  // How long changes are kept: the keyspace setting `changes`, or longer during a backup.
   uint64_t changes_ms = 0;
+  // A restore has filled the group, so a replica serves no read until it has all of that.
+  bool needs_load = false;
   // The keyspace setting of this name.
   size_t value_bytes_max = 0;
   // An owner of a quorum partition is a single-member group, which provides its log, recovery and
@@ -62,6 +64,9 @@ struct ReplicaSpec {
 
   friend bool operator==(const ReplicaSpec&, const ReplicaSpec&) = default;
 };
+
+// ReplicaMeta.loaded, once a restore has stored all its records.
+inline constexpr uint64_t kAllLoaded = UINT64_MAX;
 
 // Returns the id of an owner's single-member group. It never collides with a partition's.
 [[nodiscard]] constexpr GroupId GroupOfOwner(ReplicaId owner) {

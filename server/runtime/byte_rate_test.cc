@@ -1,4 +1,4 @@
-#include "server/runtime/byte_rate.h"
+#include "common/byte_rate.h"
 
 #include "gtest/gtest.h"
 

@@ -26,7 +26,8 @@ inline constexpr size_t kRequestKinds = 4;
 template <class Request>
 [[nodiscard]] constexpr RequestKind RequestKindOf() {
   if (kMethodOf<Request>.served_at != ServedAt::kPartition) {
-    return kMethodOf<Request>.is_admin() ? RequestKind::kAdmin : RequestKind::kScan;
+    return kMethodOf<Request>.is_admin() && !kMethodOf<Request>.bulk ? RequestKind::kAdmin
+                                                                     : RequestKind::kScan;
   }
   return kMethodOf<Request>.writes() ? RequestKind::kWrite : RequestKind::kRead;
 }

@@ -134,6 +134,8 @@ struct ClusterSettings {
   std::optional<bool> balance{};
   // The silence after which a node's replicas are rebuilt on other nodes; zero means never.
   std::optional<std::chrono::milliseconds> replace_after{};
+  // How long `kvctl keyspace drop` keeps a keyspace. Client::DropKeyspace erases it at once.
+  std::optional<std::chrono::milliseconds> keep_dropped{};
 };
 
 struct ClusterState {

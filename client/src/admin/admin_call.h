@@ -56,6 +56,7 @@ void ClientCore::CallAdmin(const std::string& address, Request request, const Ad
     spec.deadline = deadline;
     spec.write = write;
     spec.repeatable = row.repeatable || options.dry_run;
+    spec.bulk = row.bulk;
     StartCall(parts_, std::move(spec), std::move(request),
               [finish = std::move(finish)](const OperationResult& ended,
                                            ResponseOf<Request> response) mutable {

@@ -168,7 +168,8 @@ void Operation::SendTo(const Target& target, MonotonicTime now) {
                 {.timeouts = timeouts_,
                  .bytes = std::max(spec_.bytes, spec_.bytes_together),
                  .before = parts_->inflight_bytes.load(std::memory_order_relaxed) - spec_.bytes,
-                 .only_here = route_.leader_only},
+                 .only_here = route_.leader_only,
+                 .bulk = spec_.bulk},
                 now)
           : AttemptDeadlines();
   AttemptHeader attempt;

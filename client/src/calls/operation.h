@@ -99,6 +99,7 @@ struct OperationSpec {
   MonotonicTime deadline;
   bool write = false;
   bool repeatable = true;
+  bool bulk = false;  // see MethodOptions
   // The operation writes keys, and gets a request id when first sent.
   bool named = false;
   // The request names the epoch that it is based on, so a stale epoch is returned, not retried.

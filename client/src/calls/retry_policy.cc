@@ -6,6 +6,7 @@
 #include "client/src/transport/node_error.h"
 #include "common/random.h"
 #include "proto/error_detail.h"
+#include "proto/method.h"
 
 namespace quorate::client {
 namespace {
@@ -165,7 +166,9 @@ AttemptDeadlines DeadlinesFor(const AttemptNeeds& needs, MonotonicTime now) {
       kFirstAttemptTimeout * (1 << doublings) + TimeFor(needs.bytes, kBytesPerSecondLeast);
   AttemptDeadlines deadlines{.silent_until = now + attempt_timeouts,
                              .busy_until = now + attempt_timeouts};
-  if (needs.only_here) {
+  if (needs.bulk) {
+    deadlines.busy_until = now + kBulkAttemptMax;
+  } else if (needs.only_here) {
     deadlines.busy_until = needs.bytes >= kLargeBytes
                                ? MonotonicTime::max()
                                : now + kOnlyNodeTimeoutFactor * attempt_timeouts +

@@ -77,6 +77,7 @@ struct AttemptNeeds {
   size_t bytes = 0;        // the request's size, including other operations in it
   size_t before = 0;       // bytes that this client has in flight, possibly ahead of it
   bool only_here = false;  // no other node can do it, as far as is known
+  bool bulk = false;       // see MethodOptions
 };
 
 // A silent node gets one second, doubled per earlier timeout, plus the transfer time. A dead node

@@ -4,7 +4,8 @@ quorate_library(quorate_cluster_state
           meta_voters.cc move_end.cc node_conditions.cc partition_counts.cc rebuilds.cc
           recent_changes.cc reconciler.cc replica_specs.cc shared_keyspace.cc shared_state.cc
           state_publisher.cc state_lookup.cc step_list.cc lineage.cc state_recovery.cc disk_capacities.cc
-          stored_state.cc access.cc authorize.cc balancing.cc node_timers.cc
+          stored_state.cc access.cc authorize.cc balancing.cc node_timers.cc cluster_state_hidden.cc
+          early_purge.cc
   DEPENDS quorate_replication quorate_placement quorate_proto_internal quorate_errors
           absl::flat_hash_map absl::status absl::statusor fmt::fmt)
 

@@ -10,6 +10,7 @@
 #include "fmt/ranges.h"
 #include "proto/error_detail.h"
 #include "server/cluster/state/keyspace_policy.h"
+#include "server/cluster/state/state_lookup.h"
 
 namespace quorate {
 namespace {
@@ -214,7 +215,7 @@ Access AccessOf(const internal::v1::ClusterState& state) {
 
 bool PatternMatches(std::string_view pattern, std::string_view keyspace) {
   return pattern.ends_with('*') ? keyspace.starts_with(pattern.substr(0, pattern.size() - 1))
-                                : keyspace == pattern;
+                                : RealName(keyspace) == pattern;
 }
 
 const User* FindUser(const Access& access, std::string_view name) {

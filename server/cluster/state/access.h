@@ -20,7 +20,8 @@ inline constexpr int kTokensOfUserMax = 8;
 // authentication and has no users, so that only the admin certificate is accepted.
 [[nodiscard]] kv::v1::Access AccessOf(const internal::v1::ClusterState& state);
 
-// An empty `keyspace` means all keyspaces and the cluster itself. Only "*" matches it.
+// An empty `keyspace` means all keyspaces and the cluster itself. Only "*" matches it. A hidden
+// keyspace matches as its real name does.
 [[nodiscard]] bool PatternMatches(std::string_view pattern, std::string_view keyspace);
 
 // Returns null if there is no such user.

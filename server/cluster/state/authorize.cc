@@ -8,6 +8,7 @@
 #include "proto/error_detail.h"
 #include "server/cluster/state/access.h"
 #include "server/cluster/state/keyspace_policy.h"
+#include "server/cluster/state/state_lookup.h"
 
 namespace quorate {
 namespace {
@@ -73,12 +74,13 @@ absl::Status Authorize(const kv::v1::Access& access, const internal::v1::Caller&
     }
   }
   constexpr std::array<std::string_view, 4> kRights = {"", "read", "write", "admin"};
-  const bool is_name = CheckKeyspaceName("keyspace", need.keyspace).ok();
-  return MakeError(kv::v1::REASON_NO_GRANT, kv::v1::OUTCOME_NOT_DONE,
-                   fmt::format("{0} lacks {1} on {2}; an administrator gives it with `kvctl grant "
-                               "{0} {1} {2}`",
-                               *name, kRights.at(static_cast<size_t>(need.right)),
-                               is_name ? need.keyspace : "'*'"));
+  const std::string_view keyspace = RealName(need.keyspace);
+  const bool is_name = CheckKeyspaceName("keyspace", keyspace).ok();
+  return MakeError(
+      kv::v1::REASON_NO_GRANT, kv::v1::OUTCOME_NOT_DONE,
+      fmt::format("{0} lacks {1} on {2}; an administrator gives it with `kvctl grant "
+                  "{0} {1} {2}`",
+                  *name, kRights.at(static_cast<size_t>(need.right)), is_name ? keyspace : "'*'"));
 }
 
 }  // namespace quorate

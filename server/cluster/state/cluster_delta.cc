@@ -3,8 +3,11 @@
 #include <google/protobuf/util/field_mask_util.h>
 
 #include <algorithm>
+#include <set>
+#include <string>
 #include <utility>
 
+#include "absl/types/span.h"
 #include "server/cluster/state/lineage.h"
 #include "server/cluster/state/state_lookup.h"
 
@@ -49,13 +52,6 @@ Keyspace WithoutPartitions(const Keyspace& keyspace) {
   return CopyOf(keyspace, *fields);
 }
 
-const Keyspace* FindKeyspaceById(const ClusterState& state, uint64_t keyspace_id) {
-  const auto found = std::find_if(
-      state.keyspaces().begin(), state.keyspaces().end(),
-      [keyspace_id](const Keyspace& each) { return each.keyspace_id() == keyspace_id; });
-  return found == state.keyspaces().end() ? nullptr : &*found;
-}
-
 void AddNode(const NodeRecord* node, ClusterDelta* delta) {
   if (node != nullptr) {
     *delta->add_nodes() = *node;
@@ -68,9 +64,29 @@ void AddKeyspace(const Keyspace* keyspace, ClusterDelta* delta) {
   }
 }
 
-void AddDrop(const ClusterState& after, uint64_t keyspace_id, ClusterDelta* delta) {
-  const Keyspace* const hidden = FindKeyspaceById(after, keyspace_id);
-  hidden != nullptr ? AddKeyspace(hidden, delta) : delta->add_dropped_keyspaces(keyspace_id);
+// For keyspaces that were erased, or have changed in other fields than their partitions.
+void AddHeads(const ClusterState& after, absl::Span<const uint64_t> keyspace_ids,
+              ClusterDelta* delta) {
+  for (const uint64_t id : keyspace_ids) {
+    if (const Keyspace* const left = FindKeyspaceById(after, id)) {
+      *delta->add_keyspaces() = WithoutPartitions(*left);
+    } else {
+      delta->add_dropped_keyspaces(id);
+    }
+  }
+}
+
+// Adds the dropped keyspaces that may just have lost their names to new ones.
+void AddReusedNames(const ClusterState& after, ClusterDelta* delta) {
+  std::set<std::string> names;
+  for (const Keyspace& changed : delta->keyspaces()) {
+    names.insert(changed.name());
+  }
+  for (const Keyspace& keyspace : after.keyspaces()) {
+    if (keyspace.name_reused() && names.contains(keyspace.dropped_name())) {
+      *delta->add_keyspaces() = WithoutPartitions(keyspace);
+    }
+  }
 }
 
 void AddPartition(const ClusterState& after, uint64_t group_id, ClusterDelta* delta) {
@@ -80,6 +96,35 @@ void AddPartition(const ClusterState& after, uint64_t group_id, ClusterDelta* de
     *changed = WithoutPartitions(*place.keyspace);
     *changed->add_partitions() = *place.placement;
   }
+}
+
+// The part of AddChanged for commands that leave partitions as they are.
+bool AddChangedHeads(const ClusterCommand& command, const ClusterState& after,
+                     ClusterDelta* delta) {
+  switch (command.change_case()) {
+    case ClusterCommand::kDropKeyspace:
+      AddHeads(after, {command.drop_keyspace().keyspace_id()}, delta);
+      break;
+    case ClusterCommand::kMarkDeciding:
+      AddHeads(after, {command.mark_deciding().keyspace_id()}, delta);
+      break;
+    case ClusterCommand::kEraseKeyspaces:
+      AddHeads(after, command.erase_keyspaces().keyspace_ids(), delta);
+      break;
+    case ClusterCommand::kShowKeyspaces:
+      AddHeads(after, command.show_keyspaces().keyspace_ids(), delta);
+      AddReusedNames(after, delta);
+      break;
+    case ClusterCommand::kRegisterBackup:
+      AddHeads(after, command.register_backup().keyspace_ids(), delta);
+      break;
+    case ClusterCommand::kCountDown:
+      AddHeads(after, {command.count_down().keyspace_id()}, delta);
+      break;
+    default:
+      return false;
+  }
+  return true;
 }
 
 // Adds the nodes and keyspaces that the command changed. Returns false if it has no delta.
@@ -92,7 +137,8 @@ bool AddChanged(const ClusterCommand& command, const ClusterState& after, Cluste
       AddNode(FindNode(after, NodeId(command.set_node_state().node_id())), delta);
       break;
     case ClusterCommand::kCreateKeyspace:
-      AddKeyspace(FindKeyspace(after, command.create_keyspace().keyspace().name()), delta);
+      AddKeyspace(FindKeyspaceById(after, after.next_keyspace_id() - 1), delta);
+      AddReusedNames(after, delta);
       break;
     // With all partitions: owners are fenced by the epochs of their placements.
     case ClusterCommand::kAlterKeyspace:
@@ -103,15 +149,6 @@ bool AddChanged(const ClusterCommand& command, const ClusterState& after, Cluste
       break;
     case ClusterCommand::kBeginPurge:
       AddKeyspace(FindKeyspaceById(after, command.begin_purge().keyspace_id()), delta);
-      break;
-    case ClusterCommand::kDropKeyspace:
-      AddDrop(after, command.drop_keyspace().keyspace_id(), delta);
-      break;
-    case ClusterCommand::kMarkDeciding:
-      AddKeyspace(FindKeyspaceById(after, command.mark_deciding().keyspace_id()), delta);
-      break;
-    case ClusterCommand::kEraseKeyspaces:
-      *delta->mutable_dropped_keyspaces() = command.erase_keyspaces().keyspace_ids();
       break;
     case ClusterCommand::kBeginMove:
       AddPartition(after, command.begin_move().group_id(), delta);
@@ -139,7 +176,7 @@ bool AddChanged(const ClusterCommand& command, const ClusterState& after, Cluste
     case ClusterCommand::kSetFullKeyspaces:
       break;
     default:
-      return false;
+      return AddChangedHeads(command, after, delta);
   }
   return true;
 }

@@ -10,6 +10,7 @@
 #include "fmt/ranges.h"
 #include "proto/error_detail.h"
 #include "server/cluster/state/access.h"
+#include "server/cluster/state/cluster_state_hidden.h"
 #include "server/cluster/state/cluster_state_moves.h"
 #include "server/cluster/state/cluster_state_policy.h"
 #include "server/cluster/state/keyspace_policy.h"
@@ -17,6 +18,7 @@
 #include "server/cluster/state/state_lookup.h"
 #include "server/cluster/state/state_recovery.h"
 #include "server/replication/feature_level.h"
+#include "server/storage/version.h"
 
 namespace quorate {
 namespace {
@@ -183,12 +185,6 @@ void AssignIds(ClusterState* state, kv::v1::Keyspace* keyspace) {
   }
 }
 
-void SortKeyspaces(ClusterState* state) {
-  std::sort(
-      state->mutable_keyspaces()->begin(), state->mutable_keyspaces()->end(),
-      [](const kv::v1::Keyspace& a, const kv::v1::Keyspace& b) { return a.name() < b.name(); });
-}
-
 absl::Status ApplyCreateKeyspace(ClusterState* state, const internal::v1::CreateKeyspace& create) {
   const kv::v1::Keyspace& asked = create.keyspace();
   if (absl::Status status = CheckKeyspaceName("name", asked.name()); !status.ok()) {
@@ -198,53 +194,28 @@ absl::Status ApplyCreateKeyspace(ClusterState* state, const internal::v1::Create
   if (!policy.ok()) {
     return policy.status();
   }
-  if (const kv::v1::Keyspace* found = FindKeyspace(*state, asked.name()); found != nullptr) {
-    if (SamePolicy(found->policy(), *policy)) {
-      return absl::OkStatus();
-    }
-    return NotDone(kv::v1::REASON_KEYSPACE_EXISTS,
-                   fmt::format("keyspace {} exists with another policy", asked.name()));
+  kv::v1::Keyspace keyspace = asked;
+  *keyspace.mutable_policy() = *policy;
+  if (const absl::StatusOr<bool> exists = ExistsAlready(*state, keyspace); exists.value_or(true)) {
+    return exists.status();
   }
   if (create.planned_epoch() != state->epoch()) {
     return absl::AbortedError(fmt::format("planned on epoch {}, the state is at {}: plan again",
                                           create.planned_epoch(), state->epoch()));
   }
-  kv::v1::Keyspace keyspace = asked;
-  *keyspace.mutable_policy() = *policy;
   if (absl::Status status = CheckPlan(*state, keyspace); !status.ok()) {
     return status;
   }
+  // The source may have gone on after its backup. Half of the eras stay for recoveries.
+  if (create.source_era() > Version::kEraMax / 2) {
+    return InvalidField("source_era", fmt::format("must be at most {}", Version::kEraMax / 2));
+  }
   // After the last check: a refusal leaves the state as it was.
+  if (create.source_era() != 0) {
+    state->set_era(std::max(state->era(), create.source_era() + kErasLeap));
+  }
   AssignIds(state, &keyspace);
-  *state->add_keyspaces() = std::move(keyspace);
-  SortKeyspaces(state);
-  state->set_epoch(state->epoch() + 1);
-  return absl::OkStatus();
-}
-
-absl::Status ApplyDropKeyspace(ClusterState* state, const internal::v1::DropKeyspace& drop) {
-  auto* keyspaces = state->mutable_keyspaces();
-  const auto found = std::find_if(
-      keyspaces->begin(), keyspaces->end(),
-      [&drop](const kv::v1::Keyspace& keyspace) { return keyspace.name() == drop.name(); });
-  // By its id, too: a late repeat must not drop another one that has the name by now.
-  const bool present = found != keyspaces->end() && found->keyspace_id() == drop.keyspace_id();
-  if (!present) {
-    // An id already given and no longer there: the repeat of a drop that was done.
-    if (drop.keyspace_id() != 0 && drop.keyspace_id() < state->next_keyspace_id()) {
-      return absl::OkStatus();
-    }
-    return NotDone(kv::v1::REASON_KEYSPACE_NOT_FOUND,
-                   fmt::format("no keyspace is named {}", drop.name()));
-  }
-  if (found->decides_for_others()) {
-    // No client can give a keyspace such a name.
-    found->set_dropped_name(drop.name());
-    found->set_name(fmt::format("{}~{}", drop.name(), drop.keyspace_id()));
-    SortKeyspaces(state);
-  } else {
-    keyspaces->erase(found);
-  }
+  InsertKeyspace(state, std::move(keyspace));
   state->set_epoch(state->epoch() + 1);
   return absl::OkStatus();
 }
@@ -258,22 +229,15 @@ void ApplyMarkDeciding(ClusterState* state, const internal::v1::MarkDeciding& ma
   }
 }
 
-void ApplyEraseKeyspaces(ClusterState* state, const internal::v1::EraseKeyspaces& erase) {
-  auto* const keyspaces = state->mutable_keyspaces();
-  const auto erased =
-      std::remove_if(keyspaces->begin(), keyspaces->end(), [&erase](const kv::v1::Keyspace& each) {
-        return std::ranges::count(erase.keyspace_ids(), each.keyspace_id()) != 0;
-      });
-  state->set_epoch(state->epoch() + (erased == keyspaces->end() ? 0 : 1));
-  keyspaces->erase(erased, keyspaces->end());
-}
-
 absl::Status ApplyChangeSettings(ClusterState* state, const kv::v1::ClusterSettings& change) {
   // The lower limit is above the time after which a silent node counts as dead.
   const uint64_t after_ms = change.replace_after_ms();
   if (after_ms != 0 && (after_ms < 5'000 || after_ms > 86'400'000)) {
     return InvalidField("replace_after_ms",
                         fmt::format("must be 5 s to 24 h, or 0 for never, not {} ms", after_ms));
+  }
+  if (change.keep_dropped_ms() > kKeepDroppedMsMax) {
+    return InvalidField("keep_dropped_ms", "must be at most a year");
   }
   kv::v1::ClusterSettings settings = state->settings();
   settings.MergeFrom(change);
@@ -303,6 +267,13 @@ absl::Status ApplyChange(ClusterState* state, const ClusterCommand& command) {
       return absl::OkStatus();
     case ClusterCommand::kEraseKeyspaces:
       ApplyEraseKeyspaces(state, command.erase_keyspaces());
+      return absl::OkStatus();
+    case ClusterCommand::kShowKeyspaces:
+      return ApplyShowKeyspaces(state, command.show_keyspaces());
+    case ClusterCommand::kRegisterBackup:
+      return ApplyRegisterBackup(state, command.register_backup());
+    case ClusterCommand::kCountDown:
+      ApplyCountDown(state, command.count_down());
       return absl::OkStatus();
     case ClusterCommand::kBeginMove:
       return ApplyBeginMove(state, command.begin_move());

@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "server/cluster/state/cluster_state_hidden.h"
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/cluster/state/state_lookup.h"
 
@@ -166,9 +167,11 @@ std::vector<ReplicaSpec> SpecsOf(const internal::v1::ClusterState& state, NodeId
         spec.partition = placement.partition();
         spec.era = EraOf(keyspace, placement);
         spec.lease_enabled = keyspace.policy().lease() != kv::v1::LEASE_USE_OFF;
-        spec.changes_ms = keyspace.policy().changes_ms();
+        spec.changes_ms = std::max(keyspace.policy().changes_ms(),
+                                   keyspace.backups().empty() || spec.owner ? 0 : kBackupKeepMs);
+        spec.needs_load = !spec.owner && NeedsLoad(keyspace, placement);
         spec.value_bytes_max = keyspace.policy().value_bytes_max();
-        spec.buffered = IsBuffered(keyspace.policy());
+        spec.buffered = IsBuffered(keyspace.policy()) && !keyspace.restoring();
         // Once all have synced what they had, a loss of power costs nothing any more.
         spec.was_buffered =
             IsBuffered(keyspace.change().from()) && !keyspace.change().catching_up();

@@ -39,6 +39,12 @@ inline constexpr size_t kMetaFounders = 1;
 // Returns the meta replica that the first node starts before a cluster state exists.
 [[nodiscard]] ReplicaSpec FounderMetaSpec();
 
+// See ReplicaSpec::needs_load. After a forced recovery the partition has whatever was left.
+[[nodiscard]] inline bool NeedsLoad(const kv::v1::Keyspace& keyspace,
+                                    const kv::v1::PartitionPlacement& placement) {
+  return !keyspace.restored_from().empty() && placement.era() == 0;
+}
+
 }  // namespace quorate
 
 #endif  // SERVER_CLUSTER_STATE_REPLICA_SPECS_H_

@@ -52,6 +52,12 @@ const kv::v1::Keyspace* FindKeyspace(const ClusterState& state, std::string_view
   return nullptr;
 }
 
+const kv::v1::Keyspace* FindKeyspaceById(const ClusterState& state, uint64_t keyspace_id) {
+  const auto found =
+      std::ranges::find(state.keyspaces(), keyspace_id, &kv::v1::Keyspace::keyspace_id);
+  return found == state.keyspaces().end() ? nullptr : &*found;
+}
+
 const ReplicaRef* ReplicaOn(NodeId node_id,
                             const google::protobuf::RepeatedPtrField<ReplicaRef>& replicas) {
   const auto found = std::find_if(

@@ -23,6 +23,8 @@ inline constexpr GroupId kMetaGroup{0};
 [[nodiscard]] const kv::v1::Keyspace* FindKeyspace(const internal::v1::ClusterState& state,
                                                    std::string_view name);
 
+[[nodiscard]] const kv::v1::Keyspace* FindKeyspaceById(const internal::v1::ClusterState& state,
+                                                       uint64_t keyspace_id);
 // Returns the replica on this node, or null. The pointer is valid until the list changes.
 [[nodiscard]] const kv::v1::ReplicaRef* ReplicaOn(
     NodeId node_id, const google::protobuf::RepeatedPtrField<kv::v1::ReplicaRef>& replicas);
@@ -46,7 +48,12 @@ struct GroupPlace {
 // A hidden keyspace is placed, moved and repaired like any other, but clients cannot list or use
 // it.
 [[nodiscard]] inline bool IsHidden(const kv::v1::Keyspace& keyspace) {
-  return !keyspace.dropped_name().empty();
+  return !keyspace.dropped_name().empty() || keyspace.restoring();
+}
+
+// A hidden keyspace is named NAME~ID, which no client can choose. This returns NAME.
+[[nodiscard]] inline std::string_view RealName(std::string_view name) {
+  return name.substr(0, name.find('~'));
 }
 
 }  // namespace quorate

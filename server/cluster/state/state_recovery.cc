@@ -17,7 +17,6 @@ using internal::v1::ClusterState;
 constexpr uint64_t kEpochsOfALine = 1'000'000'000;
 constexpr uint64_t kNodesLeap = 1'000;
 constexpr uint64_t kKeyspacesLeap = 100'000;
-constexpr uint64_t kErasLeap = 100'000;
 constexpr uint64_t kGroupsLeap = 1'000'000'000;
 constexpr uint64_t kPlacementEpochsLeap = 1'000'000;
 

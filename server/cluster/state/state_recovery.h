@@ -15,6 +15,9 @@
 
 namespace quorate {
 
+// More eras than a cluster can have assigned unseen.
+inline constexpr uint32_t kErasLeap = 100'000;
+
 struct StateRecovery {
   NodeId voter;
   // Must exceed the state's line and every other known line.

@@ -373,6 +373,9 @@ void Applier::ServeReads(ApplyWork& work, KeyReads* keys) {
       read->Refuse({.reason = kv::v1::REASON_STORE_POISONED, .message = "the node's store failed"});
     } else if (!work.replica->fault().empty()) {
       read->Refuse(Quarantined(work.replica->fault()));
+    } else if (work.replica->AwaitsLoad()) {
+      read->Refuse({.reason = kv::v1::REASON_TOO_STALE,
+                    .message = "this replica does not have all restored records yet"});
     } else if (read->get() != nullptr || read->get_many() != nullptr) {
       keys->Serve(work, &read);
     } else if (read->page() != nullptr) {

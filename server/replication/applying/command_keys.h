@@ -28,6 +28,11 @@ using CommandKeys = absl::InlinedVector<std::string_view, 1>;
   return command.transaction().kind() >= internal::v1::TransactionCommand::KIND_RESOLVE;
 }
 
+// Nor do they apply to the steps of a snapshot, for which other writes wait.
+[[nodiscard]] inline bool BypassesLimits(const internal::v1::Command& command) {
+  return EndsTransaction(command) || command.has_pause();
+}
+
 }  // namespace quorate
 
 #endif  // SERVER_REPLICATION_APPLYING_COMMAND_KEYS_H_

@@ -139,10 +139,10 @@ AppliedResult KeyWrites::Store(std::string_view key, const NewValue& value, Curr
   data_.Put(key, value);
   if (auto* const change = data_.RecordChange(kv::v1::WATCH_EVENT_KIND_UNSPECIFIED, key)) {
     change->set_due_us(value.expiry_us);
+    change->set_stamp(value.version.stamp());
+    change->set_value(value.value.data(), value.value.size());
     if (!is_touch) {
       change->set_kind(kv::v1::WATCH_EVENT_KIND_PUT);
-      change->set_stamp(value.version.stamp());
-      change->set_value(value.value.data(), value.value.size());
     }
   }
   if (after != nullptr) {
@@ -198,6 +198,18 @@ AppliedResult KeyWrites::Write(const TouchCommand& command, const Current& curre
                 .value = current.value ? *current.value : std::string_view(),
                 .expiry_us = ScheduleExpiry(command.key(), command.ttl_ms())},
                after, /*is_touch=*/true);
+}
+
+uint64_t KeyWrites::Load(const kv::v1::StoredRecord& record) const {
+  const uint64_t stamp = Version::FromBytes(record.version()).value_or(Version()).stamp();
+  if (record.deleted()) {
+    data_.Remove(record.key());
+  } else {
+    data_.Put(record.key(), {.version = Version::Make(data_.era, stamp),
+                             .value = record.value(),
+                             .expiry_us = ScheduleExpiry(record.key(), record.ttl_ms())});
+  }
+  return stamp;
 }
 
 }  // namespace quorate

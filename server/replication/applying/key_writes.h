@@ -98,6 +98,9 @@ class KeyWrites {
                                     const Current& current, uint64_t stamp,
                                     Current* after = nullptr) const;
 
+  // Stores or removes a restored record. Returns its stamp, which it keeps.
+  [[nodiscard]] uint64_t Load(const kv::v1::StoredRecord& record) const;
+
  private:
   // Adds the key to the expiry index and returns its due time.
   [[nodiscard]] uint64_t ScheduleExpiry(std::string_view key, uint64_t ttl_ms) const;

@@ -111,6 +111,7 @@ ReplicaState::ReplicaState(const ReplicaSpec& spec, internal::v1::ReplicaMeta me
       group_(spec.group),
       replica_(spec.self),
       routing_(spec.routing),
+      needs_load_(spec.needs_load),
       meta_(std::move(meta)),
       deduplication_(std::move(deduplication)) {}
 
@@ -271,6 +272,11 @@ absl::StatusOr<ReplicaState::Outcome> ReplicaState::ApplyBody(const Command& com
       break;
     case Command::kExpire:
       return ApplyExpire(command.expire(), stamp, data);
+    case Command::kLoad:
+      return ApplyLoad(command.load(), stamp, data);
+    case Command::kPause:
+      result = PositionAfter(index, stamp);
+      break;
     case Command::kMerge:
     case Command::kMerges:
     case Command::kFence:
@@ -339,6 +345,32 @@ absl::StatusOr<ReplicaState::Outcome> ReplicaState::ApplyExpire(
   return Outcome{.answer = WriteAnswer{}, .expired = *expired};
 }
 
+ReplicaState::Outcome ReplicaState::ApplyLoad(const internal::v1::LoadCommand& load, uint64_t stamp,
+                                              const ReplicaData& data) {
+  if (load.after() <= meta_.loaded()) {
+    for (const kv::v1::StoredRecord& record : load.records()) {
+      if (record.number() > meta_.loaded()) {
+        stamp = std::max(stamp, KeyWrites(data).Load(record));
+      }
+    }
+    meta_.set_loaded(std::max(meta_.loaded(), load.through()));
+  }
+  meta_.set_last_stamp(stamp);
+  WriteAnswer answer;
+  answer.result.set_loaded(meta_.loaded());
+  return Outcome{std::move(answer)};
+}
+
+AppliedResult ReplicaState::PositionAfter(uint64_t index, uint64_t stamp) const {
+  AppliedResult result;
+  result.set_index(index);
+  result.mutable_position()->set_era(meta_.era());
+  result.mutable_position()->set_stamp(stamp);
+  result.mutable_position()->set_time_us(meta_.age_us());
+  result.set_existed(transactions_.IntentFilter() != 0);
+  return result;
+}
+
 absl::StatusOr<AppliedResult> ReplicaState::ApplyOwnerCommand(const Command& command,
                                                               uint64_t stamp,
                                                               const ReplicaData& data) {
@@ -346,6 +378,10 @@ absl::StatusOr<AppliedResult> ReplicaState::ApplyOwnerCommand(const Command& com
   auto result = owner_.Apply(command, stamp, data, &marks);
   meta_.set_fence_epoch(marks.fence_epoch);
   meta_.set_deletions(marks.deletions);
+  if (command.has_merges() && result.ok() && !result->fenced()) {
+    meta_.set_loaded(std::max(meta_.loaded(), command.merges().loaded()));
+    result->set_loaded(meta_.loaded());
+  }
   return result;
 }
 

@@ -112,6 +112,8 @@ class ReplicaState {
   }
   // Returns the meta record to write in the same batch as the applied entries.
   [[nodiscard]] const internal::v1::ReplicaMeta& MetaToStore();
+  // Returns whether it has only a part of a restore: a state that the keyspace never had.
+  [[nodiscard]] bool AwaitsLoad() const { return needs_load_ && meta_.loaded() != kAllLoaded; }
   // Returns whether the last ExpireCommand left rows that were due.
   [[nodiscard]] bool due_left() const { return due_left_; }
   [[nodiscard]] size_t deduplication_rows() const { return deduplication_.size(); }
@@ -147,6 +149,9 @@ class ReplicaState {
       const internal::v1::Command& command, uint64_t stamp, const ReplicaData& data);
   absl::StatusOr<Outcome> ApplyExpire(const internal::v1::ExpireCommand& command, uint64_t stamp,
                                       const ReplicaData& data);
+  Outcome ApplyLoad(const internal::v1::LoadCommand& load, uint64_t stamp, const ReplicaData& data);
+  // Returns the result of a PauseCommand.
+  [[nodiscard]] internal::v1::AppliedResult PositionAfter(uint64_t index, uint64_t stamp) const;
   // Applies a non-atomic batch.
   absl::StatusOr<Outcome> ApplySteps(const internal::v1::Command& command, uint64_t index,
                                      const ReplicaData& data);
@@ -160,6 +165,7 @@ class ReplicaState {
   const GroupId group_;
   const ReplicaId replica_;
   const RoutingRule routing_;
+  const bool needs_load_;
   internal::v1::ReplicaMeta meta_;
   DeduplicationTable deduplication_;
   TransactionTable transactions_;

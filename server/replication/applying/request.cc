@@ -82,7 +82,8 @@ void OpenRequest::Refuse(const Refusal& refusal) {
 
 const char* OpenRequest::WhyLate() const {
   if (has_waited) {
-    return "the deadline passed after a wait for a key that a transaction had locked; "
+    return "the deadline passed after a wait for a snapshot, or for a key that a transaction had "
+           "locked; "
            "`kvctl tasks` names transactions that are stuck";
   }
   return is_write() ? "the deadline passed before a majority had the write"

@@ -127,6 +127,9 @@ void Group::Tick(MonotonicTime now) {
     leadership_.ClaimAgain(&node_, now);
   }
   leadership_.Check(node_);
+  if (pause_.TimesOut(now)) {
+    AwaitLocks({}, now);
+  }
   if (ticks_ % kTicksBetweenMembershipChecks == 0) {
     if (membership_.Drive(spec_, log_->ByteSize(), &node_, now)) {
       for (ReplicaListener* const listener : context_->listeners) {
@@ -149,7 +152,7 @@ bool Group::MustStayAwake() const {
     return false;
   }
   if (writes_.size() > 0 || reads_.size() > 0 || leadership_.IsHandingOver() || spec_.moving ||
-      HasStrayed(spec_, node_.configuration())) {
+      pause_.HoldsWrites() || HasStrayed(spec_, node_.configuration())) {
     return true;
   }
   // Stay awake until the preferred leader leads again; see ReturnToPreferred.
@@ -210,7 +213,7 @@ std::optional<Refusal> Group::WhyNotServed() const {
 }
 
 std::optional<Refusal> Group::WhyNotWritten(const WriteRequest& write) const {
-  if (auto refusal = WhyNotServed(); refusal || EndsTransaction(write.command())) {
+  if (auto refusal = WhyNotServed(); refusal || BypassesLimits(write.command())) {
     return refusal;
   }
   if (lock_waiters_.HoldsBack(write)) {
@@ -226,17 +229,6 @@ std::optional<Refusal> Group::WhyNotWritten(const WriteRequest& write) const {
                    .retry_delay_ms = kLogFullDelayMs};
   }
   return std::nullopt;
-}
-
-void Group::Write(std::shared_ptr<WriteRequest> request, MonotonicTime now) {
-  node_.Wake(now);  // a follower too: whoever asks it may have found the leader dead
-  if (const auto refusal = WhyNotWritten(*request)) {
-    request->Refuse(*refusal);
-    return;
-  }
-  while (!writes_.Gather(request)) {
-    ProposeGathered(now);
-  }
 }
 
 void Group::ProposeGathered(MonotonicTime now) {

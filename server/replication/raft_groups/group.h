@@ -25,6 +25,7 @@
 #include "server/replication/raft_groups/membership_driver.h"
 #include "server/replication/raft_groups/snapshot_installer.h"
 #include "server/replication/raft_groups/turn_output.h"
+#include "server/replication/raft_groups/write_pause.h"
 #include "server/replication/snapshots/snapshot_route.h"
 
 namespace quorate {
@@ -61,7 +62,8 @@ class Group : public std::enable_shared_from_this<Group> {
   [[nodiscard]] bool quiet() const { return node_.quiet() && InService(); }
   // Lets the worker skip Flush after a Tick that produced no output, as most do not.
   [[nodiscard]] bool WantsFlush() const {
-    return node_.HasReady() || log_compaction_.HasOutput() || backlog_.due();
+    return node_.HasReady() || log_compaction_.HasOutput() || backlog_.due() ||
+           writes_.HasGathered();
   }
   // Publishes stats, and checks and truncates the log. Runs about once a second, less if quiet.
   void Maintain(MonotonicTime now);
@@ -168,6 +170,7 @@ class Group : public std::enable_shared_from_this<Group> {
   InflightWrites writes_;
   InflightReads reads_;
   LockWaiters lock_waiters_;
+  WritePause pause_;
   LeadershipControl leadership_;
   MembershipDriver membership_;
   SnapshotInstaller snapshots_;

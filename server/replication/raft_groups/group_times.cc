@@ -75,7 +75,7 @@ std::optional<ExpiryRequest> Group::NextExpiryRequest(MonotonicTime now) const {
   const auto membership = spec_.moving                ? kMoving
                           : spec_.members.size() == 1 ? kSoleReplica
                                                       : kStable;
-  return InService() && IsLeader()
+  return InService() && IsLeader() && !pause_.HoldsWrites()
              ? expiry_.NextRequest(node_.term(), times_.last_at(), membership, now)
              : std::nullopt;
 }

@@ -259,7 +259,7 @@ void ReplicaHostImpl::Write(GroupId group, internal::v1::Command command, CallOp
   }
   // The request keeps the context's counters alive. Without a slot, the worker will refuse it.
   GroupSlot* const slot = context_->directory.Find(group);
-  if (slot != nullptr && !EndsTransaction(request->command()) &&
+  if (slot != nullptr && !BypassesLimits(request->command()) &&
       !request->Charge({context_, &context_->write_bytes}, &slot->write_bytes,
                        context_->options.pending_write_bytes_max)) {
     request->Refuse({.reason = kv::v1::REASON_QUEUE_FULL,

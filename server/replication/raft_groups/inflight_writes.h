@@ -24,6 +24,7 @@ class InflightWrites {
   explicit InflightWrites(DeadlineQueue* deadlines) : deadlines_(deadlines) {}
 
   // Counts unfinished writes, including those gathered and those handed to the apply loop.
+  [[nodiscard]] bool HasGathered() const { return !gathered_.empty(); }
   [[nodiscard]] size_t size() const { return open_ + gathered_.size(); }
 
   // Gathers the writes of the next entry, within one turn. Returns false if `write` cannot share

@@ -22,9 +22,11 @@ void LockWaiters::Add(BlockedRequest blocked) {
   if (waiter == waiters_.end() && blocked.lock.index != 0 &&
       (waiters_.size() >= kWaitersMax ||
        std::ranges::count(waiters_, blocked.lock.index, &Waiter::index) >= kWaitersOfLockMax)) {
-    request.Refuse({.reason = kv::v1::REASON_QUEUE_FULL,
-                    .message = "too many requests wait for keys that transactions have locked",
-                    .retry_delay_ms = 50});
+    request.Refuse(
+        {.reason = kv::v1::REASON_QUEUE_FULL,
+         .message =
+             "too many requests wait for a snapshot, or for keys that transactions have locked",
+         .retry_delay_ms = 50});
   }
   if (request.ended()) {
     return;

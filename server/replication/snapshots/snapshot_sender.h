@@ -10,11 +10,11 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "common/byte_rate.h"
 #include "internal/v1/peer.pb.h"
 #include "raft/types.h"
 #include "server/replication/host_context.h"
 #include "server/replication/snapshots/snapshot_route.h"
-#include "server/runtime/byte_rate.h"
 #include "server/storage/replica_snapshot.h"
 
 namespace quorate {

@@ -5,6 +5,7 @@
 
 #include "common/tls/user_names.h"
 #include "server/cluster/state/access.h"
+#include "server/cluster/state/keyspace_policy.h"
 #include "server/service/admin/admin_service.h"
 #include "server/service/known_fields.h"
 #include "server/service/validate.h"
@@ -31,6 +32,18 @@ bool NodeAdminService::Has(const CallContext& call, const ClusterView& view, kv:
                            const std::string& keyspace) const {
   return parts_.guard->CheckAccess(&view, CallerIn(call), {.right = right, .keyspace = keyspace})
       .ok();
+}
+
+absl::Status NodeAdminService::CheckAdminOfAll(
+    const CallContext& call, const google::protobuf::RepeatedPtrField<std::string>& names) const {
+  const View view = context_->view->Get();
+  absl::Status status;
+  for (auto name = names.begin(); name != names.end() && status.ok(); ++name) {
+    status = CheckKeyspaceName("names", RealName(*name));
+    status.Update(parts_.guard->CheckAccess(view.get(), CallerIn(call),
+                                            {.right = kv::v1::RIGHT_ADMIN, .keyspace = *name}));
+  }
+  return status;
 }
 
 kv::v1::NodesBehind NodeAdminService::NodesBehind(uint64_t access_epoch) const {
@@ -92,15 +105,20 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::GetAccessRe
   reply(std::move(response));
 }
 
+void NodeAdminService::Handle(const CallContext& /*call*/,
+                              const kv::v1::ExportAccessRequest& /*request*/,
+                              Reply<kv::v1::Access> reply) {
+  const auto view = changes_.ViewOfLeader();
+  view.ok() ? reply((*view)->access()) : reply(view.status());
+}
+
 void NodeAdminService::Handle(const CallContext& call, const kv::v1::ChangeAccessRequest& request,
                               Reply<kv::v1::ChangeAccessResponse> reply) {
   if (absl::Status known = CheckAllKnown(request); !known.ok()) {
     reply(std::move(known));
     return;
   }
-  auto change = std::make_shared<AdminChange>();
-  change->dry_run = request.dry_run();
-  change->deadline = DeadlineOf(call, 0, context_->clock->Now()) - kChangeAnswerMargin;
+  const auto change = NewChange(call, request.dry_run());
   auto planned_on = std::make_shared<uint64_t>(0);
   change->plan =
       [this, caller = CallerIn(call), request, planned_on](

@@ -67,9 +67,7 @@ absl::StatusOr<kv::v1::Keyspace> KeyspaceAfter(const absl::StatusOr<ClusterState
 
 void NodeAdminService::Handle(const CallContext& call, const kv::v1::AlterKeyspaceRequest& request,
                               Reply<kv::v1::AlterKeyspaceResponse> reply) {
-  auto change = std::make_shared<AdminChange>();
-  change->dry_run = request.dry_run();
-  change->deadline = DeadlineOf(call, 0, context_->clock->Now()) - kChangeAnswerMargin;
+  const auto change = NewChange(call, request.dry_run());
   change->plan =
       [asked = request](const ClusterView& view) -> absl::StatusOr<std::optional<ClusterCommand>> {
     const auto keyspace = RequireKeyspace(view, asked.name());
@@ -106,9 +104,7 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::AlterKeyspa
 
 void NodeAdminService::Handle(const CallContext& call, const kv::v1::ResizeKeyspaceRequest& request,
                               Reply<kv::v1::ResizeKeyspaceResponse> reply) {
-  auto change = std::make_shared<AdminChange>();
-  change->dry_run = request.dry_run();
-  change->deadline = DeadlineOf(call, 0, context_->clock->Now()) - kChangeAnswerMargin;
+  const auto change = NewChange(call, request.dry_run());
   auto before = std::make_shared<uint32_t>(request.replicas());
   change->plan =
       [request, before](const ClusterView& view) -> absl::StatusOr<std::optional<ClusterCommand>> {
@@ -142,9 +138,7 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::ResizeKeysp
 
 void NodeAdminService::Handle(const CallContext& call, const kv::v1::ChangeSettingsRequest& request,
                               Reply<kv::v1::ChangeSettingsResponse> reply) {
-  auto change = std::make_shared<AdminChange>();
-  change->dry_run = request.dry_run();
-  change->deadline = DeadlineOf(call, 0, context_->clock->Now()) - kChangeAnswerMargin;
+  const auto change = NewChange(call, request.dry_run());
   ClusterCommand command;
   *command.mutable_change_settings() = request.settings();
   // A setting that only a later version knows would be stored without taking effect.

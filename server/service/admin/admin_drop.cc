@@ -1,4 +1,4 @@
-// The admin API: dropping and purging keyspaces.
+// The admin API: dropping, undropping and purging keyspaces.
 #include <algorithm>
 #include <chrono>
 #include <memory>
@@ -30,11 +30,10 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::DropKeyspac
     reply(std::move(status));
     return;
   }
-  auto change = std::make_shared<AdminChange>();
-  change->dry_run = request.dry_run();
-  change->deadline = DeadlineOf(call, 0, context_->clock->Now()) - kChangeAnswerMargin;
+  const auto change = NewChange(call, request.dry_run());
   auto dropped = std::make_shared<kv::v1::Keyspace>();
-  change->plan = [name = request.name(), dropped](
+  auto keep_ms = std::make_shared<uint64_t>(0);
+  change->plan = [name = request.name(), keep = request.keep(), dropped, keep_ms](
                      const ClusterView& view) -> absl::StatusOr<std::optional<ClusterCommand>> {
     const auto keyspace = RequireKeyspace(view, name);
     if (!keyspace.ok()) {
@@ -45,6 +44,8 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::DropKeyspac
     command.mutable_drop_keyspace()->set_name(name);
     // So that a drop that arrives late leaves a later keyspace of this name alone.
     command.mutable_drop_keyspace()->set_keyspace_id(dropped->keyspace_id());
+    *keep_ms = keep ? view.state().settings().keep_dropped_ms() : 0;
+    command.mutable_drop_keyspace()->set_keep_ms(*keep_ms);
     return command;
   };
   const MonotonicTime now = context_->clock->Now();
@@ -52,43 +53,83 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::DropKeyspac
   change->is_visible = [this, dropped, until](const ClusterView& view) {
     // Another keyspace may have the name by now.
     const kv::v1::Keyspace* left = view.group(dropped->partitions(0).group_id()).keyspace;
-    return left == nullptr || (IsHidden(*left) && context_->clock->Now() >= until);
+    return left == nullptr ||
+           (IsHidden(*left) && (left->keep_ms() != 0 || context_->clock->Now() >= until));
   };
-  change->done = [dropped, reply = std::move(reply)](const absl::StatusOr<ClusterState>& state,
-                                                     bool /*changed*/) mutable {
+  change->done = [dropped, keep_ms, reply = std::move(reply)](
+                     const absl::StatusOr<ClusterState>& state, bool /*changed*/) mutable {
     if (!state.ok()) {
       reply(state.status());
       return;
     }
     kv::v1::DropKeyspaceResponse response;
     *response.mutable_keyspace() = std::move(*dropped);
+    response.set_keep_ms(*keep_ms);
     reply(std::move(response));
+  };
+  changes_.Run(change);
+}
+
+void NodeAdminService::Handle(const CallContext& call, const kv::v1::UndropKeyspaceRequest& request,
+                              Reply<kv::v1::UndropKeyspaceResponse> reply) {
+  if (absl::Status status = CheckKeyspaceName("name", request.name()); !status.ok()) {
+    reply(std::move(status));
+    return;
+  }
+  const auto change = NewChange(call, request.dry_run());
+  auto id = std::make_shared<uint64_t>(0);
+  change->plan = [name = request.name(),
+                  id](const ClusterView& view) -> absl::StatusOr<std::optional<ClusterCommand>> {
+    *id = 0;
+    for (const kv::v1::Keyspace& keyspace : view.state().keyspaces()) {
+      *id = keyspace.dropped_name() == name ? std::max(*id, keyspace.keyspace_id()) : *id;
+    }
+    if (*id == 0) {
+      return MakeError(kv::v1::REASON_KEYSPACE_NOT_FOUND, kv::v1::OUTCOME_NOT_DONE,
+                       fmt::format("no dropped keyspace named {} is kept", name));
+    }
+    ClusterCommand command;
+    command.mutable_show_keyspaces()->add_keyspace_ids(*id);
+    return command;
+  };
+  change->is_visible = [id](const ClusterView& view) {
+    const kv::v1::Keyspace* const keyspace = FindKeyspaceById(view.state(), *id);
+    return keyspace != nullptr && !IsHidden(*keyspace);
+  };
+  change->done = [id, reply = std::move(reply)](const absl::StatusOr<ClusterState>& state,
+                                                bool /*changed*/) mutable {
+    kv::v1::UndropKeyspaceResponse response;
+    if (state.ok()) {
+      *response.mutable_keyspace() = *FindKeyspaceById(*state, *id);
+    }
+    state.ok() ? reply(std::move(response)) : reply(state.status());
   };
   changes_.Run(change);
 }
 
 void NodeAdminService::Handle(const CallContext& call, const kv::v1::PurgeKeyspaceRequest& request,
                               Reply<kv::v1::PurgeKeyspaceResponse> reply) {
-  if (absl::Status status = CheckKeyspaceName("name", request.name()); !status.ok()) {
+  if (absl::Status status = CheckKeyspaceName("name", RealName(request.name())); !status.ok()) {
     reply(std::move(status));
     return;
   }
-  auto change = std::make_shared<AdminChange>();
-  change->dry_run = request.dry_run();
-  change->deadline = DeadlineOf(call, 0, context_->clock->Now()) - kChangeAnswerMargin;
+  const auto change = NewChange(call, request.dry_run());
   auto response = std::make_shared<kv::v1::PurgeKeyspaceResponse>();
   change->plan = [request, response](
                      const ClusterView& view) -> absl::StatusOr<std::optional<ClusterCommand>> {
     ClusterCommand command;
+    bool only_waits = !request.accept_loss();
     for (const kv::v1::Keyspace& keyspace : view.state().keyspaces()) {
-      if (keyspace.dropped_name() == request.name()) {
+      if (IsHidden(keyspace) &&
+          (keyspace.name() == request.name() || RealName(keyspace.name()) == request.name())) {
         command.mutable_erase_keyspaces()->add_keyspace_ids(keyspace.keyspace_id());
+        only_waits = only_waits && keyspace.keep_ms() == 0 && !keyspace.restoring();
       }
     }
     if (!command.has_erase_keyspaces()) {
       return std::nullopt;
     }
-    if (!request.accept_loss() && !request.dry_run()) {
+    if (only_waits && !request.dry_run()) {
       return InvalidField(
           "accept_loss",
           fmt::format("is needed: not all partitions of {} have confirmed that their transactions "
@@ -96,6 +137,7 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::PurgeKeyspa
                       "tasks` says what the drop waits for",
                       request.name()));
     }
+    command.mutable_erase_keyspaces()->set_after_transactions(!request.accept_loss());
     *response->mutable_keyspace_ids() = command.erase_keyspaces().keyspace_ids();
     return command;
   };

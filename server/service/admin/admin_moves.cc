@@ -183,9 +183,7 @@ void AddPlannedMoves(const ClusterState& state, const NodeObservations& observed
 template <class Request, class Response, class Plan>
 void NodeAdminService::RunPartitionChange(const CallContext& call, const Request& request,
                                           Reply<Response> reply, Plan plan) {
-  auto change = std::make_shared<AdminChange>();
-  change->dry_run = request.dry_run();
-  change->deadline = DeadlineOf(call, 0, context_->clock->Now()) - kChangeAnswerMargin;
+  const auto change = NewChange(call, request.dry_run());
   // Remember the group, in case the keyspace's name is reused meanwhile.
   auto group = std::make_shared<uint64_t>(0);
   change->plan = [keyspace = request.keyspace(), partition = request.partition(), group,
@@ -265,9 +263,7 @@ void NodeAdminService::Handle(const CallContext& call,
 
 void NodeAdminService::Handle(const CallContext& call, const kv::v1::DrainNodeRequest& request,
                               Reply<kv::v1::DrainNodeResponse> reply) {
-  auto change = std::make_shared<AdminChange>();
-  change->dry_run = request.dry_run();
-  change->deadline = DeadlineOf(call, 0, context_->clock->Now()) - kChangeAnswerMargin;
+  const auto change = NewChange(call, request.dry_run());
   auto observed = std::make_shared<NodeObservations>();
   change->plan = [this, request, observed](const ClusterView& view) {
     *observed = ObserveNodes(view);

@@ -25,7 +25,7 @@ using internal::v1::ClusterState;
 
 // Maps an owner's internal group (GroupOfOwner) to its partition's, or 0 if the keyspace is gone.
 uint64_t GroupOfPartition(const ClusterView& view, const kv::v1::ReplicaStatus& owner) {
-  const kv::v1::Keyspace* keyspace = view.keyspace(owner.keyspace());
+  const kv::v1::Keyspace* keyspace = FindKeyspace(view.state(), owner.keyspace());
   return keyspace == nullptr || static_cast<int>(owner.partition()) >= keyspace->partitions_size()
              ? 0
              : keyspace->partitions(static_cast<int>(owner.partition())).group_id();
@@ -69,39 +69,15 @@ void AddPeers(const ClusterView& view, const Liveness& liveness, const MetaClien
   }
 }
 
-// Returns nullopt if the keyspace exists already.
-absl::StatusOr<std::optional<ClusterCommand>> PlanCreation(const ClusterView& view,
-                                                           const Liveness& liveness,
-                                                           MonotonicTime now,
-                                                           const std::string& name,
-                                                           const kv::v1::KeyspacePolicy& policy) {
-  if (const kv::v1::Keyspace* found = view.keyspace(name); found != nullptr) {
-    // The same policy is no error, so that a creation whose answer was lost can be asked for again.
-    if (SamePolicy(found->policy(), policy)) {
-      return std::nullopt;
-    }
-    return MakeError(
-        kv::v1::REASON_KEYSPACE_EXISTS, kv::v1::OUTCOME_NOT_DONE,
-        fmt::format("keyspace {} exists with another policy; kvctl keyspace describe shows it",
-                    name));
-  }
-  auto planned = PlanNewKeyspace(view, liveness, now, name, policy);
-  if (!planned.ok()) {
-    return planned.status();
-  }
-  const auto& state = view.state();
-  const bool any_was_dropped =
-      state.next_keyspace_id() > static_cast<uint64_t>(state.keyspaces_size()) + 1;
-  if (any_was_dropped && FeatureLevelIn(state) >= kPolicyEpochsFrom) {
-    planned->set_first_policy_epoch(state.epoch() + 1);  // no policy epoch outgrows the state's
-  }
-  ClusterCommand command;
-  *command.mutable_create_keyspace()->mutable_keyspace() = *std::move(planned);
-  command.mutable_create_keyspace()->set_planned_epoch(view.epoch());
-  return command;
-}
-
 }  // namespace
+
+std::shared_ptr<AdminChange> NodeAdminService::NewChange(const CallContext& call,
+                                                         bool dry_run) const {
+  auto change = std::make_shared<AdminChange>();
+  change->dry_run = dry_run;
+  change->deadline = DeadlineOf(call, 0, context_->clock->Now()) - kChangeAnswerMargin;
+  return change;
+}
 
 void NodeAdminService::Dispatch(const CallContext& call, const AdminRpc& rpc) {
   VisitRpc(rpc, [&](const auto& request, auto reply) { Handle(call, request, std::move(reply)); });
@@ -201,13 +177,13 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::CreateKeysp
     reply(policy.status());
     return;
   }
-  auto change = std::make_shared<AdminChange>();
-  change->dry_run = request.dry_run();
-  change->deadline = DeadlineOf(call, 0, context_->clock->Now()) - kChangeAnswerMargin;
+  const auto change = NewChange(call, request.dry_run());
   auto planned = std::make_shared<kv::v1::Keyspace>();
-  change->plan = [this, name = request.name(), policy = *std::move(policy),
-                  planned](const ClusterView& view) {
-    auto command = PlanCreation(view, *parts_.liveness, context_->clock->Now(), name, policy);
+  kv::v1::Keyspace wanted;
+  wanted.set_name(request.name());
+  *wanted.mutable_policy() = *std::move(policy);
+  change->plan = [this, wanted = std::move(wanted), planned](const ClusterView& view) {
+    auto command = PlanCreation(view, *parts_.liveness, context_->clock->Now(), wanted);
     if (command.ok() && command->has_value()) {
       *planned = (*command)->create_keyspace().keyspace();
     }

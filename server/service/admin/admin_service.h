@@ -22,6 +22,7 @@
 #include "server/service/admin/replica_sizer.h"
 #include "server/service/admin/task_monitor.h"
 #include "server/service/admin_interface.h"
+#include "server/service/backup/backups.h"
 #include "server/service/guard/guard.h"
 #include "server/service/service_context.h"
 #include "server/service/services.h"
@@ -46,6 +47,7 @@ class NodeAdminService final : public AdminService {
     const ConsistencyChecker* data_checks;
     const ConflictLog* conflicts;
     TaskMonitor* tasks;
+    Backups* backups;
     const Guard* guard;
     AuthorizedWrites* authorized_writes;
     const DataStore* data = nullptr;
@@ -88,6 +90,20 @@ class NodeAdminService final : public AdminService {
   MethodHandler<kv::v1::UnpinPartitionRequest> Handle;
   MethodHandler<kv::v1::ResizeKeyspaceRequest> Handle;
   MethodHandler<kv::v1::WhatIfRequest> Handle;
+  MethodHandler<kv::v1::UndropKeyspaceRequest> Handle;
+  MethodHandler<kv::v1::RegisterBackupRequest> Handle;
+  MethodHandler<kv::v1::ReadRecordsRequest> Handle;
+  MethodHandler<kv::v1::TakeSnapshotRequest> Handle;
+  MethodHandler<kv::v1::ExportAccessRequest> Handle;
+  MethodHandler<kv::v1::BeginRestoreRequest> Handle;
+  MethodHandler<kv::v1::LoadRecordsRequest> Handle;
+  MethodHandler<kv::v1::FinishRestoreRequest> Handle;
+
+  // Returns a change that must end in time for the call's reply.
+  [[nodiscard]] std::shared_ptr<AdminChange> NewChange(const CallContext& call, bool dry_run) const;
+  // The guard judges only the first of a request's names. This needs admin on each.
+  [[nodiscard]] absl::Status CheckAdminOfAll(
+      const CallContext& call, const google::protobuf::RepeatedPtrField<std::string>& names) const;
 
   // Replies with `answer(report)`, which runs on the meta leader's control loop.
   template <class Response, class Answer>

@@ -8,10 +8,13 @@
 #include <vector>
 
 #include "proto/error_detail.h"
+#include "server/cluster/state/cluster_state.h"
+#include "server/cluster/state/cluster_state_hidden.h"
 #include "server/cluster/state/disk_capacities.h"
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/cluster/state/replacements.h"
 #include "server/placement/planner.h"
+#include "server/replication/feature_level.h"
 #include "server/runtime/log.h"
 
 namespace quorate {
@@ -117,6 +120,32 @@ absl::StatusOr<kv::v1::Keyspace> PlanNewKeyspace(const ClusterView& view, const 
     }
   }
   return keyspace;
+}
+
+absl::StatusOr<std::optional<internal::v1::ClusterCommand>> PlanCreation(
+    const ClusterView& view, const Liveness& liveness, MonotonicTime now,
+    const kv::v1::Keyspace& wanted) {
+  const auto& state = view.state();
+  const absl::StatusOr<bool> exists = ExistsAlready(state, wanted);
+  if (exists.value_or(false)) {
+    return std::nullopt;
+  }
+  auto planned = exists.ok() ? PlanNewKeyspace(view, liveness, now, wanted.name(), wanted.policy())
+                             : exists.status();
+  if (!planned.ok()) {
+    return planned.status();
+  }
+  planned->MergeFrom(wanted);
+  const bool any_was_dropped =
+      state.next_keyspace_id() > static_cast<uint64_t>(state.keyspaces_size()) + 1 ||
+      std::ranges::any_of(state.keyspaces(), IsHidden);
+  if (any_was_dropped && FeatureLevelIn(state) >= kPolicyEpochsFrom) {
+    planned->set_first_policy_epoch(state.epoch() + 1);  // no policy epoch outgrows the state's
+  }
+  internal::v1::ClusterCommand command;
+  *command.mutable_create_keyspace()->mutable_keyspace() = *std::move(planned);
+  command.mutable_create_keyspace()->set_planned_epoch(view.epoch());
+  return command;
 }
 
 }  // namespace quorate

@@ -1,6 +1,7 @@
 #ifndef SERVER_SERVICE_ADMIN_PLAN_KEYSPACE_H_
 #define SERVER_SERVICE_ADMIN_PLAN_KEYSPACE_H_
 
+#include <optional>
 #include <string>
 
 #include "absl/status/statusor.h"
@@ -20,6 +21,12 @@ namespace quorate {
 [[nodiscard]] absl::StatusOr<kv::v1::Keyspace> PlanNewKeyspace(
     const ClusterView& view, const Liveness& liveness, MonotonicTime now, const std::string& name,
     const kv::v1::KeyspacePolicy& policy);
+
+// Returns the command that creates `wanted`, which has a name and a complete policy, or nullopt if
+// it exists already.
+[[nodiscard]] absl::StatusOr<std::optional<internal::v1::ClusterCommand>> PlanCreation(
+    const ClusterView& view, const Liveness& liveness, MonotonicTime now,
+    const kv::v1::Keyspace& wanted);
 
 }  // namespace quorate
 

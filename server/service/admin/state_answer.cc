@@ -70,7 +70,7 @@ kv::v1::GetClusterStateResponse StateAnswerOf(const ClusterView& view, const Rep
     }
   } else {
     for (const kv::v1::Keyspace& keyspace : state.keyspaces()) {
-      if (!IsHidden(keyspace)) {
+      if (!IsHidden(keyspace) || request.with_hidden()) {
         *response.add_keyspaces() = keyspace;
       }
     }

@@ -51,6 +51,7 @@ std::optional<Destination> DestinationOf(const ForwardingContext& context,
       return context.Find(GroupId(request.step().group_id()));
     case PassedRequest::kStuck:
     case PassedRequest::kMarkDeciding:
+    case PassedRequest::kRecords:
     case PassedRequest::REQUEST_NOT_SET:
       break;
   }

@@ -15,7 +15,7 @@ bool Writes(const internal::v1::PassedRequest& request) {
   }
   const auto& operations = request.batch().operations();
   return request.has_batch() ? std::any_of(operations.begin(), operations.end(), IsWrite)
-                             : !request.has_get();
+                             : !request.has_get() && !request.has_records();
 }
 
 internal::v1::PassedRequest NewForwardedRequest(const CallContext& call) {
@@ -63,6 +63,7 @@ void ServeForwarded(KeyValueService* service, CallContext call,
     case PassedRequest::kStep:
     case PassedRequest::kStuck:
     case PassedRequest::kMarkDeciding:
+    case PassedRequest::kRecords:
     case PassedRequest::REQUEST_NOT_SET:
       break;
   }

@@ -21,10 +21,10 @@ class ForwardingClient {
                    Callback<internal::v1::PassedAnswer> done) = 0;
 };
 
-// Serves the requests that nodes send for their own transactions. It is thread-safe.
-class TransactionServer {
+// Serves the requests that nodes send for their own transactions and backups. It is thread-safe.
+class NodeRequestServer {
  public:
-  virtual ~TransactionServer() = default;
+  virtual ~NodeRequestServer() = default;
   // `request` has no client behind it. `done` is called at most once, and not if this node stops.
   virtual void Serve(const internal::v1::PassedRequest& request, MonotonicTime deadline,
                      Callback<internal::v1::PassedAnswer> done) = 0;

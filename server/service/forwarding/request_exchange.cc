@@ -214,7 +214,7 @@ void RequestExchange::Serve(NodeId sender, const PassedRequest& request) {
   const bool writes = Writes(request);
   auto ticket = std::make_unique<AdmissionTicket>(
       parts_.admission, writes ? RequestKind::kWrite : RequestKind::kRead);
-  const bool counts = !EndsTransaction(request.step().command());
+  const bool counts = !BypassesLimits(request.step().command());
   absl::Status status = CheckQueueTo(sender);
   status = status.ok() && counts ? ticket->Enter(request.ByteSizeLong()) : status;
   CallContext call;
@@ -242,6 +242,8 @@ void RequestExchange::Dispatch(CallContext call, const PassedRequest& request,
                                Callback<PassedAnswer> done) {
   if (request.has_step() || request.has_stuck() || request.has_mark_deciding()) {
     transactions_->Serve(request, call.deadline, std::move(done));
+  } else if (request.has_records()) {
+    records_->Serve(request, call.deadline, std::move(done));
   } else {
     ServeForwarded(parts_.here, std::move(call), request, std::move(done));
   }

@@ -61,7 +61,8 @@ class RequestExchange final : public ForwardingClient, public EnvelopeReceiver {
   explicit RequestExchange(const Parts& parts);
 
   // Call this once, before the first request. The server itself sends through this exchange.
-  void ServeTransactionsBy(TransactionServer* server) { transactions_ = server; }
+  void ServeTransactionsBy(NodeRequestServer* server) { transactions_ = server; }
+  void ServeRecordsBy(NodeRequestServer* server) { records_ = server; }
 
   [[nodiscard]] bool Reaches(NodeId node_id) const override;
   void Ask(NodeId node_id, internal::v1::PassedRequest request, MonotonicTime deadline,
@@ -106,7 +107,8 @@ class RequestExchange final : public ForwardingClient, public EnvelopeReceiver {
   void Answer(NodeId sender, uint64_t number, absl::StatusOr<internal::v1::PassedAnswer> answer);
 
   const Parts parts_;
-  TransactionServer* transactions_ = nullptr;
+  NodeRequestServer* transactions_ = nullptr;
+  NodeRequestServer* records_ = nullptr;
   Counter& forwarded_;
   Counter& unanswered_;
   // Admission control limits how many calls are open.

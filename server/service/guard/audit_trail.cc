@@ -150,6 +150,8 @@ std::string AuditDetailsOf(const Message& request) {
     AddOperations(static_cast<const kv::v1::BatchRequest&>(request), &json);
   } else if (type->FindFieldByName("header") != nullptr) {
     AddKeys(request, kKeyBytesMax, &json);
+  } else if (type == kv::v1::LoadRecordsRequest::GetDescriptor()) {
+    return json;  // it has values, which the log never holds
   } else if (request.ByteSizeLong() > kAuditedRequestBytesMax) {
     // Unknown fields may be what makes the request too large, and must not hide the others.
     const std::unique_ptr<Message> known(request.New());

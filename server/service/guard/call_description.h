@@ -46,6 +46,8 @@ template <class Request>
     keyspace = request.keyspace();
   } else if constexpr (requires { request.name(); }) {
     keyspace = request.name();
+  } else if constexpr (requires { request.names(0); }) {
+    keyspace = request.names().empty() ? keyspace : request.names(0);
   }
   CallDescription call(kMethodOf<Request>.name, kMethodOf<Request>.PermissionFor(request),
                        keyspace);

@@ -19,7 +19,7 @@ void KeyspaceEraser::Poll() {
     return;
   }
   for (const kv::v1::Keyspace& keyspace : view->state().keyspaces()) {
-    if (!IsHidden(keyspace)) {
+    if (keyspace.dropped_name().empty() || keyspace.keep_ms() != 0) {
       continue;
     }
     const uint64_t id = keyspace.keyspace_id();

@@ -12,9 +12,10 @@
 
 namespace quorate {
 
-// Erases hidden keyspaces, on the meta leader. A commit record may be all that says that writes in
-// other keyspaces must be applied. So it first closes each partition, which then commits nothing
-// more, and waits until none has such a record. A new leader begins again.
+// Erases dropped keyspaces that are no longer kept, on the meta leader. A commit record may be all
+// that says that writes in other keyspaces must be applied. So it first closes each partition,
+// which then commits nothing more, and waits until none has such a record. A new leader begins
+// again.
 //
 // Transactions owns it. It runs on the control loop.
 class KeyspaceEraser {
@@ -22,7 +23,7 @@ class KeyspaceEraser {
   // `sender` must outlive it.
   explicit KeyspaceEraser(StepSender* sender) : sender_(sender) {}
 
-  // Makes another try for each hidden keyspace, unless one is running.
+  // Makes another try for each such keyspace, unless one is running.
   void Poll();
   [[nodiscard]] std::vector<kv::v1::Task> Tasks() const;
 

@@ -65,8 +65,9 @@ std::string StepSender::NameOf(GroupId group) const {
     return fmt::format("group {}", group.value());
   }
   return fmt::format("partition {} of {}", place.placement->partition(),
-                     IsHidden(*place.keyspace) ? "the dropped " + place.keyspace->dropped_name()
-                                               : place.keyspace->name());
+                     place.keyspace->dropped_name().empty()
+                         ? std::string(RealName(place.keyspace->name()))
+                         : "the dropped " + place.keyspace->dropped_name());
 }
 
 }  // namespace quorate

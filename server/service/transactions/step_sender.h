@@ -16,7 +16,8 @@ namespace quorate {
 using TransactionKind = internal::v1::TransactionCommand::Kind;
 
 // Sends the steps of the commit protocol (docs/internals/transactions.md) to the leaders of
-// partitions, on this node or another. Transactions owns it. It runs on the control loop.
+// partitions, on this node or another. Snapshots and restores use it too. Transactions owns it. It
+// runs on the control loop.
 class StepSender {
  public:
   // The most partitions that one transaction, or one drop, asks at a time.

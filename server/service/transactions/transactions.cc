@@ -101,7 +101,7 @@ std::vector<kv::v1::Task> Transactions::Tasks() const {
     }
     kv::v1::Task& task = tasks.emplace_back();
     task.set_kind(kv::v1::TASK_KIND_TRANSACTION);
-    task.set_keyspace(place.keyspace->name());
+    task.set_keyspace(std::string(RealName(place.keyspace->name())));
     task.set_partition(place.placement->partition());
     task.set_left(report.stuck.transactions());
     task.set_unit("stuck");

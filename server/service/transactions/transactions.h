@@ -17,7 +17,7 @@ namespace quorate {
 // clean up, and serves the steps that nodes send to the partitions led here.
 //
 // The node owns it. Serve may be called on any thread; all else runs on the control loop.
-class Transactions final : public TransactionServer {
+class Transactions final : public NodeRequestServer {
  public:
   // The pointers must outlive it.
   struct Parts {
@@ -35,6 +35,7 @@ class Transactions final : public TransactionServer {
   // Polls until the loop stops.
   void Start();
 
+  [[nodiscard]] StepSender* sender() { return &sender_; }
   [[nodiscard]] TransactionRunner* runner() { return &coordinator_; }
   void Serve(const internal::v1::PassedRequest& request, MonotonicTime deadline,
              Callback<internal::v1::PassedAnswer> done) override;

@@ -1,11 +1,11 @@
-#ifndef SERVER_RUNTIME_BYTE_RATE_H_
-#define SERVER_RUNTIME_BYTE_RATE_H_
+#ifndef COMMON_BYTE_RATE_H_
+#define COMMON_BYTE_RATE_H_
 
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
 
-#include "server/runtime/runtime.h"
+#include "common/executor.h"
 
 namespace quorate {
 
@@ -31,4 +31,4 @@ class ByteRate {
 
 }  // namespace quorate
 
-#endif  // SERVER_RUNTIME_BYTE_RATE_H_
+#endif  // COMMON_BYTE_RATE_H_

@@ -1,0 +1,40 @@
+// The commands that hide, show and erase keyspaces, and that register their backups. The Apply
+// functions are parts of ApplyClusterCommand, and have its contract.
+#ifndef SERVER_CLUSTER_STATE_CLUSTER_STATE_HIDDEN_H_
+#define SERVER_CLUSTER_STATE_CLUSTER_STATE_HIDDEN_H_
+
+#include <cstdint>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "internal/v1/cluster_state.pb.h"
+
+namespace quorate {
+
+inline constexpr uint64_t kKeepDroppedMsMax = uint64_t{366} * 86'400'000;
+// The longest step of a CountDown. Each step is a change of the cluster state.
+inline constexpr uint64_t kCountDownStepMs = 600'000;
+// How long replicas keep changes during a backup, and how long its job lasts without a renewal.
+inline constexpr uint64_t kBackupKeepMs = 3'600'000;
+inline constexpr int kBackupJobsMax = 16;
+
+// Returns true if `wanted`, whose policy is complete, exists or is being restored as described.
+// Fails with KEYSPACE_EXISTS if anything else has or reserves its name.
+[[nodiscard]] absl::StatusOr<bool> ExistsAlready(const internal::v1::ClusterState& state,
+                                                 const kv::v1::Keyspace& wanted);
+// Inserts a new keyspace that has its ids, hidden if it is being restored. Leaves the epoch alone.
+void InsertKeyspace(internal::v1::ClusterState* state, kv::v1::Keyspace keyspace);
+
+[[nodiscard]] absl::Status ApplyDropKeyspace(internal::v1::ClusterState* state,
+                                             const internal::v1::DropKeyspace& drop);
+void ApplyEraseKeyspaces(internal::v1::ClusterState* state,
+                         const internal::v1::EraseKeyspaces& erase);
+[[nodiscard]] absl::Status ApplyShowKeyspaces(internal::v1::ClusterState* state,
+                                              const internal::v1::ShowKeyspaces& show);
+[[nodiscard]] absl::Status ApplyRegisterBackup(internal::v1::ClusterState* state,
+                                               const internal::v1::RegisterBackup& backup);
+void ApplyCountDown(internal::v1::ClusterState* state, const internal::v1::CountDown& count);
+
+}  // namespace quorate
+
+#endif  // SERVER_CLUSTER_STATE_CLUSTER_STATE_HIDDEN_H_

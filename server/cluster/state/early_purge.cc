@@ -1,0 +1,107 @@
+#include "server/cluster/state/early_purge.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "fmt/format.h"
+#include "server/cluster/state/access.h"
+#include "server/cluster/state/disk_capacities.h"
+
+namespace quorate {
+namespace {
+
+using kv::v1::Keyspace;
+
+// Purging is no help to a disk unless it adds a tenth to the free space.
+constexpr uint64_t kFreeBytesPerKeptByteMax = 10;
+
+// Returns the nodes whose disks are too full for moves, and would gain from a purge.
+std::set<NodeId> CrowdedNodes(const ClusterView& view, const NodeObservations& observed,
+                              const std::vector<const Keyspace*>& kept) {
+  const DiskCapacities disks(view.state(), observed);
+  std::map<NodeId, uint64_t> kept_bytes;
+  for (const Keyspace* const keyspace : kept) {
+    for (const kv::v1::PartitionPlacement& placement : keyspace->partitions()) {
+      for (const kv::v1::ReplicaRef& replica : placement.replicas()) {
+        kept_bytes[NodeId(replica.node_id())] +=
+            static_cast<uint64_t>(disks.BytesOf(placement.group_id()));
+      }
+    }
+  }
+  const NodeConditions nodes(view.state(), observed);
+  const bool drain_lacks_space =
+      disks.IsTight() && std::ranges::any_of(ReplicaCounts(view.state()), [&](const auto& each) {
+        return nodes.IsDrained(each.first);
+      });
+  std::set<NodeId> crowded;
+  for (const auto& [node, bytes] : kept_bytes) {
+    const ReportedDisk& disk = nodes.ObservationOf(node).disk;
+    const bool is_full = disk.free_bytes < disk.total_bytes / 100 * (100 - kDiskPercentMax);
+    if ((is_full || drain_lacks_space) && disk.total_bytes != 0 &&
+        bytes * kFreeBytesPerKeptByteMax > disk.free_bytes) {
+      crowded.insert(node);
+    }
+  }
+  return crowded;
+}
+
+std::string WhyPlacementEndsIt(const ClusterView& view, const Keyspace& keyspace,
+                               const std::set<NodeId>& crowded) {
+  const auto usable = std::ranges::count_if(
+      view.state().nodes(), [](const auto& record) { return !record.node().drained(); });
+  if (usable < keyspace.policy().replicas()) {
+    return "too few nodes are left for its replicas";
+  }
+  for (const kv::v1::PartitionPlacement& placement : keyspace.partitions()) {
+    int removed = 0;
+    for (const kv::v1::ReplicaRef& replica : placement.replicas()) {
+      if (crowded.contains(NodeId(replica.node_id()))) {
+        return fmt::format("node {} needs the disk space", replica.node_id());
+      }
+      removed += view.node(NodeId(replica.node_id()))->node().removed() ? 1 : 0;
+    }
+    if (2 * removed > placement.replicas_size()) {
+      return fmt::format("partition {} has lost most of its replicas", placement.partition());
+    }
+  }
+  return "";
+}
+
+}  // namespace
+
+std::optional<EarlyPurge> NextEarlyPurge(const ClusterView& view, const NodeObservations& observed,
+                                         absl::FunctionRef<uint64_t(uint64_t)> stored_bytes) {
+  std::vector<const Keyspace*> kept;
+  std::map<std::string_view, std::pair<uint64_t /*bytes*/, int /*keyspaces*/>> by_name;
+  for (const Keyspace& keyspace : view.state().keyspaces()) {
+    if (keyspace.keep_ms() != 0) {
+      kept.push_back(&keyspace);
+    }
+    if (keyspace.keep_ms() != 0 || !IsHidden(keyspace)) {
+      auto& [bytes, keyspaces] = by_name[RealName(keyspace.name())];
+      bytes += stored_bytes(keyspace.keyspace_id());
+      ++keyspaces;
+    }
+  }
+  if (kept.empty()) {
+    return std::nullopt;
+  }
+  std::ranges::sort(kept, {}, &Keyspace::keyspace_id);
+  const std::set<NodeId> crowded = CrowdedNodes(view, observed, kept);
+  for (const Keyspace* const keyspace : kept) {
+    const uint64_t quota = RuleFor(view.access(), keyspace->name()).stored_bytes();
+    const auto [bytes, keyspaces] = by_name[keyspace->dropped_name()];
+    std::string why = quota != 0 && bytes > quota && keyspaces > 1
+                          ? "the keyspaces of its name exceed their storage quota"
+                          : WhyPlacementEndsIt(view, *keyspace, crowded);
+    if (!why.empty()) {
+      return EarlyPurge{.keyspace = keyspace, .why = std::move(why)};
+    }
+  }
+  return std::nullopt;
+}
+
+}  // namespace quorate

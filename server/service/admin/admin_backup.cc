@@ -1,0 +1,214 @@
+// The admin API: backups and restores. Backups serves the calls that need no meta leader.
+#include <algorithm>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "fmt/format.h"
+#include "proto/error_detail.h"
+#include "server/cluster/state/access.h"
+#include "server/cluster/state/cluster_state.h"
+#include "server/cluster/state/keyspace_policy.h"
+#include "server/service/admin/admin_service.h"
+#include "server/service/admin/plan_keyspace.h"
+#include "server/service/known_fields.h"
+
+namespace quorate {
+namespace {
+
+using internal::v1::ClusterCommand;
+using internal::v1::ClusterState;
+using Planned = absl::StatusOr<std::optional<ClusterCommand>>;
+
+constexpr size_t kRestoreSourceBytesMax = 256;
+
+std::vector<const kv::v1::Keyspace*> KeyspacesToBackUp(
+    const ClusterState& state, const kv::v1::RegisterBackupRequest& request) {
+  std::vector<const kv::v1::Keyspace*> keyspaces;
+  for (const kv::v1::Keyspace& keyspace : state.keyspaces()) {
+    if (request.names().empty()
+            ? !IsHidden(keyspace)
+            : !keyspace.restoring() && std::ranges::count(request.names(), keyspace.name()) != 0) {
+      keyspaces.push_back(&keyspace);
+    }
+  }
+  return keyspaces;
+}
+
+kv::v1::RegisterBackupResponse BackupAnswerOf(const ClusterState& state,
+                                              const kv::v1::RegisterBackupRequest& request) {
+  kv::v1::RegisterBackupResponse response;
+  response.set_era(state.era());
+  response.set_cluster_id(HexId(state.cluster_id()));
+  for (const kv::v1::Keyspace* const keyspace : KeyspacesToBackUp(state, request)) {
+    // One that was created after the change has no job yet.
+    if (std::ranges::count(keyspace->backups(), request.job_id(), &kv::v1::BackupJob::job_id) !=
+        0) {
+      (*response.add_keyspaces() = *keyspace).clear_partitions();
+    }
+  }
+  return response;
+}
+
+absl::StatusOr<kv::v1::Keyspace> KeyspaceToRestore(const kv::v1::BeginRestoreRequest& request) {
+  absl::Status status = CheckKeyspaceName("name", request.name());
+  status.Update(CheckAllKnown(request));
+  if (request.source().empty() || request.source().size() > kRestoreSourceBytesMax) {
+    status.Update(
+        InvalidField("source", fmt::format("must have 1 to {} bytes", kRestoreSourceBytesMax)));
+  }
+  const auto policy = CompletePolicy(request.policy());
+  if (status.Update(policy.status()); !status.ok()) {
+    return status;
+  }
+  kv::v1::Keyspace wanted;
+  wanted.set_name(request.name());
+  *wanted.mutable_policy() = *policy;
+  wanted.set_restoring(true);
+  wanted.set_restored_from(request.source());
+  return wanted;
+}
+
+const kv::v1::Keyspace* RestoreOf(const ClusterState& state, const std::string& name) {
+  const auto found = std::ranges::find_if(state.keyspaces(), [&name](const auto& each) {
+    return each.restoring() && RealName(each.name()) == name;
+  });
+  return found == state.keyspaces().end() ? nullptr : &*found;
+}
+
+}  // namespace
+
+void NodeAdminService::Handle(const CallContext& call, const kv::v1::RegisterBackupRequest& request,
+                              Reply<kv::v1::RegisterBackupResponse> reply) {
+  absl::Status status = CheckAdminOfAll(call, request.names());
+  status.Update(request.job_id() == 0 ? InvalidField("job_id", "must not be 0") : absl::OkStatus());
+  if (!status.ok()) {
+    reply(std::move(status));
+    return;
+  }
+  const auto change = NewChange(call, /*dry_run=*/false);
+  auto command = std::make_shared<ClusterCommand>();
+  internal::v1::RegisterBackup& backup = *command->mutable_register_backup();
+  backup.set_job_id(request.job_id());
+  backup.set_end(request.end());
+  *backup.mutable_backed_up() = request.backed_up();
+  backup.set_now_us(static_cast<uint64_t>(context_->clock->WallNow()));
+  change->plan = [request, command](const ClusterView& view) -> Planned {
+    command->mutable_register_backup()->clear_keyspace_ids();
+    for (const kv::v1::Keyspace* const keyspace : KeyspacesToBackUp(view.state(), request)) {
+      command->mutable_register_backup()->add_keyspace_ids(keyspace->keyspace_id());
+    }
+    return IfItChanges(view.state(), *command);
+  };
+  // This node has applied the command by now, and only its view may lag.
+  change->is_visible = [this, applied = uint64_t{0}](const ClusterView& view) mutable {
+    applied = applied == 0 ? parts_.applied_epoch->load() : applied;
+    return view.epoch() >= applied;
+  };
+  change->done = [request, reply = std::move(reply)](const absl::StatusOr<ClusterState>& state,
+                                                     bool /*changed*/) mutable {
+    state.ok() ? reply(BackupAnswerOf(*state, request)) : reply(state.status());
+  };
+  changes_.Run(change);
+}
+
+void NodeAdminService::Handle(const CallContext& call, const kv::v1::ReadRecordsRequest& request,
+                              Reply<kv::v1::RecordPage> reply) {
+  // A dropped keyspace can be read only by those who could undrop it.
+  const View view = context_->view->Get();
+  const kv::v1::Keyspace* const keyspace =
+      view == nullptr ? nullptr : FindKeyspaceById(view->state(), request.keyspace_id());
+  google::protobuf::RepeatedPtrField<std::string> hidden;
+  if (keyspace != nullptr && IsHidden(*keyspace)) {
+    *hidden.Add() = request.keyspace();
+  }
+  absl::Status status = CheckAdminOfAll(call, hidden);
+  status.ok() ? parts_.backups->Handle(call, request, std::move(reply)) : reply(std::move(status));
+}
+
+void NodeAdminService::Handle(const CallContext& call, const kv::v1::TakeSnapshotRequest& request,
+                              Reply<kv::v1::TakeSnapshotResponse> reply) {
+  absl::Status status = CheckAdminOfAll(call, request.names());
+  status.ok() ? parts_.backups->Handle(call, request, std::move(reply)) : reply(std::move(status));
+}
+
+void NodeAdminService::Handle(const CallContext& call, const kv::v1::BeginRestoreRequest& request,
+                              Reply<kv::v1::BeginRestoreResponse> reply) {
+  auto wanted = KeyspaceToRestore(request);
+  if (!wanted.ok()) {
+    reply(wanted.status());
+    return;
+  }
+  const auto change = NewChange(call, request.dry_run());
+  change->plan = [this, request, wanted = *std::move(wanted)](const ClusterView& view) -> Planned {
+    if (const uint64_t quota = RuleFor(view.access(), request.name()).stored_bytes();
+        quota != 0 && request.bytes() > quota) {
+      return MakeError(kv::v1::REASON_QUOTA_EXCEEDED, kv::v1::OUTCOME_NOT_DONE,
+                       fmt::format("{} has a storage quota of {} bytes, and needs {}: raise it",
+                                   request.name(), quota, request.bytes()));
+    }
+    Planned command = PlanCreation(view, *parts_.liveness, context_->clock->Now(), wanted);
+    if (command.ok() && command->has_value()) {
+      (*command)->mutable_create_keyspace()->set_source_era(request.source_era());
+    }
+    return command;
+  };
+  change->is_visible = [name = request.name()](const ClusterView& view) {
+    return RestoreOf(view.state(), name) != nullptr;
+  };
+  change->done = [name = request.name(), reply = std::move(reply)](
+                     const absl::StatusOr<ClusterState>& state, bool /*changed*/) mutable {
+    kv::v1::BeginRestoreResponse response;
+    if (state.ok()) {
+      response.set_keyspace_id(RestoreOf(*state, name)->keyspace_id());
+    }
+    state.ok() ? reply(std::move(response)) : reply(state.status());
+  };
+  changes_.Run(change);
+}
+
+void NodeAdminService::Handle(const CallContext& call, const kv::v1::LoadRecordsRequest& request,
+                              Reply<kv::v1::LoadRecordsResponse> reply) {
+  parts_.backups->Handle(call, request, std::move(reply));
+}
+
+void NodeAdminService::Handle(const CallContext& call, const kv::v1::FinishRestoreRequest& request,
+                              Reply<kv::v1::FinishRestoreResponse> reply) {
+  absl::Status status = CheckAdminOfAll(call, request.names());
+  if (request.names_size() != request.keyspace_ids_size()) {
+    status.Update(InvalidField("keyspace_ids", "must be as many as the names"));
+  }
+  if (!status.ok()) {
+    reply(std::move(status));
+    return;
+  }
+  const auto change = NewChange(call, /*dry_run=*/false);
+  change->plan = [request](const ClusterView& view) -> Planned {
+    ClusterCommand command;
+    for (int i = 0; i < request.names_size(); ++i) {
+      const kv::v1::Keyspace* const keyspace =
+          FindKeyspaceById(view.state(), request.keyspace_ids(i));
+      if (request.keyspace_ids(i) >= view.state().next_keyspace_id()) {
+        return MakeError(kv::v1::REASON_NO_LEADER, kv::v1::OUTCOME_NOT_DONE,
+                         "this node has not stored the newest cluster state yet");
+      }
+      if (keyspace == nullptr || RealName(keyspace->name()) != request.names(i)) {
+        return MakeError(kv::v1::REASON_KEYSPACE_NOT_FOUND, kv::v1::OUTCOME_NOT_DONE,
+                         fmt::format("the restore of {} was purged", request.names(i)));
+      }
+      if (keyspace->restoring()) {
+        command.mutable_show_keyspaces()->add_keyspace_ids(keyspace->keyspace_id());
+      }
+    }
+    return command.has_show_keyspaces() ? std::optional(command) : std::nullopt;
+  };
+  change->done = [reply = std::move(reply)](const absl::StatusOr<ClusterState>& state,
+                                            bool /*changed*/) mutable {
+    state.ok() ? reply(kv::v1::FinishRestoreResponse()) : reply(state.status());
+  };
+  changes_.Run(change);
+}
+
+}  // namespace quorate
