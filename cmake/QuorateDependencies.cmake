@@ -34,6 +34,8 @@ if(QUORATE_WITH_PROGRAMS)
   pkg_check_modules(HTTPLIB REQUIRED IMPORTED_TARGET cpp-httplib)
   pkg_check_modules(LIBEDIT REQUIRED IMPORTED_TARGET libedit)
   pkg_check_modules(UNPACKERS REQUIRED IMPORTED_TARGET zlib liblzma libzstd)
+  pkg_check_modules(CURL REQUIRED libcurl)
+  pkg_check_modules(TINYXML2 REQUIRED IMPORTED_TARGET tinyxml2)
   find_package(BZip2 REQUIRED)
 endif()
 

@@ -21,9 +21,16 @@ quorate_library(quorate_kvctl
           import/text_stream.cc output/encoding.cc output/entry_printer.cc output/receipt_text.cc
           output/record.cc output/retry_notice.cc output/table.cc output/text_format.cc output/ttl_text.cc
           output/wait_notice.cc process/child_process.cc process/signals.cc process/supervisor.cc
-          shell/complete_command.cc shell/completion.cc shell/shell_command.cc
+          shell/complete_command.cc shell/completion.cc shell/shell_command.cc admin/drop_command.cc
+          backup/backup_command.cc backup/backup_run.cc backup/backup_writer.cc backup/catalog.cc
+          backup/cluster_link.cc backup/cluster_reader.cc backup/file_names.cc backup/file_store.cc
+          backup/libcurl.cc backup/manifest.cc backup/record_file.cc backup/record_loader.cc backup/restore.cc
+          backup/restore_command.cc backup/s3_settings.cc backup/s3_signature.cc backup/s3_store.cc
   DEPENDS quorate_client quorate_json_lines quorate_man CLI11::CLI11 PkgConfig::XXHASH
-          PkgConfig::LIBEDIT PkgConfig::UNPACKERS BZip2::BZip2 absl::flat_hash_map absl::strings fmt::fmt)
+          PkgConfig::LIBEDIT PkgConfig::UNPACKERS BZip2::BZip2 absl::flat_hash_map absl::strings fmt::fmt
+          quorate_proto_manifest PkgConfig::TINYXML2 OpenSSL::Crypto absl::time ${CMAKE_DL_LIBS})
+# libcurl is loaded at run time; see backup/libcurl.h.
+target_include_directories(quorate_kvctl SYSTEM PRIVATE ${CURL_INCLUDE_DIRS})
 target_compile_definitions(quorate_kvctl PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")
 
 quorate_binary(kvctl SOURCES main.cc DEPENDS quorate_kvctl absl::synchronization)

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "client/src/convert.h"
+#include "common/text_parsing.h"
 #include "fmt/format.h"
 #include "tools/kvctl/admin/meta_call.h"
 #include "tools/kvctl/admin/node_statuses.h"
@@ -24,6 +25,7 @@ namespace {
 struct SettingsFlags {
   std::optional<std::string> balance{};
   std::optional<std::string> replace_after{};
+  std::optional<std::string> keep_dropped{};
   bool dry_run = false;
 };
 
@@ -43,8 +45,15 @@ constexpr size_t kPinnedNamed = 5;
 
 int RunClusterSet(Context& context, client::Client* client, const SettingsFlags& flags) {
   kv::v1::ChangeSettingsRequest request;
-  if (!flags.balance && !flags.replace_after) {
-    return context.FailUsage("name a setting: --balance or --replace-after");
+  if (!flags.balance && !flags.replace_after && !flags.keep_dropped) {
+    return context.FailUsage("name a setting: --balance, --replace-after or --keep-dropped");
+  }
+  if (flags.keep_dropped) {
+    const auto time = *flags.keep_dropped == "0" ? 0 : ParseMilliseconds(*flags.keep_dropped);
+    if (!time || std::chrono::duration<double, std::milli>(*time) > std::chrono::days(366)) {
+      return context.FailUsage("--keep-dropped: 0, or a time up to a year, such as 24h or 7d");
+    }
+    request.mutable_settings()->set_keep_dropped_ms(static_cast<uint64_t>(*time));
   }
   if (flags.balance) {
     request.mutable_settings()->set_balance(*flags.balance == "on");
@@ -169,11 +178,12 @@ int RunPartitionUnpin(Context& context, client::Client* client, const UnpinFlags
 
 void AddClusterSetCommand(Command& cluster) {
   auto& flags = cluster.NewFlags<SettingsFlags>();
-  Command& set =
-      cluster.Add("set", "Turn balancing and automatic repair on or off", RunClusterSet, flags);
+  Command& set = cluster.Add("set", "Set balancing, automatic repair and how long drops are kept",
+                             RunClusterSet, flags);
   set.Flag("--balance", &flags.balance, "even out replicas and leaders").OneOf({"on", "off"});
   set.Flag("--replace-after TIME|never", &flags.replace_after,
            "rebuild the replicas of a node that is silent for this long");
+  set.Flag("--keep-dropped TIME|0", &flags.keep_dropped, "later drops can be undone for this long");
   set.Flag("--dry-run", &flags.dry_run, "only show the resulting settings");
   set.examples = {{"kvctl cluster set --balance on --replace-after 5m", "as in a new cluster"},
                   {"kvctl cluster set --replace-after never", "before a node goes down for hours"}};

@@ -1,5 +1,3 @@
-#include <unistd.h>
-
 #include <algorithm>
 #include <cstdio>
 #include <map>
@@ -35,9 +33,8 @@ struct KeyspaceFlags {
   PolicyFlags policy;
   std::optional<uint32_t> replicas{};  // of alter
   bool dry_run = false;
-  bool yes = false;
   bool wait = false;
-  bool accept_loss = false;
+  bool hidden = false;
 };
 
 // Beside the longest name of a property.
@@ -277,7 +274,33 @@ int RunKeyspaceAlter(Context& context, client::Client* client, const KeyspaceFla
   return kExitDone;
 }
 
-int RunKeyspaceList(Context& context, client::Client* client) {
+int ListHiddenKeyspaces(Context& context, client::Client* client) {
+  kv::v1::GetClusterStateRequest request;
+  request.set_with_hidden(true);
+  const auto state = CallMetaLeader(client, request, context.admin_options());
+  if (!state.ok()) {
+    return context.Fail(state);
+  }
+  Table table({"keyspace", "state", "kept for"});
+  Json all = Json::array();
+  for (const kv::v1::Keyspace& keyspace : state.response.keyspaces()) {
+    if (keyspace.restoring() || !keyspace.dropped_name().empty()) {
+      const char* const what = keyspace.restoring()      ? "restoring"
+                               : keyspace.keep_ms() != 0 ? "dropped"
+                                                         : "erasing";
+      table.Add({keyspace.name(), what,
+                 keyspace.keep_ms() == 0 ? "-" : DurationText(keyspace.keep_ms())});
+      all.push_back({{"name", keyspace.name()}, {"state", what}, {"keep_ms", keyspace.keep_ms()}});
+    }
+  }
+  context.Print(table, {{"keyspaces", std::move(all)}}, "keyspaces");
+  return kExitDone;
+}
+
+int RunKeyspaceList(Context& context, client::Client* client, const KeyspaceFlags& flags) {
+  if (flags.hidden) {
+    return ListHiddenKeyspaces(context, client);
+  }
   const auto state = client->GetClusterState(context.admin_options());
   if (!state.ok()) {
     return context.Fail(state);
@@ -288,47 +311,6 @@ int RunKeyspaceList(Context& context, client::Client* client) {
   }
   context.Print(KeyspaceTable(state.state.keyspaces), {{"keyspaces", std::move(keyspaces)}},
                 "keyspaces");
-  return kExitDone;
-}
-
-int RunKeyspaceDrop(Context& context, client::Client* client, const KeyspaceFlags& flags) {
-  const bool asks = !flags.yes && !flags.dry_run;
-  // Do not prompt for a keyspace that does not exist.
-  if (asks && isatty(STDIN_FILENO) != 0) {
-    const auto state = client->GetClusterState(context.admin_options());
-    if (!state.ok() || FindKeyspace(state.state, flags.name) == nullptr) {
-      return state.ok() ? FailNoKeyspace(context, flags.name) : context.Fail(state);
-    }
-  }
-  if (asks && !Confirm("This removes the keyspace and all its data. Type its name", flags.name)) {
-    return context.FailUsage("not confirmed; nothing was dropped (--yes skips the confirmation)");
-  }
-  const auto result = client->DropKeyspace(flags.name, context.admin_options(flags.dry_run));
-  if (!result.ok()) {
-    return context.Fail(result);
-  }
-  Table table({"keyspace", "dropped"});
-  table.Add({flags.name, flags.dry_run ? "no (dry run)" : "yes"});
-  context.Print(table, {{"name", flags.name}, {"dropped", !flags.dry_run}});
-  return kExitDone;
-}
-
-int RunKeyspacePurge(Context& context, client::Client* client, const KeyspaceFlags& flags) {
-  kv::v1::PurgeKeyspaceRequest request;
-  request.set_name(flags.name);
-  request.set_accept_loss(flags.accept_loss);
-  request.set_dry_run(flags.dry_run);
-  const auto result = CallMetaLeader(client, request, context.admin_options(flags.dry_run));
-  if (!result.ok()) {
-    return context.Fail(result);
-  }
-  const bool found = !result.response.keyspace_ids().empty();
-  Table table({"keyspace", "purged"});
-  table.Add({flags.name, !found          ? "no (nothing dropped is left under this name)"
-                         : flags.dry_run ? "no (dry run; it needs --accept-loss)"
-                                         : "yes"});
-  context.Print(table,
-                {{"name", flags.name}, {"found", found}, {"purged", found && !flags.dry_run}});
   return kExitDone;
 }
 
@@ -451,7 +433,9 @@ void AddKeyspaceCommand(Command& root) {
   describe.examples = {
       {"kvctl keyspace describe orders", "includes its behaviour in a network partition"}};
 
-  Command& list = keyspace.Add("list", "List all keyspaces", RunKeyspaceList);
+  Command& list = keyspace.Add("list", "List all keyspaces", RunKeyspaceList, flags);
+  list.Flag("--hidden", &flags.hidden, "list those that are dropped or being restored instead")
+      .NoEnvironment();
   list.examples = {{"kvctl keyspace list", "print one line per keyspace"}};
 
   Command& stats =
@@ -459,21 +443,8 @@ void AddKeyspaceCommand(Command& root) {
   stats.Argument("[NAME]", &flags.name, "default: all").CompleteAs("KEYSPACE");
   stats.examples = {{"kvctl keyspace stats", "large keyspaces are estimated"}};
 
-  Command& drop =
-      keyspace.Add("drop", "Delete a keyspace and all its data", RunKeyspaceDrop, flags);
-  drop.Argument("NAME", &flags.name).CompleteAs("KEYSPACE");
-  drop.Flag("--yes", &flags.yes, "skip the confirmation");
-  drop.Flag("--dry-run", &flags.dry_run, "only show what would be dropped");
-  drop.examples = {{"kvctl keyspace drop orders", "ask for confirmation first"},
-                   {"kvctl keyspace drop orders --yes", "do not ask; for scripts"}};
-
-  Command& purge = keyspace.Add("purge", "Erase a dropped keyspace that lost a partition",
-                                RunKeyspacePurge, flags);
-  purge.Argument("NAME", &flags.name);
-  purge.Flag("--accept-loss", &flags.accept_loss,
-             "its transactions may stay half applied in other keyspaces");
-  purge.Flag("--dry-run", &flags.dry_run, "only show whether anything is left");
-  purge.examples = {{"kvctl keyspace purge orders --accept-loss", "if `kvctl tasks` advises it"}};
+  AddKeyspaceCloneCommand(keyspace);
+  AddKeyspaceDropCommands(keyspace);
 }
 
 }  // namespace quorate::kvctl

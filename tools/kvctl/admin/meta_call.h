@@ -9,7 +9,8 @@
 
 namespace quorate::kvctl {
 
-// Calls a method of the meta leader that the library has no wrapper for, and waits for the result.
+// Calls a method of the meta leader, or of any node, that the library has no wrapper for, and waits
+// for the result.
 template <class Request>
 client::AdminResult<Request> CallMetaLeader(client::Client* client, Request request,
                                             const client::AdminOptions& options) {

@@ -322,8 +322,10 @@ bool Holds(const std::vector<client::ReplicaRef>& replicas, uint64_t node_id) {
 }
 
 std::string LeftAt(const NodeStatuses& answers, uint64_t node_id) {
-  const size_t replicas = ReplicasAt(answers.state, node_id);
   const client::NodeStatus* status = answers.StatusOf(node_id);
+  // Only the node's own count includes hidden keyspaces.
+  const size_t replicas = std::max<size_t>(ReplicasAt(answers.state, node_id),
+                                           status == nullptr ? 0 : status->replicas);
   if (replicas > 0) {
     return fmt::format("{} replicas left", replicas);
   }

@@ -195,15 +195,18 @@ const std::vector<std::string>& QuorumNames() {
 
 std::string SettingsText(const client::ClusterSettings& settings) {
   const auto after = settings.replace_after.value_or(std::chrono::milliseconds(0)).count();
-  return fmt::format("balance {}, replace after {}",
+  const auto keep = settings.keep_dropped.value_or(std::chrono::milliseconds(0)).count();
+  return fmt::format("balance {}, replace after {}, keep dropped {}",
                      settings.balance.value_or(false) ? "on" : "off",
-                     after == 0 ? "never" : DurationText(static_cast<uint64_t>(after)));
+                     after == 0 ? "never" : DurationText(static_cast<uint64_t>(after)),
+                     DurationText(static_cast<uint64_t>(keep)));
 }
 
 Json SettingsJson(const client::ClusterSettings& settings) {
   return {
       {"balance", settings.balance.value_or(false)},
-      {"replace_after_ms", settings.replace_after.value_or(std::chrono::milliseconds(0)).count()}};
+      {"replace_after_ms", settings.replace_after.value_or(std::chrono::milliseconds(0)).count()},
+      {"keep_dropped_ms", settings.keep_dropped.value_or(std::chrono::milliseconds(0)).count()}};
 }
 
 }  // namespace quorate::kvctl

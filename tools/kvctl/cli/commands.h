@@ -15,7 +15,8 @@ AddCommandFunction AddInitCommand, AddStatusCommand, AddHealthCommand, AddTasksC
     AddImportCommand, AddExportCommand, AddLoadCommand, AddWatchCommand, AddLockCommand,
     AddCertCommand, AddUserCommand, AddAuthCommand, AddQuotaCommand, AddDemoCommand,
     AddShellCommand, AddHelpCommand, AddPartitionMoveCommands, AddPartitionRecoverCommand,
-    AddPartitionUnpinCommand, AddClusterSetCommand, AddBalanceCommand, AddWhatIfCommand;
+    AddPartitionUnpinCommand, AddClusterSetCommand, AddBalanceCommand, AddWhatIfCommand,
+    AddBackupCommand, AddRestoreCommand, AddKeyspaceCloneCommand, AddKeyspaceDropCommands;
 
 // The top-level commands, in the order in which help lists them.
 inline constexpr AddCommandFunction* kCommands[] = {
@@ -24,10 +25,10 @@ inline constexpr AddCommandFunction* kCommands[] = {
     AddWhatIfCommand,  AddContextCommand,   AddKeyspaceCommand, AddPartitionCommand,
     AddRepairCommand,  AddConflictsCommand, AddPutCommand,      AddGetCommand,
     AddDelCommand,     AddIncrCommand,      AddTouchCommand,    AddBatchCommand,
-    AddScanCommand,    AddImportCommand,    AddExportCommand,   AddLoadCommand,
-    AddWatchCommand,   AddLockCommand,      AddCertCommand,     AddUserCommand,
-    AddAuthCommand,    AddQuotaCommand,     AddDemoCommand,     AddShellCommand,
-    AddHelpCommand};
+    AddScanCommand,    AddImportCommand,    AddExportCommand,   AddBackupCommand,
+    AddRestoreCommand, AddLoadCommand,      AddWatchCommand,    AddLockCommand,
+    AddCertCommand,    AddUserCommand,      AddAuthCommand,     AddQuotaCommand,
+    AddDemoCommand,    AddShellCommand,     AddHelpCommand};
 
 }  // namespace quorate::kvctl
 

@@ -223,8 +223,12 @@ absl::Status WriteAtomically(const std::string& text, const std::string& path) {
   if (file < 0) {
     return FailedToWrite(path, std::generic_category().message(errno));
   }
-  const bool written = write(file, text.data(), text.size()) == static_cast<ssize_t>(text.size()) &&
-                       fsync(file) == 0;
+  // A full disk first cuts a write short, and only the next one says why.
+  std::string_view left = text;
+  for (ssize_t count = 0; !left.empty() && (count = write(file, left.data(), left.size())) > 0;) {
+    left.remove_prefix(static_cast<size_t>(count));
+  }
+  const bool written = left.empty() && fsync(file) == 0;
   const bool closed = close(file) == 0;
   if (!written || !closed || std::rename(fresh.c_str(), path.c_str()) != 0) {
     const std::string why = std::generic_category().message(errno);

@@ -53,6 +53,7 @@ int Export(Context& context, const ScanFlags& flags) {
   });
   context.Write(lines);
   if (code == kExitDone && std::fflush(stdout) == 0 && std::ferror(stdout) == 0) {
+    context.Warn("this is not a snapshot; `kvctl backup create` saves one moment");
     fmt::print(stderr, "{} records exported\n", records);
   }
   return code;
@@ -73,7 +74,8 @@ int RunExport(Context& context, const ScanFlags& flags) {
 void AddExportCommand(Command& root) {
   auto& flags = root.NewFlags<ScanFlags>();
   Command& command =
-      root.Add("export", "Export records as JSON lines or CSV, in key order", RunExport, flags);
+      root.Add("export", "Export records as JSON lines or CSV; not a snapshot: see backup",
+               RunExport, flags);
   AddRangeFlags(command, flags);
   command.Flag("--format", &flags.format, "import reads both")
       .NoEnvironment()

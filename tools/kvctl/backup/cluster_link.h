@@ -1,0 +1,160 @@
+#ifndef TOOLS_KVCTL_BACKUP_CLUSTER_LINK_H_
+#define TOOLS_KVCTL_BACKUP_CLUSTER_LINK_H_
+
+#include <chrono>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "absl/time/time.h"
+#include "client/src/admin/admin_call.h"
+#include "common/byte_rate.h"
+#include "common/mutex.h"
+
+namespace quorate::kvctl {
+
+// Hands the results of calls from the client's threads to the one that runs a backup or restore.
+class ResultInbox {
+ public:
+  using Result = absl::AnyInvocable<absl::Status()>;
+
+  void Add(Result result);
+  [[nodiscard]] bool empty() const;
+  // Blocks until there is one.
+  [[nodiscard]] Result Take();
+
+ private:
+  mutable Mutex mutex_;
+  CondVar added_;
+  std::deque<Result> results_ ABSL_GUARDED_BY(mutex_);
+};
+
+// All that a backup or restore needs of the outside, except its files. The simulator replaces the
+// waiting, and so runs the same code as kvctl. One thread uses it.
+class ClusterLink {
+ public:
+  struct Options {
+    // The timeout of the first call, so that a wrong address is reported soon.
+    Duration first_timeout = std::chrono::seconds(5);
+    // That of later calls, within which the client retries.
+    Duration timeout = std::chrono::minutes(5);
+    uint64_t bytes_per_second = 0;  // of keys and values; 0: unlimited
+    // `state` is a keyword for programs.
+    std::function<void(std::string_view state, const std::string& text)> notify =
+        [](auto... /*unused*/) {};
+    // Gets the records and bytes so far, and the total of bytes or 0.
+    std::function<void(uint64_t records, uint64_t bytes, uint64_t total)> on_progress =
+        [](auto... /*unused*/) {};
+  };
+
+  // The pointers must outlive it.
+  ClusterLink(client::ClientCore* client, const Clock* clock, Options options);
+  virtual ~ClusterLink() = default;
+
+  // Calls an admin method and waits for it.
+  template <class Request>
+  absl::StatusOr<ResponseOf<Request>> Call(Request request, bool dry_run = false);
+  // Returns the client's whole result if `error` is that of the last failed call, or else null.
+  [[nodiscard]] const client::Result* ResultOf(const absl::Status& error) const {
+    return !error.ok() && error == failure_.status ? &failure_ : nullptr;
+  }
+
+  // Waits until the byte rate allows more, and counts these bytes against it.
+  void Pace(uint64_t bytes);
+  // Returns how much one call should carry: about an eighth of a second at the byte rate.
+  [[nodiscard]] uint32_t bytes_per_call() const;
+
+  [[nodiscard]] MonotonicTime Now() const { return clock_->Now(); }
+  [[nodiscard]] absl::Time WallNow() const { return absl::FromUnixMicros(clock_->WallNow()); }
+  [[nodiscard]] const Options& options() const { return options_; }
+  virtual void SleepUntil(MonotonicTime when);
+
+ protected:
+  // Called before the inbox is waited for.
+  virtual void Await(const ResultInbox& /*inbox*/) {}
+
+ private:
+  friend class CallGroup;
+
+  client::ClientCore* const client_;
+  const Clock* const clock_;
+  const Options options_;
+  std::optional<ByteRate> rate_;
+  bool has_called_ = false;
+  client::Result failure_;
+};
+
+// Runs several calls at once, and their continuations on the caller's thread. Destroying it
+// abandons those that are left.
+class CallGroup {
+ public:
+  explicit CallGroup(ClusterLink* link) : link_(link) {}
+
+  // `then` takes the response, and returns a status. It runs inside a later FinishOne.
+  template <class Request, class Then>
+  void Start(Request request, Then then, bool dry_run = false) {
+    using Result = client::AdminResult<Request>;
+    ++running_;
+    const bool is_first = !std::exchange(link_->has_called_, true);
+    link_->client_->CallAdmin(
+        /*address=*/"", std::move(request),
+        {.timeout = is_first ? link_->options_.first_timeout : link_->options_.timeout,
+         .dry_run = dry_run},
+        client::Handler<Result>([link = link_, inbox = inbox_, then](Result ended) {
+          inbox->Add([link, then, result = std::move(ended)]() mutable -> absl::Status {
+            if (result.ok()) {
+              return then(std::move(result.response));
+            }
+            link->failure_ = result;
+            // Clients see nothing of any other call, whatever became of it.
+            if (!std::is_same_v<Request, kv::v1::FinishRestoreRequest> &&
+                !std::is_same_v<Request, kv::v1::ChangeAccessRequest>) {
+              link->failure_.outcome = client::Outcome::kNotDone;
+            }
+            return result.status;
+          });
+        }),
+        [](ResponseOf<Request> response, Result& result) {
+          result.response = std::move(response);
+        });
+  }
+
+  // Waits for one of the running calls, and returns its error or what its continuation returns.
+  absl::Status FinishOne();
+  // Waits until at most `left` calls run, or until the first error.
+  absl::Status FinishUntil(size_t left);
+  [[nodiscard]] size_t running() const { return running_; }
+
+ private:
+  ClusterLink* const link_;
+  const std::shared_ptr<ResultInbox> inbox_ = std::make_shared<ResultInbox>();
+  size_t running_ = 0;
+};
+
+template <class Request>
+absl::StatusOr<ResponseOf<Request>> ClusterLink::Call(Request request, bool dry_run) {
+  ResponseOf<Request> answer;
+  CallGroup one(this);
+  one.Start(
+      std::move(request),
+      [&answer](ResponseOf<Request> response) {
+        answer = std::move(response);
+        return absl::OkStatus();
+      },
+      dry_run);
+  if (absl::Status status = one.FinishOne(); !status.ok()) {
+    return status;
+  }
+  return answer;
+}
+
+// Returns the size of a record's key and values.
+[[nodiscard]] size_t BytesOf(const kv::v1::StoredRecord& record);
+
+}  // namespace quorate::kvctl
+
+#endif  // TOOLS_KVCTL_BACKUP_CLUSTER_LINK_H_

@@ -1,0 +1,64 @@
+#ifndef TOOLS_KVCTL_BACKUP_CLUSTER_READER_H_
+#define TOOLS_KVCTL_BACKUP_CLUSTER_READER_H_
+
+#include <functional>
+#include <optional>
+#include <set>
+#include <vector>
+
+#include "tools/kvctl/backup/cluster_link.h"
+#include "tools/kvctl/backup/manifest.h"
+
+namespace quorate::kvctl {
+
+// Reads keyspaces up to a snapshot, for a backup or a clone (docs/internals/backups.md). How far it
+// has got is all in `state`, so a later reader can continue from a copy of that.
+class ClusterReader {
+ public:
+  // Gets each page's records, when the keyspace's cursors cover them and nothing later.
+  using Sink = std::function<absl::Status(const SavedKeyspace& keyspace, kv::v1::RecordPage page)>;
+
+  // The pointers must outlive it. It reads the keyspaces that `state->names()` selects.
+  ClusterReader(ClusterLink* link, Manifest* state, uint64_t job_id, Sink sink)
+      : link_(link), state_(state), job_id_(job_id), sink_(std::move(sink)) {}
+
+  // Registers the job, adds new keyspaces to the state, and removes dropped ones.
+  absl::Status Begin() { return Reconcile(/*adds=*/true); }
+  // Reads the keys that are left, takes a snapshot, and reads the changes up to it. Keyspaces that
+  // are dropped meanwhile leave the state. After CHANGES_GONE the state is of no more use.
+  absl::Status ReadSnapshot();
+  // Returns KEYSPACE_NOT_FOUND unless the state has every keyspace that it names.
+  [[nodiscard]] absl::Status CheckAllFound() const;
+  // Renews or ends the job, and tells the cluster which keyspaces are backed up.
+  absl::StatusOr<kv::v1::RegisterBackupResponse> Register(
+      const std::vector<uint64_t>& backed_up = {}, bool end = false);
+
+ private:
+  // Far below the hour for which replicas keep changes.
+  static constexpr Duration kCatchUpEvery = std::chrono::minutes(5);
+  static constexpr size_t kReadsAtOnce = 4;
+
+  // What to read of each partition. The default is its changes up to now.
+  struct Goal {
+    std::optional<MonotonicTime> keys_until{};  // also its keys, but none after this time
+    const kv::v1::KeyspaceSnapshot* snapshot = nullptr;
+  };
+
+  absl::Status Reconcile(bool adds);
+  absl::Status CopyKeys();
+  absl::Status Read(SavedKeyspace* keyspace, const Goal& goal);
+  absl::Status Take(SavedKeyspace* keyspace, int partition, kv::v1::RecordPage page);
+  void RemoveErased();
+
+  ClusterLink* const link_;
+  Manifest* const state_;
+  const uint64_t job_id_;
+  const Sink sink_;
+  std::set<uint64_t> erased_;
+  uint64_t records_ = 0;
+  uint64_t bytes_ = 0;
+};
+
+}  // namespace quorate::kvctl
+
+#endif  // TOOLS_KVCTL_BACKUP_CLUSTER_READER_H_

@@ -1,0 +1,131 @@
+#include "tools/kvctl/backup/file_store.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <filesystem>
+#include <fstream>
+#include <string_view>
+#include <system_error>
+
+#include "fmt/format.h"
+#include "tools/kvctl/backup/file_names.h"
+#include "tools/kvctl/cli/config_file.h"
+#include "tools/kvctl/output/encoding.h"
+
+namespace quorate::kvctl {
+namespace {
+
+namespace fs = std::filesystem;
+
+absl::Status FileFailed(std::string_view verb, const fs::path& path, int error) {
+  const std::string message = fmt::format("cannot {} {}: {}", verb, Printable(path.string()),
+                                          std::generic_category().message(error));
+  return error == ENOENT ? absl::NotFoundError(message) : absl::UnavailableError(message);
+}
+
+// Makes the directory's entries survive a power loss.
+absl::Status SyncDirectory(const fs::path& path) {
+  const int directory = open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  // Some network file systems cannot sync a directory, and need not.
+  const int error = directory < 0 || (fsync(directory) != 0 && errno != EINVAL) ? errno : 0;
+  if (directory >= 0) {
+    close(directory);
+  }
+  return error == 0 ? absl::OkStatus() : FileFailed("sync", path, error);
+}
+
+absl::Status MakePrivateDirectory(const fs::path& path) {
+  std::error_code ignored;
+  if (fs::is_directory(path, ignored)) {
+    return absl::OkStatus();
+  }
+  fs::create_directories(path.parent_path(), ignored);  // mkdir reports what is wrong
+  if (mkdir(path.c_str(), S_IRWXU) != 0 && !fs::is_directory(path, ignored)) {
+    return FileFailed("create", path, errno);
+  }
+  return SyncDirectory(path / "..");
+}
+
+class DirectoryStore final : public FileStore {
+ public:
+  explicit DirectoryStore(const std::string& directory)
+      : root_((fs::path(directory) / "").parent_path()) {}
+
+  absl::Status Put(const std::string& path, const std::string& bytes) override {
+    const fs::path file = root_ / path;
+    absl::Status status = MakePrivateDirectory(root_);
+    status = status.ok() ? MakePrivateDirectory(file.parent_path()) : status;
+    status = status.ok() ? WriteAtomically(bytes, file) : status;
+    return status.ok() ? SyncDirectory(file.parent_path())
+                       : absl::UnavailableError(status.message());
+  }
+
+  absl::StatusOr<std::string> Get(const std::string& path) override {
+    const fs::path file = root_ / path;
+    std::error_code error;
+    const uintmax_t size = fs::file_size(file, error);  // fails for all but regular files
+    if (error || size > kFileBytesMax) {
+      return FileFailed("read", file, error ? error.value() : EFBIG);
+    }
+    std::string bytes(size, '\0');
+    errno = EIO;
+    if (!std::ifstream(file, std::ios::binary)
+             .read(bytes.data(), static_cast<std::streamsize>(size))) {
+      return FileFailed("read", file, errno);
+    }
+    return bytes;
+  }
+
+  absl::StatusOr<FileSizes> List(const std::string& folder) override {
+    FileSizes files;
+    const fs::path directory = root_ / folder;
+    std::error_code error;
+    for (fs::directory_iterator entry(directory, error); !error && entry != end(entry);
+         entry.increment(error)) {
+      const std::string name = entry->path().filename();
+      std::error_code gone;
+      if (!folder.empty() && entry->is_regular_file(gone)) {
+        files[fmt::format("{}/{}", folder, name)] = entry->file_size(gone);
+      } else if (folder.empty() && IsBackupName(name)) {
+        auto inner = List(name);
+        if (!inner.ok()) {
+          return inner;
+        }
+        files.merge(*inner);
+      }
+    }
+    if (error && error.value() != ENOENT) {
+      return FileFailed("list", directory, error.value());
+    }
+    return files;
+  }
+
+  absl::Status Delete(const std::string& path) override {
+    const fs::path file = root_ / path;
+    if (unlink(file.c_str()) != 0 && errno != ENOENT) {
+      return FileFailed("delete", file, errno);
+    }
+    // The folder goes with its last file. Until then, the order of deletions must be durable.
+    return rmdir(file.parent_path().c_str()) == 0 || errno == ENOENT
+               ? absl::OkStatus()
+               : SyncDirectory(file.parent_path());
+  }
+
+  [[nodiscard]] std::string Locate(const std::string& path) const override {
+    return Printable(path.empty() ? root_.string() : (root_ / path).string());
+  }
+
+ private:
+  const fs::path root_;
+};
+
+}  // namespace
+
+std::unique_ptr<FileStore> OpenDirectory(const std::string& directory) {
+  return std::make_unique<DirectoryStore>(directory);
+}
+
+}  // namespace quorate::kvctl

@@ -1,0 +1,42 @@
+#ifndef TOOLS_KVCTL_BACKUP_FILE_STORE_H_
+#define TOOLS_KVCTL_BACKUP_FILE_STORE_H_
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+
+#include "absl/status/statusor.h"
+
+namespace quorate::kvctl {
+
+// A file's path is FOLDER/NAME.
+using FileSizes = std::map<std::string, uint64_t>;
+
+// Where backups are kept: a directory or an S3 bucket. Every call blocks, and its errors name the
+// file. UNAVAILABLE means that a later try may succeed. Not thread-safe.
+class FileStore {
+ public:
+  // Larger files are refused without being read.
+  static constexpr size_t kFileBytesMax = size_t{64} << 20;
+
+  virtual ~FileStore() = default;
+
+  // Creates or replaces a file, atomically and durably.
+  virtual absl::Status Put(const std::string& path, const std::string& bytes) = 0;
+  // Fails with NOT_FOUND if there is no such file.
+  virtual absl::StatusOr<std::string> Get(const std::string& path) = 0;
+  // Lists the files of one folder, or with an empty name those of all folders.
+  virtual absl::StatusOr<FileSizes> List(const std::string& folder) = 0;
+  // Succeeds if there is no such file.
+  virtual absl::Status Delete(const std::string& path) = 0;
+  // Returns the path as users would type it.
+  [[nodiscard]] virtual std::string Locate(const std::string& path) const = 0;
+};
+
+// Creates nothing until the first Put. What it creates is private to its owner.
+[[nodiscard]] std::unique_ptr<FileStore> OpenDirectory(const std::string& directory);
+
+}  // namespace quorate::kvctl
+
+#endif  // TOOLS_KVCTL_BACKUP_FILE_STORE_H_

@@ -1,0 +1,66 @@
+#ifndef TOOLS_KVCTL_BACKUP_RECORD_LOADER_H_
+#define TOOLS_KVCTL_BACKUP_RECORD_LOADER_H_
+
+#include <string>
+#include <vector>
+
+#include "tools/kvctl/backup/cluster_link.h"
+#include "tools/kvctl/backup/manifest.h"
+
+namespace quorate::kvctl {
+
+// Fills one hidden keyspace with a sequence of records. It numbers them, and each partition stores
+// the last number that it has. So a loader that is given the same sequence again sends only the
+// rest, and no late or repeated request can undo a later record.
+class RecordLoader {
+ public:
+  struct Target {
+    std::string name;
+    uint64_t keyspace_id = 0;
+    uint32_t partitions = 0;
+  };
+
+  // `link` must outlive it. If `paced`, it obeys the byte rate.
+  RecordLoader(ClusterLink* link, Target target, bool paced);
+
+  // Asks how far each partition is. Call it first.
+  absl::Status Begin();
+  // Skips the next records and returns true, if no partition needs any of them.
+  [[nodiscard]] bool Skip(uint64_t records);
+  // `source` gives the group time against which the record's expiry counts.
+  absl::Status Add(const SavedKeyspace& source, kv::v1::StoredRecord record);
+  // Sends the rest, and marks the partitions as complete.
+  absl::Status Finish();
+
+ private:
+  // The limits on records that are gathered, and on those that are being sent.
+  static constexpr size_t kGatheredBytesMax = size_t{24} << 20;
+  static constexpr size_t kSendingBytesMax = size_t{12} << 20;
+  static constexpr size_t kLoadsAtOnce = 32;
+  // After this much all partitions are brought up to date, so that a resume can skip whole files.
+  static constexpr uint64_t kFlushEveryBytes = uint64_t{256} << 20;
+
+  struct Partition {
+    kv::v1::LoadRecordsRequest next{};
+    size_t bytes = 0;     // of `next`
+    uint64_t loaded = 0;  // the last number that it is known to have
+    bool sending = false;
+  };
+
+  absl::Status Send(size_t index, uint64_t through);
+  absl::Status SendAll(uint64_t through);
+
+  ClusterLink* const link_;
+  const Target target_;
+  const bool paced_;
+  std::vector<Partition> partitions_;
+  uint64_t number_ = 0;  // of the last record
+  size_t gathered_bytes_ = 0;
+  size_t sending_bytes_ = 0;
+  uint64_t unflushed_bytes_ = 0;
+  CallGroup loads_;
+};
+
+}  // namespace quorate::kvctl
+
+#endif  // TOOLS_KVCTL_BACKUP_RECORD_LOADER_H_

@@ -1,0 +1,46 @@
+// Creates keyspaces from a backup or from another keyspace (docs/internals/backups.md).
+#ifndef TOOLS_KVCTL_BACKUP_RESTORE_H_
+#define TOOLS_KVCTL_BACKUP_RESTORE_H_
+
+#include <string>
+#include <vector>
+
+#include "tools/kvctl/backup/catalog.h"
+#include "tools/kvctl/backup/cluster_link.h"
+
+namespace quorate::kvctl {
+
+// What may differ from the source. 0 keeps the source's number.
+struct NewShape {
+  uint32_t partitions = 0;
+  uint32_t replicas = 0;
+};
+
+struct RestoreOptions {
+  std::string keyspace{};  // empty: all
+  std::string as{};        // a new name for the only keyspace
+  absl::Time at = absl::InfiniteFuture();
+  NewShape shape{};
+  uint32_t era_above = 0;  // the source cluster's highest era, if it exceeds the manifest's
+  bool dry_run = false;
+};
+
+// Restores the last snapshot up to `options.at`, or continues an unfinished restore from this
+// store. Returns that snapshot with the restored keyspaces only, under their new names and
+// policies. After an error no keyspace has become visible, unless the last call's outcome is
+// unknown.
+absl::StatusOr<Snapshot> Restore(ClusterLink* link, FileStore* store,
+                                 const RestoreOptions& options);
+
+// Copies one moment of `from`, which may be a dropped NAME~ID, to a new keyspace. `job_id` must be
+// random and not 0. Returns the new keyspace's name and policy.
+absl::StatusOr<SavedKeyspace> Clone(ClusterLink* link, const std::string& from,
+                                    const std::string& to, const NewShape& shape, uint64_t job_id);
+
+// Returns the changes that add the users, tokens, grants and rules of `saved` that `now` lacks.
+[[nodiscard]] std::vector<kv::v1::AccessChange> MissingAccess(const kv::v1::Access& saved,
+                                                              const kv::v1::Access& now);
+
+}  // namespace quorate::kvctl
+
+#endif  // TOOLS_KVCTL_BACKUP_RESTORE_H_

@@ -1,0 +1,217 @@
+// kvctl restore, and kvctl keyspace clone.
+#include <cstdio>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/ascii.h"
+#include "absl/time/clock.h"
+#include "common/random.h"
+#include "common/text_parsing.h"
+#include "common/tls/user_names.h"
+#include "fmt/format.h"
+#include "tools/kvctl/backup/backup_run.h"
+#include "tools/kvctl/backup/restore.h"
+#include "tools/kvctl/cli/commands.h"
+#include "tools/kvctl/output/encoding.h"
+
+namespace quorate::kvctl {
+namespace {
+
+struct RestoreFlags {
+  StoreFlags store;
+  RestoreOptions options;
+  std::optional<std::string> at;
+  uint64_t bytes_per_second = 0;
+  bool users = false;
+};
+
+struct CloneFlags {
+  std::string from;
+  std::string to;
+  NewShape shape;
+  uint64_t bytes_per_second = 0;
+};
+
+// Takes "10m ago", or a date and time. Without a zone that is local time.
+std::optional<absl::Time> ParseMoment(const std::string& text) {
+  constexpr std::string_view kAgo = " ago";
+  if (text.ends_with(kAgo)) {
+    const auto milliseconds = ParseMilliseconds(text.substr(0, text.size() - kAgo.size()));
+    return milliseconds ? std::optional(absl::Now() - absl::Milliseconds(*milliseconds))
+                        : std::nullopt;
+  }
+  for (const char* const day : {"%Y-%m-%d%ET", "%Y-%m-%d "}) {
+    for (const char* const hour : {"%H:%M:%E*S %Ez", "%H:%M:%E*S", "%H:%M %Ez", "%H:%M"}) {
+      if (absl::Time time;
+          absl::ParseTime(std::string(day) + hour, text, absl::LocalTimeZone(), &time, nullptr)) {
+        return time;
+      }
+    }
+  }
+  return std::nullopt;
+}
+
+// Returns the kind, the user or pattern, and the rest of what the change adds.
+std::vector<std::string> AddedBy(const kv::v1::AccessChange& change) {
+  if (change.has_set_rule()) {
+    return {"rule", change.set_rule().keyspaces(), "quotas and auditing"};
+  }
+  if (change.has_set_grant()) {
+    const kv::v1::Grant& grant = change.set_grant().grant();
+    const std::string& right = kv::v1::Right_Name(grant.right());
+    return {"grant", change.set_grant().user(),
+            fmt::format("{} on {}", absl::AsciiStrToLower(right.substr(right.find('_') + 1)),
+                        grant.keyspaces())};
+  }
+  const kv::v1::UserToken& token =
+      change.has_create_user() ? change.create_user() : change.add_token();
+  return {
+      change.has_create_user() ? "user" : "token", token.user(),
+      token.hash().empty() ? "no token" : "token " + ToHex(token.hash().substr(0, kTokenIdBytes))};
+}
+
+int RestoreUsers(Context& context, BackupRun& run, ClusterLink* link, FileStore* store,
+                 const RestoreOptions& options) {
+  const auto backups = ListBackups(*store);
+  const auto snapshot =
+      backups.ok() ? FindSnapshot(*store, *backups, options.at, "") : backups.status();
+  if (!snapshot.ok() || !snapshot->manifest.has_access()) {
+    return run.Fail(snapshot.ok()
+                        ? absl::NotFoundError("the snapshot has no users: it is not of the "
+                                              "whole cluster")
+                        : snapshot.status());
+  }
+  const kv::v1::Access& saved = snapshot->manifest.access();
+  // Rules alone need no credentials while authentication is off.
+  const auto shown = link->Call(kv::v1::GetAccessRequest());
+  const auto now = !shown.ok()             ? shown.status()
+                   : saved.users().empty() ? absl::StatusOr<kv::v1::Access>(shown->access())
+                                           : link->Call(kv::v1::ExportAccessRequest());
+  if (!now.ok()) {
+    return run.Fail(now.status());
+  }
+  Table table({options.dry_run ? "would add" : "added", "of", "what"});
+  Json added = Json::array();
+  absl::Status status;
+  for (const kv::v1::AccessChange& change : MissingAccess(saved, *now)) {
+    kv::v1::ChangeAccessRequest request;
+    *request.mutable_change() = change;
+    if (!options.dry_run && !(status = link->Call(std::move(request)).status()).ok()) {
+      break;
+    }
+    const std::vector<std::string> row = AddedBy(change);
+    table.Add({row[0], Printable(row[1]), Printable(row[2])});
+    added.push_back({{"kind", row[0]}, {"of", row[1]}, {"what", row[2]}});
+  }
+  context.Print(
+      table, {{"time", snapshot->manifest.time()}, {"dry_run", options.dry_run}, {"added", added}});
+  if (saved.names_required() && !now->names_required()) {
+    context.Remark("Authentication was on in the backup, and is off here: `kvctl auth enable`.");
+  }
+  std::fflush(stdout);
+  return status.ok() ? kExitDone : run.Fail(status);
+}
+
+int RunRestore(Context& context, const RestoreFlags& flags) {
+  RestoreOptions options = flags.options;
+  const auto at = flags.at ? ParseMoment(*flags.at) : absl::InfiniteFuture();
+  if (!at) {
+    return context.FailUsage(
+        R"(--at: a time such as 2026-03-01T14:05:00Z, "2026-03-01 14:05" or "10m ago")");
+  }
+  options.at = *at;
+  BackupRun run(context);
+  FileStore* const store = run.OpenStore(flags.store);
+  ClusterLink* const link = store == nullptr ? nullptr : run.Connect(flags.bytes_per_second);
+  if (link == nullptr) {
+    return kExitUsage;
+  }
+  if (flags.users) {
+    return RestoreUsers(context, run, link, store, options);
+  }
+  const auto restored = Restore(link, store, options);
+  if (!restored.ok()) {
+    return run.Fail(restored.status());
+  }
+  run.EndProgress();
+  PrintSnapshot(context, *restored, {{"restored", !options.dry_run}, {"seconds", run.seconds()}});
+  const kv::v1::Access& access = restored->manifest.access();
+  const bool has_more = options.keyspace.empty() && access.users_size() + access.rules_size() > 0;
+  context.Remark(fmt::format(
+      "{} from {}.{}", options.dry_run ? "This dry run would restore" : "Restored",
+      store->Locate(restored->backup),
+      has_more ? " It also has users or quotas, which `kvctl restore --users` adds." : ""));
+  return kExitDone;
+}
+
+int RunClone(Context& context, const CloneFlags& flags) {
+  BackupRun run(context);
+  ClusterLink* const link = run.Connect(flags.bytes_per_second);
+  if (link == nullptr) {
+    return kExitUsage;
+  }
+  const auto copy = Clone(link, flags.from, flags.to, flags.shape, KernelSeed() | 1);
+  if (!copy.ok()) {
+    return run.Fail(copy.status());
+  }
+  run.EndProgress();
+  Table table({"keyspace", "cloned from"});
+  table.Add({flags.to, flags.from});
+  context.Print(table, {{"name", flags.to},
+                        {"from", flags.from},
+                        {"snapshot", HasSnapshots(*copy)},
+                        {"seconds", run.seconds()}});
+  return kExitDone;
+}
+
+void AddShapeFlags(Command& command, NewShape& shape) {
+  command.Flag("--partitions", &shape.partitions, "a power of two; default: as the source")
+      .NoEnvironment()
+      .Range(1, 4096);
+  command.Flag("--replicas", &shape.replicas, "copies of each key; default: as the source")
+      .NoEnvironment()
+      .Range(1, 7);
+}
+
+}  // namespace
+
+void AddRestoreCommand(Command& root) {
+  auto& flags = root.NewFlags<RestoreFlags>();
+  RestoreOptions& options = flags.options;
+  Command& restore = root.Add("restore", "Create keyspaces from a backup", RunRestore, flags);
+  AddStoreFlags(restore, flags.store);
+  restore.Argument("[KEYSPACE]", &options.keyspace, "default: all").NotEmpty();
+  restore.Flag("--as NAME", &options.as, "give it another name").NoEnvironment().NotEmpty();
+  restore.Flag("--at TIME", &flags.at, "use the last snapshot before this; default: the newest")
+      .NoEnvironment();
+  AddShapeFlags(restore, options.shape);
+  restore
+      .Flag("--era-above ERA", &options.era_above,
+            "the source's highest era, if its cluster state was recovered after the backup")
+      .NoEnvironment();
+  AddRateFlag(restore, &flags.bytes_per_second);
+  restore.Flag("--users", &flags.users, "add the missing users, grants and quotas, and no keyspace")
+      .NoEnvironment()
+      .Excludes({"KEYSPACE", "--as", "--partitions", "--replicas", "--era-above"});
+  restore.Flag("--dry-run", &options.dry_run, "only show what would be restored");
+  restore.examples = {
+      {"kvctl restore /srv/backups", "bring back all keyspaces"},
+      {"kvctl restore /srv/backups orders --as before --at '10m ago'", "look at an earlier state"},
+      {"kvctl restore /srv/backups --users", "bring back the users"}};
+}
+
+void AddKeyspaceCloneCommand(Command& keyspace) {
+  auto& flags = keyspace.NewFlags<CloneFlags>();
+  Command& clone =
+      keyspace.Add("clone", "Copy one moment of a keyspace to a new one", RunClone, flags);
+  clone.Argument("FROM", &flags.from, "a keyspace, or the NAME~ID of a dropped one")
+      .CompleteAs("KEYSPACE");
+  clone.Argument("TO", &flags.to, "the new keyspace");
+  AddShapeFlags(clone, flags.shape);
+  AddRateFlag(clone, &flags.bytes_per_second);
+  clone.examples = {{"kvctl keyspace clone orders staging", "copy it while it serves"}};
+}
+
+}  // namespace quorate::kvctl
