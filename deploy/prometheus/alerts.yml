@@ -358,6 +358,16 @@ groups:
           action: >-
             Raise LimitNOFILE (or ulimit -n) of the service; each connection and each RocksDB file
             takes one.
+      - alert: QuorateBackupOld
+        # min: a node that is cut off has not heard of the last backup.
+        expr: min by (job, keyspace) (quorate_backup_age_seconds) > 26 * 3600
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            The last backup of {{ $labels.keyspace }} is {{ $value | humanizeDuration }} old
+          action: >-
+            Read why the backup failed (journalctl -u quorate-backup, or the log of the CronJob's
+            pod), and run it again: see docs/operating/backup.md, Schedule backups.
       - alert: QuorateCertificateExpires
         expr: quorate_tls_valid_seconds < 21 * 24 * 3600
         labels: {severity: warning}

@@ -257,12 +257,14 @@ class DeploymentTest(unittest.TestCase):
         none, some = 'quorate_partitions{replicas="none"}', 'quorate_partitions{replicas="some"}'
         free, total = "quorate_disk_free_bytes", "quorate_disk_total_bytes"
         log, limit = "quorate_raft_log_bytes_max", "quorate_raft_log_limit_bytes"
+        age, cut_off = 'quorate_backup_age_seconds{instance="a"}', 'quorate_backup_age_seconds{instance="b"}'
         cases = [({none: 0, some: 0}, None), ({none: 1}, "PartitionsLost"), ({some: 1}, "PartitionsShort"),
                  ({"quorate_groups_without_leader": 1}, "GroupsWithoutLeader"),
                  ({"quorate_peers": 2, "quorate_peers_alive": 2}, None),
                  ({"quorate_peers": 2, "quorate_peers_alive": 1}, "PeersMissing"),
                  ({"quorate_clock_offset_seconds": 0.5}, None), ({"quorate_clock_offset_seconds": 2}, "ClockOff"),
                  ({"quorate_clock_offset_seconds": -2}, "ClockOff"),
+                 ({age: 25 * 3600, cut_off: 49 * 3600}, None), ({age: 27 * 3600, cut_off: 27 * 3600}, "BackupOld"),
                  ({free: 1 << 29, total: 1 << 30}, None), ({free: 1 << 36, total: 1 << 42}, "DiskNearlyFull"),
                  ({log: 1 << 33, limit: 1 << 35}, None), ({log: 15 << 20, limit: 16 << 20}, "RaftLogNearlyFull")]
         tests = [{"interval": "1m",
