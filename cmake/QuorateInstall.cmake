@@ -57,11 +57,15 @@ foreach(program kvd kvctl)
 endforeach()
 install(TARGETS kvd RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT server ${by_name})
 install(TARGETS kvctl RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT cli ${by_name})
-install(FILES deploy/kvd.toml DESTINATION ${CMAKE_INSTALL_DOCDIR}/examples COMPONENT server ${by_name})
+install(FILES deploy/kvd.toml deploy/systemd/backup.env
+  DESTINATION ${CMAKE_INSTALL_DOCDIR}/examples COMPONENT server ${by_name})
 set(QUORATE_BINDIR ${CMAKE_INSTALL_FULL_BINDIR})
 set(QUORATE_DOCDIR ${CMAKE_INSTALL_FULL_DOCDIR})
-configure_file(deploy/systemd/quorate.service.in ${PROJECT_BINARY_DIR}/cmake/quorate.service @ONLY)
+foreach(unit quorate.service quorate-backup.service)
+  configure_file(deploy/systemd/${unit}.in ${PROJECT_BINARY_DIR}/cmake/${unit} @ONLY)
+endforeach()
 install(FILES ${PROJECT_BINARY_DIR}/cmake/quorate.service
+  ${PROJECT_BINARY_DIR}/cmake/quorate-backup.service deploy/systemd/quorate-backup.timer
   DESTINATION lib/systemd/system COMPONENT server ${by_name})
 # Manual pages and completion, which the build lays out as they are installed. Optional for who
 # builds and installs the programs alone; the check demands them of the packages.

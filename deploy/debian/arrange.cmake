@@ -4,12 +4,15 @@ set(staging ${CPACK_TEMPORARY_DIRECTORY})
 set(server ${staging}/server)
 set(source ${CPACK_QUORATE_SOURCE_DIR})
 
-# The unit for these very paths, where Debian 12's helpers look for units.
+# The units for these very paths, where Debian 12's helpers look for units.
 set(QUORATE_BINDIR /usr/bin)
 set(QUORATE_DOCDIR /usr/share/doc/quorate-server)
 file(REMOVE_RECURSE ${server}/usr/lib)
-configure_file(${source}/deploy/systemd/quorate.service.in
-  ${server}/lib/systemd/system/quorate.service @ONLY)
+foreach(template quorate.service.in quorate-backup.service.in quorate-backup.timer)
+  string(REGEX REPLACE "\\.in$" "" unit ${template})
+  configure_file(${source}/deploy/systemd/${template} ${server}/lib/systemd/system/${unit}
+    @ONLY NO_SOURCE_PERMISSIONS)
+endforeach()
 
 # The sample as configuration, with the folder that the unit provides.
 file(READ ${source}/deploy/kvd.toml config)
@@ -19,6 +22,9 @@ if(filled STREQUAL config)
 endif()
 file(MAKE_DIRECTORY ${server}/etc/quorate)
 file(WRITE ${server}/etc/quorate/kvd.toml "${filled}")
+# It may get the keys for S3. systemd reads it as root.
+file(COPY ${source}/deploy/systemd/backup.env DESTINATION ${server}/etc/quorate
+  FILE_PERMISSIONS OWNER_READ OWNER_WRITE)
 
 # Each package documents itself in a folder of its own name.
 foreach(part server cli dev)

@@ -10,8 +10,10 @@ import contextlib
 import glob
 import os
 import re
+import shlex
 import shutil
 import stat
+import string
 import subprocess
 import sys
 
@@ -25,7 +27,10 @@ PACKAGES = ("quorate-server", "quorate-cli", "libquorate-dev")
 FILES = (
     ("quorate-server", "usr/bin/kvd", 0o755),
     ("quorate-server", "lib/systemd/system/quorate.service", 0o644),
+    ("quorate-server", "lib/systemd/system/quorate-backup.service", 0o644),
+    ("quorate-server", "lib/systemd/system/quorate-backup.timer", 0o644),
     ("quorate-server", "etc/quorate/kvd.toml", 0o644),
+    ("quorate-server", "etc/quorate/backup.env", 0o600),
     ("quorate-server", "usr/share/man/man8/kvd.8.gz", 0o644),
     ("quorate-cli", "usr/bin/kvctl", 0o755),
     ("quorate-cli", "usr/share/man/man1/kvctl.1.gz", 0o644),
@@ -71,10 +76,13 @@ def check_control(packages):
             fail(f"quorate-server does not depend on {needed}: {field(server, 'Depends')}")
     if "librocksdb" in field(packages["quorate-cli"], "Depends"):
         fail("kvctl is linked with RocksDB, which it has no use for")
+    for needed in ("libcurl4t64 | libcurl4", "ca-certificates", "libtinyxml2"):
+        if needed not in field(packages["quorate-cli"], "Depends"):
+            fail(f"quorate-cli does not depend on {needed}, which S3 needs")
     control = os.path.join(PLACE, "control")
     run("dpkg-deb", "-e", server, control)
     with open(os.path.join(control, "conffiles"), encoding="utf-8") as conffiles:
-        if conffiles.read() != "/etc/quorate/kvd.toml\n":
+        if conffiles.read() != "/etc/quorate/backup.env\n/etc/quorate/kvd.toml\n":
             fail("the configuration is no conffile, so an upgrade would overwrite it")
     for script in ("postinst", "prerm", "postrm"):
         path = os.path.join(control, script)
@@ -104,23 +112,30 @@ def unpack(packages):
                     fail(f"{path} names {ROOT}")
 
 
-def check_unit():
+def unpacked_text(path):
+    with open(os.path.join(UNPACKED, path), encoding="utf-8") as file:
+        return file.read()
+
+
+def check_units():
     """systemd wants the program where the unit says, which is not where it was unpacked."""
     if shutil.which("systemd-analyze") is None:
         say("missing capability: systemd-analyze, to verify the unit; the rest passed")
         sys.exit(77)
-    say("systemd unit")
-    with open(os.path.join(UNPACKED, "lib/systemd/system/quorate.service"),
-              encoding="utf-8") as unit:
-        text = unit.read()
-    if "ExecStart=/usr/bin/kvd " not in text:
+    say("systemd units")
+    units = {name: unpacked_text(f"lib/systemd/system/{name}")
+             for name in ("quorate.service", "quorate-backup.service", "quorate-backup.timer")}
+    if "ExecStart=/usr/bin/kvd " not in units["quorate.service"]:
         fail("the unit does not start /usr/bin/kvd")
-    copy = os.path.join(PLACE, "quorate.service")
-    with open(copy, "w", encoding="utf-8") as unit:
-        unit.write(text.replace("/usr/bin/kvd", os.path.join(UNPACKED, "usr/bin/kvd")))
-    said = run("systemd-analyze", "verify", "--man=no", copy, stdout=subprocess.PIPE,
-               stderr=subprocess.STDOUT).stdout
-    if "quorate.service" in said:
+    hardening = re.search(r"^CapabilityBoundingSet=\n(.+\n)+", units["quorate.service"], re.MULTILINE)[0]
+    if hardening not in units["quorate-backup.service"]:
+        fail("quorate-backup.service is not hardened like quorate.service")
+    for name, text in units.items():
+        with open(os.path.join(PLACE, name), "w", encoding="utf-8") as unit:
+            unit.write(text.replace("=/usr/bin/", f"={UNPACKED}/usr/bin/"))
+    said = run("systemd-analyze", "verify", "--man=no", *(os.path.join(PLACE, name) for name in units),
+               stdout=subprocess.PIPE, stderr=subprocess.STDOUT).stdout
+    if any(name in said for name in units):
         fail(f"systemd-analyze says: {said}")
 
 
@@ -130,6 +145,18 @@ def check_lintian(packages):
     run("lintian", "--allow-root", "--fail-on", "error", "--suppress-tags",
         "bogus-mail-host,bogus-mail-host-in-debian-changelog",
         *packages.values())
+
+
+def check_backup(one):
+    """Runs the commands of the backup unit with its environment file, as systemd would."""
+    settings = dict(re.findall(r"^(\w+)=(.*)", unpacked_text("etc/quorate/backup.env"), re.MULTILINE))
+    url = os.path.join(PLACE, "backups")
+    settings.update(BACKUP_URL=url, KVCTL_ENDPOINTS=one.nodes[0].address)
+    unit = unpacked_text("lib/systemd/system/quorate-backup.service")
+    for command in re.findall(r"^ExecStart=(.*)", unit, re.MULTILINE):
+        words = shlex.split(string.Template(command).substitute(settings, BACKUP_ARGUMENTS=""))
+        run(UNPACKED + words[0], *words[1:], env=settings)
+    run(os.path.join(cluster.BIN, "kvctl"), "backup", "verify", url)
 
 
 def check_run(version):
@@ -152,6 +179,7 @@ def check_run(version):
             if done.code != cluster.DONE:
                 one.show_logs()
                 fail(f"kvctl {' '.join(words)}: {done}")
+        check_backup(one)
         code, _ = one.nodes[0].stop()
         if code != 0:
             fail(f"kvd ended with {code}")
@@ -164,7 +192,7 @@ def main(arguments):
     if "--lintian" in arguments:
         check_lintian(packages)
     check_run(version)
-    check_unit()
+    check_units()
     say("all well")
 
 
