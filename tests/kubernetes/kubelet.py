@@ -31,7 +31,8 @@ POLL_S = 0.3
 
 def make_image() -> dict[str, str]:
     """Lays out `image` like the Dockerfile, with this machine's /usr. Returns the image's environment."""
-    for directory in ("usr", "dev", "proc", "etc/quorate", "etc/alternatives", "var/lib/quorate", "run/quorate", "opt"):
+    for directory in ("usr", "dev", "proc", "etc/quorate", "etc/alternatives", "var/lib/quorate", "run/quorate", "opt",
+                      "backup"):
         os.makedirs(f"image/{directory}")
     for link in ("bin", "lib", "lib64"):
         os.symlink(f"usr/{link}", f"image/{link}")

@@ -44,7 +44,7 @@ def prepare(api: ControlPlane) -> None:
         room = {"cpu": "8", "memory": "32Gi", "pods": "99"}
         api.call("POST", "/api/v1/nodes",
                  {"metadata": {"name": f"host-{number}", "labels": labels}, "status": {"capacity": room}})
-    for number in range(12):
+    for number in range(13):
         api.call("POST", "/api/v1/persistentvolumes", {"metadata": {"name": f"volume-{number}"}, "spec": {
             "capacity": {"storage": "20Gi"}, "accessModes": ["ReadWriteOnce"], "hostPath": {"path": "/unused"}}})
     run("kvctl", "cert", "ca")
@@ -191,6 +191,18 @@ class Scenario:
         self.upgrade("replicas=5")
         self.verify(5)
 
+    def back_up_and_restore(self) -> None:
+        assert "either backup.url or backup.claim" in error_of(self.upgrade, "backup.schedule=@daily")
+        self.api.call("POST", "persistentvolumeclaims", {"metadata": {"name": "backups"}, "spec": {
+            "accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}})
+        self.upgrade("backup.schedule=@daily,backup.claim=backups")
+        run("kubectl", "create", "job", "now", "--from=cronjob/db-backup")
+        self.wait_for("job/now")
+        self.upgrade("backup.schedule=")
+        self.kvctl("keyspace drop raft --yes")
+        self.kvctl("restore /backup/db raft")
+        self.verify(5)
+
     def install_without_tls(self) -> None:
         run("helm", "install", "plain", CHART, "--set=image=any,insecure=true,minReadySeconds=0,options.cores=2", *WAIT)
         self.kvctl(f"health --wait {PATIENCE_S}s", "plain")
@@ -207,7 +219,7 @@ def main() -> int:
         for step in (scenario.install, scenario.roll, scenario.grow_to_five, scenario.refuse_too_few_pods,
                      scenario.shrink_to_three, scenario.roll_back_to_five, scenario.lose_a_volume,
                      scenario.reinstall_without_the_first_volume, scenario.remove_a_pod_for_good,
-                     scenario.install_without_tls):
+                     scenario.back_up_and_restore, scenario.install_without_tls):
             print(f"{time.monotonic() - begin:4.0f} s  {step.__name__}")
             step()
     except Exception:

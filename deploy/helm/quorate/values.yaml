@@ -39,6 +39,19 @@ spread:
 # How long a restarted pod must be ready before a rolling upgrade stops the next one.
 minReadySeconds: 10
 
+# Backups by a CronJob. A schedule needs either url or claim.
+backup:
+  # For example "0 3 * * *". Empty means no CronJob.
+  schedule: ""
+  # s3://BUCKET/PREFIX
+  url: ""
+  # A Secret with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, and AWS_REGION or AWS_ENDPOINT_URL.
+  secret: ""
+  # An existing PersistentVolumeClaim. The backups are in /backup/RELEASE.
+  claim: ""
+  # Each backup is followed by `kvctl backup prune --keep-for`, with these hours or days.
+  keepFor: 14d
+
 nodeSelector: {}
 tolerations: []
 podAnnotations: {}

@@ -54,6 +54,9 @@ securityContext:
 {{- define "quorate.kvctlPod" -}}
 {{- $component := index . 1 }}
 {{- $script := last . }}
+{{- /* The admin pod restores. It gets the claim only without a CronJob: most volumes serve one host. */}}
+{{- $backup := and (has $component (list "admin" "backup")) (first .).Values.backup | default dict }}
+{{- $claim := and (or (eq $component "backup") (not $backup.schedule)) $backup.claim }}
 {{- with first . -}}
 metadata:
   labels:
@@ -73,6 +76,9 @@ spec:
       resources:
         requests: {cpu: 50m, memory: 128Mi}
         limits: {memory: 512Mi}
+      {{- with $backup.secret }}
+      envFrom: [{secretRef: {name: {{ quote . }}}}]
+      {{- end }}
       env:
         - {name: RELEASE, value: {{ .Release.Name | quote }}}
         - {name: DOMAIN, value: {{ include "quorate.domain" . | quote }}}
@@ -82,11 +88,23 @@ spec:
         - {name: KVCTL_CACERT, value: /run/quorate/ca.crt}
         - {name: KVCTL_CERT, value: /run/quorate/tls.crt}
         - {name: KVCTL_KEY, value: /run/quorate/tls.key}
+        {{- end }}
+      {{- if or .Values.tls.adminSecret $claim }}
       volumeMounts:
+        {{- if .Values.tls.adminSecret }}
         - {name: tls, mountPath: /run/quorate, readOnly: true}
+        {{- end }}
+        {{- if $claim }}
+        - {name: backup, mountPath: /backup}
+        {{- end }}
   volumes:
+    {{- if $claim }}
+    - {name: backup, persistentVolumeClaim: {claimName: {{ quote $claim }}}}
+    {{- end }}
+    {{- if .Values.tls.adminSecret }}
     - name: tls
       secret: {secretName: {{ .Values.tls.adminSecret | quote }}, defaultMode: 0440}
-        {{- end }}
+    {{- end }}
+      {{- end }}
 {{- end }}
 {{- end }}
