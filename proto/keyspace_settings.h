@@ -73,6 +73,17 @@ void ClearZeroSettings(kv::v1::KeyspacePolicy* policy);
 // Copies the optional settings that `policy` lacks from `current`.
 void KeepMissingSettings(const kv::v1::KeyspacePolicy& current, kv::v1::KeyspacePolicy* policy);
 
+// A hidden keyspace is placed, moved and repaired like any other, but clients cannot list or use
+// it.
+[[nodiscard]] inline bool IsHidden(const kv::v1::Keyspace& keyspace) {
+  return !keyspace.dropped_name().empty() || keyspace.restoring();
+}
+
+// A hidden keyspace is named NAME~ID, which no client can choose. This returns NAME.
+[[nodiscard]] inline std::string_view RealName(std::string_view name) {
+  return name.substr(0, name.find('~'));
+}
+
 }  // namespace quorate
 
 #endif  // PROTO_KEYSPACE_SETTINGS_H_

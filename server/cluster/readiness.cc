@@ -5,10 +5,21 @@
 #include <vector>
 
 #include "fmt/format.h"
+#include "proto/keyspace_settings.h"
 #include "server/cluster/meta_client.h"
 #include "server/cluster/state/replica_specs.h"
 
 namespace quorate {
+namespace {
+
+// No client waits for such a group, so it must not keep a node out of service.
+bool IsOfHiddenKeyspace(const ClusterView* view, GroupId group) {
+  const kv::v1::Keyspace* const keyspace =
+      view == nullptr ? nullptr : view->group(group.value()).keyspace;
+  return keyspace != nullptr && IsHidden(*keyspace);
+}
+
+}  // namespace
 
 std::optional<NodeReadiness::Cause> Readiness::StoreFailure() const {
   const absl::Status health = parts_.host->StoreHealth();
@@ -66,7 +77,8 @@ std::optional<NodeReadiness::Cause> Readiness::WaitingFor(const ClusterView& vie
   size_t leaderless = 0;
   for (const ReplicaSpec& spec : specs) {
     const auto found = leaders.find(spec.group);
-    leaderless += found == leaders.end() || found->second.IsZero() ? 1 : 0;
+    const bool lacks_leader = found == leaders.end() || found->second.IsZero();
+    leaderless += lacks_leader && !IsOfHiddenKeyspace(&view, spec.group) ? 1 : 0;
   }
   if (leaderless == 0) {
     const MutexLock lock(&mutex_);
@@ -84,10 +96,11 @@ std::optional<NodeReadiness::Cause> Readiness::LostContact() const {
   const MutexLock lock(&mutex_);
   if (!next_poll_ || now >= *next_poll_) {
     next_poll_ = now + kScanInterval;
+    const auto view = parts_.view->Get();
     size_t sound = 0;
     size_t leaderless = 0;
     for (const ReplicaStats& replica : parts_.host->Stats().replicas) {
-      if (!replica.quarantined) {
+      if (!replica.quarantined && !IsOfHiddenKeyspace(view.get(), replica.group)) {
         ++sound;
         leaderless += replica.leader_node.IsZero() ? 1 : 0;
       }

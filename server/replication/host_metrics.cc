@@ -106,7 +106,13 @@ HostMetrics::HostMetrics(MetricsRegistry& registry)
           LatencyScale())),
       apply_bytes(registry.GetHistogram({.name = "quorate_apply_batch_bytes",
                                          .help = "Size of one batch written to the data store."},
-                                        BytesScale())) {}
+                                        BytesScale())),
+      write_pause(registry.GetHistogram(
+          {.name = "quorate_backup_pause_seconds",
+           .help = "Time for which a leader here held a partition's writes for a backup or clone."},
+          LatencyScale())) {}
+
+void HostMetrics::CountPause(Duration took) { write_pause.Record(MicrosOf(took)); }
 
 void HostMetrics::CountApply(Duration took) { apply_duration.Record(MicrosOf(took)); }
 

@@ -17,6 +17,7 @@ struct HostMetrics {
   void CountWrite(const StageTimes& stages, MonotonicTime now);
   // Records the time taken to write one batch to the data store.
   void CountApply(Duration took);
+  void CountPause(Duration took);
   // Counts a read that went through a worker.
   void CountRead(kv::v1::ServedBy served_by) {
     (served_by == kv::v1::SERVED_BY_LEADER_LEASE ? reads_by_lease_queued
@@ -49,6 +50,7 @@ struct HostMetrics {
   Histogram& write_apply;
   Histogram& apply_duration;
   Histogram& apply_bytes;
+  Histogram& write_pause;
 };
 
 }  // namespace quorate

@@ -63,6 +63,8 @@ def request_for(call):
     for field, value in (("keyspace", "k"), ("name", "k"), ("key", b"tried"), ("dry_run", True)):
         if field in fields:
             setattr(inner, field, value)
+    if "names" in fields:
+        inner.names.append("k")
     if name in ("Batch", "Transact"):
         request.operations.add().put.key = b"tried"
     if name == "ChangeAccess":
@@ -174,6 +176,25 @@ class OneNodeTest(Secured):
                   if method else self.by_http(user, "GET", path, self.node.http_port))
         self.assertNotIn(answer.status, (400, 405, 500))
         return {401: NO_NAME, 403: NO_GRANT}.get(answer.status)
+
+    def test_a_backup_needs_admin_on_each_keyspace_and_brings_the_users_back(self):
+        store = self.certs.path("backups")
+        self.add_user("owner", ("admin", "k"), ("read", "other"))
+        self.admin("keyspace", "create", "other", "--replicas", "1")
+        self.admin("auth", "enable")
+        self.assert_refused("admin on other", self.kvctl("owner", "backup", "create", store, "k", "other"))
+        self.assert_refused("admin on '*'", self.kvctl("owner", "backup", "create", store))
+        self.assert_code(DONE, self.kvctl("owner", "backup", "create", store, "k"))
+        self.assert_refused("admin on other", self.kvctl("owner", "restore", store, "--as", "other"))
+        for words in (("keyspace", "drop", "k", "--yes"), ("keyspace", "clone", "k~1", "k"),
+                      ("keyspace", "purge", "k")):
+            self.assert_code(DONE, self.kvctl("owner", *words))
+
+        self.admin("backup", "create", store)
+        self.admin("user", "drop", "owner")
+        added = self.admin("restore", store, "--users").json()["added"]
+        self.assertEqual([each["kind"] for each in added], ["user", "grant", "grant"])
+        self.assert_code(DONE, self.kvctl("owner", "put", "k", "a", "1"))
 
     def test_each_call_is_refused_without_its_grant_and_with_one_on_something_else(self):
         table = table_of_calls()

@@ -114,7 +114,8 @@ class GrowthTest(ClusterTest):
     def test_one_three_six_three(self):
         self.cluster, self.loads = self.new_cluster(1), []
         self.cluster.start_and_init()
-        self.assertEqual(self.kvctl("status")["settings"], {"balance": True, "replace_after_ms": 300_000})
+        self.assertEqual(self.kvctl("status")["settings"],
+                         {"balance": True, "replace_after_ms": 300_000, "keep_dropped_ms": 86_400_000})
         self.kvctl("cluster", "set", "--replace-after", "15s")
         self.create("raft-ballast", replicas=1, ballast=True)
         self.create("raft", replicas=1)

@@ -69,7 +69,8 @@ TEXTS = {"man": ["man"], "completion": ["completion", "bash"], "help": ["help", 
 ELSEWHERE = {"what-if lose", "demo", "shell", "batch", "partition move", "partition recover",
              "partition transfer-leader", "node drain", "node remove", "repair run", "repair status",
              "conflicts", "tasks", "cluster recover", "watch", "lock", "whoami", "user create", "user list", "user drop",
-             "keyspace purge",
+             "keyspace purge", "keyspace undrop", "keyspace clone", "restore",
+             "backup create", "backup follow", "backup list", "backup verify", "backup prune",
              "token create", "token drop", "grant", "revoke", "names require", "names waive",
              "auth enable", "auth disable", "auth status"}
 # One object a line under json, too.

@@ -19,7 +19,7 @@ import threading
 
 import cluster
 import wired
-from cluster import DONE, NOT_FOUND, PATIENCE_S, REFUSED
+from cluster import CANNOT_SERVE, DONE, NOT_FOUND, PATIENCE_S, REFUSED
 
 PROGRAMS = pathlib.Path(cluster.TREE, "build", "s3")
 NOT_AUTHORISED = 7
@@ -191,7 +191,7 @@ class S3Test(cluster.ClusterTest):
         filler = self.disk / "filler"
         filler.write_bytes(bytes(DISK_BYTES - (64 << 10)))  # room for a manifest, but not for the records
         # rclone does not say that it is full, so this takes all the retries that a server error has.
-        self.kvctl("backup", "create", URL, code=REFUSED, says="the server answered 500")
+        self.kvctl("backup", "create", URL, code=CANNOT_SERVE, says="Is the storage full?")
         self.kvctl("restore", URL, code=NOT_FOUND, says="has no finished backup")
         filler.unlink()
         # Other servers say it. Here the records fit, and the manifest does not.

@@ -17,7 +17,7 @@ STEP_SECONDS_MAX = 3600
 IDLE_SHARE = 0.15
 
 
-def _processor_seconds_when_idle(nodes: servers.Quorate) -> float:
+def processor_seconds_when_idle(nodes: servers.Quorate) -> float:
     """Compactions belong to the work that caused them, and must not weigh on the next."""
     used = nodes.processor_seconds()
     for _ in range(STEP_SECONDS_MAX):
@@ -28,13 +28,13 @@ def _processor_seconds_when_idle(nodes: servers.Quorate) -> float:
     raise CompareError("the nodes never became idle")
 
 
-def _work(nodes: servers.Quorate, keys: int, name: str, *words: str) -> dict[str, float]:
+def work(nodes: servers.Quorate, keys: int, name: str, *words: str) -> dict[str, float]:
     used = nodes.processor_seconds()
     done = servers.kvbench(nodes.binaries, [
         *words, "--target", "quorate", "--endpoints", ",".join(nodes.endpoints), "--keyspace", "spread", "--pipeline",
         "--keys", str(keys), "--value-bytes", str(VALUE_BYTES), "--random-values",
     ], STEP_SECONDS_MAX, f"with {keys} keys")
-    used = _processor_seconds_when_idle(nodes) - used
+    used = processor_seconds_when_idle(nodes) - used
     return {f"{name}: a second": done["operations"] / done["seconds"],
             f"{name}: p99 ms": done["p99_us"] / 1000,
             f"{name}: server CPU µs": used / done["operations"] * 1e6}
@@ -49,11 +49,11 @@ def _round(nodes: servers.Quorate, keys: int, seconds: float, seed: int) -> dict
     found: dict[str, float] = {}
     for operation in ("get", "put"):
         for clients in CLIENTS:
-            found |= _work(nodes, keys, f"{operation}, {clients} clients", "run", "--operation", operation, "--clients",
-                           str(clients), "--seconds", str(seconds), "--warm-up", "0", "--seed", str(seed + clients))
+            found |= work(nodes, keys, f"{operation}, {clients} clients", "run", "--operation", operation, "--clients",
+                          str(clients), "--seconds", str(seconds), "--warm-up", "0", "--seed", str(seed + clients))
     found["peak memory of a node, MiB"] = max(map(_peak_mebibytes, nodes.pids))
     found["from SIGKILL of all to healthy, ms"] = nodes.kill_and_restart() * 1000
-    _processor_seconds_when_idle(nodes)
+    processor_seconds_when_idle(nodes)
     return found
 
 
@@ -70,7 +70,7 @@ def compare(programs: str, gigabytes: float, rounds: int, seconds: float, folder
     try:
         for keys, nodes in clusters.items():
             nodes.start()
-            note(keys, _work(nodes, keys, "load", "load", "--clients", str(max(CLIENTS))))
+            note(keys, work(nodes, keys, "load", "load", "--clients", str(max(CLIENTS))))
         for number in range(rounds):
             for keys, nodes in clusters.items():
                 note(keys, _round(nodes, keys, seconds, number))

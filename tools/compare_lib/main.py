@@ -10,6 +10,7 @@ import sys
 import tempfile
 import time
 
+import backups
 import builds
 import cores
 import figures
@@ -69,6 +70,8 @@ def parse(arguments):
                         help="the same with the kvd, kvctl and kvbench that are in this folder")
     others.add_argument("--growth", type=float, metavar="GB",
                         help="instead of other servers: a cluster with so much data beside one with a tenth")
+    others.add_argument("--backup", type=float, metavar="GB",
+                        help="instead of other servers: backup and restore of so much data beside export and import")
     parser.add_argument("--peers", action="store_true", help="with --against: the other servers too")
     parser.add_argument("--rate", type=float, help="open loop: so many operations a second; leaves Redis out")
     parser.add_argument("--expiry", action="store_true",
@@ -189,7 +192,7 @@ class Comparison:
         self.quorate = self.before = self.expiring = self.echo = self.etcd = self.redis = None
         self.versions = {"quorate": output_of([os.path.join(BINARIES, "kvd"), "--version"]),
                          "commit": output_of(["git", "describe", "--always", "--dirty"])}
-        if options.growth or options.slow_disk or options.cores:
+        if options.growth or options.backup or options.slow_disk or options.cores:
             return
         if options.against:
             commit = builds.commit_of(options.against)
@@ -361,6 +364,9 @@ def main(arguments):
     try:
         if options.import_file:
             print(imports.compare(BINARIES, comparison.before.binaries, options.import_file, options.rounds, folder))
+            return 0
+        if options.backup:
+            print(backups.compare(BINARIES, options.backup, options.rounds, folder))
             return 0
         if options.growth:
             print(growth.compare(BINARIES, options.growth, options.rounds, options.seconds, folder))

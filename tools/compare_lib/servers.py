@@ -129,17 +129,17 @@ class Quorate(Servers):
         super().__init__(folder)
         self.binaries = binaries
         self._modes = modes
-        self._http = []
+        self.http = []
         self.has_buffered = False
 
     def start(self):
         os.makedirs(self.folder, exist_ok=True)
-        self.endpoints, self._http, peers = addresses(3)
+        self.endpoints, self.http, peers = addresses(3)
         for node in range(NODES):
             others = ",".join(peer for peer in peers if peer != peers[node])
             self._start([os.path.join(self.binaries, "kvd"), "--data-dir",
                          os.path.join(self.folder, f"kvd-{node + 1}"), "--listen",
-                         self.endpoints[node], "--http", self._http[node], "--peer-listen", peers[node],
+                         self.endpoints[node], "--http", self.http[node], "--peer-listen", peers[node],
                          "--join", others], f"kvd-{node + 1}", env={**SHARED_MACHINE, **os.environ})
         self._wait(lambda: self._kvctl("init", endpoints=self.endpoints[:1]).returncode == 0,
                    "kvctl init")
@@ -164,7 +164,7 @@ class Quorate(Servers):
     def is_compacting(self) -> bool:
         """Or flushing, on any node."""
         direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-        for address in self._http:
+        for address in self.http:
             with direct.open(f"http://{address}/metrics", timeout=60) as answer:
                 if any(line.startswith(b"quorate_rocksdb_running_") and float(line.split()[-1]) for line in answer):
                     return True
@@ -194,7 +194,7 @@ class OneNode(Quorate):
         super().__init__(folder, binaries)
         self._variables = variables
         self._addresses = [f"127.0.0.1:{port}" for port in free_ports(3)]
-        self.endpoints, self._http = self._addresses[:1], self._addresses[1:2]
+        self.endpoints, self.http = self._addresses[:1], self._addresses[1:2]
 
     def start(self) -> None:
         os.makedirs(self.folder, exist_ok=True)

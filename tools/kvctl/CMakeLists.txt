@@ -43,5 +43,6 @@ quorate_test(kvctl_test ONE_THREAD
   SOURCES admin/cluster_survivor_test.cc admin/health_test.cc admin/node_statuses_test.cc
           admin/task_rows_test.cc cli/cli_test.cc cli/resolve_settings_test.cc data/batch_input_test.cc
           data/watch_test.cc import/import_input_test.cc import/importer_test.cc import/put_batcher_test.cc
-          kvctl_test.cc output/ttl_text_test.cc
+          kvctl_test.cc output/ttl_text_test.cc backup/catalog_test.cc backup/record_file_test.cc
+          backup/s3_settings_test.cc
   DEPENDS quorate_kvctl)

@@ -20,7 +20,8 @@
 namespace quorate::client {
 namespace {
 
-constexpr int kMessageBytesMax = 20 << 20;
+// The largest answer is a backup's page with a whole batch of touches and puts.
+constexpr int kMessageBytesMax = 24 << 20;
 // Larger requests use a unary call, since they would block the pipeline.
 constexpr size_t kPipelinedBytesMax = size_t{256} << 10;
 // Servers bound the streams of a connection; those beyond would wait, and look like silence.

@@ -15,5 +15,5 @@ quorate_test(cluster_state_test ONE_THREAD
           move_end_test.cc partition_counts_test.cc recent_changes_test.cc reconciler_test.cc
           reconciler_waits_test.cc replica_specs_test.cc shared_state_test.cc state_publisher_test.cc
           stored_state_test.cc replacements_test.cc lineage_test.cc disk_capacities_test.cc access_test.cc
-          resize_test.cc
+          resize_test.cc early_purge_test.cc
   DEPENDS quorate_cluster_state quorate_runtime_testing)

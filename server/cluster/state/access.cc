@@ -251,7 +251,7 @@ KeyspaceRule RuleFor(const Access& access, std::string_view keyspace) {
   // later. Only the name itself does not come last.
   const KeyspaceRule* own = nullptr;
   for (const KeyspaceRule& rule : access.rules()) {
-    if (rule.keyspaces() == keyspace) {
+    if (rule.keyspaces() == RealName(keyspace)) {
       own = &rule;
     } else if (PatternMatches(rule.keyspaces(), keyspace)) {
       take(rule);

@@ -26,14 +26,6 @@ auto PlaceOfKeyspace(ClusterState* state, uint64_t keyspace_id) {
   return std::ranges::find(*state->mutable_keyspaces(), keyspace_id, &Keyspace::keyspace_id);
 }
 
-// Returns the keyspace that has the name or reserves it, or null.
-const Keyspace* HolderOf(const ClusterState& state, std::string_view name) {
-  const auto found = std::ranges::find_if(state.keyspaces(), [name](const Keyspace& each) {
-    return each.dropped_name().empty() && RealName(each.name()) == name;
-  });
-  return found == state.keyspaces().end() ? nullptr : &*found;
-}
-
 void HideName(Keyspace* keyspace) {
   keyspace->set_name(fmt::format("{}~{}", keyspace->name(), keyspace->keyspace_id()));
 }
@@ -88,6 +80,13 @@ bool Register(const internal::v1::RegisterBackup& backup, Keyspace* keyspace) {
 }
 
 }  // namespace
+
+const Keyspace* HolderOf(const ClusterState& state, std::string_view name) {
+  const auto found = std::ranges::find_if(state.keyspaces(), [name](const Keyspace& each) {
+    return each.dropped_name().empty() && RealName(each.name()) == name;
+  });
+  return found == state.keyspaces().end() ? nullptr : &*found;
+}
 
 absl::StatusOr<bool> ExistsAlready(const ClusterState& state, const Keyspace& wanted) {
   const Keyspace* const found = HolderOf(state, wanted.name());

@@ -4,6 +4,7 @@
 #define SERVER_CLUSTER_STATE_CLUSTER_STATE_HIDDEN_H_
 
 #include <cstdint>
+#include <string_view>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -18,6 +19,9 @@ inline constexpr uint64_t kCountDownStepMs = 600'000;
 inline constexpr uint64_t kBackupKeepMs = 3'600'000;
 inline constexpr int kBackupJobsMax = 16;
 
+// Returns the keyspace that has the name or reserves it, or null.
+[[nodiscard]] const kv::v1::Keyspace* HolderOf(const internal::v1::ClusterState& state,
+                                               std::string_view name);
 // Returns true if `wanted`, whose policy is complete, exists or is being restored as described.
 // Fails with KEYSPACE_EXISTS if anything else has or reserves its name.
 [[nodiscard]] absl::StatusOr<bool> ExistsAlready(const internal::v1::ClusterState& state,

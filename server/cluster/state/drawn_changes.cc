@@ -68,9 +68,8 @@ ClusterCommand DrawnChanges::Draw() {
   } else {
     const auto& keyspace =
         state_.keyspaces(static_cast<int>(Below(static_cast<uint64_t>(state_.keyspaces_size()))));
-    if (kind == 7) {
-      command.mutable_drop_keyspace()->set_name(keyspace.name());
-      command.mutable_drop_keyspace()->set_keyspace_id(keyspace.keyspace_id());
+    if (kind == 7 || (IsHidden(keyspace) && kind < 12)) {
+      DrawHiding(keyspace, &command);
     } else if (kind < 12) {
       DrawPolicyChange(keyspace, &command);
     } else {
@@ -90,6 +89,7 @@ void DrawnChanges::DrawNewKeyspace(internal::v1::CreateKeyspace* create) {
   create->set_planned_epoch(state_.epoch());
   kv::v1::Keyspace* const keyspace = create->mutable_keyspace();
   keyspace->set_name(std::string(1, static_cast<char>('a' + Below(6))));
+  keyspace->set_restoring(Below(4) == 0);
   keyspace->mutable_policy()->set_replication(Below(2) == 0 ? kv::v1::REPLICATION_RAFT
                                                             : kv::v1::REPLICATION_QUORUM);
   keyspace->mutable_policy()->set_partitions(1U << Below(5));
@@ -101,6 +101,28 @@ void DrawnChanges::DrawNewKeyspace(internal::v1::CreateKeyspace* create) {
       partition->add_replicas()->set_node_id(1 + (first + replica) %
                                                      static_cast<uint64_t>(state_.nodes_size()));
     }
+  }
+}
+
+void DrawnChanges::DrawHiding(const kv::v1::Keyspace& keyspace, ClusterCommand* command) {
+  const uint64_t id = keyspace.keyspace_id();
+  const uint64_t kind = Below(4);
+  if (kind == 0) {
+    command->mutable_register_backup()->add_keyspace_ids(id);
+    command->mutable_register_backup()->set_job_id(1);
+    command->mutable_register_backup()->set_end(!keyspace.backups().empty());
+  } else if (!IsHidden(keyspace)) {
+    command->mutable_drop_keyspace()->set_name(keyspace.name());
+    command->mutable_drop_keyspace()->set_keyspace_id(id);
+    command->mutable_drop_keyspace()->set_keep_ms(kind - 1);
+  } else if (kind == 1) {
+    command->mutable_show_keyspaces()->add_keyspace_ids(id);
+  } else if (kind == 2) {
+    command->mutable_erase_keyspaces()->add_keyspace_ids(id);
+  } else {
+    command->mutable_count_down()->set_keyspace_id(id);
+    command->mutable_count_down()->set_from_ms(keyspace.keep_ms());
+    command->mutable_count_down()->set_to_ms(keyspace.keep_ms() / 2);
   }
 }
 

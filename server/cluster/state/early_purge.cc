@@ -9,6 +9,7 @@
 #include "fmt/format.h"
 #include "server/cluster/state/access.h"
 #include "server/cluster/state/disk_capacities.h"
+#include "server/cluster/state/keyspace_policy.h"
 
 namespace quorate {
 namespace {
@@ -20,8 +21,8 @@ constexpr uint64_t kFreeBytesPerKeptByteMax = 10;
 
 // Returns the nodes whose disks are too full for moves, and would gain from a purge.
 std::set<NodeId> CrowdedNodes(const ClusterView& view, const NodeObservations& observed,
+                              const DiskCapacities& disks,
                               const std::vector<const Keyspace*>& kept) {
-  const DiskCapacities disks(view.state(), observed);
   std::map<NodeId, uint64_t> kept_bytes;
   for (const Keyspace* const keyspace : kept) {
     for (const kv::v1::PartitionPlacement& placement : keyspace->partitions()) {
@@ -48,23 +49,32 @@ std::set<NodeId> CrowdedNodes(const ClusterView& view, const NodeObservations& o
   return crowded;
 }
 
-std::string WhyPlacementEndsIt(const ClusterView& view, const Keyspace& keyspace,
-                               const std::set<NodeId>& crowded) {
-  const auto usable = std::ranges::count_if(
-      view.state().nodes(), [](const auto& record) { return !record.node().drained(); });
-  if (usable < keyspace.policy().replicas()) {
-    return "too few nodes are left for its replicas";
-  }
+bool HasNodeToMoveTo(const ClusterView& view, const DiskCapacities& disks,
+                     const kv::v1::PartitionPlacement& placement) {
+  return !placement.coming().empty() ||
+         std::ranges::any_of(view.state().nodes(), [&](const auto& record) {
+           const NodeId node(record.node().node_id());
+           return !record.node().drained() && ReplicaOn(node, placement.replicas()) == nullptr &&
+                  disks.FitOn(node, placement.group_id()) != DiskFit::kNone;
+         });
+}
+
+std::string WhyPlacementEndsIt(const ClusterView& view, const DiskCapacities& disks,
+                               const Keyspace& keyspace, const std::set<NodeId>& crowded) {
   for (const kv::v1::PartitionPlacement& placement : keyspace.partitions()) {
-    int removed = 0;
+    int left = 0;
     for (const kv::v1::ReplicaRef& replica : placement.replicas()) {
-      if (crowded.contains(NodeId(replica.node_id()))) {
-        return fmt::format("node {} needs the disk space", replica.node_id());
+      const kv::v1::Node& node = view.node(NodeId(replica.node_id()))->node();
+      if (crowded.contains(NodeId(node.node_id()))) {
+        return fmt::format("node {} needs the disk space", node.node_id());
       }
-      removed += view.node(NodeId(replica.node_id()))->node().removed() ? 1 : 0;
+      if (node.drained() && !node.removed() && !HasNodeToMoveTo(view, disks, placement)) {
+        return fmt::format("no node can take its replica from node {}", node.node_id());
+      }
+      left += node.removed() ? 0 : 1;
     }
-    if (2 * removed > placement.replicas_size()) {
-      return fmt::format("partition {} has lost most of its replicas", placement.partition());
+    if (IsQuorum(keyspace) ? left == 0 : 2 * left <= placement.replicas_size()) {
+      return fmt::format("partition {} has lost too many replicas", placement.partition());
     }
   }
   return "";
@@ -90,13 +100,14 @@ std::optional<EarlyPurge> NextEarlyPurge(const ClusterView& view, const NodeObse
     return std::nullopt;
   }
   std::ranges::sort(kept, {}, &Keyspace::keyspace_id);
-  const std::set<NodeId> crowded = CrowdedNodes(view, observed, kept);
+  const DiskCapacities disks(view.state(), observed);
+  const std::set<NodeId> crowded = CrowdedNodes(view, observed, disks, kept);
   for (const Keyspace* const keyspace : kept) {
     const uint64_t quota = RuleFor(view.access(), keyspace->name()).stored_bytes();
     const auto [bytes, keyspaces] = by_name[keyspace->dropped_name()];
     std::string why = quota != 0 && bytes > quota && keyspaces > 1
                           ? "the keyspaces of its name exceed their storage quota"
-                          : WhyPlacementEndsIt(view, *keyspace, crowded);
+                          : WhyPlacementEndsIt(view, disks, *keyspace, crowded);
     if (!why.empty()) {
       return EarlyPurge{.keyspace = keyspace, .why = std::move(why)};
     }

@@ -4,6 +4,7 @@
 #include <cstdint>
 
 #include "absl/container/flat_hash_set.h"
+#include "proto/keyspace_settings.h"
 
 namespace quorate {
 
@@ -17,6 +18,9 @@ PartitionCounts CountPartitions(const internal::v1::ClusterState& state,
   }
   PartitionCounts counts;
   for (const kv::v1::Keyspace& keyspace : state.keyspaces()) {
+    if (IsHidden(keyspace)) {
+      continue;
+    }
     for (const kv::v1::PartitionPlacement& placement : keyspace.partitions()) {
       const auto there =
           std::count_if(placement.replicas().begin(), placement.replicas().end(),

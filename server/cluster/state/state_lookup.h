@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "internal/v1/cluster_state.pb.h"
+#include "proto/keyspace_settings.h"
 #include "raft/types.h"
 
 namespace quorate {
@@ -44,17 +45,6 @@ struct GroupPlace {
 // Returns how many groups, including the meta group, have or are getting a replica on each node.
 // Nodes without any are absent.
 [[nodiscard]] std::map<NodeId, uint64_t> ReplicaCounts(const internal::v1::ClusterState& state);
-
-// A hidden keyspace is placed, moved and repaired like any other, but clients cannot list or use
-// it.
-[[nodiscard]] inline bool IsHidden(const kv::v1::Keyspace& keyspace) {
-  return !keyspace.dropped_name().empty() || keyspace.restoring();
-}
-
-// A hidden keyspace is named NAME~ID, which no client can choose. This returns NAME.
-[[nodiscard]] inline std::string_view RealName(std::string_view name) {
-  return name.substr(0, name.find('~'));
-}
 
 }  // namespace quorate
 

@@ -449,7 +449,8 @@ void Applier::Notify(ApplyWork& work, Notices* notices) {
   const raft::LogIndex applied(poisoned_ ? 0 : work.replica->meta().applied_index());
   std::optional<MonotonicTime> due_at;
   if (GroupSlot* const slot = context_->directory.Find(work.replica->group())) {
-    if (const uint64_t due_us = work.replica->meta().next_due_us(); due_us != 0) {
+    if (const uint64_t due_us = work.replica->meta().next_due_us();
+        due_us != 0 && !work.replica->IsBeingLoaded()) {
       due_at = slot->time_zero.load(std::memory_order_relaxed) + std::chrono::microseconds(due_us);
     }
     slot->stats.due_at.store(due_at.value_or(MonotonicTime::max()), std::memory_order_relaxed);

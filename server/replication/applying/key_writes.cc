@@ -140,7 +140,9 @@ AppliedResult KeyWrites::Store(std::string_view key, const NewValue& value, Curr
   if (auto* const change = data_.RecordChange(kv::v1::WATCH_EVENT_KIND_UNSPECIFIED, key)) {
     change->set_due_us(value.expiry_us);
     change->set_stamp(value.version.stamp());
-    change->set_value(value.value.data(), value.value.size());
+    if (!is_touch || data_.keeps_changes) {
+      change->set_value(value.value.data(), value.value.size());
+    }
     if (!is_touch) {
       change->set_kind(kv::v1::WATCH_EVENT_KIND_PUT);
     }

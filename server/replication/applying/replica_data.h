@@ -22,11 +22,12 @@ struct ReplicaData {
   ApplyBatch* batch;
   ReplicaId replica;
   RoutingRule routing{};
-  uint32_t era = 0;                                // for new versions
-  uint64_t age_us = 0;                             // the group's time as of the entry
-  uint64_t* next_due_us = nullptr;                 // ExpiryIndex updates this ReplicaMeta field
-  internal::v1::ChangeRow* changes = nullptr;      // collects the entry's changes, unless null
-  uint64_t term = 0;                               // of the entry
+  uint32_t era = 0;                            // for new versions
+  uint64_t age_us = 0;                         // the group's time as of the entry
+  uint64_t* next_due_us = nullptr;             // ExpiryIndex updates this ReplicaMeta field
+  internal::v1::ChangeRow* changes = nullptr;  // collects the entry's changes, unless null
+  bool keeps_changes = false;                  // `changes` goes to the store, where backups read it
+  uint64_t term = 0;                           // of the entry
   const TransactionTable* transactions = nullptr;  // null: nothing is locked
 
   [[nodiscard]] bool IsLocked(std::string_view key) const {

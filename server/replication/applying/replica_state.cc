@@ -143,7 +143,7 @@ absl::StatusOr<ReplicaState::Outcome> ReplicaState::Apply(const raft::Entry& ent
       return absl::InternalError("the command cannot be decoded");
     }
     // Before the command, which is remembered as of this age.
-    meta_.set_age_us(before.age_us + command->elapsed_us());
+    meta_.set_age_us(before.age_us + (IsBeingLoaded() ? 0 : command->elapsed_us()));
     uint64_t next_due_us = meta_.next_due_us();
     outcome = ApplyCommand(*command, entry.index.value(),
                            {.store = data,
@@ -154,6 +154,7 @@ absl::StatusOr<ReplicaState::Outcome> ReplicaState::Apply(const raft::Entry& ent
                             .age_us = meta_.age_us(),
                             .next_due_us = &next_due_us,
                             .changes = row.get(),
+                            .keeps_changes = keep_changes_ms_ != 0,
                             .term = entry.term.value(),
                             .transactions = &transactions_},
                            cluster);

@@ -64,6 +64,7 @@ Group::Group(HostContext* context, DeadlineQueue* deadlines, std::shared_ptr<App
       writes_(deadlines),
       reads_(deadlines),
       lock_waiters_(deadlines),
+      pause_(&context->metrics),
       leadership_(context, deadlines),
       snapshots_(context->snapshots),
       log_compaction_(spec_.group, context->options, &context->retained_logs),

@@ -23,8 +23,8 @@ class InflightWrites {
  public:
   explicit InflightWrites(DeadlineQueue* deadlines) : deadlines_(deadlines) {}
 
-  // Counts unfinished writes, including those gathered and those handed to the apply loop.
   [[nodiscard]] bool HasGathered() const { return !gathered_.empty(); }
+  // Counts unfinished writes, including those gathered and those handed to the apply loop.
   [[nodiscard]] size_t size() const { return open_ + gathered_.size(); }
 
   // Gathers the writes of the next entry, within one turn. Returns false if `write` cannot share

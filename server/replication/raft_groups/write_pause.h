@@ -3,8 +3,10 @@
 
 #include <chrono>
 #include <optional>
+#include <utility>
 
 #include "internal/v1/command.pb.h"
+#include "server/replication/host_metrics.h"
 #include "server/runtime/runtime.h"
 
 namespace quorate {
@@ -19,33 +21,44 @@ class WritePause {
   // A pause ends by itself after this, since its coordinator may be gone.
   static constexpr Duration kLongest = std::chrono::seconds(1);
 
+  // `metrics` must outlive it.
+  explicit WritePause(HostMetrics* metrics) : metrics_(metrics) {}
+
   void Take(const internal::v1::PauseCommand& step, MonotonicTime now) {
     using internal::v1::PauseCommand;
-    if (step.kind() == PauseCommand::KIND_SETTLE) {
+    if (step.kind() == PauseCommand::KIND_RELEASE) {
+      settles_until_ = now;
+      EndHold(now);
+    } else if (step.kind() != PauseCommand::KIND_PROBE) {
       settles_until_ = now + kLongest;
-    } else if (step.kind() == PauseCommand::KIND_HOLD) {
-      settles_until_ = now + kLongest;
-      holds_until_ = holds_until_.value_or(settles_until_);
-    } else if (step.kind() == PauseCommand::KIND_RELEASE) {
-      *this = {};
+    }
+    if (step.kind() == PauseCommand::KIND_HOLD && !holds_since_) {
+      holds_since_ = now;
     }
   }
 
   // Ends the hold and returns true if it has lasted too long.
   [[nodiscard]] bool TimesOut(MonotonicTime now) {
-    const bool is_over = holds_until_ && now >= *holds_until_;
+    const bool is_over = holds_since_ && now - *holds_since_ >= kLongest;
     if (is_over) {
-      holds_until_.reset();
+      EndHold(now);
     }
     return is_over;
   }
 
   [[nodiscard]] bool RefusesPrepares(MonotonicTime now) const { return now < settles_until_; }
-  [[nodiscard]] bool HoldsWrites() const { return holds_until_.has_value(); }
+  [[nodiscard]] bool HoldsWrites() const { return holds_since_.has_value(); }
 
  private:
+  void EndHold(MonotonicTime now) {
+    if (const auto since = std::exchange(holds_since_, std::nullopt)) {
+      metrics_->CountPause(now - *since);
+    }
+  }
+
+  HostMetrics* const metrics_;
   MonotonicTime settles_until_{};
-  std::optional<MonotonicTime> holds_until_;
+  std::optional<MonotonicTime> holds_since_;
 };
 
 }  // namespace quorate

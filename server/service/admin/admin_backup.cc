@@ -10,6 +10,7 @@
 #include "proto/error_detail.h"
 #include "server/cluster/state/access.h"
 #include "server/cluster/state/cluster_state.h"
+#include "server/cluster/state/cluster_state_hidden.h"
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/service/admin/admin_service.h"
 #include "server/service/admin/plan_keyspace.h"
@@ -71,11 +72,23 @@ absl::StatusOr<kv::v1::Keyspace> KeyspaceToRestore(const kv::v1::BeginRestoreReq
   return wanted;
 }
 
-const kv::v1::Keyspace* RestoreOf(const ClusterState& state, const std::string& name) {
-  const auto found = std::ranges::find_if(state.keyspaces(), [&name](const auto& each) {
-    return each.restoring() && RealName(each.name()) == name;
-  });
-  return found == state.keyspaces().end() ? nullptr : &*found;
+Planned PlanFinishRestore(const ClusterState& state, const kv::v1::FinishRestoreRequest& request) {
+  ClusterCommand command;
+  for (int i = 0; i < request.names_size(); ++i) {
+    const kv::v1::Keyspace* const keyspace = FindKeyspaceById(state, request.keyspace_ids(i));
+    if (request.keyspace_ids(i) >= state.next_keyspace_id()) {
+      return MakeError(kv::v1::REASON_NO_LEADER, kv::v1::OUTCOME_NOT_DONE,
+                       "this node has not stored the newest cluster state yet");
+    }
+    if (keyspace == nullptr || RealName(keyspace->name()) != request.names(i)) {
+      return MakeError(kv::v1::REASON_KEYSPACE_NOT_FOUND, kv::v1::OUTCOME_NOT_DONE,
+                       fmt::format("the restore of {} was purged", request.names(i)));
+    }
+    if (keyspace->restoring()) {
+      command.mutable_show_keyspaces()->add_keyspace_ids(keyspace->keyspace_id());
+    }
+  }
+  return command.has_show_keyspaces() ? std::optional(command) : std::nullopt;
 }
 
 }  // namespace
@@ -116,15 +129,10 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::RegisterBac
 
 void NodeAdminService::Handle(const CallContext& call, const kv::v1::ReadRecordsRequest& request,
                               Reply<kv::v1::RecordPage> reply) {
-  // A dropped keyspace can be read only by those who could undrop it.
-  const View view = context_->view->Get();
-  const kv::v1::Keyspace* const keyspace =
-      view == nullptr ? nullptr : FindKeyspaceById(view->state(), request.keyspace_id());
-  google::protobuf::RepeatedPtrField<std::string> hidden;
-  if (keyspace != nullptr && IsHidden(*keyspace)) {
-    *hidden.Add() = request.keyspace();
-  }
-  absl::Status status = CheckAdminOfAll(call, hidden);
+  // The guard has audited and charged it as a read. It also shows values that were overwritten.
+  google::protobuf::RepeatedPtrField<std::string> names;
+  *names.Add() = request.keyspace();
+  absl::Status status = CheckAdminOfAll(call, names);
   status.ok() ? parts_.backups->Handle(call, request, std::move(reply)) : reply(std::move(status));
 }
 
@@ -156,13 +164,13 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::BeginRestor
     return command;
   };
   change->is_visible = [name = request.name()](const ClusterView& view) {
-    return RestoreOf(view.state(), name) != nullptr;
+    return HolderOf(view.state(), name) != nullptr;
   };
   change->done = [name = request.name(), reply = std::move(reply)](
                      const absl::StatusOr<ClusterState>& state, bool /*changed*/) mutable {
     kv::v1::BeginRestoreResponse response;
     if (state.ok()) {
-      response.set_keyspace_id(RestoreOf(*state, name)->keyspace_id());
+      response.set_keyspace_id(HolderOf(*state, name)->keyspace_id());
     }
     state.ok() ? reply(std::move(response)) : reply(state.status());
   };
@@ -185,24 +193,8 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::FinishResto
     return;
   }
   const auto change = NewChange(call, /*dry_run=*/false);
-  change->plan = [request](const ClusterView& view) -> Planned {
-    ClusterCommand command;
-    for (int i = 0; i < request.names_size(); ++i) {
-      const kv::v1::Keyspace* const keyspace =
-          FindKeyspaceById(view.state(), request.keyspace_ids(i));
-      if (request.keyspace_ids(i) >= view.state().next_keyspace_id()) {
-        return MakeError(kv::v1::REASON_NO_LEADER, kv::v1::OUTCOME_NOT_DONE,
-                         "this node has not stored the newest cluster state yet");
-      }
-      if (keyspace == nullptr || RealName(keyspace->name()) != request.names(i)) {
-        return MakeError(kv::v1::REASON_KEYSPACE_NOT_FOUND, kv::v1::OUTCOME_NOT_DONE,
-                         fmt::format("the restore of {} was purged", request.names(i)));
-      }
-      if (keyspace->restoring()) {
-        command.mutable_show_keyspaces()->add_keyspace_ids(keyspace->keyspace_id());
-      }
-    }
-    return command.has_show_keyspaces() ? std::optional(command) : std::nullopt;
+  change->plan = [request](const ClusterView& view) {
+    return PlanFinishRestore(view.state(), request);
   };
   change->done = [reply = std::move(reply)](const absl::StatusOr<ClusterState>& state,
                                             bool /*changed*/) mutable {

@@ -72,7 +72,7 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::DropKeyspac
 
 void NodeAdminService::Handle(const CallContext& call, const kv::v1::UndropKeyspaceRequest& request,
                               Reply<kv::v1::UndropKeyspaceResponse> reply) {
-  if (absl::Status status = CheckKeyspaceName("name", request.name()); !status.ok()) {
+  if (absl::Status status = CheckKeyspaceName("name", RealName(request.name())); !status.ok()) {
     reply(std::move(status));
     return;
   }
@@ -82,7 +82,10 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::UndropKeysp
                   id](const ClusterView& view) -> absl::StatusOr<std::optional<ClusterCommand>> {
     *id = 0;
     for (const kv::v1::Keyspace& keyspace : view.state().keyspaces()) {
-      *id = keyspace.dropped_name() == name ? std::max(*id, keyspace.keyspace_id()) : *id;
+      if (!keyspace.dropped_name().empty() &&
+          (keyspace.dropped_name() == name || keyspace.name() == name)) {
+        *id = std::max(*id, keyspace.keyspace_id());
+      }
     }
     if (*id == 0) {
       return MakeError(kv::v1::REASON_KEYSPACE_NOT_FOUND, kv::v1::OUTCOME_NOT_DONE,

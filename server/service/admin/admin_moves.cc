@@ -110,6 +110,15 @@ absl::StatusOr<std::optional<ClusterCommand>> PlanRecovery(
   return command;
 }
 
+// Dropped keyspaces are left out, since one that cannot move is purged.
+auto PlanMovesOfLiveData(ClusterState state, const NodeObservations& observed) {
+  auto& keyspaces = *state.mutable_keyspaces();
+  keyspaces.erase(std::remove_if(keyspaces.begin(), keyspaces.end(),
+                                 [](const auto& each) { return each.keep_ms() != 0; }),
+                  keyspaces.end());
+  return PlanMoves(state, observed);
+}
+
 absl::StatusOr<std::optional<ClusterCommand>> PlanNodeState(const ClusterState& state,
                                                             const NodeObservations& observed,
                                                             const kv::v1::DrainNodeRequest& asked) {
@@ -140,7 +149,7 @@ absl::StatusOr<std::optional<ClusterCommand>> PlanNodeState(const ClusterState& 
   // A live node whose replicas fit nowhere else would drain for ever. For a dead node, the replicas
   // that do fit are still rebuilt.
   if (!asked.undo() && alive) {
-    if (const auto moves = PlanMoves(tried, observed); !moves.ok()) {
+    if (const auto moves = PlanMovesOfLiveData(std::move(tried), observed); !moves.ok()) {
       return InvalidField("node_id", std::string(moves.status().message()));
     }
   }
@@ -158,7 +167,7 @@ void AddPlannedMoves(const ClusterState& state, const NodeObservations& observed
     planned->set_from_node(node_id.value());
     planned->set_to_node(meta->to_nodes_size() > 0 ? meta->to_nodes(0) : 0);
   }
-  const auto moves = PlanMoves(state, observed);
+  const auto moves = PlanMovesOfLiveData(state, observed);
   if (!moves.ok()) {
     return;
   }

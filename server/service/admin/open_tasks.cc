@@ -276,7 +276,7 @@ TaskSurvey SurveyTasks(const ClusterView& view, const NodeObservations& observed
   }
   for (const BlockedPartition& each : blocked) {
     // It may have been found on an earlier state, with other keyspaces.
-    const Keyspace* const keyspace = view.keyspace(each.keyspace);
+    const Keyspace* const keyspace = FindKeyspace(view.state(), each.keyspace);
     const auto partition = static_cast<int>(each.partition);
     if (each.keyspace.empty()) {
       SurveyBlocked(nullptr, meta, each, nodes, &survey);

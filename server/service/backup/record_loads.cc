@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "absl/container/flat_hash_set.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "server/cluster/state/keyspace_policy.h"
@@ -22,6 +23,8 @@ using kv::v1::StoredRecord;
 
 // Later stamps are lowered, or a wrong clock of the source would set this cluster's time.
 constexpr int64_t kStampAheadUsMax = 60'000'000;
+// Owners that were apart can unite more siblings than one write may leave.
+constexpr int kLoadedSiblingsMax = 1024;
 
 // Returns what is wrong with the record, or null.
 const char* FaultOfRecord(const StoredRecord& record, const GroupPlace& place) {
@@ -37,14 +40,16 @@ const char* FaultOfRecord(const StoredRecord& record, const GroupPlace& place) {
   if (record.ttl_ms() > kTtlMsMax || (record.ttl_ms() != 0 && KeepsSiblings(policy))) {
     return "the keyspace does not allow its ttl";
   }
-  return record.siblings().empty() || KeepsSiblings(policy) ? nullptr
-                                                            : "the keyspace has no siblings";
+  return record.siblings_size() <= (KeepsSiblings(policy) ? kLoadedSiblingsMax : 0)
+             ? nullptr
+             : "it has too many siblings";
 }
 
 // Checks the records, and gives them their versions in this keyspace.
 absl::Status AdoptRecords(const GroupPlace& place, WallMicros now_us, LoadRecordsRequest* request) {
   const uint32_t era = EraOf(*place.keyspace, *place.placement);
   uint64_t last = request->after();
+  absl::flat_hash_set<std::string_view, std::hash<std::string_view>> keys;
   for (StoredRecord& record : *request->mutable_records()) {
     const char* const fault =
         record.number() <= std::exchange(last, record.number()) || last > request->through()
@@ -52,6 +57,10 @@ absl::Status AdoptRecords(const GroupPlace& place, WallMicros now_us, LoadRecord
             : FaultOfRecord(record, place);
     if (fault != nullptr) {
       return InvalidField("records", fmt::format("number {}: {}", record.number(), fault));
+    }
+    if (IsQuorum(*place.keyspace) && !keys.insert(record.key()).second) {
+      return InvalidField("records",
+                          fmt::format("number {}: its key came before", record.number()));
     }
     if (const auto version = Version::FromBytes(record.version())) {
       const uint64_t stamp =

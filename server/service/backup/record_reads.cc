@@ -53,7 +53,7 @@ Coroutine<RecordPage> RecordReads::Read(SharedView view, GroupPlace place,
                                         ReadRecordsRequest request, MonotonicTime deadline) {
   request.set_page_bytes(std::clamp<uint32_t>(request.page_bytes(), 1, kRecordPageBytesMax));
   if (!IsQuorum(*place.keyspace)) {
-    co_return co_await ReadReplicas(place, std::move(request), deadline);
+    co_return co_await ReadReplicas(place, std::move(request), deadline, /*has_probed=*/false);
   }
   QuorumPartition partition = QuorumPartitionIn(*view, *place.keyspace, *place.placement,
                                                 OwnersThatMeetAllWrites(*place.keyspace));
@@ -62,7 +62,7 @@ Coroutine<RecordPage> RecordReads::Read(SharedView view, GroupPlace place,
 }
 
 Coroutine<RecordPage> RecordReads::ReadReplicas(GroupPlace place, ReadRecordsRequest request,
-                                                MonotonicTime deadline) {
+                                                MonotonicTime deadline, bool has_probed) {
   ForwardingClient& client = *sender_->parts().client;
   const GroupId group(place.placement->group_id());
   std::vector<kv::v1::ReplicaRef> replicas(place.placement->replicas().begin(),
@@ -72,7 +72,6 @@ Coroutine<RecordPage> RecordReads::ReadReplicas(GroupPlace place, ReadRecordsReq
               replicas.end());
   PassedRequest passed = ReplicaRequestOf(place, request);
   std::string why;
-  size_t asked = 0;
   size_t gaps = 0;
   bool lacks_history = false;
   for (const kv::v1::ReplicaRef& replica : replicas) {
@@ -87,18 +86,18 @@ Coroutine<RecordPage> RecordReads::ReadReplicas(GroupPlace place, ReadRecordsReq
     if (answer.ok()) {
       co_return std::move(*answer->mutable_records());
     }
-    ++asked;
     gaps += ReasonOf(answer.status()) == kv::v1::REASON_CHANGES_GONE ? 1 : 0;
     lacks_history = lacks_history || ReasonOf(answer.status()) == kReplicaKeepsNoChanges;
     why += fmt::format("; node {}: {}", node.value(), std::string(answer.status().message()));
   }
-  if (lacks_history) {  // a replica begins its history with its next entry
+  if (lacks_history && !has_probed) {  // a replica begins its history with its next entry
     internal::v1::Command probe;
     probe.mutable_pause();
     CO_TRY(sender_->Send(group, std::move(probe), deadline));
+    co_return co_await ReadReplicas(place, std::move(request), deadline, /*has_probed=*/true);
   }
   // A minority may be cut off, and have nothing but an older history.
-  const bool is_gap = gaps == asked && 2 * gaps > replicas.size();
+  const bool is_gap = 2 * gaps > replicas.size();
   co_return MakeError(is_gap ? kv::v1::REASON_CHANGES_GONE : kReplicaIsBehind,
                       kv::v1::OUTCOME_NOT_DONE,
                       fmt::format("{} cannot be read{}", sender_->NameOf(group), why));

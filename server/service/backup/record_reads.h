@@ -32,7 +32,7 @@ class RecordReads final : public NodeRequestServer {
   static constexpr size_t kReadingMax = 8;
 
   Coroutine<kv::v1::RecordPage> ReadReplicas(GroupPlace place, kv::v1::ReadRecordsRequest request,
-                                             MonotonicTime deadline);
+                                             MonotonicTime deadline, bool has_probed);
   Coroutine<kv::v1::RecordPage> ReadOwners(QuorumPartition partition,
                                            kv::v1::ReadRecordsRequest request,
                                            MonotonicTime deadline);

@@ -98,21 +98,27 @@ absl::StatusOr<kv::v1::RecordPage> ReadReplicaRecords(const DataStore& data,
   cursor.set_stamp(std::max(after, through));
   cursor.set_time_us(meta->age_us());
   size_t bytes = 0;
+  uint64_t reached = after;
   status = data.ReadChanges(snapshot, replica, after, [&](const ChangeRow& row) {
     if (row.stamp() > through) {
       return false;
     }
-    bytes += AddChanges(row, &page);
-    if (bytes >= request.page_bytes()) {
-      cursor.set_stamp(row.stamp());
-      page.set_more(true);
+    // A row is never split, so a large one gets a page of its own.
+    page.set_more(bytes != 0 && bytes + row.ByteSizeLong() > request.page_bytes());
+    if (!page.more()) {
+      bytes += AddChanges(row, &page);
+      reached = row.stamp();
     }
     return !page.more();
   });
   if (!status.ok()) {
     return status;
   }
-  if (page.more() || cursor.keys_done() || request.changes_only() || request.through_stamp() != 0) {
+  cursor.set_stamp(page.more() ? reached : cursor.stamp());
+  const bool wants_keys =
+      !cursor.keys_done() && !request.changes_only() && request.through_stamp() == 0;
+  page.set_more(page.more() || (wants_keys && bytes >= request.page_bytes()));
+  if (page.more() || !wants_keys) {
     return page;
   }
   // Having a time limit, even one that never comes, ends the page after very many deleted keys.

@@ -1,5 +1,6 @@
 #include "server/service/guard/call_description.h"
 
+#include "proto/keyspace_settings.h"
 #include "server/cluster/state/keyspace_policy.h"
 
 namespace quorate {
@@ -14,7 +15,7 @@ CallDescription::CallDescription(std::string_view method_name, Permission needed
   }
   if (is_for_keys() || permission == Permission::kKeyspaceAdmin) {
     // A name that is too long must not be cut to a valid one.
-    need.keyspace = keyspace.substr(0, kKeyspaceNameBytesMax + 1);
+    need.keyspace = RealName(keyspace).substr(0, kKeyspaceNameBytesMax + 1);
   }
   need.always = permission == Permission::kChangeUsers;
 }

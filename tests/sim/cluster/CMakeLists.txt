@@ -24,6 +24,11 @@ quorate_test(sim_cluster_test
     lock_test.cc meta_outage_test.cc node_repair_test.cc outage_test.cc pacelc_test.cc partition_shape_test.cc purge_test.cc quorum_batch_test.cc receipt_check_test.cc receipt_test.cc rebuild_test.cc recover_test.cc rejoin_test.cc repair_test.cc replica_read_test.cc rivals_judge_test.cc run_plan_test.cc run_test.cc sloppy_test.cc upgrade_test.cc histories_test.cc any_node_test.cc watch_judge_test.cc watch_test.cc access_test.cc slow_link_test.cc stale_policy_test.cc transaction_test.cc ${QUORATE_SIM_MAIN}
   DEPENDS quorate_sim_run)
 
+quorate_test(sim_backup_test
+  LABELS sim-fast
+  SOURCES backup_faults_test.cc backup_test.cc ${QUORATE_SIM_MAIN}
+  DEPENDS quorate_kvctl quorate_sim_cluster)
+
 quorate_test(sim_load_test OPTIMISED
   LABELS sim
   SOURCES allocator.cc load_test.cc ${QUORATE_SIM_MAIN}

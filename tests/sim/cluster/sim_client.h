@@ -25,6 +25,7 @@ class SimClient {
   SimClient& operator=(const SimClient&) = delete;
 
   [[nodiscard]] client::ClientCore& core() { return core_; }
+  [[nodiscard]] const Clock& clock() const { return clock_; }
   [[nodiscard]] const SimTransport& transport() const { return transport_; }
 
  private:

@@ -98,7 +98,7 @@ void AddKeyspaceDropCommands(Command& keyspace) {
 
   Command& undrop = keyspace.Add("undrop", "Bring back a dropped keyspace that is still kept",
                                  RunKeyspaceUndrop, flags);
-  undrop.Argument("NAME", &flags.name);
+  undrop.Argument("NAME", &flags.name, "or its NAME~ID");
   undrop.Flag("--dry-run", &flags.dry_run, "only show whether it can be done");
   undrop.examples = {{"kvctl keyspace undrop orders", "undo the last drop of that name"}};
 

@@ -13,6 +13,7 @@
 #include "client/src/convert.h"
 #include "fmt/format.h"
 #include "fmt/ranges.h"
+#include "proto/keyspace_settings.h"
 #include "quorate/explain.h"
 #include "tools/kvctl/admin/meta_call.h"
 #include "tools/kvctl/admin/node_statuses.h"
@@ -284,7 +285,7 @@ int ListHiddenKeyspaces(Context& context, client::Client* client) {
   Table table({"keyspace", "state", "kept for"});
   Json all = Json::array();
   for (const kv::v1::Keyspace& keyspace : state.response.keyspaces()) {
-    if (keyspace.restoring() || !keyspace.dropped_name().empty()) {
+    if (IsHidden(keyspace)) {
       const char* const what = keyspace.restoring()      ? "restoring"
                                : keyspace.keep_ms() != 0 ? "dropped"
                                                          : "erasing";

@@ -177,11 +177,17 @@ int ListCommand(Context& context, const BackupFlags& /*flags*/, BackupRun& run, 
 
 int VerifyCommand(Context& context, const BackupFlags& flags, BackupRun& run, FileStore& store,
                   std::vector<Backup> backups) {
-  std::erase_if(backups, [](const Backup& backup) { return backup.manifests.empty(); });
-  if (backups.empty()) {
+  const Backup newest = std::ranges::max(backups, {}, &Backup::last_manifest);
+  if (newest.manifests.empty()) {
     return run.Fail(absl::NotFoundError(store.Locate("") + " has no finished backup"));
   }
-  backups.erase(backups.begin(), flags.newest ? backups.end() - 1 : backups.begin());
+  std::erase_if(backups, [&](const Backup& backup) {
+    if (backup.manifests.empty() && (!flags.newest || backup.name > newest.name)) {
+      run.Notify("unfinished", store.Locate(backup.name) +
+                                   " has no manifest: it is unfinished, and cannot be restored");
+    }
+    return backup.manifests.empty() || (flags.newest && backup.name != newest.name);
+  });
   ProgressState read;
   for (const Backup& backup : backups) {
     read.bytes_total += SizeOf(backup);
@@ -216,7 +222,8 @@ int PruneCommand(Context& context, const BackupFlags& flags, BackupRun& run, Fil
                  std::vector<Backup> backups) {
   const auto keep_for = LongDuration(flags.keep_for.value_or(""));
   if (flags.keep_for ? !keep_for : !flags.keep) {
-    return context.FailUsage("say what to keep: --keep 7, or --keep-for 30d");
+    return context.FailUsage(flags.keep_for ? "--keep-for: a time with its unit, such as 30d"
+                                            : "say what to keep: --keep 7, or --keep-for 30d");
   }
   const absl::Time now = absl::Now();
   const auto unwanted =
@@ -230,7 +237,8 @@ int PruneCommand(Context& context, const BackupFlags& flags, BackupRun& run, Fil
   Table table({"backup", "size", "deleted"});
   Json all = Json::array();
   for (const Backup& backup : *unwanted) {
-    if (const absl::Status status = flags.dry_run ? absl::OkStatus() : DeleteBackup(store, backup);
+    if (const absl::Status status =
+            flags.dry_run ? absl::OkStatus() : DeleteBackup(store, backup.name);
         !status.ok()) {
       return run.Fail(status);
     }

@@ -5,8 +5,10 @@
 #include <functional>
 #include <utility>
 
+#include "absl/strings/strip.h"
 #include "common/text_parsing.h"
 #include "fmt/format.h"
+#include "tools/kvctl/backup/file_names.h"
 #include "tools/kvctl/backup/s3_store.h"
 #include "tools/kvctl/output/encoding.h"
 #include "tools/kvctl/output/text_format.h"
@@ -16,7 +18,6 @@ namespace quorate::kvctl {
 void AddStoreFlags(Command& command, StoreFlags& flags) {
   command.Argument("URL", &flags.url, "a directory, or s3://BUCKET/PREFIX")
       .NotEmpty()
-      .Verbatim()
       .CompleteAs("FILE");
   command.Flag("--s3-endpoint URL", &flags.s3.endpoint, "default: $AWS_ENDPOINT_URL, or Amazon S3");
   command.Flag("--s3-region NAME", &flags.s3.region, "default: $AWS_REGION, or us-east-1");
@@ -37,7 +38,10 @@ void AddRateFlag(Command& command, uint64_t* bytes_per_second) {
 }
 
 FileStore* BackupRun::OpenStore(const StoreFlags& flags) {
-  if (flags.url.starts_with("s3://")) {
+  const std::string url(absl::StripSuffix(flags.url, "/"));
+  if (IsBackupName(url.substr(url.rfind('/') + 1))) {
+    context_.FailUsage("URL is the directory above this backup; `restore --at` chooses a backup");
+  } else if (flags.url.starts_with("s3://")) {
     auto settings = S3SettingsOf(flags.url, flags.s3, [](const char* name) {
       const char* const value = std::getenv(name);
       return std::string(value == nullptr ? "" : value);
@@ -105,6 +109,7 @@ int BackupRun::Fail(const absl::Status& error) {
       return context_.FailAs(kExitNotAuthorised, ReasonName(client::Reason::kNotAuthorised),
                              message);
     case absl::StatusCode::kAborted:
+    case absl::StatusCode::kUnavailable:
       return context_.FailAs(kExitCannotServe, ReasonName(client::Reason::kCannotServe), message);
     case absl::StatusCode::kDataLoss:
       return context_.FailAs(kExitRefused, ReasonName(client::Reason::kCorrupt), message);

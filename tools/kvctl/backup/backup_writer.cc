@@ -8,6 +8,7 @@
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "tools/kvctl/backup/file_names.h"
+#include "tools/kvctl/output/encoding.h"
 
 namespace quorate::kvctl {
 namespace {
@@ -41,6 +42,8 @@ void BackupWriter::Open(std::string backup, Manifest state) {
   backup_ = std::move(backup);
   state_ = std::move(state);
   settings_.clear();
+  first_manifest_.clear();
+  can_resume_ = false;
   file_ = RecordFileWriter();
   reader_.emplace(link_, &state_, RoutingHash(backup_) | 1,
                   [this](const auto& keyspace, const auto& page) { return Add(keyspace, page); });
@@ -65,7 +68,15 @@ absl::Status BackupWriter::Resume() {
     return backups.status();
   }
   const Backup newest = backups->empty() ? Backup() : backups->back();
-  const std::string last = newest.manifests.empty() ? "" : newest.manifests.back();
+  const std::string last = newest.last_manifest();
+  if (const auto other =
+          last.empty() ? absl::NotFoundError("") : ReadManifest(*store_, newest.name, last);
+      other.ok() && other->cluster_id() != cluster->cluster_id()) {
+    link_->options().notify(
+        "other-cluster",
+        fmt::format("{} is of another cluster, and a restore of it will need --at {}",
+                    store_->Locate(newest.name), Printable(other->time())));
+  }
   const auto read_if_ours = [&](const std::string& name) -> std::optional<Manifest> {
     auto state = newest.files.contains(name) && (options_.follow_for || last.empty())
                      ? ReadManifest(*store_, newest.name, name)
@@ -85,6 +96,8 @@ absl::Status BackupWriter::Resume() {
     OpenNew();
     return absl::OkStatus();
   }
+  first_manifest_ = last.empty() ? "" : newest.manifests.front();
+  can_resume_ = true;
   link_->options().notify("resumed", "continuing " + store_->Locate(backup_));
   return absl::OkStatus();
 }
@@ -106,10 +119,15 @@ absl::StatusOr<BackupWriter::Saved> BackupWriter::Save() {
     OpenNew();
     saved = SaveNext();
   }
-  if (!saved.ok() && reader_) {
+  if (!saved.ok()) {
     // After an error of the store, the state may be ahead of the files.
-    if (link_->ResultOf(saved.status()) != nullptr || absl::IsAborted(saved.status())) {
+    const bool cluster_failed = link_->ResultOf(saved.status()) != nullptr;
+    if (cluster_failed || absl::IsAborted(saved.status())) {
       SaveProgress().IgnoreError();  // it only saves work
+    }
+    // Jobs are limited, and each try would leave another.
+    if (!can_resume_ && !cluster_failed) {
+      reader_->Register({}, /*end=*/true).IgnoreError();
     }
     reader_.reset();
   }
@@ -122,9 +140,7 @@ absl::StatusOr<BackupWriter::Saved> BackupWriter::SaveNext() {
     return has_saved_ ? absl::OkStatus() : reader_->CheckAllFound();
   };
   absl::Status status = reader_->Begin();
-  if (status.ok() && !(status = check_names()).ok()) {
-    reader_->Register({}, /*end=*/true).IgnoreError();
-  }
+  status = status.ok() ? check_names() : status;
   status = status.ok() ? reader_->ReadSnapshot() : status;
   status = status.ok() ? check_names() : status;
   status = status.ok() ? ReadAccess() : status;
@@ -147,7 +163,7 @@ absl::StatusOr<BackupWriter::Saved> BackupWriter::SaveNext() {
     saved.snapshot.name = *name;
   }
   if (*has_progress) {
-    store_->Delete(backup_ + "/" + kProgressName).IgnoreError();  // it is outdated, so ignored
+    store_->Delete(PathIn(backup_, kProgressName)).IgnoreError();  // it is outdated, so ignored
   }
   saved.snapshot.manifest = state_;
   ContinueAfter(saved.snapshot.name);
@@ -184,7 +200,7 @@ absl::Status BackupWriter::FlushFile() {
   file.set_sha256(Sha256Of(bytes));
   file.set_name(RecordsName(keyspace->name(), file.sha256()));
   *keyspace->add_files() = file;
-  return store_->Put(backup_ + "/" + file.name(), bytes);
+  return store_->Put(PathIn(backup_, file.name()), bytes);
 }
 
 absl::Status BackupWriter::SaveProgress() {
@@ -196,7 +212,9 @@ absl::Status BackupWriter::SaveProgress() {
   }
   Manifest progress = state_;
   progress.set_time(TimeText(link_->WallNow()));
-  return store_->Put(backup_ + "/" + kProgressName, ManifestText(progress));
+  absl::Status status = store_->Put(PathIn(backup_, kProgressName), ManifestText(progress));
+  can_resume_ = can_resume_ || status.ok();
+  return status;
 }
 
 absl::Status BackupWriter::ReadAccess() {
@@ -231,8 +249,8 @@ absl::StatusOr<bool> BackupWriter::CheckFilesExist() {
   if (!files.ok()) {
     return files.status();
   }
-  const auto has = [&](const std::string& name) { return files->contains(backup_ + "/" + name); };
-  bool has_all = state_.previous().empty() || has(state_.previous());
+  const auto has = [&](const std::string& name) { return files->contains(PathIn(backup_, name)); };
+  bool has_all = state_.previous().empty() || (has(state_.previous()) && has(first_manifest_));
   for (const SavedKeyspace& keyspace : state_.keyspaces()) {
     has_all = has_all && std::ranges::all_of(keyspace.files(), has, &SavedFile::name);
   }
@@ -249,7 +267,7 @@ absl::StatusOr<std::string> BackupWriter::WriteManifest() {
   state_.set_time(TimeText(time));
   const std::string text = ManifestText(state_);
   std::string name = ManifestName(time, text);
-  if (absl::Status status = store_->Put(backup_ + "/" + name, text); !status.ok()) {
+  if (absl::Status status = store_->Put(PathIn(backup_, name), text); !status.ok()) {
     return status;
   }
   return name;
@@ -257,6 +275,8 @@ absl::StatusOr<std::string> BackupWriter::WriteManifest() {
 
 void BackupWriter::ContinueAfter(const std::string& name) {
   state_.set_previous(name);
+  first_manifest_ = first_manifest_.empty() ? name : first_manifest_;
+  can_resume_ = true;
   settings_ = SettingsOf(state_);
   bytes_since_progress_ = 0;
   for (SavedKeyspace& keyspace : *state_.mutable_keyspaces()) {

@@ -65,6 +65,8 @@ class BackupWriter {
   Manifest state_;
   std::optional<ClusterReader> reader_;  // unset: Resume comes first
   std::string settings_;                 // the last manifest's keyspaces, policies and users
+  std::string first_manifest_;
+  bool can_resume_ = false;  // the store has a manifest or the progress of this backup
   RecordFileWriter file_;
   uint64_t file_keyspace_ = 0;
   size_t bytes_since_progress_ = 0;

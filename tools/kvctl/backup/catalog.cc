@@ -3,9 +3,11 @@
 #include <algorithm>
 #include <functional>
 #include <map>
+#include <optional>
 #include <utility>
 
 #include "fmt/format.h"
+#include "fmt/ranges.h"
 #include "tools/kvctl/backup/file_names.h"
 #include "tools/kvctl/output/encoding.h"
 
@@ -20,10 +22,25 @@ absl::Status CheckListed(const FileStore& store, const Backup& backup, const Sav
   if (listed != backup.files.end() && listed->second == file.bytes()) {
     return absl::OkStatus();
   }
-  return DamagedFile(store, backup.name + "/" + file.name(),
+  return DamagedFile(store, PathIn(backup.name, file.name()),
                      listed == backup.files.end()
                          ? "it is missing"
                          : fmt::format("it has {} bytes, not {}", listed->second, file.bytes()));
+}
+
+// Only a backup of the same cluster and selection replaces another, and an empty one only an empty
+// one.
+std::string SeriesOf(const Manifest& manifest) {
+  return fmt::format("{} {} {}", manifest.cluster_id(), manifest.keyspaces().empty(),
+                     fmt::join(manifest.names(), " "));
+}
+
+// Returns whether the snapshot's manifests can be read, and its files have their sizes.
+absl::StatusOr<bool> LooksWhole(FileStore& store, const Backup& backup, Manifest last) {
+  Snapshot snapshot{
+      .backup = backup.name, .name = backup.manifests.back(), .manifest = std::move(last)};
+  const absl::Status status = AddEarlierFiles(store, {backup}, &snapshot);
+  return status.ok() || absl::IsDataLoss(status) ? absl::StatusOr<bool>(status.ok()) : status;
 }
 
 absl::StatusOr<bool> IsAbandoned(FileStore& store, const Backup& backup, absl::Time now) {
@@ -71,17 +88,26 @@ absl::StatusOr<Snapshot> FindSnapshot(FileStore& store, const std::vector<Backup
       newest_first[name] = backup.name;
     }
   }
+  std::optional<Snapshot> partial;
   for (const auto& [name, backup] : newest_first) {
-    if (TimeInName(name) > at) {
+    if (TimeInName(name) > at || (partial && partial->backup == backup)) {
       continue;
     }
     auto manifest = ReadManifest(store, backup, name);
     if (!manifest.ok()) {
       return manifest.status();
     }
-    if (keyspace.empty() || FindSaved(*manifest, keyspace) != nullptr) {
-      return Snapshot{.backup = backup, .name = name, .manifest = *std::move(manifest)};
+    const bool is_whole = manifest->names().empty() && !manifest->keyspaces().empty();
+    Snapshot found{.backup = backup, .name = name, .manifest = *std::move(manifest)};
+    if (keyspace.empty() ? is_whole : FindSaved(found.manifest, keyspace) != nullptr) {
+      return found;
     }
+    if (keyspace.empty() && !partial) {
+      partial = std::move(found);
+    }
+  }
+  if (partial) {
+    return *std::move(partial);
   }
   if (newest_first.empty()) {
     return absl::NotFoundError(fmt::format("{} has no finished backup", store.Locate("")));
@@ -108,7 +134,7 @@ absl::Status AddEarlierFiles(FileStore& store, const std::vector<Backup>& backup
         continue;
       }
       if (before == nullptr || before->keyspace_id() != keyspace.keyspace_id()) {
-        return DamagedFile(store, snapshot->backup + "/" + name,
+        return DamagedFile(store, PathIn(snapshot->backup, name),
                            "it continues no copy of " + keyspace.name());
       }
       auto& files = *keyspace.mutable_files();
@@ -138,7 +164,7 @@ std::vector<absl::Status> VerifyBackup(FileStore& store, const Backup& backup,
     const Manifest manifest = read.value_or(Manifest());
     if (!manifest.previous().empty() && !backup.files.contains(manifest.previous())) {
       faults.push_back(
-          DamagedFile(store, backup.name + "/" + manifest.previous(), "it is missing"));
+          DamagedFile(store, PathIn(backup.name, manifest.previous()), "it is missing"));
     }
     for (const SavedKeyspace& keyspace : manifest.keyspaces()) {
       for (const SavedFile& file : keyspace.files()) {
@@ -154,46 +180,68 @@ std::vector<absl::Status> VerifyBackup(FileStore& store, const Backup& backup,
 
 absl::StatusOr<std::vector<Backup>> BackupsToPrune(FileStore& store, std::vector<Backup> backups,
                                                    const Retention& retention, absl::Time now) {
-  const auto last_snapshot = [](const Backup& backup) {
-    return backup.manifests.empty() ? std::string() : backup.manifests.back();
+  std::ranges::sort(backups, std::greater(), &Backup::last_manifest);
+  struct Kept {
+    size_t count = 0;
+    bool reaches_back = false;
   };
-  std::ranges::sort(backups, std::greater(), last_snapshot);
+  std::map<std::string, Kept> by_series;
   std::vector<Backup> unwanted;
-  size_t kept = 0;
-  bool reaches_back = retention.keep_from == absl::InfiniteFuture();
   for (Backup& backup : backups) {
     if (backup.manifests.empty()) {
       const absl::StatusOr<bool> abandoned = IsAbandoned(store, backup, now);
       if (!abandoned.ok()) {
         return abandoned.status();
       }
-      if (!*abandoned) {
-        continue;
+      if (*abandoned) {
+        unwanted.push_back(std::move(backup));
       }
-    } else if (kept < retention.keep || !reaches_back ||
-               TimeInName(backup.manifests.back()) >= retention.keep_from) {
-      ++kept;
-      reaches_back = reaches_back || TimeInName(backup.manifests.front()) <= retention.keep_from;
       continue;
     }
-    unwanted.push_back(std::move(backup));
+    const auto read = ReadManifest(store, backup.name, backup.manifests.back());
+    if (!read.ok() && !absl::IsDataLoss(read.status())) {
+      return read.status();
+    }
+    const Manifest last = read.value_or(Manifest());
+    Kept& kept = by_series[SeriesOf(last)];
+    const bool reaches_back = TimeInName(backup.manifests.front()) <= retention.keep_from;
+    if (kept.count < retention.keep || (reaches_back && !kept.reaches_back)) {
+      // A damaged one stays, and replaces none.
+      const absl::StatusOr<bool> is_whole = LooksWhole(store, backup, last);
+      if (!is_whole.ok()) {
+        return is_whole.status();
+      }
+      kept.count += *is_whole ? 1 : 0;
+      kept.reaches_back |= *is_whole && reaches_back;
+    } else if (kept.reaches_back && TimeInName(backup.manifests.back()) < retention.keep_from) {
+      unwanted.push_back(std::move(backup));
+    }
   }
   std::ranges::sort(unwanted, {}, &Backup::name);
   return unwanted;
 }
 
-absl::Status DeleteBackup(FileStore& store, const Backup& backup) {
-  std::vector<std::string> names(backup.manifests.rbegin(), backup.manifests.rend());
-  for (const auto& [name, size] : backup.files) {
-    if (!IsManifestName(name)) {
-      names.push_back(name);
+absl::Status DeleteBackup(FileStore& store, const std::string& backup) {
+  // A `backup follow` may add one more manifest before it notices.
+  for (int pass = 0; pass < 2; ++pass) {
+    const auto listed = ListBackups(store, backup);
+    if (!listed.ok() || listed->empty()) {
+      return listed.status();
+    }
+    const Backup& left = listed->front();
+    std::vector<std::string> names(left.manifests.rbegin(), left.manifests.rend());
+    for (const auto& [name, size] : left.files) {
+      if (!IsManifestName(name)) {
+        names.push_back(name);
+      }
+    }
+    for (const std::string& name : names) {
+      if (absl::Status status = store.Delete(PathIn(backup, name)); !status.ok()) {
+        return status;
+      }
     }
   }
-  absl::Status status;
-  for (auto name = names.begin(); name != names.end() && status.ok(); ++name) {
-    status = store.Delete(backup.name + "/" + *name);
-  }
-  return status;
+  return absl::OkStatus();
 }
 
 }  // namespace quorate::kvctl

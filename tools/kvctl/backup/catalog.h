@@ -16,6 +16,11 @@ struct Backup {
   std::string name;
   std::vector<std::string> manifests{};  // oldest first; empty: it is unfinished
   FileSizes files{};                     // all, by their names in the folder
+
+  // A later snapshot has a greater name. Returns "" if the backup is unfinished.
+  [[nodiscard]] std::string last_manifest() const {
+    return manifests.empty() ? "" : manifests.back();
+  }
 };
 
 // One restorable moment.
@@ -29,7 +34,8 @@ struct Snapshot {
 absl::StatusOr<std::vector<Backup>> ListBackups(FileStore& store, const std::string& only = "");
 
 // Returns the last snapshot up to `at`. If `keyspace` is not empty, it must have that keyspace.
-// Fails with NOT_FOUND if there is none.
+// Otherwise one of a whole cluster with some keyspace is preferred. Fails with NOT_FOUND if there
+// is none.
 absl::StatusOr<Snapshot> FindSnapshot(FileStore& store, const std::vector<Backup>& backups,
                                       absl::Time at, const std::string& keyspace);
 // Adds the files of the earlier manifests to the snapshot's keyspaces. Fails with DATA_LOSS if one
@@ -42,6 +48,7 @@ absl::Status AddEarlierFiles(FileStore& store, const std::vector<Backup>& backup
 [[nodiscard]] std::vector<absl::Status> VerifyBackup(
     FileStore& store, const Backup& backup, absl::FunctionRef<void(const SavedFile&)> on_file);
 
+// It applies to each cluster and each selection of keyspaces separately.
 struct Retention {
   size_t keep = 1;                                // the newest finished backups; at least 1
   absl::Time keep_from = absl::InfiniteFuture();  // and all that a restore from then on needs
@@ -50,7 +57,7 @@ struct Retention {
 absl::StatusOr<std::vector<Backup>> BackupsToPrune(FileStore& store, std::vector<Backup> backups,
                                                    const Retention& retention, absl::Time now);
 // Deletes the manifests first, newest first, so that whatever is still listed can be restored.
-absl::Status DeleteBackup(FileStore& store, const Backup& backup);
+absl::Status DeleteBackup(FileStore& store, const std::string& backup);
 
 }  // namespace quorate::kvctl
 

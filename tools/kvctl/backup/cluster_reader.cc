@@ -45,7 +45,7 @@ absl::Status ClusterReader::Reconcile(bool adds) {
   for (const kv::v1::Keyspace& keyspace : now->keyspaces()) {
     const auto known =
         std::ranges::find(before, keyspace.keyspace_id(), &SavedKeyspace::keyspace_id);
-    if (known == before.end() && !adds) {
+    if (known == before.end() && (!adds || gone_.contains(keyspace.keyspace_id()))) {
       continue;
     }
     SavedKeyspace& saved = *state_->add_keyspaces();
@@ -63,6 +63,9 @@ absl::Status ClusterReader::Reconcile(bool adds) {
       }
     }
   }
+  for (const SavedKeyspace& dropped : before) {  // the others were swapped out, and have id 0
+    gone_.insert(dropped.keyspace_id());
+  }
   return absl::OkStatus();
 }
 
@@ -76,11 +79,11 @@ absl::Status ClusterReader::CheckAllFound() const {
   return absl::OkStatus();
 }
 
-void ClusterReader::RemoveErased() {
+void ClusterReader::RemoveGone() {
   auto& keyspaces = *state_->mutable_keyspaces();
   keyspaces.erase(
       std::remove_if(keyspaces.begin(), keyspaces.end(),
-                     [this](const auto& each) { return erased_.contains(each.keyspace_id()); }),
+                     [this](const auto& each) { return gone_.contains(each.keyspace_id()); }),
       keyspaces.end());
 }
 
@@ -99,29 +102,44 @@ absl::Status ClusterReader::CopyKeys() {
   return status;
 }
 
-absl::Status ClusterReader::ReadSnapshot() {
-  if (absl::Status status = CopyKeys(); !status.ok()) {
-    return status;
-  }
+absl::StatusOr<kv::v1::TakeSnapshotResponse> ClusterReader::TakeSnapshot() {
   // No read is running now, so no cursor can pass the snapshot.
   kv::v1::TakeSnapshotRequest request;
   for (const SavedKeyspace& keyspace : state_->keyspaces()) {
     request.add_names(keyspace.name());
     request.add_keyspace_ids(keyspace.keyspace_id());
   }
-  const auto taken =
+  auto taken =
       request.names().empty() ? kv::v1::TakeSnapshotResponse() : link_->Call(std::move(request));
-  if (!taken.ok() || !taken->failure().empty()) {
-    return taken.ok() ? absl::AbortedError(taken->failure()) : taken.status();
+  if (taken.ok() && !taken->failure().empty()) {
+    return absl::AbortedError(taken->failure());
   }
   // Names have whole milliseconds, and must not be earlier than the snapshot.
   state_->set_time(TimeText(link_->WallNow() + absl::Milliseconds(1)));
+  return taken;
+}
+
+absl::Status ClusterReader::ReadSnapshot() {
+  // A keyspace that was created meanwhile belongs to the moment too, so it is copied and the
+  // snapshot is taken again. The rounds are limited, since creations may never stop.
+  for (int round = 1;; ++round) {
+    absl::Status status = CopyKeys();
+    const auto taken = status.ok() ? TakeSnapshot() : status;
+    status = taken.ok() ? Reconcile(/*adds=*/state_->names().empty() && round < kRoundsMax)
+                        : taken.status();
+    if (!status.ok() || std::ranges::none_of(state_->keyspaces(), HasKeysLeft)) {
+      return status.ok() ? ReadUpTo(*taken) : status;
+    }
+  }
+}
+
+absl::Status ClusterReader::ReadUpTo(const kv::v1::TakeSnapshotResponse& snapshot) {
   for (SavedKeyspace& keyspace : *state_->mutable_keyspaces()) {
-    const auto part = std::ranges::find(taken->keyspaces(), keyspace.keyspace_id(),
+    const auto part = std::ranges::find(snapshot.keyspaces(), keyspace.keyspace_id(),
                                         &kv::v1::KeyspaceSnapshot::keyspace_id);
-    if (part == taken->keyspaces().end()) {
+    if (part == snapshot.keyspaces().end()) {
       if (HasSnapshots(keyspace)) {
-        erased_.insert(keyspace.keyspace_id());
+        gone_.insert(keyspace.keyspace_id());
       }
       continue;
     }
@@ -138,7 +156,7 @@ absl::Status ClusterReader::ReadSnapshot() {
       }
     }
   }
-  RemoveErased();
+  RemoveGone();
   return absl::OkStatus();
 }
 
@@ -153,7 +171,7 @@ absl::Status ClusterReader::Read(SavedKeyspace* keyspace, const Goal& goal) {
   CallGroup reads(link_);
   absl::Status status;
   while (status.ok() && (!waiting.empty() || reads.running() > 0)) {
-    if (erased_.contains(keyspace->keyspace_id()) ||
+    if (gone_.contains(keyspace->keyspace_id()) ||
         link_->Now() >= goal.keys_until.value_or(MonotonicTime::max())) {
       return reads.FinishUntil(0);
     }
@@ -181,7 +199,7 @@ absl::Status ClusterReader::Read(SavedKeyspace* keyspace, const Goal& goal) {
 
 absl::Status ClusterReader::Take(SavedKeyspace* keyspace, int partition, kv::v1::RecordPage page) {
   if (page.erased()) {
-    erased_.insert(keyspace->keyspace_id());
+    gone_.insert(keyspace->keyspace_id());
     return absl::OkStatus();
   }
   uint64_t bytes = 0;

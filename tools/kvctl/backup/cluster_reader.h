@@ -23,7 +23,10 @@ class ClusterReader {
       : link_(link), state_(state), job_id_(job_id), sink_(std::move(sink)) {}
 
   // Registers the job, adds new keyspaces to the state, and removes dropped ones.
-  absl::Status Begin() { return Reconcile(/*adds=*/true); }
+  absl::Status Begin() {
+    gone_.clear();
+    return Reconcile(/*adds=*/true);
+  }
   // Reads the keys that are left, takes a snapshot, and reads the changes up to it. Keyspaces that
   // are dropped meanwhile leave the state. After CHANGES_GONE the state is of no more use.
   absl::Status ReadSnapshot();
@@ -37,6 +40,7 @@ class ClusterReader {
   // Far below the hour for which replicas keep changes.
   static constexpr Duration kCatchUpEvery = std::chrono::minutes(5);
   static constexpr size_t kReadsAtOnce = 4;
+  static constexpr int kRoundsMax = 4;
 
   // What to read of each partition. The default is its changes up to now.
   struct Goal {
@@ -46,15 +50,18 @@ class ClusterReader {
 
   absl::Status Reconcile(bool adds);
   absl::Status CopyKeys();
+  absl::StatusOr<kv::v1::TakeSnapshotResponse> TakeSnapshot();
+  absl::Status ReadUpTo(const kv::v1::TakeSnapshotResponse& snapshot);
   absl::Status Read(SavedKeyspace* keyspace, const Goal& goal);
   absl::Status Take(SavedKeyspace* keyspace, int partition, kv::v1::RecordPage page);
-  void RemoveErased();
+  void RemoveGone();
 
   ClusterLink* const link_;
   Manifest* const state_;
   const uint64_t job_id_;
   const Sink sink_;
-  std::set<uint64_t> erased_;
+  // Dropped or erased since Begin. The sink may hold their old records, so they do not come back.
+  std::set<uint64_t> gone_;
   uint64_t records_ = 0;
   uint64_t bytes_ = 0;
 };

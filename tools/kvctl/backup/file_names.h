@@ -12,6 +12,9 @@ namespace quorate::kvctl {
 
 inline constexpr char kProgressName[] = "progress.json";
 
+[[nodiscard]] inline std::string PathIn(const std::string& backup, const std::string& name) {
+  return backup + "/" + name;
+}
 // Returns the SHA-256 in hexadecimal.
 [[nodiscard]] std::string Sha256Of(std::string_view bytes);
 // RFC 3339, in UTC, to the millisecond.

@@ -63,7 +63,7 @@ std::string ManifestText(const Manifest& manifest) {
 
 absl::StatusOr<Manifest> ReadManifest(FileStore& store, const std::string& backup,
                                       const std::string& name) {
-  const std::string path = backup + "/" + name;
+  const std::string path = PathIn(backup, name);
   const auto text = GetNamed(store, path);
   if (!text.ok()) {
     return text.status();
@@ -86,7 +86,7 @@ absl::StatusOr<Manifest> ReadManifest(FileStore& store, const std::string& backu
 
 absl::Status ReadSavedFile(FileStore& store, const std::string& backup, const SavedFile& file,
                            TakeRecord take) {
-  const std::string path = backup + "/" + file.name();
+  const std::string path = PathIn(backup, file.name());
   const auto bytes = GetNamed(store, path);
   if (!bytes.ok()) {
     return bytes.status();

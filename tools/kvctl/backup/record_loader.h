@@ -29,6 +29,8 @@ class RecordLoader {
   [[nodiscard]] bool Skip(uint64_t records);
   // `source` gives the group time against which the record's expiry counts.
   absl::Status Add(const SavedKeyspace& source, kv::v1::StoredRecord record);
+  // Waits until all records so far are stored.
+  absl::Status Flush() { return SendAll(number_); }
   // Sends the rest, and marks the partitions as complete.
   absl::Status Finish();
 

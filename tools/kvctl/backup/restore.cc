@@ -1,7 +1,9 @@
 #include "tools/kvctl/backup/restore.h"
 
 #include <algorithm>
+#include <deque>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "fmt/format.h"
@@ -29,29 +31,27 @@ kv::v1::KeyspacePolicy Reshaped(kv::v1::KeyspacePolicy policy, const NewShape& s
   return policy;
 }
 
+// Names the records, and the command that chose them.
 std::string SourceOf(const std::string& backup, const std::string& manifest,
-                     std::string_view keyspace) {
-  return fmt::format("{}/{} {}", backup, manifest, keyspace);
+                     const RestoreOptions& options) {
+  const std::string command =
+      fmt::format("{}/{}/{}", options.keyspace, options.as, options.at_text);
+  return fmt::format("{}/{} {}", backup, manifest, Sha256Of(command).substr(0, 16));
 }
 
-// Returns the time of the snapshot that an unfinished restore of the same request was loading.
-// Newer ones may have been saved since.
+// Returns the time of the snapshot that the same command has left unfinished. It might choose
+// another one by now.
 std::optional<absl::Time> UnfinishedSnapshot(const kv::v1::GetClusterStateResponse& cluster,
                                              const std::vector<Backup>& backups,
                                              const RestoreOptions& options) {
+  std::set<std::string> sources;
   for (const kv::v1::Keyspace& keyspace : cluster.keyspaces()) {
-    const std::string& source = keyspace.restored_from();
-    const std::string name = keyspace.name().substr(0, keyspace.name().find('~'));
-    const std::string saved_as = source.substr(source.find(' ') + 1);
-    if (!keyspace.restoring() || name != (options.as.empty() ? saved_as : options.as) ||
-        (!options.keyspace.empty() && options.keyspace != saved_as)) {
-      continue;
-    }
-    for (const Backup& backup : backups) {
-      for (const std::string& manifest : backup.manifests) {
-        if (source == SourceOf(backup.name, manifest, saved_as)) {
-          return TimeInName(manifest);
-        }
+    sources.insert(keyspace.restoring() ? keyspace.restored_from() : "");
+  }
+  for (const Backup& backup : backups) {
+    for (const std::string& manifest : backup.manifests) {
+      if (sources.contains(SourceOf(backup.name, manifest, options))) {
+        return TimeInName(manifest);
       }
     }
   }
@@ -66,15 +66,16 @@ absl::StatusOr<Snapshot> ChooseSnapshot(ClusterLink* link, FileStore* store,
   if (!backups.ok()) {
     return backups.status();
   }
-  const std::optional<absl::Time> unfinished = options.at == absl::InfiniteFuture()
-                                                   ? UnfinishedSnapshot(cluster, *backups, options)
-                                                   : std::nullopt;
+  const std::optional<absl::Time> unfinished = UnfinishedSnapshot(cluster, *backups, options);
   if (unfinished) {
     link->options().notify("resumed", "continuing the restore of " + TimeText(*unfinished));
   }
   auto snapshot = FindSnapshot(*store, *backups, unfinished.value_or(options.at), options.keyspace);
   if (!snapshot.ok()) {
     return snapshot;
+  }
+  if (snapshot->manifest.keyspaces().empty()) {
+    return absl::NotFoundError(store->Locate(snapshot->backup) + " has no keyspace to restore");
   }
   if (!options.keyspace.empty()) {
     SavedKeyspace only = *FindSaved(snapshot->manifest, options.keyspace);
@@ -96,7 +97,7 @@ absl::StatusOr<BeginRestoreRequest> RequestFor(const Snapshot& snapshot, const S
   BeginRestoreRequest request;
   request.set_name(options.as.empty() ? saved.name() : options.as);
   *request.mutable_policy() = Reshaped(saved.policy(), options.shape);
-  request.set_source(SourceOf(snapshot.backup, snapshot.name, saved.name()));
+  request.set_source(SourceOf(snapshot.backup, snapshot.name, options));
   request.set_bytes(saved.copied_bytes());
   const bool is_foreign = cluster.cluster_id() != snapshot.manifest.cluster_id();
   request.set_source_era(std::max(options.era_above, is_foreign ? snapshot.manifest.era() : 0));
@@ -137,7 +138,7 @@ absl::Status LoadFiles(ClusterLink* link, FileStore* store, const std::string& b
     progress->bytes += file->bytes();
     link->options().on_progress(progress->records, progress->bytes, progress->total);
   }
-  return status.ok() ? loader->Finish() : status;
+  return status.ok() ? loader->Flush() : status;
 }
 
 absl::Status LoadAndShow(ClusterLink* link, FileStore* store, const Snapshot& snapshot,
@@ -155,23 +156,26 @@ absl::Status LoadAndShow(ClusterLink* link, FileStore* store, const Snapshot& sn
     finish.add_names(request.name());
     finish.add_keyspace_ids(begun->keyspace_id());
   }
-  for (int i = 0; i < finish.names_size(); ++i) {
-    RecordLoader loader(link,
-                        {.name = finish.names(i),
-                         .keyspace_id = finish.keyspace_ids(i),
-                         .partitions = requests[static_cast<size_t>(i)].policy().partitions()},
-                        /*paced=*/true);
-    absl::Status status =
-        LoadFiles(link, store, snapshot.backup, snapshot.manifest.keyspaces(i), &loader, &progress);
-    if (!status.ok()) {
-      link->options().notify(
-          "unfinished",
-          "nothing is visible yet. The same command continues the restore; "
-          "`kvctl keyspace list --hidden` shows what `keyspace purge` can discard");
-      return status;
-    }
+  std::deque<RecordLoader> loaders;
+  absl::Status status;
+  for (int i = 0; i < finish.names_size() && status.ok(); ++i) {
+    const RecordLoader::Target target{.name = finish.names(i),
+                                      .keyspace_id = finish.keyspace_ids(i),
+                                      .partitions = requests[loaders.size()].policy().partitions()};
+    status = LoadFiles(link, store, snapshot.backup, snapshot.manifest.keyspaces(i),
+                       &loaders.emplace_back(link, target, /*paced=*/true), &progress);
   }
-  return requests.empty() ? absl::OkStatus() : link->Call(std::move(finish)).status();
+  for (RecordLoader& loader : loaders) {  // only now, since their keys then begin to expire
+    status = status.ok() ? loader.Finish() : status;
+  }
+  if (!status.ok()) {
+    link->options().notify(
+        "unfinished",
+        "this run has made nothing visible. The same command continues the restore; "
+        "`kvctl keyspace list --hidden` shows what `keyspace purge` can discard");
+    return status;
+  }
+  return link->Call(std::move(finish)).status();
 }
 
 void AddMissingOfUser(const kv::v1::User& saved, kv::v1::User now,

@@ -20,6 +20,7 @@ struct RestoreOptions {
   std::string keyspace{};  // empty: all
   std::string as{};        // a new name for the only keyspace
   absl::Time at = absl::InfiniteFuture();
+  std::string at_text{};  // as typed, so that "10m ago" continues the restore that it began
   NewShape shape{};
   uint32_t era_above = 0;  // the source cluster's highest era, if it exceeds the manifest's
   bool dry_run = false;

@@ -107,6 +107,9 @@ int RestoreUsers(Context& context, BackupRun& run, ClusterLink* link, FileStore*
   }
   context.Print(
       table, {{"time", snapshot->manifest.time()}, {"dry_run", options.dry_run}, {"added", added}});
+  if (saved.users().empty()) {
+    context.Remark("The backup has no users.");
+  }
   if (saved.names_required() && !now->names_required()) {
     context.Remark("Authentication was on in the backup, and is off here: `kvctl auth enable`.");
   }
@@ -122,6 +125,7 @@ int RunRestore(Context& context, const RestoreFlags& flags) {
         R"(--at: a time such as 2026-03-01T14:05:00Z, "2026-03-01 14:05" or "10m ago")");
   }
   options.at = *at;
+  options.at_text = flags.at.value_or("");
   BackupRun run(context);
   FileStore* const store = run.OpenStore(flags.store);
   ClusterLink* const link = store == nullptr ? nullptr : run.Connect(flags.bytes_per_second);

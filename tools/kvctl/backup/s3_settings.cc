@@ -66,12 +66,16 @@ absl::StatusOr<S3Keys> FindKeys(const S3Flags& flags, ReadVariable variable) {
   const std::string profile = FirstSet({variable("AWS_PROFILE"), "default"});
   if (keys.key_id.empty() || !flags.credentials_file.empty()) {
     keys = KeysInFile(file, profile);
+  } else if (keys.secret.empty()) {
+    return absl::InvalidArgumentError(
+        "no keys for S3: AWS_ACCESS_KEY_ID needs AWS_SECRET_ACCESS_KEY");
   }
   if (keys.key_id.empty() || keys.secret.empty()) {
-    return absl::InvalidArgumentError(
-        fmt::format("no keys for S3: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or put them "
-                    "under [{}] in a readable {}",
-                    Printable(profile), Printable(file)));
+    return absl::InvalidArgumentError(fmt::format(
+        "no keys for S3: {}put them under [{}] in a readable {}",
+        flags.credentials_file.empty() ? "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or "
+                                       : "",
+        Printable(profile), Printable(file)));
   }
   if (!std::ranges::all_of(keys.key_id + keys.session_token, absl::ascii_isgraph)) {
     return absl::InvalidArgumentError("the S3 key id or session token has a space or a line break");

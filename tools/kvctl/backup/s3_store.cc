@@ -9,6 +9,7 @@
 #include <thread>
 #include <utility>
 
+#include "absl/strings/strip.h"
 #include "absl/time/clock.h"
 #include "fmt/format.h"
 #include "tools/kvctl/backup/file_names.h"
@@ -52,8 +53,8 @@ absl::Status StatusOfAnswer(long code, const std::string& body) {
   const std::string name = ChildText(xml.RootElement(), "Code");
   std::string why = fmt::format("the server answered {}", code);
   if (!name.empty()) {
-    why += " " +
-           Printable(Cut(name + ": " + ChildText(xml.RootElement(), "Message"), kS3MessageWidth));
+    const std::string message(absl::StripSuffix(ChildText(xml.RootElement(), "Message"), "."));
+    why += " " + Printable(Cut(name + ": " + message, kS3MessageWidth));
   }
   if (code == 507 || name.find("Quota") != std::string::npos ||
       name.find("StorageFull") != std::string::npos) {
@@ -158,9 +159,16 @@ class S3Store final : public FileStore {
       if (status.ok()) {
         return body;
       }
-      const std::string message = fmt::format("cannot {}: {}", what, std::string(status.message()));
-      if (!absl::IsUnavailable(status) || attempt == kS3AttemptsMax) {
+      const std::string message = fmt::format("cannot {} at {}://{}: {}", what, settings_.scheme,
+                                              settings_.host, std::string(status.message()));
+      if (!absl::IsUnavailable(status)) {
         return absl::Status(status.code(), message);
+      }
+      if (attempt == kS3AttemptsMax) {
+        // Some servers report a full disk as an internal error.
+        return absl::UnavailableError(
+            fmt::format("{}; {} attempts failed{}", message, attempt,
+                        request.method == "PUT" && !body.empty() ? ". Is the storage full?" : ""));
       }
       if (attempt == 2) {
         on_retry_(message + "; trying again");

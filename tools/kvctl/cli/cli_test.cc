@@ -242,7 +242,7 @@ TEST(CompletionTest, OffersCommands) {
   EXPECT_THAT(Offered({""}), AllOf(Contains("get"), Contains("keyspace")));
   EXPECT_THAT(Offered({"key"}), ElementsAre("keyspace"));
   EXPECT_THAT(Offered({"--hex", "keyspace", "d"}), ElementsAre("describe", "drop"));
-  EXPECT_THAT(Offered({"help", "keyspace", "c"}), ElementsAre("create"));
+  EXPECT_THAT(Offered({"help", "keyspace", "cr"}), ElementsAre("create"));
   EXPECT_THAT(Offered({"completion", ""}), ElementsAre("bash", "zsh", "fish"));
   EXPECT_THAT(Offered({""}), Not(Contains("__complete")));
 }

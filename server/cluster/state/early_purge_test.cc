@@ -1,0 +1,75 @@
+#include "server/cluster/state/early_purge.h"
+
+#include <gtest/gtest.h>
+
+#include <memory>
+#include <string>
+
+#include "server/cluster/state/reconciler_fixture.h"
+
+namespace quorate {
+namespace {
+
+class EarlyPurgeTest : public ReconcilerTest {
+ protected:
+  static constexpr uint64_t kGigabyte = uint64_t{1} << 30;
+
+  EarlyPurgeTest() {
+    Begin(/*nodes=*/5, /*partitions=*/1);
+    ClusterCommand drop;
+    drop.mutable_drop_keyspace()->set_name("orders");
+    drop.mutable_drop_keyspace()->set_keyspace_id(1);
+    drop.mutable_drop_keyspace()->set_keep_ms(1000);
+    Apply(drop);
+  }
+
+  // Node 1 has a disk of 100 GB.
+  void SetSizes(uint64_t free_gigabytes, uint64_t kept_gigabytes) {
+    Sight(1).disk = {.total_bytes = 100 * kGigabyte, .free_bytes = free_gigabytes * kGigabyte};
+    Sight(1).sizes = std::make_shared<ReplicaBytes>(ReplicaBytes{
+        {state_.keyspaces(0).partitions(0).replicas(0).incarnation(), kept_gigabytes * kGigabyte}});
+  }
+  std::string Why(uint64_t stored_bytes = 0) {
+    const ClusterView view(state_, NodeId(1));
+    return NextEarlyPurge(view, sights_, [&](uint64_t /*keyspace*/) { return stored_bytes; })
+        .value_or(EarlyPurge())
+        .why;
+  }
+};
+
+TEST_F(EarlyPurgeTest, OnlyForAFullDiskThatWouldGain) {
+  SetSizes(/*free_gigabytes=*/25, /*kept_gigabytes=*/50);
+  EXPECT_EQ(Why(), "");
+  SetSizes(/*free_gigabytes=*/15, /*kept_gigabytes=*/1);
+  EXPECT_EQ(Why(), "");
+  SetSizes(/*free_gigabytes=*/15, /*kept_gigabytes=*/2);
+  EXPECT_EQ(Why(), "node 1 needs the disk space");
+}
+
+TEST_F(EarlyPurgeTest, ForADrainThatLacksSpace) {
+  SetSizes(/*free_gigabytes=*/25, /*kept_gigabytes=*/50);
+  Drain(3);
+  EXPECT_EQ(Why(), "node 1 needs the disk space");
+}
+
+TEST_F(EarlyPurgeTest, WhenItHasLostAMajority) {
+  Drain(2, /*remove=*/true);
+  EXPECT_EQ(Why(), "");
+  Drain(3, /*remove=*/true);
+  EXPECT_EQ(Why(), "partition 0 has lost too many replicas");
+}
+
+TEST_F(EarlyPurgeTest, WhenItsSuccessorNeedsTheQuota) {
+  kv::v1::Access access;
+  access.add_rules()->set_keyspaces("orders");
+  access.mutable_rules(0)->set_stored_bytes(100);
+  state_.set_access(access.SerializeAsString());
+  EXPECT_EQ(Why(/*stored_bytes=*/101), "");
+  AddKeyspace("orders", {{1, 2, 3}});
+  EXPECT_EQ(Why(/*stored_bytes=*/50), "");
+  EXPECT_EQ(Why(/*stored_bytes=*/51), "the keyspaces of its name exceed their storage quota");
+}
+
+}  // namespace
+
+}  // namespace quorate

@@ -1,0 +1,224 @@
+"""Backup, restore and undo, through kvctl against real nodes."""
+
+import base64
+import glob
+import hashlib
+import json
+import os
+import pathlib
+import random
+import shutil
+import subprocess
+import threading
+
+import cluster
+from cluster import CONDITION_FALSE, DONE, NOT_FOUND, PATIENCE_S, REFUSED, ClusterTest, wait_until
+
+GOLDEN = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "formats", "backup-1")
+ACCOUNTS = 20
+HOUR_MS = 3_600_000
+
+
+def lines_of(records):
+    return "".join(json.dumps(record) + "\n" for record in records).encode()
+
+
+class BackupTest(ClusterTest):
+
+    def start(self, nodes):
+        self.cluster = self.new_cluster(nodes)
+        self.cluster.start_and_init()
+        self.store = getattr(self, "store", os.path.join(self.cluster.folder, "backups"))
+
+    def kvctl(self, *words, code=DONE, **options):
+        result = self.cluster.kvctl(*words, **options)
+        self.assert_code(code, result)
+        return result
+
+    def background(self, *words):
+        process = subprocess.Popen(self.cluster.kvctl_command(*words), stdout=subprocess.PIPE, text=True)
+        self.addCleanup(process.communicate)
+        self.addCleanup(process.kill)
+        return process
+
+    def records(self, keyspace):
+        return [json.loads(line) for line in self.cluster.kvctl_again("export", keyspace).output.splitlines()]
+
+    def hidden(self):
+        return {each["name"]: each["state"] for each in self.kvctl("keyspace", "list", "--hidden").json()["keyspaces"]}
+
+    def visible(self):
+        return [each["name"] for each in self.kvctl("keyspace", "list").json()["keyspaces"]]
+
+    def transfer(self, stop):
+        while not stop.is_set():
+            source, target = random.sample(range(ACCOUNTS), 2)
+            self.cluster.kvctl("transact", "-", stdin=lines_of(
+                {"op": "increment", "keyspace": ("east", "west")[account % 2], "key": f"account{account}",
+                 "delta": delta} for account, delta in ((source, -7), (target, 7))))
+
+    def test_each_snapshot_has_the_total_beside_transfers_a_move_and_a_crash(self):
+        self.start(4)
+        for name in ("east", "west"):
+            self.cluster.create_keyspace(name, "--partitions", "4")
+            self.kvctl("import", name, "-", stdin=lines_of({"key": f"k{i}", "value": "v" * 1000} for i in range(300)))
+        stop = threading.Event()
+        for _ in range(2):
+            thread = threading.Thread(target=self.transfer, args=(stop,))
+            thread.start()
+            self.addCleanup(thread.join)
+        self.addCleanup(stop.set)
+        follow = self.background("backup", "follow", self.store, "--interval", "300ms", "--bytes-per-second", "300KiB")
+        times = [json.loads(follow.stdout.readline())["time"]]
+        self.kvctl("node", "drain", "4")
+        times += [json.loads(follow.stdout.readline())["time"] for _ in range(2)]
+        self.cluster.nodes[1].kill()
+        times += [json.loads(follow.stdout.readline())["time"] for _ in range(2)]
+        follow.kill()
+        stop.set()
+
+        self.start(1)
+        balances = []
+        for time in times:
+            restored = self.kvctl("restore", self.store, "--at", time, "--replicas", "1", "--partitions", "2").json()
+            self.assertEqual(restored["time"], time)
+            both = {**self.cluster.export("east"), **self.cluster.export("west")}
+            balances.append({key: int(value) for key, value in both.items() if key.startswith("account")})
+            self.assertEqual(sum(balances[-1].values()), 0, time)
+            self.assertEqual(len(both) - len(balances[-1]), 300)
+            for name in ("east", "west"):
+                self.kvctl("keyspace", "drop", name, "--yes")
+        self.assertNotEqual(balances[0], balances[-1])
+
+    def test_all_kinds_of_records_and_policies_come_back_on_a_smaller_cluster(self):
+        self.start(3)
+        policies = {"jobs": ("--read", "any", "--changes", "1h", "--routing", "whole", "--durability", "buffered"),
+                    "carts": ("--replication", "quorum", "--conflict", "siblings", "--write", "all"),
+                    "cache": ("--replication", "quorum", "--ttl", "2h", "--write", "2")}
+        binary = {"key_b64": base64.b64encode(b"\xff\0").decode(), "value_b64": base64.b64encode(b"\0\xfe").decode()}
+        for name, policy in policies.items():
+            self.cluster.create_keyspace(name, *policy)
+            self.kvctl("import", name, "-", stdin=lines_of([binary, {"key": "ü\n", "value": ""}]))
+        for value in ("pears", "plums"):
+            self.kvctl("put", "carts", "anna", value)
+        self.kvctl("put", "jobs", "lease", "1", "--ttl", "1h")
+        self.kvctl("put", "cache", "stays", "1", "--ttl", "never")
+        self.kvctl("quota", "set", "jobs", "--stored", "1GiB")
+        lock = ("lock", "jobs", "report", "--", "printenv", "KVCTL_LOCK_TOKEN")
+        version = self.kvctl("put", "jobs", "state", "1").json()["version"]
+        before = {name: (self.records(name), self.kvctl("keyspace", "describe", name).json()) for name in policies}
+        self.kvctl("backup", "create", self.store)
+        wait_until(lambda: 'quorate_backup_age_seconds{keyspace="carts"}' in self.cluster.nodes[2].get("/metrics")[1],
+                   PATIENCE_S, "the backup has an age")
+        # The source goes on, with a new era too.
+        self.cluster.create_keyspace("later")
+        token = self.kvctl("lock", "later", *lock[2:]).output
+
+        self.start(1)
+        self.assertIn("--replicas", self.kvctl("restore", self.store, code=REFUSED).errors)
+        self.kvctl("restore", self.store, "--replicas", "1")
+        for name, (records, policy) in before.items():
+            for old, new in zip(records, self.records(name), strict=True):
+                self.assertAlmostEqual(old.pop("ttl_ms", 0), new.pop("ttl_ms", 0), delta=HOUR_MS / 10)
+                self.assertEqual(old, new)
+            described = self.kvctl("keyspace", "describe", name).json()
+            for setting in ("replication", "partitions", "routing", "read", "durability", "conflict", "ttl_ms"):
+                self.assertEqual(described.get(setting), policy.get(setting), (name, setting))
+        self.assertGreater(self.kvctl(*lock).output, token)
+        self.kvctl("put", "jobs", "state", "2", "--if-version", version, code=CONDITION_FALSE)
+        self.kvctl("put", "carts", "anna", "both", "--replaces", self.kvctl("get", "carts", "anna").json()["context"])
+        self.assertEqual(self.kvctl("get", "carts", "anna").json()["siblings"], [])
+        added = self.kvctl("restore", self.store, "--users").json()["added"]
+        self.assertEqual([each["of"] for each in added], ["jobs"])
+        self.assertEqual(self.kvctl("restore", self.store, "--users").json()["added"], [])
+
+    def test_a_killed_backup_and_a_killed_restore_go_on(self):
+        self.start(1)
+        self.cluster.create_keyspace("big", "--partitions", "2")
+        self.kvctl("import", "big", "-", stdin=lines_of({"key": f"k{i}", "value": f"{i:0100000}"} for i in range(500)))
+        backup = self.background("backup", "create", self.store, "--bytes-per-second", "15MiB")
+        wait_until(lambda: glob.glob(f"{self.store}/*/progress.json"), PATIENCE_S, "a file is saved")
+        backup.kill()
+        self.kvctl("restore", self.store, "--as", "copy", code=NOT_FOUND)
+        self.assertIn("continuing", self.kvctl("backup", "create", self.store).errors)
+
+        restore = self.background("restore", self.store, "--as", "copy", "--bytes-per-second", "5MiB")
+        wait_until(self.hidden, PATIENCE_S, "the restore has begun")
+        restore.kill()
+        self.cluster.nodes[0].kill()
+        self.cluster.start()
+        self.cluster.nodes[0].wait_ready()
+        self.assertEqual((self.visible(), self.hidden()), (["big"], {"copy~2": "restoring"}))
+        self.assertIn("continuing", self.kvctl("restore", self.store, "--as", "copy").errors)
+        self.assertTrue(self.records("copy") == self.records("big"))
+
+        self.kvctl("keyspace", "drop", "big", "--yes")
+        self.kvctl("backup", "create", self.store)
+        pruned = self.kvctl("backup", "prune", self.store, "--keep", "1").json()["backups"]
+        listed = self.kvctl("backup", "list", self.store).json()["backups"]
+        self.assertEqual((len(pruned), [each["keyspaces"] for each in listed]), (1, [["copy"]]))
+        self.assertEqual(os.listdir(self.store), [listed[0]["backup"]])
+        self.assertEqual(os.stat(self.store).st_mode & 0o077, 0)
+
+        # The timer runs on after a disaster.
+        self.start(1)
+        self.assertIn("another cluster", self.kvctl("backup", "create", self.store).errors)
+        self.assertEqual(self.kvctl("backup", "prune", self.store, "--keep", "1").json()["backups"], [])
+        self.assertEqual(self.kvctl("restore", self.store, "--dry-run").json()["backup"], listed[0]["backup"])
+
+    def test_the_golden_backup_restores(self):
+        self.start(1)
+        self.kvctl("backup", "verify", GOLDEN)
+        self.kvctl("restore", GOLDEN)
+        self.assertEqual([{**each, "ttl_ms": each.get("ttl_ms", 0) // HOUR_MS} for each in self.records("orders")],
+                         [{"key": "cart", "value": "2 apples", "ttl_ms": 0},
+                          {"key": "lease", "value": "held", "ttl_ms": 47},
+                          {"key_b64": "/wA=", "value_b64": "AP4=", "ttl_ms": 0}])
+        self.assertEqual(self.records("carts"), [{"key": "anna", "value": "plums", "siblings": [{"value": "pears"}]}])
+        first = self.kvctl("backup", "list", GOLDEN).json()["backups"][0]["snapshots"][0]
+        self.kvctl("restore", GOLDEN, "orders", "--as", "earlier", "--at", first)
+        self.assertEqual(self.kvctl("get", "earlier", "gone").json()["value"], "soon")
+
+    def test_a_damaged_backup_is_refused_by_name_and_shows_nothing(self):
+        def name_outside(path):
+            text = path.read_text().replace('"records-orders', '"../records-orders')
+            path.unlink()
+            path.with_name(f"{path.name[:-21]}{hashlib.sha256(text.encode()).hexdigest()[:16]}.json").write_text(text)
+
+        harms = {"missing": pathlib.Path.unlink,
+                 "cut": lambda path: path.write_bytes(path.read_bytes()[:-2]),
+                 "altered": lambda path: path.write_bytes(path.read_bytes().replace(b"e", b"f", 1))}
+        self.start(1)
+        cases = [(pattern, 0, *harm) for pattern in ("records-orders*", "manifest*") for harm in harms.items()]
+        for pattern, index, name, harm in [*cases, ("manifest*", -1, "../records-orders", name_outside)]:
+            with self.subTest(pattern=pattern, harm=name):
+                shutil.rmtree(self.store, ignore_errors=True)
+                shutil.copytree(GOLDEN, self.store)
+                path = sorted(pathlib.Path(self.store).glob("*/" + pattern))[index]
+                harm(path)
+                for command in (("backup", "verify"), ("restore",)):
+                    self.assertIn(name if index else path.name, self.kvctl(*command, self.store, code=REFUSED).errors)
+                self.assertEqual(self.visible(), [])
+                for hidden in self.hidden():
+                    self.kvctl("keyspace", "purge", hidden)
+
+    def test_a_drop_is_undone_until_it_is_purged(self):
+        self.start(1)
+        self.cluster.create_keyspace("orders")
+        self.kvctl("put", "orders", "k", "v")
+        told = self.kvctl("keyspace", "drop", "orders", "--yes", output="plain").errors
+        self.assertRegex(" ".join(told.split()), "stays for 24h.*keyspace purge orders")
+        self.kvctl("get", "orders", "k", code=NOT_FOUND)
+        self.kvctl("keyspace", "undrop", *self.hidden())
+        self.kvctl("keyspace", "clone", "orders", "copy", "--partitions", "1")
+        self.assertEqual([self.cluster.export(name) for name in ("orders", "copy")], [{"k": "v"}] * 2)
+        self.kvctl("keyspace", "drop", "orders", "--yes")
+        self.assertTrue(self.kvctl("keyspace", "purge", "orders").json()["purged"])
+        self.kvctl("cluster", "set", "--keep-dropped", "0")
+        self.assertEqual(self.kvctl("keyspace", "drop", "copy", "--yes").json()["keep_ms"], 0)
+        for name in ("orders", "copy"):
+            self.kvctl("keyspace", "undrop", name, code=NOT_FOUND)
+
+
+if __name__ == "__main__":
+    cluster.main()

@@ -1,0 +1,447 @@
+// Snapshots, loads and kept drops, one promise at a time.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <chrono>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "proto/error_detail.h"
+#include "tests/sim/cluster/sim_backup.h"
+#include "tests/sim/cluster/transacting_nodes.h"
+#include "tools/kvctl/backup/backup_writer.h"
+#include "tools/kvctl/backup/restore.h"
+
+namespace quorate::sim {
+namespace {
+
+using std::chrono::hours;
+using std::chrono::milliseconds;
+using std::chrono::minutes;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+
+class BackupTest : public TransactingNodes {
+ protected:
+  kvctl::BackupWriter Writer(std::vector<std::string> names, bool follows = false) {
+    return {&link_,
+            &store_,
+            {.names = std::move(names),
+             .follow_for = follows ? std::optional(absl::Hours(24)) : std::nullopt,
+             .file_bytes = 2000,
+             .seed = ++writers_}};
+  }
+  absl::Status Save(std::vector<std::string> names) {
+    return Writer(std::move(names)).Save().status();
+  }
+  absl::Status Restore(const std::string& keyspace, const std::string& as) {
+    return kvctl::Restore(&link_, &store_, {.keyspace = keyspace, .as = as}).status();
+  }
+  absl::StatusOr<kv::v1::TakeSnapshotResponse> Snapshot(const std::vector<std::string>& names) {
+    return link_.Call(SnapshotRequest(names));
+  }
+  kv::v1::TakeSnapshotRequest SnapshotRequest(const std::vector<std::string>& names) {
+    kv::v1::TakeSnapshotRequest request;
+    for (const std::string& name : names) {
+      request.add_names(name);
+      request.add_keyspace_ids(View()->keyspace(name)->keyspace_id());
+    }
+    return request;
+  }
+  std::shared_ptr<const ClusterView> View() {
+    return cluster_.node(LeaderOf("three"))->cluster_view();
+  }
+  std::vector<std::string> Hidden() {
+    std::vector<std::string> names;
+    const auto view = View();
+    for (const kv::v1::Keyspace& keyspace : view->state().keyspaces()) {
+      if (IsHidden(keyspace)) {
+        names.push_back(keyspace.name());
+      }
+    }
+    return names;
+  }
+  void DropAndKeep(const std::string& name, Duration time = hours(24)) {
+    kv::v1::ChangeSettingsRequest settings;
+    settings.mutable_settings()->set_keep_dropped_ms(static_cast<uint64_t>(time / milliseconds(1)));
+    ASSERT_TRUE(link_.Call(settings).ok());
+    kv::v1::DropKeyspaceRequest drop;
+    drop.set_name(name);
+    drop.set_keep(true);
+    ASSERT_TRUE(link_.Call(drop).ok());
+    scheduler_.RunFor(kSecond);
+  }
+  absl::Status Undrop(const std::string& name) {
+    kv::v1::UndropKeyspaceRequest request;
+    request.set_name(name);
+    return link_.Call(request).status();
+  }
+  internal::v1::AppliedResult Log(const std::string& keyspace,
+                                  const internal::v1::Command& command) {
+    const auto answer = Await<absl::StatusOr<WriteAnswer>>([&](auto done) {
+      cluster_.node(LeaderOf(keyspace))
+          ->replica_host()
+          ->Write(GroupOf(keyspace), command, {.deadline = MonotonicTime::max()}, done);
+    });
+    EXPECT_TRUE(answer.ok()) << answer.status();
+    return answer.value_or(WriteAnswer()).result;
+  }
+  void SetTtl(const std::string& key, Duration ttl) {
+    const client::WriteOptions options{.ttl = std::chrono::duration_cast<milliseconds>(ttl)};
+    EXPECT_TRUE(Await<client::WriteResult>([&](auto done) {
+                  client_.core().Touch("three", key, options, done);
+                }).ok());
+  }
+
+  SimLink link_{&scheduler_, &client_, {.first_timeout = kTimeout, .timeout = kTimeout}};
+  MemoryStore store_;
+  uint64_t writers_ = 0;
+};
+
+TEST_F(BackupTest, WritesWaitForASecondIfTheCoordinatorIsGone) {
+  internal::v1::Command hold;
+  hold.mutable_pause()->set_kind(internal::v1::PauseCommand::KIND_HOLD);
+  const MonotonicTime began = scheduler_.Now();
+  Log("three", hold);
+  EXPECT_TRUE(Read("three", "k", kBriefly).ok());
+  EXPECT_TRUE(Write("three", "k", "1").ok());
+  EXPECT_GT(scheduler_.Now() - began, milliseconds(900));
+  EXPECT_LT(scheduler_.Now() - began, milliseconds(1100));
+}
+
+TEST_F(BackupTest, APartitionThatIsDownPausesNoOther) {
+  const kv::v1::TakeSnapshotRequest request = SnapshotRequest({"a", "c"});
+  cluster_.Crash(LeaderOf("c"), CrashKind::kProcess);
+  Duration longest{};
+  link_.meanwhile = [&] {
+    const MonotonicTime began = scheduler_.Now();
+    EXPECT_TRUE(Transact({Add("b"), Add("a")}).ok());
+    longest = std::max(longest, scheduler_.Now() - began);
+  };
+  EXPECT_TRUE(Transact({Add("b"), Add("a")}).ok());  // the meta group has a leader again
+  EXPECT_THAT(std::string(link_.Call(request).status().message()), HasSubstr("partition 0 of c"));
+  EXPECT_LT(longest, milliseconds(200));
+}
+
+TEST_F(BackupTest, NoSnapshotIsTakenWhileATransactionIsHalfApplied) {
+  const uint32_t primary = LeavePrepared({Add("b")});
+  const auto stuck = Snapshot({"b"});
+  ASSERT_TRUE(stuck.ok()) << stuck.status();
+  EXPECT_THAT(stuck->failure(), HasSubstr("partition 0 of b: it has an unfinished transaction"));
+  Revive(primary);
+  EXPECT_THAT(Snapshot({"b"}).value().failure(), IsEmpty());
+}
+
+TEST_F(BackupTest, ASnapshotDoesNotCountIfAnEntryGetsBetweenHoldAndRelease) {
+  internal::v1::Command probe;
+  probe.mutable_pause();
+  const uint32_t leader = LeaderOf("a");
+  bool stopped = false;
+  const std::function<void()> intrude = [&] {
+    cluster_.node(leader)->replica_host()->Write(
+        GroupOf("a"), probe, {.deadline = MonotonicTime::max()}, [](const auto&) {});
+    if (!stopped) {
+      scheduler_.After(std::chrono::microseconds(500), "probe", kNoNode, intrude);
+    }
+  };
+  intrude();
+  EXPECT_THAT(Snapshot({"a", "three"}).value().failure(), HasSubstr("5 attempts"));
+  stopped = true;
+  scheduler_.RunFor(kSecond);
+}
+
+TEST_F(BackupTest, RecordsKeepTheirStampsAndTtlsUnderANewEra) {
+  WriteKeys("three", 3, "v");
+  SetTtl("k0", 5 * kSecond);
+  SetTtl("k1", 5 * kSecond);
+  kvctl::BackupWriter writer = Writer({"three"}, /*follows=*/true);
+  ASSERT_TRUE(writer.Save().ok());
+  SetTtl("k1", hours(1));
+  SetTtl("k2", minutes(2));
+  scheduler_.RunFor(minutes(1));
+  ASSERT_TRUE(writer.Save().ok());
+  const client::Version before = Read("three", "k1").version;
+  scheduler_.RunFor(minutes(2));
+
+  ASSERT_TRUE(Restore("three", "copy").ok());
+  EXPECT_TRUE(Read("copy", "k0").absent());
+  const client::GetResult touched = Read("copy", "k1");
+  EXPECT_EQ(touched.value, "v1");
+  EXPECT_GT(touched.ttl, minutes(58));
+  EXPECT_GT(touched.version, before);
+  EXPECT_EQ(touched.version.ToHex().substr(6), before.ToHex().substr(6));
+  EXPECT_GT(Read("copy", "k2").ttl, 55 * kSecond);
+  EXPECT_LT(Read("copy", "k2").ttl, 65 * kSecond);
+}
+
+TEST_F(BackupTest, FollowingWritesNothingWhileNothingChanges) {
+  kvctl::BackupWriter writer = Writer({"three"}, /*follows=*/true);
+  ASSERT_TRUE(writer.Save().ok());
+  const size_t files = store_.files.size();
+  EXPECT_FALSE(writer.Save().value().changed);
+  EXPECT_EQ(store_.files.size(), files);
+}
+
+TEST_F(BackupTest, ChangesThatAreGoneBeginANewFullBackup) {
+  WriteKeys("three", 2, "v");
+  ASSERT_TRUE(Save({"three"}).ok());  // its job ends
+  scheduler_.RunFor(5 * kSecond);
+  EXPECT_TRUE(Transact({{"three", {.kind = Kind::kDelete, .key = "k0"}}}).ok());
+  const auto saved = Writer({"three"}, /*follows=*/true).Save();
+  ASSERT_TRUE(saved.ok()) << saved.status();
+  EXPECT_THAT(saved->snapshot.manifest.previous(), IsEmpty());
+  ASSERT_TRUE(Restore("three", "copy").ok());
+  EXPECT_TRUE(Read("copy", "k0").absent());
+}
+
+TEST_F(BackupTest, PruningCountsNoDamagedBackup) {
+  const auto pruned = [this] {
+    return kvctl::BackupsToPrune(store_, *kvctl::ListBackups(store_), {}, link_.WallNow())->size();
+  };
+  ASSERT_TRUE(Save({"three"}).ok());
+  const auto newest = Writer({"three"}).Save();
+  ASSERT_TRUE(newest.ok());
+  const kvctl::Snapshot& snapshot = newest->snapshot;
+  EXPECT_EQ(pruned(), 1);
+  for (const std::string& name : {snapshot.manifest.keyspaces(0).files(0).name(), snapshot.name}) {
+    store_.files.at(snapshot.backup + "/" + name).pop_back();
+    EXPECT_EQ(pruned(), 0) << name;
+  }
+}
+
+TEST_F(BackupTest, ABackupThatWasPrunedWhileItFollowedBeginsAgain) {
+  kvctl::BackupWriter writer = Writer({"three"}, /*follows=*/true);
+  ASSERT_TRUE(writer.Save().ok());
+  const auto pruned = store_.files;
+  EXPECT_TRUE(Write("three", "later", "1").ok());
+  ASSERT_TRUE(writer.Save().ok());
+  std::erase_if(store_.files, [&pruned](const auto& file) { return pruned.contains(file.first); });
+  ASSERT_TRUE(writer.Save().ok());
+  ASSERT_TRUE(Restore("three", "copy").ok());
+  EXPECT_EQ(Read("copy", "k").value, "0");
+}
+
+TEST_F(BackupTest, BackupAndRestoreResumeBehindTheirLastFiles) {
+  WriteKeys("three", 100, std::string(200, 'v'));
+  SimLink slow(&scheduler_, &client_, {.bytes_per_second = 8000});
+  const kvctl::BackupWriter::Options options{.names = {"three"}, .file_bytes = 2000};
+  store_.fails = [this](const auto& /*path*/) { return store_.files.size() == 8; };
+  const MonotonicTime began = scheduler_.Now();
+  ASSERT_FALSE(kvctl::BackupWriter(&slow, &store_, options).Save().ok());
+  EXPECT_GT(scheduler_.Now() - began, kSecond) << "the byte rate";
+  EXPECT_TRUE(absl::IsNotFound(Restore("three", "copy")));
+  const auto first_files = store_.files;
+  store_.fails = [](const auto& /*path*/) { return false; };
+  const auto saved = kvctl::BackupWriter(&slow, &store_, options).Save();
+  ASSERT_TRUE(saved.ok());
+  const auto& files = saved->snapshot.manifest.keyspaces(0).files();
+  EXPECT_TRUE(first_files.contains(saved->snapshot.backup + "/" + files[0].name()));
+
+  store_.fails = [&](const std::string& path) { return path.ends_with(files.rbegin()->name()); };
+  ASSERT_FALSE(kvctl::Restore(&slow, &store_, {.keyspace = "three", .as = "copy"}).ok());
+  EXPECT_EQ(Read("copy", "k0").reason, client::Reason::kKeyspaceNotFound);
+  EXPECT_EQ(Await<client::CreateKeyspaceResult>([&](auto done) {
+              client_.core().CreateKeyspace("copy", {.partitions = 1}, {}, done);
+            }).reason,
+            client::Reason::kKeyspaceExists);
+  // A newer snapshot must not take the place of the one that is half restored.
+  store_.fails = [](const auto& /*path*/) { return false; };
+  EXPECT_TRUE(Write("three", "k0", "later").ok());
+  ASSERT_TRUE(Save({"three"}).ok());
+  store_.reads = 0;
+  ASSERT_TRUE(Restore("three", "copy").ok());
+  EXPECT_LT(store_.reads, 5);
+  ExpectKeys("copy", 100, std::string(200, 'v'));
+}
+
+TEST_F(BackupTest, ALateLoadUndoesNothingAndNoReplicaServesAPart) {
+  kv::v1::BeginRestoreRequest begin;
+  begin.set_name("copy");
+  begin.set_source("test");
+  begin.mutable_policy()->set_partitions(1);
+  kv::v1::LoadRecordsRequest load;
+  load.set_keyspace("copy");
+  load.set_keyspace_id(link_.Call(begin).value().keyspace_id());
+  const auto put = [&](uint64_t after, uint64_t number, const std::string& value) {
+    load.set_after(after);
+    load.set_through(number);
+    load.clear_records();
+    kv::v1::StoredRecord& record = *load.add_records();
+    record.set_key("k");
+    record.set_value(value);
+    record.set_version(Version::Make(1, uint64_t{1} << 63).ToBytes());
+    record.set_number(number);
+    return link_.Call(load).value().loaded();
+  };
+  EXPECT_EQ(put(0, 1, "first"), 1);
+  EXPECT_EQ(put(1, 2, "second"), 2);
+  EXPECT_EQ(put(0, 1, "first"), 2);
+  EXPECT_EQ(put(5, 6, "after a gap"), 2);
+
+  groups_["copy"] =
+      GroupId(FindKeyspaceById(View()->state(), load.keyspace_id())->partitions(0).group_id());
+  const auto read = [&] {
+    return Await<absl::StatusOr<ReadAnswer>>([&](auto done) {
+      cluster_.node(LeaderOf("copy"))
+          ->replica_host()
+          ->GetApplied(GroupOf("copy"), "k", 0, {.deadline = MonotonicTime::max()}, done);
+    });
+  };
+  EXPECT_EQ(ReasonOf(read().status()), kv::v1::REASON_TOO_STALE);
+  load.clear_records();
+  load.set_after(2);
+  load.set_through(kAllLoaded);
+  ASSERT_TRUE(link_.Call(load).ok());
+  EXPECT_EQ(read().value().value, "second");
+  // The stamp from the far future was lowered, and later writes are above it.
+  EXPECT_LT(read().value().version,
+            Version::Make(View()->state().era(), uint64_t{1} << 62).ToBytes());
+  EXPECT_GE(read().value().partition_version.ToBytes(), read().value().version);
+}
+
+TEST_F(BackupTest, AQuorumKeyspaceIsReadAtEnoughOwnersAndRestoredToAll) {
+  cluster_.SetRepair(false);
+  client::Policy policy{
+      .replication = client::Replication::kQuorum, .replicas = 5, .partitions = 1};
+  policy.read_quorum = policy.write_quorum = client::QuorumSize::kOne;
+  Create("q", policy);
+  scheduler_.RunFor(kSecond);
+  const uint32_t away = LeaderOf("a");
+  cluster_.Crash(away, CrashKind::kProcess);
+  WriteKeys("q", 5, "v");
+  EXPECT_THAT(std::string(Save({"q"}).message()), HasSubstr("needs 5 of its owners"));
+  ASSERT_TRUE(cluster_.Start(away).ok());
+  ASSERT_TRUE(Save({"q"}).ok());
+
+  cluster_.Crash(away, CrashKind::kProcess);
+  EXPECT_THAT(std::string(Restore("q", "copy").message()), HasSubstr("needs all owners"));
+  ASSERT_TRUE(cluster_.Start(away).ok());
+  ASSERT_TRUE(Restore("q", "copy").ok());
+  scheduler_.RunFor(kSecond);
+  EXPECT_EQ(ReplicasOn(away, "copy").at(0).records, 5);
+}
+
+TEST_F(BackupTest, AKeyspaceThatIsCreatedDuringTheCopyIsInTheSnapshot) {
+  store_.fails = [this](const auto& /*path*/) {
+    if (View()->keyspace("late") == nullptr) {
+      Create("late", {.replicas = 1, .partitions = 1});
+      EXPECT_TRUE(Transact({Add("a", "k", -1), Add("late")}).ok());
+      scheduler_.RunFor(kSecond);
+    }
+    return false;
+  };
+  ASSERT_TRUE(Save({}).ok());
+  ASSERT_TRUE(Restore("late", "copy").ok());
+  EXPECT_EQ(Read("copy", "k").value, "1");
+}
+
+TEST_F(BackupTest, NothingExpiresWhileARestoreIsUnfinished) {
+  SetTtl("k", minutes(1));
+  Create("z", {.replicas = 1, .partitions = 1});
+  EXPECT_TRUE(Write("z", "k", "0").ok());
+  ASSERT_TRUE(Save({"three", "z"}).ok());
+  Drop("z");
+  Drop("three");
+  store_.fails = [](const std::string& path) {
+    return path.find("records-z") != std::string::npos;
+  };
+  ASSERT_FALSE(Restore("", "").ok());
+  scheduler_.RunFor(minutes(2));
+  store_.fails = [](const auto& /*path*/) { return false; };
+  ASSERT_TRUE(Restore("", "").ok());
+  EXPECT_GT(Read("three", "k").ttl, 50 * kSecond);
+  scheduler_.RunFor(minutes(1));
+  EXPECT_TRUE(Read("three", "k").absent());
+}
+
+TEST_F(BackupTest, ABackupThatSavedNothingLeavesNoJob) {
+  store_.fails = [](const auto& /*path*/) { return true; };
+  ASSERT_FALSE(Save({"a"}).ok());
+  scheduler_.RunFor(kSecond);
+  EXPECT_THAT(View()->keyspace("a")->backups(), IsEmpty());
+}
+
+TEST_F(BackupTest, ABackupOfSomeKeyspacesDoesNotReplaceOneOfAll) {
+  const std::string whole = Writer({}).Save().value().snapshot.backup;
+  const std::string older = Writer({"a"}).Save().value().snapshot.backup;
+  ASSERT_TRUE(Save({"a"}).ok());
+  const auto backups = kvctl::ListBackups(store_).value();
+  EXPECT_EQ(kvctl::FindSnapshot(store_, backups, absl::InfiniteFuture(), "")->backup, whole);
+  const auto pruned = kvctl::BackupsToPrune(store_, backups, {}, link_.WallNow()).value();
+  ASSERT_EQ(pruned.size(), 1);
+  EXPECT_EQ(pruned[0].name, older);
+}
+
+TEST_F(BackupTest, AKeptKeyspaceWithoutALeaderKeepsNoNodeUnready) {
+  const uint32_t survivor = LeaderOf("b");
+  std::vector<uint32_t> others;
+  const auto view = View();
+  for (uint32_t machine = 1; machine <= cluster_.size(); ++machine) {
+    if (machine != survivor &&
+        ReplicaOn(NodeId(IdOf(machine)), view->keyspace("three")->partitions(0).replicas())) {
+      others.push_back(machine);
+    }
+  }
+  DropAndKeep("three");
+  for (const uint32_t machine : {others.at(0), others.at(1), survivor}) {
+    cluster_.Crash(machine, CrashKind::kProcess);
+  }
+  ASSERT_TRUE(cluster_.Start(survivor).ok());
+  Until([&] { return cluster_.node(survivor)->readiness().ready(); });
+}
+
+TEST_F(BackupTest, AJobLapsesAnHourAfterItsLastRenewal) {
+  ASSERT_TRUE(Writer({"a"}, /*follows=*/true).Save().ok());
+  scheduler_.RunFor(minutes(60));
+  EXPECT_EQ(View()->keyspace("a")->backups_size(), 1);
+  scheduler_.RunFor(minutes(11));
+  EXPECT_EQ(View()->keyspace("a")->backups_size(), 0);
+}
+
+TEST_F(BackupTest, ADroppedKeyspaceComesBackUntilItsTimeIsUp) {
+  DropAndKeep("a", minutes(1));  // it has decided for another keyspace
+  EXPECT_EQ(Read("a", "k").reason, client::Reason::kKeyspaceNotFound);
+  scheduler_.RunFor(55 * kSecond);
+  ASSERT_TRUE(Undrop("a").ok());
+  EXPECT_TRUE(Transact({Add("a"), Add("c")}).ok());
+  EXPECT_EQ(Read("a", "k").value, "1");
+
+  DropAndKeep("a", minutes(1));
+  DropAndKeep("b", minutes(1));
+  scheduler_.RunFor(65 * kSecond);
+  EXPECT_THAT(Hidden(), IsEmpty());
+  EXPECT_TRUE(absl::IsNotFound(Undrop("b")));
+}
+
+TEST_F(BackupTest, AReusedNameAllowsACloneButNoUndrop) {
+  DropAndKeep("b");
+  const std::string kept = Hidden().at(0);
+  Create("b", {.replicas = 1, .partitions = 1});
+  Drop("b");
+  EXPECT_THAT(std::string(Undrop("b").message()), HasSubstr("keyspace clone " + kept));
+  ASSERT_TRUE(kvctl::Clone(&link_, kept, "b", {}, /*job_id=*/1).ok());
+  EXPECT_EQ(Read("b", "k").value, "0");
+}
+
+TEST_F(BackupTest, AKeptKeyspaceGivesWayToADrain) {
+  Create("five", {.replicas = 5, .partitions = 1});
+  DropAndKeep("five");
+  DropAndKeep("b");
+  const std::string stays = Hidden().at(0);
+  EXPECT_TRUE(Await<client::DrainNodeResult>([&](auto done) {
+                client_.core().DrainNode(IdOf(LeaderOf("b")), /*undo=*/false, {}, done);
+              }).ok());
+  scheduler_.RunFor(minutes(1));
+  EXPECT_EQ(Hidden(), std::vector{stays});
+  ASSERT_TRUE(Undrop("b").ok());
+  EXPECT_EQ(Read("b", "k").value, "0");
+}
+
+}  // namespace
+
+}  // namespace quorate::sim

@@ -1,0 +1,62 @@
+#include "tools/kvctl/backup/s3_settings.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "tools/kvctl/backup/file_names.h"
+
+namespace quorate::kvctl {
+namespace {
+
+using Variables = std::map<std::string, std::string>;
+
+absl::StatusOr<S3Settings> SettingsWith(const std::string& url, Variables variables) {
+  variables.insert({{"AWS_ACCESS_KEY_ID", "id"}, {"AWS_SECRET_ACCESS_KEY", "secret\n"}});
+  return S3SettingsOf(url, {}, [&](const char* name) { return variables[name]; });
+}
+
+// The example "Get Bucket (List Objects)" of the Amazon S3 API Reference.
+TEST(S3Test, SignsAsTheReferenceDoes) {
+  const S3Request list{.method = "GET",
+                       .host = "examplebucket.s3.amazonaws.com",
+                       .path = "/",
+                       .query = {{"prefix", "J"}, {"max-keys", "2"}}};
+  const S3Keys keys{.key_id = "AKIAIOSFODNN7EXAMPLE",
+                    .secret = "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY"};
+  EXPECT_THAT(
+      SignedHeaders(list, keys, "us-east-1", TimeOfText("2013-05-24T00:00:00Z")).back(),
+      ::testing::EndsWith("=34b48302e7b5fa45bde8084f4b7868a86f0a534bc59db6670ed5711ef69dc6f7"));
+}
+
+TEST(S3Test, TakesServerAndKeysFromTheVariables) {
+  const S3Settings amazon =
+      SettingsWith("s3://b/x/y", {{"AWS_DEFAULT_REGION", "eu-west-1"}}).value();
+  EXPECT_EQ(amazon.host, "s3.eu-west-1.amazonaws.com");
+  EXPECT_EQ(amazon.prefix, "x/y/");
+  EXPECT_EQ(amazon.keys.secret, "secret");
+  EXPECT_EQ(SettingsWith("s3://b", {{"AWS_ENDPOINT_URL", "http://store:9000/"}})->host,
+            "store:9000");
+}
+
+TEST(S3Test, RefusesWhatWouldChangeTheRequest) {
+  for (const char* url : {"s3://", "s3:///x", "s3://b/../x", "s3://b//x", "s3://b?x", "s3://.."}) {
+    EXPECT_FALSE(SettingsWith(url, {}).ok()) << url;
+  }
+  for (const auto& variable :
+       std::vector<Variables::value_type>{{"AWS_ENDPOINT_URL", "store"},
+                                          {"AWS_ENDPOINT_URL", "file://store"},
+                                          {"AWS_ENDPOINT_URL", "https://user@store"},
+                                          {"AWS_REGION", "x/y"},
+                                          {"AWS_SESSION_TOKEN", "a\r\nHost: b"},
+                                          {"AWS_SECRET_ACCESS_KEY", ""}}) {
+    EXPECT_FALSE(SettingsWith("s3://b", {variable}).ok()) << variable.second;
+  }
+}
+
+}  // namespace
+
+}  // namespace quorate::kvctl
