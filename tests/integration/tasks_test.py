@@ -47,6 +47,7 @@ class TasksTest(ClusterTest):
                               check=False)
 
     def test_a_drop_that_waits_for_a_lost_partition_is_purged(self) -> None:
+        self.assert_code(DONE, self.kvctl("cluster", "set", "--keep-dropped", "0"))
         self.cluster.create_keyspace("other", "--partitions", "1")
         lines = b"""{"op":"put","key":"k","value":"1"}
                     {"op":"put","keyspace":"other","key":"k","value":"2","if_absent":true}"""
