@@ -10,6 +10,7 @@
 #include "fmt/format.h"
 #include "proto/json_lines.h"
 #include "tools/kvctl/import/byte_filter.h"
+#include "tools/kvctl/import/json_splitter.h"
 #include "tools/kvctl/output/encoding.h"
 #include "tools/kvctl/output/json.h"
 
@@ -21,6 +22,7 @@ using kv::v1::StoredRecord;
 constexpr size_t kCompressEveryBytes = size_t{128} << 10;
 // Twice the largest value, and the rest of its line.
 constexpr size_t kRecordLineBytesMax = size_t{40} << 20;
+constexpr size_t kRecordFieldsMax = 16;
 // Higher levels cost more time than reading the records does.
 constexpr int kZstdLevel = 1;
 
@@ -96,8 +98,32 @@ absl::Status TakeValues(Json& json, StoredRecord* record) {
   return status;
 }
 
+// Returns null unless the line is one object. Json::parse would take half of kvctl's time.
+Json ObjectOfLine(std::string_view line) {
+  TextStream text(line);
+  if (text.Peek() != '{') {
+    return nullptr;
+  }
+  text.TakeWithinLine(1);
+  Json object = Json::object();
+  for (bool is_first = true;; is_first = false) {
+    const absl::StatusOr<bool> more = TakeJsonComma(&text, '}', is_first);
+    if (!more.value_or(false)) {
+      return more.ok() && text.SkipSpace() == -1 ? std::move(object) : Json();
+    }
+    const auto name = TakeJsonName(&text);
+    auto value = name.ok() ? TakeJsonValue(&text) : name.status();
+    if (!value.ok() || object.size() == kRecordFieldsMax) {
+      return nullptr;
+    }
+    object[*name] = value->is_string
+                        ? Json(std::move(value->text))
+                        : Json::parse(value->text, nullptr, /*allow_exceptions=*/false);
+  }
+}
+
 absl::StatusOr<StoredRecord> ParseRecordLine(std::string_view line) {
-  Json json = Json::parse(line, nullptr, /*allow_exceptions=*/false);
+  Json json = ObjectOfLine(line);
   if (!json.is_object() || (json["kind"] != "put" && json["kind"] != "delete")) {
     return absl::DataLossError(R"(not an object of "kind" "put" or "delete")");
   }

@@ -60,10 +60,10 @@ TEST(RecordFileTest, RefusesWhatItDidNotWrite) {
                                          "\n"))
                   .ok());
   for (const std::string& line : std::vector<std::string>{
-           "[]", "{", R"({"kind":"move","key":"k"})", R"({"kind":"delete"})", put + "}",
-           put + R"(,"version":"0g"})", put + R"(,"version":"00","ttl_ms":-1})",
-           put + R"(,"version":"00","siblings":[1]})", put + R"(,"version":"00","new":1})",
-           std::string(size_t{41} << 20, ' ')}) {
+           "[]", "{", R"({"kind":"delete","key":"k"}})", R"({"kind":"move","key":"k"})",
+           R"({"kind":"delete"})", put + "}", put + R"(,"version":"0g"})",
+           put + R"(,"version":"00","ttl_ms":-1})", put + R"(,"version":"00","siblings":[1]})",
+           put + R"(,"version":"00","new":1})", std::string(size_t{41} << 20, ' ')}) {
     EXPECT_TRUE(absl::IsDataLoss(RecordsIn(Compressed(line + "\n")).status()))
         << line.substr(0, 80);
   }
