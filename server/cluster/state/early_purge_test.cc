@@ -5,6 +5,7 @@
 #include <memory>
 #include <string>
 
+#include "kv/v1/admin.pb.h"
 #include "server/cluster/state/reconciler_fixture.h"
 
 namespace quorate {

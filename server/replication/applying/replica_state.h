@@ -115,8 +115,9 @@ class ReplicaState {
   // Returns whether it has only a part of a restore: a state that the keyspace never had.
   [[nodiscard]] bool AwaitsLoad() const { return needs_load_ && meta_.loaded() != kAllLoaded; }
   // A raft group's time stands still between the first load and the last, so nothing expires.
+  // A forced recovery ends that for all replicas alike, since it replaces them all.
   [[nodiscard]] bool IsBeingLoaded() const {
-    return meta_.loaded() != 0 && meta_.loaded() != kAllLoaded && !IsGroupOfOwner(group_);
+    return AwaitsLoad() && meta_.loaded() != 0 && !IsGroupOfOwner(group_);
   }
   // Returns whether the last ExpireCommand left rows that were due.
   [[nodiscard]] bool due_left() const { return due_left_; }

@@ -150,7 +150,7 @@ void RecordReads::Serve(const PassedRequest& request, MonotonicTime /*deadline*/
     --reading_;
     PassedAnswer answer;
     if (page.ok()) {
-      *answer.mutable_records() = *std::move(page);
+      answer.mutable_records()->Swap(&*page);
     }
     page.ok() ? done(std::move(answer)) : done(page.status());
   });

@@ -206,7 +206,7 @@ class GrpcServerImpl final : public GrpcServer {
 
 void Configure(grpc::ServerBuilder& builder, const GrpcServerOptions& options) {
   builder.SetMaxReceiveMessageSize(static_cast<int>(options.message_bytes_max));
-  builder.SetMaxSendMessageSize(static_cast<int>(options.message_bytes_max));
+  builder.SetMaxSendMessageSize(static_cast<int>(options.answer_bytes_max));
   if (options.network_bytes_max != 0) {
     grpc::ResourceQuota quota("clients");
     quota.Resize(options.network_bytes_max);

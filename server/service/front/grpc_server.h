@@ -32,8 +32,10 @@ struct GrpcServerOptions {
   // Checks a caller's identity before its request is read. Otherwise a single call is cheaper, and
   // its identity is checked afterwards.
   bool authenticates_first = true;
-  // The largest message in either direction. It fits a 16 MiB value and its key.
+  // The largest request. It fits a 16 MiB value and its key.
   size_t message_bytes_max = size_t{20} << 20;
+  // The largest answer is a backup's page with a whole batch of touches and puts.
+  size_t answer_bytes_max = size_t{24} << 20;
   // Connections open at a time; more are closed at once.
   size_t connections_max = 10'000;
   // Limits a connection's concurrent requests, including watches. The client queues the rest.

@@ -15,6 +15,7 @@
 #include "tests/sim/cluster/sim_backup.h"
 #include "tests/sim/cluster/transacting_nodes.h"
 #include "tools/kvctl/backup/backup_writer.h"
+#include "tools/kvctl/backup/file_names.h"
 #include "tools/kvctl/backup/restore.h"
 
 namespace quorate::sim {
@@ -212,6 +213,24 @@ TEST_F(BackupTest, PruningCountsNoDamagedBackup) {
     store_.files.at(snapshot.backup + "/" + name).pop_back();
     EXPECT_EQ(pruned(), 0) << name;
   }
+}
+
+TEST_F(BackupTest, SnapshotsFromBeforeADropAreRestoredAndNotPruned) {
+  kvctl::BackupWriter writer = Writer({"three"}, /*follows=*/true);
+  ASSERT_TRUE(writer.Save().ok());
+  Drop("three");
+  ASSERT_TRUE(writer.Save().ok());
+  link_.SleepUntil(link_.Now() + kSecond);
+  const std::string empty = kvctl::BackupName(link_.WallNow(), 0);
+  kvctl::Manifest manifest = writer.Save().value().snapshot.manifest;
+  manifest.clear_previous();
+  const std::string text = kvctl::ManifestText(manifest);
+  store_.files[kvctl::PathIn(empty, kvctl::ManifestName(link_.WallNow(), text))] = text;
+
+  EXPECT_THAT(*kvctl::BackupsToPrune(store_, *kvctl::ListBackups(store_), {}, link_.WallNow()),
+              IsEmpty());
+  ASSERT_TRUE(Restore("", "").ok());
+  EXPECT_EQ(Read("three", "k").value, "0");
 }
 
 TEST_F(BackupTest, ABackupThatWasPrunedWhileItFollowedBeginsAgain) {

@@ -239,7 +239,7 @@ absl::Status BackupWriter::ReadAccess() {
     whole->clear_epoch();
   }
   if (whole.ok()) {
-    *state_.mutable_access() = *std::move(whole);
+    state_.mutable_access()->Swap(&*whole);
   }
   return whole.status();
 }

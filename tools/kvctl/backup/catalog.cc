@@ -30,8 +30,10 @@ absl::Status CheckListed(const FileStore& store, const Backup& backup, const Sav
 
 // Only a backup of the same cluster and selection replaces another, and an empty one only an empty
 // one.
-std::string SeriesOf(const Manifest& manifest) {
-  return fmt::format("{} {} {}", manifest.cluster_id(), manifest.keyspaces().empty(),
+std::string SeriesOf(const Backup& backup, const Manifest& manifest) {
+  const bool has_records =
+      std::ranges::any_of(backup.files, [](const auto& file) { return IsRecordsName(file.first); });
+  return fmt::format("{} {} {}", manifest.cluster_id(), has_records,
                      fmt::join(manifest.names(), " "));
 }
 
@@ -102,7 +104,7 @@ absl::StatusOr<Snapshot> FindSnapshot(FileStore& store, const std::vector<Backup
     if (keyspace.empty() ? is_whole : FindSaved(found.manifest, keyspace) != nullptr) {
       return found;
     }
-    if (keyspace.empty() && !partial) {
+    if (keyspace.empty() && !partial && !found.manifest.keyspaces().empty()) {
       partial = std::move(found);
     }
   }
@@ -114,7 +116,7 @@ absl::StatusOr<Snapshot> FindSnapshot(FileStore& store, const std::vector<Backup
   }
   return absl::NotFoundError(
       fmt::format("{} has no snapshot{}{}; `kvctl backup list` shows what it has", store.Locate(""),
-                  keyspace.empty() ? "" : " of " + Printable(keyspace),
+                  " of " + (keyspace.empty() ? "any keyspace" : Printable(keyspace)),
                   at == absl::InfiniteFuture() ? "" : " from before " + TimeText(at)));
 }
 
@@ -198,16 +200,18 @@ absl::StatusOr<std::vector<Backup>> BackupsToPrune(FileStore& store, std::vector
       }
       continue;
     }
-    const auto read = ReadManifest(store, backup.name, backup.manifests.back());
-    if (!read.ok() && !absl::IsDataLoss(read.status())) {
-      return read.status();
+    const auto last = ReadManifest(store, backup.name, backup.manifests.back());
+    if (absl::IsDataLoss(last.status())) {
+      continue;  // nothing tells what would replace it
     }
-    const Manifest last = read.value_or(Manifest());
-    Kept& kept = by_series[SeriesOf(last)];
+    if (!last.ok()) {
+      return last.status();
+    }
+    Kept& kept = by_series[SeriesOf(backup, *last)];
     const bool reaches_back = TimeInName(backup.manifests.front()) <= retention.keep_from;
     if (kept.count < retention.keep || (reaches_back && !kept.reaches_back)) {
       // A damaged one stays, and replaces none.
-      const absl::StatusOr<bool> is_whole = LooksWhole(store, backup, last);
+      const absl::StatusOr<bool> is_whole = LooksWhole(store, backup, *last);
       if (!is_whole.ok()) {
         return is_whole.status();
       }

@@ -34,8 +34,8 @@ struct Snapshot {
 absl::StatusOr<std::vector<Backup>> ListBackups(FileStore& store, const std::string& only = "");
 
 // Returns the last snapshot up to `at`. If `keyspace` is not empty, it must have that keyspace.
-// Otherwise one of a whole cluster with some keyspace is preferred. Fails with NOT_FOUND if there
-// is none.
+// Otherwise it must have some, and one of a whole cluster is preferred. Fails with NOT_FOUND if
+// there is none.
 absl::StatusOr<Snapshot> FindSnapshot(FileStore& store, const std::vector<Backup>& backups,
                                       absl::Time at, const std::string& keyspace);
 // Adds the files of the earlier manifests to the snapshot's keyspaces. Fails with DATA_LOSS if one

@@ -3,6 +3,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <cstdlib>
+#include <filesystem>
+#include <string>
 #include <vector>
 
 #include "tools/kvctl/backup/file_names.h"
@@ -16,22 +19,30 @@ using ::testing::IsEmpty;
 absl::Time Day(int number) { return absl::UnixEpoch() + absl::Hours(24) * number; }
 
 // A backup that began on that day, with a snapshot on each day up to `last`.
-Backup BackupOfDays(int first, int last) {
+Backup BackupOfDays(FileStore& store, int first, int last) {
+  Manifest manifest;
+  manifest.set_format(kBackupFormat);
+  const std::string text = ManifestText(manifest);
   Backup backup{.name = BackupName(Day(first), 0)};
   for (int day = first; day <= last; ++day) {
-    backup.manifests.push_back(ManifestName(Day(day), ""));
+    backup.manifests.push_back(ManifestName(Day(day), text));
+    EXPECT_TRUE(store.Put(PathIn(backup.name, backup.manifests.back()), text).ok());
   }
   return backup;
 }
 
 std::vector<int64_t> PrunedDays(const Retention& retention, absl::Time now = Day(100)) {
-  const std::vector<Backup> backups{BackupOfDays(1, 1), BackupOfDays(2, 9), BackupOfDays(10, 10),
-                                    BackupOfDays(20, 20), BackupOfDays(99, 0)};
+  std::string directory = testing::TempDir() + "catalog-XXXXXX";
+  const auto store = OpenDirectory(mkdtemp(directory.data()));
+  const std::vector<Backup> backups{BackupOfDays(*store, 1, 1), BackupOfDays(*store, 2, 9),
+                                    BackupOfDays(*store, 10, 10), BackupOfDays(*store, 20, 20),
+                                    BackupOfDays(*store, 99, 0)};
   std::vector<int64_t> days;
-  const auto unwanted = BackupsToPrune(*OpenDirectory("unused"), backups, retention, now);
+  const auto unwanted = BackupsToPrune(*store, backups, retention, now);
   for (const Backup& backup : unwanted.value()) {
     days.push_back((TimeInName(backup.name) - Day(0)) / absl::Hours(24));
   }
+  std::filesystem::remove_all(directory);
   return days;
 }
 

@@ -74,9 +74,6 @@ absl::StatusOr<Snapshot> ChooseSnapshot(ClusterLink* link, FileStore* store,
   if (!snapshot.ok()) {
     return snapshot;
   }
-  if (snapshot->manifest.keyspaces().empty()) {
-    return absl::NotFoundError(store->Locate(snapshot->backup) + " has no keyspace to restore");
-  }
   if (!options.keyspace.empty()) {
     SavedKeyspace only = *FindSaved(snapshot->manifest, options.keyspace);
     snapshot->manifest.clear_keyspaces();
