@@ -180,6 +180,12 @@ TEST_F(BackupTest, RecordsKeepTheirStampsAndTtlsUnderANewEra) {
   EXPECT_LT(Read("copy", "k2").ttl, 65 * kSecond);
 }
 
+TEST_F(BackupTest, VersionsAreAboveThoseThatTheSourceMayHaveGivenSince) {
+  ASSERT_TRUE(Save({"three"}).ok());
+  ASSERT_TRUE(kvctl::Restore(&link_, &store_, {.as = "copy", .era_above = 500}).ok());
+  EXPECT_GT(View()->keyspace("copy")->era(), 100'500);
+}
+
 TEST_F(BackupTest, FollowingWritesNothingWhileNothingChanges) {
   kvctl::BackupWriter writer = Writer({"three"}, /*follows=*/true);
   ASSERT_TRUE(writer.Save().ok());
