@@ -20,7 +20,7 @@ using kv::v1::Keyspace;
 constexpr uint64_t kFreeBytesPerKeptByteMax = 10;
 
 // Returns the nodes whose disks are too full for moves, and would gain from a purge.
-std::set<NodeId> CrowdedNodes(const ClusterView& view, const NodeObservations& observed,
+std::set<NodeId> CrowdedNodes(const ClusterView& view, const NodeConditions& nodes,
                               const DiskCapacities& disks,
                               const std::vector<const Keyspace*>& kept) {
   std::map<NodeId, uint64_t> kept_bytes;
@@ -32,7 +32,6 @@ std::set<NodeId> CrowdedNodes(const ClusterView& view, const NodeObservations& o
       }
     }
   }
-  const NodeConditions nodes(view.state(), observed);
   const bool drain_lacks_space =
       disks.IsTight() && std::ranges::any_of(ReplicaCounts(view.state()), [&](const auto& each) {
         return nodes.IsDrained(each.first);
@@ -49,18 +48,19 @@ std::set<NodeId> CrowdedNodes(const ClusterView& view, const NodeObservations& o
   return crowded;
 }
 
-bool HasNodeToMoveTo(const ClusterView& view, const DiskCapacities& disks,
-                     const kv::v1::PartitionPlacement& placement) {
+bool HasNodeToMoveTo(const ClusterView& view, const NodeConditions& nodes,
+                     const DiskCapacities& disks, const kv::v1::PartitionPlacement& placement) {
   return !placement.coming().empty() ||
          std::ranges::any_of(view.state().nodes(), [&](const auto& record) {
            const NodeId node(record.node().node_id());
-           return !record.node().drained() && ReplicaOn(node, placement.replicas()) == nullptr &&
+           return !nodes.IsDrained(node) && ReplicaOn(node, placement.replicas()) == nullptr &&
                   disks.FitOn(node, placement.group_id()) != DiskFit::kNone;
          });
 }
 
-std::string WhyPlacementEndsIt(const ClusterView& view, const DiskCapacities& disks,
-                               const Keyspace& keyspace, const std::set<NodeId>& crowded) {
+std::string WhyPlacementEndsIt(const ClusterView& view, const NodeConditions& nodes,
+                               const DiskCapacities& disks, const Keyspace& keyspace,
+                               const std::set<NodeId>& crowded) {
   for (const kv::v1::PartitionPlacement& placement : keyspace.partitions()) {
     int left = 0;
     for (const kv::v1::ReplicaRef& replica : placement.replicas()) {
@@ -68,10 +68,11 @@ std::string WhyPlacementEndsIt(const ClusterView& view, const DiskCapacities& di
       if (crowded.contains(NodeId(node.node_id()))) {
         return fmt::format("node {} needs the disk space", node.node_id());
       }
-      if (node.drained() && !node.removed() && !HasNodeToMoveTo(view, disks, placement)) {
+      if (node.drained() && !node.removed() && !HasNodeToMoveTo(view, nodes, disks, placement)) {
         return fmt::format("no node can take its replica from node {}", node.node_id());
       }
-      left += node.removed() ? 0 : 1;
+      const bool is_given_up = nodes.IsDrained(replica) && nodes.ObservationOf(replica).IsLost();
+      left += node.removed() || is_given_up ? 0 : 1;
     }
     if (IsQuorum(keyspace) ? left == 0 : 2 * left <= placement.replicas_size()) {
       return fmt::format("partition {} has lost too many replicas", placement.partition());
@@ -101,13 +102,14 @@ std::optional<EarlyPurge> NextEarlyPurge(const ClusterView& view, const NodeObse
   }
   std::ranges::sort(kept, {}, &Keyspace::keyspace_id);
   const DiskCapacities disks(view.state(), observed);
-  const std::set<NodeId> crowded = CrowdedNodes(view, observed, disks, kept);
+  const NodeConditions nodes(view.state(), observed);
+  const std::set<NodeId> crowded = CrowdedNodes(view, nodes, disks, kept);
   for (const Keyspace* const keyspace : kept) {
     const uint64_t quota = RuleFor(view.access(), keyspace->name()).stored_bytes();
     const auto [bytes, keyspaces] = by_name[keyspace->dropped_name()];
     std::string why = quota != 0 && bytes > quota && keyspaces > 1
                           ? "the keyspaces of its name exceed their storage quota"
-                          : WhyPlacementEndsIt(view, disks, *keyspace, crowded);
+                          : WhyPlacementEndsIt(view, nodes, disks, *keyspace, crowded);
     if (!why.empty()) {
       return EarlyPurge{.keyspace = keyspace, .why = std::move(why)};
     }

@@ -60,6 +60,26 @@ TEST_F(EarlyPurgeTest, WhenItHasLostAMajority) {
   EXPECT_EQ(Why(), "partition 0 has lost too many replicas");
 }
 
+TEST_F(EarlyPurgeTest, WhenItHoldsUpTheReplacementOfDeadNodes) {
+  Lose(2);
+  Lose(3);
+  EXPECT_EQ(Why(), "");
+  Sight(2).replaced = true;
+  EXPECT_EQ(Why(), "");
+  Drain(3);
+  EXPECT_EQ(Why(), "partition 0 has lost too many replicas");
+  Sight(3) = {.alive = true};
+  EXPECT_EQ(Why(), "");
+}
+
+TEST_F(EarlyPurgeTest, ForADrainWhoseOnlyDestinationsWereReplaced) {
+  Drain(3);
+  Sight(4) = {.gone = true, .replaced = true};
+  EXPECT_EQ(Why(), "");
+  Sight(5) = Sight(4);
+  EXPECT_EQ(Why(), "no node can take its replica from node 3");
+}
+
 TEST_F(EarlyPurgeTest, WhenItsSuccessorNeedsTheQuota) {
   kv::v1::Access access;
   access.add_rules()->set_keyspaces("orders");
