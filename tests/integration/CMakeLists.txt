@@ -17,6 +17,9 @@ quorate_binary(history_load
   DEPENDS quorate_client quorate_checkers quorate_runtime absl::strings nlohmann_json::nlohmann_json fmt::fmt
     Threads::Threads)
 
+quorate_binary(library_driver SOURCES library_driver.cc
+  DEPENDS quorate_client quorate_proto_kv absl::strings nlohmann_json::nlohmann_json)
+
 quorate_binary(flood_grpc SOURCES flood_grpc.cc
   DEPENDS quorate_proto_kv_service quorate_errors gRPC::grpc++ fmt::fmt Threads::Threads)
 
@@ -59,6 +62,7 @@ quorate_python_test(kvctl_test SECONDS 30)
 quorate_python_test(kvctl_watch_test SECONDS 20)
 quorate_python_test(kvbench_test ALONE)
 quorate_python_test(languages_test GRPC SECONDS 50)
+quorate_python_test(libraries_test GRPC SECONDS 170)
 quorate_python_test(links_test SECONDS 55)
 quorate_python_test(many_groups_test SECONDS 50)
 quorate_python_test(metrics_test SECONDS 20)

@@ -1,5 +1,5 @@
-"""The programs of docs/using/clients.md, in Python, Node.js and Go, count exactly while nodes die and answers
-are lost."""
+"""The Go program of docs/using/clients.md counts exactly while nodes die and answers are lost. The Python and Node.js
+libraries pass their own tests, and the manual's programs for them run."""
 
 import collections
 import concurrent.futures
@@ -8,30 +8,27 @@ import pathlib
 import re
 import signal
 import subprocess
-import sys
 import tempfile
 import threading
 
 import grpc
 
 import cluster
+import libraries
 from cluster import PATIENCE_S, ClusterTest, wait_until
 from plain_grpc import CHANNEL_OPTIONS, messages
 
 TREE = pathlib.Path(cluster.TREE)
 PAGE = (TREE / "docs/using/clients.md").read_text(encoding="utf-8")
-NODE_MODULES = TREE / "build/node/node_modules"
-COMMANDS = {"python": [sys.executable, "count.py"], "node": ["node", str(TREE / "examples/node/count.js")],
-            "go": ["./count"]}
-ENVIRONMENT = {**os.environ, "NODE_PATH": str(NODE_MODULES), "QUORATE_PROTO": "quorate/proto", "GRPC_GO_RETRY": "on",
-               "no_proxy": "127.0.0.1", "no_grpc_proxy": "127.0.0.1", "NO_PROXY": "127.0.0.1"}
+COMMANDS = {"go": ["./count"]}
+ENVIRONMENT = {**os.environ, "GRPC_GO_RETRY": "on", "no_proxy": "127.0.0.1", "NO_PROXY": "127.0.0.1"}
 KEYS = [f"word-{number}" for number in range(16)]
 # Of the input; so a program always has a request under way, whenever a node dies.
 LINES_AHEAD = 8
 
 
-def blocks(language):
-    return re.findall(rf"^```{language}\n(.*?)^```$", PAGE, re.MULTILINE | re.DOTALL)
+def blocks(language, page=PAGE):
+    return re.findall(rf"^```{language}\n(.*?)^```$", page, re.MULTILINE | re.DOTALL)
 
 
 class Counting:
@@ -109,8 +106,6 @@ class LanguagesTest(ClusterTest):
 
     @classmethod
     def setUpClass(cls):
-        if not NODE_MODULES.is_dir():
-            raise AssertionError(f"there is no {NODE_MODULES}: `tools/setup check` installs it")
         folder = tempfile.TemporaryDirectory(prefix="quorate-test-")
         cls.addClassCleanup(folder.cleanup)
         cls.folder = folder.name
@@ -149,10 +144,9 @@ class LanguagesTest(ClusterTest):
         self.assertEqual(nodes.export("words"), {key: str(len(numbers)) for key, numbers in sums.items()})
         print({program.language: len(program.sums) for program in programs}, flush=True)
 
-    def test_the_page_shows_the_programs(self):
-        for language, path in (("python", "python/count.py"), ("js", "node/count.js"), ("go", "go/count.go")):
-            self.assertEqual(blocks(language), [(TREE / "examples" / path).read_text(encoding="utf-8")],
-                             f"docs/using/clients.md and examples/{path} differ")
+    def test_the_page_shows_the_program(self):
+        self.assertEqual(blocks("go"), [(TREE / "examples/go/count.go").read_text(encoding="utf-8")],
+                         "docs/using/clients.md and examples/go/count.go differ")
 
     def test_counters_are_exact_while_nodes_are_killed_in_turn(self):
         nodes = self.start_cluster(3)
@@ -195,6 +189,41 @@ class LanguagesTest(ClusterTest):
             loser.channel.unary_unary("/kv.v1.Admin/GetClusterState")(b"", timeout=PATIENCE_S)).cluster_time_us
         for told in times.values():
             self.assertTrue(now - 2 * PATIENCE_S * 1e6 < told[0] < told[-1] <= now, (told, now))
+
+
+class LibrariesTest(libraries.LibraryTest):
+
+    def run_program(self, *command, source=None):
+        address = self.nodes.nodes[0].address
+        # In its package's directory, a program finds the Node.js library by its name.
+        return subprocess.run([*command], input=source and source.replace("127.0.0.1:7400", address), text=True,
+                              cwd=TREE / "client/node", env={**libraries.ENVIRONMENT, "QUORATE_NODE": address},
+                              stdout=subprocess.PIPE, timeout=3 * PATIENCE_S, check=True).stdout
+
+    def run_page(self, command, language, page):
+        return self.run_program(*command, source="".join(blocks(language, (TREE / page).read_text(encoding="utf-8"))))
+
+    def run_example(self, command, path):
+        source = (TREE / "examples" / path).read_text(encoding="utf-8")
+        self.assertLessEqual(source.count("\n"), 15)
+        self.nodes.create_keyspace("shop")
+        printed = self.run_program(*command, self.nodes.nodes[0].address, source=source)
+        self.assertCountEqual(printed.splitlines(), ["ready  ", "put account/shop -10", "put account/anna 10"])
+
+    def test_python(self):
+        self.start_cluster(relayed=False)
+        self.run_program(*libraries.PYTHON, TREE / "client/python/tests/library_test.py")
+        python = [*libraries.PYTHON, "-"]
+        self.assertIn("present b'item/2' b'jam'", self.run_page(python, "python", "docs/using/python.md"))
+        self.assertEqual(self.run_page(python, "python", "README.md"), "b'2 apples' 1\n")
+        self.run_example(python, "python/shop.py")
+
+    def test_node(self):
+        self.start_cluster(relayed=False)
+        self.run_program("node", "--test-reporter-destination=stderr", "--test-reporter=tap", "tests/library.test.js")
+        node = ["node", "--input-type=module", "-"]
+        self.assertIn("present item/2 jam", self.run_page(node, "js", "docs/using/node.md"))
+        self.run_example(node, "node/shop.mjs")
 
 
 if __name__ == "__main__":

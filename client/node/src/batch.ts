@@ -1,0 +1,138 @@
+import type { Call, Repeat } from "./call";
+import type { RequestId } from "./cluster";
+import { BatchError, NotDoneError, QuorateError } from "./errors";
+import { Code, Failure } from "./failure";
+import { type BatchResponse, type BatchResult, type Fields, METHODS } from "./messages";
+import type { Operation } from "./op";
+import { emptyResult, type Result, resultOf } from "./results";
+
+/** Throws the Failure of the operation at fault, unless all were applied. */
+export function resultsOfAtomic(operations: Operation[], response: BatchResponse): Result[] {
+  let bystander: Failure | undefined;
+  const results = operations.map((operation, index) => {
+    const answer = response.results[index] as BatchResult;
+    answer.receipt = response.header.receipt;
+    if (!answer.code) return resultOf(operation, answer, answer);
+    const failure = Failure.ofAnswer(answer);
+    if (failure.is("BATCH_NOT_APPLIED")) {
+      bystander = failure;
+    } else if (!(failure.is("KEY_NOT_FOUND") && operation.kind === "get")) {
+      if (answer.error) answer.error.operation = index;
+      throw failure;
+    }
+    return emptyResult(operation, answer.receipt);
+  });
+  if (bystander) throw bystander;
+  return results;
+}
+
+interface Item {
+  index: number;
+  operation: Operation;
+  /** The key, in a form that a Set can compare. */
+  name: string;
+  mayBeApplied: boolean;
+  result?: Result;
+  failure?: Failure;
+}
+
+/** A batch that is not atomic. It retries the operations that have no outcome yet, each under its own id. */
+export class IndependentBatch {
+  readonly #items: Item[];
+  readonly #open: Set<Item>;
+
+  constructor(
+    private readonly call: Call,
+    operations: Operation[],
+    private readonly options: Fields,
+  ) {
+    this.#items = operations.map((operation, index) => {
+      const mayBeApplied = call.mayBeApplied && operation.writes;
+      return { index, operation, name: operation.key.toString("latin1"), mayBeApplied };
+    });
+    this.#open = new Set(this.#items);
+  }
+
+  async run(repeatAll: Repeat, repeatOne: (operation: Operation) => Repeat): Promise<Result[]> {
+    try {
+      await this.call.run((header) => this.#attempt(header), repeatAll);
+    } catch (error) {
+      const hadNoEffect =
+        error instanceof NotDoneError && !this.#items.some((each) => each.result || each.mayBeApplied);
+      if (!(error instanceof QuorateError) || this.#open.size === this.#items.length || hadNoEffect) throw error;
+      for (const item of this.#open) item.failure = this.call.failure;
+    }
+    const results = this.#items.map((item): Result => {
+      if (item.result) return item.result;
+      const [failure, repeat] = [item.failure as Failure, repeatOne(item.operation)];
+      const error = this.call.errorFor(failure, item.mayBeApplied, this.#idOf(item), repeat);
+      return { ...emptyResult(item.operation), error };
+    });
+    const errors = results.flatMap((result) => result.error ?? []);
+    if (!errors[0]) return results;
+    const text = `${errors.length} of ${results.length} operations failed, the first with: ${errors[0].message}`;
+    throw Object.assign(new BatchError(text, errors[0].reason), { results });
+  }
+
+  #idOf(item: Item): RequestId | undefined {
+    const first = this.call.requestId;
+    return first && { ...first, sequence: first.sequence + item.index };
+  }
+
+  async #attempt(header: Fields): Promise<void> {
+    while (this.#open.size > 0) {
+      const sent = [...this.#open];
+      const operations = sent.map((item) => ({
+        [item.operation.kind]: item.operation.fields,
+        sequence: item.operation.writes ? this.#idOf(item)?.sequence : undefined,
+      }));
+      const request = { header: { ...header, ...this.options }, operations };
+      const response = await this.call.node.call(METHODS.batch, request, this.call.ms).catch((failure: Failure) => {
+        for (const item of sent) item.mayBeApplied ||= item.operation.writes && failure.mayBeApplied;
+        if (this.call.isRepeatable && failure.isTransient) this.#endOvertakenGets();
+        throw failure;
+      });
+      for (const [at, item] of sent.entries()) this.#take(item, response.results[at] as BatchResult);
+      this.#throwWhatIsLeft(sent.length);
+    }
+  }
+
+  #take(item: Item, answer: BatchResult): void {
+    if (!answer.code) {
+      item.result = resultOf(item.operation, answer, answer);
+      return;
+    }
+    item.failure = Failure.ofAnswer(answer);
+    if (item.failure.is("KEY_NOT_FOUND")) item.result = emptyResult(item.operation, answer.error?.receipt);
+    item.mayBeApplied ||= item.operation.writes && item.failure.mayBeApplied;
+    this.call.mayBeApplied ||= item.mayBeApplied && this.call.isRepeatable;
+  }
+
+  /** Returns only if nothing is left, or what did not fit into the response. */
+  #throwWhatIsLeft(sent: number): void {
+    // A later operation must not overtake a write that cannot be repeated.
+    const unsure = new Set<string>();
+    for (const item of this.#open) {
+      if (item.mayBeApplied && !this.call.isRepeatable) unsure.add(item.name);
+      const mayPass = item.failure?.isTransient || item.failure?.is("ANSWER_TOO_LARGE");
+      if (item.result || unsure.has(item.name) || !mayPass) this.#open.delete(item);
+    }
+    const isStuck = this.#open.size === sent;
+    this.#endOvertakenGets();
+    for (const item of this.#open) {
+      if (item.failure?.isTransient || isStuck) throw item.failure;
+    }
+  }
+
+  #endOvertakenGets(): void {
+    const written = new Set<string>();
+    for (const item of [...this.#items].reverse()) {
+      if (item.mayBeApplied || (item.result && item.operation.writes)) {
+        written.add(item.name);
+      } else if (item.operation.kind === "get" && written.has(item.name) && this.#open.delete(item)) {
+        const text = "the get has no answer, and a retry might read what a later operation of the batch wrote";
+        item.failure = new Failure(Code.UNAVAILABLE, text);
+      }
+    }
+  }
+}

@@ -1,0 +1,140 @@
+import { inspect } from "node:util";
+import { Call } from "./call";
+import { Cluster } from "./cluster";
+import { type CredentialOptions, Credentials } from "./credentials";
+import { UnknownOutcomeError } from "./errors";
+import { Failure } from "./failure";
+import { checkTimeout, Keyspace, type QuorumSize, type ReadMode } from "./keyspace";
+import { type Fields, METHODS, messageType, numberOf } from "./messages";
+import { checkOptions, type Operation, toMs } from "./op";
+import type { Result } from "./results";
+import { type Named, nameOf, Transaction, transact } from "./transaction";
+
+const PORT_DEFAULT = 7400;
+
+export interface ConnectOptions extends CredentialOptions {
+  /** Bounds each call with all its retries. The default is 10 s. */
+  timeoutMs?: number;
+  /** Unless it is false, the client also fails over to the other nodes, at their advertised addresses. */
+  discover?: boolean;
+}
+
+/** docs/using/consistency.md explains the settings. */
+export interface Policy {
+  replication?: "raft" | "quorum";
+  replicas?: number;
+  partitions?: number;
+  routing?: "tag" | "whole";
+  read?: ReadMode;
+  stalenessBoundMs?: number;
+  lease?: "on" | "off";
+  durability?: "fsync" | "buffered";
+  valueBytesMax?: number;
+  readQuorum?: QuorumSize;
+  writeQuorum?: QuorumSize;
+  atomic?: boolean;
+  onPartition?: "strict" | "sloppy";
+  conflict?: "lww" | "siblings";
+  ttlMs?: number;
+  changesMs?: number;
+}
+
+function policyFields(policy: Policy): Fields {
+  const camelCase = (name: string): string => name.replace(/_(.)/g, (_, letter: string) => letter.toUpperCase());
+  const known = new Map(messageType("KeyspacePolicy").fieldsArray.map((field) => [camelCase(field.name), field]));
+  checkOptions(policy, [...known.keys()]);
+  const fields: Fields = {};
+  for (const [name, field] of known) {
+    const value = policy[name as keyof Policy];
+    if (value === undefined) continue;
+    if (field.type === "uint32" && value !== Number(value) >>> 0) {
+      throw new RangeError(`${name} must be a whole number below 2^32, not ${inspect(value)}`);
+    }
+    const plain = name.endsWith("Ms") ? toMs(name, value as number) : value;
+    fields[field.name] = field.resolvedType ? numberOf(field.resolvedType.name, name, value) : plain;
+  }
+  return fields;
+}
+
+/** It connects at its first call. While it is idle, it does not keep the process alive. */
+export class Client {
+  readonly #cluster: Cluster;
+  readonly #timeoutMs: number;
+
+  /** `endpoints` are nodes of one cluster: "HOST:PORT", several with commas between, or an array. */
+  constructor(endpoints: string | readonly string[] = "127.0.0.1:7400", options: ConnectOptions = {}) {
+    checkOptions(options, ["timeoutMs", "discover", "caFile", "certFile", "keyFile", "token", "tokenFile"]);
+    if (typeof endpoints !== "string" && !Array.isArray(endpoints)) throw new TypeError("endpoints must be HOST:PORT");
+    const addresses = String(endpoints)
+      .split(",")
+      .map((each) => each.trim().replace(/^http:\/\/|\/+$/g, ""))
+      .filter((each) => each !== "")
+      .map((each) => (/:\d+$/.test(each) ? each : `${each}:${PORT_DEFAULT}`));
+    if (addresses.length === 0) throw new RangeError("endpoints must name at least one node, as HOST:PORT");
+    const wrong = addresses.find((each) => Number(each.split(":").at(-1)) > 65535);
+    if (wrong) throw new RangeError(`a port is at most 65535: ${wrong}`);
+    this.#timeoutMs = checkTimeout(options.timeoutMs ?? 10_000);
+    this.#cluster = new Cluster(addresses, new Credentials(options), options.discover ?? true);
+  }
+
+  /** Returns the calls on a keyspace, without checking that it exists. */
+  keyspace(name: string): Keyspace {
+    return new Keyspace(this.#cluster, nameOf(name), { timeoutMs: this.#timeoutMs });
+  }
+
+  /** Applies up to 256 pairs of a raft keyspace and an operation of `op`, all or none. */
+  async transact(
+    steps: Iterable<readonly [Named, Operation]>,
+    options: { requestId?: string | null } = {},
+  ): Promise<Result[]> {
+    checkOptions(options, ["requestId"]);
+    const listed = [...steps].map(([keyspace, operation]): [string, Operation] => [nameOf(keyspace), operation]);
+    return transact(this.#cluster, listed, (results) => results, { timeoutMs: this.#timeoutMs, ...options });
+  }
+
+  /**
+   * Runs `work` until nothing that it read has changed, applies its writes, and returns its result. It may run many
+   * times, so it must have no other effect that cannot be repeated.
+   */
+  async transaction<T>(work: (transaction: Transaction) => T | Promise<T>): Promise<T> {
+    const read = (keyspace: string, key: Buffer, timeoutMs: number): Promise<Result> =>
+      new Keyspace(this.#cluster, keyspace, { timeoutMs, read: "linearizable" }).read(key);
+    return Transaction.runUntilValid(this.#cluster, read, work, this.#timeoutMs);
+  }
+
+  /** Returns false if it exists with the same policy. */
+  async createKeyspace(name: string, policy: Policy = {}): Promise<boolean> {
+    const request = { name: nameOf(name), policy: policyFields(policy) };
+    const call = new Call(this.#cluster, this.#timeoutMs, { writes: true });
+    try {
+      const response = await call.run(() => call.node.call(METHODS.createKeyspace, request, call.ms));
+      this.#cluster.remember(response.keyspace);
+      return response.created;
+    } catch (error) {
+      if (!(error instanceof UnknownOutcomeError)) throw error;
+      throw new UnknownOutcomeError(`${error.message}; it is safe to create the keyspace again`, error.reason);
+    }
+  }
+
+  /** Returns whether it existed. Like kvctl, this leaves the data for `kvctl keyspace undrop` for a while. */
+  async dropKeyspace(name: string): Promise<boolean> {
+    const request = { name: nameOf(name), keep: true };
+    const call = new Call(this.#cluster, this.#timeoutMs, { writes: true });
+    call.isRepeatable = false; // a repeat could drop a later keyspace of this name
+    const attempt = (): Promise<boolean> =>
+      call.node.call(METHODS.dropKeyspace, request, call.ms).then(
+        () => true,
+        (failure) => (failure instanceof Failure && failure.is("KEYSPACE_NOT_FOUND") ? false : Promise.reject(failure)),
+      );
+    return call.run(attempt).finally(() => this.#cluster.keyspaces.delete(name));
+  }
+
+  /** Ends all calls and watches. Locks that are still held are lost, and expire. */
+  close(): void {
+    this.#cluster.close();
+  }
+}
+
+export function connect(endpoints?: string | readonly string[], options?: ConnectOptions): Client {
+  return new Client(endpoints, options);
+}

@@ -1,0 +1,171 @@
+import { randomBytes } from "node:crypto";
+import { Connection } from "./connection";
+import type { Credentials } from "./credentials";
+import { Code, Failure } from "./failure";
+import { type ClusterState, type KeyspaceState, type Long, METHODS, toLong, toNumber } from "./messages";
+import { IDLE_MS, Pipeline } from "./pipeline";
+import { now, Signal } from "./waiting";
+
+const REFRESH_MS = 60_000;
+const REFRESH_TIMEOUT_MS = 2000;
+// A node puts several writes into one log entry only if the times of their ids are equal.
+const ID_TIME_STEP_US = 4000;
+const REPLICATION_QUORUM = 2;
+const ROUTING_WHOLE = 2;
+const BROKEN_OFF = /ECONNRESET|EPIPE|Failed to connect|Connection dropped|SSL|certificate/;
+
+export interface RequestId {
+  client_id: Buffer;
+  sequence: number;
+  cluster_time_us: number;
+}
+
+export interface KeyspaceInfo {
+  isQuorum: boolean;
+  routesByTag: boolean;
+  policyEpoch: Long;
+}
+
+export class Node extends Connection {
+  /**
+   * It has named its cluster, and has not failed since. Nothing else is sent to a node before that, so that a dead one
+   * leaves no write unknown.
+   */
+  isVerified = false;
+  /** The requests for its cluster state that are under way, by keyspace. */
+  readonly lookups = new Map<string, { done: Signal; failure?: unknown }>();
+  #pipeline: Pipeline | undefined;
+  #usedAt = -Infinity;
+
+  /** Returns nothing for an operation that comes alone: it is faster as a call of its own. */
+  sharedPipeline(): Pipeline | undefined {
+    const isAlone = now() > this.#usedAt + IDLE_MS;
+    this.#usedAt = now();
+    if (!this.#pipeline?.isUsable()) this.#pipeline = isAlone ? undefined : new Pipeline(this);
+    return this.#pipeline;
+  }
+}
+
+function shuffled(addresses: string[]): string[] {
+  const drawn = addresses.map((address) => ({ address, place: Math.random() }));
+  return drawn.sort((a, b) => a.place - b.place).map((each) => each.address);
+}
+
+/** What a client knows of its cluster. All calls go to `current`, which forwards them, until it fails. */
+export class Cluster {
+  current: Node;
+  id: Long | undefined;
+  isClosed = false;
+  openWatches = 0;
+  /** Those that it writes. */
+  readonly keyspaces = new Map<string, KeyspaceInfo>();
+  readonly onClose = new Set<() => void>();
+  readonly #nodes = new Map<string, Node>();
+  readonly #clientId = randomBytes(16);
+  #name: string | undefined;
+  #epoch = 0;
+  #refreshAt = now() + REFRESH_MS;
+  #sequence = 0;
+  // Of the local clock; it only grows.
+  #timeAheadUs = -Infinity;
+
+  constructor(
+    private readonly endpoints: string[],
+    private readonly credentials: Credentials,
+    private readonly discover: boolean,
+  ) {
+    this.#add(endpoints);
+    this.current = this.after();
+  }
+
+  get size(): number {
+    return this.#nodes.size;
+  }
+
+  /** Every call begins with this. */
+  enter(): void {
+    if (now() < this.#refreshAt) return;
+    this.#refreshAt = now() + REFRESH_MS;
+    this.#startLookup(this.current, "", REFRESH_TIMEOUT_MS);
+  }
+
+  /** Returns the node to try next: the one at `hint` if it is known. */
+  after(node?: Node, hint = ""): Node {
+    const [hinted, order] = [this.#nodes.get(hint), [...this.#nodes.values()]];
+    return hinted && hinted !== node ? hinted : (order[(order.indexOf(node as Node) + 1) % order.length] as Node);
+  }
+
+  /** Reserves `count` sequence numbers, and returns the first. */
+  newRequestId(count = 1): RequestId {
+    this.#sequence += count;
+    const time = Math.floor((now() * 1000 + this.#timeAheadUs) / ID_TIME_STEP_US) * ID_TIME_STEP_US;
+    return { client_id: this.#clientId, sequence: this.#sequence - count + 1, cluster_time_us: time };
+  }
+
+  /** Verifies the node, and learns the keyspace if it exists. Concurrent calls share one request. */
+  async lookUp(node: Node, keyspace: string, ms: number, deadline: number): Promise<void> {
+    const lookup = this.#startLookup(node, keyspace, ms);
+    if (!(await lookup.done.waitFor(Math.min(ms, deadline - now())))) {
+      throw new Failure(Code.DEADLINE_EXCEEDED, `node ${node.address}: no answer in time`, { sent: false });
+    }
+    if (lookup.failure) throw lookup.failure instanceof Failure ? lookup.failure.unsent() : lookup.failure;
+  }
+
+  remember({ name, policy, policy_epoch }: KeyspaceState): void {
+    const [isQuorum, routesByTag] = [policy.replication === REPLICATION_QUORUM, policy.routing !== ROUTING_WHOLE];
+    this.keyspaces.set(name, { isQuorum, routesByTag, policyEpoch: policy_epoch });
+  }
+
+  close(): void {
+    this.isClosed = true;
+    for (const end of this.onClose) end();
+    for (const node of [...this.#nodes.values(), this.current]) node.close();
+  }
+
+  #add(addresses: string[]): void {
+    for (const address of shuffled(addresses)) {
+      if (!this.#nodes.has(address)) this.#nodes.set(address, new Node(address, this.credentials));
+    }
+  }
+
+  #startLookup(node: Node, keyspace: string, ms: number): { done: Signal; failure?: unknown } {
+    const lookup = node.lookups.get(keyspace) ?? { done: new Signal() };
+    if (node.lookups.has(keyspace)) return lookup;
+    node.lookups.set(keyspace, lookup);
+    node.reloadCertificates();
+    void node
+      .call(METHODS.getClusterState, { named_only: true, keyspaces: keyspace ? [keyspace] : [] }, ms)
+      .then((state) => this.#learn(node, state))
+      .catch((failure) => {
+        lookup.failure = failure;
+        if (failure.isFromNetwork && BROKEN_OFF.test(failure.text)) failure.text += `; ${this.credentials.hint()}`;
+      })
+      .finally(() => {
+        node.lookups.delete(keyspace);
+        lookup.done.set();
+      });
+    return lookup;
+  }
+
+  #learn(node: Node, state: ClusterState): void {
+    this.#name ??= state.cluster_id;
+    if (this.#name !== state.cluster_id) {
+      const text = `node ${node.address}: it belongs to cluster ${state.cluster_id}, and this client to ${this.#name}`;
+      throw Failure.refusal(Code.FAILED_PRECONDITION, "WRONG_CLUSTER", text);
+    }
+    this.id ??= toLong(BigInt(`0x${state.cluster_id.slice(0, 16)}`));
+    this.#timeAheadUs = Math.max(this.#timeAheadUs, toNumber(state.cluster_time_us) - now() * 1000);
+    for (const keyspace of state.keyspaces) this.remember(keyspace);
+    if (this.discover && toNumber(state.epoch) > this.#epoch && !this.isClosed) {
+      this.#epoch = toNumber(state.epoch);
+      const members = state.nodes.filter((each) => !each.removed).map((each) => each.address);
+      for (const [address, known] of this.#nodes) {
+        if (this.endpoints.includes(address) || members.includes(address)) continue;
+        known.disconnect();
+        this.#nodes.delete(address);
+      }
+      this.#add(members);
+    }
+    node.isVerified = true;
+  }
+}

@@ -1,0 +1,128 @@
+"""Several operations in one request."""
+
+import dataclasses
+from collections.abc import Callable, Coroutine
+from typing import Any
+
+from ._call import Call
+from ._errors import BatchError, NotDoneError, QuorateError
+from ._failure import UNAVAILABLE, Failure
+from ._results import Result, absence_of, receipt_of, result_of
+from .op import Operation
+
+Repeat = Callable[[str], Coroutine[Any, Any, Any]]
+
+
+def results_of_atomic(operations: list[Operation], response: Any) -> list[Result]:
+    """Raises the Failure of the operation at fault, unless all were applied."""
+    results = []
+    for index, (operation, answer) in enumerate(zip(operations, response.results, strict=True)):
+        failure = Failure.of_answer(answer) if answer.code else None
+        if failure is None:
+            results.append(result_of(operation, answer, answer))
+        elif failure.reason == "KEY_NOT_FOUND" and operation.kind == "get":
+            results.append(absence_of(operation, answer.error))
+        elif failure.reason != "BATCH_NOT_APPLIED":
+            answer.error.operation = index
+            raise failure
+    if len(results) < len(operations):
+        raise next(Failure.of_answer(answer) for answer in response.results if answer.code)
+    for result in results:
+        result.receipt = receipt_of(response.header.receipt)
+    return results
+
+
+@dataclasses.dataclass(eq=False)
+class _Item:
+    index: int
+    operation: Operation
+    may_be_applied: bool
+    result: Result | None = None
+    failure: Failure | None = None
+
+
+class IndependentBatch:
+    """A batch that is not atomic. It retries the operations that have no outcome yet, each under its own id."""
+
+    def __init__(self, call: Call, operations: list[Operation], header: dict[str, Any]) -> None:
+        self._call, self._header = call, header
+        self._items = [_Item(index, operation, call.may_be_applied and operation.writes)
+                       for index, operation in enumerate(operations)]
+        self._open = self._items
+
+    async def run(self, repeat_all: Repeat, repeat_one: Callable[[Operation], Repeat]) -> list[Result]:
+        try:
+            await self._call.run(self._attempt, repeat_all)
+        except QuorateError as error:
+            if len(self._open) == len(self._items) or (
+                    isinstance(error, NotDoneError) and not any(i.result or i.may_be_applied for i in self._items)):
+                raise
+            for item in self._open:
+                item.failure = self._call.failure
+        results = [item.result or Result(item.operation.key, error=self._call.error_for(
+            item.failure, item.may_be_applied, self._id_of(item), repeat_one(item.operation))) for item in self._items]
+        if errors := [result.error for result in results if result.error is not None]:
+            failed = BatchError(f"{len(errors)} of {len(results)} operations failed, the first with: {errors[0]}",
+                                errors[0].reason)
+            failed.results = results
+            raise failed
+        return results
+
+    def _id_of(self, item: _Item) -> dict[str, Any] | None:
+        first = self._call.request_id
+        return first and {**first, "sequence": first["sequence"] + item.index}
+
+    async def _attempt(self, header: dict[str, Any]) -> None:
+        while self._open:
+            operations = [{item.operation.kind: item.operation.fields,
+                           "sequence": (self._id_of(item) or {}).get("sequence", 0) if item.operation.writes else 0}
+                          for item in self._open]
+            try:
+                response = await self._call.node.call(
+                    "KeyValue.Batch", {"header": header | self._header, "operations": operations}, self._call.seconds)
+            except Failure as failure:
+                for item in self._open:
+                    item.may_be_applied |= item.operation.writes and failure.may_be_applied
+                if self._call.is_repeatable and failure.is_transient:
+                    self._end_overtaken_gets()
+                raise
+            for item, answer in zip(self._open, response.results, strict=True):
+                self._take(item, answer)
+            self._raise_what_is_left()
+
+    def _take(self, item: _Item, answer: Any) -> None:
+        if not answer.code:
+            item.result = result_of(item.operation, answer, answer)
+            return
+        item.failure = Failure.of_answer(answer)
+        if item.failure.reason == "KEY_NOT_FOUND":
+            item.result = absence_of(item.operation, answer.error)
+        item.may_be_applied |= item.operation.writes and item.failure.may_be_applied
+        self._call.may_be_applied |= item.may_be_applied and self._call.is_repeatable
+
+    def _raise_what_is_left(self) -> None:
+        """Returns only if nothing is left, or what did not fit into the response."""
+        sent, left = len(self._open), []
+        unsure = set()  # a later operation must not overtake a write that cannot be repeated
+        for item in self._open:
+            if item.result is None and item.failure is not None:
+                if item.may_be_applied and not self._call.is_repeatable:
+                    unsure.add(item.operation.key)
+                elif item.operation.key not in unsure and (
+                        item.failure.is_transient or item.failure.reason == "ANSWER_TOO_LARGE"):
+                    left.append(item)
+        self._open = left
+        self._end_overtaken_gets()
+        for item in self._open:
+            if item.failure is not None and (item.failure.is_transient or len(left) == sent):
+                raise item.failure
+
+    def _end_overtaken_gets(self) -> None:
+        written = set()
+        for item in reversed(self._items):
+            if item.may_be_applied or (item.result is not None and item.operation.writes):
+                written.add(item.operation.key)
+            elif item.operation.kind == "get" and item.operation.key in written and item in self._open:
+                item.failure = Failure(UNAVAILABLE, "the get has no answer, and a retry might read what a later "
+                                       "operation of the batch wrote")
+                self._open = [each for each in self._open if each is not item]

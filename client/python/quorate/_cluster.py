@@ -1,0 +1,192 @@
+"""What a client knows of its cluster: the nodes, the time for request ids, and the keyspaces that it writes."""
+
+import contextlib
+import dataclasses
+import math
+import os
+import random
+import re
+import threading
+from collections.abc import Callable
+from typing import Any
+
+from ._connection import Connection
+from ._credentials import Credentials
+from ._failure import DEADLINE_EXCEEDED, FAILED_PRECONDITION, Failure
+from ._pipeline import Pipeline
+from ._runtime import Runtime, Signal, now
+
+_REFRESH_SECONDS = 60
+_REFRESH_TIMEOUT_SECONDS = 10
+# A node puts several writes into one log entry only if the times of their ids are equal.
+_ID_TIME_STEP_US = 4000
+_REPLICATION_QUORUM, _ROUTING_WHOLE = 2, 2
+_BROKEN_OFF = re.compile("reset by peer|socket closed|handshake", re.IGNORECASE)
+
+# The program may seed the module's generator alike in all its processes.
+jitter = random.SystemRandom()
+
+
+@dataclasses.dataclass(frozen=True)
+class KeyspaceInfo:
+    is_quorum: bool
+    routes_by_tag: bool
+    policy_epoch: int
+
+
+class Node(Connection):
+    # It has named its cluster, and has not failed since. Nothing else is sent to a node before that, so that a dead one
+    # leaves no write unknown.
+    is_verified = False
+    _pipeline: Pipeline | None = None
+
+    def shared_pipeline(self) -> Pipeline:
+        if self._pipeline is None or not self._pipeline.is_usable():
+            with self._mutex:
+                if self._pipeline is None or not self._pipeline.is_usable():
+                    self._pipeline = Pipeline(self)
+        return self._pipeline
+
+    def end_pipeline(self) -> None:
+        if self._pipeline is not None:
+            self._pipeline.stop_sending()
+
+
+@dataclasses.dataclass
+class _Lookup:
+    done: Signal
+    failure: Failure | None = None
+    keyspace: KeyspaceInfo | None = None
+
+
+class Cluster:
+    """All calls go to `current`, which forwards them, until it fails. It is thread-safe."""
+
+    def __init__(self, runtime: Runtime, endpoints: list[str], credentials: Credentials, discover: bool) -> None:
+        self.runtime = runtime
+        self.is_closed = False
+        self.id = 0
+        self._endpoints, self._credentials, self._discover = endpoints, credentials, discover
+        self._owner: object = None
+        self._nodes: dict[str, Node] = {}
+        self._inherited: list[Node] = []
+        self._first_use = threading.Lock()
+        self._refresh_at = math.inf
+
+    def __del__(self) -> None:
+        # The threads of a pipeline would outlive a client that nobody closed.
+        with contextlib.suppress(RuntimeError):  # no event loop runs
+            for node in self._nodes.values() if self._owner == self.runtime.owner() else ():
+                node.end_pipeline()
+
+    def enter(self) -> None:
+        """Every call begins with this."""
+        if self._owner != self.runtime.owner():
+            with self._first_use:
+                if self._owner != self.runtime.owner():
+                    self._start_over()
+        if now() > self._refresh_at:
+            self._refresh_at = now() + _REFRESH_SECONDS
+            self._start_lookup(self.current, "", _REFRESH_TIMEOUT_SECONDS)
+
+    def _start_over(self) -> None:
+        """A forked process must not use its parent's request ids, nor use or close its connections."""
+        if isinstance(self._owner, int):
+            self._inherited += self._nodes.values()
+        self._mutex = threading.Lock()
+        self._nodes = {address: Node(self.runtime, address, self._credentials)
+                       for address in jitter.sample(self._endpoints, len(self._endpoints))}
+        self.current = next(iter(self._nodes.values()))
+        self.keyspaces: dict[str, KeyspaceInfo] = {}
+        self.open_calls: set[object] = set()  # of single operations
+        self.open_watches: set[object] = set()
+        self.on_close: set[Callable[[], None]] = set()
+        self._lookups: dict[tuple[Node, str], _Lookup] = {}
+        self._epoch = 0
+        self._refresh_at = now() + _REFRESH_SECONDS
+        self._client_id, self._sequence = os.urandom(16), 0
+        self._time_ahead_us: float | None = None  # of the local clock; it only grows
+        self._owner = self.runtime.owner()
+
+    @property
+    def size(self) -> int:
+        return len(self._nodes)
+
+    def after(self, node: Node, hint: str = "") -> Node:
+        """Returns the node to try next: the one at `hint` if it is known."""
+        nodes = self._nodes
+        if hint in nodes and hint != node.address:
+            return nodes[hint]
+        order = list(nodes.values())
+        return order[(order.index(node) + 1) % len(order) if node in order else 0]
+
+    def new_request_id(self, count: int = 1) -> dict[str, Any]:
+        """Reserves `count` sequence numbers, and returns the first."""
+        with self._mutex:
+            self._sequence += count
+            time_us = int(now() * 1e6 + (self._time_ahead_us or 0)) // _ID_TIME_STEP_US * _ID_TIME_STEP_US
+            return {"client_id": self._client_id, "sequence": self._sequence - count + 1, "cluster_time_us": time_us}
+
+    async def look_up(self, node: Node, keyspace: str, seconds: float, deadline: float) -> KeyspaceInfo | None:
+        """Verifies the node, and returns the keyspace if it exists. Concurrent calls share one request."""
+        lookup = self._start_lookup(node, keyspace, seconds)
+        if not await lookup.done.wait_for(min(seconds, deadline - now())):
+            hint = "; gRPC may not work in a process that was forked after its first call" if self._inherited else ""
+            raise Failure(DEADLINE_EXCEEDED, f"node {node.address}: no answer in time{hint}", sent=False)
+        if lookup.failure is not None:
+            raise lookup.failure.unsent()
+        return lookup.keyspace
+
+    def remember(self, keyspace: Any) -> KeyspaceInfo:
+        info = self.keyspaces[keyspace.name] = KeyspaceInfo(keyspace.policy.replication == _REPLICATION_QUORUM,
+                                                            keyspace.policy.routing != _ROUTING_WHOLE,
+                                                            keyspace.policy_epoch)
+        return info
+
+    async def close(self) -> None:
+        self.is_closed = True
+        if self._owner == self.runtime.owner():
+            for end in self.on_close.copy():
+                end()
+            for node in self._nodes.values():
+                await node.close()
+
+    def _start_lookup(self, node: Node, keyspace: str, seconds: float) -> _Lookup:
+        new = _Lookup(self.runtime.signal())
+        lookup = self._lookups.setdefault((node, keyspace), new)
+        if lookup is new:
+            self.runtime.spawn(self._ask(node, keyspace, seconds, new))
+        return lookup
+
+    async def _ask(self, node: Node, keyspace: str, seconds: float, lookup: _Lookup) -> None:
+        lookup.failure = Failure(DEADLINE_EXCEEDED, f"node {node.address}: the request was cancelled")
+        try:
+            node.reload_certificates()
+            state = await node.call(
+                "Admin.GetClusterState", {"named_only": True, "keyspaces": [keyspace] if keyspace else []}, seconds)
+            self._learn(node, state)
+            lookup.keyspace = next((self.remember(each) for each in state.keyspaces if each.name == keyspace), None)
+            lookup.failure = None
+        except Failure as failure:
+            lookup.failure = failure
+            if failure.is_from_network and _BROKEN_OFF.search(failure.text):
+                failure.text += f"; {self._credentials.hint()}"
+        finally:
+            self._lookups.pop((node, keyspace), None)
+            lookup.done.set()
+
+    def _learn(self, node: Node, state: Any) -> None:
+        with self._mutex:
+            self.id = self.id or int(state.cluster_id[:16], 16)
+            if self.id != int(state.cluster_id[:16], 16):
+                raise Failure(FAILED_PRECONDITION, f"node {node.address}: it belongs to cluster {state.cluster_id}, "
+                              f"and this client to {self.id:016x}…", reason="WRONG_CLUSTER")
+            ahead_us = state.cluster_time_us - now() * 1e6
+            self._time_ahead_us = ahead_us if self._time_ahead_us is None else max(self._time_ahead_us, ahead_us)
+            if self._discover and state.epoch > self._epoch and not self.is_closed:
+                self._epoch = state.epoch
+                members = [each.address for each in state.nodes if not each.removed]
+                kept = [address for address in self._nodes if address in self._endpoints or address in members]
+                self._nodes = {address: self._nodes.get(address) or Node(self.runtime, address, self._credentials)
+                               for address in kept + jitter.sample(members, len(members))}
+            node.is_verified = True

@@ -1,0 +1,207 @@
+"""What only the Python library has. tests/integration/languages_test.py runs this with a node at QUORATE_NODE."""
+
+import asyncio
+import datetime
+import gc
+import os
+import pickle
+import queue
+import subprocess
+import sys
+import threading
+import time
+import unittest
+
+import quorate
+import quorate.asyncio
+from quorate import op
+
+NODE = os.environ["QUORATE_NODE"]
+PATIENCE_S = 60
+
+
+def wait_until(condition):
+    deadline = time.monotonic() + PATIENCE_S
+    while not condition():
+        if time.monotonic() > deadline:
+            raise AssertionError("the condition did not come true")
+        time.sleep(0.02)
+
+
+class LibraryTest(unittest.TestCase):
+
+    def setUp(self):
+        self.client = quorate.connect(NODE, timeout=PATIENCE_S)
+        self.addCleanup(self.client.close)
+        self.name = self.id().rpartition(".test_")[2][:60]
+        self.client.create_keyspace(self.name, replicas=1, partitions=2)
+        self.addCleanup(self.client.drop_keyspace, self.name)
+        self.keys = self.client.keyspace(self.name)
+
+    def test_keys_and_values_are_bytes_text_or_numbers(self):
+        binary = bytes(range(256))
+        for given, stored in ((binary, binary), (bytearray(b"a"), b"a"), ("ü", b"\xc3\xbc"), (-7, b"-7")):
+            self.keys.put(given, given)
+            self.assertEqual(self.keys.get(stored), stored)
+        self.assertEqual(self.keys.increment(-7, 2**63 - 1), 2**63 - 8)
+        self.assertEqual([self.keys.delete("a"), self.keys.delete("a"), self.keys.touch("a", 5)], [True, False, False])
+
+    def test_mistakes_are_refused_before_anything_is_sent(self):
+        session = self.keys.with_options(session=quorate.Session())
+        for number, mistake in enumerate((
+                lambda: self.keys.put("k", None), lambda: self.keys.put("k", True), lambda: self.keys.put("k", 1.5),
+                lambda: self.keys.put("k", "v", ttl=0), lambda: self.keys.put("k", "v", ttl=float("nan")),
+                lambda: self.keys.put("k", "v", if_absent=True, if_value="x"), lambda: self.keys.increment("k", 2**63),
+                lambda: self.keys.execute(op.put("k", "v"), "no id"), lambda: self.keys.with_options(read="fast"),
+                lambda: self.keys.with_options(timeout=0), lambda: self.keys.watch(key=""), lambda: self.keys.lock("}"),
+                lambda: self.keys.lock("k", 0.01), lambda: session.batch([op.put("k", "v")]),
+                lambda: self.client.transact([(session, op.put("k", "v"))]),
+                lambda: quorate.Session("s1.?!x"), lambda: quorate.connect(""),
+                lambda: quorate.connect("127.0.0.1:99999"), lambda: quorate.connect(NODE, ca_file=__file__),
+                lambda: self.client.transaction(asyncio.sleep), lambda: quorate.connect(NODE, token="in plaintext"))):
+            with self.subTest(number), self.assertRaises((TypeError, ValueError)):
+                mistake()
+        with self.assertRaisesRegex(quorate.NotDoneError, "more than any node accepts"):
+            self.keys.put("k", bytes(30 << 20))
+        self.assertEqual(list(self.keys.scan()), [])
+
+    def test_the_version_of_an_absent_key_is_a_condition_too(self):
+        absent = self.keys.read("k")
+        self.keys.put("k", "first", if_version=absent.version)
+        for condition in ({"if_version": absent.version}, {"if_value": absent.value}):
+            with self.assertRaises(quorate.ConditionFalseError) as raised:
+                self.keys.put("k", "second", **condition)
+        copied = pickle.loads(pickle.dumps(raised.exception))
+        self.assertEqual((copied.reason, copied.current_value), ("CONDITION_FALSE", b"first"))
+
+    def test_a_ttl_overrides_that_of_the_keyspace(self):
+        self.client.create_keyspace("expiring", replicas=1, partitions=1, ttl=datetime.timedelta(hours=10))
+        self.addCleanup(self.client.drop_keyspace, "expiring")
+        keys = self.client.keyspace("expiring")
+        for ttl, hours in ((None, 10), (datetime.timedelta(hours=2), 2), (quorate.NEVER, 0)):
+            keys.put("k", "v", ttl=ttl)
+            self.assertEqual(round((keys.read("k").ttl or 0) / 3600), hours)
+
+    def test_a_batch_that_partly_fails_raises(self):
+        with self.assertRaises(quorate.BatchError) as raised:
+            self.keys.batch([op.put("a", "1"), op.put("b", "2", if_present=True)])
+        self.assertEqual([type(each.error) for each in raised.exception.results],
+                         [type(None), quorate.ConditionFalseError])
+
+    def test_a_transaction_runs_again_whatever_it_raised_on_stale_values(self):
+        seen = []
+
+        def function(transaction):
+            seen.append(transaction.get(self.keys, "n"))
+            if len(seen) < 3:
+                self.keys.increment("n")
+            if len(seen) == 1:
+                raise ZeroDivisionError
+            transaction.put(self.name, "copy", seen[-1])
+            return transaction.get(self.keys, "copy")
+
+        self.assertEqual(self.client.transaction(function), b"2")
+        self.assertEqual((seen, self.keys.get("copy")), ([None, b"1", b"2"], b"2"))
+        with self.assertRaises(quorate.ConditionFalseError):
+            self.client.transaction(lambda transaction: transaction.check(self.keys, "n", if_absent=True))
+
+    def test_a_with_block_reports_a_lost_lock(self):
+        lost = threading.Event()
+        with self.assertRaises(quorate.LockLostError), self.keys.lock("l", 3, on_lost=lost.set) as lock:
+            with self.assertRaises(quorate.LockTimeoutError), self.keys.lock("l", wait=0):
+                pass
+            self.assertRaises(RuntimeError, lock.acquire)
+            self.keys.delete("l")
+            self.assertTrue(lost.wait(PATIENCE_S))
+        with self.assertRaises(KeyError), self.keys.lock("l"):
+            self.keys.delete("l")
+            raise KeyError
+
+    def test_closing_ends_a_watch_in_another_thread(self):
+        for close, ending in ((lambda: watch.close(), "ended"), (lambda: other.close(), "CLOSED")):
+            other, events = quorate.connect(NODE), queue.Queue()
+            watch = other.keyspace(self.name).watch()
+
+            def follow():
+                try:
+                    for event in watch:
+                        events.put(event.kind)
+                    events.put("ended")
+                except quorate.NotDoneError as error:
+                    events.put(error.reason)
+
+            threading.Thread(target=follow, daemon=True).start()
+            self.assertEqual(events.get(timeout=PATIENCE_S), "ready")
+            close()
+            self.assertEqual(events.get(timeout=PATIENCE_S), ending)
+
+    def test_an_abandoned_watch_leaves_no_thread(self):
+        before = set(threading.enumerate())
+        with quorate.connect(NODE) as other:
+            self.assertEqual(next(other.keyspace(self.name).watch()).kind, "ready")
+            gc.collect()
+            wait_until(lambda: not any(each.name == "quorate" for each in set(threading.enumerate()) - before))
+
+    def test_forked_workers_share_neither_request_ids_nor_locks(self):
+        program = f"""if True:
+            import os, quorate
+            keys = quorate.connect({NODE!r}, timeout={PATIENCE_S}).keyspace({self.name!r})
+            def fork(work):
+                if not os.fork():
+                    os._exit(work())
+                assert os.wait()[1] == 0
+            def client_id():
+                keys._inner._cluster.enter()
+                return keys._inner._cluster.new_request_id()["client_id"]
+            parents = client_id()
+            for _ in range(3):
+                fork(lambda: client_id() == parents or not keys.increment("n"))
+            with keys.lock("l", 3600) as lock:
+                fork(lambda: lock.held or lock.release())"""
+        subprocess.run([sys.executable, "-Bc", program], check=True, timeout=PATIENCE_S)
+        self.assertEqual(self.keys.get("n"), b"3")
+
+    def test_asyncio_serves_many_calls_in_one_loop_after_another(self):
+        keys = quorate.asyncio.connect(NODE, timeout=PATIENCE_S).keyspace(self.name)
+
+        async def count():
+            return max(await asyncio.gather(*[keys.increment("n") for _ in range(5000)]))
+
+        self.assertEqual([asyncio.run(count()), asyncio.run(count())], [5000, 10_000])
+
+    def test_asyncio_cancels_cleanly(self):
+        async def cancel():
+            async with quorate.asyncio.connect(NODE, timeout=PATIENCE_S) as client:
+                keys = client.keyspace(self.name)
+                async with keys.watch(from_now=True, keys_only=True) as watch, keys.lock("l", 60):
+                    self.assertEqual([(await anext(watch)).kind for _ in range(2)], ["ready", "put"])
+                    with self.assertRaises(asyncio.TimeoutError):
+                        await asyncio.wait_for(anext(watch), 0.05)
+                    waiter = asyncio.create_task(keys.lock("l", 60).acquire())
+                    place = await anext(watch)
+                    waiter.cancel()
+                    left = await anext(watch)
+                    self.assertEqual((left.kind, left.key), ("delete", place.key))
+                lock = keys.lock("l", 60)
+                await lock.acquire()
+                call = asyncio.create_task(keys.get("k"))
+                await asyncio.sleep(0)
+                call.cancel()
+            await asyncio.wait([call])
+            self.assertEqual((call.cancelled(), lock.held), (True, False))
+
+        asyncio.run(cancel())
+
+    def test_watches_cannot_take_all_of_a_connection(self):
+        async def watch():
+            async with quorate.asyncio.connect(NODE, timeout=PATIENCE_S) as client:
+                watches = [client.keyspace(self.name).watch(key="k") for _ in range(901)]
+                started = await asyncio.gather(*[each.start() for each in watches], return_exceptions=True)
+                self.assertEqual([error.reason for error in started if error], ["QUEUE_FULL"])
+                await client.keyspace(self.name).put("k", "v")
+
+        asyncio.run(watch())
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)

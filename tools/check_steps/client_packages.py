@@ -1,0 +1,94 @@
+#!/usr/bin/env python3
+"""Installs the Python and Node.js libraries outside the tree, in every way that the manual shows, and runs them.
+
+It needs micromamba to install conda-forge's newest gRPC and protobuf into build/conda-python/ once.
+Exit codes: 0 passed, 1 failed, 77 all but that passed.
+"""
+
+import os
+import pathlib
+import shutil
+import subprocess
+import sys
+import tempfile
+
+import doc_commands
+
+ROOT = doc_commands.ROOT
+CONDA = ROOT / "build" / "conda-python"
+SECONDS_MAX = 1800
+EXAMPLE_OUTPUT = ("ready", "put account/anna …", "put account/shop …")
+
+
+def run(*command: object, cwd: pathlib.Path, **environment: str) -> str:
+    print("$", *command, flush=True)
+    return subprocess.run([str(word) for word in command], cwd=cwd, env={**os.environ, **environment}, check=True,
+                          stdout=subprocess.PIPE, text=True, timeout=SECONDS_MAX).stdout
+
+
+def new_checkout(directory: pathlib.Path) -> None:
+    """Makes a repository of the packages as they are now, with nothing built and without proto/."""
+    for name in run(ROOT / "tools/check_steps/own-files", "client/python", "client/node", "package.json",
+                    cwd=ROOT).splitlines():
+        (directory / name).parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy(ROOT / name, directory / name)
+    for words in (["init"], ["add", "."], ["-c", "user.name=check", "-c", "user.email=", "commit", "-m", "packages"]):
+        run("env", "-u", "GIT_CONFIG_COUNT", "git", *words, cwd=directory)
+
+
+def run_example(directory: pathlib.Path, *command: object) -> None:
+    programs = ROOT / "build/release/bin"
+    script = 'kvctl keyspace create shop --replicas 1 && "$@" "${KVCTL_ENDPOINTS}"'
+    printed = run("kvctl", "demo", "--nodes", "1", "--", "sh", "-c", script, "sh", *command, cwd=directory,
+                  PATH=f"{programs}:{os.environ['PATH']}").splitlines()
+    if missing := [line for line in EXAMPLE_OUTPUT if doc_commands.missing_line([line], printed)]:
+        raise AssertionError(f"{command} did not print {missing}: {printed}")
+
+
+def install_as_shown(home: pathlib.Path, page: str) -> list[pathlib.Path]:
+    """Each block of the page installs the package in another way. Returns their directories."""
+    blocks = doc_commands.blocks_of((ROOT / "docs/using" / page).read_text(encoding="utf-8"), ["by client-packages"])
+    directories = [home / f"{page}-{block.line}" for block in blocks]
+    for block, directory in zip(blocks, directories):
+        new_checkout(directory / "quorate")
+        script = "\n".join(["python3 -m venv --system-site-packages venv", ". venv/bin/activate",
+                            "echo {} >package.json", *block.commands, "rm -rf quorate"])
+        run("bash", "-ec", script, cwd=directory, PATH=f"/usr/bin:{os.environ['PATH']}" if page == "python.md" else
+            os.environ["PATH"], PIP_NO_INDEX="1", npm_config_prefer_offline="true", npm_config_audit="false")
+    return directories
+
+
+def test_with_conda(home: pathlib.Path) -> None:
+    python = CONDA / "bin/python"
+    if not python.exists():
+        run("micromamba", "create", "--yes", "--quiet", "--prefix", CONDA, "--override-channels", "--channel",
+            "conda-forge", "python", "grpcio", "protobuf", "pip", "setuptools", cwd=home)
+    new_checkout(home / "quorate")
+    run(python, "-m", "pip", "install", "--no-index", "--no-build-isolation", "--no-deps", "--force-reinstall",
+        home / "quorate/client/python", cwd=home)
+    print(run(python, "-c", "import grpc, google.protobuf as p; print(grpc.__version__, p.__version__)", cwd=home))
+    for test, name in (("languages_test", "python"), ("libraries_test", "every_scenario"), ("libraries_test", "exact")):
+        run("/usr/bin/python3", "-B", ROOT / f"tests/integration/{test}.py", "-k", name, cwd=home,
+            QUORATE_PYTHON=str(python))
+
+
+def main() -> int:
+    with tempfile.TemporaryDirectory(prefix="quorate-packages-") as name:
+        home = pathlib.Path(name)
+        for directory in install_as_shown(home, "python.md"):
+            run_example(directory, directory / "venv/bin/python3", ROOT / "examples/python/shop.py")
+        for directory in install_as_shown(home, "node.md"):
+            run_example(directory, "node", shutil.copy(ROOT / "examples/node/shop.mjs", directory))
+            # The package's types must be complete without its sources.
+            shutil.copy(directory / "shop.mjs", directory / "typed.mts")
+            run(ROOT / "client/node/node_modules/.bin/tsc", "--noEmit", "--strict", "--module", "node16", "--target",
+                "es2022", "--types", "node", "typed.mts", cwd=directory)
+        if not (CONDA.exists() or shutil.which("micromamba")):
+            print("missing capability: micromamba, for the newest gRPC; the packages passed with Debian's")
+            return 77
+        test_with_conda(home)
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
