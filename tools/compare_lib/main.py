@@ -16,6 +16,7 @@ import cores
 import figures
 import growth
 import imports
+import libraries
 import redis_server
 import servers
 import slow_disk
@@ -60,6 +61,8 @@ def parse(arguments):
     others.add_argument("--ycsb", action="store_true", help="beside etcd alone: the YCSB workloads A to F")
     others.add_argument("--transactions", action="store_true",
                         help="a transaction on two partitions beside a put, and transfers beside etcd's")
+    others.add_argument("--libraries", action="store_true",
+                        help="the Python and Node.js libraries beside those of etcd")
     others.add_argument("--slow-disk", action="store_true",
                         help="beside db_bench: one node with data ten times its cache, where a read takes 1 ms")
     others.add_argument("--cores", type=int, metavar="N",
@@ -101,9 +104,9 @@ def check_together(parser: argparse.ArgumentParser, options: argparse.Namespace)
         parser.error("--peers needs --against or --against-programs, and goes with no other comparison")
     if options.modes and options.expiry:
         parser.error("--modes and --expiry are two comparisons; run one after the other")
-    alone = beside_etcd(options) or options.slow_disk or options.cores
+    alone = beside_etcd(options) or options.libraries or options.slow_disk or options.cores
     if alone and (options.expiry or watching_series(options)):
-        parser.error("--ceiling, --ycsb, --transactions, --slow-disk and --cores go with no other comparison")
+        parser.error("--ceiling, --ycsb, --transactions, --libraries, --slow-disk and --cores go with no other one")
     if options.cores is not None and options.cores < 1:
         parser.error("--cores must be above 0")
     if watching_series(options) and (options.modes or options.expiry or options.against or options.against_programs):
@@ -192,7 +195,7 @@ class Comparison:
         self.quorate = self.before = self.expiring = self.echo = self.etcd = self.redis = None
         self.versions = {"quorate": output_of([os.path.join(BINARIES, "kvd"), "--version"]),
                          "commit": output_of(["git", "describe", "--always", "--dirty"])}
-        if options.growth or options.backup or options.slow_disk or options.cores:
+        if options.growth or options.backup or options.slow_disk or options.cores or options.libraries:
             return
         if options.against:
             commit = builds.commit_of(options.against)
@@ -343,6 +346,22 @@ def report(comparison, options, about, runs):
     print(f"every figure: {options.json}")
 
 
+def own_tables(comparison: Comparison, options: argparse.Namespace, folder: str) -> str | None:
+    """Runs a comparison that starts its own servers, if the options ask for one."""
+    if options.import_file:
+        return imports.compare(BINARIES, comparison.before.binaries, options.import_file, options.rounds, folder)
+    if options.backup:
+        return backups.compare(BINARIES, options.backup, options.rounds, folder)
+    if options.growth:
+        return growth.compare(BINARIES, options.growth, options.rounds, options.seconds, folder)
+    if options.libraries:
+        return libraries.compare(BINARIES, options.rounds, options.seconds, folder)
+    if options.slow_disk:
+        chart = os.path.join("build", "compare", "slow-disk.svg")
+        return slow_disk.compare(BINARIES, options.rounds, options.seconds, folder, chart)
+    return cores.measure(BINARIES, options.cores, options.rounds, options.seconds, folder) if options.cores else None
+
+
 def main(arguments):
     options = parse(arguments)
     if not options.no_build:
@@ -362,21 +381,8 @@ def main(arguments):
         return 1
     keep = False
     try:
-        if options.import_file:
-            print(imports.compare(BINARIES, comparison.before.binaries, options.import_file, options.rounds, folder))
-            return 0
-        if options.backup:
-            print(backups.compare(BINARIES, options.backup, options.rounds, folder))
-            return 0
-        if options.growth:
-            print(growth.compare(BINARIES, options.growth, options.rounds, options.seconds, folder))
-            return 0
-        if options.slow_disk:
-            chart = os.path.join("build", "compare", "slow-disk.svg")
-            print(slow_disk.compare(BINARIES, options.rounds, options.seconds, folder, chart))
-            return 0
-        if options.cores:
-            print(cores.measure(BINARIES, options.cores, options.rounds, options.seconds, folder))
+        if shown := own_tables(comparison, options, folder):
+            print(shown)
             return 0
         for each in comparison.all():
             each.start()
