@@ -179,6 +179,16 @@ class FaultTest(LibraryTest):
             driver.ask("q", one("get", "k", options={"timeout_ms": 500}))  # it notices that its connection is gone
             expect(driver, "q", one("put", "k", "v", options={"timeout_ms": 500}), {"outcome": "not-done"})
 
+    def test_a_write_to_a_quorum_keyspace_is_sent_once(self):
+        self.start_cluster(1)
+        self.nodes.create_keyspace("k", "--replication", "quorum")
+        self.lose(1, "/kv.v1.KeyValue/")
+        for driver in self.start_drivers(timeout_ms=20_000)[1:]:
+            for command in (one("put", "k", "v"), batch(op("put", "k", "v"), op("delete", "other"))):
+                sent = self.relays[0].requests = []
+                expect(driver, "k", command, {"outcome": "unknown"})
+                self.assertEqual(sum(name != "GetClusterState" for name, _ in sent), 1, driver.library)
+
     def test_a_keyspace_that_became_a_quorum_keyspace_gets_no_repeats(self):
         self.start_cluster(1)
         self.nodes.create_keyspace("k")

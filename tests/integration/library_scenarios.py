@@ -216,11 +216,11 @@ SCENARIOS: dict[str, list[Step]] = {
         (batch(op("increment", "{n}m", 1), atomic=True, request_id="$all"), {"results": [{"number": 1}]}),
         (one("get", "n"), {"value": "111"}),
     ],
-    "an unknown write to a quorum keyspace is not repeated": [
+    "an unknown write to a quorum keyspace has no id": [
         (create(replication="quorum", conflict="siblings"), {}),
         (one("put", "k", "a", options={"quorum": "all"}), {}),
         LOSE_ANSWERS,
-        (one("put", "k", "b"), {"outcome": "unknown"}),
+        (one("put", "k", "b"), {"outcome": "unknown", "request_id": None}),
         PASS_ANSWERS,
         (one("get", "k"), {"value": "b", "siblings": ["a"]}),
     ],

@@ -63,8 +63,8 @@ class Connection:
             raise Failure.of_rpc(self.address, error) from None
         except asyncio.CancelledError:
             # This is also how grpc.aio reports a call that was cancelled here.
-            by_program = getattr(asyncio.current_task(), "cancelling", bool)()  # Python 3.10 cannot tell
-            if (self.is_closed or (stream and stream.is_cancelled)) and not by_program:
+            task = asyncio.current_task()
+            if (self.is_closed or (stream and stream.is_cancelled)) and not (task and task.cancelling()):
                 raise Failure(CANCELLED, f"node {self.address}: the call was cancelled") from None
             raise
 
