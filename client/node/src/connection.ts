@@ -11,7 +11,7 @@ const OPTIONS = {
   "grpc.max_reconnect_backoff_ms": 1000,
   "grpc.dns_min_time_between_resolutions_ms": 1000,
   "grpc.keepalive_time_ms": 5000,
-  "grpc.keepalive_timeout_ms": 5000,
+  "grpc.keepalive_timeout_ms": 20_000, // on a slow link, a ping waits behind large values
   "grpc-node.flow_control_window": 4 << 20, // the default of 64 KiB crawls on a long link
   "grpc.use_local_subchannel_pool": 1,
   "grpc.enable_channelz": 0,

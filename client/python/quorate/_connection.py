@@ -21,8 +21,8 @@ _OPTIONS = {
     "grpc.max_reconnect_backoff_ms": 1000,
     "grpc.dns_min_time_between_resolutions_ms": 1000,
     "grpc.keepalive_time_ms": 5000,
-    "grpc.keepalive_timeout_ms": 5000,
-    "grpc.http2.ping_timeout_ms": 5000,
+    "grpc.keepalive_timeout_ms": 20_000,  # on a slow link, a ping waits behind large values
+    "grpc.http2.ping_timeout_ms": 20_000,
     "grpc.http2.max_pings_without_data": 0,
     "grpc.use_local_subchannel_pool": 1,
 }
