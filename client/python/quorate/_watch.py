@@ -33,7 +33,7 @@ class _Feed:
         self._message: Any = None
         self._stream: Stream | None = None
         self._silent_at = math.inf
-        self._error: QuorateError = NotDoneError("the watch was cancelled", "CLOSED")
+        self._error: QuorateError = NotDoneError("the client is closed, or its event loop has ended", "CLOSED")
         self._has_ended = False
         self._process = os.getpid()
         self.is_closed = False
@@ -41,7 +41,7 @@ class _Feed:
 
     async def take(self, deadline: float) -> Any:
         """Returns None after the deadline, and once it is closed."""
-        while not await self._arrived.wait_for(min(deadline - now(), _CHECK_SECONDS)):
+        while not (self._has_ended or await self._arrived.wait_for(min(deadline - now(), _CHECK_SECONDS))):
             if self._process != os.getpid():
                 raise NotDoneError("the watch belongs to the process that this one was forked from", "CLOSED")
             if now() >= self._silent_at and (stream := self._stream) is not None:
@@ -90,7 +90,8 @@ class _Feed:
         stalled_at = math.inf
         self._silent_at = now() + min(self._call.seconds, _SILENCE_SECONDS_MAX)
         try:
-            while not self.is_closed:
+            # Closing sets _taken too, and the next message would replace one that is unread.
+            while not (self.is_closed or self._call.cluster.is_closed):
                 self._message = message = await stream.read()
                 self._silent_at = self._call.deadline = math.inf  # a watch that has begun never gives up
                 self._call.note_progress()

@@ -11,10 +11,12 @@ import sys
 import threading
 import time
 import unittest
+import unittest.mock
 
 import quorate
 import quorate.asyncio
 from quorate import op
+from quorate._runtime import finish
 
 NODE = os.environ["QUORATE_NODE"]
 PATIENCE_S = 60
@@ -134,6 +136,33 @@ class LibraryTest(unittest.TestCase):
             self.assertEqual(events.get(timeout=PATIENCE_S), "ready")
             close()
             self.assertEqual(events.get(timeout=PATIENCE_S), ending)
+
+    def watch_with_an_unread_event(self):
+        other = self.enterContext(quorate.connect(NODE, timeout=PATIENCE_S))
+        watch = other.keyspace(self.name).watch(key="k", from_now=True)
+        self.assertEqual(next(watch).kind, "ready")
+        self.keys.put("k", "first")
+        feed = watch._inner._feed
+        while feed._arrived.wait(PATIENCE_S) and not feed._message.events:
+            finish(feed.take(0))
+        return other, watch, feed
+
+    def test_closing_the_client_skips_no_event(self):
+        other, watch, feed = self.watch_with_an_unread_event()
+        self.keys.put("k", "second")
+        # The channels stay open, as they do for a moment.
+        with unittest.mock.patch("quorate._cluster.Node.close"):
+            other.close()
+        wait_until(lambda: feed._has_ended or feed._message.events[0].value != b"first")
+        self.assertRaises(quorate.NotDoneError, watch.next)
+        self.assertEqual(next(self.keys.watch(key="k", resume_token=watch.resume_token)).value, b"first")
+
+    def test_a_reader_notices_a_close_that_came_while_it_took_an_event(self):
+        other, watch, feed = self.watch_with_an_unread_event()
+        clear = feed._arrived.clear
+        feed._arrived.clear = lambda: (other.close(), wait_until(lambda: feed._has_ended), clear())
+        self.assertEqual(next(watch).value, b"first")
+        self.assertRaises(quorate.NotDoneError, watch.next, PATIENCE_S)
 
     def test_an_abandoned_watch_leaves_no_thread(self):
         before = set(threading.enumerate())
