@@ -90,14 +90,15 @@ export class Keyspace {
     return this.#cluster;
   }
 
-  /** Returns a copy whose calls use these options. */
+  /** Returns a copy whose calls use these options. One that is undefined keeps its value. */
   withOptions(options: KeyspaceOptions): Keyspace {
     checkOptions(options, ["timeoutMs", "read", "stalenessMs", "quorum", "session"]);
     const kept = { ...this.#options };
     if (options.read !== undefined && options.read !== "bounded") kept.stalenessMs = undefined;
     if (options.stalenessMs !== undefined) kept.read = undefined;
     const timeoutMs = checkTimeout(options.timeoutMs ?? this.timeoutMs);
-    return new Keyspace(this.#cluster, this.name, { ...kept, ...options, timeoutMs });
+    const given = Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined));
+    return new Keyspace(this.#cluster, this.name, { ...kept, ...given, timeoutMs });
   }
 
   /** Returns the value as UTF-8, or null if the key is absent. */

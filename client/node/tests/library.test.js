@@ -63,6 +63,12 @@ testKeys("mistakes are refused before anything is sent", async (keys, client) =>
   assert.equal((await keys.scan().next()).done, true);
 });
 
+testKeys("an undefined option keeps its value", async (keys) => {
+  const session = new Session();
+  await keys.withOptions({ session }).withOptions({ session: undefined }).put("k", "v");
+  assert.notEqual(session.export(), new Session().export());
+});
+
 testKeys("the version of an absent key is a condition too", async (keys) => {
   const absent = await keys.read("k");
   await keys.put("k", "first", { ifVersion: absent.version });

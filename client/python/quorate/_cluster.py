@@ -17,7 +17,7 @@ from ._pipeline import Pipeline
 from ._runtime import Runtime, Signal, now
 
 _REFRESH_SECONDS = 60
-_REFRESH_TIMEOUT_SECONDS = 10
+_REFRESH_TIMEOUT_SECONDS = 2
 # A node puts several writes into one log entry only if the times of their ids are equal.
 _ID_TIME_STEP_US = 4000
 _REPLICATION_QUORUM, _ROUTING_WHOLE = 2, 2

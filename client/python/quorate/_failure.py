@@ -1,6 +1,9 @@
 """The failure of one attempt, and what follows from it. docs/using/errors.md has the rules."""
 
+import contextlib
 from typing import Any
+
+from google.protobuf.message import DecodeError
 
 from ._errors import ConditionFalseError, NotDoneError, QuorateError, UnknownOutcomeError
 from ._messages import message, words
@@ -10,7 +13,8 @@ INVALID_ARGUMENT, ABORTED, UNIMPLEMENTED, INTERNAL, UNAVAILABLE, DATA_LOSS = 3, 
 _OUTCOME_NOT_DONE = 1
 
 _REASON_OF_CODE = {DEADLINE_EXCEEDED: "DEADLINE", UNIMPLEMENTED: "NOT_AVAILABLE_YET"}
-_BROKEN_CONNECTION = (CANCELLED, UNKNOWN, DEADLINE_EXCEEDED, RESOURCE_EXHAUSTED, ABORTED, INTERNAL, UNAVAILABLE)
+_NODE_CANNOT_SERVE = (UNAVAILABLE, DEADLINE_EXCEEDED, DATA_LOSS)
+_BROKEN_CONNECTION = (*_NODE_CANNOT_SERVE, CANCELLED, UNKNOWN, RESOURCE_EXHAUSTED, ABORTED, INTERNAL)
 # The partition gave these in answer to the request's id, so no earlier attempt was applied either.
 _SETTLING = ("CONDITION_FALSE", "BATCH_NOT_APPLIED", "ANSWER_TOO_LARGE", "NOT_A_NUMBER", "NUMBER_OVERFLOW",
              "KEY_NOT_FOUND")
@@ -32,7 +36,8 @@ class Failure(Exception):
         code, text, detail = error.code().value[0], error.details() or "", None
         for name, value in error.trailing_metadata() or ():
             if name == "grpc-status-details-bin":
-                detail = _detail_in(value)
+                with contextlib.suppress(DecodeError):  # it is not from a node
+                    detail = _detail_in(value)
         # gRPC has no other way to say that it had no connection. Another wording only makes more writes unknown.
         unsent = code == UNIMPLEMENTED or (code == UNAVAILABLE and text.startswith("failed to connect to all addr"))
         advice = "; if the address is right, upgrade the nodes" if code == UNIMPLEMENTED and detail is None else ""
@@ -64,7 +69,7 @@ class Failure(Exception):
     def another_node_may_serve(self) -> bool:
         if self.is_from_network:
             return self.code in _BROKEN_CONNECTION and "larger than max" not in self.text
-        return (self.code in (UNAVAILABLE, DEADLINE_EXCEEDED, DATA_LOSS)
+        return (self.code in _NODE_CANNOT_SERVE
                 or self.reason in ("NOT_INITIALISED", "WRONG_CLUSTER", "KEYSPACE_NOT_FOUND"))
 
     @property

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 # Twice the 1% by which the rates of two steady clocks may differ.
 _DRIFT = 0.02
 # How often an abandoned put is repeated, to learn whether there is a key to remove.
-_ABANDONED_REPEATS_MAX = 60
+_ABANDONED_REPEATS_MAX = 3
 _CONFIRMATIONS_MAX = 3
 # Well within the time for which nodes remember a request.
 _RENEWAL_SECONDS_MAX = 60

@@ -13,9 +13,12 @@ import time
 import unittest
 import unittest.mock
 
+import grpc
+
 import quorate
 import quorate.asyncio
 from quorate import op
+from quorate._failure import Failure
 from quorate._runtime import finish
 
 NODE = os.environ["QUORATE_NODE"]
@@ -83,6 +86,11 @@ class LibraryTest(unittest.TestCase):
         for ttl, hours in ((None, 10), (datetime.timedelta(hours=2), 2), (quorate.NEVER, 0)):
             keys.put("k", "v", ttl=ttl)
             self.assertEqual(round((keys.read("k").ttl or 0) / 3600), hours)
+
+    def test_an_error_that_is_not_from_a_node_is_retried(self):
+        trailers = grpc.aio.Metadata(("grpc-status-details-bin", b"\xff"))
+        failure = Failure.of_rpc(NODE, grpc.aio.AioRpcError(grpc.StatusCode.DATA_LOSS, None, trailers))
+        self.assertTrue(failure.is_transient and failure.may_be_applied)
 
     def test_a_batch_that_partly_fails_raises(self):
         with self.assertRaises(quorate.BatchError) as raised:
