@@ -18,7 +18,7 @@ const REREAD_MS = 1000;
 
 export class Credentials {
   readonly #options: CredentialOptions;
-  #pems: (Buffer | null)[];
+  #pems: (Buffer | null)[] = [];
   #token: string | undefined;
   #metadata = new Metadata();
   #readAt = 0;
@@ -33,15 +33,14 @@ export class Credentials {
     }
     if (token !== undefined && tokenFile !== undefined) throw new TypeError("give token or tokenFile, not both");
     this.#options = { caFile, certFile, keyFile, token, tokenFile };
-    this.#pems = this.#readPems();
+    this.#readPems();
     this.#readToken();
   }
 
   /** Returns the arguments of credentials.createSsl, all null for plaintext. The array is new only if they are. */
   pems(): (Buffer | null)[] {
     try {
-      const pems = this.#readPems();
-      if (pems.join() !== this.#pems.join()) this.#pems = pems;
+      this.#readPems();
     } catch {
       // A file is being replaced.
     }
@@ -66,16 +65,17 @@ export class Credentials {
     return this.#metadata;
   }
 
-  #readPems(): (Buffer | null)[] {
+  #readPems(): void {
     const { caFile, keyFile, certFile } = this.#options;
     const [ca, key, cert] = [caFile, keyFile, certFile].map((path) => (path === undefined ? path : readFileSync(path)));
+    if ([ca, key, cert].join() === this.#pems.join()) return;
     try {
       if (ca) createSecureContext({ ca: new X509Certificate(ca).toString(), key, cert });
     } catch (error) {
       const named = [caFile, keyFile, certFile].filter(Boolean).join(", ");
       throw new TypeError(`the TLS files (${named}) are not PEM, or do not match: ${(error as Error).message}`);
     }
-    return [ca ?? null, key ?? null, cert ?? null];
+    this.#pems = [ca ?? null, key ?? null, cert ?? null];
   }
 
   #readToken(): void {

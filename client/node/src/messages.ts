@@ -136,11 +136,17 @@ export const METHODS = {
   dropKeyspace: method<unknown>("Admin", "DropKeyspace"),
 };
 
+const wordsOfEnums = new Map<string, Map<number, string>>();
+
 /** Returns an enum's values in lower case and without their prefix: READ_MODE_ANY is "any". */
 export function words(name: string): Map<number, string> {
+  const known = wordsOfEnums.get(name);
+  if (known) return known;
   const [unspecified, ...values] = Object.entries(root.lookupEnum(`kv.v1.${name}`).values);
   const prefix = unspecified?.[0].indexOf("UNSPECIFIED");
-  return new Map(values.map(([word, number]) => [number, word.slice(prefix).toLowerCase()]));
+  const found = new Map(values.map(([word, number]) => [number, word.slice(prefix).toLowerCase()]));
+  wordsOfEnums.set(name, found);
+  return found;
 }
 
 export function numberOf(name: string, what: string, word: unknown): number {

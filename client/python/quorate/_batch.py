@@ -1,34 +1,30 @@
 """Several operations in one request."""
 
 import dataclasses
-from collections.abc import Callable, Coroutine
+from collections.abc import Callable
 from typing import Any
 
-from ._call import Call
+from ._call import Call, Repeat
 from ._errors import BatchError, NotDoneError, QuorateError
 from ._failure import UNAVAILABLE, Failure
 from ._results import Result, absence_of, receipt_of, result_of
 from .op import Operation
 
-Repeat = Callable[[str], Coroutine[Any, Any, Any]]
-
 
 def results_of_atomic(operations: list[Operation], response: Any) -> list[Result]:
     """Raises the Failure of the operation at fault, unless all were applied."""
-    results = []
+    results, receipt = [], receipt_of(response.header.receipt)
     for index, (operation, answer) in enumerate(zip(operations, response.results, strict=True)):
         failure = Failure.of_answer(answer) if answer.code else None
         if failure is None:
-            results.append(result_of(operation, answer, answer))
+            results.append(result_of(operation, answer, answer, receipt))
         elif failure.reason == "KEY_NOT_FOUND" and operation.kind == "get":
-            results.append(absence_of(operation, answer.error))
+            results.append(Result(operation.key, receipt=receipt))
         elif failure.reason != "BATCH_NOT_APPLIED":
             answer.error.operation = index
             raise failure
     if len(results) < len(operations):
         raise next(Failure.of_answer(answer) for answer in response.results if answer.code)
-    for result in results:
-        result.receipt = receipt_of(response.header.receipt)
     return results
 
 

@@ -11,6 +11,7 @@ from ._failure import CANCELLED, DEADLINE_EXCEEDED, INVALID_ARGUMENT, NOT_FOUND,
 from ._runtime import now
 
 T = TypeVar("T")
+Repeat = Callable[[str], Coroutine[Any, Any, Any]]
 
 # A node has this long for an attempt. Each timeout doubles it, since the node may only be slow.
 _ATTEMPT_SECONDS, _ATTEMPT_SECONDS_MIN = 2, 0.5
@@ -68,8 +69,7 @@ class Call:
         self._failures = self._timeouts = self._renewals = self._misses = 0
         self._is_cancelled = False
 
-    async def run(self, attempt: Callable[[dict[str, Any]], Awaitable[T]],
-                  repeat: Callable[[str], Coroutine[Any, Any, Any]] | None = None) -> T:
+    async def run(self, attempt: Callable[[dict[str, Any]], Awaitable[T]], repeat: Repeat | None = None) -> T:
         """Calls `attempt` with a request header until it raises no Failure. `repeat` is for the error's `retry`."""
         while True:
             try:
@@ -82,7 +82,7 @@ class Call:
             if pause is None:
                 raise self.error_for(self.failure, self.may_be_applied, self.request_id, repeat)
             if pause > 0:
-                await self.cluster.runtime.signal().wait_for(pause)
+                await self.cluster.runtime.sleep(pause)
 
     def note_progress(self) -> None:
         """The node has served a part of the call, so the next failure gets the shortest pause."""
@@ -92,7 +92,7 @@ class Call:
         self._is_cancelled = True
 
     def error_for(self, failure: Failure | None, may_be_applied: bool, request_id: dict[str, Any] | None,
-                  repeat: Callable[[str], Coroutine[Any, Any, Any]] | None) -> QuorateError:
+                  repeat: Repeat | None) -> QuorateError:
         assert failure is not None
         error = failure.to_error(may_be_applied)
         if failure.is_transient and self._failures > 1:

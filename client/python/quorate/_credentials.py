@@ -32,13 +32,14 @@ class Credentials:
         self._pem_files = (ca_file, key_file, cert_file)
         self._token_file = token_file
         self._metadata = () if token is None else _metadata_of(token)
-        self._pems = self._read_pems()
+        self._pems: tuple[bytes | None, ...] = ()
+        self._read_pems()
         self._read_token()
 
     def pems(self) -> tuple[bytes | None, ...]:
         """Returns the arguments of grpc.ssl_channel_credentials, all None for plaintext."""
         with contextlib.suppress(OSError, ValueError):  # a file that is being replaced
-            self._pems = self._read_pems()
+            self._read_pems()
         return self._pems
 
     def hint(self) -> str:
@@ -53,18 +54,18 @@ class Credentials:
                 self._read_token()
         return self._metadata
 
-    def _read_pems(self) -> tuple[bytes | None, ...]:
+    def _read_pems(self) -> None:
         pems = tuple(None if path is None else pathlib.Path(path).read_bytes() for path in self._pem_files)
         ca_file, key_file, cert_file = self._pem_files
         try:  # gRPC would only say that it cannot connect
-            if ca_file is not None:
+            if ca_file is not None and pems != self._pems:
                 context = ssl.create_default_context(cafile=ca_file)
                 if cert_file is not None:
                     context.load_cert_chain(cert_file, key_file, password="")
         except ssl.SSLError as error:
             named = ", ".join(str(path) for path in self._pem_files if path is not None)
             raise ValueError(f"the TLS files ({named}) are not PEM, or do not match: {error}") from None
-        return pems
+        self._pems = pems
 
     def _read_token(self) -> None:
         self._read_at = now()

@@ -116,7 +116,7 @@ class Lease:
                 request_id, failures, abandoned = error.request_id, failures + 1, abandoned + self._is_released
                 if not (error.can_retry and is_transient(error)) or abandoned > _ABANDONED_REPEATS_MAX:
                     raise
-                await self._keyspace._cluster.runtime.signal().wait_for(backoff(failures))
+                await self._keyspace._cluster.runtime.sleep(backoff(failures))
         # A late answer, or the remembered one to a repeat, may be of a key that has expired since.
         confirmations = 0
         while now() >= sent + self._ttl / 2 and not self._is_released:

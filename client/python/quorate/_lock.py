@@ -69,7 +69,7 @@ class _Waiter:
                 if not is_transient(error) or now() >= self._deadline:
                     raise NotDoneError(f"the lock was not acquired: {error}", error.reason) from None
                 failures += 1
-                await self._cluster.runtime.signal().wait_for(backoff(failures))
+                await self._cluster.runtime.sleep(backoff(failures))
 
     def _timeout(self) -> float:
         usual = self._lock._keyspace._timeout
@@ -136,7 +136,7 @@ class _Waiter:
                     is_present, ends = event.kind != "reset", self._deadline
         except NotDoneError:
             # This polls nodes that have no watches. The next read reports an error that lasts.
-            await self._cluster.runtime.signal().wait_for(backoff(3))
+            await self._cluster.runtime.sleep(backoff(3))
         finally:
             watch.close()
 

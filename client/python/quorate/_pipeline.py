@@ -86,11 +86,11 @@ class Pipeline:
         self._has_work.set()
 
     async def _messages(self) -> AsyncIterator[Any]:
-        pause = self._connection.runtime.signal()
         while self._end is None:
             await self._has_work.wait_for(math.inf)
             if len(self._sent) > max(len(self._unsent), _BUSY_OPERATIONS):
-                await pause.wait_for(min(len(self._sent) * _PAUSE_SECONDS_PER_OPERATION, _PAUSE_SECONDS_MAX))
+                pause = min(len(self._sent) * _PAUSE_SECONDS_PER_OPERATION, _PAUSE_SECONDS_MAX)
+                await self._connection.runtime.sleep(pause)
             self._has_work.clear()
             if operations := self._take():
                 yield message("PipelineRequest")(operations=operations)

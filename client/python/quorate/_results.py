@@ -72,9 +72,9 @@ def receipt_of(receipt: Any) -> Receipt:
                    receipt.stand_ins[:], receipt.restamped, receipt.group_id, receipt.era, receipt.applied_index)
 
 
-def result_of(operation: Operation, answer: Any, header: Any) -> Result:
-    """A BatchResult is its own header."""
-    result = Result(operation.key, header.version.hex() or None, receipt=receipt_of(header.receipt))
+def result_of(operation: Operation, answer: Any, header: Any, receipt: Receipt | None = None) -> Result:
+    """A BatchResult is its own header. `receipt` replaces the header's."""
+    result = Result(operation.key, header.version.hex() or None, receipt=receipt or receipt_of(header.receipt))
     if operation.kind == "get":
         result.value, result.existed, result.ttl = answer.value, True, answer.ttl_ms / 1000 or None
         result.siblings, result.context = tuple(answer.siblings), answer.context

@@ -39,6 +39,7 @@ class Runtime(Protocol):
         """Returns what connections belong to. They are useless under another owner."""
 
     def signal(self) -> Signal: ...
+    async def sleep(self, seconds: float) -> None: ...
     def spawn(self, work: Coroutine[Any, Any, None]) -> None: ...
 
     def for_caller(self, work: Coroutine[Any, Any, Any]) -> Any:
@@ -84,6 +85,9 @@ class BlockingRuntime:
 
     def signal(self) -> Signal:
         return _ThreadSignal()
+
+    async def sleep(self, seconds: float) -> None:
+        time.sleep(seconds)
 
     def spawn(self, work: Coroutine[Any, Any, None]) -> None:
         threading.Thread(target=finish, args=(work,), name="quorate", daemon=True).start()

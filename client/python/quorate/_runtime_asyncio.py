@@ -66,6 +66,9 @@ class AsyncioRuntime:
     def signal(self) -> Signal:
         return _LoopSignal()
 
+    async def sleep(self, seconds: float) -> None:
+        await asyncio.sleep(seconds)
+
     def spawn(self, work: Coroutine[Any, Any, None]) -> None:
         task = asyncio.create_task(work)
         self._tasks.add(task)

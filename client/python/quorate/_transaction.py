@@ -117,7 +117,7 @@ async def run_until_valid(cluster: Cluster, read: Read, function: Callable[[Tran
         if not is_worth_trying(pause, deadline):
             raise NotDoneError(f"other writes changed what the transaction had read in each of its {runs} runs",
                                "CONFLICT")
-        await cluster.runtime.signal().wait_for(pause)
+        await cluster.runtime.sleep(pause)
 
 
 async def _run_once(cluster: Cluster, transaction: Transaction, function: Callable[[Transaction], Awaitable[T]],
