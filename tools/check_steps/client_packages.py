@@ -17,6 +17,7 @@ import doc_commands
 ROOT = doc_commands.ROOT
 CONDA = ROOT / "build" / "conda-python"
 SECONDS_MAX = 1800
+NEW_VENV = "/usr/bin/python3 -m venv --system-site-packages venv; . venv/bin/activate"
 EXAMPLE_OUTPUT = ("ready", "put account/anna …", "put account/shop …")
 
 
@@ -45,16 +46,14 @@ def run_example(directory: pathlib.Path, *command: object) -> None:
         raise AssertionError(f"{command} did not print {missing}: {printed}")
 
 
-def install_as_shown(home: pathlib.Path, page: str) -> list[pathlib.Path]:
+def install_as_shown(home: pathlib.Path, page: str, preparation: str) -> list[pathlib.Path]:
     """Each block of the page installs the package in another way. Returns their directories."""
     blocks = doc_commands.blocks_of((ROOT / "docs/using" / page).read_text(encoding="utf-8"), ["by client-packages"])
     directories = [home / f"{page}-{block.line}" for block in blocks]
     for block, directory in zip(blocks, directories):
         new_checkout(directory / "quorate")
-        script = "\n".join(["python3 -m venv --system-site-packages venv", ". venv/bin/activate",
-                            "echo {} >package.json", *block.commands, "rm -rf quorate"])
-        run("bash", "-ec", script, cwd=directory, PATH=f"/usr/bin:{os.environ['PATH']}" if page == "python.md" else
-            os.environ["PATH"], PIP_NO_INDEX="1", npm_config_prefer_offline="true", npm_config_audit="false")
+        run("bash", "-ec", "\n".join([preparation, *block.commands, "rm -rf quorate"]), cwd=directory,
+            PIP_NO_INDEX="1", npm_config_prefer_offline="true", npm_config_audit="false")
     return directories
 
 
@@ -75,9 +74,9 @@ def test_with_conda(home: pathlib.Path) -> None:
 def main() -> int:
     with tempfile.TemporaryDirectory(prefix="quorate-packages-") as name:
         home = pathlib.Path(name)
-        for directory in install_as_shown(home, "python.md"):
+        for directory in install_as_shown(home, "python.md", NEW_VENV):
             run_example(directory, directory / "venv/bin/python3", ROOT / "examples/python/shop.py")
-        for directory in install_as_shown(home, "node.md"):
+        for directory in install_as_shown(home, "node.md", "echo {} >package.json"):
             run_example(directory, "node", shutil.copy(ROOT / "examples/node/shop.mjs", directory))
             # The package's types must be complete without its sources.
             shutil.copy(directory / "shop.mjs", directory / "typed.mts")
