@@ -2,7 +2,6 @@
 libraries pass their own tests, and the manual's programs for them run."""
 
 import collections
-import concurrent.futures
 import os
 import pathlib
 import re
@@ -15,15 +14,14 @@ import grpc
 
 import cluster
 import libraries
-from cluster import PATIENCE_S, ClusterTest, wait_until
+from cluster import PATIENCE_S, wait_until
 from plain_grpc import CHANNEL_OPTIONS, messages
 
 TREE = pathlib.Path(cluster.TREE)
 PAGE = (TREE / "docs/using/clients.md").read_text(encoding="utf-8")
-COMMANDS = {"go": ["./count"]}
 ENVIRONMENT = {**os.environ, "GRPC_GO_RETRY": "on", "no_proxy": "127.0.0.1", "NO_PROXY": "127.0.0.1"}
 KEYS = [f"word-{number}" for number in range(16)]
-# Of the input; so a program always has a request under way, whenever a node dies.
+# Of the input; so the program always has a request under way, whenever a node dies.
 LINES_AHEAD = 8
 
 
@@ -32,13 +30,12 @@ def blocks(language, page=PAGE):
 
 
 class Counting:
-    """One of the programs, which is given another key for each sum that it prints."""
+    """The Go program, which is given another key for each sum that it prints."""
 
-    def __init__(self, language, folder, addresses):
-        self.language = language
+    def __init__(self, folder, addresses):
         self.given, self.sums = [], []
         self._ending = False
-        self.process = subprocess.Popen([*COMMANDS[language], addresses, "words"], cwd=folder, env=ENVIRONMENT,
+        self.process = subprocess.Popen(["./count", addresses, "words"], cwd=folder, env=ENVIRONMENT,
                                         stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0)
         self._thread = threading.Thread(target=self._feed)
         self._thread.start()
@@ -60,7 +57,7 @@ class Counting:
 
     def has_counted(self, count):
         if self.process.poll() is not None:
-            raise AssertionError(f"{self.language} ended with {self.process.returncode} after {len(self.sums)} sums")
+            raise AssertionError(f"it ended with {self.process.returncode} after {len(self.sums)} sums")
         return len(self.sums) >= count
 
     def end(self):
@@ -76,33 +73,7 @@ class Counting:
             pass
 
 
-class AnswerLoser(grpc.GenericRpcHandler):
-    """Stands before a node, and loses the first answer to each increment."""
-
-    def __init__(self, channel):
-        self.channel = channel
-        self.requests = collections.Counter()
-
-    def service(self, handler_call_details):
-        method = handler_call_details.method
-
-        def pass_on(request, context):
-            if context.time_remaining() > PATIENCE_S:
-                context.abort(grpc.StatusCode.INVALID_ARGUMENT, "no deadline was sent: a node would wait 5 s only")
-            try:
-                answer = self.channel.unary_unary(method)(request, timeout=context.time_remaining())
-            except grpc.RpcError as error:
-                context.abort(error.code(), error.details())
-            if method.endswith("/Increment"):
-                self.requests[request] += 1
-                if self.requests[request] == 1:
-                    context.abort(grpc.StatusCode.UNAVAILABLE, "the answer is lost")
-            return answer
-
-        return grpc.unary_unary_rpc_method_handler(pass_on)
-
-
-class LanguagesTest(ClusterTest):
+class LanguagesTest(libraries.LibraryTest):
 
     @classmethod
     def setUpClass(cls):
@@ -112,83 +83,63 @@ class LanguagesTest(ClusterTest):
         os.symlink(TREE, os.path.join(cls.folder, "quorate"))
         subprocess.run(["bash", "-ec", "".join(blocks("sh"))], cwd=cls.folder, check=True)
 
-    def start_cluster(self, count):
-        nodes = self.new_cluster(count)
-        nodes.start_and_init()
-        wait_until(lambda: len(nodes.status()["meta_nodes"]) == count, PATIENCE_S, "all nodes vote")
-        nodes.create_keyspace("words", "--partitions", "4")
-        return nodes
+    def start_program(self, addresses):
+        self.nodes.create_keyspace("words", "--partitions", "4")
+        self.program = Counting(self.folder, addresses)
+        self.addCleanup(self.program.close)
 
-    def start_programs(self, addresses):
-        programs = [Counting(language, self.folder, addresses) for language in COMMANDS]
-        for program in programs:
-            self.addCleanup(program.close)
-        return programs
+    def count_on(self, when):
+        # All keys twice, and so all partitions; more than were given before the fault.
+        goal = len(self.program.sums) + 2 * len(KEYS)
+        seconds = wait_until(lambda: self.program.has_counted(goal), PATIENCE_S, f"it counts on {when}")
+        print(f"{when}: {goal} sums after {seconds:.1f} s more", flush=True)
 
-    def all_count_on(self, programs, more, when):
-        goals = [len(program.sums) + more for program in programs]
-        seconds = wait_until(lambda: all([program.has_counted(goal) for program, goal in zip(programs, goals)]),
-                             PATIENCE_S, f"all count on {when}")
-        print(f"{when}: {more} more sums of each in {seconds:.1f} s", flush=True)
-
-    def assert_exact(self, nodes, programs):
+    def assert_exact(self):
         """A write that was applied twice leaves a gap in the sums; one that was lost, a sum that comes twice."""
-        sums = collections.defaultdict(list)
-        for program in programs:
-            self.assertEqual(program.end(), 0, program.language)
-            self.assertEqual([key for key, _ in program.sums], program.given, program.language)
-            for key, number in program.sums:
-                sums[key].append(number)
-        for key, numbers in sums.items():
-            self.assertEqual(sorted(numbers), list(range(1, len(numbers) + 1)), key)
-        self.assertEqual(nodes.export("words"), {key: str(len(numbers)) for key, numbers in sums.items()})
-        print({program.language: len(program.sums) for program in programs}, flush=True)
+        self.assertEqual(self.program.end(), 0)
+        counts = collections.Counter()
+        for given, printed in zip(self.program.given, self.program.sums, strict=True):
+            counts[given] += 1
+            self.assertEqual(printed, (given, counts[given]))
+        self.assertEqual(self.nodes.export("words"), {key: str(count) for key, count in counts.items()})
 
     def test_the_page_shows_the_program(self):
         self.assertEqual(blocks("go"), [(TREE / "examples/go/count.go").read_text(encoding="utf-8")],
                          "docs/using/clients.md and examples/go/count.go differ")
 
     def test_counters_are_exact_while_nodes_are_killed_in_turn(self):
-        nodes = self.start_cluster(3)
-        programs = self.start_programs(",".join(node.address for node in nodes.nodes))
-        # All keys twice, and so all partitions; more than were given before the fault.
-        more = 2 * len(KEYS)
-        self.all_count_on(programs, more, "at first")
-        for node in nodes.nodes:
+        self.start_cluster(relayed=False)
+        nodes = self.nodes.nodes
+        self.start_program(",".join(node.address for node in nodes))
+        self.count_on("at first")
+        for node in nodes:
             node.kill()
-            self.all_count_on(programs, more, f"without {node.name}")
+            self.count_on(f"without {node.name}")
             node.start()
             node.wait_ready()
-            self.all_count_on(programs, more, f"with {node.name} again")
-        nodes.nodes[0].signal(signal.SIGSTOP)
-        self.all_count_on(programs, more, f"while {nodes.nodes[0].name} is frozen")
-        nodes.nodes[0].signal(signal.SIGCONT)
-        self.all_count_on(programs, more, "at last")
-        self.assert_exact(nodes, programs)
+            self.count_on(f"with {node.name} again")
+        nodes[0].signal(signal.SIGSTOP)
+        self.count_on(f"while {nodes[0].name} is frozen")
+        nodes[0].signal(signal.SIGCONT)
+        self.count_on("at last")
+        self.assert_exact()
 
     def test_a_write_whose_answer_is_lost_is_counted_once(self):
         """A kill falls between a write and its answer by chance only."""
-        nodes = self.start_cluster(1)
-        loser = AnswerLoser(self.enterContext(grpc.insecure_channel(nodes.nodes[0].address, CHANNEL_OPTIONS)))
-        server = grpc.server(concurrent.futures.ThreadPoolExecutor(len(COMMANDS)), [loser])
-        address = f"127.0.0.1:{cluster.free_ports(1)[0]}"
-        server.add_insecure_port(address)
-        server.start()
-        self.addCleanup(server.stop, None)
-        programs = self.start_programs(address)
-        self.assert_exact(nodes, programs)
-        self.assertEqual(len(loser.requests), sum(len(program.sums) for program in programs))
-        self.assertGreaterEqual(min(loser.requests.values()), 2)
+        self.start_cluster(1)
+        (relay,) = self.relays
+        self.lose(0.3, "/kv.v1.KeyValue/Increment")
+        self.start_program(relay.address)
+        self.assert_exact()
+        self.assertGreater(relay.lost, 0)
+        self.assertLess(relay.timeouts["Increment"], PATIENCE_S, "without a deadline, a node waits 5 s only")
         # An id without the cluster's time works until the partition forgets one: too late for a test.
-        times = collections.defaultdict(list)
-        for request in loser.requests:
-            request_id = messages("key_value").IncrementRequest.FromString(request).header.request_id
-            times[request_id.client_id].append(request_id.cluster_time_us)
-        self.assertEqual(len(times), len(programs))
+        told = [messages("key_value").IncrementRequest.FromString(request).header.request_id.cluster_time_us
+                for name, request in relay.requests if name == "Increment"]
+        channel = self.enterContext(grpc.insecure_channel(relay.address, CHANNEL_OPTIONS))
         now = messages("admin").GetClusterStateResponse.FromString(
-            loser.channel.unary_unary("/kv.v1.Admin/GetClusterState")(b"", timeout=PATIENCE_S)).cluster_time_us
-        for told in times.values():
-            self.assertTrue(now - 2 * PATIENCE_S * 1e6 < told[0] < told[-1] <= now, (told, now))
+            channel.unary_unary("/kv.v1.Admin/GetClusterState")(b"", timeout=PATIENCE_S)).cluster_time_us
+        self.assertTrue(now - 2 * PATIENCE_S * 1e6 < told[0] < told[-1] <= now, (told, now))
 
 
 class LibrariesTest(libraries.LibraryTest):

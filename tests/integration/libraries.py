@@ -66,6 +66,7 @@ class Relay(grpc.GenericRpcHandler):
         self.lost = 0
         self.seconds_per_megabyte = 0.0
         self.requests: list[tuple[str, bytes]] = []
+        self.timeouts: dict[str, float] = {}  # of each method's last call, in seconds
         self.address = f"127.0.0.1:{free_ports(1)[0]}"
         self._random = random.Random(1)
         self._channel = grpc.insecure_channel(
@@ -77,11 +78,12 @@ class Relay(grpc.GenericRpcHandler):
 
     def service(self, handler_call_details: Any) -> Any:
         path = handler_call_details.method
+        name = path.rpartition("/")[2]
 
         def noted(requests: Iterator[bytes]) -> Iterator[bytes]:
             try:
                 for request in requests:
-                    self.requests.append((path.rpartition("/")[2], request))
+                    self.requests.append((name, request))
                     time.sleep(len(request) / 1e6 * self.seconds_per_megabyte)
                     yield request
             except grpc.RpcError:
@@ -93,7 +95,8 @@ class Relay(grpc.GenericRpcHandler):
                 context.abort(grpc.StatusCode.UNAVAILABLE, "the answer is lost")
 
         def pass_on(requests: Iterator[bytes], context: Any) -> Iterator[bytes]:
-            call = self._channel.stream_stream(path)(noted(requests), timeout=min(context.time_remaining(), 3600))
+            timeout = self.timeouts[name] = min(context.time_remaining(), 3600)
+            call = self._channel.stream_stream(path)(noted(requests), timeout=timeout)
             context.add_callback(call.cancel)
             try:
                 for answer in call:
