@@ -3,6 +3,7 @@
 import base64
 import collections
 import concurrent.futures
+import contextlib
 import itertools
 import random
 import signal
@@ -14,7 +15,7 @@ import access_test
 import cluster
 from cluster import PATIENCE_S, wait_until
 from libraries import DRIVERS, Driver, LibraryTest
-from library_scenarios import SCENARIOS, batch, lock, one, op, refused, transfer, watch
+from library_scenarios import BRIEFLY, SCENARIOS, batch, lock, one, op, refused, transfer, watch
 from plain_grpc import messages
 
 
@@ -178,6 +179,58 @@ class FaultTest(LibraryTest):
         for driver in drivers[1:] + self.start_drivers():
             driver.ask("q", one("get", "k", options={"timeout_ms": 500}))  # it notices that its connection is gone
             expect(driver, "q", one("put", "k", "v", options={"timeout_ms": 500}), {"outcome": "not-done"})
+
+    def test_a_short_timeout_leaves_time_for_a_second_node(self):
+        """The first node could use up all of it. A busy machine may too, so one success is enough."""
+        self.start_cluster(relayed=False)
+        self.nodes.create_keyspace("k", "--partitions", "1")
+        first = self.nodes.nodes[0]
+
+        def fails_over(library):
+            with contextlib.closing(Driver(library, endpoints=first.address)) as driver:
+                # It learns of the other nodes. A call that succeeded at one of them would move it there.
+                expect(driver, "absent", one("get", "k"), refused("KEYSPACE_NOT_FOUND"))
+                first.signal(signal.SIGSTOP)
+                answer = driver.ask("k", one("get", "k", options={"read": "any", **BRIEFLY}))
+                first.signal(signal.SIGCONT)
+                return answer["outcome"] == "done"
+
+        for library in list(DRIVERS)[1:]:
+            with self.subTest(library=library):
+                wait_until(lambda: fails_over(library), PATIENCE_S, "a second node answers")
+
+    def test_a_waiter_for_a_lock_leaves_a_node_that_does_not_renew_its_place(self):
+        """The node still serves the waiter's watch, or that would move by itself after a while."""
+        self.start_cluster()
+        self.nodes.create_keyspace("k", "--partitions", "1")
+        first, *others = self.relays
+        first.share_lost, first.methods = 1, "/kv.v1.KeyValue/Touch"
+        for driver in self.start_drivers()[1:]:
+            expect(driver, "k", one("put", driver.library, "another holder"))
+            driver.send("k", lock(driver.library))
+        for library in list(DRIVERS)[1:]:
+            with self.subTest(library=library):
+                wait_until(lambda: any(name == "Watch" and library.encode() in request for relay in others
+                                       for name, request in relay.requests), PATIENCE_S, "it watches elsewhere")
+
+    def test_the_retry_of_a_commit_applies_it_once_or_reports_the_lost_lock(self):
+        self.start_cluster(1)
+        self.nodes.create_keyspace("k")
+        for driver in self.start_drivers()[1:]:
+            def commit_and_retry(expected):
+                self.lose(1, "/kv.v1.KeyValue/Transact")
+                commit = {"do": "commit", "operations": [op("increment", f"{driver.library}/n", 1)]}
+                wait_until(lambda: driver.ask("k", commit)["outcome"] == "unknown", PATIENCE_S, "it is sent in time")
+                self.lose(0)
+                expect(driver, "k", {"do": "retry"}, expected)
+
+            with self.subTest(library=driver.library):
+                take = {**lock(driver.library), "options": BRIEFLY}
+                wait_until(lambda: driver.ask("k", take)["outcome"] == "done", PATIENCE_S, "it has the lock")
+                commit_and_retry({"results": [{"number": 1}]})
+                expect(driver, "k", one("delete", driver.library))
+                commit_and_retry(refused("CONDITION_FALSE", operation=None))
+                expect(driver, "k", {"do": "held"}, {"held": False})
 
     def test_a_write_to_a_quorum_keyspace_is_sent_once(self):
         self.start_cluster(1)

@@ -61,6 +61,7 @@ const { endpoints, ...connection } = JSON.parse(process.argv[2]);
 const client = connect(endpoints, optionsOf(connection));
 let watch;
 let lock;
+let lastError;
 
 const commands = {
   create: async (keyspace, { policy }) => ({ created: await client.createKeyspace(keyspace.name, optionsOf(policy)) }),
@@ -113,6 +114,7 @@ const commands = {
   },
   held: async () => ({ held: lock.held }),
   commit: (_, { operations }) => lock.commit(operations.map(operationOf)).then(jsonOfResults),
+  retry: () => untilKnown(lastError.retry()).then(jsonOfResults),
   unlock: async () => ({ held: await lock.release() }),
 };
 
@@ -122,7 +124,10 @@ async function main() {
     const options = optionsOf(command.options);
     if ("session" in options) options.session = new Session(options.session || undefined);
     const keyspace = client.keyspace(command.keyspace).withOptions(options);
-    const answer = await commands[command.do](keyspace, command).catch(jsonOfError);
+    const answer = await commands[command.do](keyspace, command).catch((error) => {
+      lastError = error;
+      return jsonOfError(error);
+    });
     console.log(JSON.stringify({ outcome: "done", ...answer, session: options.session?.export() }));
   }
   client.close();

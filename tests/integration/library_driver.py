@@ -75,6 +75,7 @@ class Driver:
         try:
             answer = {"outcome": "done", **await getattr(self, "do_" + command["do"])(keyspace, command)}
         except quorate.QuorateError as error:
+            self.error: Any = error
             answer = {"outcome": "done", **json_of_error(error)}
         return {**answer, "session": options["session"].export() if "session" in options else None}
 
@@ -161,6 +162,9 @@ class Driver:
 
     async def do_commit(self, keyspace: Any, command: Json) -> Json:
         return json_of_results(await done(self.lock.commit(map(operation_of, command["operations"]))))
+
+    async def do_retry(self, keyspace: Any, command: Json) -> Json:
+        return json_of_results(await self.until_known(self.error.retry))
 
     async def do_unlock(self, keyspace: Any, command: Json) -> Json:
         return {"held": await done(self.lock.release())}

@@ -3,6 +3,7 @@ const assert = require("node:assert/strict");
 const { execFileSync } = require("node:child_process");
 const { once } = require("node:events");
 const { test } = require("node:test");
+const { setImmediate } = require("node:timers/promises");
 const { BatchError, ConditionFalseError, LockLostError, LockTimeoutError, Session, connect, op } = require("..");
 
 const NODE = process.env.QUORATE_NODE;
@@ -132,6 +133,15 @@ testKeys("closing ends watches, of which there is a limit", async (keys, client)
   client.close();
   assert.equal(await closed, null);
   await assert.rejects(orphaned, { reason: "CLOSED" });
+});
+
+testKeys("a closed watch does not move the client back to its node", async (keys) => {
+  const [watch, cluster] = [await keys.watch().start(), keys.cluster];
+  const movedTo = cluster.after(cluster.current);
+  cluster.current = movedTo;
+  watch.close();
+  await setImmediate(); // after all the promises that closing settles
+  assert.deepEqual([cluster.openWatches, cluster.current.address], [0, movedTo.address]);
 });
 
 testKeys("a program with many calls ends without close", async (keys) => {

@@ -172,6 +172,13 @@ class LibraryTest(unittest.TestCase):
         self.assertEqual(next(watch).value, b"first")
         self.assertRaises(quorate.NotDoneError, watch.next, PATIENCE_S)
 
+    def test_a_closed_watch_does_not_move_the_client_back_to_its_node(self):
+        watch, cluster = self.keys.watch(), self.client._inner._cluster
+        moved_to = cluster.current = cluster.after(cluster.current)
+        watch.close()
+        wait_until(lambda: not cluster.open_watches)
+        self.assertIs(cluster.current, moved_to)
+
     def test_an_abandoned_watch_leaves_no_thread(self):
         before = set(threading.enumerate())
         with quorate.connect(NODE) as other:
