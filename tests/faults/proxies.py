@@ -6,6 +6,8 @@ import asyncio
 import collections
 import contextlib
 import functools
+import glob
+import os
 import random
 import re
 import subprocess
@@ -33,11 +35,17 @@ def place_of(process):
 
 def find_speakers():
     """(port, port that it is connected to) → beside which node the process runs, for all connections there are."""
-    # Reading /proc/net/tcp is too slow: it lists closed sockets too, and other tests leave thousands.
-    listed = subprocess.check_output(["ss", "-Htnp", "state", "established", "dst", "127.0.0.1"], text=True)
-    found = re.findall(r":(\d+) +\S+:(\d+) .*?pid=(\d+)", listed)
-    places = {pid: place_of(f"/proc/{pid}") for pid in {pid for _, _, pid in found}}
-    return {(int(own), int(other)): places[pid] for own, other, pid in found}
+    # Reading /proc/net/tcp is too slow: it lists closed sockets too, and other tests leave thousands. So is ss -p,
+    # which looks at every file of every process: on a busy machine, nodes would give up connecting meanwhile.
+    listed = subprocess.check_output(["ss", "-Htne", "state", "established", "dst", "127.0.0.1"], text=True)
+    places = {}
+    for process in glob.glob("/proc/[0-9]*"):
+        if place := place_of(process):
+            for path in glob.glob(f"{process}/fd/*"):
+                with contextlib.suppress(OSError):  # it has been closed
+                    places[os.readlink(path)] = place
+    return {(int(own), int(other)): places.get(f"socket:[{inode}]", "")
+            for own, other, inode in re.findall(r":(\d+) +\S+:(\d+) .*?ino:(\d+)", listed)}
 
 
 class Network:
