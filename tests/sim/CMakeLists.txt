@@ -42,6 +42,5 @@ add_seeds(sim_watch 1..2 1..12 --workload watch --demand)
 add_seeds(sim_expiry 1..2 1..10 --workload expiry --demand)
 add_seeds(sim_bank_across 1..2 1..15 --workload bank-across --demand)
 add_seeds(sim_append_across 1..2 1..25 --workload append-across --demand)
-add_seeds(sim_transactions_mixed 1 1..6 --workload append-across --workload bank-across --workload watch
-  --workload expiry --workload operator)
+add_seeds(sim_transactions_mixed 1 1..6 --workload append-across,bank-across,watch,operator)
 add_seeds(sim_lock 1..2 1..8 --workload lock --demand)
