@@ -495,7 +495,7 @@ absl::StatusOr<std::vector<ReplicaId>> DataStore::ListReplicas() const {
   return replicas;
 }
 
-absl::Status DataStore::DestroyReplica(ReplicaId replica) {
+absl::Status DataStore::DestroyReplica(ReplicaId replica, bool flushes) {
   QUORATE_CHECK(replica != kStoreRecords);
   const rocksdb::Status status = db_->DeleteRange(WithoutWal(), db_->DefaultColumnFamily(),
                                                   ReplicaBegin(replica), ReplicaEnd(replica));
@@ -504,7 +504,7 @@ absl::Status DataStore::DestroyReplica(ReplicaId replica) {
   }
   marks_->Forget(replica);
   NoteRemovals(replica, kAllRemoved);
-  return Flush();
+  return flushes ? Flush() : absl::OkStatus();
 }
 
 absl::Status DataStore::Flush() {

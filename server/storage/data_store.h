@@ -225,7 +225,8 @@ class DataStore {
   // Returns the ids of all replicas with records, ascending, so that orphans can be removed.
   [[nodiscard]] absl::StatusOr<std::vector<ReplicaId>> ListReplicas() const;
   // Durably removes a replica's records. It is idempotent, and flushes, so use the background loop.
-  absl::Status DestroyReplica(ReplicaId replica);
+  // Without `flushes`, a crash before the next flush brings the records back.
+  absl::Status DestroyReplica(ReplicaId replica, bool flushes = true);
 
   // ---- Snapshots for other replicas (replica_snapshot.h, staged_snapshot.h).
 

@@ -1,5 +1,6 @@
 #include "server/replication/raft_groups/replica_set.h"
 
+#include <algorithm>
 #include <string>
 
 #include "server/replication/applying/recovery.h"
@@ -169,8 +170,13 @@ void ReplicaSet::FinishRemoval(const ReplicaSpec& spec) {
   bool keeps_data = false;
   // Keep the log too if this is the group's only copy.
   bool keeps_all = IsPermanent(spec.self);
+  // Only the last of many removals flushes, since every few flushes cost a compaction.
+  bool is_last = true;
   {
     MutexLock lock(&mutex_);
+    is_last = std::ranges::none_of(entries_, [&spec](const auto& each) {
+      return each.second.removing && each.first != spec.group;
+    });
     const auto found = entries_.find(spec.group);
     if (found != entries_.end() && found->second.successor) {
       keeps_data = found->second.successor->Names(spec.self);
@@ -185,7 +191,7 @@ void ReplicaSet::FinishRemoval(const ReplicaSpec& spec) {
     status = context_->log->DestroyGroup(spec.group);
   }
   if (status.ok() && !keeps_data && !keeps_all) {
-    status = context_->data->DestroyReplica(spec.self);
+    status = context_->data->DestroyReplica(spec.self, /*flushes=*/is_last);
   }
   if (!status.ok()) {
     LogError("replica/not_removed",
