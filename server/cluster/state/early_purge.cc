@@ -19,6 +19,16 @@ using kv::v1::Keyspace;
 // Purging is no help to a disk unless it adds a tenth to the free space.
 constexpr uint64_t kFreeBytesPerKeptByteMax = 10;
 
+bool HasNodeToMoveTo(const ClusterView& view, const NodeConditions& nodes,
+                     const DiskCapacities& disks, const kv::v1::PartitionPlacement& placement) {
+  return !placement.coming().empty() ||
+         std::ranges::any_of(view.state().nodes(), [&](const auto& record) {
+           const NodeId node(record.node().node_id());
+           return !nodes.IsDrained(node) && ReplicaOn(node, placement.replicas()) == nullptr &&
+                  disks.FitOn(node, placement.group_id()) != DiskFit::kNone;
+         });
+}
+
 // Returns the nodes whose disks are too full for moves, and would gain from a purge.
 std::set<NodeId> CrowdedNodes(const ClusterView& view, const NodeConditions& nodes,
                               const DiskCapacities& disks,
@@ -32,9 +42,14 @@ std::set<NodeId> CrowdedNodes(const ClusterView& view, const NodeConditions& nod
       }
     }
   }
+  const auto cannot_leave = [&](const kv::v1::PartitionPlacement& placement) {
+    return std::ranges::any_of(placement.replicas(),
+                               [&](const auto& each) { return nodes.IsDrained(each); }) &&
+           !HasNodeToMoveTo(view, nodes, disks, placement);
+  };
   const bool drain_lacks_space =
-      disks.IsTight() && std::ranges::any_of(ReplicaCounts(view.state()), [&](const auto& each) {
-        return nodes.IsDrained(each.first);
+      disks.IsTight() && std::ranges::any_of(view.state().keyspaces(), [&](const Keyspace& each) {
+        return std::ranges::any_of(each.partitions(), cannot_leave);
       });
   std::set<NodeId> crowded;
   for (const auto& [node, bytes] : kept_bytes) {
@@ -46,16 +61,6 @@ std::set<NodeId> CrowdedNodes(const ClusterView& view, const NodeConditions& nod
     }
   }
   return crowded;
-}
-
-bool HasNodeToMoveTo(const ClusterView& view, const NodeConditions& nodes,
-                     const DiskCapacities& disks, const kv::v1::PartitionPlacement& placement) {
-  return !placement.coming().empty() ||
-         std::ranges::any_of(view.state().nodes(), [&](const auto& record) {
-           const NodeId node(record.node().node_id());
-           return !nodes.IsDrained(node) && ReplicaOn(node, placement.replicas()) == nullptr &&
-                  disks.FitOn(node, placement.group_id()) != DiskFit::kNone;
-         });
 }
 
 std::string WhyPlacementEndsIt(const ClusterView& view, const NodeConditions& nodes,
@@ -81,10 +86,8 @@ std::string WhyPlacementEndsIt(const ClusterView& view, const NodeConditions& no
   return "";
 }
 
-}  // namespace
-
-std::optional<EarlyPurge> NextEarlyPurge(const ClusterView& view, const NodeObservations& observed,
-                                         absl::FunctionRef<uint64_t(uint64_t)> stored_bytes) {
+std::optional<EarlyPurge> FirstInTheWay(const ClusterView& view, const NodeObservations& observed,
+                                        absl::FunctionRef<uint64_t(uint64_t)> stored_bytes) {
   std::vector<const Keyspace*> kept;
   std::map<std::string_view, std::pair<uint64_t /*bytes*/, int /*keyspaces*/>> by_name;
   for (const Keyspace& keyspace : view.state().keyspaces()) {
@@ -115,6 +118,22 @@ std::optional<EarlyPurge> NextEarlyPurge(const ClusterView& view, const NodeObse
     }
   }
   return std::nullopt;
+}
+
+}  // namespace
+
+std::optional<EarlyPurge> NextEarlyPurge(const ClusterView& view, const NodeObservations& observed,
+                                         absl::FunctionRef<uint64_t(uint64_t)> stored_bytes) {
+  auto purge = FirstInTheWay(view, observed, stored_bytes);
+  if (!purge) {
+    return purge;
+  }
+  NodeObservations all_back = observed;
+  for (auto& [node, seen] : all_back) {
+    seen.gone = seen.replaced = seen.disk.failed = false;
+  }
+  purge->rests_on_silence = true;
+  return FirstInTheWay(view, all_back, stored_bytes).value_or(*purge);
 }
 
 }  // namespace quorate

@@ -16,6 +16,8 @@ namespace quorate {
 struct EarlyPurge {
   const kv::v1::Keyspace* keyspace = nullptr;  // points into the view
   std::string why;
+  // It is in the way only as long as some silent node stays away.
+  bool rests_on_silence = false;
 };
 
 // Returns the oldest kept keyspace that is in the way of a drain, a filling disk or its name's

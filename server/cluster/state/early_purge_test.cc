@@ -32,9 +32,10 @@ class EarlyPurgeTest : public ReconcilerTest {
   }
   std::string Why(uint64_t stored_bytes = 0) {
     const ClusterView view(state_, NodeId(1));
-    return NextEarlyPurge(view, sights_, [&](uint64_t /*keyspace*/) { return stored_bytes; })
-        .value_or(EarlyPurge())
-        .why;
+    const EarlyPurge purge = NextEarlyPurge(view, sights_, [&](uint64_t /*keyspace*/) {
+                               return stored_bytes;
+                             }).value_or(EarlyPurge());
+    return purge.why + (purge.rests_on_silence ? ", if they stay away" : "");
   }
 };
 
@@ -50,6 +51,8 @@ TEST_F(EarlyPurgeTest, OnlyForAFullDiskThatWouldGain) {
 TEST_F(EarlyPurgeTest, ForADrainThatLacksSpace) {
   SetSizes(/*free_gigabytes=*/25, /*kept_gigabytes=*/50);
   Drain(3);
+  EXPECT_EQ(Why(), "");
+  Sight(4).disk = Sight(5).disk = Sight(1).disk;
   EXPECT_EQ(Why(), "node 1 needs the disk space");
 }
 
@@ -67,7 +70,7 @@ TEST_F(EarlyPurgeTest, WhenItHoldsUpTheReplacementOfDeadNodes) {
   Sight(2).replaced = true;
   EXPECT_EQ(Why(), "");
   Drain(3);
-  EXPECT_EQ(Why(), "partition 0 has lost too many replicas");
+  EXPECT_EQ(Why(), "partition 0 has lost too many replicas, if they stay away");
   Sight(3) = {.alive = true};
   EXPECT_EQ(Why(), "");
 }
@@ -77,7 +80,7 @@ TEST_F(EarlyPurgeTest, ForADrainWhoseOnlyDestinationsWereReplaced) {
   Sight(4) = {.gone = true, .replaced = true};
   EXPECT_EQ(Why(), "");
   Sight(5) = Sight(4);
-  EXPECT_EQ(Why(), "no node can take its replica from node 3");
+  EXPECT_EQ(Why(), "no node can take its replica from node 3, if they stay away");
 }
 
 TEST_F(EarlyPurgeTest, WhenItsSuccessorNeedsTheQuota) {

@@ -35,12 +35,24 @@ void KeepTimers::Poll(const ClusterView& view) {
     }
   }
   const auto report = membership_->LatestReport();  // only the meta leader has one
-  if (timers_.empty() || report == nullptr || !scope_.empty()) {
+  if (!scope_.empty()) {
     return;
   }
-  const auto early = NextEarlyPurge(view, report->observed, [this](uint64_t keyspace_id) {
+  const std::optional<MonotonicTime> silent_since = std::exchange(silent_since_, std::nullopt);
+  if (timers_.empty() || report == nullptr) {
+    return;
+  }
+  auto early = NextEarlyPurge(view, report->observed, [this](uint64_t keyspace_id) {
     return membership_->quotas().StoredBytes(keyspace_id).value_or(0);
   });
+  if (early && early->rests_on_silence) {
+    const uint64_t after_ms = view.state().settings().replace_after_ms();
+    silent_since_ = silent_since.value_or(now);
+    if (now - silent_since.value_or(now) <
+        (after_ms == 0 ? kSilenceAwaited : std::chrono::milliseconds(after_ms))) {
+      early.reset();
+    }
+  }
   if (early) {
     LogWarning("keyspace/purged_early",
                {{"keyspace", early->keyspace->name()}, {"why", early->why}});

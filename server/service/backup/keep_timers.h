@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <map>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -28,6 +29,8 @@ class KeepTimers {
  private:
   // Lets the disks report the space that one purge has freed, before the next is considered.
   static constexpr Duration kEarlyPurgePause = std::chrono::seconds(15);
+  // A silent node gets `replace_after` to come back, or this if that is never.
+  static constexpr Duration kSilenceAwaited = std::chrono::minutes(5);
 
   using Key = std::pair<uint64_t /*keyspace*/, uint64_t /*job, or 0*/>;
 
@@ -41,6 +44,8 @@ class KeepTimers {
   StepSender* const sender_;
   const Membership* const membership_;
   std::map<Key, Timer> timers_;
+  // Since when this leader has seen a purge that only silent nodes make necessary.
+  std::optional<MonotonicTime> silent_since_;
   CoroutineScope scope_;
 };
 
