@@ -92,6 +92,9 @@ inline constexpr std::tuple kAdminMethods{
     Method<kv::v1::ResizeKeyspaceRequest, kv::v1::ResizeKeyspaceResponse>(
         "ResizeKeyspace", Permission::kKeyspaceAdmin, ServedAt::kMetaLeader,
         {.purpose = "change a replica count"}),
+    Method<kv::v1::RepartitionKeyspaceRequest, kv::v1::RepartitionKeyspaceResponse>(
+        "RepartitionKeyspace", Permission::kKeyspaceAdmin, ServedAt::kMetaLeader,
+        {.purpose = "change a keyspace's partitions or replication"}),
     Method<kv::v1::WhatIfRequest, kv::v1::WhatIfResponse>(
         "WhatIf", Permission::kAnyUser, ServedAt::kMetaLeader, {.purpose = "predict a loss"}),
     // A retry would find nothing to undrop.

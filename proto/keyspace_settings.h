@@ -32,10 +32,12 @@ struct KeyspaceSetting {
     kSize,
     kStaleness,
     kTtl,
-    kRetention
+    kRetention,
+    kSizeOrNever
   };
   // Whether the setting can be altered, and which value holds while a change is under way.
-  enum class Alter : uint8_t { kNever, kNotYet, kNewValue, kLowerValue, kHigherValue };
+  // kByOwnCall: only by Admin.ResizeKeyspace or Admin.RepartitionKeyspace.
+  enum class Alter : uint8_t { kNever, kByOwnCall, kNewValue, kLowerValue, kHigherValue };
 
   [[nodiscard]] uint64_t Get(const kv::v1::KeyspacePolicy& policy) const;
   [[nodiscard]] uint64_t GetOrDefault(const kv::v1::KeyspacePolicy& policy) const;
@@ -76,7 +78,12 @@ void KeepMissingSettings(const kv::v1::KeyspacePolicy& current, kv::v1::Keyspace
 // A hidden keyspace is placed, moved and repaired like any other, but clients cannot list or use
 // it.
 [[nodiscard]] inline bool IsHidden(const kv::v1::Keyspace& keyspace) {
-  return !keyspace.dropped_name().empty() || keyspace.restoring();
+  return !keyspace.dropped_name().empty() || keyspace.restoring() || keyspace.copy_of() != 0;
+}
+
+// Returns whether this hidden keyspace is being filled with the records of another.
+[[nodiscard]] inline bool IsCopyTarget(const kv::v1::Keyspace& keyspace) {
+  return keyspace.copy_of() != 0 && keyspace.dropped_name().empty();
 }
 
 // A hidden keyspace is named NAME~ID, which no client can choose. This returns NAME.

@@ -59,6 +59,7 @@ absl::Status Node::Start() {
     parts.data_checks->Start();
     parts.transactions->Start();
     parts.backups->Start();
+    parts.copies->Start();
     parts.tasks->Start();
   });
   if (options_.reclaimer != nullptr) {
@@ -203,12 +204,21 @@ void Node::ComposeServices() {
                                                            .membership = parts.membership.get(),
                                                            .seed = parts.identity.nonce});
   parts.requests->ServeRecordsBy(parts.backups->replica_reads());
+  parts.copies = std::make_unique<KeyspaceCopies>(
+      KeyspaceCopies::Parts{.sender = parts.transactions->sender(),
+                            .reads = parts.backups->replica_reads(),
+                            .membership = parts.membership.get(),
+                            .liveness = parts.liveness.get(),
+                            .polls = runtime_.workers[0],
+                            .poll_clock = runtime_.clock,
+                            .bytes_per_second = options_.replication.snapshot_bytes_per_second});
   parts.tasks =
       std::make_unique<TaskMonitor>(TaskMonitor::Parts{.clock = runtime_.clock,
                                                        .control = runtime_.workers[0],
                                                        .membership = parts.membership.get(),
                                                        .policies = parts.policies.get(),
                                                        .transactions = parts.transactions.get(),
+                                                       .copies = parts.copies.get(),
                                                        .metrics = runtime_.metrics.get()});
   parts.admin = std::make_unique<NodeAdminService>(
       NodeAdminService::Parts{.context = &parts.context,

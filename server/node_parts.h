@@ -27,6 +27,7 @@
 #include "server/service/admin/admin_service.h"
 #include "server/service/admin/task_monitor.h"
 #include "server/service/admission.h"
+#include "server/service/copy/keyspace_copies.h"
 #include "server/service/forwarding/forwarding_service.h"
 #include "server/service/forwarding/request_exchange.h"
 #include "server/service/guard/guarded_services.h"
@@ -103,6 +104,7 @@ struct NodeParts {
   std::unique_ptr<RequestExchange> requests;
   std::unique_ptr<Transactions> transactions;
   std::unique_ptr<Backups> backups;
+  std::unique_ptr<KeyspaceCopies> copies;
   std::unique_ptr<TaskMonitor> tasks;
   std::unique_ptr<ForwardingService> key_value;
   std::unique_ptr<Watches> watches;

@@ -27,7 +27,7 @@ static_assert(static_cast<int>(ServedBy::kReplica) == kv::v1::SERVED_BY_REPLICA)
 static_assert(static_cast<int>(QuorumSize::kAll) == kv::v1::QUORUM_SIZE_ALL);
 static_assert(static_cast<int>(OnPartition::kSloppy) == kv::v1::ON_PARTITION_SLOPPY);
 static_assert(static_cast<int>(Conflict::kSiblings) == kv::v1::CONFLICT_SIBLINGS);
-static_assert(static_cast<int>(ClusterTaskKind::kDrop) == kv::v1::TASK_KIND_DROP);
+static_assert(static_cast<int>(ClusterTaskKind::kCopy) == kv::v1::TASK_KIND_COPY);
 
 std::optional<LogPosition> PositionOf(const kv::v1::ConsistencyReceipt& receipt) {
   if (receipt.group_id() == 0) {
@@ -238,7 +238,7 @@ LostValue LostValueOf(const kv::v1::LostValue& lost) {
 }
 
 ClusterTask TaskOf(const kv::v1::Task& task) {
-  return {.kind = EnumOf(task.kind(), ClusterTaskKind::kDrop),
+  return {.kind = EnumOf(task.kind(), ClusterTaskKind::kCopy),
           .keyspace = task.keyspace(),
           .partition = task.has_partition() ? std::optional(task.partition()) : std::nullopt,
           .from_nodes = {task.from_nodes().begin(), task.from_nodes().end()},

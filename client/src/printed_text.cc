@@ -130,7 +130,7 @@ std::string PrintedText(ReplicaRole role) {
 
 std::string PrintedText(ClusterTaskKind kind) {
   return WordOf(kind, {"unknown", "move", "rebuild", "drain", "policy", "purge", "held-up",
-                       "replace", "balance", "lock", "drop"});
+                       "replace", "balance", "lock", "drop", "copy"});
 }
 
 }  // namespace quorate::client

@@ -3,6 +3,7 @@ quorate_library(quorate_cluster
           startup/join_client.cc membership.cc meta_client.cc local_member.cc peers/peer_messenger.cc gossip/quiescence_gossip.cc
           readiness.cc startup/rollback_probe.cc gossip/cluster_state_gossip.cc controllers/placement_controller.cc meta_recovery.cc peers/peer_states.cc
           controllers/disk_gauge.cc controllers/known_sizes.cc gossip/authorized_writes.cc controllers/quota_controller.cc controllers/stored_bytes_counter.cc startup/stored_state_check.cc
+          controllers/plan_keyspace.cc
   DEPENDS quorate_cluster_state quorate_proto_peer quorate_errors
           quorate_runtime quorate_storage quorate_placement absl::flat_hash_map absl::status
           absl::statusor fmt::fmt)

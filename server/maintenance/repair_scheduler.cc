@@ -56,7 +56,8 @@ void RepairScheduler::RefreshPairs() {
   epoch_ = view->epoch();
   Pairs pairs;
   for (const kv::v1::Keyspace& keyspace : view->state().keyspaces()) {
-    if (!IsQuorum(keyspace)) {
+    // A copy removes keys without tombstones, so a repair would bring them back.
+    if (!IsQuorum(keyspace) || IsCopyTarget(keyspace)) {
       continue;
     }
     for (const kv::v1::PartitionPlacement& placement : keyspace.partitions()) {

@@ -203,7 +203,7 @@ std::vector<OptionSpec> ReplicationOptions() {
        }},
       {"snapshot-bytes-per-second", "SIZE", "64MiB",
        "Rate limit for all outgoing snapshots together, and for all incoming copies of quorum "
-       "partitions. It paces moves and repair. 1MiB to 64GiB.",
+       "partitions. It paces moves, repair and repartitioning. 1MiB to 64GiB.",
        [](const auto& value, auto* options) {
          return SetBytes(value, kMiB, 64 * kGiB, &options->snapshot_bytes_per_second);
        }},

@@ -27,7 +27,7 @@ bool Renew(const QuorumContext& context, QuorumPartition* partition) {
     return false;
   }
   *partition = *std::move(renewed);
-  return true;
+  return !partition->gone;
 }
 
 internal::v1::OwnerRequest MergeOf(const QuorumValue& value, const Version& version) {

@@ -183,7 +183,7 @@ void PageRead::Ask() {
     row = TargetsOf(partition);
     answers_ = row;
   }
-  if (query_.given_up && query_.given_up->load()) {
+  if (partition.gone || (query_.given_up && query_.given_up->load())) {
     GiveUp();
     return;
   }

@@ -62,6 +62,8 @@ struct QuorumPartition {
   uint64_t purged = 0;
   // What the request asked for beyond the policy.
   kv::v1::QuorumSize asked = kv::v1::QUORUM_SIZE_UNSPECIFIED;
+  // The keyspace was dropped or has new partitions, so these owners will never answer.
+  bool gone = false;
 
   // Counts the elements that fulfil the condition in each owner set, and returns the lower count.
   // An element is an Owner or has a member `owner`.

@@ -80,8 +80,13 @@ QuorumPartition QuorumPartitionIn(const ClusterView& view, const kv::v1::Keyspac
 std::optional<QuorumPartition> RenewedIn(const ClusterView& view,
                                          const QuorumPartition& partition) {
   const ClusterView::Group group = view.group(partition.group);
+  if (group.placement == nullptr) {
+    QuorumPartition gone = partition;
+    gone.gone = true;
+    return gone;
+  }
   // Only a newer placement counts, because an operation restarts whenever it gets one.
-  if (group.placement == nullptr || group.placement->epoch() <= partition.placement_epoch) {
+  if (group.placement->epoch() <= partition.placement_epoch) {
     return std::nullopt;
   }
   return QuorumPartitionIn(view, *group.keyspace, *group.placement, partition.asked);

@@ -121,12 +121,12 @@ void SiblingWrite::OnPlaced(absl::StatusOr<internal::v1::OwnerAnswer> answer) {
   // REQUEST_ID_EXPIRED: it may have placed the write and not remember it.
   const bool forgotten =
       answer.ok() && answer->code() == static_cast<int>(absl::StatusCode::kAborted);
-  if (forgotten) {
-    Fail({}, /*may_be_stored=*/true);
+  const bool renewed = Renew(*context_, &partition_);
+  if (forgotten || partition_.gone) {
+    Fail({}, /*may_be_stored=*/forgotten || maybe_placed_);
   } else if (maybe_placed_) {
-    (void)Renew(*context_, &partition_);
     Later(&SiblingWrite::Ask);
-  } else if (Renew(*context_, &partition_)) {
+  } else if (renewed) {
     Start();
   } else {
     Place();
@@ -164,7 +164,7 @@ void SiblingWrite::OnSpread(const OwnerReplies& replies, bool enough) {
 void SiblingWrite::Fail(const OwnerReplies& replies, bool may_be_stored) {
   absl::Status status = TooFewAnswered(partition_, replies, partition_.write_quorum,
                                        {.write = true, .may_be_stored = may_be_stored});
-  if (replies.empty() && !refusal_.empty()) {
+  if (replies.empty() && !refusal_.empty() && !partition_.gone) {
     status = MakeError(kv::v1::REASON_TOO_FEW_OWNERS,
                        may_be_stored ? kv::v1::OUTCOME_UNKNOWN : kv::v1::OUTCOME_NOT_DONE,
                        fmt::format("{}; {}", std::string(status.message()), refusal_));

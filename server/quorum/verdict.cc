@@ -104,6 +104,12 @@ bool MayBeStored(const OwnerReplies& replies) {
 
 absl::Status TooFewAnswered(const QuorumPartition& partition, const OwnerReplies& replies,
                             size_t needed, FailedOperation what) {
+  if (partition.gone) {
+    return MakeError(kv::v1::REASON_NO_LEADER,
+                     what.may_be_stored ? kv::v1::OUTCOME_UNKNOWN : kv::v1::OUTCOME_NOT_DONE,
+                     fmt::format("keyspace {} was dropped or got new partitions during the request",
+                                 partition.keyspace));
+  }
   std::string why;
   for (const OwnerReply& reply : replies) {
     if (!reply.answer && !reply.refusal.empty()) {

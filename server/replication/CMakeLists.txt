@@ -28,6 +28,7 @@ quorate_library(quorate_replication
     applying/record_digest.cc
     applying/recovery.cc
     applying/replica_state.cc
+    applying/replica_state_copy.cc
     applying/request.cc
     applying/deduplication_table.cc
     applying/sibling_set.cc

@@ -26,7 +26,8 @@ FeedHead FeedHeadOf(ReplicaId replica, const internal::v1::ReplicaMeta& meta) {
           .era = meta.era(),
           .stamp = meta.last_stamp(),
           .history_after =
-              meta.has_history() ? std::optional(meta.history().after_stamp()) : std::nullopt};
+              meta.has_history() ? std::optional(meta.history().after_stamp()) : std::nullopt,
+          .fenced = meta.fenced_era() != 0 && meta.fenced_era() == meta.era()};
 }
 
 void ChangeFeed::Want(GroupId group) {

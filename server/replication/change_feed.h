@@ -25,6 +25,7 @@ struct FeedHead {
   uint64_t stamp = 0;
   // The store has the change history after this stamp. Unset if the replica keeps none.
   std::optional<uint64_t> history_after{};
+  bool fenced = false;  // new partitions may have later writes
 };
 [[nodiscard]] FeedHead FeedHeadOf(ReplicaId replica, const internal::v1::ReplicaMeta& meta);
 

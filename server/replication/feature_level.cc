@@ -52,6 +52,9 @@ bool CameWithBackups(const ClusterCommand& command) {
 }
 
 uint32_t LevelWithoutSettings(const ClusterCommand& command) {
+  if (command.has_copy_step()) {
+    return kCopiesFrom;
+  }
   if (CameWithBackups(command)) {
     return kBackupsFrom;
   }
@@ -106,6 +109,9 @@ uint32_t FeatureLevelOf(const internal::v1::Command& command) {
   const auto& merges = command.merges().merges();
   if (command.has_cluster()) {
     return FeatureLevelOf(command.cluster());
+  }
+  if (command.has_copy()) {
+    return kCopiesFrom;
   }
   if (command.has_load() || command.has_pause() || command.merges().loaded() != 0) {
     return kBackupsFrom;

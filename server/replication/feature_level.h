@@ -14,7 +14,7 @@
 namespace quorate {
 
 // The level of this build. feature_level.cc maps commands to levels.
-inline constexpr uint32_t kFeatureLevelKnown = 19;
+inline constexpr uint32_t kFeatureLevelKnown = 20;
 // The level assumed for builds that announce none.
 inline constexpr uint32_t kFeatureLevelBase = 4;
 // From this level, applying a drain fails if the other nodes lack the disk space. The command
@@ -43,6 +43,8 @@ inline constexpr uint32_t kBalancingFrom = 17;
 inline constexpr uint32_t kTransactionsFrom = 18;
 // This level adds backups, restores and kept keyspaces.
 inline constexpr uint32_t kBackupsFrom = 19;
+// This level adds copies of a keyspace into new partitions.
+inline constexpr uint32_t kCopiesFrom = 20;
 
 // Returns the lowest level that can apply the command.
 [[nodiscard]] uint32_t FeatureLevelOf(const internal::v1::Command& command);

@@ -52,6 +52,8 @@ struct GroupSlot {
   // A filter of the keys with intents (TransactionTable::FilterBit). The apply loop sets a bit
   // before it answers the prepare, and clears it only when the resolved write is in the store.
   std::atomic<uint64_t> intent_filter{0};
+  // ReplicaState::IsClosed. The apply loop writes it before it answers a fence.
+  std::atomic<bool> closed{false};
   // The term in which the replica here leads, or 0.
   std::atomic<uint64_t> led_term{0};
   // This node has a replica of the group, or is about to start one. The host writes this.

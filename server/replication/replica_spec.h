@@ -44,9 +44,9 @@ struct ReplicaSpec {
   bool was_buffered = false;
   // The keyspace's routing rule. Each record stores its routing key's hash, for use by a split.
   RoutingRule routing = RoutingRule::kTag;
-  // How long changes are kept: the keyspace setting `changes`, or longer during a backup.
+  // How long changes are kept: the keyspace setting `changes`, or longer for a backup or a copy.
   uint64_t changes_ms = 0;
-  // A restore has filled the group, so a replica serves no read until it has all of that.
+  // A restore or a copy has filled the group, so a replica serves no read until it has all of that.
   bool needs_load = false;
   // The keyspace setting of this name.
   size_t value_bytes_max = 0;

@@ -81,7 +81,7 @@ absl::Status CheckPolicyEpoch(const kv::v1::RequestHeader& header,
   if (header.policy_epoch() != 0 && header.policy_epoch() < keyspace.first_policy_epoch() &&
       header.has_request_id() && IsQuorum(keyspace)) {
     return MakeError(kv::v1::REASON_STALE_EPOCH, kv::v1::OUTCOME_NOT_DONE,
-                     fmt::format("{} was dropped and created again with replication = quorum, "
+                     fmt::format("{} was altered or created again, and has replication = quorum, "
                                  "where a request id does not make a retry safe",
                                  keyspace.name()));
   }
@@ -108,11 +108,12 @@ absl::Status CheckEras(const kv::v1::SessionToken& token, const kv::v1::Keyspace
     const uint32_t partition =
         PartitionOfHash(entry.hash_begin(), static_cast<uint32_t>(keyspace.partitions_size()));
     if (version->era() < EraOf(keyspace, keyspace.partitions(static_cast<int>(partition)))) {
-      return MakeError(
-          kv::v1::REASON_TOKEN_OF_OLDER_ERA, kv::v1::OUTCOME_NOT_DONE,
-          "the session token is of an earlier history of this keyspace, which was interrupted: "
-          "data that the session saw may be lost. Begin a new session, and "
-          "read again what it had relied on");
+      return MakeError(kv::v1::REASON_TOKEN_OF_OLDER_ERA, kv::v1::OUTCOME_NOT_DONE,
+                       "the session token is of an earlier history of this keyspace: its "
+                       "replication was switched, "
+                       "or it was interrupted, and data that the session saw may be lost. Begin a "
+                       "new session, and "
+                       "read again what it had relied on");
     }
   }
   return absl::OkStatus();

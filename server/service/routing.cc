@@ -84,6 +84,13 @@ absl::StatusOr<const kv::v1::PartitionPlacement*> RouteKey(const ClusterView& vi
   const uint32_t partition =
       PartitionOfKey(key, RoutingRuleOf(keyspace), keyspace.policy().partitions());
   const kv::v1::PartitionPlacement& placement = keyspace.partitions(static_cast<int>(partition));
+  // This names no placement, since clients would enter it into their table of the old partitions.
+  if (header.placement_epoch() != 0 && header.placement_epoch() < placement.epoch() &&
+      keyspace.generation() != 0 && header.policy_epoch() < keyspace.first_policy_epoch()) {
+    return MakeError(
+        kv::v1::REASON_STALE_EPOCH, kv::v1::OUTCOME_NOT_DONE,
+        fmt::format("{} has new partitions: read the cluster state again", keyspace.name()));
+  }
   // A client may also know of a later placement than this node. That is no reason to refuse it: the
   // replicas know themselves what they may serve.
   if (header.placement_epoch() != 0 && header.placement_epoch() < placement.epoch()) {

@@ -287,6 +287,15 @@ bool ScanOperation::ShouldContinue(const Share& share, const PageAnswer& page) c
 
 void ScanOperation::Retry(Share share, NodeId leader, const absl::Status& why) {
   const kv::v1::PartitionPlacement& placement = *plan_.partitions[share.partition];
+  if (const auto view = context_->view->Get();
+      view != nullptr && view->epoch() > plan_.view->epoch()) {
+    if (const kv::v1::Keyspace* const keyspace = view->group(placement.group_id()).keyspace;
+        keyspace == nullptr || IsHidden(*keyspace)) {
+      Finish(MakeError(kv::v1::REASON_NO_LEADER, kv::v1::OUTCOME_NOT_DONE,
+                       "the keyspace was dropped or got new partitions: ask for the page again"));
+      return;
+    }
+  }
   const NodeId asked = share.node;
   ++share.attempts;
   share.node = !leader.IsZero() && leader != asked

@@ -131,12 +131,14 @@ class ScanTest : public ::testing::Test {
     context_.clock = &clock_;
     context_.control = &loop_;
     context_.host = &host_;
+    context_.view = &published_;
   }
 
   ManualScheduler clock_;
   ManualLoop loop_{&clock_};
   fakes::FakeReplicaHost host_{NodeId(1)};
   Answerers answerers_;
+  PublishedView published_;
   fakes::FakeServiceContext context_;
 };
 

@@ -111,7 +111,9 @@ void ApplyBatch::PutMeta(ReplicaId replica, const internal::v1::ReplicaMeta& met
 
 uint64_t ApplyBatch::PutRequestRow(ReplicaId replica, const internal::v1::RequestRow& row) {
   OpenRecord& record = open_records_[replica];
-  if (record.rows.size() >= kRequestRecordBytes) {
+  // Rows of one entry are evicted together, so they must share a record.
+  if (std::exchange(record.last, row.index()) != row.index() &&
+      record.rows.size() >= kRequestRecordBytes) {
     CloseRecord(replica, record);
     record.rows.clear();
   }

@@ -75,6 +75,7 @@ class ApplyBatch {
   struct OpenRecord {
     uint64_t number = 0;  // the first row's index
     std::string rows{};   // a RequestRows, encoded
+    uint64_t last = 0;    // the last row's index
   };
   // The location of an envelope in the encoded batch. A size of zero marks a deleted key.
   struct Place {

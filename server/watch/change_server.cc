@@ -75,6 +75,8 @@ void ChangeServer::Step(OwnedPoll poll) {
     AwaitProof(std::move(poll));
   } else if (outdated) {
     Refuse(std::move(poll), "its replica is of an earlier history of the partition");
+  } else if (begins && head.fenced && !poll->request.follows_cutover()) {
+    Refuse(std::move(poll), "the keyspace is getting new partitions");
   } else if (begins) {
     cursor.set_phase(from_now ? WatchCursor::PHASE_CHANGES : WatchCursor::PHASE_PAGES);
     cursor.set_era(head.era);

@@ -1,6 +1,7 @@
 #include "server/watch/watch_plan.h"
 
 #include <algorithm>
+#include <bit>
 #include <optional>
 #include <utility>
 
@@ -45,40 +46,49 @@ absl::Status Resume(std::string_view bytes, WatchPlan* plan) {
     return InvalidField("resume_token",
                         "belongs to a watch of other keys, or of another keyspace or cluster");
   }
-  if (token->keyspace_id > plan->token.keyspace_id) {
+  if (std::pair(token->keyspace_id, token->generation) >
+      std::pair(plan->token.keyspace_id, plan->token.generation)) {
     return MakeError(kv::v1::REASON_TOO_STALE, kv::v1::OUTCOME_NOT_DONE,
-                     "the token is for a recreated keyspace that this node does not know yet");
+                     "the token is for partitions that this node does not know yet");
   }
   if (token->keyspace_id < plan->token.keyspace_id) {
     plan->begins_with_gap = true;
     return absl::OkStatus();
   }
-  if (token->partitions != plan->token.partitions ||
-      token->cursors.size() != plan->token.cursors.size()) {
+  // The watcher checks the count of former partitions, if they are still kept.
+  const bool is_former = token->generation < plan->token.generation;
+  if ((is_former ? !std::has_single_bit(token->partitions)
+                 : token->partitions != plan->token.partitions) ||
+      token->cursors.size() != (plan->routing_hash ? 1 : token->partitions)) {
     return InvalidField("resume_token", "does not fit the keyspace's partitions");
   }
   plan->token = *std::move(token);
+  plan->first_partition = PartitionOfHash(plan->routing_hash.value_or(0), plan->token.partitions);
   return absl::OkStatus();
 }
 
 }  // namespace
 
+void WatchPlan::StartIn(const kv::v1::Keyspace& partitions, const WatchCursor& cursor) {
+  token.partitions = partitions.policy().partitions();
+  token.generation = partitions.generation();
+  token.cursors.assign(routing_hash ? 1 : token.partitions, cursor);
+  first_partition = PartitionOfHash(routing_hash.value_or(0), token.partitions);
+}
+
 absl::StatusOr<WatchPlan> PlanWatch(std::string_view cluster_id, const kv::v1::Keyspace& keyspace,
                                     const kv::v1::WatchRequest& request) {
-  const uint32_t partitions = keyspace.policy().partitions();
   WatchPlan plan{.keyspace = keyspace.name(),
                  .token = {.bounds_hash = WatchBoundsHash(cluster_id, request),
-                           .keyspace_id = keyspace.keyspace_id(),
-                           .partitions = partitions},
+                           .keyspace_id = keyspace.keyspace_id()},
                  .fail_on_gap = request.fail_on_gap()};
   plan.poll.set_keys_only(request.keys_only());
-  const auto routing_key = PlanKeys(request, RoutingRuleOf(keyspace), &plan.poll);
-  if (routing_key) {
-    plan.first_partition = PartitionOfHash(RoutingHash(*routing_key), partitions);
+  if (const auto routing_key = PlanKeys(request, RoutingRuleOf(keyspace), &plan.poll)) {
+    plan.routing_hash = RoutingHash(*routing_key);
   }
   WatchCursor first;
   first.set_phase(request.from_now() ? WatchCursor::PHASE_NOW : WatchCursor::PHASE_FIRST_PAGE);
-  plan.token.cursors.assign(routing_key ? 1 : partitions, first);
+  plan.StartIn(keyspace, first);
   if (!request.resume_token().empty()) {
     if (absl::Status resumed = Resume(request.resume_token(), &plan); !resumed.ok()) {
       return resumed;

@@ -3,6 +3,7 @@
 #define SERVER_WATCH_WATCH_PLAN_H_
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "absl/status/statusor.h"
@@ -16,12 +17,17 @@ struct WatchPlan {
   std::string keyspace;
   // The fields that all its polls share: the key range and keys_only.
   internal::v1::ChangesRequest poll{};
+  // The hash of the routing key that all watched keys have, if they have the same.
+  std::optional<uint64_t> routing_hash{};
   // The partition of the token's first cursor.
   uint32_t first_partition = 0;
   WatchToken token{};
   bool fail_on_gap = false;
   // The resume token came from an earlier keyspace of the same name.
   bool begins_with_gap = false;
+
+  // Puts the watch at `cursor` in each of the keyspace's partitions that it covers.
+  void StartIn(const kv::v1::Keyspace& partitions, const internal::v1::WatchCursor& cursor);
 };
 
 // The request's fields must be valid, and `keyspace` must be its raft keyspace. Fails with

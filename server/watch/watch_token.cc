@@ -9,6 +9,7 @@ namespace {
 using internal::v1::WatchCursor;
 
 constexpr uint64_t kTokenFormat = 1;
+constexpr uint64_t kTokenFormatWithGeneration = 2;
 constexpr uint64_t kTokenSeed = 0x7761746368;  // keeps other records from passing as tokens
 constexpr size_t kNextKeyBytesMax = 4097;
 
@@ -47,11 +48,14 @@ uint64_t WatchBoundsHash(std::string_view cluster_id, const kv::v1::WatchRequest
 
 std::string EncodeWatchToken(const WatchToken& token) {
   std::string bytes;
-  AppendBigEndian<1>(&bytes, kTokenFormat);
+  AppendBigEndian<1>(&bytes, token.generation == 0 ? kTokenFormat : kTokenFormatWithGeneration);
   AppendBigEndian<8>(&bytes, token.bounds_hash);
   AppendBigEndian<8>(&bytes, token.keyspace_id);
   AppendBigEndian<1>(&bytes, token.ready ? 1 : 0);
   AppendBigEndian<4>(&bytes, token.partitions);
+  if (token.generation != 0) {
+    AppendBigEndian<4>(&bytes, token.generation);
+  }
   for (const WatchCursor& cursor : token.cursors) {
     AppendBigEndian<1>(&bytes, static_cast<uint64_t>(cursor.phase()));
     AppendBigEndian<3>(&bytes, cursor.era());
@@ -74,9 +78,12 @@ absl::StatusOr<WatchToken> DecodeWatchToken(std::string_view bytes) {
   uint64_t format = 0;
   uint64_t ready = 0;
   uint64_t partitions = 0;
-  bool sound = reader.Read<1>(&format) && format == kTokenFormat &&
-               reader.Read<8>(&token.bounds_hash) && reader.Read<8>(&token.keyspace_id) &&
-               reader.Read<1>(&ready) && reader.Read<4>(&partitions);
+  uint64_t generation = 0;
+  bool sound = reader.Read<1>(&format) && reader.Read<8>(&token.bounds_hash) &&
+               reader.Read<8>(&token.keyspace_id) && reader.Read<1>(&ready) &&
+               reader.Read<4>(&partitions) &&
+               (format == kTokenFormat ||
+                (format == kTokenFormatWithGeneration && reader.Read<4>(&generation)));
   while (sound && !reader.rest().empty()) {
     sound =
         token.cursors.size() < kCursorsMax && ReadCursor(&reader, &token.cursors.emplace_back());
@@ -86,6 +93,7 @@ absl::StatusOr<WatchToken> DecodeWatchToken(std::string_view bytes) {
   }
   token.ready = ready != 0;
   token.partitions = static_cast<uint32_t>(partitions);
+  token.generation = static_cast<uint32_t>(generation);
   return token;
 }
 

@@ -19,6 +19,8 @@ struct WatchToken {
   bool ready = false;  // READY was sent
   // The keyspace's number of partitions.
   uint32_t partitions = 0;
+  // Their kv.v1.Keyspace.generation.
+  uint32_t generation = 0;
   // One cursor for each partition, or just one if all watched keys are in the same partition.
   std::vector<internal::v1::WatchCursor> cursors{};
 };

@@ -6,6 +6,8 @@
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "server/cluster/peers/liveness.h"
+#include "server/cluster/state/cluster_state_copy.h"
+#include "server/cluster/state/keyspace_policy.h"
 #include "server/cluster/state/replica_specs.h"
 #include "server/watch/change_page.h"
 
@@ -35,10 +37,7 @@ absl::Status WatchError(kv::v1::Reason reason, const std::string& message) {
 }  // namespace
 
 Watcher::Watcher(const WatcherContext* context, WatchPlan plan)
-    : context_(*context),
-      plan_(std::move(plan)),
-      lanes_(plan_.token.cursors.size()),
-      gap_(plan_.begins_with_gap) {
+    : context_(*context), plan_(std::move(plan)), gap_(plan_.begins_with_gap) {
   Begin();
 }
 
@@ -49,13 +48,55 @@ void Watcher::Begin() {
   idle_.clear();
   behind_.clear();
   paused_.clear();
-  paging_ = incomplete_ = stalled_ = 0;
+  paging_ = incomplete_ = stalled_ = drained_ = 0;
+  lanes_.assign(plan_.token.cursors.size(), Lane());
   for (size_t i = 0; i < lanes_.size(); ++i) {
-    lanes_[i] = {};
     const WatchCursor::Phase phase = plan_.token.cursors[i].phase();
     (phase == WatchCursor::PHASE_FIRST_PAGE ? unstarted_ : idle_).push_back(i);
     incomplete_ += phase == WatchCursor::PHASE_CHANGES ? 0 : 1;
   }
+}
+
+void Watcher::BeginIn(const kv::v1::Keyspace& partitions, const WatchCursor& cursor) {
+  ForgetPolls();
+  *context_.weight -= weight();
+  plan_.StartIn(partitions, cursor);
+  draining_ = false;
+  Begin();
+  *context_.weight += weight();
+}
+
+const kv::v1::Keyspace* Watcher::FollowCutover(const ClusterView& view,
+                                               const kv::v1::Keyspace& keyspace) {
+  const auto has_begun = [](const WatchCursor& cursor) {
+    return cursor.phase() == WatchCursor::PHASE_PAGES ||
+           cursor.phase() == WatchCursor::PHASE_CHANGES;
+  };
+  // It may have been asked for after the cutover, so the former partitions may be too old for it.
+  if (plan_.token.generation != keyspace.generation() &&
+      std::ranges::none_of(plan_.token.cursors, has_begun)) {
+    BeginIn(keyspace, WatchCursor(plan_.token.cursors.front()));
+  } else if (drained_ == lanes_.size()) {
+    const kv::v1::Keyspace* const next =
+        FindGeneration(view.state(), keyspace, plan_.token.generation + 1);
+    if (next == nullptr) {
+      return nullptr;
+    }
+    WatchCursor start;
+    start.set_phase(WatchCursor::PHASE_CHANGES);
+    start.set_era(next->era());
+    BeginIn(*next, start);
+  }
+  const kv::v1::Keyspace* const read =
+      FindGeneration(view.state(), keyspace, plan_.token.generation);
+  if (read == nullptr || read->policy().partitions() != plan_.token.partitions) {
+    return nullptr;
+  }
+  if (read != &keyspace && !std::exchange(draining_, true)) {
+    ForgetPolls();
+    Begin();
+  }
+  return read;
 }
 
 void Watcher::Next(Callback<kv::v1::WatchResponse> reply) {
@@ -94,12 +135,18 @@ void Watcher::Pump() {
     } else if (keyspace == nullptr || keyspace->keyspace_id() != plan_.token.keyspace_id) {
       ended_ = WatchError(kv::v1::REASON_KEYSPACE_NOT_FOUND,
                           fmt::format("the keyspace {} was dropped", plan_.keyspace));
+    } else if (IsQuorum(*keyspace)) {
+      ended_ = WatchError(
+          kv::v1::REASON_NEEDS_RAFT,
+          fmt::format("{} has been altered to replication = quorum, which has no watches",
+                      plan_.keyspace));
     } else {
-      if (!gap_) {
-        PollLanes(**view, *keyspace);
+      const kv::v1::Keyspace* const read = gap_ ? nullptr : FollowCutover(**view, *keyspace);
+      if (read != nullptr) {
+        PollLanes(**view, *read);
       }
-      if (std::exchange(gap_, false)) {
-        Reset();
+      if (std::exchange(gap_, false) || read == nullptr) {
+        Reset(*keyspace);
       }
     }
   }
@@ -150,6 +197,7 @@ bool Watcher::Poll(const ClusterView& view, const kv::v1::Keyspace& keyspace, si
   }
   fetching_ += fetches ? 1 : 0;
   ChangesRequest request = plan_.poll;
+  request.set_follows_cutover(draining_);
   request.set_group_id(placement.group_id());
   request.set_era(EraOf(keyspace, placement));
   *request.mutable_cursor() = plan_.token.cursors[lane];
@@ -186,8 +234,9 @@ void Watcher::LeaveMovedReplicas() {
     return;
   }
   const kv::v1::Keyspace* const keyspace = view->keyspace(plan_.keyspace);
-  if (keyspace == nullptr || keyspace->keyspace_id() != plan_.token.keyspace_id) {
-    Schedule();  // Pump ends the watch
+  if (keyspace == nullptr || keyspace->keyspace_id() != plan_.token.keyspace_id ||
+      keyspace->generation() != plan_.token.generation) {
+    Schedule();  // Pump ends the watch, or follows the cutover
     return;
   }
   for (size_t i = 0; i < lanes_.size(); ++i) {
@@ -341,10 +390,18 @@ void Watcher::Take(size_t lane, ChangesResponse answer) {
       outbox_.add_events()->set_kind(kv::v1::WATCH_EVENT_KIND_READY);
     }
   }
-  Queue(lane, answer.more() ? ChangesRequest::MANNER_FETCH : ChangesRequest::MANNER_WAIT);
+  // An empty answer to a probe proves that the replica is up to date, so it is past its fence.
+  if (draining_ && was_complete && bytes == 0 && !answer.more() &&
+      lanes_[lane].manner == ChangesRequest::MANNER_PROBE) {
+    ++drained_;
+    return;
+  }
+  Queue(lane, answer.more() ? ChangesRequest::MANNER_FETCH
+              : draining_   ? ChangesRequest::MANNER_PROBE
+                            : ChangesRequest::MANNER_WAIT);
 }
 
-void Watcher::Reset() {
+void Watcher::Reset(const kv::v1::Keyspace& keyspace) {
   context_.resets->Add();
   if (plan_.fail_on_gap) {
     ended_ = WatchError(kv::v1::REASON_CHANGES_GONE,
@@ -352,10 +409,8 @@ void Watcher::Reset() {
                         "without a token; the keyspace setting `changes` keeps them for longer");
     return;
   }
-  ForgetPolls();
-  plan_.token.cursors.assign(lanes_.size(), WatchCursor());
   plan_.token.ready = false;
-  Begin();
+  BeginIn(keyspace, WatchCursor());
   outbox_.add_events()->set_kind(kv::v1::WATCH_EVENT_KIND_RESET);
 }
 

@@ -1,6 +1,7 @@
 #ifndef SERVER_WATCH_WATCHER_H_
 #define SERVER_WATCH_WATCHER_H_
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -33,6 +34,7 @@ struct WatcherContext {
   size_t page_bytes;
   Counter* events;
   Counter* resets;
+  std::atomic<size_t>* weight;  // of all watchers
 };
 
 // Serves one client's watch: polls its partitions and merges their responses into one stream.
@@ -41,6 +43,9 @@ struct WatcherContext {
 // client waits for a message. A response that exceeds the budget is dropped and requested again
 // when memory is free. So a slow client holds two messages, and only its cursors fall behind. Lanes
 // that have caught up take small responses; the others fetch large ones, four at a time.
+//
+// If the keyspace gets new partitions, it reads all the former ones to their end, and then the new
+// ones from their start.
 //
 // Invariant: the cursors cover exactly the events delivered or in the outbox. The node's Watches
 // owns it, on the watch loop. Response handlers only record results; Pump continues in a new task.
@@ -74,8 +79,12 @@ class Watcher : public std::enable_shared_from_this<Watcher> {
     bool stalled = false;
   };
 
-  // Resets the lanes and queues each according to its cursor.
+  // Makes a lane for each cursor, and queues it accordingly.
   void Begin();
+  // Begins again at `cursor`, in the partitions of this keyspace.
+  void BeginIn(const kv::v1::Keyspace& partitions, const internal::v1::WatchCursor& cursor);
+  // Returns the keyspace that has the lanes' partitions, or null if they are no longer kept.
+  const kv::v1::Keyspace* FollowCutover(const ClusterView& view, const kv::v1::Keyspace& keyspace);
   void Schedule();
   void Pump();
   void PollLanes(const ClusterView& view, const kv::v1::Keyspace& keyspace);
@@ -92,7 +101,7 @@ class Watcher : public std::enable_shared_from_this<Watcher> {
   NodeId ClosePoll(Lane* lane);
   void ForgetPolls();
   void StopPaging(Lane* lane);
-  void Reset();
+  void Reset(const kv::v1::Keyspace& keyspace);
   void Deliver();
 
   const WatcherContext& context_;
@@ -107,7 +116,10 @@ class Watcher : public std::enable_shared_from_this<Watcher> {
   size_t fetching_ = 0;
   size_t incomplete_ = 0;  // lanes that are not in PHASE_CHANGES
   size_t stalled_ = 0;
-  bool gap_ = false;  // found, and not yet acted on
+  // The partitions are former ones, and all open polls were sent since that was known.
+  bool draining_ = false;
+  size_t drained_ = 0;  // lanes that have reached the end of such a partition
+  bool gap_ = false;    // found, and not yet acted on
   std::string last_refusal_;
   uint64_t epoch_ = 0;  // of the cluster state at the last tick
 

@@ -92,6 +92,7 @@ class WatcherTest : public ::testing::Test, public ChangeClient {
   WatchBudget budget_{400'000};
   Counter events_;
   Counter resets_;
+  std::atomic<size_t> weight_{0};
   const WatcherContext context_{.clock = &time_,
                                 .loop = GatedLoop(&loop_),
                                 .view = &view_,
@@ -100,7 +101,8 @@ class WatcherTest : public ::testing::Test, public ChangeClient {
                                 .budget = &budget_,
                                 .page_bytes = kPageBytes,
                                 .events = &events_,
-                                .resets = &resets_};
+                                .resets = &resets_,
+                                .weight = &weight_};
   uint64_t asked_ = 0;
   std::map<uint64_t, std::pair<ChangesRequest, Done>> polls_;
   std::optional<absl::StatusOr<kv::v1::WatchResponse>> message_;

@@ -44,7 +44,8 @@ Watches::Watches(const Runtime& runtime, const Parts& parts, const WatchLimits& 
                    {.name = "quorate_watch_events_total", .help = "Events given to watchers."}),
                .resets = &runtime.metrics->GetCounter(
                    {.name = "quorate_watch_resets_total",
-                    .help = "Times that a watch was reset, or ended, for missing changes."})},
+                    .help = "Times that a watch was reset, or ended, for missing changes."}),
+               .weight = &weight_},
       memory_metric_(runtime.metrics->AddCollector(
           {.name = "quorate_watch_memory_bytes",
            .help = "Memory held by the change cache and by events not yet sent to watchers.",

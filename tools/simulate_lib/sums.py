@@ -38,6 +38,8 @@ DEMANDED_OF = {"rivals": """
     """.split(), "ring": """
     ring_resized ring_replacing ring_balancing_replicas ring_balancing_leaders
     reads_ok writes_ok crashes partitions elections
+    """.split(), "repartition": """
+    cutovers_of_raft cutovers_of_quorum copies_cancelled crashes partitions elections move_finished
     """.split(), "watch": """
     watch_puts watch_deletes watch_expiries watch_changes_together watch_changes_amid_state watch_states_in_pages
     watch_resets watch_resumed watch_resumed_with_changes watch_unknown_writes_told watch_copies_compared

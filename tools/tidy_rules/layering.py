@@ -9,7 +9,7 @@ from tidy_rules import cpp_source
 LAYERS = ("runtime", "options", "storage", "placement", "replication", "replication/applying",
           "replication/snapshots", "replication/raft_groups", "replication/testing", "cluster/state", "cluster",
           "exchange", "quorum", "maintenance", "watch", "service", "service/forwarding", "service/transactions",
-          "service/backup", "service/guard", "service/admin", "service/front")
+          "service/backup", "service/copy", "service/guard", "service/admin", "service/front")
 
 # gRPC's types stay in adapters: files with `grpc` in their name in these folders, and nowhere else.
 GRPC_FOLDERS = ("common/", "proto/", "server/service/front/", "server/runtime/",

@@ -66,6 +66,9 @@ struct Policy {
   // Each write is stored twice for that time. Needs feature level 13 on all nodes. Unset means off,
   // except in Client::AlterKeyspace, where unset keeps the current value and zero turns it off.
   std::optional<std::chrono::milliseconds> changes{};
+  // The keyspace gets more partitions by itself once its average one takes more than this on a
+  // disk: at least 1 MiB. Needs feature level 20 on all nodes. Unset and zero are as for `changes`.
+  std::optional<uint64_t> split_above_bytes{};
 
   friend bool operator==(const Policy&, const Policy&) = default;
 };
@@ -88,6 +91,7 @@ struct PolicyKnobs {
   std::optional<Conflict> conflict{};
   std::optional<std::chrono::milliseconds> ttl{};      // kNeverExpires removes it
   std::optional<std::chrono::milliseconds> changes{};  // zero turns it off
+  std::optional<uint64_t> split_above_bytes{};         // likewise
 };
 
 // Applies `knobs` to `policy`. Setting `read` to a mode other than kBounded clears the bound,
@@ -377,6 +381,7 @@ enum class ClusterTaskKind : uint8_t {
   kBalance,       // replicas or leaders move to even out the load
   kTransaction,   // transactions in a partition cannot finish, and may keep keys locked
   kDrop,          // a dropped keyspace is erased once its transactions are finished
+  kCopy,          // a keyspace is copied into new partitions
 };
 
 // A long-running change to the cluster. Times count from when the current meta leader first saw it.
@@ -398,8 +403,9 @@ struct ClusterTask {
 };
 
 struct ListTasksResult : Result {
-  std::vector<ClusterTask> tasks;  // those that are stuck first; at most 1,000
-  uint64_t left_out = 0;           // the number of tasks omitted
+  std::vector<ClusterTask> tasks;     // those that are stuck first; at most 1,000
+  uint64_t left_out = 0;              // the number of tasks omitted
+  std::vector<std::string> advice{};  // changes to consider, such as more partitions
 };
 
 // One node's role in a partition.

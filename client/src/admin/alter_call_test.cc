@@ -140,7 +140,8 @@ TEST_F(AlterCallTest, WhatIsNotNamedStaysWhicheverKnobIs) {
       {"on_partition", {.on_partition = OnPartition::kStrict}},
       {"conflict", {.conflict = Conflict::kLww}},
       {"ttl_ms", {.ttl = std::chrono::seconds(7)}},
-      {"changes_ms", {.changes = std::chrono::seconds(8)}}};
+      {"changes_ms", {.changes = std::chrono::seconds(8)}},
+      {"split_above_bytes", {.split_above_bytes = 2 << 20}}};
   for (int i = 0; i < KeyspacePolicy::descriptor()->field_count(); ++i) {
     const std::string name = KeyspacePolicy::descriptor()->field(i)->name();
     ASSERT_TRUE(knobs.contains(name)) << name;

@@ -162,6 +162,7 @@ void ClientCore::ListTasks(const AdminOptions& options, Handler<ListTasksResult>
                 result.tasks.push_back(TaskOf(task));
               }
               result.left_out = response.left_out();
+              result.advice.assign(response.advice().begin(), response.advice().end());
             });
 }
 

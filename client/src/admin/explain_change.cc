@@ -53,6 +53,9 @@ std::vector<std::pair<uint64_t, std::string>> PromisesOf(const Policy& policy) {
   const auto changes_ms = static_cast<uint64_t>(std::max<int64_t>(changes.count(), 0));
   const uint32_t bytes = policy.value_bytes_max == 0 ? kValueBytesDefault : policy.value_bytes_max;
   return {
+      {quorum ? 0 : 1, "conditions, counters, transactions, locks, sessions and watches work"},
+      {quorum ? 0 : 1, "a retry under a request id is applied once, in any client"},
+      {quorum ? 1 : 0, "no request waits for an election"},
       {linearizable ? 1 : 0, "keys are linearizable"},
       {newest ? 1 : 0, "a read sees every write that was acknowledged before it began"},
       {newest                       ? UINT64_MAX

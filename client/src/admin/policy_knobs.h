@@ -29,6 +29,7 @@ void ForEachPolicyMember(Visit visit) {
   visit("conflict", &Policy::conflict, &PolicyKnobs::conflict);
   visit("ttl_ms", &Policy::ttl, &PolicyKnobs::ttl);
   visit("changes_ms", &Policy::changes, &PolicyKnobs::changes);
+  visit("split_above_bytes", &Policy::split_above_bytes, &PolicyKnobs::split_above_bytes);
 }
 
 void SetKnob(std::string_view name, uint64_t value, PolicyKnobs* knobs);

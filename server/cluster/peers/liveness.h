@@ -99,6 +99,19 @@ class Liveness {
     const Duration median = ahead[(ahead.size() - 1) / 2] / 2 + ahead[ahead.size() / 2] / 2;
     return ahead.size() == 1 ? std::nullopt : std::optional(-median);
   }
+  // Returns whether the last heartbeat of some live peer puts its clock within `skew` of ours.
+  [[nodiscard]] bool AnyClockAgrees(Duration skew) const {
+    const MonotonicTime now = clock_->Now();
+    const MutexLock lock(&mutex_);
+    for (const auto& [node_id, heard] : clocks_) {
+      const auto peer = peers_.find(node_id);
+      if (peer != peers_.end() && now - peer->second.last_heard <= dead_after_ &&
+          std::chrono::abs(heard.back()) <= skew) {
+        return true;
+      }
+    }
+    return false;
+  }
 
   // Also used for the local node.
   void SetDisk(NodeId node_id, const ReportedDisk& disk) {

@@ -67,6 +67,9 @@ std::string WhyNotBalancing(const internal::v1::ClusterState& state,
   if (AnyCanBegin(replacements)) {
     return "replicas that are missing, surplus or must leave their node come first";
   }
+  if (std::ranges::any_of(state.keyspaces(), IsCopyTarget)) {
+    return "a keyspace is being copied into new partitions";
+  }
   if (const std::vector<NodeId> awaited = AwaitedNodesOf(state, observed); !awaited.empty()) {
     return fmt::format("{} must return first, or be replaced or drained", NamesOf(awaited));
   }

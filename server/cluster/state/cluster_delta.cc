@@ -98,9 +98,26 @@ void AddPartition(const ClusterState& after, uint64_t group_id, ClusterDelta* de
   }
 }
 
-// The part of AddChanged for commands that leave partitions as they are.
-bool AddChangedHeads(const ClusterCommand& command, const ClusterState& after,
-                     ClusterDelta* delta) {
+// A delta cannot shorten a list of partitions, so it drops those keyspaces and adds them again.
+void AddCopyStep(const internal::v1::CopyStep& step, const ClusterState& after,
+                 ClusterDelta* delta) {
+  if (step.kind() == internal::v1::CopyStep::KIND_NEW_ROUND ||
+      step.kind() == internal::v1::CopyStep::KIND_END) {
+    AddHeads(after, {step.keyspace_id()}, delta);
+    return;
+  }
+  const uint64_t new_target = FindKeyspaceById(after, step.keyspace_id())->copy().target_id();
+  for (const uint64_t id : {step.keyspace_id(), step.target_id(), new_target}) {
+    if (id != 0) {
+      delta->add_dropped_keyspaces(id);
+      AddKeyspace(FindKeyspaceById(after, id), delta);
+    }
+  }
+}
+
+// The part of AddChanged for commands about hidden keyspaces.
+bool AddChangedHidden(const ClusterCommand& command, const ClusterState& after,
+                      ClusterDelta* delta) {
   switch (command.change_case()) {
     case ClusterCommand::kDropKeyspace:
       AddHeads(after, {command.drop_keyspace().keyspace_id()}, delta);
@@ -120,6 +137,9 @@ bool AddChangedHeads(const ClusterCommand& command, const ClusterState& after,
       break;
     case ClusterCommand::kCountDown:
       AddHeads(after, {command.count_down().keyspace_id()}, delta);
+      break;
+    case ClusterCommand::kCopyStep:
+      AddCopyStep(command.copy_step(), after, delta);
       break;
     default:
       return false;
@@ -176,7 +196,7 @@ bool AddChanged(const ClusterCommand& command, const ClusterState& after, Cluste
     case ClusterCommand::kSetFullKeyspaces:
       break;
     default:
-      return AddChangedHeads(command, after, delta);
+      return AddChangedHidden(command, after, delta);
   }
   return true;
 }

@@ -29,7 +29,7 @@ TEST(ClusterDeltaTest, WhoGetsTheChangesHasTheStateByteForByte) {
       ++kinds[command.change_case()];
     }
   }
-  EXPECT_EQ(kinds.size(), 19u) << "some kind of command was never drawn";
+  EXPECT_EQ(kinds.size(), 20u) << "some kind of command was never drawn";
   for (const auto& [kind, count] : kinds) {
     EXPECT_GE(count, 30) << "of kind " << kind;
   }

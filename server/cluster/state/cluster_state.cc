@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <optional>
-#include <set>
 #include <utility>
 #include <vector>
 
@@ -10,6 +9,7 @@
 #include "fmt/ranges.h"
 #include "proto/error_detail.h"
 #include "server/cluster/state/access.h"
+#include "server/cluster/state/cluster_state_copy.h"
 #include "server/cluster/state/cluster_state_hidden.h"
 #include "server/cluster/state/cluster_state_moves.h"
 #include "server/cluster/state/cluster_state_policy.h"
@@ -135,56 +135,6 @@ absl::Status ApplyUpsertNode(ClusterState* state, const NodeRecord& record) {
   return absl::OkStatus();
 }
 
-// The plan names existing nodes, each once in a partition, and as many as the policy says.
-absl::Status CheckPlan(const ClusterState& state, const kv::v1::Keyspace& keyspace) {
-  if (keyspace.partitions_size() != static_cast<int>(keyspace.policy().partitions())) {
-    return InvalidField("keyspace.partitions",
-                        fmt::format("planned {} partitions, the policy says {}",
-                                    keyspace.partitions_size(), keyspace.policy().partitions()));
-  }
-  for (int i = 0; i < keyspace.partitions_size(); ++i) {
-    const kv::v1::PartitionPlacement& partition = keyspace.partitions(i);
-    std::set<NodeId> owners;
-    for (const kv::v1::ReplicaRef& replica : partition.replicas()) {
-      if (FindNode(state, NodeId(replica.node_id())) == nullptr) {
-        return InvalidField("keyspace.partitions",
-                            fmt::format("partition {} is planned on node {}, which does not exist",
-                                        i, replica.node_id()));
-      }
-      owners.emplace(replica.node_id());
-    }
-    if (owners.size() != keyspace.policy().replicas() ||
-        partition.replicas_size() != static_cast<int>(owners.size())) {
-      return InvalidField("keyspace.partitions",
-                          fmt::format("partition {} is planned on {} nodes, the policy says {}", i,
-                                      owners.size(), keyspace.policy().replicas()));
-    }
-  }
-  return absl::OkStatus();
-}
-
-void AssignIds(ClusterState* state, kv::v1::Keyspace* keyspace) {
-  keyspace->set_keyspace_id(state->next_keyspace_id());
-  state->set_next_keyspace_id(state->next_keyspace_id() + 1);
-  // A dropped keyspace may have had this name. A new era keeps its versions from being reused.
-  state->set_era(state->era() + 1);
-  keyspace->set_era(state->era());
-  keyspace->set_policy_epoch(std::max<uint64_t>(1, keyspace->first_policy_epoch()));
-  uint32_t number = 0;
-  for (kv::v1::PartitionPlacement& partition : *keyspace->mutable_partitions()) {
-    partition.set_partition(number++);
-    partition.set_group_id(state->next_group_id());
-    state->set_next_group_id(state->next_group_id() + 1);
-    partition.set_epoch(1);
-    partition.clear_coming();
-    for (kv::v1::ReplicaRef& replica : *partition.mutable_replicas()) {
-      replica.set_incarnation(state->next_incarnation());
-      replica.set_joined(false);
-      state->set_next_incarnation(state->next_incarnation() + 1);
-    }
-  }
-}
-
 absl::Status ApplyCreateKeyspace(ClusterState* state, const internal::v1::CreateKeyspace& create) {
   const kv::v1::Keyspace& asked = create.keyspace();
   if (absl::Status status = CheckKeyspaceName("name", asked.name()); !status.ok()) {
@@ -199,11 +149,7 @@ absl::Status ApplyCreateKeyspace(ClusterState* state, const internal::v1::Create
   if (const absl::StatusOr<bool> exists = ExistsAlready(*state, keyspace); exists.value_or(true)) {
     return exists.status();
   }
-  if (create.planned_epoch() != state->epoch()) {
-    return absl::AbortedError(fmt::format("planned on epoch {}, the state is at {}: plan again",
-                                          create.planned_epoch(), state->epoch()));
-  }
-  if (absl::Status status = CheckPlan(*state, keyspace); !status.ok()) {
+  if (absl::Status status = CheckPlan(*state, create.planned_epoch(), keyspace); !status.ok()) {
     return status;
   }
   // The source may have gone on after its backup. Half of the eras stay for recoveries.
@@ -298,6 +244,8 @@ absl::Status ApplyChange(ClusterState* state, const ClusterCommand& command) {
       return ApplyUnpinPartition(state, command.unpin_partition());
     case ClusterCommand::kResizeKeyspace:
       return ApplyResizeKeyspace(state, command.resize_keyspace());
+    case ClusterCommand::kCopyStep:
+      return ApplyCopyStep(state, command.copy_step());
     default:
       // A kind that is added needs a new level (feature_level.cc): else builds that refuse it here
       // end up with another state than the others.

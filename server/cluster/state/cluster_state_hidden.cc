@@ -1,6 +1,7 @@
 #include "server/cluster/state/cluster_state_hidden.h"
 
 #include <algorithm>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -83,7 +84,7 @@ bool Register(const internal::v1::RegisterBackup& backup, Keyspace* keyspace) {
 
 const Keyspace* HolderOf(const ClusterState& state, std::string_view name) {
   const auto found = std::ranges::find_if(state.keyspaces(), [name](const Keyspace& each) {
-    return each.dropped_name().empty() && RealName(each.name()) == name;
+    return each.dropped_name().empty() && each.copy_of() == 0 && RealName(each.name()) == name;
   });
   return found == state.keyspaces().end() ? nullptr : &*found;
 }
@@ -94,7 +95,11 @@ absl::StatusOr<bool> ExistsAlready(const ClusterState& state, const Keyspace& wa
     return false;
   }
   // The same request is no error, so that one whose answer was lost can be repeated.
-  if (found->restoring() == wanted.restoring() && SamePolicy(found->policy(), wanted.policy()) &&
+  kv::v1::KeyspacePolicy policy = wanted.policy();
+  if (policy.split_above_bytes() != 0) {  // it may have been split since
+    policy.set_partitions(std::max(policy.partitions(), found->policy().partitions()));
+  }
+  if (found->restoring() == wanted.restoring() && SamePolicy(found->policy(), policy) &&
       (!wanted.restoring() || found->restored_from() == wanted.restored_from())) {
     return true;
   }
@@ -111,8 +116,62 @@ absl::StatusOr<bool> ExistsAlready(const ClusterState& state, const Keyspace& wa
                         wanted.name()));
 }
 
+absl::Status CheckPlan(const ClusterState& state, uint64_t planned_epoch,
+                       const kv::v1::Keyspace& keyspace) {
+  if (planned_epoch != state.epoch()) {
+    return absl::AbortedError(fmt::format("planned on epoch {}, the state is at {}: plan again",
+                                          planned_epoch, state.epoch()));
+  }
+  if (keyspace.partitions_size() != static_cast<int>(keyspace.policy().partitions())) {
+    return InvalidField("keyspace.partitions",
+                        fmt::format("planned {} partitions, the policy says {}",
+                                    keyspace.partitions_size(), keyspace.policy().partitions()));
+  }
+  for (int i = 0; i < keyspace.partitions_size(); ++i) {
+    const kv::v1::PartitionPlacement& partition = keyspace.partitions(i);
+    std::set<NodeId> owners;
+    for (const kv::v1::ReplicaRef& replica : partition.replicas()) {
+      if (FindNode(state, NodeId(replica.node_id())) == nullptr) {
+        return InvalidField("keyspace.partitions",
+                            fmt::format("partition {} is planned on node {}, which does not exist",
+                                        i, replica.node_id()));
+      }
+      owners.emplace(replica.node_id());
+    }
+    if (owners.size() != keyspace.policy().replicas() ||
+        partition.replicas_size() != static_cast<int>(owners.size())) {
+      return InvalidField("keyspace.partitions",
+                          fmt::format("partition {} is planned on {} nodes, the policy says {}", i,
+                                      owners.size(), keyspace.policy().replicas()));
+    }
+  }
+  return absl::OkStatus();
+}
+
+void AssignIds(ClusterState* state, kv::v1::Keyspace* keyspace) {
+  keyspace->set_keyspace_id(state->next_keyspace_id());
+  state->set_next_keyspace_id(state->next_keyspace_id() + 1);
+  // A dropped keyspace may have had this name. A new era keeps its versions from being reused.
+  state->set_era(state->era() + 1);
+  keyspace->set_era(state->era());
+  keyspace->set_policy_epoch(std::max<uint64_t>(1, keyspace->first_policy_epoch()));
+  uint32_t number = 0;
+  for (kv::v1::PartitionPlacement& partition : *keyspace->mutable_partitions()) {
+    partition.set_partition(number++);
+    partition.set_group_id(state->next_group_id());
+    state->set_next_group_id(state->next_group_id() + 1);
+    partition.set_epoch(1);
+    partition.clear_coming();
+    for (kv::v1::ReplicaRef& replica : *partition.mutable_replicas()) {
+      replica.set_incarnation(state->next_incarnation());
+      replica.set_joined(false);
+      state->set_next_incarnation(state->next_incarnation() + 1);
+    }
+  }
+}
+
 void InsertKeyspace(ClusterState* state, Keyspace keyspace) {
-  if (keyspace.restoring()) {
+  if (IsHidden(keyspace)) {
     HideName(&keyspace);
   }
   *state->add_keyspaces() = std::move(keyspace);
@@ -151,6 +210,10 @@ void ApplyEraseKeyspaces(ClusterState* state, const internal::v1::EraseKeyspaces
     if (found == state->keyspaces().end() || !IsHidden(*found)) {
       continue;
     }
+    if (const Keyspace* const source = FindKeyspaceById(*state, found->copy_of());
+        source != nullptr && source->copy().target_id() == id) {
+      continue;  // only a CopyStep erases it
+    }
     if (erase.after_transactions() && found->decides_for_others()) {
       changed = changed || found->keep_ms() != 0;
       found->clear_keep_ms();
@@ -169,6 +232,10 @@ absl::Status ApplyShowKeyspaces(ClusterState* state, const internal::v1::ShowKey
     if (found == state->keyspaces().end()) {
       return MakeError(kv::v1::REASON_KEYSPACE_NOT_FOUND, kv::v1::OUTCOME_NOT_DONE,
                        "the keyspace has been purged");
+    }
+    if (found->copy_of() != 0) {
+      return InvalidField("keyspace_ids",
+                          fmt::format("{} has partitions of another keyspace", found->name()));
     }
     if (!found->dropped_name().empty()) {
       if (absl::Status status = CheckUndrop(*state, *found); !status.ok()) {

@@ -1,4 +1,4 @@
-// The commands that hide, show and erase keyspaces, and that register their backups. The Apply
+// The commands that add, hide, show and erase keyspaces, and that register their backups. The Apply
 // functions are parts of ApplyClusterCommand, and have its contract.
 #ifndef SERVER_CLUSTER_STATE_CLUSTER_STATE_HIDDEN_H_
 #define SERVER_CLUSTER_STATE_CLUSTER_STATE_HIDDEN_H_
@@ -26,7 +26,14 @@ inline constexpr int kBackupJobsMax = 16;
 // Fails with KEYSPACE_EXISTS if anything else has or reserves its name.
 [[nodiscard]] absl::StatusOr<bool> ExistsAlready(const internal::v1::ClusterState& state,
                                                  const kv::v1::Keyspace& wanted);
-// Inserts a new keyspace that has its ids, hidden if it is being restored. Leaves the epoch alone.
+// Checks that the plan is of this state and names existing nodes, each once in a partition, and as
+// many as the policy says.
+[[nodiscard]] absl::Status CheckPlan(const internal::v1::ClusterState& state,
+                                     uint64_t planned_epoch, const kv::v1::Keyspace& keyspace);
+// Gives a new keyspace its id, era, groups and incarnations.
+void AssignIds(internal::v1::ClusterState* state, kv::v1::Keyspace* keyspace);
+// Inserts a keyspace that has its ids, hidden if a restore or copy fills it. Leaves the epoch
+// alone.
 void InsertKeyspace(internal::v1::ClusterState* state, kv::v1::Keyspace keyspace);
 
 [[nodiscard]] absl::Status ApplyDropKeyspace(internal::v1::ClusterState* state,

@@ -5,19 +5,13 @@
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "server/cluster/state/keyspace_policy.h"
+#include "server/cluster/state/state_lookup.h"
 
 namespace quorate {
 namespace {
 
 using internal::v1::ClusterState;
 using kv::v1::Keyspace;
-
-Keyspace* FindById(ClusterState* state, uint64_t keyspace_id) {
-  const auto found = std::find_if(
-      state->mutable_keyspaces()->begin(), state->mutable_keyspaces()->end(),
-      [keyspace_id](const Keyspace& each) { return each.keyspace_id() == keyspace_id; });
-  return found == state->mutable_keyspaces()->end() ? nullptr : &*found;
-}
 
 absl::Status KeyspaceDropped() {
   return MakeError(kv::v1::REASON_KEYSPACE_NOT_FOUND, kv::v1::OUTCOME_NOT_DONE,
@@ -54,8 +48,15 @@ void End(const kv::v1::KeyspacePolicy& policy, Keyspace* keyspace) {
 
 }  // namespace
 
+absl::Status CopyUnderWay(const Keyspace& keyspace) {
+  return InvalidField("name",
+                      fmt::format("{0} is being copied into new partitions: wait until that "
+                                  "completes, or run `kvctl keyspace alter {0} --cancel`",
+                                  keyspace.name()));
+}
+
 absl::Status ApplyAlterKeyspace(ClusterState* state, const internal::v1::AlterKeyspace& alter) {
-  Keyspace* const keyspace = FindById(state, alter.keyspace_id());
+  Keyspace* const keyspace = FindKeyspaceById(state, alter.keyspace_id());
   if (keyspace == nullptr) {
     return KeyspaceDropped();
   }
@@ -69,6 +70,9 @@ absl::Status ApplyAlterKeyspace(ClusterState* state, const internal::v1::AlterKe
   }
   if (alter.policy_epoch() != keyspace->policy_epoch()) {
     return PlannedOnOtherPolicy(alter.policy_epoch(), *keyspace);
+  }
+  if (keyspace->copy().target_id() != 0) {
+    return CopyUnderWay(*keyspace);
   }
   if (changing) {
     if (!SamePolicy(keyspace->change().from(), *policy)) {
@@ -102,7 +106,7 @@ absl::Status ApplyAlterKeyspace(ClusterState* state, const internal::v1::AlterKe
 }
 
 absl::Status ApplyResizeKeyspace(ClusterState* state, const internal::v1::ResizeKeyspace& resize) {
-  Keyspace* const keyspace = FindById(state, resize.keyspace_id());
+  Keyspace* const keyspace = FindKeyspaceById(state, resize.keyspace_id());
   if (keyspace == nullptr) {
     return KeyspaceDropped();
   }
@@ -115,8 +119,12 @@ absl::Status ApplyResizeKeyspace(ClusterState* state, const internal::v1::Resize
   }
   if (IsQuorum(*keyspace)) {
     return MakeError(kv::v1::REASON_NEEDS_RAFT, kv::v1::OUTCOME_NOT_DONE,
-                     fmt::format("the replica count of {} is fixed: it has replication = quorum",
+                     fmt::format("{} has replication = quorum, so only a copy changes its replica "
+                                 "count (RepartitionKeyspace)",
                                  keyspace->name()));
+  }
+  if (keyspace->copy().target_id() != 0) {
+    return CopyUnderWay(*keyspace);
   }
   if (keyspace->has_change()) {
     return InvalidField("replicas", fmt::format("{} is being altered: wait until that completes",
@@ -142,7 +150,7 @@ absl::Status ApplyResizeKeyspace(ClusterState* state, const internal::v1::Resize
 }
 
 absl::Status ApplyAdvanceAlter(ClusterState* state, const internal::v1::AdvanceAlter& advance) {
-  Keyspace* const keyspace = FindById(state, advance.keyspace_id());
+  Keyspace* const keyspace = FindKeyspaceById(state, advance.keyspace_id());
   if (keyspace == nullptr || !keyspace->has_change() ||
       keyspace->policy_epoch() > advance.policy_epoch()) {
     return absl::OkStatus();  // a repeat, or nothing is left to advance
@@ -164,8 +172,9 @@ absl::Status ApplyAdvanceAlter(ClusterState* state, const internal::v1::AdvanceA
 }
 
 absl::Status ApplyBeginPurge(ClusterState* state, const internal::v1::BeginPurge& purge) {
-  Keyspace* const keyspace = FindById(state, purge.keyspace_id());
+  Keyspace* const keyspace = FindKeyspaceById(state, purge.keyspace_id());
   if (keyspace == nullptr || !IsQuorum(*keyspace) || keyspace->has_change() ||
+      keyspace->has_copy() || keyspace->copy_of() != 0 ||
       purge.floor() <= keyspace->purge_floor() ||
       purge.policy_epoch() != keyspace->policy_epoch()) {
     return absl::OkStatus();  // it is asked for again where there is still something to purge

@@ -44,6 +44,9 @@ namespace quorate {
 [[nodiscard]] std::set<NodeId> NodesOfChange(const internal::v1::ClusterState& state,
                                              const kv::v1::Keyspace& keyspace);
 
+// The refusal of another change while the keyspace is being copied.
+[[nodiscard]] absl::Status CopyUnderWay(const kv::v1::Keyspace& keyspace);
+
 }  // namespace quorate
 
 #endif  // SERVER_CLUSTER_STATE_CLUSTER_STATE_POLICY_H_

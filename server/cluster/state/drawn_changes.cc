@@ -6,6 +6,8 @@
 
 #include "fmt/format.h"
 #include "server/cluster/state/cluster_state.h"
+#include "server/cluster/state/cluster_state_copy.h"
+#include "server/cluster/state/keyspace_policy.h"
 #include "server/cluster/state/state_lookup.h"
 
 namespace quorate::fakes {
@@ -70,6 +72,8 @@ ClusterCommand DrawnChanges::Draw() {
         state_.keyspaces(static_cast<int>(Below(static_cast<uint64_t>(state_.keyspaces_size()))));
     if (kind == 7 || (IsHidden(keyspace) && kind < 12)) {
       DrawHiding(keyspace, &command);
+    } else if (kind == 8 || (keyspace.has_copy() && kind < 11)) {
+      DrawCopyStep(keyspace, &command);
     } else if (kind < 12) {
       DrawPolicyChange(keyspace, &command);
     } else {
@@ -124,6 +128,14 @@ void DrawnChanges::DrawHiding(const kv::v1::Keyspace& keyspace, ClusterCommand* 
     command->mutable_count_down()->set_from_ms(keyspace.keep_ms());
     command->mutable_count_down()->set_to_ms(keyspace.keep_ms() / 2);
   }
+}
+
+void DrawnChanges::DrawCopyStep(const kv::v1::Keyspace& keyspace, ClusterCommand* command) {
+  *command = CopyStepOf(static_cast<internal::v1::CopyStep::Kind>(Below(5)), keyspace);
+  internal::v1::CreateKeyspace& create = *command->mutable_copy_step()->mutable_target();
+  DrawNewKeyspace(&create);
+  create.mutable_keyspace()->clear_restoring();
+  *create.mutable_keyspace()->mutable_policy() = *CompletePolicy(create.keyspace().policy());
 }
 
 void DrawnChanges::DrawPolicyChange(const kv::v1::Keyspace& keyspace, ClusterCommand* command) {

@@ -24,6 +24,7 @@ class DrawnChanges {
   void DrawNode(internal::v1::UpsertNode* upsert);
   void DrawNewKeyspace(internal::v1::CreateKeyspace* create);
   void DrawHiding(const kv::v1::Keyspace& keyspace, internal::v1::ClusterCommand* command);
+  void DrawCopyStep(const kv::v1::Keyspace& keyspace, internal::v1::ClusterCommand* command);
   void DrawPolicyChange(const kv::v1::Keyspace& keyspace, internal::v1::ClusterCommand* command);
   // Of the partition, or of the meta group.
   void DrawMove(const kv::v1::PartitionPlacement& placement, internal::v1::ClusterCommand* command);

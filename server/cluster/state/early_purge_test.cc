@@ -92,6 +92,8 @@ TEST_F(EarlyPurgeTest, WhenItsSuccessorNeedsTheQuota) {
   AddKeyspace("orders", {{1, 2, 3}});
   EXPECT_EQ(Why(/*stored_bytes=*/50), "");
   EXPECT_EQ(Why(/*stored_bytes=*/51), "the keyspaces of its name exceed their storage quota");
+  state_.mutable_keyspaces(0)->set_copy_of(state_.keyspaces(1).keyspace_id());
+  EXPECT_EQ(Why(/*stored_bytes=*/101), "") << "former partitions do not count";
 }
 
 }  // namespace

@@ -260,10 +260,13 @@ absl::Status CheckAlteration(const KeyspacePolicy& from, const KeyspacePolicy& t
     if (setting.can_be_altered() || setting.GetOrDefault(from) == setting.GetOrDefault(to)) {
       continue;
     }
-    if (setting.alter == Alter::kNever) {
-      return InvalidField(PathOf(setting),
-                          "is fixed when the keyspace is created: make another one and copy the "
-                          "data (kvctl scan, kvctl import)");
+    if (setting.name != "replicas") {  // whose reason is released
+      return InvalidField(
+          PathOf(setting),
+          setting.alter == Alter::kByOwnCall
+              ? "is changed alone, by RepartitionKeyspace (kvctl keyspace alter)"
+              : "is fixed when the keyspace is created: make another one and copy the "
+                "data (kvctl scan, kvctl import)");
     }
     not_yet = NotAvailableYet(PathOf(setting),
                               fmt::format("changing the {} of an existing keyspace", setting.name));

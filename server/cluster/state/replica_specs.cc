@@ -107,6 +107,15 @@ std::vector<ReplicaSpec> OwnerSpecsOf(const PartitionPlacement& placement, NodeI
   return specs;
 }
 
+// A copy reads the changes of its source. After the cutover, watches read those of both sides for
+// as long as the former partitions are kept.
+uint64_t ChangesMsOf(const kv::v1::Keyspace& keyspace, bool has_hidden_copy) {
+  const bool is_read = IsQuorum(keyspace) ? keyspace.copy().target_id() != 0
+                                          : has_hidden_copy || keyspace.copy_of() != 0 ||
+                                                !keyspace.backups().empty();
+  return std::max(keyspace.policy().changes_ms(), is_read ? kBackupKeepMs : 0);
+}
+
 ReplicaSpec HintSpecOf(NodeId node_id) {
   ReplicaSpec spec;
   spec.owner = true;
@@ -115,6 +124,16 @@ ReplicaSpec HintSpecOf(NodeId node_id) {
   spec.members.emplace_back(spec.self, node_id);
   spec.target_voters.push_back(spec.self);
   return spec;
+}
+
+std::set<NodeId> RemovedNodesOf(const internal::v1::ClusterState& state) {
+  std::set<NodeId> removed;
+  for (const internal::v1::NodeRecord& record : state.nodes()) {
+    if (record.node().removed()) {
+      removed.emplace(record.node().node_id());
+    }
+  }
+  return removed;
 }
 
 }  // namespace
@@ -134,18 +153,17 @@ std::vector<ReplicaSpec> SpecsOf(const internal::v1::ClusterState& state, NodeId
   if (KeepsHints(state)) {
     specs.push_back(HintSpecOf(node_id));
   }
-  std::set<NodeId> removed;
-  for (const internal::v1::NodeRecord& record : state.nodes()) {
-    if (record.node().removed()) {
-      removed.emplace(record.node().node_id());
-    }
-  }
+  const std::set<NodeId> removed = RemovedNodesOf(state);
   const auto meta = PlacementOf(state, kMetaGroup.value());
   if (auto spec = SpecOf(*meta, kMetaFounders, node_id)) {
     // Keyspaces can turn leases off where clocks are unreliable, and the cluster state must be
     // correct there too. It is rarely read.
     spec->lease_enabled = false;
     specs.push_back(*std::move(spec));
+  }
+  std::set<uint64_t> copied;
+  for (const kv::v1::Keyspace& keyspace : state.keyspaces()) {
+    copied.insert(keyspace.copy_of());
   }
   for (const kv::v1::Keyspace& keyspace : state.keyspaces()) {
     for (const PartitionPlacement& placement : keyspace.partitions()) {
@@ -167,11 +185,11 @@ std::vector<ReplicaSpec> SpecsOf(const internal::v1::ClusterState& state, NodeId
         spec.partition = placement.partition();
         spec.era = EraOf(keyspace, placement);
         spec.lease_enabled = keyspace.policy().lease() != kv::v1::LEASE_USE_OFF;
-        spec.changes_ms = std::max(keyspace.policy().changes_ms(),
-                                   keyspace.backups().empty() || spec.owner ? 0 : kBackupKeepMs);
+        spec.changes_ms = ChangesMsOf(keyspace, copied.contains(keyspace.keyspace_id()));
         spec.needs_load = !spec.owner && NeedsLoad(keyspace, placement);
         spec.value_bytes_max = keyspace.policy().value_bytes_max();
-        spec.buffered = IsBuffered(keyspace.policy()) && !keyspace.restoring();
+        spec.buffered =
+            IsBuffered(keyspace.policy()) && !keyspace.restoring() && !IsCopyTarget(keyspace);
         // Once all have synced what they had, a loss of power costs nothing any more.
         spec.was_buffered =
             IsBuffered(keyspace.change().from()) && !keyspace.change().catching_up();

@@ -42,7 +42,7 @@ inline constexpr size_t kMetaFounders = 1;
 // See ReplicaSpec::needs_load. After a forced recovery the partition has whatever was left.
 [[nodiscard]] inline bool NeedsLoad(const kv::v1::Keyspace& keyspace,
                                     const kv::v1::PartitionPlacement& placement) {
-  return !keyspace.restored_from().empty() && placement.era() == 0;
+  return (!keyspace.restored_from().empty() || keyspace.generation() != 0) && placement.era() == 0;
 }
 
 }  // namespace quorate

@@ -26,6 +26,10 @@ inline constexpr GroupId kMetaGroup{0};
 
 [[nodiscard]] const kv::v1::Keyspace* FindKeyspaceById(const internal::v1::ClusterState& state,
                                                        uint64_t keyspace_id);
+[[nodiscard]] inline kv::v1::Keyspace* FindKeyspaceById(internal::v1::ClusterState* state,
+                                                        uint64_t keyspace_id) {
+  return const_cast<kv::v1::Keyspace*>(FindKeyspaceById(*state, keyspace_id));
+}
 // Returns the replica on this node, or null. The pointer is valid until the list changes.
 [[nodiscard]] const kv::v1::ReplicaRef* ReplicaOn(
     NodeId node_id, const google::protobuf::RepeatedPtrField<kv::v1::ReplicaRef>& replicas);

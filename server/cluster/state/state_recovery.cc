@@ -58,6 +58,12 @@ absl::StatusOr<ClusterState> FirstOfLine(ClusterState state, const StateRecovery
   for (internal::v1::NodeRecord& record : *state.mutable_nodes()) {
     record.mutable_node()->set_feature_level(std::max(record.node().feature_level(), kDescentFrom));
   }
+  for (kv::v1::Keyspace& keyspace : *state.mutable_keyspaces()) {
+    if (keyspace.has_copy()) {
+      keyspace.mutable_copy()->set_round(state.epoch());
+      keyspace.mutable_copy()->set_recovered(true);
+    }
+  }
   state.clear_meta_replicas();
   state.clear_meta_coming();
   state.clear_meta_epoch();

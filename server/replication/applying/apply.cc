@@ -50,6 +50,13 @@ void SetPosition(const ReplicaState& replica, absl::StatusOr<WriteAnswer>& answe
   answer->partition_version = replica.LastVersion();
 }
 
+// Watches go on reading a fenced replica. A get without a key only proves how far it has applied.
+bool IsClosedTo(const ReplicaState& replica, const ReadRequest& read) {
+  const bool watches = read.page() != nullptr ? read.page()->query.for_watch
+                                              : read.get() != nullptr && read.get()->key.empty();
+  return replica.IsUnopened() || (replica.IsFenced() && !watches);
+}
+
 // Takes back the writes of one entry, which `lock` has stopped.
 void Block(std::span<const std::shared_ptr<WriteRequest>> writes, const KeyLock& lock,
            std::vector<BlockedRequest>* blocked) {
@@ -351,6 +358,7 @@ bool Applier::Commit() {
     if (replica->transactions().TakeChanged()) {
       PublishTransactions(*context_, *replica);
     }
+    slot->closed = replica->IsClosed();
     slot->applied.Publish(replica->Position());
   }
   in_batch_.clear();
@@ -373,6 +381,8 @@ void Applier::ServeReads(ApplyWork& work, KeyReads* keys) {
       read->Refuse({.reason = kv::v1::REASON_STORE_POISONED, .message = "the node's store failed"});
     } else if (!work.replica->fault().empty()) {
       read->Refuse(Quarantined(work.replica->fault()));
+    } else if (IsClosedTo(*work.replica, *read)) {
+      read->Refuse(ClosedForCutover());
     } else if (work.replica->AwaitsLoad()) {
       read->Refuse({.reason = kv::v1::REASON_TOO_STALE,
                     .message = "this replica does not have all restored records yet"});
@@ -450,7 +460,7 @@ void Applier::Notify(ApplyWork& work, Notices* notices) {
   std::optional<MonotonicTime> due_at;
   if (GroupSlot* const slot = context_->directory.Find(work.replica->group())) {
     if (const uint64_t due_us = work.replica->meta().next_due_us();
-        due_us != 0 && !work.replica->IsBeingLoaded()) {
+        due_us != 0 && !work.replica->IsBeingLoaded() && !work.replica->IsClosed()) {
       due_at = slot->time_zero.load(std::memory_order_relaxed) + std::chrono::microseconds(due_us);
     }
     slot->stats.due_at.store(due_at.value_or(MonotonicTime::max()), std::memory_order_relaxed);

@@ -28,9 +28,10 @@ using CommandKeys = absl::InlinedVector<std::string_view, 1>;
   return command.transaction().kind() >= internal::v1::TransactionCommand::KIND_RESOLVE;
 }
 
-// Nor do they apply to the steps of a snapshot, for which other writes wait.
+// Nor do they apply to the steps of a snapshot or a cutover, for which other writes wait.
 [[nodiscard]] inline bool BypassesLimits(const internal::v1::Command& command) {
-  return EndsTransaction(command) || command.has_pause();
+  return EndsTransaction(command) || command.has_pause() ||
+         (command.has_copy() && command.copy().kind() != internal::v1::CopyCommand::KIND_LOAD);
 }
 
 }  // namespace quorate

@@ -110,6 +110,29 @@ DeduplicationTable::Lookup DeduplicationTable::Find(const kv::v1::RequestId& id,
   return {.verdict = expired ? Verdict::kExpired : Verdict::kNew, .first_answer = {}};
 }
 
+internal::v1::CarriedRequests DeduplicationTable::Newest(size_t bytes_max) const {
+  internal::v1::CarriedRequests carried;
+  auto row = rows_.rbegin();
+  for (size_t bytes = 0; row != rows_.rend(); ++row) {
+    RequestRow whole;
+    whole.mutable_request_id()->set_client_id(row->key.client.data(), row->key.client.size());
+    whole.mutable_request_id()->set_sequence(row->key.sequence);
+    whole.mutable_request_id()->set_cluster_time_us(row->cluster_time_us);
+    *whole.mutable_result() = AnswerOf(*row);
+    if (bytes += whole.ByteSizeLong(); bytes > bytes_max) {
+      break;
+    }
+    *carried.add_rows() = std::move(whole);
+  }
+  std::reverse(carried.mutable_rows()->begin(), carried.mutable_rows()->end());
+  EvictedTimes forgotten = evicted_;
+  for (; row != rows_.rend(); ++row) {
+    forgotten.Add(row->cluster_time_us);
+  }
+  forgotten.Store(carried.mutable_forgotten());
+  return carried;
+}
+
 bool DeduplicationTable::IsTooOld(uint64_t age_us) const {
   const auto age_max_us = static_cast<uint64_t>(bounds_.age_max.count());
   const uint64_t then_us = rows_.front().applied_at_age_us;

@@ -72,6 +72,13 @@ class DeduplicationTable {
   // Returns the log index of the oldest row, or 0 if the table is empty.
   [[nodiscard]] uint64_t oldest_index() const { return rows_.empty() ? 0 : rows_.front().index; }
 
+  // Returns the newest rows that fit into `bytes_max`. All other ids count as evicted there.
+  [[nodiscard]] internal::v1::CarriedRequests Newest(size_t bytes_max) const;
+  // Makes unknown ids of these times count as evicted.
+  void Forget(const internal::v1::ForgottenSpan& span) {
+    evicted_.Add(span.first_us(), span.last_us());
+  }
+
   [[nodiscard]] const EvictedTimes& forgotten() const { return evicted_; }
   // These return the amounts that `rows_max` and `bytes_max` limit.
   [[nodiscard]] size_t size() const { return rows_.size(); }

@@ -23,32 +23,36 @@ EvictedTimes::EvictedTimes(const internal::v1::ReplicaMeta& meta) {
 
 void EvictedTimes::Store(internal::v1::ReplicaMeta* meta) const {
   meta->clear_eviction_horizon_us();
-  meta->clear_forgotten();
+  Store(meta->mutable_forgotten());
+}
+
+void EvictedTimes::Store(
+    google::protobuf::RepeatedPtrField<internal::v1::ForgottenSpan>* spans) const {
+  spans->Clear();
   for (const Span& span : spans_) {
-    internal::v1::ForgottenSpan* const stored = meta->add_forgotten();
+    internal::v1::ForgottenSpan* const stored = spans->Add();
     stored->set_first_us(span.first_us);
     stored->set_last_us(span.last_us);
   }
 }
 
-void EvictedTimes::Add(uint64_t time_us) {
+void EvictedTimes::Add(uint64_t first_us, uint64_t last_us) {
   // The first span that does not end too far before it.
   auto at = std::find_if(spans_.begin(), spans_.end(),
-                         [&](const Span& span) { return IsNear(span.last_us, time_us); });
-  if (at == spans_.end() || !IsNear(time_us, at->first_us)) {
-    spans_.insert(at, {.first_us = time_us, .last_us = time_us});
+                         [&](const Span& span) { return IsNear(span.last_us, first_us); });
+  if (at == spans_.end() || !IsNear(last_us, at->first_us)) {
+    spans_.insert(at, {.first_us = first_us, .last_us = last_us});
     if (spans_.size() > kSpansMax) {
       spans_[1].first_us = spans_[0].first_us;
       spans_.erase(spans_.begin());
     }
     return;
   }
-  at->first_us = std::min(at->first_us, time_us);
-  at->last_us = std::max(at->last_us, time_us);
-  const auto next = at + 1;
-  if (next != spans_.end() && IsNear(at->last_us, next->first_us)) {
-    at->last_us = next->last_us;
-    spans_.erase(next);
+  at->first_us = std::min(at->first_us, first_us);
+  at->last_us = std::max(at->last_us, last_us);
+  for (auto next = at + 1; next != spans_.end() && IsNear(at->last_us, next->first_us);) {
+    at->last_us = std::max(at->last_us, next->last_us);
+    next = spans_.erase(next);
   }
 }
 

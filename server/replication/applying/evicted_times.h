@@ -27,8 +27,10 @@ class EvictedTimes {
   // Loads the intervals. Older versions stored just one, from zero to `eviction_horizon_us`.
   explicit EvictedTimes(const internal::v1::ReplicaMeta& meta);
   void Store(internal::v1::ReplicaMeta* meta) const;
+  void Store(google::protobuf::RepeatedPtrField<internal::v1::ForgottenSpan>* spans) const;
 
-  void Add(uint64_t time_us);
+  void Add(uint64_t time_us) { Add(time_us, time_us); }
+  void Add(uint64_t first_us, uint64_t last_us);
   [[nodiscard]] bool Contains(uint64_t time_us) const;
 
  private:

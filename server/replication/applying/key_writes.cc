@@ -145,6 +145,8 @@ AppliedResult KeyWrites::Store(std::string_view key, const NewValue& value, Curr
     }
     if (!is_touch) {
       change->set_kind(kv::v1::WATCH_EVENT_KIND_PUT);
+    } else if (data_.keeps_changes) {
+      change->set_version(value.version.ToBytes());
     }
   }
   if (after != nullptr) {

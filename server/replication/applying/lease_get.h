@@ -22,16 +22,18 @@ inline std::optional<ReadAnswer> LeaseGet(HostContext& context, GroupId group,
     return std::nullopt;
   }
   bool may_have_intent = false;
+  bool was_closed = false;
   auto read = ReadUnderLease(
       slot->lease, [&] { return context.Now(); },
       [&](const LeaseView& lease) {
         // Before the value: a resolve in between would leave no trace of the intent.
         const uint64_t filter = slot->intent_filter;
         may_have_intent = filter != 0 && (filter & TransactionTable::FilterBit(key)) != 0;
+        was_closed = slot->closed;
         return ReadWithPosition(slot->applied,
                                 [&] { return context.data->GetFromMemory(lease.replica, key); });
       });
-  if (!read || !read->second.ok() || may_have_intent) {
+  if (!read || !read->second.ok() || may_have_intent || was_closed) {
     return std::nullopt;
   }
   ReadAnswer answer = ReadAnswerOf(*std::move(read->second), kv::v1::SERVED_BY_LEADER_LEASE);

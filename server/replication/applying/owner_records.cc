@@ -161,6 +161,8 @@ void Keep(const OwnedRecord& record, const ReplicaData& data, OwnerRecords::Mark
   if (record.deleted || record.expiry_us != 0) {
     ++marks->deletions;
   }
+  data.RecordChange(record.deleted ? kv::v1::WATCH_EVENT_KIND_DELETE : kv::v1::WATCH_EVENT_KIND_PUT,
+                    *record.key);
   data.Put(*record.key, {.version = record.version,
                          .value = record.value != nullptr ? *record.value : record.united,
                          .expiry_us = record.expiry_us,

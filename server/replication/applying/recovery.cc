@@ -189,6 +189,7 @@ absl::Status LoadTransactions(HostContext& context, ReplicaState* state) {
     state->transactions().Add(index, *std::move(record));
   }
   PublishTransactions(context, *state);
+  context.directory.FindOrMake(state->group())->closed = state->IsClosed();
   return absl::OkStatus();
 }
 

@@ -51,7 +51,7 @@ struct ReplicaData {
     value.key_hash = RoutingHash(RoutingKey(key, routing));
     batch->PutValue(replica, key, value);
   }
-  // Records a change to a key of a raft partition for watches, and returns it for the caller to
+  // Records a change to a key for watches, backups and copies, and returns it for the caller to
   // complete. Returns null if changes are not being collected.
   internal::v1::ChangeRow::Change* RecordChange(kv::v1::WatchEventKind kind, std::string_view key,
                                                 uint64_t stamp = 0) const {

@@ -169,11 +169,15 @@ absl::StatusOr<ReplicaState::Outcome> ReplicaState::Apply(const raft::Entry& ent
     row->set_age_us(meta_.age_us());
     outcome->changes = row;
   }
-  KeepChanges({.replica = replica_,
-               .keep_ms = keep_changes_ms_,
-               .before = before,
-               .row = outcome->changes.get()},
-              &meta_, batch);
+  if (IsUnopened()) {
+    meta_.mutable_history()->Clear();  // watches that follow a cutover start at stamp 0
+  } else {
+    KeepChanges({.replica = replica_,
+                 .keep_ms = keep_changes_ms_,
+                 .before = before,
+                 .row = outcome->changes.get()},
+                &meta_, batch);
+  }
   Advance(entry);
   return outcome;
 }
@@ -184,6 +188,12 @@ absl::StatusOr<ReplicaState::Outcome> ReplicaState::ApplyCommand(const Command& 
                                                                  ClusterApplier* cluster) {
   if (absl::Status known = CheckKnown(command, feature_level_); !known.ok()) {
     return known;
+  }
+  if (command.has_copy()) {
+    return Outcome{ApplyCopy(command, index, data)};
+  }
+  if (IsClosed()) {
+    return ApplyWhileClosed(command, index, data);
   }
   const uint64_t through_us =
       std::max(meta_.expired_through_us(), HiddenThrough(command, data.age_us));
@@ -286,6 +296,7 @@ absl::StatusOr<ReplicaState::Outcome> ReplicaState::ApplyBody(const Command& com
       result = ApplyOwnerCommand(command, stamp, data);
       break;
     case Command::kCheck:        // changes nothing
+    case Command::kCopy:         // taken by ApplyCommand
     case Command::BODY_NOT_SET:  // refused by CheckKnown
       break;
   }

@@ -119,6 +119,11 @@ class ReplicaState {
   [[nodiscard]] bool IsBeingLoaded() const {
     return AwaitsLoad() && meta_.loaded() != 0 && !IsGroupOfOwner(group_);
   }
+  // The source of a copy is fenced for its cutover, and the target is unopened until then. Neither
+  // serves clients, and nothing expires in them (docs/internals/repartitioning.md).
+  [[nodiscard]] bool IsFenced() const { return IsThisEra(meta_.fenced_era()); }
+  [[nodiscard]] bool IsUnopened() const { return IsThisEra(meta_.unopened_era()); }
+  [[nodiscard]] bool IsClosed() const { return IsFenced() || IsUnopened(); }
   // Returns whether the last ExpireCommand left rows that were due.
   [[nodiscard]] bool due_left() const { return due_left_; }
   [[nodiscard]] size_t deduplication_rows() const { return deduplication_.size(); }
@@ -155,6 +160,15 @@ class ReplicaState {
   absl::StatusOr<Outcome> ApplyExpire(const internal::v1::ExpireCommand& command, uint64_t stamp,
                                       const ReplicaData& data);
   Outcome ApplyLoad(const internal::v1::LoadCommand& load, uint64_t stamp, const ReplicaData& data);
+  // These are in replica_state_copy.cc.
+  absl::StatusOr<Outcome> ApplyWhileClosed(const internal::v1::Command& command, uint64_t index,
+                                           const ReplicaData& data);
+  absl::StatusOr<WriteAnswer> ApplyCopy(const internal::v1::Command& command, uint64_t index,
+                                        const ReplicaData& data);
+  [[nodiscard]] absl::Status CheckSettled() const;
+  void LoadCopy(const internal::v1::CopyCommand& load, uint64_t index, const ReplicaData& data);
+  void OpenCopy();
+  [[nodiscard]] bool IsThisEra(uint32_t era) const { return era != 0 && era == meta_.era(); }
   // Returns the result of a PauseCommand.
   [[nodiscard]] internal::v1::AppliedResult PositionAfter(uint64_t index, uint64_t stamp) const;
   // Applies a non-atomic batch.

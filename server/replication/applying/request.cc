@@ -50,6 +50,12 @@ Refusal Quarantined(std::string_view fault) {
           .message = fmt::format("this replica is quarantined: {}", fault)};
 }
 
+Refusal ClosedForCutover() {
+  return {
+      .reason = kv::v1::REASON_NO_LEADER,
+      .message = "the keyspace is switching to new partitions; `kvctl tasks` shows if it is stuck"};
+}
+
 absl::Status RequestIdExpired() {
   return MakeError(kv::v1::REASON_REQUEST_ID_EXPIRED, kv::v1::OUTCOME_UNKNOWN,
                    "the request id is older than what the partition remembers: whether it was "

@@ -34,6 +34,8 @@ struct Refusal {
 };
 // Returns the refusal of a replica that `fault` has taken out of service.
 [[nodiscard]] Refusal Quarantined(std::string_view fault);
+// Returns the refusal of a replica that is fenced or unopened. All clients retry its reason.
+[[nodiscard]] Refusal ClosedForCutover();
 
 // The answer to a write whose request id may have left the deduplication table.
 [[nodiscard]] absl::Status RequestIdExpired();

@@ -257,7 +257,7 @@ void Group::ProposeGathered(MonotonicTime now) {
     write->MarkProposed(first.term(), first.index());
     writes_.Add(write);
   }
-  if (!refusal && first.command().has_fence()) {
+  if (!refusal && (first.command().has_fence() || first.command().has_copy())) {
     fence_index_ = first.index();
   }
 }

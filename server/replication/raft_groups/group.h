@@ -160,8 +160,8 @@ class Group : public std::enable_shared_from_this<Group> {
 
   bool stopped_ = false;
   std::string fault_;
-  // The index of the last FenceCommand, until it goes to the log writer. A fence is always synced,
-  // since it must survive a power loss even if the data does not.
+  // The index of the last FenceCommand or CopyCommand, until it goes to the log writer. It is
+  // always synced, since it must survive a power loss even if the data does not.
   std::optional<raft::LogIndex> fence_index_;
   int ticks_ = 0;
 

@@ -21,11 +21,14 @@ void Group::Write(std::shared_ptr<WriteRequest> request, MonotonicTime now) {
   }
   const internal::v1::Command& command = request->command();
   const bool pauses = command.has_pause();
+  pause_.Take(command.copy(), now);
   if (pauses) {
     pause_.Take(command.pause(), now);
   } else if (pause_.RefusesPrepares(now) &&
              command.transaction().kind() == internal::v1::TransactionCommand::KIND_PREPARE) {
-    request->Refuse({.reason = kv::v1::REASON_CONFLICT, .message = "a snapshot is being taken"});
+    request->Refuse(
+        {.reason = kv::v1::REASON_CONFLICT,
+         .message = "a snapshot is being taken, or the keyspace is about to get new partitions"});
     return;
   } else if (pause_.HoldsWrites()) {
     lock_waiters_.Add({.request = std::move(request), .lock = {.key = "", .index = kPauseIndex}});

@@ -37,6 +37,14 @@ class WritePause {
     }
   }
 
+  // A fence needs a partition without locks, too.
+  void Take(const internal::v1::CopyCommand& step, MonotonicTime now) {
+    using internal::v1::CopyCommand;
+    if (step.kind() == CopyCommand::KIND_SETTLE || step.kind() == CopyCommand::KIND_FENCE) {
+      settles_until_ = now + kLongest;
+    }
+  }
+
   // Ends the hold and returns true if it has lasted too long.
   [[nodiscard]] bool TimesOut(MonotonicTime now) {
     const bool is_over = holds_since_ && now - *holds_since_ >= kLongest;

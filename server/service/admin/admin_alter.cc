@@ -7,11 +7,14 @@
 #include "fmt/format.h"
 #include "proto/error_detail.h"
 #include "server/cluster/state/cluster_state.h"
+#include "server/cluster/state/cluster_state_copy.h"
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/cluster/state/state_lookup.h"
 #include "server/replication/feature_level.h"
 #include "server/service/admin/admin_change.h"
 #include "server/service/admin/admin_service.h"
+#include "server/service/copy/copy_plan.h"
+#include "server/service/known_fields.h"
 #include "server/service/routing.h"
 #include "server/service/validate.h"
 
@@ -49,6 +52,93 @@ absl::StatusOr<std::optional<ClusterCommand>> PlanAlteration(
   command.mutable_alter_keyspace()->set_policy_epoch(keyspace.policy_epoch());
   command.mutable_alter_keyspace()->set_waits_for_ttl(FeatureLevelIn(state) >= kPolicyEpochsFrom);
   return IfItChanges(state, command);
+}
+
+// Sets `before` to the number of replicas, if that changes.
+absl::StatusOr<std::optional<ClusterCommand>> PlanResize(
+    const ClusterView& view, const kv::v1::ResizeKeyspaceRequest& request, uint32_t* before) {
+  const auto keyspace = RequireKeyspace(view, request.name());
+  if (!keyspace.ok()) {
+    return keyspace.status();
+  }
+  if (const uint32_t now = (*keyspace)->policy().replicas(); now != request.replicas()) {
+    *before = now;
+  }
+  ClusterCommand command;
+  command.mutable_resize_keyspace()->set_keyspace_id((*keyspace)->keyspace_id());
+  command.mutable_resize_keyspace()->set_replicas(request.replicas());
+  command.mutable_resize_keyspace()->set_policy_epoch((*keyspace)->policy_epoch());
+  return IfItChanges(view.state(), command);
+}
+
+// Returns the policy to copy to, or nullopt if the keyspace has it or is being copied to it.
+absl::StatusOr<std::optional<kv::v1::KeyspacePolicy>> PolicyToCopyTo(
+    const kv::v1::Keyspace& keyspace, const kv::v1::RepartitionKeyspaceRequest& asked) {
+  const bool copies = keyspace.copy().target_id() != 0;
+  const auto to = PolicyAfterCopy(copies ? keyspace.copy().from() : keyspace.policy(), asked);
+  if (!to.ok()) {
+    return to.status();
+  }
+  if (SamePolicy(*to, copies ? keyspace.copy().to() : keyspace.policy())) {
+    return std::nullopt;
+  }
+  if (!IsQuorum(keyspace) && to->replication() == kv::v1::REPLICATION_QUORUM &&
+      !asked.accept_loss_of_raft() && !asked.dry_run()) {
+    return InvalidField("accept_loss_of_raft",
+                        "is needed: with quorum replication, conditions, counters, transactions, "
+                        "locks, sessions and watches end");
+  }
+  return *to;
+}
+
+absl::StatusOr<std::optional<ClusterCommand>> PlanCancellation(const kv::v1::Keyspace& keyspace) {
+  if (keyspace.copy().cut_over()) {
+    return InvalidField("cancel",
+                        fmt::format("comes too late: {} has its new partitions", keyspace.name()));
+  }
+  return keyspace.copy().target_id() == 0
+             ? std::nullopt
+             : std::optional(CopyStepOf(internal::v1::CopyStep::KIND_CANCEL, keyspace));
+}
+
+// Sets `bytes` to the size of one replica of the keyspace.
+absl::StatusOr<std::optional<ClusterCommand>> PlanRepartition(
+    const NodeAdminService::Parts& parts, const ClusterView& view,
+    const kv::v1::RepartitionKeyspaceRequest& request, uint64_t* bytes) {
+  const absl::Status known = CheckAllKnown(request);
+  const auto keyspace = known.ok() ? RequireKeyspace(view, request.name()) : known;
+  if (!keyspace.ok() || request.cancel()) {
+    return keyspace.ok() ? PlanCancellation(**keyspace) : keyspace.status();
+  }
+  const auto to = PolicyToCopyTo(**keyspace, request);
+  const auto report = parts.membership->LatestReport();
+  if (!to.ok() || report == nullptr) {
+    return to.ok() ? MakeError(kv::v1::REASON_NO_LEADER, kv::v1::OUTCOME_NOT_DONE,
+                               "the meta group's leader is new, and knows no sizes yet")
+                   : to.status();
+  }
+  *bytes = DiskBytesOf(**keyspace, NodeConditions(view.state(), report->observed));
+  const std::optional<kv::v1::KeyspacePolicy>& policy = *to;
+  if (!policy) {
+    return std::nullopt;
+  }
+  return PlanCopy(view, *parts.liveness, report->observed, parts.context->clock->Now(), **keyspace,
+                  *policy);
+}
+
+absl::StatusOr<kv::v1::RepartitionKeyspaceResponse> RepartitionAnswer(
+    absl::StatusOr<kv::v1::Keyspace> keyspace, bool changed, uint64_t bytes) {
+  if (!keyspace.ok()) {
+    return keyspace.status();
+  }
+  kv::v1::RepartitionKeyspaceResponse response;
+  response.set_changed(changed);
+  if (keyspace->copy().target_id() != 0) {
+    response.set_bytes_to_copy(bytes);
+    response.set_disk_bytes_needed(bytes * keyspace->copy().to().replicas());
+  }
+  *response.mutable_keyspace() = *std::move(keyspace);
+  return response;
 }
 
 absl::StatusOr<kv::v1::Keyspace> KeyspaceAfter(const absl::StatusOr<ClusterState>& state,
@@ -106,20 +196,8 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::ResizeKeysp
                               Reply<kv::v1::ResizeKeyspaceResponse> reply) {
   const auto change = NewChange(call, request.dry_run());
   auto before = std::make_shared<uint32_t>(request.replicas());
-  change->plan =
-      [request, before](const ClusterView& view) -> absl::StatusOr<std::optional<ClusterCommand>> {
-    const auto keyspace = RequireKeyspace(view, request.name());
-    if (!keyspace.ok()) {
-      return keyspace.status();
-    }
-    if (const uint32_t now = (*keyspace)->policy().replicas(); now != request.replicas()) {
-      *before = now;
-    }
-    ClusterCommand command;
-    command.mutable_resize_keyspace()->set_keyspace_id((*keyspace)->keyspace_id());
-    command.mutable_resize_keyspace()->set_replicas(request.replicas());
-    command.mutable_resize_keyspace()->set_policy_epoch((*keyspace)->policy_epoch());
-    return IfItChanges(view.state(), command);
+  change->plan = [request, before](const ClusterView& view) {
+    return PlanResize(view, request, before.get());
   };
   change->done = [name = request.name(), before, reply = std::move(reply)](
                      const absl::StatusOr<ClusterState>& state, bool /*changed*/) mutable {
@@ -132,6 +210,21 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::ResizeKeysp
     *response.mutable_keyspace() = *std::move(keyspace);
     response.set_replicas_before(*before);
     reply(std::move(response));
+  };
+  changes_.Run(change);
+}
+
+void NodeAdminService::Handle(const CallContext& call,
+                              const kv::v1::RepartitionKeyspaceRequest& request,
+                              Reply<kv::v1::RepartitionKeyspaceResponse> reply) {
+  const auto change = NewChange(call, request.dry_run());
+  auto bytes = std::make_shared<uint64_t>(0);
+  change->plan = [this, request, bytes](const ClusterView& view) {
+    return PlanRepartition(parts_, view, request, bytes.get());
+  };
+  change->done = [name = request.name(), bytes, reply = std::move(reply)](
+                     const absl::StatusOr<ClusterState>& state, bool changed) mutable {
+    reply(RepartitionAnswer(KeyspaceAfter(state, name), changed, *bytes));
   };
   changes_.Run(change);
 }

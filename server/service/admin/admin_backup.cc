@@ -8,12 +8,12 @@
 
 #include "fmt/format.h"
 #include "proto/error_detail.h"
+#include "server/cluster/controllers/plan_keyspace.h"
 #include "server/cluster/state/access.h"
 #include "server/cluster/state/cluster_state.h"
 #include "server/cluster/state/cluster_state_hidden.h"
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/service/admin/admin_service.h"
-#include "server/service/admin/plan_keyspace.h"
 #include "server/service/known_fields.h"
 
 namespace quorate {
@@ -29,9 +29,9 @@ std::vector<const kv::v1::Keyspace*> KeyspacesToBackUp(
     const ClusterState& state, const kv::v1::RegisterBackupRequest& request) {
   std::vector<const kv::v1::Keyspace*> keyspaces;
   for (const kv::v1::Keyspace& keyspace : state.keyspaces()) {
-    if (request.names().empty()
-            ? !IsHidden(keyspace)
-            : !keyspace.restoring() && std::ranges::count(request.names(), keyspace.name()) != 0) {
+    if (request.names().empty() ? !IsHidden(keyspace)
+                                : !keyspace.restoring() && keyspace.copy_of() == 0 &&
+                                      std::ranges::count(request.names(), keyspace.name()) != 0) {
       keyspaces.push_back(&keyspace);
     }
   }

@@ -82,7 +82,7 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::UndropKeysp
                   id](const ClusterView& view) -> absl::StatusOr<std::optional<ClusterCommand>> {
     *id = 0;
     for (const kv::v1::Keyspace& keyspace : view.state().keyspaces()) {
-      if (!keyspace.dropped_name().empty() &&
+      if (!keyspace.dropped_name().empty() && keyspace.copy_of() == 0 &&
           (keyspace.dropped_name() == name || keyspace.name() == name)) {
         *id = std::max(*id, keyspace.keyspace_id());
       }
@@ -123,7 +123,13 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::PurgeKeyspa
     ClusterCommand command;
     bool only_waits = !request.accept_loss();
     for (const kv::v1::Keyspace& keyspace : view.state().keyspaces()) {
-      if (IsHidden(keyspace) &&
+      if (IsCopyTarget(keyspace) && keyspace.name() == request.name()) {
+        return InvalidField("name",
+                            fmt::format("is a copy that is under way: `kvctl keyspace alter "
+                                        "{} --cancel` discards it",
+                                        RealName(keyspace.name())));
+      }
+      if (IsHidden(keyspace) && !IsCopyTarget(keyspace) &&
           (keyspace.name() == request.name() || RealName(keyspace.name()) == request.name())) {
         command.mutable_erase_keyspaces()->add_keyspace_ids(keyspace.keyspace_id());
         only_waits = only_waits && keyspace.keep_ms() == 0 && !keyspace.restoring();

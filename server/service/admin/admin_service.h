@@ -89,6 +89,7 @@ class NodeAdminService final : public AdminService {
   MethodHandler<kv::v1::GetBalanceRequest> Handle;
   MethodHandler<kv::v1::UnpinPartitionRequest> Handle;
   MethodHandler<kv::v1::ResizeKeyspaceRequest> Handle;
+  MethodHandler<kv::v1::RepartitionKeyspaceRequest> Handle;
   MethodHandler<kv::v1::WhatIfRequest> Handle;
   MethodHandler<kv::v1::UndropKeyspaceRequest> Handle;
   MethodHandler<kv::v1::RegisterBackupRequest> Handle;

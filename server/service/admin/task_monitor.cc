@@ -4,9 +4,11 @@
 #include <array>
 #include <chrono>
 #include <cstdint>
+#include <string>
 #include <utility>
 
 #include "server/service/admin/explain_partition.h"
+#include "server/service/copy/copy_plan.h"
 
 namespace quorate {
 namespace {
@@ -14,7 +16,7 @@ namespace {
 constexpr Duration kTaskPollInterval = std::chrono::seconds(2);
 constexpr size_t kTasksListedMax = 1000;
 
-constexpr std::array<std::pair<kv::v1::TaskKind, const char*>, 10> kTaskLabels = {{
+constexpr std::array<std::pair<kv::v1::TaskKind, const char*>, 11> kTaskLabels = {{
     {kv::v1::TASK_KIND_MOVE, "move"},
     {kv::v1::TASK_KIND_REBUILD, "rebuild"},
     {kv::v1::TASK_KIND_DRAIN, "drain"},
@@ -25,6 +27,7 @@ constexpr std::array<std::pair<kv::v1::TaskKind, const char*>, 10> kTaskLabels =
     {kv::v1::TASK_KIND_BALANCE, "balance"},
     {kv::v1::TASK_KIND_TRANSACTION, "lock"},
     {kv::v1::TASK_KIND_DROP, "drop"},
+    {kv::v1::TASK_KIND_COPY, "copy"},
 }};
 
 }  // namespace
@@ -57,6 +60,9 @@ kv::v1::ListTasksResponse TaskMonitor::List(const Report& report) {
   const size_t listed = std::min(tasks.size(), kTasksListedMax);
   for (size_t i = 0; i < listed; ++i) {
     *response.add_tasks() = std::move(tasks[i]);
+  }
+  for (std::string& advice : PartitionAdvice(report->view->state(), report->observed)) {
+    response.add_advice(std::move(advice));
   }
   response.set_left_out(tasks.size() - listed + survey_.blocked_unlisted);
   return response;
@@ -92,9 +98,11 @@ std::vector<kv::v1::Task> TaskMonitor::Poll(const Report& report) {
   };
   std::vector<kv::v1::Task> tasks =
       history_.Note(OpenTasks(view, report->observed, survey_, awaited), parts_.clock->Now());
-  for (const kv::v1::Task& task : parts_.transactions->Tasks()) {
-    tasks.insert(task.stuck() ? std::ranges::find(tasks, false, &kv::v1::Task::stuck) : tasks.end(),
-                 task);
+  for (const auto& more : {parts_.transactions->Tasks(), parts_.copies->Tasks(*report)}) {
+    for (const kv::v1::Task& task : more) {
+      tasks.insert(
+          task.stuck() ? std::ranges::find(tasks, false, &kv::v1::Task::stuck) : tasks.end(), task);
+    }
   }
   UpdateGauges(tasks);
   return tasks;

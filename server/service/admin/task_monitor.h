@@ -13,6 +13,7 @@
 #include "server/runtime/runtime.h"
 #include "server/service/admin/open_tasks.h"
 #include "server/service/admin/task_history.h"
+#include "server/service/copy/keyspace_copies.h"
 #include "server/service/transactions/transactions.h"
 
 namespace quorate {
@@ -32,6 +33,7 @@ class TaskMonitor {
     const Membership* membership = nullptr;
     const PolicyChanger* policies = nullptr;
     const Transactions* transactions = nullptr;
+    const KeyspaceCopies* copies = nullptr;
     MetricsRegistry* metrics = nullptr;
   };
 

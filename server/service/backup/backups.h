@@ -31,7 +31,7 @@ class Backups {
 
   // Polls until the loop stops. Call it on the control loop.
   void Start();
-  [[nodiscard]] NodeRequestServer* replica_reads() { return &reads_; }
+  [[nodiscard]] RecordReads* replica_reads() { return &reads_; }
 
   MethodHandler<kv::v1::ReadRecordsRequest> Handle;
   MethodHandler<kv::v1::TakeSnapshotRequest> Handle;

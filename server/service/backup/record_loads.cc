@@ -104,24 +104,16 @@ Command MergesOf(const QuorumPartition& partition, WallMicros now_us, LoadRecord
 }
 
 // Lowers `loaded` to what the owner has.
-Coroutine<> LoadOwner(ForwardingClient* client, QuorumPartition::Owner owner,
-                      const Command* command, MonotonicTime deadline, uint64_t* loaded) {
-  internal::v1::PassedRequest request;
-  request.mutable_step()->set_group_id(GroupOfOwner(owner.replica).value());
-  *request.mutable_step()->mutable_command() = *command;
-  absl::StatusOr<internal::v1::PassedAnswer> answer = absl::UnavailableError("it is out of reach");
-  if (client->Reaches(owner.node)) {
-    answer = co_await Await<internal::v1::PassedAnswer>(
-        [&](auto done) { client->Ask(owner.node, std::move(request), deadline, std::move(done)); });
-  }
-  if (!answer.ok() || answer->step().fenced()) {
+Coroutine<> LoadOwner(StepSender* sender, QuorumPartition::Owner owner, const Command* command,
+                      MonotonicTime deadline, uint64_t* loaded) {
+  const auto answer = co_await sender->SendToOwner(owner.node, owner.replica, *command, deadline);
+  if (!answer.ok() || answer->fenced()) {
     co_return MakeError(
         kv::v1::REASON_TOO_FEW_OWNERS, kv::v1::OUTCOME_UNKNOWN,
-        fmt::format("a restore needs all owners of a quorum partition; node {}: {}",
-                    owner.node.value(),
+        fmt::format("a restore needs all owners of a quorum partition; {}",
                     answer.ok() ? "it is moving" : std::string(answer.status().message())));
   }
-  *loaded = std::min(*loaded, answer->step().loaded());
+  *loaded = std::min(*loaded, answer->loaded());
   co_return absl::OkStatus();
 }
 
@@ -141,7 +133,7 @@ Coroutine<kv::v1::LoadRecordsResponse> LoadRecords(StepSender* sender, SharedVie
     const Command command = MergesOf(partition, now_us, &request);
     loaded = partition.owners.empty() ? 0 : loaded;
     CO_TRY(ForEachIndex(partition.owners.size(), partition.owners.size(), [&](size_t i) {
-      return LoadOwner(sender->parts().client, partition.owners[i], &command, deadline, &loaded);
+      return LoadOwner(sender, partition.owners[i], &command, deadline, &loaded);
     }));
   } else {
     Command command;

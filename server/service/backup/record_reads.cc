@@ -18,6 +18,7 @@ namespace {
 
 using internal::v1::PassedAnswer;
 using internal::v1::PassedRequest;
+using internal::v1::ReplicaRecordsRequest;
 using kv::v1::ReadRecordsRequest;
 using kv::v1::RecordPage;
 
@@ -35,16 +36,13 @@ kv::v1::QuorumSize OwnersThatMeetAllWrites(const kv::v1::Keyspace& keyspace) {
   return static_cast<kv::v1::QuorumSize>(replicas - written + 1);
 }
 
-PassedRequest ReplicaRequestOf(const GroupPlace& place, const ReadRecordsRequest& request) {
-  PassedRequest passed;
-  internal::v1::ReplicaRecordsRequest& read = *passed.mutable_records();
-  read.set_era(EraOf(*place.keyspace, *place.placement));
-  read.set_needs_load(NeedsLoad(*place.keyspace, *place.placement));
+ReplicaRecordsRequest ReplicaRequestOf(const ReadRecordsRequest& request) {
+  ReplicaRecordsRequest read;
   *read.mutable_cursor() = request.cursor();
   read.set_changes_only(request.changes_only());
   read.set_through_stamp(request.through_stamp());
   read.set_page_bytes(request.page_bytes());
-  return passed;
+  return read;
 }
 
 }  // namespace
@@ -53,7 +51,7 @@ Coroutine<RecordPage> RecordReads::Read(SharedView view, GroupPlace place,
                                         ReadRecordsRequest request, MonotonicTime deadline) {
   request.set_page_bytes(std::clamp<uint32_t>(request.page_bytes(), 1, kRecordPageBytesMax));
   if (!IsQuorum(*place.keyspace)) {
-    co_return co_await ReadReplicas(place, std::move(request), deadline, /*has_probed=*/false);
+    co_return co_await ReadReplicas(place, ReplicaRequestOf(request), deadline);
   }
   QuorumPartition partition = QuorumPartitionIn(*view, *place.keyspace, *place.placement,
                                                 OwnersThatMeetAllWrites(*place.keyspace));
@@ -61,34 +59,33 @@ Coroutine<RecordPage> RecordReads::Read(SharedView view, GroupPlace place,
   co_return co_await ReadOwners(std::move(partition), std::move(request), deadline);
 }
 
-Coroutine<RecordPage> RecordReads::ReadReplicas(GroupPlace place, ReadRecordsRequest request,
+Coroutine<RecordPage> RecordReads::ReadReplicas(GroupPlace place, ReplicaRecordsRequest request,
                                                 MonotonicTime deadline, bool has_probed) {
-  ForwardingClient& client = *sender_->parts().client;
   const GroupId group(place.placement->group_id());
   std::vector<kv::v1::ReplicaRef> replicas(place.placement->replicas().begin(),
                                            place.placement->replicas().end());
-  const uint64_t self = sender_->parts().view->Get()->self().value();
-  std::rotate(replicas.begin(), std::ranges::find(replicas, self, &kv::v1::ReplicaRef::node_id),
+  // A copy must catch up with the leader, and this node's replica may be far behind.
+  const NodeId first =
+      request.for_copy() ? sender_->host().LeaderOf(group) : sender_->parts().view->Get()->self();
+  std::rotate(replicas.begin(),
+              std::ranges::find(replicas, first.value(), &kv::v1::ReplicaRef::node_id),
               replicas.end());
-  PassedRequest passed = ReplicaRequestOf(place, request);
+  PassedRequest passed;
+  *passed.mutable_records() = request;
+  passed.mutable_records()->set_era(EraOf(*place.keyspace, *place.placement));
+  passed.mutable_records()->set_needs_load(NeedsLoad(*place.keyspace, *place.placement));
   std::string why;
   size_t gaps = 0;
   bool lacks_history = false;
   for (const kv::v1::ReplicaRef& replica : replicas) {
-    const NodeId node(replica.node_id());
-    if (!client.Reaches(node)) {
-      why += fmt::format("; node {} is out of reach", node.value());
-      continue;
-    }
     passed.mutable_records()->set_replica(replica.incarnation());
-    auto answer = co_await Await<PassedAnswer>(
-        [&](auto done) { client.Ask(node, passed, deadline, std::move(done)); });
+    auto answer = co_await sender_->Ask(NodeId(replica.node_id()), passed, deadline);
     if (answer.ok()) {
       co_return std::move(*answer->mutable_records());
     }
     gaps += ReasonOf(answer.status()) == kv::v1::REASON_CHANGES_GONE ? 1 : 0;
     lacks_history = lacks_history || ReasonOf(answer.status()) == kReplicaKeepsNoChanges;
-    why += fmt::format("; node {}: {}", node.value(), std::string(answer.status().message()));
+    why += "; " + std::string(answer.status().message());
   }
   if (lacks_history && !has_probed) {  // a replica begins its history with its next entry
     internal::v1::Command probe;
@@ -139,21 +136,24 @@ Coroutine<RecordPage> RecordReads::ReadOwners(QuorumPartition partition, ReadRec
 
 void RecordReads::Serve(const PassedRequest& request, MonotonicTime /*deadline*/,
                         Callback<PassedAnswer> done) {
-  if (reading_.fetch_add(1) >= kReadingMax) {
-    --reading_;
+  const bool for_copy = request.records().for_copy();
+  std::atomic<size_t>* const reading = for_copy ? &copy_reads_ : &backup_reads_;
+  if (reading->fetch_add(1) >= (for_copy ? kCopyReadsMax : kReadingMax)) {
+    --*reading;
     done(MakeError(kv::v1::REASON_QUEUE_FULL, kv::v1::OUTCOME_NOT_DONE,
-                   "it is busy with other backups"));
+                   "it is busy with other backups or copies"));
     return;
   }
-  sender_->host().ReadChanges([this, read = request.records(), done = std::move(done)]() mutable {
-    auto page = ReadReplicaRecords(*data_, read);
-    --reading_;
-    PassedAnswer answer;
-    if (page.ok()) {
-      answer.mutable_records()->Swap(&*page);
-    }
-    page.ok() ? done(std::move(answer)) : done(page.status());
-  });
+  sender_->host().ReadChanges(
+      [this, reading, read = request.records(), done = std::move(done)]() mutable {
+        auto page = ReadReplicaRecords(*data_, read);
+        --*reading;
+        PassedAnswer answer;
+        if (page.ok()) {
+          answer.mutable_records()->Swap(&*page);
+        }
+        page.ok() ? done(std::move(answer)) : done(page.status());
+      });
 }
 
 }  // namespace quorate

@@ -16,6 +16,9 @@ namespace quorate {
 // The Backups object owns it. Serve may be called on any thread, Read on the control loop.
 class RecordReads final : public NodeRequestServer {
  public:
+  // A copy reads smaller pages, and many at once while its keyspace is fenced.
+  static constexpr size_t kCopyReadsMax = 64;
+
   // The pointers must outlive it, and `data` the replica host.
   RecordReads(StepSender* sender, Coordinator* quorum, const DataStore* data)
       : sender_(sender), quorum_(quorum), data_(data) {}
@@ -23,6 +26,10 @@ class RecordReads final : public NodeRequestServer {
   // `place` points into `view`.
   Coroutine<kv::v1::RecordPage> Read(SharedView view, GroupPlace place,
                                      kv::v1::ReadRecordsRequest request, MonotonicTime deadline);
+  // Reads a raft partition. This fills in the request's replica, era and needs_load.
+  Coroutine<kv::v1::RecordPage> ReadReplicas(GroupPlace place,
+                                             internal::v1::ReplicaRecordsRequest request,
+                                             MonotonicTime deadline, bool has_probed = false);
   // Reads a local replica for another node's Read, or this one's.
   void Serve(const internal::v1::PassedRequest& request, MonotonicTime deadline,
              Callback<internal::v1::PassedAnswer> done) override;
@@ -31,8 +38,6 @@ class RecordReads final : public NodeRequestServer {
   // Leaves most readers to gets, and limits the memory of pages.
   static constexpr size_t kReadingMax = 8;
 
-  Coroutine<kv::v1::RecordPage> ReadReplicas(GroupPlace place, kv::v1::ReadRecordsRequest request,
-                                             MonotonicTime deadline, bool has_probed);
   Coroutine<kv::v1::RecordPage> ReadOwners(QuorumPartition partition,
                                            kv::v1::ReadRecordsRequest request,
                                            MonotonicTime deadline);
@@ -40,7 +45,8 @@ class RecordReads final : public NodeRequestServer {
   StepSender* const sender_;
   Coordinator* const quorum_;
   const DataStore* const data_;
-  std::atomic<size_t> reading_{0};
+  std::atomic<size_t> backup_reads_{0};
+  std::atomic<size_t> copy_reads_{0};
 };
 
 }  // namespace quorate

@@ -41,26 +41,38 @@ absl::Status CheckReplicaHas(const ReplicaMeta& meta, const ReplicaRecordsReques
 }
 
 // Returns the bytes that were read, including those of keys whose pages are still to come.
-size_t AddChanges(const ChangeRow& row, kv::v1::RecordPage* page) {
+size_t AddChanges(const ChangeRow& row, bool all_deletions, kv::v1::RecordPage* page) {
   const kv::v1::PartitionCursor& cursor = page->cursor();
   size_t bytes = 0;
   for (const ChangeRow::Change& change : row.changes()) {
     bytes += kRecordOverheadBytes + change.key().size() + change.value().size();
-    if (!cursor.keys_done() && change.key() >= cursor.next_key()) {
+    const bool deletes = change.kind() == kv::v1::WATCH_EVENT_KIND_DELETE ||
+                         change.kind() == kv::v1::WATCH_EVENT_KIND_EXPIRE;
+    if (!cursor.keys_done() && change.key() >= cursor.next_key() && !(deletes && all_deletions)) {
       continue;
     }
     kv::v1::StoredRecord& record = *page->add_records();
     record.set_key(change.key());
-    if (change.kind() == kv::v1::WATCH_EVENT_KIND_DELETE ||
-        change.kind() == kv::v1::WATCH_EVENT_KIND_EXPIRE) {
+    if (deletes) {
       record.set_deleted(true);
     } else {
       record.set_value(change.value());
-      record.set_version(Version::Make(cursor.era(), change.stamp()).ToBytes());
+      record.set_version(change.version().empty()
+                             ? Version::Make(cursor.era(), change.stamp()).ToBytes()
+                             : change.version());
       record.set_expiry_us(change.due_us());
     }
   }
   return bytes;
+}
+
+void AddRecord(std::string key, StoredValue stored, kv::v1::RecordPage* page) {
+  kv::v1::StoredRecord& record = *page->add_records();
+  record.set_key(std::move(key));
+  record.set_value(std::move(stored.value));
+  record.set_version(stored.version.ToBytes());
+  record.set_expiry_us(stored.expiry_us);
+  record.set_deleted(stored.deleted);
 }
 
 void AddKeys(DataPage keys, kv::v1::RecordPage* page) {
@@ -70,12 +82,25 @@ void AddKeys(DataPage keys, kv::v1::RecordPage* page) {
       keys.more ? (keys.through.empty() ? keys.entries.back().key : keys.through) + '\0' : "");
   page->set_more(keys.more);
   for (DataPage::Entry& entry : keys.entries) {
-    kv::v1::StoredRecord& record = *page->add_records();
-    record.set_key(std::move(entry.key));
-    record.set_value(std::move(entry.stored.value));
-    record.set_version(entry.stored.version.ToBytes());
-    record.set_expiry_us(entry.stored.expiry_us);
+    AddRecord(std::move(entry.key), std::move(entry.stored), page);
   }
+}
+
+absl::StatusOr<kv::v1::RecordPage> ReadNamedKeys(const DataStore& data,
+                                                 const DataSnapshot& snapshot,
+                                                 const ReplicaRecordsRequest& request) {
+  kv::v1::RecordPage page;
+  size_t bytes = 0;
+  for (int i = 0; i < request.keys_size() && bytes < request.page_bytes(); ++i) {
+    auto stored = data.Get(snapshot, ReplicaId(request.replica()), request.keys(i));
+    if (!stored.ok()) {
+      return stored.status();
+    }
+    StoredValue record = std::move(*stored).value_or(StoredValue{.deleted = true});
+    bytes += kRecordOverheadBytes + request.keys(i).size() + record.value.size();
+    AddRecord(request.keys(i), std::move(record), &page);
+  }
+  return page;
 }
 
 }  // namespace
@@ -86,8 +111,8 @@ absl::StatusOr<kv::v1::RecordPage> ReadReplicaRecords(const DataStore& data,
   const DataSnapshot snapshot = data.Snapshot();
   const auto meta = data.ReadMeta(snapshot, replica);
   absl::Status status = meta.ok() ? CheckReplicaHas(*meta, request) : meta.status();
-  if (!status.ok()) {
-    return status;
+  if (!status.ok() || !request.keys().empty()) {
+    return status.ok() ? ReadNamedKeys(data, snapshot, request) : status;
   }
   kv::v1::RecordPage page;
   kv::v1::PartitionCursor& cursor = *page.mutable_cursor() = request.cursor();
@@ -106,7 +131,7 @@ absl::StatusOr<kv::v1::RecordPage> ReadReplicaRecords(const DataStore& data,
     // A row is never split, so a large one gets a page of its own.
     page.set_more(bytes != 0 && bytes + row.ByteSizeLong() > request.page_bytes());
     if (!page.more()) {
-      bytes += AddChanges(row, &page);
+      bytes += AddChanges(row, request.for_copy(), &page);
       reached = row.stamp();
     }
     return !page.more();

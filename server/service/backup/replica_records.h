@@ -1,4 +1,5 @@
-// Reads the keys and kept changes of one raft replica for a backup (docs/internals/backups.md).
+// Reads the keys and kept changes of one replica for a backup or a copy
+// (docs/internals/backups.md).
 #ifndef SERVER_SERVICE_BACKUP_REPLICA_RECORDS_H_
 #define SERVER_SERVICE_BACKUP_REPLICA_RECORDS_H_
 

@@ -35,6 +35,32 @@ Coroutine<AppliedResult> StepSender::Send(GroupId group, Command command, Monoto
                       fmt::format("{}: {}", NameOf(group), std::string(error.message())));
 }
 
+Coroutine<AppliedResult> StepSender::SendToOwner(NodeId node, ReplicaId owner, Command command,
+                                                 MonotonicTime deadline) {
+  internal::v1::PassedRequest request;
+  request.mutable_step()->set_group_id(GroupOfOwner(owner).value());
+  *request.mutable_step()->mutable_command() = std::move(command);
+  CO_ASSIGN(internal::v1::PassedAnswer answer, Ask(node, std::move(request), deadline));
+  co_return std::move(*answer.mutable_step());
+}
+
+Coroutine<internal::v1::PassedAnswer> StepSender::Ask(NodeId node,
+                                                      internal::v1::PassedRequest request,
+                                                      MonotonicTime deadline) const {
+  if (!parts().client->Reaches(node)) {
+    co_return MakeError(kv::v1::REASON_NO_LEADER, kv::v1::OUTCOME_NOT_DONE,
+                        fmt::format("node {} is out of reach", node.value()));
+  }
+  auto answer = co_await Await<internal::v1::PassedAnswer>(
+      [&](auto done) { parts().client->Ask(node, std::move(request), deadline, std::move(done)); });
+  if (!answer.ok()) {
+    co_return MakeError(
+        ReasonOf(answer.status()), OutcomeOf(answer.status()),
+        fmt::format("node {}: {}", node.value(), std::string(answer.status().message())));
+  }
+  co_return answer;
+}
+
 Coroutine<AppliedResult> StepSender::Tell(GroupId group, TransactionKind kind,
                                           internal::v1::AttemptId attempt, MonotonicTime deadline) {
   // A group with a higher id may be one that this node has not heard of yet.
@@ -64,10 +90,11 @@ std::string StepSender::NameOf(GroupId group) const {
   if (place.keyspace == nullptr) {
     return fmt::format("group {}", group.value());
   }
-  return fmt::format("partition {} of {}", place.placement->partition(),
-                     place.keyspace->dropped_name().empty()
-                         ? std::string(RealName(place.keyspace->name()))
-                         : "the dropped " + place.keyspace->dropped_name());
+  return fmt::format(
+      "partition {} of {}", place.placement->partition(),
+      IsCopyTarget(*place.keyspace) ? "the copy of " + std::string(RealName(place.keyspace->name()))
+      : place.keyspace->dropped_name().empty() ? std::string(RealName(place.keyspace->name()))
+                                               : "the dropped " + place.keyspace->dropped_name());
 }
 
 }  // namespace quorate

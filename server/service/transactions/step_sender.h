@@ -16,7 +16,7 @@ namespace quorate {
 using TransactionKind = internal::v1::TransactionCommand::Kind;
 
 // Sends the steps of the commit protocol (docs/internals/transactions.md) to the leaders of
-// partitions, on this node or another. Snapshots and restores use it too. Transactions owns it. It
+// partitions, on this node or another. Backups and copies use it too. Transactions owns it. It
 // runs on the control loop.
 class StepSender {
  public:
@@ -36,6 +36,13 @@ class StepSender {
   // an outcome, and has no hint that could mislead a client.
   Coroutine<internal::v1::AppliedResult> Send(GroupId group, internal::v1::Command command,
                                               MonotonicTime deadline);
+  // Logs the step once at one owner of a quorum partition.
+  Coroutine<internal::v1::AppliedResult> SendToOwner(NodeId node, ReplicaId owner,
+                                                     internal::v1::Command command,
+                                                     MonotonicTime deadline);
+  // Sends the request once. An error names the node.
+  Coroutine<internal::v1::PassedAnswer> Ask(NodeId node, internal::v1::PassedRequest request,
+                                            MonotonicTime deadline) const;
   // Sends a step without a batch. A group whose keyspace was erased has no record of anything.
   Coroutine<internal::v1::AppliedResult> Tell(GroupId group, TransactionKind kind,
                                               internal::v1::AttemptId attempt,

@@ -194,6 +194,10 @@ Coroutine<> TransactionCoordinator::AwaitKeyspaces(const Call* call) {
     const auto view = sender_->parts().view->Get();
     for (const TransactionPlan::Part& part : call->plan.parts) {
       const kv::v1::Keyspace* const keyspace = view->group(part.group.value()).keyspace;
+      if (keyspace != nullptr && keyspace->copy_of() != 0) {
+        co_return MakeError(kv::v1::REASON_NO_LEADER, kv::v1::OUTCOME_NOT_DONE,
+                            "a keyspace of the transaction has got new partitions");
+      }
       if (keyspace == nullptr || IsHidden(*keyspace)) {
         co_return MakeError(kv::v1::REASON_KEYSPACE_NOT_FOUND, kv::v1::OUTCOME_NOT_DONE,
                             "a keyspace of the transaction was dropped");

@@ -194,9 +194,13 @@ void AddTaskFindings(const NodeStatuses& answers, std::vector<Finding>* findings
   for (const client::ClusterTask& task : answers.tasks) {
     if (task.stuck) {
       stuck.push_back(TaskName(task));
-    } else if (task.unit == "replicas" || task.unit == "leaders") {
+    } else if (task.unit == "replicas" || task.unit == "leaders" ||
+               (task.kind == client::ClusterTaskKind::kCopy && !task.unit.empty())) {
       findings->push_back({Health::kHealthy, TaskProgress(task)});
     }
+  }
+  for (const std::string& advice : answers.advice) {
+    findings->push_back({Health::kHealthy, Printable(advice)});
   }
   if (!stuck.empty()) {
     findings->push_back(

@@ -13,12 +13,14 @@
 #include "client/src/convert.h"
 #include "fmt/format.h"
 #include "fmt/ranges.h"
+#include "proto/error_detail.h"
 #include "proto/keyspace_settings.h"
 #include "quorate/explain.h"
 #include "tools/kvctl/admin/meta_call.h"
 #include "tools/kvctl/admin/node_statuses.h"
 #include "tools/kvctl/admin/policy_flags.h"
 #include "tools/kvctl/admin/policy_text.h"
+#include "tools/kvctl/admin/repartition.h"
 #include "tools/kvctl/admin/replica_statuses.h"
 #include "tools/kvctl/cli/commands.h"
 #include "tools/kvctl/cli/fan_out.h"
@@ -32,10 +34,11 @@ namespace {
 struct KeyspaceFlags {
   std::string name;
   PolicyFlags policy;
-  std::optional<uint32_t> replicas{};  // of alter
   bool dry_run = false;
   bool wait = false;
   bool hidden = false;
+  bool cancel = false;
+  bool yes = false;
 };
 
 // Beside the longest name of a property.
@@ -202,18 +205,16 @@ int AwaitResize(Context& context, client::Client* client, client::KeyspaceInfo* 
   return kExitDone;
 }
 
-int RunKeyspaceResize(Context& context, client::Client* client, const KeyspaceFlags& flags) {
-  if (std::ranges::any_of(flags.policy, [](const auto& flag) {
-        return flag.second.text || flag.second.number != 0 || flag.second.on;
-      })) {
-    return context.FailUsage("--replicas is changed alone: use another command for the rest");
-  }
+int RunKeyspaceResize(Context& context, client::Client* client, const KeyspaceFlags& flags,
+                      const Repartition& copy) {
   kv::v1::ResizeKeyspaceRequest request;
   request.set_name(flags.name);
-  request.set_replicas(flags.replicas.value_or(0));
+  request.set_replicas(copy.request.replicas());
   const auto result = CallMetaLeader(client, request, context.admin_options(flags.dry_run));
   if (!result.ok()) {
-    return context.Fail(result);
+    return ReasonOf(result.status) == kv::v1::REASON_NEEDS_RAFT
+               ? RunRepartition(context, client, copy)
+               : context.Fail(result);
   }
   client::KeyspaceInfo keyspace = client::KeyspaceOf(result.response.keyspace());
   client::Policy from = keyspace.policy;
@@ -228,13 +229,47 @@ int RunKeyspaceResize(Context& context, client::Client* client, const KeyspaceFl
   return kExitDone;
 }
 
-int RunKeyspaceAlter(Context& context, client::Client* client, const KeyspaceFlags& flags) {
-  if (flags.replicas) {
-    return RunKeyspaceResize(context, client, flags);
+int64_t SettingsGiven(const KeyspaceFlags& flags) {
+  return std::ranges::count_if(flags.policy, [](const auto& flag) {
+    return flag.second.text || flag.second.number != 0 || flag.second.on;
+  });
+}
+
+// Changes partitions, replication or replicas, or cancels such a change.
+int RunKeyspaceReshape(Context& context, client::Client* client, const KeyspaceFlags& flags,
+                       const client::PolicyKnobs& knobs) {
+  Repartition copy{.dry_run = flags.dry_run, .wait = flags.wait};
+  copy.request.set_name(flags.name);
+  copy.request.set_partitions(knobs.partitions.value_or(0));
+  copy.request.set_replicas(knobs.replicas.value_or(0));
+  copy.request.set_replication(
+      static_cast<kv::v1::Replication>(knobs.replication.value_or(client::Replication{})));
+  copy.request.set_accept_loss_of_raft(flags.yes);
+  copy.request.set_cancel(flags.cancel);
+  const int own =
+      (knobs.partitions ? 1 : 0) + (knobs.replicas ? 1 : 0) + (knobs.replication ? 1 : 0);
+  if (SettingsGiven(flags) != (flags.cancel ? 0 : own)) {
+    return context.FailUsage(
+        flags.cancel ? "--cancel takes no settings"
+                     : "--partitions, --replication and --replicas are changed alone: use another "
+                       "command for the rest");
   }
+  return knobs.replicas && own == 1 ? RunKeyspaceResize(context, client, flags, copy)
+                                    : RunRepartition(context, client, copy);
+}
+
+int RunKeyspaceAlter(Context& context, client::Client* client, const KeyspaceFlags& flags) {
   const auto knobs = KnobsOf(flags.policy);
   if (!knobs.ok()) {
     return context.FailUsage(knobs.status());
+  }
+  if (flags.cancel || knobs->partitions || knobs->replication || knobs->replicas) {
+    return RunKeyspaceReshape(context, client, flags, *knobs);
+  }
+  if (flags.wait && !flags.dry_run && SettingsGiven(flags) == 0) {
+    if (const int code = AwaitAnyCopy(context, client, flags.name); code != kExitDone) {
+      return code;
+    }
   }
   client::AdminOptions options = context.admin_options();
   if (AsksForLinearizable(context, flags)) {
@@ -287,6 +322,8 @@ int ListHiddenKeyspaces(Context& context, client::Client* client) {
   for (const kv::v1::Keyspace& keyspace : state.response.keyspaces()) {
     if (IsHidden(keyspace)) {
       const char* const what = keyspace.restoring()      ? "restoring"
+                               : IsCopyTarget(keyspace)  ? "copying"
+                               : keyspace.copy_of() != 0 ? "former"
                                : keyspace.keep_ms() != 0 ? "dropped"
                                                          : "erasing";
       table.Add({keyspace.name(), what,
@@ -416,8 +453,8 @@ void AddKeyspaceCommand(Command& root) {
       keyspace.Add("alter", "Change a keyspace's policy online", RunKeyspaceAlter, flags);
   alter.Argument("NAME", &flags.name).CompleteAs("KEYSPACE");
   AddPolicyFlags(alter, flags.policy, /*creates=*/false);
-  alter.Flag("--replicas", &flags.replicas, "with raft: copies of each key: 1, 3, 5 or 7")
-      .NoEnvironment();
+  alter.Flag("--cancel", &flags.cancel, "discard a copy into new partitions").NoEnvironment();
+  alter.Flag("--yes", &flags.yes, "accept what is lost with --replication quorum");
   alter.Flag("--dry-run", &flags.dry_run, "only show what clients would gain and lose");
   alter.Flag("--wait", &flags.wait, "wait until the change is complete");
   alter.examples = {
@@ -425,6 +462,8 @@ void AddKeyspaceCommand(Command& root) {
       {"kvctl keyspace alter carts --write quorum --wait",
        "wait until existing data meets the new policy"},
       {"kvctl keyspace alter orders --replicas 5 --wait", "add two copies of each partition"},
+      {"kvctl keyspace alter orders --partitions 64 --wait",
+       "copy it into more partitions, online"},
       {"kvctl keyspace alter carts --on-partition sloppy", "accept writes on any live node"},
       {"kvctl keyspace alter sessions --ttl never", "later writes never expire; earlier ones do"}};
 
@@ -435,7 +474,7 @@ void AddKeyspaceCommand(Command& root) {
       {"kvctl keyspace describe orders", "includes its behaviour in a network partition"}};
 
   Command& list = keyspace.Add("list", "List all keyspaces", RunKeyspaceList, flags);
-  list.Flag("--hidden", &flags.hidden, "list those that are dropped or being restored instead")
+  list.Flag("--hidden", &flags.hidden, "list dropped ones, restores and copies instead")
       .NoEnvironment();
   list.examples = {{"kvctl keyspace list", "print one line per keyspace"}};
 

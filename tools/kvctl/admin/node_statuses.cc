@@ -251,7 +251,9 @@ void AskForHealth(Context& context, NodeStatuses* answers) {
       AskReplicas(context, client, NodesThatAnswer(*answers), "", /*checksum=*/false);
   if (std::any_of(answers->statuses.begin(), answers->statuses.end(),
                   [](const auto& answer) { return answer.ok() && answer.node.leads_meta; })) {
-    answers->tasks = client->ListTasks(OptionsForEachNode(context)).tasks;
+    client::ListTasksResult listed = client->ListTasks(OptionsForEachNode(context));
+    answers->tasks = std::move(listed.tasks);
+    answers->advice = std::move(listed.advice);
   }
 }
 

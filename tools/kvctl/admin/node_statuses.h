@@ -23,6 +23,7 @@ struct NodeStatuses {
   // AskForHealth fills these two.
   ReplicaStatuses replicas;
   std::vector<client::ClusterTask> tasks;
+  std::vector<std::string> advice{};
 
   // Returns null if the node did not answer.
   [[nodiscard]] const client::NodeStatus* StatusOf(uint64_t node_id) const;

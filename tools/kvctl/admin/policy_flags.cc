@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "client/src/admin/policy_knobs.h"
+#include "common/text_parsing.h"
 #include "fmt/format.h"
 #include "tools/kvctl/admin/policy_text.h"
 #include "tools/kvctl/output/ttl_text.h"
@@ -48,6 +49,12 @@ absl::StatusOr<std::optional<uint64_t>> ValueOfFlag(const KeyspaceSetting& setti
     const auto found = std::ranges::find(words, *flag.text);
     return found == words.end() ? Value() : Value(found - words.begin() + 1);
   }
+  if (setting.syntax == Syntax::kSizeOrNever) {
+    const auto size = *flag.text == "never" ? absl::StatusOr<uint64_t>(0) : ParseSize(*flag.text);
+    return size.ok() ? absl::StatusOr<Value>(Value(*size))
+                     : absl::InvalidArgumentError(
+                           fmt::format("{}: never, or a size such as 8GiB", setting.flag));
+  }
   const auto time = TimeOfFlag(setting, *flag.text);
   return time.ok() ? absl::StatusOr<Value>(Value(time->count())) : time.status();
 }
@@ -56,9 +63,7 @@ Option& AddPolicyFlag(Command& command, const KeyspaceSetting& setting, PolicyFl
   const std::string flag(setting.flag);
   const std::string help = fmt::format(
       "{}{}{}", setting.only == kv::v1::REPLICATION_QUORUM ? "with quorum: " : "", setting.help,
-      setting.can_be_altered()     ? ""
-      : setting.name == "replicas" ? "; with quorum it cannot be altered"
-                                   : "; cannot be altered");
+      setting.alter == KeyspaceSetting::Alter::kNever ? "; cannot be altered" : "");
   switch (setting.syntax) {
     case Syntax::kSwitch:
       return command.Flag(flag, &value.on, help);
@@ -70,6 +75,8 @@ Option& AddPolicyFlag(Command& command, const KeyspaceSetting& setting, PolicyFl
       return command.Flag(flag + " TIME", &value.text, help);
     case Syntax::kTtl:
       return command.Flag(flag + " TIME|never", &value.text, help).NoEnvironment();
+    case Syntax::kSizeOrNever:
+      return command.Flag(flag + " SIZE|never", &value.text, help);
     case Syntax::kRetention:
       return command.Flag(flag + " TIME|off", &value.text, help);
     case Syntax::kQuorum:
@@ -107,10 +114,17 @@ absl::StatusOr<client::PolicyKnobs> KnobsOf(const PolicyFlags& flags) {
 
 void AddPolicyFlags(Command& command, PolicyFlags& flags, bool creates) {
   for (const KeyspaceSetting& setting : KeyspaceSettings()) {
-    if (creates || setting.can_be_altered()) {
+    if (creates || setting.alter != KeyspaceSetting::Alter::kNever) {
       Option& option = AddPolicyFlag(command, setting, flags[setting.flag]);
       if (creates && option.choices.empty() && setting.default_value != 0) {
         option.Default(fmt::to_string(setting.default_value));
+      }
+      // A variable that is meant for `create` must not start a copy.
+      if (!creates && !setting.can_be_altered()) {
+        option.NoEnvironment();
+        if (option.choices.empty()) {
+          option.Range(1);
+        }
       }
     }
   }

@@ -40,6 +40,15 @@ absl::Status ClusterReader::Reconcile(bool adds) {
   }
   state_->set_cluster_id(now->cluster_id());
   state_->set_era(now->era());
+  for (const SavedKeyspace& saved : state_->keyspaces()) {
+    const auto found =
+        std::ranges::find(now->keyspaces(), saved.keyspace_id(), &kv::v1::Keyspace::keyspace_id);
+    if (found != now->keyspaces().end() && found->generation() != saved.generation()) {
+      return MakeError(
+          kv::v1::REASON_CHANGES_GONE, kv::v1::OUTCOME_NOT_DONE,
+          fmt::format("{} has got new partitions, so it must be read again", saved.name()));
+    }
+  }
   google::protobuf::RepeatedPtrField<SavedKeyspace> before;
   before.Swap(state_->mutable_keyspaces());
   for (const kv::v1::Keyspace& keyspace : now->keyspaces()) {
@@ -52,10 +61,13 @@ absl::Status ClusterReader::Reconcile(bool adds) {
     if (known != before.end()) {
       saved.Swap(&*known);
     }
-    *saved.mutable_policy() = keyspace.has_change() ? keyspace.change().to() : keyspace.policy();
+    *saved.mutable_policy() = keyspace.copy().target_id() != 0 ? keyspace.copy().from()
+                              : keyspace.has_change()          ? keyspace.change().to()
+                                                               : keyspace.policy();
     if (known == before.end()) {
       saved.set_name(keyspace.name());
       saved.set_keyspace_id(keyspace.keyspace_id());
+      saved.set_generation(keyspace.generation());
       saved.set_full(true);
       saved.set_scanned_from(HasSnapshots(saved) ? "" : TimeText(link_->WallNow()));
       for (uint32_t i = 0; i < keyspace.policy().partitions(); ++i) {
@@ -180,6 +192,7 @@ absl::Status ClusterReader::Read(SavedKeyspace* keyspace, const Goal& goal) {
       kv::v1::ReadRecordsRequest request;
       request.set_keyspace(keyspace->name());
       request.set_keyspace_id(keyspace->keyspace_id());
+      request.set_generation(keyspace->generation());
       request.set_partition(static_cast<uint32_t>(partition));
       *request.mutable_cursor() = keyspace->partitions(partition);
       request.set_changes_only(!goal.keys_until);

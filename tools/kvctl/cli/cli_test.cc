@@ -124,7 +124,7 @@ TEST(CommandTableTest, AWrongWordIsNamedWithTheOneThatWasMeant) {
       {{"--endpoint", "a:1", "status"}, "did you mean --endpoints?"},
       {{"scan", "k", "--prefx", "a"}, "scan has no flag --prefx; did you mean --prefix?"},
       {{"keyspace", "create", "k", "--replica", "3"}, "did you mean --replicas?"},
-      {{"keyspace", "alter", "k", "--partitions", "3"}, "--partitions cannot be altered"},
+      {{"keyspace", "alter", "k", "--routing", "whole"}, "--routing cannot be altered"},
       {{"ttl", "k", "a"}, "did you mean 'get --ttl'?"},
       {{"get", "k", "--prefix", "a"}, "did you mean scan --prefix?"},
       {{"scan", "k", "user/"}, "did you mean --prefix user/?"},
@@ -168,7 +168,7 @@ TEST(KeyspaceAlterTest, SizesHaveUnits) {
 int NamedIn(const client::PolicyKnobs& knobs) {
   const auto& [replication, replicas, partitions, routing, read, durability, value_bytes_max, lease,
                read_quorum, write_quorum, atomic, staleness_bound_ms, on_partition, conflict, ttl,
-               changes] = knobs;
+               changes, split_above_bytes] = knobs;
   return static_cast<int>(replication.has_value()) + static_cast<int>(replicas.has_value()) +
          static_cast<int>(partitions.has_value()) + static_cast<int>(routing.has_value()) +
          static_cast<int>(read.has_value()) + static_cast<int>(durability.has_value()) +
@@ -176,7 +176,8 @@ int NamedIn(const client::PolicyKnobs& knobs) {
          static_cast<int>(read_quorum.has_value()) + static_cast<int>(write_quorum.has_value()) +
          static_cast<int>(atomic.has_value()) + static_cast<int>(staleness_bound_ms.has_value()) +
          static_cast<int>(on_partition.has_value()) + static_cast<int>(conflict.has_value()) +
-         static_cast<int>(ttl.has_value()) + static_cast<int>(changes.has_value());
+         static_cast<int>(ttl.has_value()) + static_cast<int>(changes.has_value()) +
+         static_cast<int>(split_above_bytes.has_value());
 }
 
 // Oracle: whichever flag stands alone names one knob, so that all others stay as they are.
@@ -188,14 +189,14 @@ TEST(KeyspaceAlterTest, EachFlagNamesItsKnobAndNoOther) {
     }
   });
   ASSERT_NE(alter, nullptr);
-  const std::map<std::string, std::string> values = {{"--staleness-bound", "700ms"},
-                                                     {"--ttl", "2w"},
-                                                     {"--changes", "24h"},
-                                                     {"--value-bytes-max", "4096"}};
+  const std::map<std::string, std::string> values = {
+      {"--staleness-bound", "700ms"}, {"--ttl", "2w"},     {"--changes", "24h"},
+      {"--partitions", "8"},          {"--replicas", "5"}, {"--split-above", "8GiB"},
+      {"--value-bytes-max", "4096"}};
   int knobs = 0;
   for (const FlagInfo& flag : alter->flags) {
-    if (flag.name == "--wait" || flag.name == "--dry-run" || flag.name == "--replicas" ||
-        flag.name.starts_with("--help")) {
+    if (flag.name == "--wait" || flag.name == "--dry-run" || flag.name == "--cancel" ||
+        flag.name == "--yes" || flag.name.starts_with("--help")) {
       continue;
     }
     std::vector<std::string> words = {flag.name};

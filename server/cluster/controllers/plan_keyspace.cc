@@ -1,4 +1,4 @@
-#include "server/service/admin/plan_keyspace.h"
+#include "server/cluster/controllers/plan_keyspace.h"
 
 #include <algorithm>
 #include <chrono>

@@ -1,5 +1,5 @@
-#ifndef SERVER_SERVICE_ADMIN_PLAN_KEYSPACE_H_
-#define SERVER_SERVICE_ADMIN_PLAN_KEYSPACE_H_
+#ifndef SERVER_CLUSTER_CONTROLLERS_PLAN_KEYSPACE_H_
+#define SERVER_CLUSTER_CONTROLLERS_PLAN_KEYSPACE_H_
 
 #include <optional>
 #include <string>
@@ -30,4 +30,4 @@ namespace quorate {
 
 }  // namespace quorate
 
-#endif  // SERVER_SERVICE_ADMIN_PLAN_KEYSPACE_H_
+#endif  // SERVER_CLUSTER_CONTROLLERS_PLAN_KEYSPACE_H_

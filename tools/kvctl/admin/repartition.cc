@@ -1,0 +1,152 @@
+#include "tools/kvctl/admin/repartition.h"
+
+#include <algorithm>
+#include <string>
+#include <thread>
+
+#include "client/src/admin/policy_knobs.h"
+#include "fmt/format.h"
+#include "proto/error_detail.h"
+#include "quorate/explain.h"
+#include "tools/kvctl/admin/meta_call.h"
+#include "tools/kvctl/admin/node_statuses.h"
+#include "tools/kvctl/admin/task_rows.h"
+#include "tools/kvctl/output/encoding.h"
+#include "tools/kvctl/output/json.h"
+#include "tools/kvctl/output/text_format.h"
+#include "tools/kvctl/output/wait_notice.h"
+
+namespace quorate::kvctl {
+namespace {
+
+std::string CopyProgress(Context& context, client::Client* client, const std::string& name) {
+  const auto listed = client->ListTasks(context.admin_options());
+  const auto task = std::ranges::find_if(listed.tasks, [&name](const client::ClusterTask& each) {
+    return each.kind == client::ClusterTaskKind::kCopy && each.keyspace == name;
+  });
+  if (task == listed.tasks.end()) {
+    return fmt::format("copy {}: {}", name,
+                       listed.ok() ? "it is ending" : std::string(listed.status.message()));
+  }
+  return fmt::format("{}{}{}", task->unit.empty() ? TaskName(*task) : TaskProgress(*task),
+                     task->waits_for.empty() ? "" : "; ", Printable(task->waits_for));
+}
+
+auto StateOfKeyspace(Context& context, client::Client* client, const std::string& name) {
+  kv::v1::GetClusterStateRequest request;
+  request.set_named_only(true);
+  request.add_keyspaces(name);
+  return CallMetaLeader(client, request, context.admin_options());
+}
+
+// Polls until the copy in `keyspace` has ended, and updates it. Returns the exit code.
+int AwaitCopy(Context& context, client::Client* client, kv::v1::Keyspace* keyspace) {
+  const kv::v1::Keyspace begun = *keyspace;
+  for (WaitNotice notice(context); keyspace->has_copy();) {
+    notice.Report([&] { return CopyProgress(context, client, begun.name()); });
+    std::this_thread::sleep_for(kPollInterval);
+    const auto state = StateOfKeyspace(context, client, begun.name());
+    if (!state.ok() && !IsTransient(state.reason)) {
+      return context.Fail(state);
+    }
+    // No round is above the epoch of its state, so a lower epoch is that of a lagging node.
+    if (!state.ok() || state.response.epoch() < keyspace->copy().round()) {
+      continue;
+    }
+    if (state.response.keyspaces().empty() ||
+        state.response.keyspaces(0).keyspace_id() != begun.keyspace_id()) {
+      return FailNoKeyspace(context, begun.name());
+    }
+    *keyspace = state.response.keyspaces(0);
+    const bool goes_on =
+        keyspace->copy().target_id() != 0 &&
+        client::PolicyOf(keyspace->copy().to()) == client::PolicyOf(begun.copy().to());
+    if (begun.copy().target_id() != 0 && keyspace->generation() == begun.generation() && !goes_on) {
+      return context.FailAs(kExitRefused, "CANCELLED", "the copy was cancelled");
+    }
+  }
+  return kExitDone;
+}
+
+void PrintCopy(Context& context, const Repartition& asked,
+               const kv::v1::RepartitionKeyspaceResponse& response, bool is_through) {
+  const std::string& name = asked.request.name();
+  const kv::v1::KeyspaceCopy& copy = response.keyspace().copy();
+  const bool copies = copy.target_id() != 0 || copy.cut_over();
+  client::ChangeExplanation explained;
+  Table table({"keyspace", "change", "what"});
+  if (copies) {
+    explained = client::ExplainChange(client::PolicyOf(copy.from()), client::PolicyOf(copy.to()));
+    const auto add = [&](const char* what, const auto& from, const auto& to) {
+      if (from != to) {
+        table.Add({name, what, fmt::format("{} to {}", from, to)});
+      }
+    };
+    add("partitions", copy.from().partitions(), copy.to().partitions());
+    add("replication", client::PrintedText(client::PolicyOf(copy.from()).replication),
+        client::PrintedText(client::PolicyOf(copy.to()).replication));
+    add("replicas", copy.from().replicas(), copy.to().replicas());
+  }
+  if (copies && copy.from().replication() < copy.to().replication()) {
+    explained.lost.emplace_back("older libraries never apply a write twice at the cutover");
+  }
+  for (const std::string& text : explained.gained) {
+    table.Add({name, "gained", text});
+  }
+  for (const std::string& text : explained.lost) {
+    table.Add({name, "lost", text});
+  }
+  if (copies) {
+    table.Add({name, "copy",
+               fmt::format("{} and what is still in memory; at least {} on all disks together",
+                           BytesText(response.bytes_to_copy()),
+                           BytesText(response.disk_bytes_needed()))});
+  }
+  table.Add({name, "state",
+             asked.request.cancel() && !response.changed() ? "no copy is under way"
+             : asked.dry_run                               ? "unchanged (dry run)"
+             : asked.request.cancel()                      ? "cancelled"
+             : is_through                                  ? "through"
+                          : "copying; kvctl tasks shows the progress"});
+  context.Print(table, {{"name", name},
+                        {"changed", response.changed() && !asked.dry_run},
+                        {"gained", explained.gained},
+                        {"lost", explained.lost},
+                        {"through", is_through},
+                        {"bytes_to_copy", response.bytes_to_copy()},
+                        {"disk_bytes_needed", response.disk_bytes_needed()}});
+}
+
+}  // namespace
+
+int AwaitAnyCopy(Context& context, client::Client* client, const std::string& name) {
+  auto state = StateOfKeyspace(context, client, name);
+  auto& keyspaces = *state.response.mutable_keyspaces();
+  const auto found = std::ranges::find(keyspaces, name, &kv::v1::Keyspace::name);
+  if (!state.ok()) {
+    return context.Fail(state);
+  }
+  return found == keyspaces.end() ? kExitDone : AwaitCopy(context, client, &*found);
+}
+
+int RunRepartition(Context& context, client::Client* client, const Repartition& asked) {
+  const auto result = CallMetaLeader(client, asked.request, context.admin_options(asked.dry_run));
+  if (DetailOf(result.status).value_or(kv::v1::ErrorDetail()).field() == "accept_loss_of_raft") {
+    return context.FailUsage(
+        "--replication quorum needs --yes: conditions, counters, transactions, locks, sessions and "
+        "watches end. --dry-run shows all that changes");
+  }
+  if (!result.ok()) {
+    return context.Fail(result);
+  }
+  kv::v1::Keyspace keyspace = result.response.keyspace();
+  if (asked.wait && !asked.dry_run) {
+    if (const int code = AwaitCopy(context, client, &keyspace); code != kExitDone) {
+      return code;
+    }
+  }
+  PrintCopy(context, asked, result.response, !keyspace.has_copy());
+  return kExitDone;
+}
+
+}  // namespace quorate::kvctl
