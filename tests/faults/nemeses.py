@@ -123,6 +123,19 @@ def move(run):
     return {"what": f"partition {partition} moves from {names[0]} to {names[1]}", "mend": lambda: None}
 
 
+def repartitioned(run):
+    """A copy into another number of partitions begins. It is cancelled, or goes on by itself."""
+    keyspace = run.rng.choice(run.keyspaces)
+    partitions = run.rng.choice((4, 8, 16))  # `move` needs the first four
+    begun = kvctl("keyspace", "alter", keyspace, "--partitions", str(partitions))
+    if begun is None or not begun["changed"]:
+        return None
+    what = f"{keyspace} is copied into {partitions} partitions"
+    if run.rng.random() < 0.25 and kvctl("keyspace", "alter", keyspace, "--cancel"):
+        what += ", and that is cancelled"
+    return {"what": what, "mend": lambda: None}
+
+
 def sync(node):
     """A power cut must not undo what was done to the node's folder, but only what the node has not synced."""
     subprocess.run(["sync", "-f", os.path.dirname(node.data_dir)], check=True)
@@ -299,6 +312,7 @@ ALL = {
     "pause-leader": Nemesis("SIGSTOP of a leader, then SIGCONT", lambda run: paused([leader_of(run)])),
     "restart": Nemesis("one node after the other is stopped cleanly", restart),
     "move": Nemesis("replicas go to other nodes; takes four nodes", move, nodes_min=4),
+    "repartition": Nemesis("a keyspace gets another number of partitions", repartitioned, lasts=(1, 3)),
     "wipe": Nemesis("a node's folder is lost", wiped),
     "rollback": Nemesis("a node is started from an old copy of its folder", rolled_back, lasts=(2, 8),
                         undisturbed=True),

@@ -36,7 +36,7 @@ from clients import WRONG  # noqa: E402
 from run import Run, RunOptions  # noqa: E402
 
 SECONDS = 12
-RUNS = (("register", "kill,halves"), ("append", "isolate-leader,pause"), ("quorum", "one-way,kill"),
+RUNS = (("register", "kill,halves"), ("append", "isolate-leader,pause,repartition"), ("quorum", "one-way,kill"),
         ("bank", "power-all"), ("pacelc", "isolate,kill"), ("session", "halves,slow", "--proxies"))
 
 

@@ -272,6 +272,19 @@ class ReleasedTest(ClusterTest):
         self.kvctl(NEW, "touch", "brief", "new", "--ttl", "1ms")
         wait_until(lambda: self.users[OLD].export("brief") == {"old": "1"}, PATIENCE_S, "what was touched has gone")
 
+    def assert_old_program_follows_switches(self):
+        journal = self.path("journal", "switched")
+        self.users[OLD].create_keyspace("switched", "--partitions", "4")
+        self.begin("switched", self.users[OLD].kvctl_command("load", "switched", "--clients", "2", "--seconds", "3600",
+                                                             "--journal", journal))
+        wait_until(lambda: os.path.exists(journal), PATIENCE_S, "the load has begun")
+        for words in ((*QUORUM, "--yes"), ("--replication", "raft", "--partitions", "1")):
+            self.kvctl(NEW, "keyspace", "alter", "switched", *words, "--wait")
+            goal = acknowledged(journal) + 100
+            wait_until(lambda: acknowledged(journal) >= goal, PATIENCE_S, f"the load goes on after {words}")
+        self.assertEqual(self.end("switched")["refused"], 0)
+        check_stored(self, outcomes(journal), self.users[OLD].export("switched"))
+
     def test_a_cluster_is_upgraded_under_load(self):
         self.start_old_cluster(3)
         first, second, third = self.cluster.nodes
@@ -282,6 +295,8 @@ class ReleasedTest(ClusterTest):
         self.let_lead(OLD)
         self.change("one-new")
         self.assert_features_while_mixed("one-new")
+        self.assertIn("not-available-yet",
+                      self.kvctl(NEW, "keyspace", "alter", "raft", "--partitions", "8", code=REFUSED).errors)
         self.stage("one new")
         self.restart(second, NEW, killed=True)
         self.let_lead(NEW)
@@ -294,7 +309,11 @@ class ReleasedTest(ClusterTest):
         self.restart(third, NEW)
         self.wait_for_level()
         self.stage("all new")
+        for name in BUSY:
+            self.kvctl(NEW, "keyspace", "alter", name, "--partitions", "8", "--wait")
+        self.stage("repartitioned")
         self.end_loads()
+        self.assert_old_program_follows_switches()
         self.assert_expiry_works()
         for keyspace in ("orders", "raft"):
             self.assert_replicas_equal(keyspace)

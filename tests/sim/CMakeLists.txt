@@ -44,3 +44,6 @@ add_seeds(sim_bank_across 1..2 1..15 --workload bank-across --demand)
 add_seeds(sim_append_across 1..2 1..25 --workload append-across --demand)
 add_seeds(sim_transactions_mixed 1 1..6 --workload append-across,bank-across,watch,operator)
 add_seeds(sim_lock 1..2 1..8 --workload lock --demand)
+add_seeds(sim_repartition 1..2 1..15 --workload repartition --demand)
+add_seeds(sim_repartition_mixed 1 1..6 --workload repartition,append-across,watch,lock,operator
+  --set dead_node=0 --set lease=1 --set buffered=0)

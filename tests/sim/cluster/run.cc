@@ -204,6 +204,8 @@ class Runner {
                                                                     : client::Durability::kFsync,
                             .one_dies = plan_.knobs.dead_node != 0,
                             .partitions = static_cast<uint32_t>(plan_.knobs.partitions),
+                            .repartitions = std::ranges::count(plan_.operations, "repartition",
+                                                               &Operation::workload) != 0,
                             .changes = milliseconds(plan_.knobs.changes_ms)};
     if (trace_.wanted()) {
       context.trace = [this](const std::string& line) { trace_.Note(line); };

@@ -238,7 +238,8 @@ class WatchReplay {
     }
     const std::string name = Naming(event.key, event.version);
     Demand(Covers(watch_.range, event.key), "outside of its range", name);
-    Demand(event.partition == PartitionOf(event.key), "in the wrong partition", name);
+    Demand(run_.repartitions || event.partition == PartitionOf(event.key), "in the wrong partition",
+           name);
     Demand(!watch_.keys_only || event.value.empty(), "a value, with keys_only", name);
     Lane& lane = lanes_[PartitionOf(event.key)];
     if (event.kind == EventKind::kPresent) {

@@ -65,6 +65,8 @@ struct SeenWatch {
 
 struct WatchRun {
   uint32_t partitions = 1;
+  // Their number changes, and `partitions` is the highest.
+  bool repartitions = false;
   bool resets_allowed = false;
   std::vector<WatchedWrite> writes{};
   // Keys that were given a ttl at some time.

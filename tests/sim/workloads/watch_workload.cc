@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "tests/sim/cluster/plan_words.h"
+#include "tests/sim/workloads/repartition_workload.h"
 
 namespace quorate::sim {
 namespace {
@@ -75,7 +76,8 @@ client::BatchOperationResult AsWatchedResult(const client::WriteResult& written,
 }  // namespace
 
 WatchWorkload::WatchWorkload(const WorkloadContext& context) : Workload(context) {
-  run_.partitions = context.partitions;
+  run_.partitions = context.repartitions ? kRepartitionedMax : context.partitions;
+  run_.repartitions = context.repartitions;
   // A shorter time than a run lasts is as good as none.
   run_.resets_allowed = context.changes < std::chrono::minutes(10);
   for (uint32_t writer = 1; writer <= kWatchWriters; ++writer) {

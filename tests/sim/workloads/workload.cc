@@ -19,6 +19,7 @@
 #include "tests/sim/workloads/pair_workload.h"
 #include "tests/sim/workloads/quorum_workload.h"
 #include "tests/sim/workloads/register_workload.h"
+#include "tests/sim/workloads/repartition_workload.h"
 #include "tests/sim/workloads/ring_workload.h"
 #include "tests/sim/workloads/rivals_workload.h"
 #include "tests/sim/workloads/set_workload.h"
@@ -153,7 +154,7 @@ const std::vector<std::pair<std::string, uint64_t>> kKnobsOfLoad = {
 
 namespace {
 
-// Behind `kinds`, those that are in no mixture and come with an operator or in its place.
+// Behind `kinds`, those that are in no mixture and take an operator's place.
 std::vector<WorkloadKind> WithThoseOfOperators(std::vector<WorkloadKind> kinds) {
   const std::vector<WorkloadKind> more = {
       // Four founders have room for one drain, and with the fifth node for two.
@@ -173,6 +174,22 @@ std::vector<WorkloadKind> WithThoseOfOperators(std::vector<WorkloadKind> kinds) 
        .share = 0,
        .knobs = {{"nodes", 6}, {"late_nodes", 2}, {"dead_node", 0}},
        .instead_of = "operator"},
+      // A copy waits for all owners, so no node stays down.
+      {.name = "repartition",
+       .gap = milliseconds(2000),
+       .draw = DrawRepartition,
+       .make = MakeWorkload<RepartitionWorkload>,
+       .share = 0,
+       .knobs = {{"dead_node", 0}},
+       .instead_of = "churn"},
+  };
+  kinds.insert(kinds.end(), more.begin(), more.end());
+  return kinds;
+}
+
+// Behind `kinds`, those that are in no mixture and come with an operator.
+std::vector<WorkloadKind> WithThoseBesideOperators(std::vector<WorkloadKind> kinds) {
+  const std::vector<WorkloadKind> more = {
       {.name = "watch",
        .gap = milliseconds(25),
        .draw = DrawWatch,
@@ -216,7 +233,7 @@ std::vector<WorkloadKind> WithThoseOfOperators(std::vector<WorkloadKind> kinds) 
 }  // namespace
 
 const std::vector<WorkloadKind>& WorkloadKinds() {
-  static const std::vector<WorkloadKind> kinds = WithThoseOfOperators({
+  static const std::vector<WorkloadKind> kinds = WithThoseBesideOperators(WithThoseOfOperators({
       {"register", {}, DrawRegister, MakeWorkload<RegisterWorkload>},
       {"pair", {}, DrawPair, MakeWorkload<PairWorkload>},
       {"counter", {}, DrawCounter, MakeWorkload<CounterWorkload>},
@@ -257,7 +274,7 @@ const std::vector<WorkloadKind>& WorkloadKinds() {
        0,
        {"crash", "pause"},
        kKnobsOfLoad},
-  });
+  }));
   return kinds;
 }
 

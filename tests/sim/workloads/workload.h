@@ -47,6 +47,8 @@ struct WorkloadContext {
   bool one_dies = false;
   // Of the keyspace.
   uint32_t partitions = 1;
+  // Its number of partitions changes during the run.
+  bool repartitions = false;
   // For how long the keyspace keeps its changes; 0: it does not.
   Duration changes{};
   // Is told how operations ended, for people to read. May be null.
