@@ -110,6 +110,7 @@ class SimDisk {
   void Crash(CrashKind kind);
   // From now on every change of the present life fails without effect, until Crash. Reads go on.
   void Freeze() { frozen_ = true; }
+  [[nodiscard]] bool frozen() const { return frozen_; }
   // Freezes the disk at the `operations`-th change from now (1: the next), before it takes effect,
   // and calls `on_crash` from within it: a power loss in the middle of whatever the node does
   // there. The caller then crashes the node when the present event has ended.

@@ -191,6 +191,24 @@ TEST_F(SimEnvTest, DeadDatabaseTouchesNothing) {
   next.Close();
 }
 
+TEST_F(SimEnvTest, ACrashAtEachStepOfACompactionThatLeavesNothing) {
+  for (uint64_t step = 1; step <= 8; ++step) {
+    store_.Open();
+    ASSERT_TRUE(store_.Write({{"k", "v"}}, true).ok());
+    ASSERT_TRUE(store_.db().Flush({}).ok());
+    ASSERT_TRUE(store_.db().DeleteRange({}, store_.db().DefaultColumnFamily(), "a", "z").ok());
+    ASSERT_TRUE(store_.db().Flush({}).ok());
+    machine_.disk().ArmCrash(step, [] {});
+    (void)store_.db().CompactRange({}, nullptr, nullptr);
+    machine_.Crash(CrashKind::kPowerLoss);
+    store_.Close();
+    machine_.Restart();
+    store_.Open();
+    EXPECT_EQ(store_.ReadAll(), State()) << step;
+    store_.Close();
+  }
+}
+
 TEST_F(SimEnvTest, JobsRunByThemselves) {
   store_.Open();
   for (int i = 0; i < 200; ++i) {

@@ -122,9 +122,8 @@ class WritableFile final : public rocksdb::FSWritableFile {
 
   IOStatus Append(const Slice& data, const IOOptions& /*options*/,
                   IODebugContext* /*debug*/) override {
-    return ToStatus(handle_.disk->Append(handle_.life, handle_.path, *handle_.inode,
-                                         std::string_view(data.data(), data.size())),
-                    handle_.path);
+    return Written(handle_.disk->Append(handle_.life, handle_.path, *handle_.inode,
+                                        std::string_view(data.data(), data.size())));
   }
   IOStatus PositionedAppend(const Slice& data, uint64_t offset, const IOOptions& /*options*/,
                             IODebugContext* /*debug*/) override {
@@ -147,7 +146,7 @@ class WritableFile final : public rocksdb::FSWritableFile {
     return IOStatus::OK();
   }
   IOStatus Sync(const IOOptions& /*options*/, IODebugContext* /*debug*/) override {
-    return ToStatus(handle_.disk->Sync(handle_.life, handle_.path, *handle_.inode), handle_.path);
+    return Written(handle_.disk->Sync(handle_.life, handle_.path, *handle_.inode));
   }
   // RocksDB promises nothing by it, and neither do we.
   IOStatus RangeSync(uint64_t /*offset*/, uint64_t /*bytes*/, const IOOptions& /*options*/,
@@ -159,6 +158,14 @@ class WritableFile final : public rocksdb::FSWritableFile {
   }
 
  private:
+  // RocksDB 7.8 fails an assertion if it cannot finish the empty table of a compaction. No real
+  // process gets that far after its crash, so a dead one fails only when it opens the table.
+  [[nodiscard]] IOStatus Written(DiskError error) const {
+    const bool is_table =
+        handle_.path.ends_with(".sst") && handle_.path.rfind("/0") == handle_.path.rfind('/');
+    return ToStatus(is_table && error == DiskError::kDead ? DiskError::kOk : error, handle_.path);
+  }
+
   const Handle handle_;
 };
 
@@ -247,6 +254,9 @@ IOStatus SimFileSystem::NewRandomAccessFile(const std::string& name, const FileO
   InodePtr inode = disk_->Find(life_, Normal(name));
   if (inode == nullptr) {
     return IOStatus::NotFound(name);
+  }
+  if (disk_->frozen()) {
+    return ToStatus(DiskError::kDead, name);
   }
   *result = std::make_unique<RandomAccessFile>(disk_, std::move(inode));
   return IOStatus::OK();
