@@ -38,7 +38,7 @@ void KeepTimers::Poll(const ClusterView& view) {
   if (!scope_.empty()) {
     return;
   }
-  const std::optional<MonotonicTime> silent_since = std::exchange(silent_since_, std::nullopt);
+  const auto awaited = std::exchange(awaited_, std::nullopt);
   if (timers_.empty() || report == nullptr) {
     return;
   }
@@ -47,9 +47,10 @@ void KeepTimers::Poll(const ClusterView& view) {
   });
   if (early && early->rests_on_silence) {
     const uint64_t after_ms = view.state().settings().replace_after_ms();
-    silent_since_ = silent_since.value_or(now);
-    if (now - silent_since.value_or(now) <
-        (after_ms == 0 ? kSilenceAwaited : std::chrono::milliseconds(after_ms))) {
+    const uint64_t id = early->keyspace->keyspace_id();
+    const MonotonicTime since = awaited && awaited->first == id ? awaited->second : now;
+    awaited_ = {id, since};
+    if (now - since < (after_ms == 0 ? kSilenceAwaited : std::chrono::milliseconds(after_ms))) {
       early.reset();
     }
   }

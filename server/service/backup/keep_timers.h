@@ -44,8 +44,8 @@ class KeepTimers {
   StepSender* const sender_;
   const Membership* const membership_;
   std::map<Key, Timer> timers_;
-  // Since when this leader has seen a purge that only silent nodes make necessary.
-  std::optional<MonotonicTime> silent_since_;
+  // The keyspace that only silent nodes put in the way, and since when this leader has seen that.
+  std::optional<std::pair<uint64_t, MonotonicTime>> awaited_;
   CoroutineScope scope_;
 };
 

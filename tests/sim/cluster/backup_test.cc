@@ -467,6 +467,23 @@ TEST_F(BackupTest, AKeptKeyspaceGivesWayToADrain) {
   EXPECT_EQ(Read("b", "k").value, "0");
 }
 
+TEST_F(BackupTest, EachKeptKeyspaceWaitsForASilentNode) {
+  for (const char* name : {"one", "two"}) {
+    Create(name, {.replicas = 1, .partitions = 16});
+    DropAndKeep(name);
+  }
+  const uint64_t node = IdOf(5);
+  cluster_.Crash(5, CrashKind::kPowerLoss);
+  scheduler_.RunFor(std::chrono::seconds(20));
+  EXPECT_TRUE(Await<client::DrainNodeResult>([&](auto done) {
+                client_.core().DrainNode(node, /*undo=*/false, {}, done);
+              }).ok());
+  for (const size_t left : {2, 1, 0}) {
+    scheduler_.RunFor(minutes(4));
+    EXPECT_EQ(Hidden().size(), left);
+  }
+}
+
 }  // namespace
 
 }  // namespace quorate::sim
