@@ -99,7 +99,10 @@ absl::StatusOr<bool> ExistsAlready(const ClusterState& state, const Keyspace& wa
   if (policy.split_above_bytes() != 0) {  // it may have been split since
     policy.set_partitions(std::max(policy.partitions(), found->policy().partitions()));
   }
-  if (found->restoring() == wanted.restoring() && SamePolicy(found->policy(), policy) &&
+  // A copy makes a quorum keyspace stricter for a while.
+  const bool had_it =
+      found->has_copy() && !found->copy().cut_over() && SamePolicy(found->copy().from(), policy);
+  if (found->restoring() == wanted.restoring() && (had_it || SamePolicy(found->policy(), policy)) &&
       (!wanted.restoring() || found->restored_from() == wanted.restored_from())) {
     return true;
   }

@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "fmt/format.h"
 #include "server/cluster/state/cluster_state_copy.h"
 #include "server/runtime/log.h"
 #include "server/service/copy/copy_plan.h"
@@ -131,6 +132,10 @@ std::vector<kv::v1::Task> KeyspaceCopies::Tasks(const ReconcileReport& report) c
       task.set_unit("bytes");
       task.set_done(std::max(task.done(), DiskBytesOf(*target, nodes)));
       task.set_left(bytes - std::min(bytes, task.done()));
+      if (task.stuck()) {
+        task.set_waits_for(fmt::format("{}; `kvctl keyspace alter {} --cancel` discards the copy",
+                                       task.waits_for(), task.keyspace()));
+      }
     }
   }
   return tasks;

@@ -211,6 +211,8 @@ TEST_F(RepartitionTest, AWrongClockConvertsNoTimeToLive) {
   scheduler_.RunFor(2 * kSecond);
   StartAndPause({.replication = kRaft});
   EXPECT_THAT(CopyTask().waits_for, HasSubstr("no other node confirms"));
+  scheduler_.RunFor(30 * kSecond);
+  EXPECT_THAT(CopyTask().waits_for, HasSubstr("--cancel"));
   clock.JumpWall(-minutes(60));
   AwaitEnd();
   EXPECT_GT(Read(kExpiring, "a").ttl, minutes(9));
@@ -229,12 +231,16 @@ TEST_F(RepartitionTest, ATouchDuringTheCopyKeepsAVersionOfAnEarlierEra) {
 }
 
 TEST_F(RepartitionTest, ASloppyKeyspaceWaitsForItsHintsAndACancellationRestoresIt) {
-  FoundWith({.replication = client::Replication::kQuorum,
-             .partitions = 1,
-             .on_partition = client::OnPartition::kSloppy});
+  const client::Policy sloppy{.replication = client::Replication::kQuorum,
+                              .partitions = 1,
+                              .on_partition = client::OnPartition::kSloppy};
+  FoundWith(sloppy);
   WriteBulk();
   StartAndPause({.partitions = 2});
   EXPECT_FALSE(IsSloppy(Current().policy()));
+  EXPECT_TRUE(Await<client::CreateKeyspaceResult>([&](auto done) {
+                client_.core().CreateKeyspace(kExpiring, sloppy, {}, done);
+              }).ok());
   EXPECT_THAT(std::string(Ask({.partitions = 4}).status.message()), HasSubstr("--cancel"));
   EXPECT_TRUE(Ask({.cancel = true}).response.changed());
   AwaitEnd();

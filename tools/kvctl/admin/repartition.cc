@@ -19,6 +19,8 @@
 namespace quorate::kvctl {
 namespace {
 
+constexpr int kStaleReadsMax = 20;
+
 std::string CopyProgress(Context& context, client::Client* client, const std::string& name) {
   const auto listed = client->ListTasks(context.admin_options());
   const auto task = std::ranges::find_if(listed.tasks, [&name](const client::ClusterTask& each) {
@@ -120,13 +122,27 @@ void PrintCopy(Context& context, const Repartition& asked,
 }  // namespace
 
 int AwaitAnyCopy(Context& context, client::Client* client, const std::string& name) {
-  auto state = StateOfKeyspace(context, client, name);
-  auto& keyspaces = *state.response.mutable_keyspaces();
-  const auto found = std::ranges::find(keyspaces, name, &kv::v1::Keyspace::name);
-  if (!state.ok()) {
-    return context.Fail(state);
+  for (int reads = 1;; ++reads) {
+    const auto state = StateOfKeyspace(context, client, name);
+    const auto& keyspaces = state.response.keyspaces();
+    const auto found = std::ranges::find(keyspaces, name, &kv::v1::Keyspace::name);
+    if (!state.ok() || found == keyspaces.end()) {
+      return state.ok() ? kExitDone : context.Fail(state);
+    }
+    // That node may lag. The meta leader answers an empty change with the newest state.
+    kv::v1::AlterKeyspaceRequest request;
+    request.set_name(name);
+    request.set_policy_epoch(found->policy_epoch());
+    *request.mutable_policy() = found->has_change() ? found->change().to() : found->policy();
+    auto newest = CallMetaLeader(client, request, context.admin_options(/*dry_run=*/true));
+    if (newest.ok()) {
+      return AwaitCopy(context, client, newest.response.mutable_keyspace());
+    }
+    if (ReasonOf(newest.status) != kv::v1::REASON_STALE_EPOCH || reads == kStaleReadsMax) {
+      return context.Fail(newest);
+    }
+    std::this_thread::sleep_for(kPollInterval);
   }
-  return found == keyspaces.end() ? kExitDone : AwaitCopy(context, client, &*found);
 }
 
 int RunRepartition(Context& context, client::Client* client, const Repartition& asked) {
