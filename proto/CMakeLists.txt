@@ -1,5 +1,5 @@
 quorate_proto(quorate_proto_kv PROTOS kv/v1/placement.proto kv/v1/receipt.proto
-  kv/v1/errors.proto kv/v1/rpc_status.proto kv/v1/measurements.proto)
+  kv/v1/errors.proto kv/v1/rpc_status.proto)
 quorate_proto(quorate_proto_kv_service GRPC PROTOS kv/v1/key_value.proto kv/v1/admin.proto
   DEPENDS quorate_proto_kv)
 quorate_proto(quorate_proto_internal PROTOS internal/v1/cluster_state.proto internal/v1/command.proto

@@ -1,7 +1,7 @@
 #ifndef PROTO_KEYSPACE_LOAD_H_
 #define PROTO_KEYSPACE_LOAD_H_
 
-#include "kv/v1/measurements.pb.h"
+#include "kv/v1/receipt.pb.h"
 
 namespace quorate {
 

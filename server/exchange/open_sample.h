@@ -7,7 +7,7 @@
 #include <string>
 
 #include "internal/v1/peer.pb.h"
-#include "kv/v1/measurements.pb.h"
+#include "kv/v1/receipt.pb.h"
 #include "server/exchange/clock_offset.h"
 
 namespace quorate {

@@ -13,7 +13,6 @@
 #include <vector>
 
 #include "common/mutex.h"
-#include "kv/v1/measurements.pb.h"
 #include "kv/v1/receipt.pb.h"
 #include "server/cluster/state/cluster_view.h"
 #include "server/exchange/note_exchange.h"

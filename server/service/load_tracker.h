@@ -12,8 +12,8 @@
 
 #include "common/executor.h"
 #include "common/mutex.h"
-#include "kv/v1/measurements.pb.h"
 #include "kv/v1/placement.pb.h"
+#include "kv/v1/receipt.pb.h"
 
 namespace quorate {
 

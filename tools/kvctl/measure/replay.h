@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "kv/v1/measurements.pb.h"
+#include "kv/v1/receipt.pb.h"
 #include "quorate/cluster.h"
 #include "tools/kvctl/measure/distribution.h"
 
