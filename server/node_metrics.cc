@@ -6,6 +6,7 @@
 
 #include "fmt/format.h"
 #include "kv/v1/admin.pb.h"
+#include "proto/keyspace_settings.h"
 #include "rocksdb/env.h"
 #include "server/cluster/state/partition_counts.h"
 #include "server/cluster/state/state_lookup.h"
@@ -308,8 +309,9 @@ void NodeMetrics::AddCluster() {
   };
   of_view("quorate_cluster_epoch", "Version of the cluster state that this node has.",
           [](const ClusterView& view) { return view.epoch(); });
-  of_view("quorate_keyspaces", "Keyspaces of the cluster.",
-          [](const ClusterView& view) { return view.state().keyspaces_size(); });
+  of_view("quorate_keyspaces", "Keyspaces of the cluster.", [](const ClusterView& view) {
+    return std::ranges::count(view.state().keyspaces(), false, IsHidden);
+  });
   Add({.name = "quorate_partitions",
        .help = "Partitions by how many of their replicas are on live nodes: all, some or none.",
        .labels = {"replicas"}},

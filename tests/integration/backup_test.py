@@ -209,6 +209,7 @@ class BackupTest(ClusterTest):
         told = self.kvctl("keyspace", "drop", "orders", "--yes", output="plain").errors
         self.assertRegex(" ".join(told.split()), "stays for 24h.*keyspace purge orders")
         self.kvctl("get", "orders", "k", code=NOT_FOUND)
+        self.assertIn("quorate_keyspaces 0", self.cluster.nodes[0].get("/metrics")[1].splitlines())
         self.kvctl("keyspace", "undrop", *self.hidden())
         self.kvctl("keyspace", "clone", "orders", "copy", "--partitions", "1")
         self.assertEqual([self.cluster.export(name) for name in ("orders", "copy")], [{"k": "v"}] * 2)
