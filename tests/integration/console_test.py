@@ -199,6 +199,25 @@ class ConsoleTest(BrowserTest):
         self.open(self.url)
         self.see("backup of notes")
 
+    def test_it_shows_a_move_until_it_ends(self):
+        nodes = self.new_cluster(4)
+        nodes.start_and_init()
+        wait_until(lambda: len(nodes.status()["meta_nodes"]) == 3, PATIENCE_S, "three voters")
+        nodes.create_keyspace("one", "--partitions", "1")
+        held = [each["node"] for each in nodes.kvctl_again("partition", "describe", "one", "0").json()["replicas"]]
+        spare = next(each for each in nodes.status()["nodes"] if each["id"] not in held)
+        target = next(node for node in nodes.nodes if node.address == spare["address"])
+        target.kill()  # so that the move stays open
+        self.assert_code(DONE, nodes.kvctl_again("partition", "move", "one", "0", "--from", str(held[0]),
+                                                 "--to", str(spare["id"])))
+        self.open(self.serve(nodes.kvctl_command("console"))[1]["url"])
+        self.see("move one/0", "li")
+        drawn = ".ring .move:not([d=''])"
+        self.wait(lambda: len(self.texts(drawn)) == 2, "the ring marks the partition and its way")
+        target.start()
+        self.see("No move, copy or backup is running")
+        self.wait(lambda: not self.texts(drawn), "the marks are gone")
+
     def test_a_hundred_nodes_by_keyboard_in_both_themes(self):
         self.open(self.url)
         self.see("Node 1")
