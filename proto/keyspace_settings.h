@@ -16,10 +16,14 @@ namespace quorate {
 
 inline constexpr uint32_t kPartitionsDefault = 16;
 inline constexpr uint32_t kReplicasDefault = 3;
+inline constexpr uint32_t kReplicasMax = 7;
 inline constexpr uint32_t kValueBytesDefault = 1u << 20;
 inline constexpr uint32_t kValueBytesMax = 16u << 20;
 inline constexpr uint32_t kStalenessBoundMsDefault = 5'000;
 inline constexpr uint32_t kStalenessBoundMsMax = 3'600'000;
+// Limits of the wait before a quorum read asks further owners. `kvctl tune` replays them.
+inline constexpr uint32_t kHedgeMsMin = 1;
+inline constexpr uint32_t kHedgeMsMax = 50;
 
 // One field of kv.v1.KeyspacePolicy. Its value is a number here, and 0 means that it is not set.
 struct KeyspaceSetting {

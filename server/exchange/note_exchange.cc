@@ -15,7 +15,7 @@ using internal::v1::NotesRequest;
 using internal::v1::NotesResponse;
 using internal::v1::WriteNote;
 
-constexpr Duration kLookTimeout = std::chrono::seconds(2);
+constexpr Duration kReadTimeout = std::chrono::seconds(2);
 
 bool Shows(const ReadAnswer& read, const NoteQuery& query) {
   if (query.seen().empty()) {
@@ -62,10 +62,10 @@ void NoteExchange::OnEnvelope(internal::v1::Envelope envelope) {
 NotesResponse NoteExchange::Serve(const NotesRequest& request) {
   NotesResponse response;
   for (const NoteQuery& query : request.queries()) {
-    WriteNote& told = (*response.mutable_notes())[query.id()];
-    notes_->Visit(query.id(), [&told](const WriteNote& note) { told = note; });
-    if (told.visible_ns() == 0) {
-      Look(query);
+    WriteNote& answer = (*response.mutable_notes())[query.id()];
+    notes_->Visit(query.id(), [&answer](const WriteNote& note) { answer = note; });
+    if (answer.visible_ns() == 0) {
+      ReadReplica(query);
     }
   }
   response.set_nonce(nonce_);
@@ -73,11 +73,11 @@ NotesResponse NoteExchange::Serve(const NotesRequest& request) {
   return response;
 }
 
-void NoteExchange::Look(NoteQuery query) {
+void NoteExchange::ReadReplica(NoteQuery query) {
   const GroupId group(query.group_id());
   std::string key = query.key();
   const MonotonicTime begun = clock_->Now();
-  host_->GetApplied(group, std::move(key), 0, {.deadline = begun + kLookTimeout, .sampled = true},
+  host_->GetApplied(group, std::move(key), 0, {.deadline = begun + kReadTimeout, .sampled = true},
                     [this, begun, query = std::move(query)](absl::StatusOr<ReadAnswer> read) {
                       if (!read.ok()) {
                         return;
@@ -101,7 +101,7 @@ void NoteExchange::NoteMerge(const internal::v1::OwnerRequest& request,
   // Read repair, or a later write, may have been faster.
   NoteQuery query = QueryOf(request);
   query.set_group_id(GroupOfOwner(ReplicaId(request.owner())).value());
-  Look(std::move(query));
+  ReadReplica(std::move(query));
   *done = [this, id, reply = std::move(*done)](internal::v1::OwnerAnswer answer) mutable {
     const MonotonicTime now = clock_->Now();
     notes_->Visit(id, [&](WriteNote& note) {

@@ -41,7 +41,7 @@ class NoteExchange : public EnvelopeReceiver {
  private:
   [[nodiscard]] internal::v1::NotesResponse Serve(const internal::v1::NotesRequest& request);
   // Reads the replica, and notes whether it shows the write.
-  void Look(internal::v1::NoteQuery query);
+  void ReadReplica(internal::v1::NoteQuery query);
 
   const Clock* const clock_;
   ReplicaHost* const host_;

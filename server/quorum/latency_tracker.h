@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 
+#include "proto/keyspace_settings.h"
 #include "server/runtime/runtime.h"
 
 namespace quorate {
@@ -22,7 +23,7 @@ class LatencyTracker {
  private:
   static constexpr size_t kKept = 128;
   // Most answers are faster than this, and hedging them would cost more than it saves.
-  static constexpr Duration kLeast = std::chrono::milliseconds(1);
+  static constexpr Duration kLeast = std::chrono::milliseconds(kHedgeMsMin);
 
   std::array<std::atomic<int64_t>, kKept> times_{};  // ns; a torn set of them does no harm
   std::atomic<uint64_t> recorded_{0};

@@ -11,6 +11,7 @@
 #include "absl/status/statusor.h"
 #include "common/mutex.h"
 #include "internal/v1/peer.pb.h"
+#include "proto/keyspace_settings.h"
 #include "server/quorum/quorum_partition.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/version.h"
@@ -84,7 +85,7 @@ class OwnerRound : public std::enable_shared_from_this<OwnerRound> {
 
  private:
   // The other owners are asked after this much silence. Reads may hedge sooner (LatencyTracker).
-  static constexpr Duration kHedgeDelay = std::chrono::milliseconds(50);
+  static constexpr Duration kHedgeDelay = std::chrono::milliseconds(kHedgeMsMax);
   // A request counts as lost after this timeout, which doubles each time. Probes are cheap, so
   // theirs grows only to kProbeIntervalMax.
   static constexpr Duration kAnswerTimeout = std::chrono::milliseconds(250);

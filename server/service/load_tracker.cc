@@ -14,12 +14,12 @@ namespace {
 
 using kv::v1::Rates;
 
-// Under an even load, a key that chance has drawn once or twice would seem to be a busy one.
+// Under an even load, a key that chance has sample once or twice would seem to be a busy one.
 constexpr int kDrawsOfABusyKey = 3;
 
-void Count(LoadTracker::Drawn drawn, Rates* counts) {
-  drawn.write ? counts->set_writes(counts->writes() + drawn.weight)
-              : counts->set_reads(counts->reads() + drawn.weight);
+void Count(LoadTracker::Sample sample, Rates* counts) {
+  sample.write ? counts->set_writes(counts->writes() + sample.weight)
+               : counts->set_reads(counts->reads() + sample.weight);
 }
 
 // Rounds up to four significant bits.
@@ -42,16 +42,16 @@ LoadTracker::Counts& LoadTracker::CountsOf(uint64_t keyspace_id) {
 }
 
 void LoadTracker::AddOperation(const kv::v1::Keyspace& keyspace,
-                               std::optional<std::string_view> key, Drawn drawn) {
+                               std::optional<std::string_view> key, Sample sample) {
   const MutexLock lock(&mutex_);
   Counts& counts = CountsOf(keyspace.keyspace_id());
-  Count(drawn, counts.load.mutable_rates());
+  Count(sample, counts.load.mutable_rates());
   if (!key) {
     return;
   }
   const uint32_t partition =
       PartitionOfKey(*key, RoutingRuleOf(keyspace), keyspace.policy().partitions());
-  Count(drawn, &(*counts.load.mutable_partitions())[partition]);
+  Count(sample, &(*counts.load.mutable_partitions())[partition]);
   const uint64_t hash = RoutingHash(*key);
   auto found =
       std::ranges::find(counts.keys, hash, [](const Counted& each) { return each.key.hash(); });
@@ -66,17 +66,17 @@ void LoadTracker::AddOperation(const kv::v1::Keyspace& keyspace,
     found->key.set_hash(hash);
     found->key.set_partition(partition);
   }
-  found->count += drawn.weight;
-  found->draws += drawn.weight == 1 ? kDrawsOfABusyKey : 1;  // with weight 1 the count is exact
-  Count(drawn, found->key.mutable_rates());
+  found->count += sample.weight;
+  found->draws += sample.weight == 1 ? kDrawsOfABusyKey : 1;  // with weight 1 the count is exact
+  Count(sample, found->key.mutable_rates());
 }
 
-void LoadTracker::AddAnswer(uint64_t keyspace_id, Drawn drawn, Duration latency, bool failed) {
+void LoadTracker::AddAnswer(uint64_t keyspace_id, Sample sample, Duration latency, bool failed) {
   const MutexLock lock(&mutex_);
   kv::v1::KeyspaceLoad& load = CountsOf(keyspace_id).load;
-  auto& latencies = drawn.write ? *load.mutable_write_latencies() : *load.mutable_read_latencies();
-  latencies[LatencyBucket(latency)] += drawn.weight;
-  load.set_failures(load.failures() + (failed ? drawn.weight : 0));
+  auto& latencies = sample.write ? *load.mutable_write_latencies() : *load.mutable_read_latencies();
+  latencies[LatencyBucket(latency)] += sample.weight;
+  load.set_failures(load.failures() + (failed ? sample.weight : 0));
 }
 
 std::optional<kv::v1::KeyspaceLoad> LoadTracker::LoadOf(const kv::v1::Keyspace& keyspace) const {

@@ -30,7 +30,7 @@ class LoadTracker {
   static constexpr Duration kHalfWindow = std::chrono::seconds(5);
 
   // Stands for `weight` operations or requests.
-  struct Drawn {
+  struct Sample {
     bool write = false;
     double weight = 1;
   };
@@ -39,8 +39,8 @@ class LoadTracker {
 
   // A scan has no key.
   void AddOperation(const kv::v1::Keyspace& keyspace, std::optional<std::string_view> key,
-                    Drawn drawn);
-  void AddAnswer(uint64_t keyspace_id, Drawn drawn, Duration latency, bool failed);
+                    Sample sample);
+  void AddAnswer(uint64_t keyspace_id, Sample sample, Duration latency, bool failed);
 
   // Returns nullopt if the keyspace has had no request.
   [[nodiscard]] std::optional<kv::v1::KeyspaceLoad> LoadOf(const kv::v1::Keyspace& keyspace) const;

@@ -56,9 +56,9 @@ void MeasuredService::Track(const Rpc<Request>& rpc, double weight, MonotonicTim
   if (keyspace == nullptr) {
     return;
   }
-  LoadTracker::Drawn drawn{.write = kMethodOf<Request>.writes(), .weight = weight};
+  LoadTracker::Sample sample{.write = kMethodOf<Request>.writes(), .weight = weight};
   if constexpr (requires { request.operations(); }) {
-    drawn.write = std::ranges::any_of(request.operations(), IsWrite);
+    sample.write = std::ranges::any_of(request.operations(), IsWrite);
     // The guard has authorised no more operations of a transaction than it may have.
     const int size =
         std::min(request.operations_size(), std::is_same_v<Request, kv::v1::TransactRequest>
@@ -75,14 +75,14 @@ void MeasuredService::Track(const Rpc<Request>& rpc, double weight, MonotonicTim
       }
     }
   } else if constexpr (requires { request.key(); }) {
-    load_->AddOperation(*keyspace, request.key(), drawn);
+    load_->AddOperation(*keyspace, request.key(), sample);
   } else {
-    load_->AddOperation(*keyspace, std::nullopt, drawn);
+    load_->AddOperation(*keyspace, std::nullopt, sample);
   }
-  rpc.done = [this, drawn, now, id = keyspace->keyspace_id(),
+  rpc.done = [this, sample, now, id = keyspace->keyspace_id(),
               reply = std::move(rpc.done)](absl::StatusOr<ResponseOf<Request>> answer) mutable {
     const kv::v1::Reason reason = ReasonOf(answer.status());
-    load_->AddAnswer(id, drawn, context_->clock->Now() - now,
+    load_->AddAnswer(id, sample, context_->clock->Now() - now,
                      !answer.ok() && reason != kv::v1::REASON_KEY_NOT_FOUND &&
                          reason != kv::v1::REASON_CONDITION_FALSE);
     reply(std::move(answer));

@@ -4,8 +4,8 @@
 //
 // The era comes from a cluster-wide counter and is raised whenever a partition's history may not
 // continue. The stamp is a hybrid logical clock (Kulkarni et al., OPODIS 2014): 48 bits of
-// milliseconds since the epoch and a 16-bit counter. The tie is zero in raft keyspaces and unique
-// per writer in quorum keyspaces.
+// milliseconds since the epoch and a 16-bit counter. The tie is unique per writer in quorum
+// keyspaces. Writes to raft keyspaces have zero, but records that were copied into one keep theirs.
 //
 // Pure values and functions; any thread.
 #ifndef SERVER_STORAGE_VERSION_H_

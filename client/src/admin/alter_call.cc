@@ -90,7 +90,7 @@ template <class T>
 std::optional<T> WhereNeeded(std::optional<T> wanted, std::optional<T> Policy::* knob,
                              const KeyspaceInfo& keyspace) {
   constexpr T kOff{};
-  const std::optional<T> coming = (keyspace.change ? keyspace.change->to : keyspace.policy).*knob;
+  const std::optional<T> coming = TargetPolicy(keyspace).*knob;
   if (keyspace.policy.*knob || coming || (keyspace.change && keyspace.change->from.*knob)) {
     return wanted.value_or(coming.value_or(kOff));
   }
@@ -168,7 +168,7 @@ void AlterCall::OnState(const ClusterStateResult& read) {
   // revert that change.
   SendAlteration(parts_,
                  {.name = spec_.name,
-                  .policy = Altered(found->change ? found->change->to : found->policy, knobs),
+                  .policy = Altered(TargetPolicy(*found), knobs),
                   .policy_epoch = found->policy_epoch,
                   .dry_run = spec_.dry_run,
                   .deadline = spec_.deadline},

@@ -37,6 +37,11 @@ void SetKnob(std::string_view name, uint64_t value, PolicyKnobs* knobs);
 [[nodiscard]] Policy PolicyOf(const kv::v1::KeyspacePolicy& wire);
 void ToWire(const Policy& policy, kv::v1::KeyspacePolicy* wire);
 
+// Returns the policy that the keyspace has, or is changing to.
+[[nodiscard]] inline const Policy& TargetPolicy(const KeyspaceInfo& keyspace) {
+  return keyspace.change ? keyspace.change->to : keyspace.policy;
+}
+
 // Returns how many of `replicas` owners a quorum of this size needs.
 [[nodiscard]] uint32_t OwnersIn(QuorumSize size, uint32_t replicas);
 // Returns whether a read is guaranteed to see every write that was acknowledged before it began.

@@ -21,9 +21,6 @@ using internal::v1::ClusterState;
 using kv::v1::PartitionPlacement;
 using kv::v1::ReplicaRef;
 
-// No cluster needs more, so a larger number indicates a faulty plan.
-constexpr int kReplicasMax = 7;
-
 struct KeyspacePlace {
   kv::v1::Keyspace* keyspace = nullptr;
   PartitionPlacement* placement = nullptr;
@@ -141,7 +138,7 @@ absl::Status CheckLeaving(const PartitionPlacement& placement, const BeginMove& 
 // group.
 bool IsSizeAllowed(const ClusterState& state, const PartitionPlacement& placement, int after) {
   if (placement.group_id() == kMetaGroup.value()) {
-    return after >= 1 && after <= kReplicasMax;
+    return after >= 1 && std::cmp_less_equal(after, kReplicasMax);
   }
   const auto wanted = static_cast<int>(ReplicasWanted(state, placement.group_id()));
   return after >= std::min(placement.replicas_size(), wanted) &&

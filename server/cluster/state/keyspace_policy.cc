@@ -28,9 +28,9 @@ absl::Status CheckQuorum(const KeyspacePolicy& policy, std::string_view field,
 
 absl::Status CheckQuorumKeyspace(const KeyspacePolicy& policy) {
   const uint32_t replicas = policy.replicas();
-  if (replicas > kQuorumReplicasMax) {
+  if (replicas > kReplicasMax) {
     return InvalidField("policy.replicas",
-                        fmt::format("must be 1 to {}, not {}", kQuorumReplicasMax, replicas));
+                        fmt::format("must be 1 to {}, not {}", kReplicasMax, replicas));
   }
   for (const auto& [field, size] : {std::pair("policy.read_quorum", policy.read_quorum()),
                                     std::pair("policy.write_quorum", policy.write_quorum())}) {
@@ -203,7 +203,7 @@ uint32_t OwnersIn(kv::v1::QuorumSize size, uint32_t replicas) {
 }
 
 absl::Status CheckRaftReplicas(uint32_t replicas) {
-  return replicas % 2 == 1 && replicas <= 7
+  return replicas % 2 == 1 && replicas <= kReplicasMax
              ? absl::OkStatus()
              : InvalidField("policy.replicas",
                             fmt::format("must be 1, 3, 5 or 7, not {}", replicas));

@@ -14,7 +14,6 @@
 namespace quorate {
 
 inline constexpr uint32_t kPartitionsMax = 4096;
-inline constexpr uint32_t kQuorumReplicasMax = 7;
 inline constexpr uint32_t kSiblingValueBytesMax = 2u << 20;
 inline constexpr size_t kKeyspaceNameBytesMax = 64;
 

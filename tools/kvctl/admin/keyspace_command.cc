@@ -1,5 +1,4 @@
 #include <algorithm>
-#include <array>
 #include <cstdio>
 #include <map>
 #include <optional>
@@ -11,6 +10,7 @@
 
 #include <vector>
 
+#include "client/src/admin/policy_knobs.h"
 #include "client/src/convert.h"
 #include "fmt/format.h"
 #include "fmt/ranges.h"
@@ -44,8 +44,23 @@ struct KeyspaceFlags {
 
 // Beside the longest name of a property.
 constexpr size_t kValueWidth = 60;
-constexpr std::array kKindNames = {"visible", "restoring", "copying", "former", "dropped"};
 constexpr std::string_view kReplacedChange = "another keyspace alter replaced this change";
+
+const char* StateNameOf(const kv::v1::Keyspace& keyspace) {
+  switch (KindOf(keyspace)) {
+    case KeyspaceKind::kVisible:
+      return "visible";
+    case KeyspaceKind::kRestoring:
+      return "restoring";
+    case KeyspaceKind::kCopyTarget:
+      return "copying";
+    case KeyspaceKind::kFormer:
+      return "former";
+    case KeyspaceKind::kDropped:
+      break;
+  }
+  return keyspace.keep_ms() == 0 ? "erasing" : "dropped";
+}
 
 // The policy with what it means, one property a row.
 void PrintDescription(Context& context, const client::KeyspaceInfo& keyspace, Json json) {
@@ -256,7 +271,7 @@ int RunKeyspaceAlter(Context& context, client::Client* client, const KeyspaceFla
     if (!planned.ok()) {
       return context.Fail(planned);
     }
-    if (IsNonAtomicQuorum(TargetPolicy(planned.keyspace))) {
+    if (IsNonAtomicQuorum(client::TargetPolicy(planned.keyspace))) {
       return RefuseLinearizable(context);
     }
   }
@@ -267,7 +282,7 @@ int RunKeyspaceAlter(Context& context, client::Client* client, const KeyspaceFla
     return context.Fail(result);
   }
   const client::Policy from = result.from;
-  const client::Policy to = TargetPolicy(result.keyspace);
+  const client::Policy to = client::TargetPolicy(result.keyspace);
   options.dry_run = true;
   WaitNotice notice(context);
   while (flags.wait && !flags.dry_run && result.keyspace.change) {
@@ -299,12 +314,11 @@ int ListHiddenKeyspaces(Context& context, client::Client* client) {
   Json all = Json::array();
   for (const kv::v1::Keyspace& keyspace : state.response.keyspaces()) {
     if (IsHidden(keyspace)) {
-      const char* const what = IsDropped(keyspace) && keyspace.keep_ms() == 0
-                                   ? "erasing"
-                                   : kKindNames.at(static_cast<size_t>(KindOf(keyspace)));
-      table.Add({keyspace.name(), what,
+      table.Add({keyspace.name(), StateNameOf(keyspace),
                  keyspace.keep_ms() == 0 ? "-" : DurationText(keyspace.keep_ms())});
-      all.push_back({{"name", keyspace.name()}, {"state", what}, {"keep_ms", keyspace.keep_ms()}});
+      all.push_back({{"name", keyspace.name()},
+                     {"state", StateNameOf(keyspace)},
+                     {"keep_ms", keyspace.keep_ms()}});
     }
   }
   context.Print(table, {{"keyspaces", std::move(all)}}, "keyspaces");

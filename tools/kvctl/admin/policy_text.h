@@ -28,11 +28,6 @@ absl::StatusOr<std::chrono::milliseconds> StalenessBoundOf(std::string_view text
 std::string_view NameOf(client::LeaseUse lease);
 std::string_view NameOf(client::ReplicaRole role);
 
-// Returns the policy that the keyspace has, or is changing to.
-inline const client::Policy& TargetPolicy(const client::KeyspaceInfo& keyspace) {
-  return keyspace.change ? keyspace.change->to : keyspace.policy;
-}
-
 // Returns the name, id, policy settings and partition counts.
 Json KeyspaceJson(const client::KeyspaceInfo& keyspace);
 // Returns what `keyspace describe` adds to that: the PACELC class, costs and guarantees.

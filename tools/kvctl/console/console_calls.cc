@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/src/admin/policy_knobs.h"
 #include "common/encoding.h"
 #include "common/mutex.h"
 #include "tools/kvctl/admin/health.h"
@@ -128,18 +129,13 @@ Json AnswerCluster(Context& context, ClusterPoller* poller, const Json& request)
   for (Json& row : json["load"]["keys"]) {
     row["key"] = Printable(FromBase64(row["key_b64"].get<std::string>()).value_or(""));
   }
-  json["settings_form"] = is_detailed ? SettingsForm(TargetPolicy(*chosen)) : Json::array();
+  json["settings_form"] = is_detailed ? SettingsForm(client::TargetPolicy(*chosen)) : Json::array();
   return json;
 }
 
 Json AnswerTuning(Context& context, const Json& request) {
-  client::Client* const client = context.Connect();
-  const auto state = client->GetClusterState(context.admin_options());
-  if (!state.ok()) {
-    return ErrorJson(state);
-  }
   const SamplesResult result = AskSamples(
-      context, client, state.state, request.at("keyspace"),
+      context, context.Connect(), request.at("keyspace"),
       std::chrono::milliseconds(request.at("window_ms").get<uint32_t>()), kConsoleSamplesMax);
   if (!result.ok()) {
     return ErrorJson(result);

@@ -63,7 +63,7 @@ absl::StatusOr<client::PolicyKnobs> KnobsOfForm(const Json& settings) {
     if (setting == KeyspaceSettings().end() || !setting->can_be_altered()) {
       return absl::InvalidArgumentError(fmt::format("the console cannot change {}", name));
     }
-    const std::vector<std::string> choices = ChoicesOf(*setting, /*replicas=*/7);
+    const std::vector<std::string> choices = ChoicesOf(*setting, kReplicasMax);
     if (!choices.empty() && std::ranges::find(choices, text) == choices.end()) {
       return absl::InvalidArgumentError(fmt::format("{} cannot be '{}'", name, text));
     }
@@ -113,7 +113,7 @@ Json AnswerAlter(Context& context, const Json& request) {
   if (!state.ok() || keyspace == nullptr) {
     return state.ok() ? ErrorJson(NoKeyspace(name)) : ErrorJson(state);
   }
-  const client::Policy& present = TargetPolicy(*keyspace);
+  const client::Policy& present = client::TargetPolicy(*keyspace);
   const client::Policy to = client::Altered(present, *knobs);
   // Not the policy's epoch, which also changes when tombstones are purged.
   const std::string from =

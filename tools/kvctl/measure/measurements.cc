@@ -40,8 +40,13 @@ client::Result AskEachNode(client::Client* client, std::vector<client::Node> nod
 }  // namespace
 
 SamplesResult AskSamples(const Context& context, client::Client* client,
-                         const client::ClusterState& state, const std::string& keyspace,
-                         std::chrono::milliseconds window, uint32_t most) {
+                         const std::string& keyspace, std::chrono::milliseconds window,
+                         uint32_t most) {
+  const client::ClusterStateResult fetched = client->GetClusterState(context.admin_options());
+  if (!fetched.ok()) {
+    return {fetched, {}};
+  }
+  const client::ClusterState& state = fetched.state;
   SamplesResult result;
   const client::KeyspaceInfo* const found = FindKeyspace(state, keyspace);
   if (found == nullptr) {

@@ -19,9 +19,6 @@ using kv::v1::RequestSample;
 // Each write is paired with several reads, as long as that gives at most about this many pairs.
 constexpr size_t kPairsMax = 60'000;
 constexpr size_t kReadsOfAWriteMax = 32;
-// The limits of a coordinator's delay before it asks more owners (server/quorum/owner_round.h).
-constexpr double kHedgeMsMin = 1;
-constexpr double kHedgeMsMax = 50;
 
 double Ms(uint32_t micros, bool is_known = true) { return is_known ? micros / 1000.0 : kNever; }
 double RoundTripMs(const ReplicaSample& to) { return Ms(to.answered_us(), to.has_answered_us()); }
@@ -138,7 +135,7 @@ std::vector<ReadPath> ReplayReads(const std::vector<RequestSample>& reads, const
       round_trips.Add(RoundTripMs(*ReplicaAt(read, node)), read.weight());
     }
   }
-  const double hedge = std::clamp(round_trips.Percentile(0.95), kHedgeMsMin, kHedgeMsMax);
+  const double hedge = std::clamp<double>(round_trips.Percentile(0.95), kHedgeMsMin, kHedgeMsMax);
   std::vector<ReadPath> paths;
   paths.reserve(reads.size());
   for (const RequestSample& read : reads) {
@@ -151,7 +148,7 @@ std::vector<ReadPath> ReplayReads(const std::vector<RequestSample>& reads, const
 
 // Stands in for sampled reads: one that begins at the write's `turn`-th replica, over the links
 // that the write has measured.
-RequestSample ReadLike(const RequestSample& write, size_t turn, uint32_t replicas) {
+RequestSample AssumedRead(const RequestSample& write, size_t turn, uint32_t replicas) {
   const ReplicaSample& own = write.replicas(static_cast<int>(
       turn % std::min<size_t>(replicas, static_cast<size_t>(write.replicas_size()))));
   RequestSample read;
@@ -332,12 +329,12 @@ double ResolutionOf(const Samples& samples) {
 Behaviour Replay(const Samples& samples, const Policy& policy) {
   const Policy& present = samples.keyspace.policy;
   const bool is_present = policy == present;
-  std::vector<RequestSample> like_writes;
-  like_writes.reserve(samples.writes.size());
+  std::vector<RequestSample> assumed_reads;
+  assumed_reads.reserve(samples.writes.size());
   for (const RequestSample& write : samples.writes) {
-    like_writes.push_back(ReadLike(write, like_writes.size(), policy.replicas));
+    assumed_reads.push_back(AssumedRead(write, assumed_reads.size(), policy.replicas));
   }
-  const std::vector<ReadPath> assumed = ReplayReads(like_writes, policy, policy);
+  const std::vector<ReadPath> assumed = ReplayReads(assumed_reads, policy, policy);
   std::vector<ReadPath> measured;
   std::ranges::transform(samples.reads, std::back_inserter(measured), AsMeasured);
   const bool reads_alike = policy.read == present.read && policy.lease == present.lease &&

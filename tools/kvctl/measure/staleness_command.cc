@@ -36,11 +36,7 @@ Option::Parse MillisecondsInto(double* target, double least, double most, const 
 }
 
 SamplesResult FetchSamples(Context& context, client::Client* client, const StalenessFlags& flags) {
-  const auto state = client->GetClusterState(context.admin_options());
-  if (!state.ok()) {
-    return {state, {}};
-  }
-  return AskSamples(context, client, state.state, flags.keyspace,
+  return AskSamples(context, client, flags.keyspace,
                     std::chrono::milliseconds(static_cast<int64_t>(flags.window_ms)),
                     kSamplesAskedMax);
 }
