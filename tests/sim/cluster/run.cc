@@ -300,8 +300,10 @@ class Runner {
   // Within 10 virtual seconds each group has one leader and all replicas are equal. Owners of
   // quorum partitions have 17: questions to a node that has just died hold repair up for 5, the
   // next look comes within 3, and what is written after the first look of a DigestTracker is left
-  // to a second one, of 4.5 each.
+  // to a second one, of 4.5 each. A plan that paces snapshots adds the time that their bytes need.
   void AwaitAgreement() {
+    const auto sent = [this] { return cluster_.Sum("quorate_snapshot_sent_bytes_total"); };
+    const uint64_t sent_before = sent();
     seconds allowed(10);
     std::string missing = "never asked";
     while (scheduler_.Now() < healed_at_ + allowed && Fine()) {
@@ -317,6 +319,10 @@ class Runner {
         return;
       }
       allowed = seconds(agreement.waits_for_repair ? 17 : 10);
+      if (const uint64_t rate = plan_.knobs.snapshot_rate; rate > 0) {
+        // With a limit, so that snapshots that are repeated for ever still fail the run.
+        allowed += seconds(std::min<uint64_t>((sent() - sent_before) / rate, 30));
+      }
       scheduler_.RunFor(milliseconds(250));
     }
     if (Fine()) {
