@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "proto/error_detail.h"
 #include "tests/sim/cluster/node_repair.h"
 #include "tests/sim/cluster/plan_words.h"
 
@@ -185,12 +186,14 @@ void MoveWorkload::Act(const ClusterState& state, const Task& task) {
                       : Transfer(state, partition, task);
 }
 
-void MoveWorkload::Transfer(const ClusterState& state, const Partition& partition,
-                            const Task& task) {
+// Asks `redirected_to` if that is not 0, and then follows no further redirect.
+void MoveWorkload::Transfer(const ClusterState& state, const Partition& partition, const Task& task,
+                            uint64_t redirected_to) {
   // A node names only the leaders of the partitions that it has a replica of.
   const auto known = state.leaders.find(partition.group_id);
-  const uint64_t leader =
-      known == state.leaders.end() ? partition.replicas.front().node_id : known->second;
+  const uint64_t leader = redirected_to != 0             ? redirected_to
+                          : known == state.leaders.end() ? partition.replicas.front().node_id
+                                                         : known->second;
   const auto at = std::find_if(state.nodes.begin(), state.nodes.end(),
                                [leader](const client::Node& node) { return node.id == leader; });
   const uint64_t to = partition.replicas[task.numbers[1] % partition.replicas.size()].node_id;
@@ -201,14 +204,17 @@ void MoveWorkload::Transfer(const ClusterState& state, const Partition& partitio
   ++transfers_;
   client_.core().TransferLeader(
       at->address, {.keyspace = context_.keyspace, .partition = partition.partition, .to_node = to},
-      Within(task.timeout),
-      [this, to, number = partition.partition](const client::TransferLeaderResult& result) {
+      Within(task.timeout), [=, this](const client::TransferLeaderResult& result) {
         --under_way_;
         CountWrite(result.outcome);
         transfers_finished_ += result.ok() ? 1 : 0;
         if (traced()) {
-          Trace(fmt::format("partition {} to be led by node id {}: {}", number, to,
+          Trace(fmt::format("partition {} to be led by node id {}: {}", partition.partition, to,
                             result.status.ToString()));
+        }
+        const auto detail = DetailOf(result.status);
+        if (detail && detail->leader().node_id() != 0 && redirected_to == 0 && !stopped()) {
+          Transfer(state, partition, task, detail->leader().node_id());
         }
       });
 }
