@@ -139,6 +139,15 @@ class KvbenchTest(ClusterTest):
         self.assert_code(REFUSED, result)
         self.assertIn("0 done", result.errors)
 
+    def test_a_key_with_too_many_siblings_is_not_tried_again(self):
+        self.cluster.create_keyspace("carts", "--replication", "quorum", "--conflict", "siblings", replicas=1)
+        for _ in range(32):
+            self.assert_code(DONE, self.cluster.kvctl_again("put", "carts", f"key-{0:012}", "v"))
+        result = self.on_quorate("load", "--keyspace", "carts", keys=1)
+        self.assert_code(REFUSED, result)
+        self.assertIn("too many concurrent values", result.errors)
+        self.assertEqual(result.json()["attempts_again"], 0)
+
     def test_missing_keyspace_and_wrong_lines(self):
         result = self.on_quorate("load", "--keyspace", "nowhere")
         self.assert_code(REFUSED, result)

@@ -160,7 +160,9 @@ class QuorateOperation : public UnaryOperation<QuorateStub, Message, Response> {
     if (kIsTransaction && IsConflict(Base::status())) {
       return Outcome::kConflict;
     }
-    if (!IsTransient(Base::status())) {
+    // Only a write with a context makes room for siblings, and kvbench sends none.
+    if (!IsTransient(Base::status()) ||
+        ReasonOf(FromGrpc(Base::status())) == kv::v1::REASON_TOO_MANY_SIBLINGS) {
       return Outcome::kFailed;
     }
     target_->NoteRefusal(partition_, Base::status());
