@@ -4,9 +4,12 @@ import asyncio
 import collections
 import contextlib
 import functools
+import itertools
 import os
 import random
+import statistics
 import threading
+import time
 from xml.etree import ElementTree
 
 import cluster
@@ -37,6 +40,7 @@ class Prober:
     def __init__(self, ports):
         self.idle = {port: [] for port in ports}
         self.seen = collections.defaultdict(list)
+        self.longest_ms = collections.defaultdict(list)  # the most that can lie between a write and its read
 
     async def ask(self, method, key):
         port = random.choice(list(self.idle))
@@ -51,14 +55,25 @@ class Prober:
     async def probe(self, number):
         after_ms = TIMES_MS[number % len(TIMES_MS)]
         await asyncio.sleep(random.uniform(0, PROBES / PROBES_A_SECOND))
+        begun = time.monotonic()
         if await self.ask("PUT", number) < 300:
             await asyncio.sleep(after_ms / 1000)
             self.seen[after_ms].append({200: 1, 404: 0}[await self.ask("GET", number)])
+            self.longest_ms[after_ms].append(1000 * (time.monotonic() - begun))
 
     async def run(self):
         await asyncio.gather(*map(self.probe, range(PROBES)))
         for _, writer in sum(self.idle.values(), []):
             writer.close()
+
+
+def estimate_at(curve, after_ms):
+    """Interpolates between the curve's points."""
+    for early, late in itertools.pairwise(sorted(curve)):
+        if after_ms < late:
+            share = (after_ms - early) / (late - early)
+            return (1 - share) * curve[early]["estimate"] + share * curve[late]["estimate"]
+    return 1
 
 
 class StalenessTest(ClusterTest):
@@ -97,7 +112,10 @@ class StalenessTest(ClusterTest):
         self.assertGreater(sum(map(len, prober.seen.values())), 0.99 * PROBES)
         self.assertLess(probed[0], 0.6)
         for after_ms, seen in probed.items():
-            self.assertAlmostEqual(curve[after_ms]["estimate"], seen, delta=0.1, msg=after_ms)
+            # On a busy machine the prober reads later than it means to, and so finds more writes.
+            most = statistics.mean(estimate_at(curve, longest) for longest in prober.longest_ms[after_ms])
+            self.assertGreater(seen, curve[after_ms]["estimate"] - 0.1, after_ms)
+            self.assertLess(seen, most + 0.1, after_ms)
         self.check_tune(nodes)
 
     def check_tune(self, nodes):
