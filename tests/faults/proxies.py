@@ -18,7 +18,6 @@ import cluster
 BESIDE = "QUORATE_TEST_BESIDE"  # in the environment of nodes, and of the clients beside them
 CHUNK = 1 << 16
 CHUNKS_MAX = 16  # on their way in one direction of a connection
-LOOK_S = 0.01
 REPEATED_S = 0.2  # Linux waits so long at least
 DELAY_S = (0.03, 0.07)
 
@@ -54,6 +53,7 @@ class Network:
     def __init__(self):
         self.faults = collections.Counter()  # (what, speaker, listener) → how many nemeses do that now
         self.changing = threading.Lock()  # them; the proxies only look
+        self.mended = asyncio.Event()  # wakes all that a cut holds back
         self.held_back = collections.Counter()  # listener → chunks
         self.speakers, self.looked_at, self.looking = {}, 0, asyncio.Lock()
         self.tasks = set()  # the loop holds them weakly
@@ -91,8 +91,10 @@ class Network:
                                      self.carry(back_reader, writer, listener, speaker))
 
     async def until_heard(self, speaker, listener):
+        """It does not poll: each attempt to connect during a cut waits here, and together they would stall all."""
         while self.faults["cut", speaker, listener]:
-            await asyncio.sleep(LOOK_S)
+            self.mended.clear()
+            await self.mended.wait()
 
     def time_needed(self, speaker, listener):
         seconds = 0
@@ -160,6 +162,7 @@ class ProxiedNode(cluster.Node):
             with self.network.changing:
                 for speaker in speakers:
                     self.network.faults[what, speaker.name, self.name] += by
+            self.network.loop.call_soon_threadsafe(self.network.mended.set)
         change(1)
         return lambda: change(-1)
 
