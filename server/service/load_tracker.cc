@@ -14,7 +14,7 @@ namespace {
 
 using kv::v1::Rates;
 
-// Under an even load, a key that chance has sample once or twice would seem to be a busy one.
+// Under an even load, a key that chance has drawn once or twice would seem to be a busy one.
 constexpr int kDrawsOfABusyKey = 3;
 
 void Count(LoadTracker::Sample sample, Rates* counts) {

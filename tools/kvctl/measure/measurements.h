@@ -21,7 +21,6 @@ struct SamplesResult : client::Result {
 };
 // `most` limits the samples of all nodes together.
 [[nodiscard]] SamplesResult AskSamples(const Context& context, client::Client* client,
-
                                        const std::string& keyspace,
                                        std::chrono::milliseconds window, uint32_t most);
 
