@@ -31,7 +31,7 @@ quorate_library(quorate_kvctl
           output/wait_notice.cc process/child_process.cc process/signals.cc process/supervisor.cc
           shell/complete_command.cc shell/completion.cc shell/shell_command.cc admin/drop_command.cc
           backup/backup_command.cc backup/backup_run.cc backup/backup_writer.cc backup/catalog.cc
-          backup/cluster_link.cc backup/cluster_reader.cc backup/file_names.cc backup/file_store.cc
+          admin/cluster_link.cc backup/cluster_reader.cc backup/file_names.cc backup/file_store.cc
           backup/libcurl.cc backup/manifest.cc backup/record_file.cc backup/record_loader.cc backup/restore.cc
           backup/restore_command.cc backup/s3_settings.cc backup/s3_signature.cc backup/s3_store.cc
           console/console_calls.cc console/console_command.cc console/console_server.cc

@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "tests/sim/cluster/sim_client.h"
-#include "tools/kvctl/backup/cluster_link.h"
+#include "tools/kvctl/admin/cluster_link.h"
 #include "tools/kvctl/backup/file_store.h"
 
 namespace quorate::sim {

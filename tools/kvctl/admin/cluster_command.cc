@@ -10,6 +10,7 @@
 #include "tools/kvctl/admin/node_statuses.h"
 #include "tools/kvctl/cli/commands.h"
 #include "tools/kvctl/output/json.h"
+#include "tools/kvctl/output/text_format.h"
 
 namespace quorate::kvctl {
 namespace {
@@ -83,6 +84,88 @@ void PrintClusterRecovery(Context& context, const ClusterRecoverFlags& flags,
   }
 }
 
+std::string_view ExtentName(Loss::Extent extent) {
+  return extent == Loss::Extent::kNothing      ? "nothing"
+         : extent == Loss::Extent::kSomeWrites ? "some writes"
+                                               : "everything";
+}
+
+bool Acts(const Recovery& recovery) {
+  return recovery.state_from != 0 || !recovery.to_remove.empty() ||
+         std::ranges::any_of(recovery.losses,
+                             [](const Loss& each) { return each.survivor.node_id != 0; });
+}
+
+void PrintLosses(Context& context, const Recovery& recovery, bool dry_run) {
+  Table table({"keyspace", "partition", "silent nodes", "goes on", "may lose"});
+  Json partitions = Json::array();
+  for (const Loss& loss : recovery.losses) {
+    const uint64_t from = loss.survivor.node_id;
+    table.Add({loss.keyspace, fmt::to_string(loss.partition),
+               fmt::format("{}", fmt::join(loss.silent_nodes, ",")),
+               loss.stays_down                            ? "stays down"
+               : loss.extent == Loss::Extent::kEverything ? "empty"
+               : from != 0                                ? fmt::format("from node {}", from)
+                                                          : "from its other owners",
+               std::string(ExtentName(loss.extent))});
+    partitions.push_back({{"keyspace", loss.keyspace},
+                          {"partition", loss.partition},
+                          {"silent_nodes", loss.silent_nodes},
+                          {"from_node", from == 0 ? Json() : Json(from)},
+                          {"may_lose", ExtentName(loss.extent)},
+                          {"stays_down", loss.stays_down}});
+  }
+  context.Print(table,
+                {{"changed", Acts(recovery) && !dry_run},
+                 {"state_from_node", recovery.state_from == 0 ? Json() : Json(recovery.state_from)},
+                 {"removed_nodes", recovery.to_remove},
+                 {"partitions", std::move(partitions)}});
+}
+
+void ExplainRecovery(Context& context, const NodeStatuses& nodes, const Recovery& recovery,
+                     bool dry_run) {
+  if (recovery.state_from != 0) {
+    context.Remark(
+        fmt::format("The cluster state {} recovered from node {}. Changes of it that "
+                    "this node has not seen (keyspaces, moves, nodes) are lost.",
+                    dry_run ? "would be" : "was", recovery.state_from));
+  }
+  if (!recovery.to_remove.empty()) {
+    context.Remark(fmt::format("{} for good, with all that no other node has: node {}.",
+                               dry_run ? "To be removed" : "Removed",
+                               fmt::join(recovery.to_remove, ", ")));
+  }
+  if (!Acts(recovery) && recovery.losses.empty()) {
+    context.Remark("Nothing has lost its majority.");
+  } else if (Acts(recovery) && !dry_run) {
+    context.Remark("next: start new nodes with --join, then kvctl health --wait 1h");
+    if (!nodes.state.settings.balance.value_or(false)) {
+      context.Remark("next: kvctl cluster set --balance on, or all leaders stay on the survivors");
+    }
+  }
+}
+
+// Prints what `--all` did, and returns the exit code.
+int ReportRecovery(Context& context, const NodeStatuses& nodes, const Recovery& recovery,
+                   bool dry_run) {
+  if (const auto& failure = recovery.failure) {
+    return failure->call ? context.Fail(*failure->call)
+                         : context.FailAs(failure->code, failure->reason, failure->message);
+  }
+  PrintLosses(context, recovery, dry_run);
+  ExplainRecovery(context, nodes, recovery, dry_run);
+  const auto gone =
+      static_cast<size_t>(std::ranges::count(recovery.losses, true, &Loss::stays_down));
+  return gone == 0 || dry_run
+             ? kExitDone
+             : context.FailAs(
+                   kExitCannotServe, "NO_REPLICA",
+                   fmt::format(
+                       "no sound replica answers for {}: bring their nodes back, or give them up "
+                       "(kvctl node remove) and repeat this",
+                       Counted(gone, "partition")));
+}
+
 int RunClusterRecover(Context& context, const ClusterRecoverFlags& flags) {
   if (!flags.accept_loss && !flags.dry_run) {
     return context.FailUsage(
@@ -96,14 +179,16 @@ int RunClusterRecover(Context& context, const ClusterRecoverFlags& flags) {
   if (int code = kExitDone; !AskNodes(context, &answers, &code)) {
     return code;
   }
+  ClusterLink link = LinkOf(context);
   if (flags.all) {
-    return RecoverAll(context, std::move(answers), flags.node, flags.dry_run);
+    return ReportRecovery(context, answers, RecoverAll(link, answers, flags.node, flags.dry_run),
+                          flags.dry_run);
   }
   const Survivor survivor = ChooseSurvivor(answers, flags.node);
   if (survivor.node_id == 0) {
     return context.FailAs(survivor.code, survivor.reason, survivor.why_not);
   }
-  const auto result = RecoverClusterAt(context, answers, survivor.node_id, flags.dry_run);
+  const auto result = RecoverClusterAt(link, answers, survivor.node_id, flags.dry_run);
   if (!result.ok()) {
     return context.Fail(result);
   }

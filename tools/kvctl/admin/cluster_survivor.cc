@@ -156,12 +156,14 @@ Survivor ChooseSurvivor(const NodeStatuses& answers, uint64_t requested) {
   return {.node_id = best->node_id};
 }
 
-client::RecoverClusterResult RecoverClusterAt(Context& context, const NodeStatuses& answers,
+client::RecoverClusterResult RecoverClusterAt(ClusterLink& link, const NodeStatuses& answers,
                                               uint64_t survivor, bool dry_run) {
-  return context.Connect()->RecoverCluster(
-      std::ranges::find(answers.state.nodes, survivor, &client::Node::id)->address,
-      {.node_id = survivor, .line = answers.StatusOf(survivor)->line, .accept_loss = !dry_run},
-      context.admin_options(dry_run));
+  return link.Wait<client::RecoverClusterResult>([&](auto done) {
+    link.client().RecoverCluster(
+        std::ranges::find(answers.state.nodes, survivor, &client::Node::id)->address,
+        {.node_id = survivor, .line = answers.StatusOf(survivor)->line, .accept_loss = !dry_run},
+        link.admin_options(dry_run), std::move(done));
+  });
 }
 
 }  // namespace quorate::kvctl

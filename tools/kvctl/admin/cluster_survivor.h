@@ -29,7 +29,7 @@ struct Survivor {
 [[nodiscard]] Survivor ChooseSurvivor(const NodeStatuses& answers, uint64_t requested);
 
 // Makes the survivor, which must have answered, the meta group's only voter.
-client::RecoverClusterResult RecoverClusterAt(Context& context, const NodeStatuses& answers,
+client::RecoverClusterResult RecoverClusterAt(ClusterLink& link, const NodeStatuses& answers,
                                               uint64_t survivor, bool dry_run);
 
 }  // namespace quorate::kvctl

@@ -4,18 +4,13 @@
 #include <chrono>
 #include <set>
 #include <string>
-#include <thread>
 #include <utility>
 #include <vector>
 
 #include "client/src/admin/policy_knobs.h"
 #include "fmt/format.h"
-#include "fmt/ranges.h"
 #include "tools/kvctl/admin/cluster_survivor.h"
-#include "tools/kvctl/admin/health.h"
 #include "tools/kvctl/admin/partition_survivor.h"
-#include "tools/kvctl/output/json.h"
-#include "tools/kvctl/output/text_format.h"
 #include "tools/kvctl/output/wait_notice.h"
 
 namespace quorate::kvctl {
@@ -23,25 +18,6 @@ namespace {
 
 // How long a step is repeated while the recovered meta group gets its leader.
 constexpr std::chrono::seconds kStepTimeMax(30);
-
-// A partition that has lost its majority, or may lose writes when the nodes are removed.
-struct Loss {
-  enum class Extent : uint8_t { kNothing, kSomeWrites, kEverything };
-
-  std::string keyspace;
-  uint32_t partition = 0;
-  std::vector<uint64_t> silent_nodes;
-  Extent extent = Extent::kSomeWrites;
-  // Where a raft partition goes on; with incarnation 0 it restarts empty. Else both are zero.
-  client::ReplicaRef survivor{};
-  bool stays_down = false;
-};
-
-std::string_view ExtentName(Loss::Extent extent) {
-  return extent == Loss::Extent::kNothing      ? "nothing"
-         : extent == Loss::Extent::kSomeWrites ? "some writes"
-                                               : "everything";
-}
 
 // Returns on how few owners an acknowledged write may be. A sloppy one may exist only as hints.
 size_t FewestOwnersOfAWrite(const client::Policy& policy) {
@@ -51,49 +27,63 @@ size_t FewestOwnersOfAWrite(const client::Policy& policy) {
              : client::OwnersIn(policy.write_quorum, policy.replicas);
 }
 
-// Repeats an idempotent call while it fails for a passing reason.
-template <class Call>
-auto Persistently(const Call& call) {
-  const auto end = std::chrono::steady_clock::now() + kStepTimeMax;
-  auto result = call();
-  while (!result.ok() && IsTransient(result.reason) && std::chrono::steady_clock::now() < end) {
-    std::this_thread::sleep_for(kPollInterval);
-    result = call();
-  }
-  return result;
-}
-
-// One run. Each step returns an exit code, and has reported its failure.
+// One run. Each step returns false if it has failed.
 class DisasterRecovery {
  public:
-  DisasterRecovery(Context& context, NodeStatuses nodes, bool dry_run)
-      : context_(context), nodes_(std::move(nodes)), dry_run_(dry_run) {}
+  DisasterRecovery(ClusterLink& link, const NodeStatuses& nodes) : link_(link), nodes_(nodes) {}
 
-  int Run(uint64_t requested) {
+  Recovery Run(uint64_t requested, bool dry_run) {
+    const auto find = [this](const auto& keyspace) { return FindLostMajorities(keyspace); };
+    if (CheckSilentNodes() && FindLostState(requested) &&
+        std::ranges::all_of(nodes_.state.keyspaces, find)) {
+      AddLossesOfRemoval();
+      PlanEmptyRestarts();
+      if (!dry_run) {
+        GiveUpWhatIsLost();
+      }
+    }
+    return std::move(plan_);
+  }
+
+ private:
+  bool Refuse(ExitCode code, std::string reason, std::string message) {
+    plan_.failure = {.code = code, .reason = std::move(reason), .message = std::move(message)};
+    return false;
+  }
+  bool Succeeded(const client::Result& call) {
+    if (!call.ok()) {
+      plan_.failure = {.call = call};
+    }
+    return call.ok();
+  }
+
+  // Repeats an idempotent call while it fails for a passing reason.
+  template <class R, class Ask>
+  bool Apply(const Ask& ask) {
+    const MonotonicTime end = link_.Now() + kStepTimeMax;
+    R result = link_.Wait<R>(ask);
+    while (!result.ok() && IsTransient(result.reason) && link_.Now() < end) {
+      link_.SleepUntil(link_.Now() + kPollInterval);
+      result = link_.Wait<R>(ask);
+    }
+    plan_.has_changed = plan_.has_changed || result.ok();
+    return Succeeded(result);
+  }
+
+  bool CheckSilentNodes() {
     for (const client::Node& node : nodes_.state.nodes) {
       if (!node.removed && nodes_.StatusOf(node.id) == nullptr &&
           IsHeardByOthers(nodes_, node.id)) {
-        return context_.FailAs(
+        return Refuse(
             kExitUnreachable, "unreachable",
             fmt::format("node {} does not answer, but other nodes still hear it: reach it, or stop "
                         "it and repeat this a few seconds later",
                         node.id));
       }
     }
-    int code = FindLostState(requested);
-    for (size_t i = 0; code == kExitDone && i < nodes_.state.keyspaces.size(); ++i) {
-      code = FindLostMajorities(nodes_.state.keyspaces[i]);
-    }
-    if (code != kExitDone) {
-      return code;
-    }
-    AddLossesOfRemoval();
-    PlanEmptyRestarts();
-    code = dry_run_ ? kExitDone : GiveUpWhatIsLost();
-    return code == kExitDone ? Print() : code;
+    return true;
   }
 
- private:
   [[nodiscard]] std::vector<uint64_t> SilentNodesOf(const client::Partition& partition) const {
     std::set<uint64_t> silent;
     for (const client::ReplicaRef& replica : AllReplicas(partition)) {
@@ -105,7 +95,7 @@ class DisasterRecovery {
   }
 
   [[nodiscard]] bool IsGivenUp(uint64_t node) const {
-    return to_remove_.contains(node) ||
+    return plan_.to_remove.contains(node) ||
            std::ranges::find(nodes_.state.nodes, node, &client::Node::id)->removed;
   }
 
@@ -113,32 +103,30 @@ class DisasterRecovery {
   void MarkForRemoval(const client::Partition& lost) {
     for (const uint64_t node : SilentNodesOf(lost)) {
       if (!IsGivenUp(node)) {
-        to_remove_.insert(node);
+        plan_.to_remove.insert(node);
       }
     }
   }
 
-  int FindLostState(uint64_t requested) {
+  bool FindLostState(uint64_t requested) {
     const Survivor survivor = ChooseSurvivor(nodes_, requested);
     if (survivor.node_id == 0) {
-      return survivor.reason == "NOT_LOST"
-                 ? kExitDone
-                 : context_.FailAs(survivor.code, survivor.reason, survivor.why_not);
+      return survivor.reason == "NOT_LOST" ||
+             Refuse(survivor.code, survivor.reason, survivor.why_not);
     }
     // The losses must be listed by the state that goes on.
     if (nodes_.StatusOf(survivor.node_id)->epoch != nodes_.state.epoch) {
-      return context_.FailAs(kExitRefused, "OTHER_STATE",
-                             fmt::format("node {} has another cluster state than the node that was "
-                                         "asked: name it alone in --endpoints",
-                                         survivor.node_id));
+      return Refuse(kExitRefused, "OTHER_STATE",
+                    fmt::format("node {} has another cluster state than the node that was "
+                                "asked: name it alone in --endpoints",
+                                survivor.node_id));
     }
-    if (const auto tried = RecoverClusterAt(context_, nodes_, survivor.node_id, /*dry_run=*/true);
-        !tried.ok()) {
-      return context_.Fail(tried);
+    if (!Succeeded(RecoverClusterAt(link_, nodes_, survivor.node_id, /*dry_run=*/true))) {
+      return false;
     }
-    state_from_ = survivor.node_id;
+    plan_.state_from = survivor.node_id;
     MarkForRemoval(nodes_.state.meta);
-    return kExitDone;
+    return true;
   }
 
   [[nodiscard]] size_t SilentOwnersOf(const client::Partition& partition) const {
@@ -147,7 +135,7 @@ class DisasterRecovery {
     }));
   }
 
-  int FindLostMajorities(const client::KeyspaceInfo& keyspace) {
+  bool FindLostMajorities(const client::KeyspaceInfo& keyspace) {
     if (keyspace.policy.replication != client::Replication::kQuorum) {
       return FindLostGroups(keyspace);
     }
@@ -157,12 +145,12 @@ class DisasterRecovery {
         MarkForRemoval(partition);
       }
     }
-    return kExitDone;
+    return true;
   }
 
-  int FindLostGroups(const client::KeyspaceInfo& keyspace) {
+  bool FindLostGroups(const client::KeyspaceInfo& keyspace) {
     const std::vector<client::Node> answering = NodesThatAnswer(nodes_);
-    ReplicaStatuses answers = AskReplicasAwake(context_, answering, keyspace, keyspace.partitions);
+    ReplicaStatuses answers = AskReplicasAwake(link_, answering, keyspace, keyspace.partitions);
     const auto is_lost = [&](const client::Partition& partition) {
       const std::vector<Contender> contenders = ContendersOf(partition, answers);
       // A sole replica does not lead while it is being recovered.
@@ -172,14 +160,13 @@ class DisasterRecovery {
              !HasMajority(partition, contenders);
     };
     if (std::ranges::none_of(keyspace.partitions, is_lost)) {
-      return kExitDone;
+      return true;
     }
     // Recovery deletes the other replicas, so damage must be found before a survivor is chosen.
-    answers =
-        AskReplicas(context_, context_.Connect(), answering, keyspace.name, /*checksum=*/true);
+    answers = AskReplicas(link_, answering, keyspace.name, /*checksum=*/true);
     for (const auto& [node, answer] : answers) {
       if (!answer.ok()) {
-        return context_.FailAs(
+        return Refuse(
             kExitCannotServe, "NO_REPLICA",
             fmt::format(
                 "node {} did not read its replicas of {} ({}): --timeout gives it more time", node,
@@ -196,7 +183,7 @@ class DisasterRecovery {
         if (best != nullptr) {
           MarkForRemoval(partition);
         }
-        losses_.push_back(
+        plan_.losses.push_back(
             {.keyspace = keyspace.name,
              .partition = partition.partition,
              .silent_nodes = SilentNodesOf(partition),
@@ -204,13 +191,13 @@ class DisasterRecovery {
              .survivor = best == nullptr ? client::ReplicaRef() : best->ref});
       }
     }
-    return kExitDone;
+    return true;
   }
 
   // Removal is all the recovery that a quorum partition needs. With few enough owners a write, it
   // loses writes even where a majority is left.
   void AddLossesOfRemoval() {
-    const auto is_removed = [this](uint64_t node) { return to_remove_.contains(node); };
+    const auto is_removed = [this](uint64_t node) { return plan_.to_remove.contains(node); };
     for (const client::KeyspaceInfo& keyspace : nodes_.state.keyspaces) {
       if (keyspace.policy.replication != client::Replication::kQuorum) {
         continue;
@@ -220,17 +207,17 @@ class DisasterRecovery {
                    FewestOwnersOfAWrite(keyspace.change ? keyspace.change->from : keyspace.policy));
       for (const client::Partition& partition : keyspace.partitions) {
         const size_t silent = SilentOwnersOf(partition);
-        const bool affected = (writers == 0 && !to_remove_.empty()) ||
+        const bool affected = (writers == 0 && !plan_.to_remove.empty()) ||
                               silent == partition.replicas.size() ||
                               std::ranges::any_of(SilentNodesOf(partition), is_removed);
         if (affected && (silent >= writers || 2 * silent >= partition.replicas.size())) {
-          losses_.push_back({.keyspace = keyspace.name,
-                             .partition = partition.partition,
-                             .silent_nodes = SilentNodesOf(partition),
-                             .extent = silent == partition.replicas.size()
-                                           ? Loss::Extent::kEverything
-                                       : silent >= writers ? Loss::Extent::kSomeWrites
-                                                           : Loss::Extent::kNothing});
+          plan_.losses.push_back({.keyspace = keyspace.name,
+                                  .partition = partition.partition,
+                                  .silent_nodes = SilentNodesOf(partition),
+                                  .extent = silent == partition.replicas.size()
+                                                ? Loss::Extent::kEverything
+                                            : silent >= writers ? Loss::Extent::kSomeWrites
+                                                                : Loss::Extent::kNothing});
         }
       }
     }
@@ -240,7 +227,7 @@ class DisasterRecovery {
   // partition does so by itself.
   void PlanEmptyRestarts() {
     const std::vector<client::Node> answering = NodesThatAnswer(nodes_);
-    for (Loss& loss : losses_) {
+    for (Loss& loss : plan_.losses) {
       if (loss.extent != Loss::Extent::kEverything) {
         continue;
       }
@@ -255,112 +242,45 @@ class DisasterRecovery {
     }
   }
 
-  int GiveUpWhatIsLost() {
-    client::Client* client = context_.Connect();
-    const client::AdminOptions options = context_.admin_options();
-    if (state_from_ != 0) {
-      if (const auto done = RecoverClusterAt(context_, nodes_, state_from_, /*dry_run=*/false);
-          !done.ok()) {
-        return context_.Fail(done);
+  void GiveUpWhatIsLost() {
+    if (plan_.state_from != 0) {
+      if (!Succeeded(RecoverClusterAt(link_, nodes_, plan_.state_from, /*dry_run=*/false))) {
+        return;
+      }
+      plan_.has_changed = true;
+    }
+    client::ClientCore& client = link_.client();
+    const client::AdminOptions options = link_.admin_options();
+    for (const uint64_t node : plan_.to_remove) {
+      if (!Apply<client::DrainNodeResult>(
+              [&](auto done) { client.RemoveNode(node, options, std::move(done)); })) {
+        return;
       }
     }
-    for (const uint64_t node : to_remove_) {
-      if (const auto removed = Persistently([&] { return client->RemoveNode(node, options); });
-          !removed.ok()) {
-        return context_.Fail(removed);
-      }
-    }
-    for (const Loss& loss : losses_) {
-      if (loss.survivor.node_id == 0) {
-        continue;
-      }
+    for (const Loss& loss : plan_.losses) {
       const client::PartitionRecovery recovery{.keyspace = loss.keyspace,
                                                .partition = loss.partition,
                                                .from_node = loss.survivor.node_id,
                                                .incarnation = loss.survivor.incarnation,
                                                .accept_loss = true};
-      if (const auto done =
-              Persistently([&] { return client->RecoverPartition(recovery, options); });
-          !done.ok()) {
-        return context_.Fail(done);
-      }
-    }
-    return kExitDone;
-  }
-
-  int Print() {
-    Table table({"keyspace", "partition", "silent nodes", "goes on", "may lose"});
-    Json partitions = Json::array();
-    for (const Loss& loss : losses_) {
-      const uint64_t from = loss.survivor.node_id;
-      table.Add({loss.keyspace, fmt::to_string(loss.partition),
-                 fmt::format("{}", fmt::join(loss.silent_nodes, ",")),
-                 loss.stays_down                            ? "stays down"
-                 : loss.extent == Loss::Extent::kEverything ? "empty"
-                 : from != 0                                ? fmt::format("from node {}", from)
-                                                            : "from its other owners",
-                 std::string(ExtentName(loss.extent))});
-      partitions.push_back({{"keyspace", loss.keyspace},
-                            {"partition", loss.partition},
-                            {"silent_nodes", loss.silent_nodes},
-                            {"from_node", from == 0 ? Json() : Json(from)},
-                            {"may_lose", ExtentName(loss.extent)},
-                            {"stays_down", loss.stays_down}});
-    }
-    const auto gone = static_cast<size_t>(std::ranges::count(losses_, true, &Loss::stays_down));
-    const bool acts =
-        state_from_ != 0 || !to_remove_.empty() ||
-        std::ranges::any_of(losses_, [](const Loss& each) { return each.survivor.node_id != 0; });
-    context_.Print(table, {{"changed", acts && !dry_run_},
-                           {"state_from_node", state_from_ == 0 ? Json() : Json(state_from_)},
-                           {"removed_nodes", to_remove_},
-                           {"partitions", std::move(partitions)}});
-    Explain(acts);
-    return gone == 0 || dry_run_
-               ? kExitDone
-               : context_.FailAs(
-                     kExitCannotServe, "NO_REPLICA",
-                     fmt::format(
-                         "no sound replica answers for {}: bring their nodes back, or give them up "
-                         "(kvctl node remove) and repeat this",
-                         Counted(gone, "partition")));
-  }
-
-  void Explain(bool acts) {
-    if (state_from_ != 0) {
-      context_.Remark(
-          fmt::format("The cluster state {} recovered from node {}. Changes of it that "
-                      "this node has not seen (keyspaces, moves, nodes) are lost.",
-                      dry_run_ ? "would be" : "was", state_from_));
-    }
-    if (!to_remove_.empty()) {
-      context_.Remark(fmt::format("{} for good, with all that no other node has: node {}.",
-                                  dry_run_ ? "To be removed" : "Removed",
-                                  fmt::join(to_remove_, ", ")));
-    }
-    if (!acts && losses_.empty()) {
-      context_.Remark("Nothing has lost its majority.");
-    } else if (acts && !dry_run_) {
-      context_.Remark("next: start new nodes with --join, then kvctl health --wait 1h");
-      if (!nodes_.state.settings.balance.value_or(false)) {
-        context_.Remark(
-            "next: kvctl cluster set --balance on, or all leaders stay on the survivors");
+      if (loss.survivor.node_id != 0 && !Apply<client::RecoverPartitionResult>([&](auto done) {
+            client.RecoverPartition(recovery, options, std::move(done));
+          })) {
+        return;
       }
     }
   }
 
-  Context& context_;
-  NodeStatuses nodes_;
-  const bool dry_run_;
-  uint64_t state_from_ = 0;  // 0: the cluster state needs no recovery
-  std::set<uint64_t> to_remove_;
-  std::vector<Loss> losses_;
+  ClusterLink& link_;
+  const NodeStatuses& nodes_;
+  Recovery plan_;
 };
 
 }  // namespace
 
-int RecoverAll(Context& context, NodeStatuses nodes, uint64_t requested, bool dry_run) {
-  return DisasterRecovery(context, std::move(nodes), dry_run).Run(requested);
+Recovery RecoverAll(ClusterLink& link, const NodeStatuses& nodes, uint64_t requested,
+                    bool dry_run) {
+  return DisasterRecovery(link, nodes).Run(requested, dry_run);
 }
 
 }  // namespace quorate::kvctl

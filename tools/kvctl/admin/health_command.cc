@@ -41,18 +41,17 @@ int RunHealth(Context& context, const HealthFlags& flags) {
     return context.FailUsage(
         fmt::format("--wait: '{}' is not a time such as 30s or 5m", *flags.wait));
   }
-  client::Client* client = context.Connect(Use::kOwnWaits);
-  if (client == nullptr) {
+  if (context.Connect(Use::kOwnWaits) == nullptr) {
     return kExitUsage;
   }
+  ClusterLink link = LinkOf(context);
   const auto end = std::chrono::steady_clock::now() + *wait_max;
   WaitNotice notice(context);
   while (true) {
-    auto state = client->GetClusterState(context.admin_options());
+    NodeStatuses answers;
+    const client::Result state = AskForHealth(link, &answers);
     std::string lacks(state.status.message());
     if (state.ok()) {
-      NodeStatuses answers = AskNodesOf(context, client, std::move(state.state));
-      AskForHealth(context, &answers);
       const std::vector<Finding> findings = FindingsOf(answers);
       if (HealthOf(findings) == Health::kHealthy || std::chrono::steady_clock::now() >= end) {
         return PrintHealth(context, answers, findings);

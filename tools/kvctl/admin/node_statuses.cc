@@ -7,7 +7,6 @@
 #include "absl/status/status.h"
 #include "common/address.h"
 #include "fmt/format.h"
-#include "tools/kvctl/cli/fan_out.h"
 #include "tools/kvctl/output/text_format.h"
 
 namespace quorate::kvctl {
@@ -17,6 +16,10 @@ namespace {
 constexpr std::chrono::seconds kStatusTimeoutMax(2);
 // The resolver waits so long for a name server that is down, also if the hosts file has the name.
 constexpr std::chrono::milliseconds kResolveTimeMax(2500);
+
+client::AdminOptions OptionsWithin(Duration timeout) {
+  return {.timeout = std::min<Duration>(timeout, kStatusTimeoutMax)};
+}
 
 // "-" for 0, which a node says that does not know.
 std::string Bytes(uint64_t bytes) { return bytes == 0 ? "-" : BytesText(bytes); }
@@ -185,57 +188,59 @@ const client::NodeStatus* NodeStatuses::StatusOf(uint64_t node_id) const {
 }
 
 client::AdminOptions OptionsForEachNode(const Context& context) {
-  client::AdminOptions options = context.admin_options();
-  options.timeout = std::min<std::chrono::nanoseconds>(options.timeout, kStatusTimeoutMax);
-  return options;
+  return OptionsWithin(context.options().timeout);
 }
 
-client::AdminOptions OptionsForStatus(const Context& context, const std::string& address) {
-  client::AdminOptions options = OptionsForEachNode(context);
+client::AdminOptions OptionsForStatus(Duration timeout, const std::string& address) {
+  client::AdminOptions options = OptionsWithin(timeout);
   if (!IsLoopback(address) && !IsNumericHost(HostAndPortOf(address).host)) {
-    options.timeout = std::min<std::chrono::nanoseconds>(options.timeout + kResolveTimeMax,
-                                                         context.options().timeout);
+    options.timeout = std::min<Duration>(options.timeout + kResolveTimeMax, timeout);
   }
   return options;
 }
 
-bool AskNodes(Context& context, NodeStatuses* answers, int* code) {
-  client::Client* client = context.Connect();
-  if (client == nullptr) {
+bool AskNodes(Context& context, NodeStatuses* answers, int* code,
+              client::Result (*ask)(ClusterLink&, NodeStatuses*)) {
+  if (context.Connect() == nullptr) {
     *code = kExitUsage;
     return false;
   }
-  auto state = client->GetClusterState(context.admin_options());
-  if (!state.ok()) {
-    *code = context.Fail(state);
-    return false;
+  ClusterLink link = LinkOf(context);
+  const client::Result asked = ask(link, answers);
+  if (!asked.ok()) {
+    *code = context.Fail(asked);
   }
-  *answers = AskNodesOf(context, client, std::move(state.state));
-  return true;
+  return asked.ok();
 }
 
-NodeStatuses AskNodesOf(const Context& context, client::Client* client,
-                        client::ClusterState state) {
-  NodeStatuses answers;
-  answers.state = std::move(state);
-  const auto& nodes = answers.state.nodes;
-  answers.statuses = FanOut<client::NodeStatusResult>(nodes.size(), [&](size_t i, auto handler) {
-    if (nodes[i].removed) {
-      client::NodeStatusResult answer;
-      answer.outcome = client::Outcome::kNotDone;
-      answer.reason = client::Reason::kUnreachable;
-      answer.status = absl::UnavailableError("given up by kvctl node remove");
-      handler(std::move(answer));
-      return;
-    }
-    client->NodeStatusAsync(nodes[i].address, OptionsForStatus(context, nodes[i].address),
-                            std::move(handler));
-  });
-  answers.when = std::chrono::steady_clock::now();
-  for (size_t i = 0; i < nodes.size(); ++i) {
-    RejectWrongNode(nodes[i].id, &answers.statuses[i]);
+client::Result AskNodes(ClusterLink& link, NodeStatuses* answers) {
+  auto read = link.Wait<client::ClusterStateResult>(
+      [&link](auto done) { link.client().GetClusterState(link.admin_options(), std::move(done)); });
+  if (!read.ok()) {
+    return read;
   }
-  return answers;
+  *answers = {};
+  answers->state = std::move(read.state);
+  const auto& nodes = answers->state.nodes;
+  answers->statuses =
+      link.WaitForAll<client::NodeStatusResult>(nodes.size(), [&](size_t i, auto handler) {
+        if (nodes[i].removed) {
+          client::NodeStatusResult answer;
+          answer.outcome = client::Outcome::kNotDone;
+          answer.reason = client::Reason::kUnreachable;
+          answer.status = absl::UnavailableError("given up by kvctl node remove");
+          handler(std::move(answer));
+          return;
+        }
+        link.client().GetNodeStatus(nodes[i].address,
+                                    OptionsForStatus(link.options().timeout, nodes[i].address),
+                                    std::move(handler));
+      });
+  answers->when = link.Now();
+  for (size_t i = 0; i < nodes.size(); ++i) {
+    RejectWrongNode(nodes[i].id, &answers->statuses[i]);
+  }
+  return read;
 }
 
 std::vector<client::Node> NodesThatAnswer(const NodeStatuses& answers) {
@@ -245,16 +250,21 @@ std::vector<client::Node> NodesThatAnswer(const NodeStatuses& answers) {
   return nodes;
 }
 
-void AskForHealth(Context& context, NodeStatuses* answers) {
-  client::Client* client = context.Connect();
-  answers->replicas =
-      AskReplicas(context, client, NodesThatAnswer(*answers), "", /*checksum=*/false);
+client::Result AskForHealth(ClusterLink& link, NodeStatuses* answers) {
+  client::Result asked = AskNodes(link, answers);
+  if (!asked.ok()) {
+    return asked;
+  }
+  answers->replicas = AskReplicas(link, NodesThatAnswer(*answers), "", /*checksum=*/false);
   if (std::any_of(answers->statuses.begin(), answers->statuses.end(),
                   [](const auto& answer) { return answer.ok() && answer.node.leads_meta; })) {
-    client::ListTasksResult listed = client->ListTasks(OptionsForEachNode(context));
+    auto listed = link.Wait<client::ListTasksResult>([&link](auto done) {
+      link.client().ListTasks(OptionsWithin(link.options().timeout), std::move(done));
+    });
     answers->tasks = std::move(listed.tasks);
     answers->advice = std::move(listed.advice);
   }
+  return asked;
 }
 
 bool IsHeardByOthers(const NodeStatuses& answers, uint64_t node_id) {

@@ -19,7 +19,7 @@ namespace quorate::kvctl {
 struct NodeStatuses {
   client::ClusterState state;
   std::vector<client::NodeStatusResult> statuses;  // parallel to state.nodes
-  std::chrono::steady_clock::time_point when;
+  MonotonicTime when;
   // AskForHealth fills these two.
   ReplicaStatuses replicas;
   std::vector<client::ClusterTask> tasks;
@@ -32,13 +32,15 @@ struct NodeStatuses {
 // Returns the options for a request to all nodes, some of which may be down.
 client::AdminOptions OptionsForEachNode(const Context& context);
 // The same for the first request to `address`, with extra time to resolve a host name.
-client::AdminOptions OptionsForStatus(const Context& context, const std::string& address);
+client::AdminOptions OptionsForStatus(Duration timeout, const std::string& address);
 
-// Fetches the cluster state and each node's status. Reports a failure, and sets *code for it.
-bool AskNodes(Context& context, NodeStatuses* answers, int* code);
-NodeStatuses AskNodesOf(const Context& context, client::Client* client, client::ClusterState state);
-// Adds each node's replicas, and the meta leader's tasks if it answers.
-void AskForHealth(Context& context, NodeStatuses* answers);
+// Fetches the cluster state and each node's status. It fails if no node gives the state.
+client::Result AskNodes(ClusterLink& link, NodeStatuses* answers);
+// The same, with each node's replicas, and the meta leader's tasks if it answers.
+client::Result AskForHealth(ClusterLink& link, NodeStatuses* answers);
+// Runs one of these two for a command. Reports a failure, and sets *code for it.
+bool AskNodes(Context& context, NodeStatuses* answers, int* code,
+              client::Result (*ask)(ClusterLink&, NodeStatuses*) = AskNodes);
 std::vector<client::Node> NodesThatAnswer(const NodeStatuses& answers);
 
 // Returns whether some node gets heartbeats from this one.

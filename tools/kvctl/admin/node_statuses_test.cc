@@ -45,9 +45,11 @@ TEST(NodeAnswersTest, TheErrorRateCountsOnlyFailures) {
 // With DNS down, resolving takes over 2 s. `health` must not report such a node as lost.
 TEST(NodeAnswersTest, AHostNameGetsExtraTimeToResolve) {
   const Context context{GlobalOptions()};
-  EXPECT_GT(OptionsForStatus(context, "db1:7400").timeout, std::chrono::seconds(4));
+  EXPECT_GT(OptionsForStatus(context.options().timeout, "db1:7400").timeout,
+            std::chrono::seconds(4));
   for (const char* address : {"192.0.2.1:7400", "[2001:db8::1]:7400", "localhost:7400"}) {
-    EXPECT_EQ(OptionsForStatus(context, address).timeout, std::chrono::seconds(2)) << address;
+    EXPECT_EQ(OptionsForStatus(context.options().timeout, address).timeout, std::chrono::seconds(2))
+        << address;
   }
 }
 

@@ -141,8 +141,9 @@ int RunPartitionList(Context& context, client::Client* client, const PartitionFl
   if (keyspace == nullptr) {
     return FailNoKeyspace(context, flags.keyspace);
   }
+  ClusterLink link = LinkOf(context);
   const ReplicaStatuses answers =
-      AskReplicas(context, client, state.state.nodes, flags.keyspace, flags.checksum);
+      AskReplicas(link, state.state.nodes, flags.keyspace, flags.checksum);
   for (const auto& [node, answer] : answers) {
     if (answer.reason == client::Reason::kNotAuthorised) {  // it would look like an outage
       return context.Fail(answer);
@@ -185,8 +186,9 @@ int RunPartitionDescribe(Context& context, client::Client* client, const Partiti
   const client::Partition& partition = keyspace->partitions[flags.partition];
   client::Partition both = partition;
   both.replicas = AllReplicas(partition);
+  ClusterLink link = LinkOf(context);
   const ReplicaStatuses answers =
-      AskReplicas(context, client, state.state.nodes, flags.keyspace, flags.checksum);
+      AskReplicas(link, state.state.nodes, flags.keyspace, flags.checksum);
   PartitionView view = ViewOf(both, answers, flags.checksum);
   const client::ReplicaStatus* leader = StatusOf(answers, view.leader, partition.group_id);
   Table table({"node", "incarnation", "place", "vote", "role", "applied"});

@@ -51,15 +51,13 @@ std::string WhyNot(const client::Partition& partition, const std::vector<Contend
 }
 
 // Reads the whole survivor first, because recovery deletes the other replicas. "" means success.
-std::string WhyNotReadable(Context& context, client::Client* client,
-                           const client::ClusterState& state, const RecoverFlags& flags,
-                           const Contender& survivor) {
+std::string WhyNotReadable(ClusterLink& link, const client::ClusterState& state,
+                           const RecoverFlags& flags, const Contender& survivor) {
   const uint64_t node_id = survivor.ref.node_id;
   std::vector<client::Node> nodes;
   std::copy_if(state.nodes.begin(), state.nodes.end(), std::back_inserter(nodes),
                [node_id](const client::Node& node) { return node.id == node_id; });
-  const ReplicaStatuses answers =
-      AskReplicas(context, client, nodes, flags.keyspace, /*checksum=*/true);
+  const ReplicaStatuses answers = AskReplicas(link, nodes, flags.keyspace, /*checksum=*/true);
   const client::ReplicaStatus* read = StatusOf(answers, node_id, survivor.status->group_id);
   if (read == nullptr) {
     return fmt::format(
@@ -119,6 +117,7 @@ int RunPartitionRecover(Context& context, const RecoverFlags& flags) {
     return code;
   }
   client::Client* client = context.Connect();
+  ClusterLink link = LinkOf(context);
   const client::Partition* partition = FindPartition(nodes.state, flags.keyspace, flags.partition);
   if (partition == nullptr) {
     return context.FailAs(
@@ -126,7 +125,7 @@ int RunPartitionRecover(Context& context, const RecoverFlags& flags) {
         fmt::format("no partition {} of a keyspace {}", flags.partition, flags.keyspace));
   }
   const ReplicaStatuses answers = AskReplicasAwake(
-      context, nodes.state.nodes, *FindKeyspace(nodes.state, flags.keyspace), {partition, 1});
+      link, nodes.state.nodes, *FindKeyspace(nodes.state, flags.keyspace), {partition, 1});
   const std::vector<Contender> contenders = ContendersOf(*partition, answers);
   if (const std::string why = WhyNot(*partition, contenders, flags); !why.empty()) {
     return context.FailAs(kExitRefused, "NOT_LOST", why);
@@ -143,8 +142,7 @@ int RunPartitionRecover(Context& context, const RecoverFlags& flags) {
                                       "answer",
                                       flags.from));
   }
-  if (const std::string why = WhyNotReadable(context, client, nodes.state, flags, *survivor);
-      !why.empty()) {
+  if (const std::string why = WhyNotReadable(link, nodes.state, flags, *survivor); !why.empty()) {
     return context.FailAs(kExitCannotServe, "NO_REPLICA", why);
   }
   const auto result = client->RecoverPartition({.keyspace = flags.keyspace,

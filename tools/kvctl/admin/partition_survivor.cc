@@ -8,7 +8,6 @@
 
 #include "common/routing_key.h"
 #include "fmt/format.h"
-#include "tools/kvctl/cli/fan_out.h"
 
 namespace quorate::kvctl {
 namespace {
@@ -93,16 +92,13 @@ const Contender* BestOf(const client::Partition& partition,
   return best;
 }
 
-ReplicaStatuses AskReplicasAwake(Context& context, const std::vector<client::Node>& nodes,
+ReplicaStatuses AskReplicasAwake(ClusterLink& link, const std::vector<client::Node>& nodes,
                                  const client::KeyspaceInfo& keyspace,
                                  std::span<const client::Partition> partitions) {
   constexpr int kRoundsMax = 5;
   constexpr std::chrono::seconds kReadTimeout(2);
-  client::Client* client = context.Connect();
-  const client::Keyspace data = client->UncheckedKeyspace(keyspace.name);
   for (int round = 0;; ++round) {
-    ReplicaStatuses answers =
-        AskReplicas(context, client, nodes, keyspace.name, /*checksum=*/false);
+    ReplicaStatuses answers = AskReplicas(link, nodes, keyspace.name, /*checksum=*/false);
     std::vector<std::string> keys;
     for (const client::Partition& partition : partitions) {
       const std::vector<Contender> contenders = ContendersOf(partition, answers);
@@ -114,9 +110,10 @@ ReplicaStatuses AskReplicasAwake(Context& context, const std::vector<client::Nod
     if (round == kRoundsMax) {
       return answers;
     }
-    const auto reads = FanOut<client::GetResult>(keys.size(), [&](size_t i, auto handler) {
-      data.GetAsync(keys[i], {.timeout = kReadTimeout, .read = client::ReadMode::kLinearizable},
-                    std::move(handler));
+    const auto reads = link.WaitForAll<client::GetResult>(keys.size(), [&](size_t i, auto handler) {
+      link.client().Get(keyspace.name, keys[i],
+                        {.timeout = kReadTimeout, .read = client::ReadMode::kLinearizable},
+                        std::move(handler));
     });
     if (std::ranges::all_of(reads, [](const client::GetResult& read) {
           return read.ok() || read.reason == client::Reason::kKeyNotFound;

@@ -8,7 +8,6 @@
 
 #include "quorate/client.h"
 #include "tools/kvctl/admin/replica_statuses.h"
-#include "tools/kvctl/cli/context.h"
 
 namespace quorate::kvctl {
 
@@ -36,7 +35,7 @@ const Contender* BestOf(const client::Partition& partition,
 // Like AskReplicas. An idle leader never notices that its followers are gone, and would block
 // recovery for ever. So if one of `partitions` has such a leader, this makes it answer or step
 // down.
-ReplicaStatuses AskReplicasAwake(Context& context, const std::vector<client::Node>& nodes,
+ReplicaStatuses AskReplicasAwake(ClusterLink& link, const std::vector<client::Node>& nodes,
                                  const client::KeyspaceInfo& keyspace,
                                  std::span<const client::Partition> partitions);
 

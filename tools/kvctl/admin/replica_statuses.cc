@@ -3,17 +3,15 @@
 #include <algorithm>
 #include <utility>
 
-#include "tools/kvctl/cli/fan_out.h"
-
 namespace quorate::kvctl {
 
-ReplicaStatuses AskReplicas(Context& context, client::Client* client,
-                            const std::vector<client::Node>& nodes, const std::string& keyspace,
-                            bool checksum) {
-  auto answered = FanOut<client::ListReplicasResult>(nodes.size(), [&](size_t i, auto handler) {
-    client->ListReplicasAsync(nodes[i].address, keyspace, checksum, context.admin_options(),
-                              std::move(handler));
-  });
+ReplicaStatuses AskReplicas(ClusterLink& link, const std::vector<client::Node>& nodes,
+                            const std::string& keyspace, bool checksum) {
+  auto answered =
+      link.WaitForAll<client::ListReplicasResult>(nodes.size(), [&](size_t i, auto handler) {
+        link.client().ListReplicas(nodes[i].address, keyspace, checksum, link.admin_options(),
+                                   std::move(handler));
+      });
   ReplicaStatuses answers;
   for (size_t i = 0; i < nodes.size(); ++i) {
     answers[nodes[i].id] = std::move(answered[i]);

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "quorate/client.h"
-#include "tools/kvctl/cli/context.h"
+#include "tools/kvctl/admin/cluster_link.h"
 #include "tools/kvctl/output/json.h"
 
 namespace quorate::kvctl {
@@ -17,9 +17,8 @@ namespace quorate::kvctl {
 using ReplicaStatuses = std::map<uint64_t, client::ListReplicasResult>;
 
 // Queries all nodes in parallel. With `checksum` they read all their data.
-ReplicaStatuses AskReplicas(Context& context, client::Client* client,
-                            const std::vector<client::Node>& nodes, const std::string& keyspace,
-                            bool checksum);
+ReplicaStatuses AskReplicas(ClusterLink& link, const std::vector<client::Node>& nodes,
+                            const std::string& keyspace, bool checksum);
 
 // Returns null if the node did not answer or has no replica of the group.
 const client::ReplicaStatus* StatusOf(const ReplicaStatuses& answers, uint64_t node_id,

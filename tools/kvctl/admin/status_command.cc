@@ -82,8 +82,7 @@ int Watch::Run(uint64_t count) {
   for (uint64_t number = 1; std::ferror(stdout) == 0; ++number) {
     NodeStatuses answers;
     code = kExitDone;
-    if (AskNodes(context_, &answers, &code)) {
-      AskForHealth(context_, &answers);
+    if (AskNodes(context_, &answers, &code, AskForHealth)) {
       Show(answers, before);
       before = std::move(answers);
       first_ = false;
@@ -110,10 +109,9 @@ int RunStatus(Context& context, const StatusFlags& flags) {
   }
   NodeStatuses answers;
   int code = kExitDone;
-  if (!AskNodes(context, &answers, &code)) {
+  if (!AskNodes(context, &answers, &code, AskForHealth)) {
     return code;
   }
-  AskForHealth(context, &answers);
   if (context.format() == Format::kTable) {
     context.Write(StatusText(context, answers, nullptr));
     return kExitDone;

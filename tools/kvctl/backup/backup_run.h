@@ -7,8 +7,8 @@
 #include <string_view>
 
 #include "common/clock.h"
+#include "tools/kvctl/admin/cluster_link.h"
 #include "tools/kvctl/backup/catalog.h"
-#include "tools/kvctl/backup/cluster_link.h"
 #include "tools/kvctl/backup/s3_settings.h"
 #include "tools/kvctl/cli/command.h"
 #include "tools/kvctl/import/progress.h"

@@ -6,7 +6,7 @@
 #include <set>
 #include <vector>
 
-#include "tools/kvctl/backup/cluster_link.h"
+#include "tools/kvctl/admin/cluster_link.h"
 #include "tools/kvctl/backup/manifest.h"
 
 namespace quorate::kvctl {

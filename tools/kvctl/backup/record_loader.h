@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "tools/kvctl/backup/cluster_link.h"
+#include "tools/kvctl/admin/cluster_link.h"
 #include "tools/kvctl/backup/manifest.h"
 
 namespace quorate::kvctl {

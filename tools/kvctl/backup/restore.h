@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
+#include "tools/kvctl/admin/cluster_link.h"
 #include "tools/kvctl/backup/catalog.h"
-#include "tools/kvctl/backup/cluster_link.h"
 
 namespace quorate::kvctl {
 

@@ -88,15 +88,12 @@ class ClusterPoller {
   client::Result Poll(Context& context, Rounds* rounds) {
     const MutexLock lock(&mutex_);
     if (std::chrono::steady_clock::now() - ended_ > kStatusesReusedFor) {
-      client::ClusterStateResult state =
-          context.Connect()->GetClusterState(context.admin_options());
-      if (state.ok()) {
-        auto answers = std::make_shared<NodeStatuses>(
-            AskNodesOf(context, context.Connect(), std::move(state.state)));
-        AskForHealth(context, answers.get());
+      ClusterLink link = LinkOf(context);
+      auto answers = std::make_shared<NodeStatuses>();
+      result_ = AskForHealth(link, answers.get());
+      if (result_.ok()) {
         rounds_ = Rounds(std::move(answers), rounds_.first);
       }
-      result_ = static_cast<const client::Result&>(state);
       ended_ = std::chrono::steady_clock::now();
     }
     *rounds = rounds_;

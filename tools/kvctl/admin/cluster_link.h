@@ -1,5 +1,5 @@
-#ifndef TOOLS_KVCTL_BACKUP_CLUSTER_LINK_H_
-#define TOOLS_KVCTL_BACKUP_CLUSTER_LINK_H_
+#ifndef TOOLS_KVCTL_ADMIN_CLUSTER_LINK_H_
+#define TOOLS_KVCTL_ADMIN_CLUSTER_LINK_H_
 
 #include <chrono>
 #include <deque>
@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "absl/time/time.h"
 #include "client/src/admin/admin_call.h"
@@ -17,7 +18,9 @@
 
 namespace quorate::kvctl {
 
-// Hands the results of calls from the client's threads to the one that runs a backup or restore.
+class Context;
+
+// Hands the results of calls from the client's threads to the one that runs the command.
 class ResultInbox {
  public:
   using Result = absl::AnyInvocable<absl::Status()>;
@@ -33,8 +36,8 @@ class ResultInbox {
   std::deque<Result> results_ ABSL_GUARDED_BY(mutex_);
 };
 
-// All that a backup or restore needs of the outside, except its files. The simulator replaces the
-// waiting, and so runs the same code as kvctl. One thread uses it.
+// All that a backup, a restore, a health check or a recovery needs of the cluster and the clock.
+// The simulator replaces the waiting, and so runs the same code as kvctl. One thread uses it.
 class ClusterLink {
  public:
   struct Options {
@@ -61,6 +64,21 @@ class ClusterLink {
   // Returns the client's whole result if `error` is that of the last failed call, or else null.
   [[nodiscard]] const client::Result* ResultOf(const absl::Status& error) const {
     return !error.ok() && error == failure_.status ? &failure_ : nullptr;
+  }
+
+  // Calls ask(i, handler) for each i below `count`, waits for all, and returns the results by
+  // index.
+  template <class R, class Ask>
+  std::vector<R> WaitForAll(size_t count, Ask ask);
+  // The same for one call, ask(handler).
+  template <class R, class Ask>
+  R Wait(Ask ask) {
+    return std::move(
+        WaitForAll<R>(1, [&ask](size_t /*i*/, auto done) { ask(std::move(done)); })[0]);
+  }
+  [[nodiscard]] client::ClientCore& client() const { return *client_; }
+  [[nodiscard]] client::AdminOptions admin_options(bool dry_run = false) const {
+    return {.timeout = options_.timeout, .dry_run = dry_run};
   }
 
   // Waits until the byte rate allows more, and counts these bytes against it.
@@ -152,9 +170,31 @@ absl::StatusOr<ResponseOf<Request>> ClusterLink::Call(Request request, bool dry_
   return answer;
 }
 
+template <class R, class Ask>
+std::vector<R> ClusterLink::WaitForAll(size_t count, Ask ask) {
+  std::vector<R> results(count);
+  const auto inbox = std::make_shared<ResultInbox>();
+  for (size_t i = 0; i < count; ++i) {
+    ask(i, client::Handler<R>([inbox, into = &results[i]](R ended) {
+          inbox->Add([into, result = std::move(ended)]() mutable {
+            *into = std::move(result);
+            return absl::OkStatus();
+          });
+        }));
+  }
+  for (size_t i = 0; i < count; ++i) {
+    Await(*inbox);
+    inbox->Take()().IgnoreError();
+  }
+  return results;
+}
+
+// Returns a link with the command's client and timeout. Context::Connect must have succeeded.
+[[nodiscard]] ClusterLink LinkOf(Context& context);
+
 // Returns the size of a record's key and values.
 [[nodiscard]] size_t BytesOf(const kv::v1::StoredRecord& record);
 
 }  // namespace quorate::kvctl
 
-#endif  // TOOLS_KVCTL_BACKUP_CLUSTER_LINK_H_
+#endif  // TOOLS_KVCTL_ADMIN_CLUSTER_LINK_H_

@@ -1,7 +1,10 @@
-#include "tools/kvctl/backup/cluster_link.h"
+#include "tools/kvctl/admin/cluster_link.h"
 
 #include <algorithm>
 #include <thread>
+
+#include "common/clock.h"
+#include "tools/kvctl/cli/context.h"
 
 namespace quorate::kvctl {
 
@@ -60,6 +63,14 @@ absl::Status CallGroup::FinishUntil(size_t left) {
     status = FinishOne();
   }
   return status;
+}
+
+ClusterLink LinkOf(Context& context) {
+  static const KernelClock clock;
+  const Duration timeout = context.options().timeout;
+  return {&client::ClientCore::Of(*context.Connect()),
+          &clock,
+          {.first_timeout = timeout, .timeout = timeout}};
 }
 
 size_t BytesOf(const kv::v1::StoredRecord& record) {
