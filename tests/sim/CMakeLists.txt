@@ -29,21 +29,11 @@ function(add_seeds name few all)
   set_tests_properties(${name}_few PROPERTIES LABELS sim-few-seeds COST 30 TIMEOUT 900)
 endfunction()
 
-add_seeds(sim_seeds 9..20 1..200 --demand)
+# The mixed simulation.
+add_seeds(sim_seeds 1..16 1..200 --demand)
 # A build that does not sync must be noticed.
 add_seeds(sim_mutant_without_fsync 1..3 1..10 --set lying_log_syncs=1 --kind crash,crash-all --twice-every 0
   --expect-failure)
 # Each of these runs one workload, with the faults that it is for.
 add_seeds(sim_freshness 32..33 32..43 --workload freshness)
 add_seeds(sim_slow 1 1..5 --workload slow)
-add_seeds(sim_ring 1..2 1..10 --workload ring --demand)
-add_seeds(sim_rivals 1..2 1..8 --workload rivals --demand)
-add_seeds(sim_watch 1..2 1..12 --workload watch --demand)
-add_seeds(sim_expiry 1..2 1..10 --workload expiry --demand)
-add_seeds(sim_bank_across 1..2 1..15 --workload bank-across --demand)
-add_seeds(sim_append_across 1..2 1..25 --workload append-across --demand)
-add_seeds(sim_transactions_mixed 1 1..6 --workload append-across,bank-across,watch,operator)
-add_seeds(sim_lock 1..2 1..8 --workload lock --demand)
-add_seeds(sim_repartition 1..2 1..15 --workload repartition --demand)
-add_seeds(sim_repartition_mixed 1 1..6 --workload repartition,append-across,watch,lock,operator
-  --set dead_node=0 --set lease=1 --set buffered=0)

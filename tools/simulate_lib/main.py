@@ -195,8 +195,7 @@ def simulate(options):
 
     run_all(options, seeds, on_report)
     print(progress.line())
-    demanded = sums.DEMANDED_OF.get(options.workload)
-    print("\n".join(total.lines(demanded)))
+    print("\n".join(total.lines()))
     if options.expect_failure:
         return 0 if failed else 1
     # One of each kind: the others are likely to be the same.
@@ -207,7 +206,7 @@ def simulate(options):
             text = runs.plan_of(options.binary, arguments)
             shrink_failure(options, text, f"seed_{report['seed']}")
         names.update(report["names"])
-    missing = total.missing(demanded) if options.demand else []
+    missing = total.missing() if options.demand else []
     if options.demand and total.seeds < len(seeds):
         missing.append(f"only {total.seeds} of {len(seeds)} seeds were begun in time")
     for line in missing:

@@ -28,36 +28,24 @@ DEMANDED = """
     fault_client-link fault_flip fault_replay fault_bandwidth fault_wall fault_wall-rate
     fault_rate fault_fail-sync fault_slow-sync fault_slow-disk fault_fill fault_io-error fault_read-error fault_rename-error
     fault_corrupt fault_lie-sync starts_refused nodes_replaced disks_repaired damage_quarantined
-    """.split()
-
-# The same of runs for one workload that is in no mixture.
-DEMANDED_OF = {"rivals": """
     rivals_drain_at_once rivals_undrain_at_once rivals_move_at_once rivals_cancel_at_once rivals_create_at_once
     rivals_drop_at_once rivals_alter_at_once rivals_drain_lost rivals_move_lost rivals_create_lost
-    rivals_unknown rivals_joined reads_ok writes_ok crashes partitions elections
-    """.split(), "ring": """
+    rivals_unknown rivals_joined
     ring_resized ring_replacing ring_balancing_replicas ring_balancing_leaders
-    reads_ok writes_ok crashes partitions elections
-    """.split(), "repartition": """
-    cutovers_of_raft cutovers_of_quorum copies_cancelled crashes partitions elections move_finished
-    """.split(), "watch": """
+    cutovers_of_raft cutovers_of_quorum copies_cancelled
     watch_puts watch_deletes watch_expiries watch_changes_together watch_changes_amid_state watch_states_in_pages
     watch_resets watch_resumed watch_resumed_with_changes watch_unknown_writes_told watch_copies_compared
-    crashes partitions elections snapshot_installed move_finished
-    """.split(), "bank-across": """
-    bank_transfers transaction_conflicts transactions_recovered crashes partitions elections move_finished
-    """.split(), "append-across": """
-    append_transactions transaction_conflicts transactions_recovered crashes partitions elections
-    snapshot_installed move_finished append_changes_watched
-    """.split(), "lock": """
-    lock_taken_at_once lock_taken_after_another lock_gave_up lock_lost lock_late_write_refused
-    lock_writes_judged crashes partitions elections
-    """.split(), "expiry": """
+    transaction_conflicts transactions_recovered append_changes_watched
+    lock_taken_at_once lock_taken_after_another lock_gave_up lock_lost lock_late_write_refused lock_writes_judged
     expired_records expiry_seen_gone expiry_quorum_seen_gone expiry_close_to_earliest expiry_close_to_latest
     expiry_due_under_next_leader expiry_kept_by_touch expiry_unknown expiry_scans expiry_increment
     expiry_touch_if_value expiry_delete_if_value expiry_check_if_value expiry_current_values
-    crashes partitions elections clock_changes groups_woke snapshot_installed move_finished
-    """.split()}
+    served_beside_dead_node served_beside_failed_store served_beside_cut_link request_ids_ahead
+    command_alter command_switch command_repartition command_cancel command_drop command_undrop command_purge
+    command_erase command_backup command_backup-all command_restore command_clone payments_repeated
+    minorities_lost majorities_lost advice_recover_all advice_recover_state advice_recover_partition
+    advice_drain advice_purge
+    """.split()
 
 
 # An event that comes in k of so many seeds is missed by as many others with a chance of e^-k.
@@ -85,27 +73,25 @@ class Sums:
         for name in report.get("names", []):
             self.found.setdefault(name, []).append(report["seed"])
 
-    def missing(self, demanded=None):
+    def missing(self):
         """What is wrong with the batch as a whole, a line each."""
-        demanded = DEMANDED if demanded is None else demanded
         missing = [f"{name} never happened" for name in sorted(self.counts)
-                   if self.counts[name] == 0 and name in demanded]
-        missing += [f"{name} is not counted" for name in demanded if name not in self.counts]
+                   if self.counts[name] == 0 and name in DEMANDED]
+        missing += [f"{name} is not counted" for name in DEMANDED if name not in self.counts]
         return missing
 
-    def rarest(self, demanded=None):
+    def rarest(self):
         """(in how many seeds, event) of what is demanded: the rarest, and all that may be missed."""
-        demanded = DEMANDED if demanded is None else demanded
-        seeds = sorted((self.seeds_with.get(name, 0), name) for name in demanded)
+        seeds = sorted((self.seeds_with.get(name, 0), name) for name in DEMANDED)
         return [each for at, each in enumerate(seeds) if at < RAREST or each[0] < SEEDS_WITH_EACH]
 
-    def lines(self, demanded=None):
+    def lines(self):
         """For people."""
         yield f"{self.seeds} seeds, {self.virtual_seconds / 3600:.2f} virtual hours"
         for name in sorted(self.counts):
             yield f"  {name:<28} {self.counts[name]:>14} in {self.seeds_with[name]:>5} seeds"
         yield ("rarest of what must be seen: "
-               + ", ".join(f"{name} in {seeds}" for seeds, name in self.rarest(demanded)))
+               + ", ".join(f"{name} in {seeds}" for seeds, name in self.rarest()))
         if self.found:
             yield "found:"
         for name, seeds in sorted(self.found.items()):

@@ -6,6 +6,7 @@
 #include "common/random.h"
 #include "tests/sim/cluster/by_time.h"
 #include "tests/sim/cluster/fault_draw.h"
+#include "tests/sim/cluster/lasting_fault.h"
 #include "tests/sim/sim_scheduler.h"
 #include "tests/sim/workloads/workload.h"
 
@@ -65,15 +66,86 @@ Knobs DrawKnobs(uint64_t seed, SeededRandom random) {
   return knobs;
 }
 
-// Null: the workloads of the run are drawn, or all are named.
-const WorkloadKind* GuestOf(const PlanOptions& options) {
-  const WorkloadKind* const alone =
-      options.workloads.size() == 1 ? FindWorkload(options.workloads.front()) : nullptr;
-  return alone != nullptr && !alone->instead_of.empty() ? alone : nullptr;
+using Kinds = std::vector<const WorkloadKind*>;
+
+bool FitsSettings(const WorkloadKind& kind, const PlanOptions& options) {
+  return std::ranges::none_of(kind.knobs, [&options](const auto& knob) {
+    return std::ranges::any_of(options.settings, [&knob](const auto& said) {
+      return said.first == knob.first && said.second != knob.second;
+    });
+  });
 }
 
-// Two to four that share the clients' time by weight, and those that have their own pace.
-std::vector<Operation> DrawOperations(const PlanOptions& options, const Knobs& knobs,
+// Two to four that share the clients' time, and each of the others by its share.
+Kinds DrawKinds(const PlanOptions& options, SeededRandom random) {
+  Kinds sharing;
+  Kinds paced;
+  for (const WorkloadKind& kind : WorkloadKinds()) {
+    const bool comes = Chance(random, kind.share) && FitsSettings(kind, options);
+    if (comes && std::ranges::none_of(paced, [&kind](const WorkloadKind* other) {
+          return std::ranges::count(other->excludes, kind.name) > 0;
+        })) {
+      (kind.gap > Duration(0) ? paced : sharing).push_back(&kind);
+    }
+  }
+  for (const size_t wanted = 2 + UniformBelow(random, 3); sharing.size() > wanted;) {
+    sharing.erase(sharing.begin() + static_cast<ptrdiff_t>(UniformBelow(random, sharing.size())));
+  }
+  sharing.insert(sharing.end(), paced.begin(), paced.end());
+  return sharing;
+}
+
+Kinds NamedKinds(std::vector<std::string> names) {
+  if (names.size() == 1) {
+    const std::vector<std::string>& brought = FindWorkload(names.front())->brings;
+    names.insert(names.end(), brought.begin(), brought.end());
+  }
+  Kinds named;
+  for (const WorkloadKind& kind : WorkloadKinds()) {
+    if (std::ranges::count(names, kind.name) > 0) {
+      named.push_back(&kind);
+    }
+  }
+  return named;
+}
+
+// What was said comes last, and so counts.
+absl::Status SetKnobs(const Kinds& kinds, const PlanOptions& options, SeededRandom random,
+                      Knobs* knobs) {
+  absl::Status status;
+  for (const WorkloadKind* kind : kinds) {
+    for (const auto& [name, value] : kind->knobs) {
+      status.Update(SetKnob(name, value, knobs));
+    }
+    for (const auto& [name, values] : kind->drawn_knobs) {
+      status.Update(SetKnob(name, values[UniformBelow(random, values.size())], knobs));
+    }
+  }
+  if (options.workloads.empty()) {
+    knobs->advice = 1;
+    knobs->machines_lost = Chance(random, 0.25) ? 1 + UniformBelow(random, knobs->nodes - 1) : 0;
+    knobs->recover_all = Chance(random, 0.6) ? 1 : 0;
+  }
+  for (const auto& [name, value] : options.settings) {
+    status.Update(SetKnob(name, value, knobs));
+  }
+  return status;
+}
+
+// Returns the kind of the run's lasting fault, or "". Takes those that were named out of `kinds`.
+std::string_view DrawLastingKind(bool is_mixed, SeededRandom random,
+                                 std::vector<std::string>* kinds) {
+  std::vector<std::string_view> allowed;
+  const bool is_drawn = is_mixed && kinds->empty() && Chance(random, 0.6);
+  for (const std::string_view name : kLastingFaultKinds) {
+    if (std::erase(*kinds, name) > 0 || is_drawn) {
+      allowed.push_back(name);
+    }
+  }
+  return allowed.empty() ? "" : allowed[UniformBelow(random, allowed.size())];
+}
+
+std::vector<Operation> DrawOperations(const Kinds& kinds, const Knobs& knobs,
                                       SimScheduler* streams) {
   SeededRandom random = streams->RandomFor("workloads");
   WorkloadMix mix{.length = seconds(knobs.seconds),
@@ -81,103 +153,65 @@ std::vector<Operation> DrawOperations(const PlanOptions& options, const Knobs& k
                   .nodes = static_cast<uint32_t>(knobs.nodes),
                   .late_nodes = static_cast<uint32_t>(knobs.late_nodes),
                   .partitions = static_cast<uint32_t>(knobs.partitions)};
-  const WorkloadKind* const guest = GuestOf(options);
-  const bool drawn = options.workloads.empty() || guest != nullptr;
-  std::vector<std::pair<const WorkloadKind*, uint64_t>> sharing;
-  std::vector<const WorkloadKind*> chosen;
-  for (const WorkloadKind& kind : WorkloadKinds()) {
-    const bool named = std::find(options.workloads.begin(), options.workloads.end(), kind.name) !=
-                       options.workloads.end();
-    if (named ||
-        (drawn && kind.share > 0 && (guest == nullptr || guest->instead_of != kind.name))) {
-      chosen.push_back(&kind);
-    }
-  }
+  std::vector<uint64_t> weights;
   uint64_t total = 0;
-  for (const WorkloadKind* kind : chosen) {
-    const uint64_t weight = 1 + UniformBelow(random, 4);
-    if (kind->gap > Duration(0)) {
-      continue;
-    }
-    sharing.emplace_back(kind, weight);
-    total += weight;
-  }
-  const size_t wanted = 2 + UniformBelow(random, 3);
-  while (drawn && sharing.size() > wanted) {
-    const auto out = sharing.begin() + static_cast<ptrdiff_t>(UniformBelow(random, sharing.size()));
-    total -= out->second;
-    sharing.erase(out);
+  for (const WorkloadKind* kind : kinds) {
+    weights.push_back(1 + UniformBelow(random, 4));
+    total += kind->gap > Duration(0) ? 0 : weights.back();
   }
   std::vector<Operation> operations;
-  const auto draw = [&](const WorkloadKind& kind, Duration gap) {
-    mix.gap = gap;
-    std::vector<Operation> more = kind.draw(mix, streams->RandomFor(kind.name));
+  for (size_t i = 0; i < kinds.size(); ++i) {
+    mix.gap = kinds[i]->gap > Duration(0) ? kinds[i]->gap : Duration(kGap * total / weights[i]);
+    std::vector<Operation> more = kinds[i]->draw(mix, streams->RandomFor(kinds[i]->name));
     operations.insert(operations.end(), std::make_move_iterator(more.begin()),
                       std::make_move_iterator(more.end()));
-  };
-  for (const auto& [kind, weight] : sharing) {
-    draw(*kind, kGap * total / weight);
-  }
-  for (const WorkloadKind* kind : chosen) {
-    const bool comes = !drawn || kind == guest || Chance(random, kind->share);
-    if (kind->gap > Duration(0) && comes) {
-      draw(*kind, kind->gap);
-    }
   }
   SortByTime(&operations);
   return operations;
 }
 
-// A run for one workload is as that one wants it, but for what was said.
-PlanOptions WithWhatItIsFor(const PlanOptions& said) {
-  const WorkloadKind& kind = *FindWorkload(said.workloads.front());
-  PlanOptions options = said;
-  if (said.fault_kinds.empty()) {
-    options.fault_kinds = kind.faults;
-  }
-  if (!kind.together_with.empty()) {
-    options.workloads.emplace_back(kind.together_with);
-  }
-  options.settings.insert(options.settings.begin(), kind.knobs.begin(), kind.knobs.end());
-  SeededRandom random = SimScheduler(said.seed).RandomFor("knobs of a workload");
-  for (const auto& [name, values] : kind.drawn_knobs) {
-    options.settings.emplace(options.settings.begin(), name,
-                             values[UniformBelow(random, values.size())]);
-  }
-  return options;
-}
-
 }  // namespace
 
-absl::StatusOr<RunPlan> DrawPlan(const PlanOptions& said) {
-  for (const std::string& name : said.workloads) {
+absl::StatusOr<RunPlan> DrawPlan(const PlanOptions& options) {
+  for (const std::string& name : options.workloads) {
     if (FindWorkload(name) == nullptr) {
       return absl::InvalidArgumentError("no such workload: " + name);
     }
   }
-  const PlanOptions options = said.workloads.size() == 1 ? WithWhatItIsFor(said) : said;
   SimScheduler streams(options.seed);
+  const bool is_mixed = options.workloads.empty();
+  const Kinds kinds =
+      is_mixed ? DrawKinds(options, streams.RandomFor("mixture")) : NamedKinds(options.workloads);
   RunPlan plan;
   plan.knobs = DrawKnobs(options.seed, streams.RandomFor("knobs"));
-  for (const auto& [name, value] : options.settings) {
-    if (absl::Status set = SetKnob(name, value, &plan.knobs); !set.ok()) {
-      return set;
-    }
+  if (absl::Status set =
+          SetKnobs(kinds, options, streams.RandomFor("knobs of a workload"), &plan.knobs);
+      !set.ok()) {
+    return set;
   }
   const uint64_t calm = plan.knobs.seconds > 2 * kCalmSeconds ? kCalmSeconds : 0;
-  auto faults = DrawFaults({.nodes = static_cast<uint32_t>(plan.knobs.nodes),
-                            .partitions = static_cast<uint32_t>(plan.knobs.partitions),
-                            .length = seconds(plan.knobs.seconds - calm),
-                            .lease = plan.knobs.lease != 0,
-                            .moves = plan.knobs.nodes > 3,
-                            .buffered = plan.knobs.buffered != 0,
-                            .kinds = options.fault_kinds},
-                           streams.RandomFor("faults"));
+  FaultMixOptions mix{.nodes = static_cast<uint32_t>(plan.knobs.nodes),
+                      .partitions = static_cast<uint32_t>(plan.knobs.partitions),
+                      .length = seconds(plan.knobs.seconds - calm),
+                      .lease = plan.knobs.lease != 0,
+                      .moves = plan.knobs.nodes > 3,
+                      .buffered = plan.knobs.buffered != 0,
+                      .kinds = options.fault_kinds};
+  if (mix.kinds.empty() && options.workloads.size() == 1) {
+    mix.kinds = FindWorkload(options.workloads.front())->faults;
+  }
+  const std::string_view lasting =
+      DrawLastingKind(is_mixed, streams.RandomFor("lasting kind"), &mix.kinds);
+  auto faults = DrawFaults(mix, streams.RandomFor("faults"));
   if (!faults.ok()) {
     return faults.status();
   }
   plan.faults = std::move(*faults);
-  plan.operations = DrawOperations(options, plan.knobs, &streams);
+  if (!lasting.empty() && mix.nodes >= 3) {
+    AddLastingFault(lasting, mix, streams.RandomFor("lasting fault"), &plan.faults);
+    plan.knobs.seconds += kLastingFaultTime.count();
+  }
+  plan.operations = DrawOperations(kinds, plan.knobs, &streams);
   return plan;
 }
 

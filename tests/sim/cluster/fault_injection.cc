@@ -1,4 +1,6 @@
 // What each fault of a schedule does to a cluster.
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <array>
 #include <utility>
@@ -95,6 +97,7 @@ absl::Status SimCluster::Inject(const Fault& fault) {
 void SimCluster::HealLinks(const Fault& fault, uint32_t node) {
   if (fault.kind == FaultKind::kHeal) {
     network_->HealAll();
+    slow_links_.erase("strand");
   } else if (node != 0) {
     network_->Heal(AddressOf(node), AddressOf(fault.other));
   }
@@ -202,6 +205,7 @@ bool SimCluster::InjectPartition(const Fault& fault, uint32_t node) {
   }
   if (fault.kind == FaultKind::kStrand) {
     DivideClients(node);
+    slow_links_.insert("strand");
   }
   counts_.partitions += links.empty() ? 0 : 1;
   return !links.empty();
@@ -221,6 +225,11 @@ void SimCluster::DivideClients(uint32_t node) {
 
 bool SimCluster::InjectLinks(const Fault& fault) {
   const bool harms = fault.number > 0 || fault.delay_ms > 0;
+  const std::string name = fmt::format("{} {} {}", NameOf(fault.kind), fault.node, fault.other);
+  slow_links_.erase(name);
+  if (harms) {
+    slow_links_.insert(name);
+  }
   switch (fault.kind) {
     case FaultKind::kLink: {
       LinkRule rule;
@@ -334,6 +343,7 @@ bool SimCluster::InjectDisk(const Fault& fault, uint32_t node) {
       return true;
     }
     disk.SetReadErrors(fault.number);
+    unreadable_disks_.insert(node);
     return fault.number > 0;
   }
   if (!IsRunning(node)) {
@@ -372,12 +382,40 @@ bool SimCluster::InjectClock(const Fault& fault, uint32_t node) {
   return true;
 }
 
+Trouble SimCluster::trouble() {
+  Trouble now{.slow = !slow_links_.empty() || !unreadable_disks_.empty() || damage_.node != 0,
+              .changes = lives_ + counts_.Total() + stalls()};
+  const auto passes = [this](uint32_t from, uint32_t to) {
+    return network_->CanPass(AddressOf(from), AddressOf(to));
+  };
+  for (uint32_t node = 1; node <= size(); ++node) {
+    bool isolated = true;
+    for (uint32_t other = 1; other <= size(); ++other) {
+      isolated = isolated && (other == node || (!passes(node, other) && !passes(other, node)));
+    }
+    now.slow = now.slow || machine(node).disk().slowed();
+    if (!IsRunning(node) || machine(node).paused() || stopping_.contains(node) || isolated) {
+      now.down.insert(node);
+    } else if (failing_syncs_.contains(node) || full_disks_.contains(node) ||
+               broken_disks_.contains(node)) {
+      now.failed.insert(node);
+    }
+    for (uint32_t other = 1; other < node && !now.down.contains(node); ++other) {
+      if (!now.down.contains(other) && (!passes(node, other) || !passes(other, node))) {
+        now.cut.emplace(other, node);
+      }
+    }
+  }
+  return now;
+}
+
 // --- The end of it all ---
 
 absl::Status SimCluster::HealAll(const std::set<uint32_t>& dead) {
   network_->HealAll();
   network_->ClearClientRule();
   links_ = {};
+  slow_links_.clear();
   SetLinks();
   joint_events_left_ = 0;
   for (uint32_t node = 1; node <= size(); ++node) {

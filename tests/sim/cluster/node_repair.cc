@@ -5,6 +5,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/src/convert.h"
+#include "tests/sim/cluster/meta_call.h"
+
 namespace quorate::sim {
 namespace {
 
@@ -129,8 +132,11 @@ void NodeRepair::FindLostIds(uint32_t node) {
                                     scheduler_->RandomFor(kName).Next());
   }
   asking_ = true;
-  client_->core().GetClusterState(Quick(), [this, node](const client::ClusterStateResult& result) {
+  kv::v1::GetClusterStateRequest request;
+  request.set_with_hidden(true);  // their replicas have to be rebuilt too
+  CallMetaLeader(client_.get(), request, Quick().timeout, [this, node](const auto& result) {
     asking_ = false;
+    const client::ClusterState state = client::StateOf(result.response);
     if (!result.ok()) {
       waits_for_ = "the cluster's state: " + result.status.ToString();
     }
@@ -144,23 +150,23 @@ void NodeRepair::FindLostIds(uint32_t node) {
       waits_for_ = to_move;
       return;
     }
-    for (const client::Node& each : result.state.nodes) {
+    for (const client::Node& each : state.nodes) {
       if (each.address != SimCluster::AddressOf(node) || NodeId(each.id) == own_id) {
         continue;
       }
       if (!each.drained) {
         client_->core().DrainNode(each.id, false, Quick(), [](const auto&) {});
       } else if (!each.removed && scheduler_->Now() - *up_since_ > kLostAreGivenUpAfter &&
-                 !WhereNamed(result.state, each.id, /*coming_only=*/false).empty()) {
+                 !WhereNamed(state, each.id, /*coming_only=*/false).empty()) {
         client_->core().RemoveNode(each.id, Quick(), [](const auto&) {});
       }
     }
-    for (const client::Node& each : result.state.nodes) {
+    for (const client::Node& each : state.nodes) {
       if (each.address != SimCluster::AddressOf(node)) {
         continue;
       }
       const bool lost = NodeId(each.id) != own_id;
-      to_move = WhereNamed(result.state, each.id, /*coming_only=*/!lost);
+      to_move = WhereNamed(state, each.id, /*coming_only=*/!lost);
       if (to_move.empty() && (!lost || each.drained)) {
         continue;
       }

@@ -10,6 +10,7 @@
 
 #include "tests/sim/checkers/positions.h"
 #include "tests/sim/cluster/agreement.h"
+#include "tests/sim/cluster/disaster.h"
 #include "tests/sim/cluster/node_repair.h"
 #include "tests/sim/cluster/plan_words.h"
 #include "tests/sim/cluster/raft_observer.h"
@@ -87,7 +88,12 @@ class Runner {
       }
       Judge();
     }
-    scheduler_.SetAfterEvent(nullptr);
+    scheduler_.SetAfterEvent(nullptr);  // a recovery breaks Raft's invariants
+    if (Fine() && plan_.knobs.advice != 0) {
+      for (std::string& failure : RunDisaster(Context(), plan_.knobs, &report_.counts)) {
+        Fail(std::move(failure));
+      }
+    }
     Finish();
     return std::move(report_);
   }
@@ -102,7 +108,13 @@ class Runner {
   }
   // False when the time passed, or something else went wrong meanwhile.
   bool RunUntil(const std::function<bool()>& done, Duration limit) {
-    return scheduler_.RunUntilTrue([&] { return done() || !Fine(); }, limit) && Fine();
+    const MonotonicTime end = scheduler_.Now() + limit;
+    const auto stops = [&] { return terminal_.has_queued() || done() || !Fine(); };
+    while (scheduler_.RunUntilTrue(stops, std::max(end - scheduler_.Now(), Duration(0))) &&
+           terminal_.has_queued() && Fine()) {
+      terminal_.RunQueued();
+    }
+    return done() && Fine();
   }
   [[nodiscard]] bool AllIdle() const {
     for (const auto& [name, workload] : workloads_) {
@@ -135,6 +147,9 @@ class Runner {
     replication.quiet_after = milliseconds(knobs.quiet_after_ms);
     if (knobs.open_writes_max > 0) {
       replication.pending_writes_max = knobs.open_writes_max;
+    }
+    if (knobs.request_rows_max > 0) {
+      replication.request_rows_max = knobs.request_rows_max;
     }
     cluster_.SetWriteBuffer(knobs.write_buffer_bytes);
     cluster_.SetCache(knobs.cache_bytes);
@@ -170,7 +185,12 @@ class Runner {
       policy.durability = client::Durability::kBuffered;
     }
     policy.lease = knobs.lease != 0 ? client::LeaseUse::kOn : client::LeaseUse::kOff;
-    const absl::Status founded = FoundCluster(&scheduler_, &cluster_, &admin_, kKeyspace, policy);
+    absl::Status founded = FoundCluster(&scheduler_, &cluster_, &admin_, kKeyspace, policy);
+    for (const WorkloadKind& kind : WorkloadKinds()) {
+      if (founded.ok() && kind.prepare != nullptr && TakesPart(kind.name)) {
+        terminal_.Run([&](kvctl::ClusterLink& link) { founded = kind.prepare(Context(), link); });
+      }
+    }
     if (!founded.ok()) {
       Fail("founding the cluster: " + founded.ToString());
     }
@@ -193,31 +213,41 @@ class Runner {
     }
   }
 
-  void FaultyPart() {
-    trace_.Begin();
-    repair_.Begin();
+  [[nodiscard]] bool TakesPart(std::string_view workload) const {
+    return std::ranges::find(plan_.operations, workload, &Operation::workload) !=
+           plan_.operations.end();
+  }
+
+  [[nodiscard]] WorkloadContext Context() {
     WorkloadContext context{.scheduler = &scheduler_,
                             .network = &network_,
                             .cluster = &cluster_,
+                            .terminal = &terminal_,
                             .keyspace = kKeyspace,
                             .durability = plan_.knobs.buffered != 0 ? client::Durability::kBuffered
                                                                     : client::Durability::kFsync,
                             .one_dies = plan_.knobs.dead_node != 0,
                             .partitions = static_cast<uint32_t>(plan_.knobs.partitions),
-                            .repartitions = std::ranges::count(plan_.operations, "repartition",
-                                                               &Operation::workload) != 0,
+                            .repartitions = TakesPart("repartition"),
                             .changes = milliseconds(plan_.knobs.changes_ms)};
     if (trace_.wanted()) {
       context.trace = [this](const std::string& line) { trace_.Note(line); };
     }
+    return context;
+  }
+
+  void FaultyPart() {
+    trace_.Begin();
+    repair_.Begin();
+    const WorkloadContext context = Context();
     for (const Operation& operation : plan_.operations) {
       std::unique_ptr<Workload>& workload = workloads_[operation.workload];
-      if (operation.workload.ends_with("-across")) {
-        observer_.ExpectTransactions();
-      }
       const WorkloadKind* const kind = FindWorkload(operation.workload);
       if (kind == nullptr) {
         return Fail("no such workload: " + operation.workload);
+      }
+      if (kind->transacts) {
+        observer_.ExpectTransactions();
       }
       if (workload == nullptr) {
         workload = kind->make(context);
@@ -235,7 +265,7 @@ class Runner {
         &scheduler_, plan_.operations,
         [this](const std::string& name) { return workloads_.at(name).get(); },
         [this](const absl::Status& refused) { Fail(std::string(refused.message())); });
-    scheduler_.RunUntilTrue([&] { return scheduler_.Now() >= end || !Fine(); }, end - begin);
+    RunUntil([&] { return scheduler_.Now() >= end; }, end - begin);
     player_->Stop();  // a plan may have operations for later
   }
 
@@ -518,6 +548,7 @@ class Runner {
   SimClient admin_;
   RunTrace trace_;
   NodeRepair repair_;
+  SimTerminal terminal_{&scheduler_, &network_, &cluster_};
   std::map<std::string, std::unique_ptr<Workload>> workloads_;
   std::unique_ptr<OperationPlayer> player_;  // its events may come when it has stopped
   const MonotonicTime began_ = scheduler_.Now();

@@ -80,6 +80,14 @@ struct Knobs {
   // a state or of changes. 0: as nodes do by default.
   uint64_t watch_feed_bytes = 0;
   uint64_t watch_page_bytes = 0;
+  // Request ids that a partition remembers; 0: as nodes do by default.
+  uint64_t request_rows_max = 0;
+  // After the last reads an operator follows the advice of `health` and `tasks` (disaster.h).
+  uint64_t advice = 0;
+  // Before that, so many machines are lost for good. One is always left.
+  uint64_t machines_lost = 0;
+  // Then a lost majority is recovered with `cluster recover --all`. 0: step by step.
+  uint64_t recover_all = 1;
   // Mutant: every fsync of a log reports success and makes nothing durable.
   uint64_t lying_log_syncs = 0;
 

@@ -135,6 +135,7 @@ bool SimCluster::IsWell(uint32_t node) {
 void SimCluster::MendDisk(uint32_t node) {
   SimDisk& disk = machine(node).disk();
   broken_disks_.erase(node);
+  unreadable_disks_.erase(node);
   disk.SetWriteError(DiskError::kOk);
   disk.SetReadErrors(0);
   disk.SetRenameErrors(false);

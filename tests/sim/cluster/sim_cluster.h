@@ -73,6 +73,25 @@ struct DiskDamage {
   std::vector<uint32_t> others{};
 };
 
+// What is wrong with the machines and the links just now.
+struct Trouble {
+  // Whether the manual promises that every request is served: one thing is wrong at most.
+  [[nodiscard]] bool IsTolerated() const {
+    return !slow && down.size() + failed.size() + cut.size() <= 1;
+  }
+
+  std::set<uint32_t> down{};    // not running, paused, stopping or cut from all others
+  std::set<uint32_t> failed{};  // running with a disk that takes no writes
+  // Pairs of the other nodes between which one direction or both are cut.
+  std::set<std::pair<uint32_t, uint32_t>> cut{};
+  // Links or disks are slow or unreliable, or a disk has lost data. Then no time is promised.
+  bool slow = false;
+  // Grows with each fault, also with one that leaves the rest as it is.
+  uint64_t changes = 0;
+
+  friend bool operator==(const Trouble&, const Trouble&) = default;
+};
+
 // Nodes 1..N, each on a machine of its own, the founders in everybody's --join. Owned by the test;
 // one thread, all calls from outside the nodes' tasks.
 class SimCluster {
@@ -117,6 +136,7 @@ class SimCluster {
   [[nodiscard]] bool IsRunning(uint32_t node) const { return At(node).node != nullptr; }
   // It runs, is not about to stop, and its disk is neither slowed nor failing.
   [[nodiscard]] bool IsWell(uint32_t node);
+  [[nodiscard]] Trouble trouble();
   // Null while it is down.
   [[nodiscard]] Node* node(uint32_t node) { return At(node).node.get(); }
   [[nodiscard]] SimRuntime& machine(uint32_t node) { return *At(node).runtime; }
@@ -131,6 +151,8 @@ class SimCluster {
   // node's own, for one request. Null: the node's own.
   using Front = std::function<KeyValueService*(KeyValueService*)>;
   void SetFront(Front front) { front_ = std::move(front); }
+  // The newest cluster state that a running node has; null: there is none.
+  [[nodiscard]] std::shared_ptr<const ClusterView> NewestView() const;
   [[nodiscard]] const SimScheduler& scheduler() const { return *scheduler_; }
   // Grows whenever a process starts or ends.
   [[nodiscard]] uint64_t lives() const { return lives_; }
@@ -159,6 +181,7 @@ class SimCluster {
   // A counter of the nodes' metrics, summed up over all nodes and lives; one of kSummed.
   [[nodiscard]] uint64_t Sum(const std::string& metric) const;
   static constexpr const char* kSummed[] = {"quorate_snapshots_sent_total",
+                                            "quorate_snapshot_sent_bytes_total",
                                             "quorate_snapshots_installed_total",
                                             "quorate_snapshots_resumed_total",
                                             "quorate_peer_envelopes_damaged_total",
@@ -209,8 +232,6 @@ class SimCluster {
   // How the machine may lose power now, where it should lose it so.
   CrashKind Affordable(uint32_t node, CrashKind kind);
   bool HarmEach(const Fault& fault);
-  // The newest cluster state that a running node has; null: there is none.
-  [[nodiscard]] std::shared_ptr<const ClusterView> NewestView() const;
   // Whether the other nodes hold a majority of every group.
   [[nodiscard]] bool CanSpareOne() const;
   [[nodiscard]] bool AllAreWell() const;
@@ -233,12 +254,14 @@ class SimCluster {
   std::set<uint32_t> failing_syncs_;
   // And those whose disk is full.
   std::set<uint32_t> full_disks_;
-  std::set<uint32_t> broken_disks_;     // that report errors
-  std::set<uint32_t> crashes_at_send_;  // armed
-  std::set<uint32_t> stopping_;         // that hand over
+  std::set<uint32_t> broken_disks_;      // that report errors
+  std::set<uint32_t> unreadable_disks_;  // of these, those that do so for reads
+  std::set<uint32_t> crashes_at_send_;   // armed
+  std::set<uint32_t> stopping_;          // that hand over
   DiskDamage damage_;
-  uint64_t joint_events_left_ = 0;  // until a crash; 0: none is armed
-  LinkRule links_;                  // between nodes
+  uint64_t joint_events_left_ = 0;    // until a crash; 0: none is armed
+  LinkRule links_;                    // between nodes
+  std::set<std::string> slow_links_;  // the faults of links that are in force, but for cuts
   struct Paused {
     MonotonicTime since;  // by its own clock
     std::set<GroupId> leases;

@@ -353,7 +353,8 @@ void ExpiryWorkload::Keep(const Call& call, const std::string& key, ExpiryStep s
   }
   ExpiryKey& kept = run_.keys[name];
   kept.quorum = call.space == "owned";
-  kept.group = groups_[LaneOf(name)];
+  // A key that changes its group is not held to any group's time.
+  kept.group = context_.repartitions ? 0 : groups_[LaneOf(name)];
   kept.steps.push_back(std::move(step));
 }
 

@@ -6,12 +6,14 @@
 #include <utility>
 
 #include "tests/sim/workloads/append_workload.h"
+#include "tests/sim/workloads/availability_workload.h"
 #include "tests/sim/workloads/bank_workload.h"
 #include "tests/sim/workloads/churn_workload.h"
 #include "tests/sim/workloads/counter_workload.h"
 #include "tests/sim/workloads/expiry_workload.h"
 #include "tests/sim/workloads/freshness_workload.h"
 #include "tests/sim/workloads/handoff_workload.h"
+#include "tests/sim/workloads/keyspaces_workload.h"
 #include "tests/sim/workloads/load_workload.h"
 #include "tests/sim/workloads/lock_workload.h"
 #include "tests/sim/workloads/monotonic_workload.h"
@@ -146,135 +148,153 @@ double Workload::Stretch() const {
   return 2.5;
 }
 
-// Three nodes, of which one is away now and then, with stores that write more at a time.
-const std::vector<std::pair<std::string, uint64_t>> kKnobsOfLoad = {
-    {"nodes", 3},          {"partitions", 64},     {"buffered", 0},
-    {"log_keep_bytes", 0}, {"snapshot_rate", 0},   {"election_ms", 0},
-    {"dead_node", 0},      {"open_writes_max", 0}, {"write_buffer_bytes", 16 << 20}};
-
 namespace {
 
-// Behind `kinds`, those that are in no mixture and take an operator's place.
-std::vector<WorkloadKind> WithThoseOfOperators(std::vector<WorkloadKind> kinds) {
-  const std::vector<WorkloadKind> more = {
-      // Four founders have room for one drain, and with the fifth node for two.
-      {"rivals",
-       milliseconds(900),
-       DrawRivals,
-       MakeWorkload<RivalsWorkload>,
-       0,
-       {},
-       {{"nodes", 5}, {"late_nodes", 1}},
-       "operator"},
-      // No node stays down after the faults: its replicas would move while the others are compared.
-      {.name = "ring",
-       .gap = milliseconds(500),
-       .draw = DrawRing,
-       .make = MakeWorkload<RingWorkload>,
-       .share = 0,
-       .knobs = {{"nodes", 6}, {"late_nodes", 2}, {"dead_node", 0}},
-       .instead_of = "operator"},
-      // A copy waits for all owners, so no node stays down.
-      {.name = "repartition",
-       .gap = milliseconds(2000),
-       .draw = DrawRepartition,
-       .make = MakeWorkload<RepartitionWorkload>,
-       .share = 0,
-       .knobs = {{"dead_node", 0}},
-       .instead_of = "churn"},
-  };
-  kinds.insert(kinds.end(), more.begin(), more.end());
-  return kinds;
+// Two to four of these share the clients' time in each run.
+std::vector<WorkloadKind> BasicKinds() {
+  return {{"register", {}, DrawRegister, MakeWorkload<RegisterWorkload>},
+          {"pair", {}, DrawPair, MakeWorkload<PairWorkload>},
+          {"counter", {}, DrawCounter, MakeWorkload<CounterWorkload>},
+          {"append", {}, DrawAppend, MakeWorkload<AppendWorkload>},
+          {"bank", {}, DrawBank, MakeWorkload<BankWorkload>},
+          {"set", {}, DrawSet, MakeWorkload<SetWorkload>},
+          {"quorum", {}, DrawQuorum, MakeWorkload<QuorumWorkload>}};
 }
 
-// Behind `kinds`, those that are in no mixture and come with an operator.
-std::vector<WorkloadKind> WithThoseBesideOperators(std::vector<WorkloadKind> kinds) {
-  const std::vector<WorkloadKind> more = {
-      {.name = "watch",
-       .gap = milliseconds(25),
-       .draw = DrawWatch,
-       .make = MakeWorkload<WatchWorkload>,
+std::vector<WorkloadKind> ConsistencyKinds() {
+  return {{"freshness",
+           milliseconds(30),
+           DrawFreshness,
+           MakeWorkload<FreshnessWorkload>,
+           0.3,
+           {"slow-sync", "slow-disk"}},
+          {"handoff", milliseconds(40), DrawHandoff, MakeWorkload<HandoffWorkload>, 0.4},
+          {"monotonic", milliseconds(50), DrawMonotonic, MakeWorkload<MonotonicWorkload>, 0.4},
+          {"siblings", milliseconds(40), DrawSiblings, MakeWorkload<SiblingsWorkload>, 0.4},
+          {"strict", milliseconds(40), DrawStrict, MakeWorkload<StrictWorkload>, 0.4}};
+}
+
+std::vector<WorkloadKind> FeatureKinds() {
+  return {{.name = "watch",
+           .gap = milliseconds(25),
+           .draw = DrawWatch,
+           .make = MakeWorkload<WatchWorkload>,
+           .share = 0.2,
+           .brings = {"operator"},
+           .drawn_knobs = {{"changes_ms", {0, 3'600'000}},
+                           {"watch_feed_bytes", {0, 1000, 8000}},
+                           {"watch_page_bytes", {0, 200, 200, 2000}}}},
+          {.name = "expiry",
+           .gap = milliseconds(25),
+           .draw = DrawExpiry,
+           .make = MakeWorkload<ExpiryWorkload>,
+           .share = 0.2,
+           .brings = {"operator"}},
+          {.name = "bank-across",
+           .gap = milliseconds(30),
+           .draw = DrawBankAcross,
+           .make = MakeWorkload<BankWorkload, true>,
+           .share = 0.2,
+           .brings = {"operator"},
+           .transacts = true},
+          {.name = "append-across",
+           .gap = milliseconds(15),
+           .draw = DrawAppendAcross,
+           .make = MakeWorkload<AppendWorkload, true>,
+           .share = 0.2,
+           .brings = {"operator"},
+           .transacts = true},
+          // Locks rest on the bound on clock rates, as leases do, and on writes that stay.
+          {.name = "lock",
+           .gap = milliseconds(25),
+           .draw = DrawLock,
+           .make = MakeWorkload<LockWorkload>,
+           .share = 0.2,
+           .brings = {"operator"},
+           .knobs = {{"lease", 1}, {"buffered", 0}}},
+          {.name = "availability",
+           .gap = milliseconds(100),
+           .draw = DrawAvailability,
+           .make = MakeWorkload<AvailabilityWorkload>,
+           .share = 0.7,
+           .drawn_knobs = {{"request_rows_max", {0, 256}}},
+           .transacts = true,
+           .prepare = PrepareAvailability}};
+}
+
+// Replicas are compared while `dead_node` is down. So what waits for all owners, or moves replicas
+// by itself, has no such node: the lasting faults give it one.
+std::vector<WorkloadKind> OperatorKinds() {
+  return {{"churn", std::chrono::seconds(1), DrawChurn, MakeWorkload<ChurnWorkload>, 0.3},
+          // Four founders have room for one drain, and with the fifth node for two. Its judge knows
+          // of no other change of the cluster state.
+          {.name = "rivals",
+           .gap = milliseconds(900),
+           .draw = DrawRivals,
+           .make = MakeWorkload<RivalsWorkload>,
+           .share = 0.08,
+           .brings = {"register", "quorum"},
+           .knobs = {{"nodes", 5}, {"late_nodes", 1}},
+           .excludes = {"ring", "operator", "repartition", "keyspaces"}},
+          // A move by hand pins its partition, and the ring's bounds hold only without pins.
+          {.name = "ring",
+           .gap = milliseconds(500),
+           .draw = DrawRing,
+           .make = MakeWorkload<RingWorkload>,
+           .share = 0.08,
+           .brings = {"register", "quorum"},
+           .knobs = {{"nodes", 6}, {"late_nodes", 2}, {"dead_node", 0}},
+           .excludes = {"operator"}},
+          {"operator", std::chrono::seconds(2), DrawMoves, MakeWorkload<MoveWorkload>},
+          {.name = "repartition",
+           .gap = std::chrono::seconds(4),
+           .draw = DrawRepartition,
+           .make = MakeWorkload<RepartitionWorkload>,
+           .share = 0.3,
+           .brings = {"register", "quorum", "operator"},
+           .knobs = {{"dead_node", 0}}},
+          {.name = "keyspaces",
+           .gap = milliseconds(100),
+           .draw = DrawKeyspaces,
+           .make = MakeWorkload<KeyspacesWorkload>,
+           .share = 0.5,
+           .knobs = {{"dead_node", 0}},
+           .transacts = true,
+           .prepare = PrepareKeyspaces}};
+}
+
+// These are in no mixture: each fills the nodes' queues or disks, and judges what that does.
+std::vector<WorkloadKind> LoadKinds() {
+  // Three nodes, of which one is away now and then, with stores that write more at a time.
+  const std::vector<std::pair<std::string, uint64_t>> knobs = {
+      {"nodes", 3},          {"partitions", 64},     {"buffered", 0},
+      {"log_keep_bytes", 0}, {"snapshot_rate", 0},   {"election_ms", 0},
+      {"dead_node", 0},      {"open_writes_max", 0}, {"write_buffer_bytes", 16 << 20}};
+  const std::vector<std::string> faults = {"crash", "pause"};
+  return {
+      {.name = "slow",
+       .gap = milliseconds(20),
+       .draw = DrawSlow,
+       .make = MakeWorkload<SlowWorkload>,
        .share = 0,
-       .together_with = "operator",
-       .drawn_knobs = {{"changes_ms", {0, 3'600'000}},
-                       {"watch_feed_bytes", {0, 1000, 8000}},
-                       {"watch_page_bytes", {0, 200, 200, 2000}}}},
-      {.name = "expiry",
-       .gap = milliseconds(25),
-       .draw = DrawExpiry,
-       .make = MakeWorkload<ExpiryWorkload>,
-       .share = 0,
-       .together_with = "operator"},
-      {.name = "bank-across",
-       .gap = milliseconds(30),
-       .draw = DrawBankAcross,
-       .make = MakeWorkload<BankWorkload, true>,
-       .share = 0,
-       .together_with = "operator"},
-      {.name = "append-across",
-       .gap = milliseconds(15),
-       .draw = DrawAppendAcross,
-       .make = MakeWorkload<AppendWorkload, true>,
-       .share = 0,
-       .together_with = "operator"},
-      // Locks rest on the bound on clock rates, as leases do, and on writes that stay.
-      {.name = "lock",
-       .gap = milliseconds(25),
-       .draw = DrawLock,
-       .make = MakeWorkload<LockWorkload>,
-       .share = 0,
-       .knobs = {{"lease", 1}, {"buffered", 0}},
-       .together_with = "operator"},
-  };
-  kinds.insert(kinds.end(), more.begin(), more.end());
-  return kinds;
+       .faults = {"slow-disk"},
+       .knobs =
+           {{"nodes", 4}, {"dead_node", 0}, {"open_writes_max", 0}, {"open_bytes_max", 256 << 10}}},
+      {"many", milliseconds(25), DrawMany, MakeWorkload<ManyWorkload>, 0, faults, {}, knobs},
+      {"large", milliseconds(25), DrawLarge, MakeWorkload<LargeWorkload>, 0, faults, {}, knobs}};
 }
 
 }  // namespace
 
 const std::vector<WorkloadKind>& WorkloadKinds() {
-  static const std::vector<WorkloadKind> kinds = WithThoseBesideOperators(WithThoseOfOperators({
-      {"register", {}, DrawRegister, MakeWorkload<RegisterWorkload>},
-      {"pair", {}, DrawPair, MakeWorkload<PairWorkload>},
-      {"counter", {}, DrawCounter, MakeWorkload<CounterWorkload>},
-      {"append", {}, DrawAppend, MakeWorkload<AppendWorkload>},
-      {"bank", {}, DrawBank, MakeWorkload<BankWorkload>},
-      {"set", {}, DrawSet, MakeWorkload<SetWorkload>},
-      {"quorum", {}, DrawQuorum, MakeWorkload<QuorumWorkload>},
-      {"churn", std::chrono::seconds(1), DrawChurn, MakeWorkload<ChurnWorkload>, 0.3},
-      {"operator", std::chrono::seconds(2), DrawMoves, MakeWorkload<MoveWorkload>},
-      {"freshness",
-       milliseconds(30),
-       DrawFreshness,
-       MakeWorkload<FreshnessWorkload>,
-       0.3,
-       {"slow-sync", "slow-disk"}},
-      {"handoff", milliseconds(40), DrawHandoff, MakeWorkload<HandoffWorkload>, 0.4},
-      {"monotonic", milliseconds(50), DrawMonotonic, MakeWorkload<MonotonicWorkload>, 0.4},
-      {"siblings", milliseconds(40), DrawSiblings, MakeWorkload<SiblingsWorkload>, 0.4},
-      {"slow",
-       milliseconds(20),
-       DrawSlow,
-       MakeWorkload<SlowWorkload>,
-       0,
-       {"slow-disk"},
-       {{"nodes", 4}, {"dead_node", 0}, {"open_writes_max", 0}, {"open_bytes_max", 256 << 10}}},
-      {"strict", milliseconds(40), DrawStrict, MakeWorkload<StrictWorkload>, 0.4},
-      {"many",
-       milliseconds(25),
-       DrawMany,
-       MakeWorkload<ManyWorkload>,
-       0,
-       {"crash", "pause"},
-       kKnobsOfLoad},
-      {"large",
-       milliseconds(25),
-       DrawLarge,
-       MakeWorkload<LargeWorkload>,
-       0,
-       {"crash", "pause"},
-       kKnobsOfLoad},
-  }));
+  static const std::vector<WorkloadKind> kinds = [] {
+    std::vector<WorkloadKind> all;
+    for (const auto& some :
+         {BasicKinds(), ConsistencyKinds(), FeatureKinds(), OperatorKinds(), LoadKinds()}) {
+      all.insert(all.end(), some.begin(), some.end());
+    }
+    return all;
+  }();
   return kinds;
 }
 

@@ -20,6 +20,7 @@
 #include "tests/sim/cluster/sim_client.h"
 #include "tests/sim/cluster/sim_cluster.h"
 #include "tests/sim/workloads/operation.h"
+#include "tests/sim/workloads/sim_terminal.h"
 
 namespace quorate::sim {
 
@@ -39,6 +40,7 @@ struct WorkloadContext {
   SimScheduler* scheduler = nullptr;
   SimNetwork* network = nullptr;
   SimCluster* cluster = nullptr;
+  SimTerminal* terminal = nullptr;  // for workloads that run kvctl's code
   std::string keyspace = "registers";
   // Of keyspaces that the workload makes, where they may go without fsync.
   client::Durability durability = client::Durability::kFsync;
@@ -150,6 +152,7 @@ class Workload {
   uint64_t last_reads_unserved_ = 0;
 };
 
+// One row of WorkloadKinds(). That row is all that a workload needs to join the mixed simulation.
 struct WorkloadKind {
   std::string_view name;
   // Its own pace, between two operations. 0: it shares the clients' time with the others.
@@ -159,17 +162,18 @@ struct WorkloadKind {
   std::unique_ptr<Workload> (*make)(const WorkloadContext& context);
   // Of all runs, those that it takes part in where it has its own pace. 0: those that name it.
   double share = 1;
-  // What a run has that is for this workload alone, where nothing else is said: kinds of faults
-  // (none: all may come), and knobs.
+  // Named alone, it has these kinds of faults (none: all may come), and brings these workloads.
   std::vector<std::string> faults{};
+  std::vector<std::string> brings{};
+  // Whenever it takes part, these knobs are set, and each of the others has one of its values. It
+  // is not drawn for a run that was asked for with other values of the first.
   std::vector<std::pair<std::string, uint64_t>> knobs{};
-  // Named alone, it takes the place of this one among those that are drawn. Empty: it is alone
-  // then.
-  std::string_view instead_of{};
-  // Named alone, it brings this one along.
-  std::string_view together_with{};
-  // Named alone, each of these knobs has one of its values, by the seed.
   std::vector<std::pair<std::string, std::vector<uint64_t>>> drawn_knobs{};
+  // These are not drawn beside it.
+  std::vector<std::string_view> excludes{};
+  bool transacts = false;  // across partitions
+  // Runs before the first fault. May be null.
+  absl::Status (*prepare)(const WorkloadContext& context, kvctl::ClusterLink& link) = nullptr;
 };
 
 template <class Kind, auto... kArguments>
