@@ -8,6 +8,7 @@ import os
 import signal
 import subprocess
 
+import children
 from cluster import BIN, PATIENCE_S, wait_until
 
 WRONG = 1  # exit code of history_load
@@ -85,7 +86,7 @@ class Clients:
                                              "--guest", f"{number}:{node.name}"), path))
 
     def program(self, inside, path, *more):
-        return subprocess.Popen(
+        return children.start(
             [*inside, os.path.join(BIN, "history_load"), self.run.endpoints, self.keyspace, path,
              str(self.run.options.seed), "--workload", self.part.kind, *more],
             stdout=subprocess.PIPE, stderr=subprocess.PIPE)

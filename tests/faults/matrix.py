@@ -5,9 +5,9 @@ import glob
 import json
 import os
 import random
-import subprocess
 import sys
 
+import children
 import nemeses
 from clients import WORKLOADS
 
@@ -38,6 +38,17 @@ def judged(folder, nemesis):
     return None
 
 
+def play_one(command):
+    """A Ctrl-C does not reach the run, so it is passed on: the run then removes its cluster's folder."""
+    run = children.start(command)
+    try:
+        run.wait()
+    except KeyboardInterrupt:
+        run.terminate()
+        run.wait()
+        raise
+
+
 def play(options, program):
     folder = os.path.join(options.out, f"matrix-{options.nodes}-{options.seed}")
     os.makedirs(folder, exist_ok=True)
@@ -50,10 +61,10 @@ def play(options, program):
         if judged(at, names) is None:
             print(f"run {number} of {len(runs)}: {workload}, {' and '.join(names)}", flush=True)
             # Each in a process, and so in a network, of its own.
-            subprocess.run([sys.executable, "-B", program, "--workload", workload, "--nemesis", ",".join(names),
-                            "--nodes", str(options.nodes), "--seconds", str(RUN_S),
-                            "--seed", str(options.seed + number), "--out", at,
-                            *(["--proxies"] if options.proxies else [])], check=False)
+            play_one([sys.executable, "-B", program, "--workload", workload, "--nemesis", ",".join(names),
+                      "--nodes", str(options.nodes), "--seconds", str(RUN_S),
+                      "--seed", str(options.seed + number), "--out", at,
+                      *(["--proxies"] if options.proxies else [])])
         results += [result for result in [judged(at, names)] if result]
         with open(os.path.join(folder, "table.md"), "w", encoding="utf-8") as out:
             out.write(table(results))

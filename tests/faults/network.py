@@ -8,6 +8,7 @@ import subprocess
 import sys
 import threading
 
+import children
 import proxies
 from victims import leader_of, names_of
 
@@ -141,8 +142,8 @@ class Delayer:
     def __init__(self, node, others):
         self.rule = ["OUTPUT", "-d", hosts_of(others), "-j", "NFQUEUE"]
         self.node = node
-        self.process = subprocess.Popen(node.inside(sys.executable, "-B", DELAYER),
-                                        stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        self.process = children.start(node.inside(sys.executable, "-B", DELAYER),
+                                      stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
 
     def begin(self):
         if self.process.stdout.readline() != "listening\n":  # until then the kernel would drop all

@@ -5,6 +5,7 @@ import shutil
 import subprocess
 from unittest import mock
 
+import children
 import damage
 import repair
 from cluster import PATIENCE_S, wait_until
@@ -36,7 +37,7 @@ class Tampering:
                         *more]
 
     def attach(self):
-        tracer = subprocess.Popen([*self.command, "-p", str(self.node.process.pid)])
+        tracer = children.start([*self.command, "-p", str(self.node.process.pid)])
         wait_until(lambda: tracer_of(self.node) or tracer.poll() is not None, PATIENCE_S, f"{self.node.name} is traced")
         self.detach = lambda: (tracer.terminate(), tracer.wait())
 

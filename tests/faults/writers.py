@@ -6,6 +6,7 @@ import os
 import subprocess
 import time
 
+import children
 import measure
 from cluster import BIN, PATIENCE_S
 
@@ -50,7 +51,7 @@ class Writer:
         command = inside("stdbuf", "-oL", os.path.join(BIN, "paced_load"),
                          ",".join(node.address for node in endpoints), keyspace, str(SECONDS))
         with open(path, "wb") as saw:
-            self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=saw)
+            self.process = children.start(command, stdin=subprocess.DEVNULL, stdout=saw)
         self.saw = open(path, "rb")
 
     def look(self):

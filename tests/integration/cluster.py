@@ -1,8 +1,8 @@
 """Real kvd processes on loopback, in a folder of their own, and kvctl to talk to them.
 
 The programs are taken from the folder that the environment variable QUORATE_BIN names. Processes
-are ended by the handles that started them, never by name; a failed test prints the ends of the
-nodes' logs. Waiting is always for a condition, with a bound.
+are ended by the handles that started them, never by name, and none outlives the test (children.py).
+A failed test prints the ends of the nodes' logs. Waiting is always for a condition, with a bound.
 """
 
 import collections
@@ -20,6 +20,8 @@ import time
 import unittest
 import urllib.error
 import urllib.request
+
+import children
 
 TREE = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 BIN = os.path.abspath(os.environ.get("QUORATE_BIN", os.path.join(TREE, "build", "release", "bin")))
@@ -106,8 +108,8 @@ class Result:
 
 def run(command, timeout=PATIENCE_S, stdin=b""):
     begin = time.monotonic()
-    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                          stderr=subprocess.PIPE) as process:
+    with children.start(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                        stderr=subprocess.PIPE) as process:
         try:
             output, errors = process.communicate(stdin, timeout=timeout)
         except subprocess.TimeoutExpired:
@@ -163,8 +165,8 @@ class Node:
 
     def start(self, *more):
         with open(self.log_path, "ab") as log:
-            self.process = subprocess.Popen(self.command(*more), stdin=subprocess.DEVNULL,
-                                            stdout=log, stderr=log, env={**SMALL_NODE, **os.environ})
+            self.process = children.start(self.command(*more), stdin=subprocess.DEVNULL,
+                                          stdout=log, stderr=log, env={**SMALL_NODE, **os.environ})
 
     def get(self, path):
         """(status, text) of an HTTP page; (0, "") when nobody answers."""

@@ -6,6 +6,7 @@ import socket
 import subprocess
 import threading
 
+import children
 import cluster
 
 HELLO = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
@@ -16,8 +17,8 @@ PAUSE_S = 0.01
 def hold_connections(address, count):
     """A process that holds them until it ends, and prints a line when all are open. Half of them begin to talk, the
     others are silent."""
-    return subprocess.Popen([os.path.join(cluster.BIN, "flood_grpc"), "connect", address, str(count)],
-                            stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+    return children.start([os.path.join(cluster.BIN, "flood_grpc"), "connect", address, str(count)],
+                          stdin=subprocess.PIPE, stdout=subprocess.PIPE)
 
 
 def end_process(process):
