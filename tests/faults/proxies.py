@@ -1,15 +1,18 @@
 """A network for nodes that share one: where the system gives them none of their own, each is reached through TCP proxies,
 which know who speaks to whom. They cannot lose packets, only keep what is said: it arrives when a cut has ended, and
-what would have been lost arrives as late as TCP would repeat it."""
+what would have been lost arrives as late as TCP would repeat it. Only an attempt to connect that is given up before it
+reaches the node never arrives."""
 
 import asyncio
 import collections
 import contextlib
+import dataclasses
 import functools
 import glob
 import os
 import random
 import re
+import select
 import subprocess
 import threading
 
@@ -36,7 +39,8 @@ def find_speakers():
     """(port, port that it is connected to) → beside which node the process runs, for all connections there are."""
     # Reading /proc/net/tcp is too slow: it lists closed sockets too, and other tests leave thousands. So is ss -p,
     # which looks at every file of every process: on a busy machine, nodes would give up connecting meanwhile.
-    listed = subprocess.check_output(["ss", "-Htne", "state", "established", "dst", "127.0.0.1"], text=True)
+    listed = subprocess.check_output(["ss", "-Htne", "state", "established", "dst", "127.0.0.1"], text=True,
+                                     timeout=cluster.PATIENCE_S)
     places = {}
     for process in glob.glob("/proc/[0-9]*"):
         if place := place_of(process):
@@ -47,15 +51,48 @@ def find_speakers():
             for own, other, inode in re.findall(r":(\d+) +\S+:(\d+) .*?ino:(\d+)", listed)}
 
 
+def has_hung_up(writer):
+    """Even if what it said before is still unread."""
+    if writer.is_closing():
+        return True
+    poll = select.poll()
+    poll.register(writer.get_extra_info("socket"), select.POLLRDHUP)
+    return bool(poll.poll(0))
+
+
+def wake_all(event):
+    """Those that wait now; later ones wait for the next time."""
+    event.set()
+    event.clear()
+
+
+@dataclasses.dataclass
+class Connection:
+    listener: str
+    ports: tuple  # as find_speakers has them
+    arrived: float  # by the loop's clock
+    speaker: str = None  # until a fault makes it matter
+
+    def forth(self):
+        return self.speaker, self.listener
+
+    def back(self):
+        return self.listener, self.speaker
+
+
 class Network:
     """All proxies of a cluster, on a thread of their own. What is done to it may come from any."""
 
     def __init__(self):
         self.faults = collections.Counter()  # (what, speaker, listener) → how many nemeses do that now
-        self.changing = threading.Lock()  # them; the proxies only look
+        self.broken = 0  # their sum
+        self.changing = threading.Lock()  # both; the proxies only look
         self.mended = asyncio.Event()  # wakes all that a cut holds back
         self.held_back = collections.Counter()  # listener → chunks
-        self.speakers, self.looked_at, self.looking = {}, 0, asyncio.Lock()
+        self.speakers, self.looked_at = {}, 0  # what the last look found, and when it began
+        self.looking = None  # the task of the look that is under way
+        self.looked = asyncio.Event()  # wakes all that wait for it
+        self.failure = None  # of a look
         self.tasks = set()  # the loop holds them weakly
         self.loop = asyncio.new_event_loop()
         threading.Thread(target=self.loop.run_forever, daemon=True).start()
@@ -66,34 +103,49 @@ class Network:
         server = asyncio.run_coroutine_threadsafe(asyncio.start_server(connected, "127.0.0.1", 0), self.loop).result()
         return server.sockets[0].getsockname()[1]
 
-    async def speaker_at(self, *ports):
-        """One look serves all connections that wait, and open connections go on meanwhile. With one for each, those
-        that give up meanwhile and connect again would keep the proxies busy for ever."""
-        arrived = self.loop.time()
-        async with self.looking:
-            if self.looked_at <= arrived:
-                self.looked_at = self.loop.time()
-                self.speakers = await asyncio.to_thread(find_speakers)
-            return self.speakers.get(ports, "")
+    async def look(self):
+        begun = self.loop.time()
+        try:
+            self.speakers = await asyncio.to_thread(find_speakers)
+        except (OSError, subprocess.SubprocessError) as error:
+            self.speakers, self.failure = {}, error
+        self.looked_at, self.looking = begun, None
+        wake_all(self.looked)
+
+    async def identify(self, connection):
+        """Only while something is broken: on a busy machine a look can take longer than nodes wait for a connection.
+
+        One look serves all that wait, and they go on in the same turn of the loop. A lock would let one through in
+        each turn. With slow turns its queue grows until all give up in it, and their new attempts keep it that long."""
+        while connection.speaker is None and self.broken:
+            if self.looked_at > connection.arrived:
+                connection.speaker = self.speakers.get(connection.ports, "")
+            else:
+                self.looking = self.looking or asyncio.create_task(self.look())
+                await self.looked.wait()
 
     async def connected(self, listener, port, reader, writer):
         self.tasks.add(asyncio.current_task())
         asyncio.current_task().add_done_callback(self.tasks.discard)
-        speaker = await self.speaker_at(writer.get_extra_info("peername")[1], writer.get_extra_info("sockname")[1])
-        await self.until_heard(speaker, listener)
+        ports = writer.get_extra_info("peername")[1], writer.get_extra_info("sockname")[1]
+        connection = Connection(listener, ports, self.loop.time())
         with contextlib.closing(writer):
+            await self.until_heard(connection, connection.forth)
+            if has_hung_up(writer):
+                return  # a cut leaves hundreds of these, and passing them on would make the next ones give up too
             try:
                 back_reader, back_writer = await asyncio.open_connection("127.0.0.1", port)
             except OSError:
                 return  # the node is down
             with contextlib.closing(back_writer):
-                await asyncio.gather(self.carry(reader, back_writer, speaker, listener),
-                                     self.carry(back_reader, writer, listener, speaker))
+                await asyncio.gather(self.carry(reader, back_writer, connection, connection.forth),
+                                     self.carry(back_reader, writer, connection, connection.back))
 
-    async def until_heard(self, speaker, listener):
-        """It does not poll: each attempt to connect during a cut waits here, and together they would stall all."""
-        while self.faults["cut", speaker, listener]:
-            self.mended.clear()
+    async def until_heard(self, connection, way):
+        while True:
+            await self.identify(connection)
+            if not self.faults["cut", *way()]:
+                return
             await self.mended.wait()
 
     def time_needed(self, speaker, listener):
@@ -105,7 +157,7 @@ class Network:
             seconds += REPEATED_S
         return seconds
 
-    async def carry(self, reader, writer, speaker, listener):
+    async def carry(self, reader, writer, connection, way):
         """In the order in which it was said; the end as well."""
         on_its_way = asyncio.Queue(CHUNKS_MAX)
 
@@ -116,13 +168,14 @@ class Network:
                     data = await reader.read(CHUNK)
                 except OSError:
                     data = b""
-                await on_its_way.put((self.loop.time() + self.time_needed(speaker, listener), data))
+                await self.identify(connection)
+                await on_its_way.put((self.loop.time() + self.time_needed(*way()), data))
 
         async def write():
             while True:
                 due, data = await on_its_way.get()
                 await asyncio.sleep(due - self.loop.time())
-                await self.until_heard(speaker, listener)
+                await self.until_heard(connection, way)
                 if data == b"":
                     break
                 if not writer.is_closing():  # whoever reads no more does not stop the speaker here
@@ -162,9 +215,16 @@ class ProxiedNode(cluster.Node):
             with self.network.changing:
                 for speaker in speakers:
                     self.network.faults[what, speaker.name, self.name] += by
-            self.network.loop.call_soon_threadsafe(self.network.mended.set)
+                    self.network.broken += by
+
+        def mend():
+            change(-1)
+            for event in (self.network.mended, self.network.looked):
+                self.network.loop.call_soon_threadsafe(wake_all, event)
+            if self.network.failure:  # the fault may have broken nothing
+                raise SystemExit(f"the proxies cannot tell who speaks to whom: {self.network.failure}")
         change(1)
-        return lambda: change(-1)
+        return mend
 
 
 def start(nodes, prepare):

@@ -124,23 +124,89 @@ class PortsTest(unittest.TestCase):
 
 
 class ProxiesTest(unittest.TestCase):
+    """Connections from beside node a to node b. A look for their speaker ends when the test lets it."""
 
-    def test_connections_that_wait_share_one_look_even_if_it_does_not_find_them(self):
-        all_connected = threading.Event()
+    # Nothing here waits for more than a few turns of the proxies' loop.
+    LIMIT_S = 30
 
-        def find_nobody():
-            all_connected.wait(cluster.PATIENCE_S)
-            return {}
-        with mock.patch.object(proxies, "find_speakers", side_effect=find_nobody) as look:
-            server = self.enterContext(socket.create_server(("127.0.0.1", 0)))
-            server.settimeout(cluster.PATIENCE_S)
-            port = proxies.Network().open_proxy("node", server.getsockname()[1])
-            for _ in range(20):
-                self.enterContext(socket.create_connection(("127.0.0.1", port)))
-            all_connected.set()
-            for _ in range(20):
-                self.enterContext(server.accept()[0])
-        self.assertLess(look.call_count, 10)
+    def setUp(self):
+        self.server = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        self.server.settimeout(self.LIMIT_S)
+        folder = self.enterContext(tempfile.TemporaryDirectory(prefix="quorate-test-"))
+        self.network = proxies.Network()
+        self.a, self.b, self.c = (proxies.ProxiedNode(folder, name, self.network) for name in "abc")
+        self.port = self.network.open_proxy("b", self.server.getsockname()[1])
+        self.look_may_end = threading.Event()
+        self.addCleanup(self.look_may_end.set)
+        self.look = self.enterContext(mock.patch.object(proxies, "find_speakers", side_effect=self.find_a))
+
+    def find_a(self):
+        self.look_may_end.wait(cluster.PATIENCE_S)
+        return types.SimpleNamespace(get=lambda ports, nobody: "a")
+
+    def connect(self, word=b""):
+        connection = self.enterContext(socket.create_connection(("127.0.0.1", self.port)))
+        connection.sendall(word)
+        return connection
+
+    def await_connections(self, count):
+        cluster.wait_until(lambda: len(self.network.tasks) == count, self.LIMIT_S, f"the proxy has {count} connections")
+
+    def accept(self):
+        connection = self.enterContext(self.server.accept()[0])
+        connection.settimeout(self.LIMIT_S)
+        return connection
+
+    def test_connections_that_wait_share_a_look_and_a_turn_of_the_loop(self):
+        self.b.suffer("cut", [self.c])
+        for _ in range(50):
+            self.connect()
+        self.await_connections(50)
+        turn, passed_on_in, open_connection = 0, [], proxies.asyncio.open_connection
+
+        def count_turns():
+            nonlocal turn
+            turn += 1
+            self.look_may_end.set()
+            if len(passed_on_in) < 50:
+                self.network.loop.call_soon(count_turns)
+
+        def pass_on(*address):
+            passed_on_in.append(turn)
+            return open_connection(*address)
+        with mock.patch.object(proxies.asyncio, "open_connection", pass_on):
+            self.network.loop.call_soon_threadsafe(count_turns)
+            for _ in range(50):
+                self.accept()
+        # The first look does not serve those that came after it began.
+        self.assertLessEqual(self.look.call_count, 2)
+        self.assertLessEqual(len(set(passed_on_in)), 2)
+
+    def test_nobody_waits_for_a_look_once_all_is_mended(self):
+        mend = self.b.suffer("cut", [self.a])
+        self.connect(b"during")
+        cluster.wait_until(lambda: self.look.called, self.LIMIT_S, "the look begins")
+        mend()
+        self.assertEqual(self.accept().recv(100), b"during")
+        self.connect(b"after")
+        self.assertEqual(self.accept().recv(100), b"after")
+
+    def test_an_attempt_that_was_given_up_during_a_cut_does_not_reach_the_node(self):
+        self.look_may_end.set()
+        mend = self.b.suffer("cut", [self.a])
+        self.connect(b"given up").close()
+        self.connect(b"patient")
+        self.await_connections(2)
+        mend()
+        self.assertEqual(self.accept().recv(100), b"patient")
+        self.await_connections(1)
+
+    def test_a_look_that_fails_ends_the_run(self):
+        self.look.side_effect = FileNotFoundError("no ss")
+        mend = self.b.suffer("cut", [self.a])
+        self.connect()
+        self.accept()
+        self.assertRaisesRegex(SystemExit, "who speaks to whom: no ss", mend)
 
 
 class MatrixTest(unittest.TestCase):
