@@ -160,28 +160,39 @@ class Network:
     async def carry(self, reader, writer, connection, way):
         """In the order in which it was said; the end as well."""
         on_its_way = asyncio.Queue(CHUNKS_MAX)
+        undelivered = 0  # in the queue, or taken from it and held back
+
+        async def deliver(data):
+            if not writer.is_closing():  # whoever reads no more does not stop the speaker here
+                with contextlib.suppress(OSError):
+                    writer.write(data)
+                    await writer.drain()
 
         async def read():
+            nonlocal undelivered
             data = None
             while data != b"":
                 try:
                     data = await reader.read(CHUNK)
                 except OSError:
                     data = b""
+                if data and not self.broken and not undelivered:
+                    await deliver(data)  # the queue would take two more turns of the loop
+                    continue
+                undelivered += 1
                 await self.identify(connection)
                 await on_its_way.put((self.loop.time() + self.time_needed(*way()), data))
 
         async def write():
+            nonlocal undelivered
             while True:
                 due, data = await on_its_way.get()
                 await asyncio.sleep(due - self.loop.time())
                 await self.until_heard(connection, way)
                 if data == b"":
                     break
-                if not writer.is_closing():  # whoever reads no more does not stop the speaker here
-                    with contextlib.suppress(OSError):
-                        writer.write(data)
-                        await writer.drain()
+                await deliver(data)
+                undelivered -= 1
             with contextlib.suppress(OSError):  # it may have gone meanwhile
                 writer.write_eof()
         await asyncio.gather(read(), write())

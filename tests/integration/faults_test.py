@@ -201,6 +201,17 @@ class ProxiesTest(unittest.TestCase):
         self.assertEqual(self.accept().recv(100), b"patient")
         self.await_connections(1)
 
+    def test_what_is_said_after_a_fault_does_not_overtake_what_it_held_back(self):
+        self.look_may_end.set()
+        speaker, listener = self.connect(), self.accept()
+        self.enterContext(mock.patch.object(proxies, "DELAY_S", (0.5, 0.5)))
+        mend = self.b.suffer("slow", [self.a])
+        speaker.sendall(b"1")
+        cluster.wait_until(lambda: self.network.held_back["b"], self.LIMIT_S, "it is held back")
+        mend()
+        speaker.sendall(b"2")
+        self.assertEqual(listener.recv(1) + listener.recv(1), b"12")
+
     def test_a_look_that_fails_ends_the_run(self):
         self.look.side_effect = FileNotFoundError("no ss")
         mend = self.b.suffer("cut", [self.a])
