@@ -11,6 +11,7 @@ import time
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [HERE, os.path.join(os.path.dirname(HERE), "integration")]
 
+import limits  # noqa: E402
 import matrix  # noqa: E402
 import nemeses  # noqa: E402
 import wired  # noqa: E402
@@ -103,7 +104,8 @@ def play(options):
     if not options.endpoints:
         if not (wired.is_inside() or options.proxies):
             print("the system gives no network namespaces: nodes speak through proxies", flush=True)
-        lacking = nemeses.lacking(options.nemesis)
+        with limits.step("it is known what this machine can do"):
+            lacking = nemeses.lacking(options.nemesis)
         for name, what in lacking.items():
             print(f"skipped: {name}: missing capability: {what}", flush=True)
         if len(lacking) == len(options.nemesis):
@@ -133,6 +135,9 @@ def main():
         return play(options)
     except KeyboardInterrupt:
         print("ended before its time, and not judged", file=sys.stderr)
+        return WRONG
+    except limits.Overdue as error:
+        print(f"not judged: {error}", file=sys.stderr)
         return WRONG
 
 

@@ -12,6 +12,7 @@ import clocks
 import damage
 import disks
 import flood
+import limits
 import memory
 import network
 import repair
@@ -275,6 +276,10 @@ def wait_for(program):
             program.wait()
         except KeyboardInterrupt as error:
             interrupt = error
+        except limits.Overdue:
+            os.killpg(program.pid, signal.SIGKILL)  # it must not go on breaking things while they are mended
+            program.wait()
+            raise
     if interrupt:
         raise interrupt
     return program.returncode

@@ -1,5 +1,6 @@
 """The operator: does for nodes whose folders are lost what docs/operating/nodes.md says, and tells when all is whole."""
 
+import contextlib
 import json
 import os
 import re
@@ -85,11 +86,26 @@ def has_all(run):
     return later is not None and later["epoch"] == status["epoch"]
 
 
+@contextlib.contextmanager
+def explained_by(ask):
+    """Adds what ask() says to a wait that fails."""
+    try:
+        yield
+    except AssertionError as error:
+        raise AssertionError(f"{error}\n{ask().strip()}") from error
+
+
+def health():
+    answer = run_program([os.path.join(BIN, "kvctl"), "--timeout", "10s", "health"])
+    return f"kvctl health: {answer.output}{answer.errors}"
+
+
 def await_all(run):
     def has_all_now():
         time.sleep(1)  # kvctl would take the processor from those that it asks
         return has_all(run)
-    wait_until(has_all_now, PATIENCE_S, "all replicas are there again")
+    with explained_by(health):
+        wait_until(has_all_now, PATIENCE_S, "all replicas are there again")
 
 
 COMPLAINT = re.compile(r"msg=(node/rolled_back|node/store_failed|replica/(?:not_started|quarantined|damaged))\b")

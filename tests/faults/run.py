@@ -11,6 +11,7 @@ import sys
 import time
 
 import cluster
+import limits
 import measure
 import nemeses
 import proxies
@@ -18,7 +19,7 @@ import repair
 import report
 import wired
 from clients import WORKLOADS, WRONG, Clients
-from cluster import BIN, PATIENCE_S, wait_until
+from cluster import BIN
 
 
 KEYSPACE = "faults"
@@ -73,17 +74,21 @@ class Run:
         self.cluster = cluster.Cluster(self.options.nodes) if own else None
         try:
             if own:
-                (wired if wired.is_inside() else proxies).start(self.cluster, self.prepare)
+                with limits.step("the cluster starts"):
+                    (wired if wired.is_inside() else proxies).start(self.cluster, self.prepare)
             try:
                 result = self.judge(self.work())
             except AssertionError as error:  # a node that does not come back, or ended by itself
                 return self.condemn(str(error))
+            except limits.Overdue as error:
+                return self.condemn(str(error), "not judged")
             if not own and result["verdict"] == "right":
                 self.drop_keyspaces()
             return result
         finally:
             if own:
-                self.end_cluster()
+                with limits.step("the cluster ends"):
+                    self.end_cluster()
 
     def end_cluster(self):
         try:
@@ -120,7 +125,8 @@ class Run:
         try:
             for clients in parts:
                 self.create(clients.keyspace, self.rng.choice(clients.part.policies))
-                clients.start(self.nodes if self.cluster else [])
+                with limits.step(f"the clients of {clients.keyspace} start"):
+                    clients.start(self.nodes if self.cluster else [])
             self.break_things(parts)
             return [clients.finish() for clients in parts]
         finally:
@@ -192,7 +198,8 @@ class Run:
         self.say("all is mended; waiting for all nodes")
         mended = time.monotonic()
         for node in self.nodes:
-            wait_until(node.is_ready, PATIENCE_S, f"{node.name} is ready")
+            with repair.explained_by(lambda: node.get("/readyz")[1] or "it does not answer"):
+                node.wait_ready()
         self.say(f"all nodes are ready after {time.monotonic() - mended:.1f} s")
         # In the place of those whose folders are gone as well, which the operator has to give up.
         repair.await_all(self)
@@ -218,7 +225,8 @@ class Run:
         return True
 
     def begin(self, name):
-        fault = nemesis_of(name).begin(self) if self.has_turn(name) else None
+        with limits.step(f"{name} begins"):
+            fault = nemesis_of(name).begin(self) if self.has_turn(name) else None
         if fault is None:
             return None  # not now
         self.next = None
@@ -228,16 +236,17 @@ class Run:
         return fault
 
     def end(self, fault):
-        fault.pop("mend")()
+        with limits.step(f"{fault['nemesis']} is mended"):
+            fault.pop("mend")()
         fault["end"] = time.monotonic()
         self.say(f"… mended: {fault['what']}")
 
-    def condemn(self, why):
-        """The nodes are at fault, whatever the clients saw."""
+    def condemn(self, why, verdict="wrong"):
+        """The run did not reach its end, whatever the clients saw. If it is wrong, the nodes are at fault."""
         for fault in self.faults:
             fault.pop("mend", None)
             fault.setdefault("end", time.monotonic())
-        return self.save({**dataclasses.asdict(self.options), "verdict": "wrong", "policies": {}, "reasons": [why],
+        return self.save({**dataclasses.asdict(self.options), "verdict": verdict, "policies": {}, "reasons": [why],
                           "checkers": {}, "counts": {}, "faults": self.faults, **self.measured()})
 
     def measured(self):

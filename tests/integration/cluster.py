@@ -112,8 +112,10 @@ def run(command, timeout=PATIENCE_S, stdin=b""):
                         stderr=subprocess.PIPE) as process:
         try:
             output, errors = process.communicate(stdin, timeout=timeout)
-        except subprocess.TimeoutExpired:
+        except subprocess.TimeoutExpired as late:
             process.kill()
+            said = b"".join(each[-4000:] for each in (late.output, late.stderr) if each)
+            late.add_note(said.decode("utf-8", "replace"))
             raise
     return Result(process, output, errors, time.monotonic() - begin)
 

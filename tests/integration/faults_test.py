@@ -27,6 +27,7 @@ sys.path.append(os.path.dirname(FAULTS))
 
 import clients  # noqa: E402
 import damage  # noqa: E402
+import limits  # noqa: E402
 import matrix  # noqa: E402
 import measure  # noqa: E402
 import nemeses  # noqa: E402
@@ -51,7 +52,8 @@ def write_script(folder, text):
 class FaultsTest(ClusterTest):
 
     def faults(self, *words):
-        return cluster.run([sys.executable, "-B", FAULTS, *words])
+        # Longer than the run's own limits, so that it can say what it waited for.
+        return cluster.run([sys.executable, "-B", FAULTS, *words], timeout=limits.STEP_S + cluster.PATIENCE_S)
 
     def test_short_runs(self):
         folder = tempfile.TemporaryDirectory(prefix="quorate-test-")

@@ -34,7 +34,8 @@ def find_way_in():
     """None: the system gives none."""
     for way_in in WAYS_IN:
         try:
-            probe = subprocess.run(way_in + ["sh", "-c", PREPARE], capture_output=True, check=False)
+            probe = subprocess.run(way_in + ["sh", "-c", PREPARE], capture_output=True, check=False,
+                                   timeout=cluster.PATIENCE_S)
         except FileNotFoundError:
             return None
         if probe.returncode == 0:
