@@ -90,6 +90,7 @@ quorate_python_test(tls_test GRPC SECONDS 30)
 quorate_python_test(troubles_test SECONDS 65)
 # Whichever is first fetches promtool.
 set_tests_properties(integration.metrics_test integration.troubles_test PROPERTIES RESOURCE_LOCK promtool)
+quorate_python_test(wait_test GRPC SECONDS 40)
 quorate_python_test(watch_http_test)
 quorate_python_test(threads_test ALONE)
 # Of all programs that use gRPC these are the ones that the thread sanitizer watches.

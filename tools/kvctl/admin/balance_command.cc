@@ -2,7 +2,6 @@
 #include <chrono>
 #include <optional>
 #include <string>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -12,12 +11,12 @@
 #include "tools/kvctl/admin/meta_call.h"
 #include "tools/kvctl/admin/node_statuses.h"
 #include "tools/kvctl/admin/policy_text.h"
+#include "tools/kvctl/admin/wait_loop.h"
 #include "tools/kvctl/cli/commands.h"
 #include "tools/kvctl/cli/duration.h"
 #include "tools/kvctl/output/encoding.h"
 #include "tools/kvctl/output/json.h"
 #include "tools/kvctl/output/text_format.h"
-#include "tools/kvctl/output/wait_notice.h"
 
 namespace quorate::kvctl {
 namespace {
@@ -133,26 +132,26 @@ int RunBalanceStatus(Context& context, client::Client* client, const BalanceFlag
   const auto ask = [&] {
     return CallMetaLeader(client, kv::v1::GetBalanceRequest(), context.admin_options());
   };
-  auto result = ask();
-  WaitNotice notice(context);
+  const auto show = [&](const auto& result) {
+    if (!result.ok()) {
+      return WaitState::Unseen(result);
+    }
+    if (flags.wait && !result.response.finished()) {
+      return WaitState::Pending([text = ProgressText(result.response)] { return text; });
+    }
+    const auto state = client->GetClusterState(context.admin_options());
+    if (!state.ok()) {
+      return flags.wait ? WaitState::Unseen(state) : WaitState::Ended(context.Fail(state));
+    }
+    PrintBalance(context, result.response, state.state);
+    return WaitState::Ended();
+  };
   // The meta leader may change meanwhile, but the first call must reach one.
-  for (const bool waits = flags.wait && result.ok();
-       waits && (result.ok() ? !result.response.finished() : IsTransient(result.reason));
-       result = ask()) {
-    notice.Report([&result] {
-      return result.ok() ? ProgressText(result.response) : std::string(result.status.message());
-    });
-    std::this_thread::sleep_for(kBalancePollInterval);
+  const auto first = ask();
+  if (!first.ok()) {
+    return FailAtMetaLeader(context, first);
   }
-  if (!result.ok()) {
-    return FailAtMetaLeader(context, result);
-  }
-  const auto state = client->GetClusterState(context.admin_options());
-  if (!state.ok()) {
-    return context.Fail(state);
-  }
-  PrintBalance(context, result.response, state.state);
-  return kExitDone;
+  return WaitUntilEnded(context, show(first), [&] { return show(ask()); }, kBalancePollInterval);
 }
 
 int RunPartitionUnpin(Context& context, client::Client* client, const UnpinFlags& flags) {

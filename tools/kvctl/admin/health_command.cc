@@ -1,7 +1,6 @@
 #include <chrono>
 #include <optional>
 #include <string>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -9,9 +8,9 @@
 #include "tools/kvctl/admin/health.h"
 #include "tools/kvctl/admin/node_statuses.h"
 #include "tools/kvctl/admin/policy_text.h"
+#include "tools/kvctl/admin/wait_loop.h"
 #include "tools/kvctl/cli/commands.h"
 #include "tools/kvctl/cli/duration.h"
-#include "tools/kvctl/output/wait_notice.h"
 
 namespace quorate::kvctl {
 namespace {
@@ -46,24 +45,24 @@ int RunHealth(Context& context, const HealthFlags& flags) {
   }
   ClusterLink link = LinkOf(context);
   const auto end = std::chrono::steady_clock::now() + *wait_max;
-  WaitNotice notice(context);
-  while (true) {
+  const auto look = [&] {
     NodeStatuses answers;
     const client::Result state = AskForHealth(link, &answers);
     std::string lacks(state.status.message());
     if (state.ok()) {
       const std::vector<Finding> findings = FindingsOf(answers);
       if (HealthOf(findings) == Health::kHealthy || std::chrono::steady_clock::now() >= end) {
-        return PrintHealth(context, answers, findings);
+        return WaitState::Ended(PrintHealth(context, answers, findings));
       }
       lacks = findings.front().text;
     } else if (state.reason == client::Reason::kNotAuthorised ||
                std::chrono::steady_clock::now() >= end) {
-      return context.Fail(state);
+      return WaitState::Ended(context.Fail(state));
     }
-    notice.Report([&lacks] { return lacks; });
-    std::this_thread::sleep_for(kPollInterval);
-  }
+    // Any other failure may pass in time, even that no cluster was created yet.
+    return WaitState::Pending([lacks] { return lacks; });
+  };
+  return WaitUntilEnded(context, look(), look);
 }
 
 }  // namespace

@@ -5,7 +5,6 @@
 #include <sstream>
 #include <string>
 #include <string_view>
-#include <thread>
 #include <utility>
 
 #include <vector>
@@ -23,11 +22,11 @@
 #include "tools/kvctl/admin/policy_text.h"
 #include "tools/kvctl/admin/repartition.h"
 #include "tools/kvctl/admin/replica_statuses.h"
+#include "tools/kvctl/admin/wait_loop.h"
 #include "tools/kvctl/cli/commands.h"
 #include "tools/kvctl/cli/fan_out.h"
 #include "tools/kvctl/output/json.h"
 #include "tools/kvctl/output/text_format.h"
-#include "tools/kvctl/output/wait_notice.h"
 
 namespace quorate::kvctl {
 namespace {
@@ -45,6 +44,7 @@ struct KeyspaceFlags {
 // Beside the longest name of a property.
 constexpr size_t kValueWidth = 60;
 constexpr std::string_view kReplacedChange = "another keyspace alter replaced this change";
+constexpr char kAcceptedChange[] = "the change was accepted, and kvctl tasks shows how far it is";
 
 const char* StateNameOf(const kv::v1::Keyspace& keyspace) {
   switch (KindOf(keyspace)) {
@@ -171,31 +171,53 @@ size_t PartitionsToResize(const client::KeyspaceInfo& keyspace) {
 
 // Polls until each partition has the new count, and updates `keyspace`. Returns the exit code.
 int AwaitResize(Context& context, client::Client* client, client::KeyspaceInfo* keyspace) {
-  for (WaitNotice notice(context); PartitionsToResize(*keyspace) > 0;) {
-    notice.Report([&] {
+  const auto known = [&] {
+    return PartitionsToResize(*keyspace) == 0 ? WaitState::Ended() : WaitState::Pending([&] {
       return fmt::format("{}: {} left{}", keyspace->name,
                          Counted(PartitionsToResize(*keyspace), "partition"),
                          BlockerOf(context, client, [keyspace](const client::ClusterTask& task) {
                            return task.stuck && task.keyspace == keyspace->name;
                          }));
     });
-    std::this_thread::sleep_for(kPollInterval);
+  };
+  return WaitUntilEnded(context, known(), [&] {
     const auto state = client->GetClusterState(context.admin_options());
+    if (!state.ok()) {
+      return WaitState::Unseen(state);
+    }
     const client::KeyspaceInfo* const now = FindKeyspace(state.state, keyspace->name);
-    if (!state.ok() && !IsTransient(state.reason)) {
-      return context.Fail(state);
+    if (now == nullptr) {
+      return WaitState::Ended(FailNoKeyspace(context, keyspace->name));
     }
-    if (state.ok() && now == nullptr) {
-      return FailNoKeyspace(context, keyspace->name);
-    }
-    if (now != nullptr && now->policy_epoch >= keyspace->policy_epoch) {
+    if (now->policy_epoch >= keyspace->policy_epoch) {
       if (now->policy.replicas != keyspace->policy.replicas) {
-        return context.FailAs(kExitRefused, "CANCELLED", kReplacedChange);
+        return WaitState::Ended(context.FailAs(kExitRefused, "CANCELLED", kReplacedChange));
       }
       *keyspace = *now;
     }
-  }
-  return kExitDone;
+    return known();
+  });
+}
+
+// Polls until all nodes have the new policy, and updates `keyspace`. Returns the exit code.
+int AwaitPolicy(Context& context, client::Client* client, client::KeyspaceInfo* keyspace) {
+  const client::Policy to = client::TargetPolicy(*keyspace);
+  const auto known = [keyspace] {
+    const auto what = [keyspace] { return keyspace->name + ": " + WaitingText(*keyspace); };
+    return keyspace->change ? WaitState::Pending(what) : WaitState::Ended();
+  };
+  return WaitUntilEnded(context, known(), [&] {
+    auto polled =
+        client->AlterKeyspace(keyspace->name, to, 0, context.admin_options(/*dry_run=*/true));
+    if (!polled.ok()) {
+      return WaitState::Unseen(polled);
+    }
+    if (polled.changed) {
+      return WaitState::Ended(context.FailAs(kExitRefused, "CANCELLED", kReplacedChange));
+    }
+    *keyspace = std::move(polled.keyspace);
+    return known();
+  });
 }
 
 int RunKeyspaceResize(Context& context, client::Client* client, const KeyspaceFlags& flags,
@@ -213,6 +235,7 @@ int RunKeyspaceResize(Context& context, client::Client* client, const KeyspaceFl
   client::Policy from = keyspace.policy;
   from.replicas = result.response.replicas_before();
   if (flags.wait && !flags.dry_run) {
+    context.NoteApplied(kAcceptedChange);
     if (const int code = AwaitResize(context, client, &keyspace); code != kExitDone) {
       return code;
     }
@@ -283,20 +306,12 @@ int RunKeyspaceAlter(Context& context, client::Client* client, const KeyspaceFla
   }
   const client::Policy from = result.from;
   const client::Policy to = client::TargetPolicy(result.keyspace);
-  options.dry_run = true;
-  WaitNotice notice(context);
-  while (flags.wait && !flags.dry_run && result.keyspace.change) {
-    notice.Report([&] { return flags.name + ": " + WaitingText(result.keyspace); });
-    std::this_thread::sleep_for(kPollInterval);
-    auto polled = client->AlterKeyspace(flags.name, to, 0, options);
-    if (!polled.ok() && !IsTransient(polled.reason)) {
-      return context.Fail(polled);
+  if (flags.wait && !flags.dry_run) {
+    if (SettingsGiven(flags) > 0) {
+      context.NoteApplied(kAcceptedChange);
     }
-    if (polled.ok() && polled.changed) {
-      return context.FailAs(kExitRefused, "CANCELLED", kReplacedChange);
-    }
-    if (polled.ok()) {
-      result = std::move(polled);
+    if (const int code = AwaitPolicy(context, client, &result.keyspace); code != kExitDone) {
+      return code;
     }
   }
   PrintChange(context, result.keyspace, client::ExplainChange(from, to), changed);

@@ -4,7 +4,6 @@
 #include <cstdio>
 #include <string>
 #include <string_view>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -12,12 +11,12 @@
 #include "client/src/transport/node_error.h"
 #include "fmt/format.h"
 #include "tools/kvctl/admin/node_statuses.h"
+#include "tools/kvctl/admin/wait_loop.h"
 #include "tools/kvctl/cli/commands.h"
 #include "tools/kvctl/cli/fan_out.h"
 #include "tools/kvctl/output/encoding.h"
 #include "tools/kvctl/output/json.h"
 #include "tools/kvctl/output/text_format.h"
-#include "tools/kvctl/output/wait_notice.h"
 
 namespace quorate::kvctl {
 namespace {
@@ -215,37 +214,45 @@ bool MetaLeaderNamesLastCopies(Context& context, client::Client* client) {
       });
 }
 
+// Waits until the node can be stopped. Returns the exit code.
+int AwaitDrain(Context& context, client::Client* client, uint64_t node) {
+  int silent = 0;
+  const auto look = [&] {
+    auto state = client->GetClusterState(context.admin_options());
+    if (!state.ok()) {
+      return WaitState::Unseen(state);
+    }
+    const NodeStatuses answers = AskNodesOf(context, client, std::move(state.state));
+    const std::string left = LeftAt(answers, node);
+    silent = left == kSilentNode ? silent + 1 : 0;
+    // If no node answers, all may have paused just now. The next look would then fail as a whole.
+    const int silent_min = NodesThatAnswer(answers).empty() ? 2 : 1;
+    if (silent == kSilentPollsMax || (silent >= silent_min && !IsHeardByOthers(answers, node))) {
+      fmt::print(stderr, "node {} does not answer: any hints that it holds will not be delivered\n",
+                 node);
+      return WaitState::Ended();
+    }
+    return left.empty() ? WaitState::Ended() : WaitState::Pending([&context, client, node, left] {
+      return fmt::format("node {}: {}{}", node, left,
+                         BlockerOf(context, client, [node](const client::ClusterTask& task) {
+                           return task.from_nodes == std::vector{node};
+                         }));
+    });
+  };
+  return WaitUntilEnded(context, look(), look);
+}
+
 int RunNodeDrain(Context& context, client::Client* client, const DrainFlags& flags) {
   auto result = client->DrainNode(flags.node, flags.undo, context.admin_options(flags.dry_run));
   if (!result.ok()) {
     return context.Fail(result);
   }
-  WaitNotice notice(context);
-  int silent = 0;
-  while (flags.wait && !flags.undo && !flags.dry_run) {
-    NodeStatuses answers;
-    if (int code = kExitDone; !AskNodes(context, &answers, &code)) {
+  if (flags.wait && !flags.undo && !flags.dry_run) {
+    context.NoteApplied("the drain was accepted, and kvctl tasks shows how far it is");
+    if (const int code = AwaitDrain(context, client, flags.node); code != kExitDone) {
       return code;
     }
-    const std::string left = LeftAt(answers, flags.node);
-    silent = left == kSilentNode ? silent + 1 : 0;
-    if (left.empty() || silent == kSilentPollsMax ||
-        (silent > 0 && !IsHeardByOthers(answers, flags.node))) {
-      if (!left.empty()) {
-        fmt::print(stderr,
-                   "node {} does not answer: any hints that it holds will not be delivered\n",
-                   flags.node);
-      }
-      result.moves.clear();
-      break;
-    }
-    notice.Report([&] {
-      return fmt::format("node {}: {}{}", flags.node, left,
-                         BlockerOf(context, client, [&flags](const client::ClusterTask& task) {
-                           return task.from_nodes == std::vector{flags.node};
-                         }));
-    });
-    std::this_thread::sleep_for(kPollInterval);
+    result.moves.clear();
   }
   if (context.brief()) {
     context.Remark(DrainText(flags, result));

@@ -2,15 +2,14 @@
 
 #include <algorithm>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include "fmt/format.h"
 #include "tools/kvctl/admin/node_statuses.h"
 #include "tools/kvctl/admin/replica_statuses.h"
+#include "tools/kvctl/admin/wait_loop.h"
 #include "tools/kvctl/cli/commands.h"
 #include "tools/kvctl/output/json.h"
-#include "tools/kvctl/output/wait_notice.h"
 
 namespace quorate::kvctl {
 namespace {
@@ -25,37 +24,33 @@ struct MoveFlags {
   bool dry_run = false;
 };
 
-// Waits until a state newer than `begun` shows no move. Reports a failure, and sets *code for it.
-bool AwaitMove(Context& context, client::Client* client, const MoveFlags& flags,
-               client::Partition* begun, int* code) {
+// Waits until a state newer than `begun` shows no move, and updates it. Returns the exit code.
+int AwaitMove(Context& context, client::Client* client, const MoveFlags& flags,
+              client::Partition* begun) {
   const uint64_t epoch = begun->epoch;
-  WaitNotice notice(context);
-  while (begun->epoch <= epoch || !begun->coming.empty()) {
-    notice.Report([&] {
-      return fmt::format("{}/{} is on its way to nodes {} (--cancel cancels the move){}",
-                         flags.keyspace, flags.partition, NodesOf(begun->coming).dump(),
-                         BlockerOf(context, client, [&flags](const client::ClusterTask& task) {
-                           return task.keyspace == flags.keyspace &&
-                                  task.partition == flags.partition;
-                         }));
-    });
-    std::this_thread::sleep_for(kPollInterval);
+  const WaitState moving = WaitState::Pending([&] {
+    return fmt::format("{}/{} is on its way to nodes {} (--cancel cancels the move){}",
+                       flags.keyspace, flags.partition, NodesOf(begun->coming).dump(),
+                       BlockerOf(context, client, [&flags](const client::ClusterTask& task) {
+                         return task.keyspace == flags.keyspace &&
+                                task.partition == flags.partition;
+                       }));
+  });
+  return WaitUntilEnded(context, moving, [&] {
     const auto state = client->GetClusterState(context.admin_options());
     if (!state.ok()) {
-      *code = context.Fail(state);
-      return false;
+      return WaitState::Unseen(state);
     }
     const client::Partition* now = FindPartition(state.state, flags.keyspace, flags.partition);
     if (now == nullptr || now->group_id != begun->group_id) {
-      *code =
-          context.FailAs(kExitNotFound, "KEYSPACE_NOT_FOUND", "the keyspace was dropped meanwhile");
-      return false;
+      return WaitState::Ended(context.FailAs(kExitNotFound, "KEYSPACE_NOT_FOUND",
+                                             "the keyspace was dropped meanwhile"));
     }
     if (now->epoch >= begun->epoch) {
       *begun = *now;
     }
-  }
-  return true;
+    return begun->epoch > epoch && begun->coming.empty() ? WaitState::Ended() : WaitState(moving);
+  });
 }
 
 // Returns kExitDone unless --cancel would hit another move than the one that --from and --to name.
@@ -134,6 +129,9 @@ client::TransferLeaderResult AskLeader(Context& context, client::Client* client,
         result = client->TransferLeader(node.address, to, context.admin_options());
       }
     }
+    if (result.outcome == client::Outcome::kUnknown) {
+      context.NoteApplied("kvctl partition describe shows whether the leader has changed");
+    }
     if (result.ok() || result.reason == client::Reason::kInvalidArgument) {
       break;
     }
@@ -158,9 +156,10 @@ int RunPartitionMove(Context& context, client::Client* client, const MoveFlags& 
   if (!result.ok()) {
     return context.Fail(result);
   }
-  int code = kExitDone;
   if (flags.wait && !flags.dry_run && !result.partition.coming.empty()) {
-    if (!AwaitMove(context, client, flags, &result.partition, &code)) {
+    context.NoteApplied(fmt::format("the {} was accepted, and kvctl tasks shows how far it is",
+                                    flags.cancel ? "cancellation" : "move"));
+    if (const int code = AwaitMove(context, client, flags, &result.partition); code != kExitDone) {
       return code;
     }
     if (!flags.cancel && !Holds(result.partition.replicas, flags.to)) {

@@ -1,7 +1,6 @@
 #include <algorithm>
 #include <chrono>
 #include <string>
-#include <thread>
 #include <tuple>
 #include <utility>
 #include <vector>
@@ -9,10 +8,10 @@
 #include "client/src/admin/admin_call.h"
 #include "client/src/transport/node_error.h"
 #include "fmt/format.h"
+#include "tools/kvctl/admin/wait_loop.h"
 #include "tools/kvctl/cli/commands.h"
 #include "tools/kvctl/cli/fan_out.h"
 #include "tools/kvctl/output/json.h"
-#include "tools/kvctl/output/wait_notice.h"
 
 namespace quorate::kvctl {
 namespace {
@@ -146,6 +145,25 @@ int RunRepairStatus(Context& context, client::Client* client, const RepairFlags&
   return kExitDone;
 }
 
+// Polls until no comparison is open, and updates `sum`. Returns the exit code.
+int AwaitRepair(Context& context, client::Client* client, const std::string& keyspace, Sum* sum) {
+  const auto known = [sum] {
+    return sum->open == 0 ? WaitState::Ended() : WaitState::Pending([sum] {
+      return fmt::format("{} of {} comparisons are open{}", sum->open, sum->comparisons,
+                         sum->failure.empty() ? "" : "; one is tried again: " + sum->failure);
+    });
+  };
+  const auto look = [&] {
+    const Answers answers = AskAllNodes(context, client, keyspace);
+    if (!answers.failure.ok()) {
+      return WaitState::Unseen(answers.failure);
+    }
+    *sum = SumOf(answers);
+    return known();
+  };
+  return WaitUntilEnded(context, known(), look, kRepairPollInterval);
+}
+
 int RunRepairRun(Context& context, client::Client* client, const RepairFlags& flags) {
   Answers answers = AskAllNodes(context, client, flags.keyspace);
   if (!answers.failure.ok()) {
@@ -159,30 +177,26 @@ int RunRepairRun(Context& context, client::Client* client, const RepairFlags& fl
         client::CallAdmin(*client, answers.nodes[i].address, request, context.admin_options(),
                           std::move(handler));
       });
+  if (std::ranges::any_of(
+          begun, [](const auto& each) { return each.outcome != client::Outcome::kNotDone; })) {
+    context.NoteApplied("kvctl repair status shows the comparisons that have begun");
+  }
   if (const client::Result failure = FirstFailure(answers.nodes, begun); !failure.ok()) {
     return context.Fail(failure);
   }
   Sum sum = SumOf(answers);
   sum.open = sum.comparisons;
-  WaitNotice notice(context);
-  while (flags.wait && sum.open > 0) {
-    notice.Report([&sum] {
-      return fmt::format("{} of {} comparisons are open{}", sum.open, sum.comparisons,
-                         sum.failure.empty() ? "" : "; one is tried again: " + sum.failure);
-    });
-    std::this_thread::sleep_for(kRepairPollInterval);
-    answers = AskAllNodes(context, client, flags.keyspace);
-    if (!answers.failure.ok()) {
-      return context.Fail(answers.failure);
+  if (flags.wait) {
+    if (const int code = AwaitRepair(context, client, flags.keyspace, &sum); code != kExitDone) {
+      return code;
     }
-    sum = SumOf(answers);
   }
+  // A node that restarted meanwhile counts from 0 again.
+  const uint64_t repaired = sum.keys - std::min(sum.keys, repaired_before);
   Table table({"comparisons", "still open", "keys mended"});
-  table.Add({fmt::to_string(sum.comparisons), fmt::to_string(sum.open),
-             fmt::to_string(sum.keys - repaired_before)});
-  context.Print(table, {{"comparisons", sum.comparisons},
-                        {"open", sum.open},
-                        {"keys_mended", sum.keys - repaired_before}});
+  table.Add({fmt::to_string(sum.comparisons), fmt::to_string(sum.open), fmt::to_string(repaired)});
+  context.Print(table,
+                {{"comparisons", sum.comparisons}, {"open", sum.open}, {"keys_mended", repaired}});
   return kExitDone;
 }
 

@@ -11,6 +11,7 @@
 #include "tools/kvctl/admin/meta_call.h"
 #include "tools/kvctl/admin/node_statuses.h"
 #include "tools/kvctl/admin/task_rows.h"
+#include "tools/kvctl/admin/wait_loop.h"
 #include "tools/kvctl/output/encoding.h"
 #include "tools/kvctl/output/json.h"
 #include "tools/kvctl/output/text_format.h"
@@ -44,30 +45,32 @@ auto StateOfKeyspace(Context& context, client::Client* client, const std::string
 // Polls until the copy in `keyspace` has ended, and updates it. Returns the exit code.
 int AwaitCopy(Context& context, client::Client* client, kv::v1::Keyspace* keyspace) {
   const kv::v1::Keyspace begun = *keyspace;
-  for (WaitNotice notice(context); keyspace->has_copy();) {
-    notice.Report([&] { return CopyProgress(context, client, begun.name()); });
-    std::this_thread::sleep_for(kPollInterval);
+  const auto known = [&] {
+    const auto what = [&] { return CopyProgress(context, client, begun.name()); };
+    return keyspace->has_copy() ? WaitState::Pending(what) : WaitState::Ended();
+  };
+  return WaitUntilEnded(context, known(), [&] {
     const auto state = StateOfKeyspace(context, client, begun.name());
-    if (!state.ok() && !IsTransient(state.reason)) {
-      return context.Fail(state);
+    if (!state.ok()) {
+      return WaitState::Unseen(state);
     }
     // No round is above the epoch of its state, so a lower epoch is that of a lagging node.
-    if (!state.ok() || state.response.epoch() < keyspace->copy().round()) {
-      continue;
+    if (state.response.epoch() < keyspace->copy().round()) {
+      return known();
     }
     if (state.response.keyspaces().empty() ||
         state.response.keyspaces(0).keyspace_id() != begun.keyspace_id()) {
-      return FailNoKeyspace(context, begun.name());
+      return WaitState::Ended(FailNoKeyspace(context, begun.name()));
     }
     *keyspace = state.response.keyspaces(0);
     const bool goes_on =
         keyspace->copy().target_id() != 0 &&
         client::PolicyOf(keyspace->copy().to()) == client::PolicyOf(begun.copy().to());
     if (begun.copy().target_id() != 0 && keyspace->generation() == begun.generation() && !goes_on) {
-      return context.FailAs(kExitRefused, "CANCELLED", "the copy was cancelled");
+      return WaitState::Ended(context.FailAs(kExitRefused, "CANCELLED", "the copy was cancelled"));
     }
-  }
-  return kExitDone;
+    return known();
+  });
 }
 
 void PrintCopy(Context& context, const Repartition& asked,
@@ -157,6 +160,7 @@ int RunRepartition(Context& context, client::Client* client, const Repartition& 
   }
   kv::v1::Keyspace keyspace = result.response.keyspace();
   if (asked.wait && !asked.dry_run) {
+    context.NoteApplied("the change was accepted, and kvctl tasks shows how far it is");
     if (const int code = AwaitCopy(context, client, &keyspace); code != kExitDone) {
       return code;
     }

@@ -186,17 +186,30 @@ ErrorReport Context::ReportOf(const client::Result& result) {
           .attempts = result.attempts};
 }
 
-int Context::Fail(const client::Result& result) {
-  const ErrorReport report = ReportOf(result);
+void Context::NoteApplied(std::string what) { applied_ = std::move(what); }
+
+int Context::FailWith(ErrorReport report, bool is_of_call) const {
+  if (!applied_.empty()) {
+    if (report.code == kExitUnreachable || report.code == kExitNotAuthorised ||
+        report.code == kExitCannotServe) {
+      report.code = kExitUnknown;
+      report.outcome = OutcomeName(client::Outcome::kUnknown);
+    }
+    // That the change was cancelled, or its keyspace dropped, is the whole story.
+    if (report.code == kExitUnknown || (is_of_call && report.code != kExitNotFound)) {
+      report.message = fmt::format("{}; {}", WithoutDenial(report.message), applied_);
+    }
+  }
   PrintError(json(), report);
   return report.code;
 }
 
+int Context::Fail(const client::Result& result) { return FailWith(ReportOf(result)); }
+
 int Context::Fail(const client::GetResult& result, bool receipt) {
   ErrorReport report = ReportOf(result);
   AddReceipt(receipt, result.receipt, &report);
-  PrintError(json(), report);
-  return report.code;
+  return FailWith(std::move(report));
 }
 
 int Context::Fail(const client::WriteResult& result, bool receipt) {
@@ -210,17 +223,25 @@ int Context::Fail(const client::WriteResult& result, bool receipt) {
     report.encoding = options_.encoding;
   }
   AddReceipt(receipt, result.receipt, &report);
-  PrintError(json(), report);
-  return report.code;
+  return FailWith(std::move(report));
 }
 
 int Context::FailUsage(std::string_view message) { return FailAs(kExitUsage, "usage", message); }
 
 int Context::FailAs(ExitCode code, std::string_view reason, std::string_view message) {
-  PrintError(
-      json(),
-      {.command = command(), .code = code, .reason = reason, .message = std::string(message)});
-  return code;
+  return FailWith(
+      {.command = command(), .code = code, .reason = reason, .message = std::string(message)},
+      /*is_of_call=*/false);
+}
+
+std::string WithoutDenial(std::string message) {
+  for (const std::string_view denial :
+       {"; nothing was applied", "nothing was applied; ", "; nothing was read"}) {
+    if (const size_t at = message.find(denial); at != std::string::npos) {
+      message.erase(at, denial.size());
+    }
+  }
+  return message;
 }
 
 bool Confirm(std::string_view warning, std::string_view expected) {

@@ -64,6 +64,12 @@ class Context {
   void Warn(std::string_view message) const;
   void WarnOfUnusedKeyspace() const;
 
+  // Call it once a step of the command has changed the cluster, or may have. No later failure then
+  // claims that nothing was applied: the exit codes that promise this become kExitUnknown. Their
+  // messages, and those of other failed calls, end with `what`, such as "the move was accepted".
+  // The last call counts.
+  void NoteApplied(std::string what);
+
   // Reports a failed call and returns its exit code. `receipt` also prints the receipt if there is
   // one, as for a missing key.
   int Fail(const client::Result& result);
@@ -76,12 +82,18 @@ class Context {
 
  private:
   [[nodiscard]] ErrorReport ReportOf(const client::Result& result);
+  // Prints the error, and returns its exit code.
+  [[nodiscard]] int FailWith(ErrorReport report, bool is_of_call = true) const;
 
   GlobalOptions options_;
   bool brief_ = false;
   bool has_guarded_cells_ = false;
+  std::string applied_;  // empty: the command has changed nothing so far
   std::unique_ptr<client::Client> client_;
 };
+
+// Removes the library's words that a call had no effect, which a reader takes for the command's.
+[[nodiscard]] std::string WithoutDenial(std::string message);
 
 // Prompts the user, and returns whether they typed `expected`. Returns false without a terminal.
 bool Confirm(std::string_view warning, std::string_view expected);

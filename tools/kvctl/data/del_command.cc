@@ -28,11 +28,11 @@ int DeleteEntries(Context& context, const client::Keyspace& keyspace, Entries& e
     for (const client::BatchOperationResult& each : result.operations) {
       *deleted += each.ok() ? 1 : 0;
     }
+    if (*deleted > 0) {
+      context.NoteApplied(
+          fmt::format("{} keys are removed, and the same command removes the rest", *deleted));
+    }
     if (!result.ok()) {
-      result.status =
-          absl::Status(result.status.code(),
-                       fmt::format("{}; {} keys are removed, and the same command removes the rest",
-                                   std::string(result.status.message()), *deleted));
       return context.Fail(result);
     }
   }

@@ -206,6 +206,9 @@ int RunLoad(Context& context, LoadFlags flags) {
   const LoadSummary summary = load.Run();
   PrintSummary(context, summary, std::chrono::duration<double>(SteadyClock::now() - began).count());
   if (const auto gave_up = load.gave_up(); !gave_up.ok()) {
+    if (summary.acknowledged + summary.unknown > 0) {
+      context.NoteApplied("the summary counts the earlier writes");
+    }
     return context.Fail(gave_up);
   }
   if (journal != nullptr && (std::fflush(journal) != 0 || std::ferror(journal) != 0)) {

@@ -293,6 +293,9 @@ int ImportRun::Run(bool resumes) {
   }
   marks_.emplace_back(puts_, put_mark_);
   SaveProgress();
+  if (!failure.ok() && counts.records + counts.unknown > 0) {
+    context_.NoteApplied(fmt::format("{} imported so far", Counted(counts.records, "record")));
+  }
   const int code =
       failure.ok() ? FailInput(context_, input_status, counts) : context_.Fail(failure);
   if (saved_.records > 0 && !context_.json()) {
