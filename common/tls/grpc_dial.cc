@@ -3,24 +3,32 @@
 #include <grpc/grpc.h>
 #include <grpcpp/create_channel.h>
 #include <grpcpp/security/tls_credentials_options.h>
-#include <openssl/crypto.h>
 
+#include <utility>
+
+#include "common/tls/grpc_exit.h"
 #include "common/tls/tls_material.h"
 
 namespace quorate {
 namespace {
 
-// OpenSSL frees its locks at exit unless its first caller forbids that. gRPC's threads outlive the
-// last channel, and one that is still in a handshake then would crash a program that was done.
-[[maybe_unused]] const int kOpenSslOutlivesExit =
-    OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
+// Returns the same credentials, which count as a GrpcTlsUse while a dial holds them.
+std::shared_ptr<grpc::ChannelCredentials> AsTlsUse(std::shared_ptr<grpc::ChannelCredentials> tls) {
+  struct Used {
+    GrpcTlsUse use;
+    std::shared_ptr<grpc::ChannelCredentials> tls;
+  };
+  const auto used = std::make_shared<Used>();
+  used->tls = std::move(tls);
+  return {used, used->tls.get()};
+}
 
 }  // namespace
 
 GrpcDial GrpcDial::With(const TlsTexts& texts) {
   GrpcDial dial;
-  dial.tls_ = grpc::SslCredentials(
-      {.pem_root_certs = texts.ca, .pem_private_key = texts.key, .pem_cert_chain = texts.cert});
+  dial.tls_ = AsTlsUse(grpc::SslCredentials(
+      {.pem_root_certs = texts.ca, .pem_private_key = texts.key, .pem_cert_chain = texts.cert}));
   return dial;
 }
 
@@ -39,7 +47,7 @@ GrpcDial GrpcDial::Following(const TlsPaths& paths) {
     if (!paths.cert.empty()) {
       options.watch_identity_key_cert_pairs();
     }
-    dial.tls_ = grpc::experimental::TlsCredentials(options);
+    dial.tls_ = AsTlsUse(grpc::experimental::TlsCredentials(options));
   }
   grpc_shutdown();
   return dial;

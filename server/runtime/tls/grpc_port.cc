@@ -4,6 +4,7 @@
 #include <grpcpp/security/server_credentials.h>
 #include <unistd.h>
 
+#include "common/tls/grpc_exit.h"
 #include "server/runtime/tls/node_tls.h"
 
 namespace quorate {
@@ -49,6 +50,7 @@ class FreshCredentials final : public grpc::ServerCredentials {
     return GRPC_SSL_CERTIFICATE_CONFIG_RELOAD_NEW;
   }
 
+  const GrpcTlsUse use_;
   const NodeTls* const tls_;
   const bool needs_certificate_;
   std::shared_ptr<const NodeKeys> given_;
