@@ -172,7 +172,7 @@ OpenTask TaskOfDrain(NodeId node, const TaskSurvey::Drain& drain, bool replaced)
 
 // It has a round of its own, so that the wait does not count for the pace of the copies.
 OpenTask TaskOfAbsence(const ClusterState& state, NodeId node, uint64_t replicas, bool too_many) {
-  OpenTask open{.subject = node.value(), .round = 1, .made_of_moves = true};
+  OpenTask open{.subject = node.value(), .round = 1, .made_of_moves = true, .waits_to_begin = true};
   open.task.set_kind(kv::v1::TASK_KIND_REPLACE);
   open.task.add_from_nodes(node.value());
   open.task.set_left(replicas);
@@ -190,7 +190,10 @@ OpenTask TaskOfAbsence(const ClusterState& state, NodeId node, uint64_t replicas
 OpenTask TaskOfBalancing(const TaskSurvey& survey) {
   const bool leaders = survey.balance_moves == 0;
   const bool waits = !survey.why_not_balancing.empty();
-  OpenTask open{.subject = leaders ? 1u : 0u, .round = waits ? 1u : 0u, .made_of_moves = true};
+  OpenTask open{.subject = leaders ? 1u : 0u,
+                .round = waits ? 1u : 0u,
+                .made_of_moves = true,
+                .waits_to_begin = waits};
   open.task.set_kind(kv::v1::TASK_KIND_BALANCE);
   open.task.set_left(leaders ? survey.balance_leaders : survey.balance_moves);
   open.task.set_unit(leaders ? "leaders" : "replicas");

@@ -64,6 +64,8 @@ struct OpenTask {
   uint64_t mark = 0;
   // True if the task consists of moves. Only the remaining ones are known.
   bool made_of_moves = false;
+  // True until its moves may begin. What is left may shrink meanwhile, but that shows no pace.
+  bool waits_to_begin = false;
 };
 
 // Returns the nodes that have not finished the current step of a keyspace's policy change.

@@ -86,6 +86,59 @@ TEST_F(TasksTest, BalancingTellsTheTimeLeftByItsPaceWithoutTheWait) {
   EXPECT_EQ(task.left_ms(), 120'000);
 }
 
+TEST_F(TasksTest, BalancingThatStillWaitsTellsNoTimeLeftAlthoughItsPlanShrinks) {
+  Begin(6, 8);
+  Run();
+  state_.mutable_settings()->set_balance(true);
+  Sight(6).changed_lately = true;
+  const uint64_t planned = OneAfter(kMinute, kv::v1::TASK_KIND_BALANCE).left();
+  Sight(6).changed_lately = false;
+  ASSERT_EQ(Step().size(), 3);
+  Sight(6).changed_lately = true;
+  const kv::v1::Task task = OneAfter(kMinute, kv::v1::TASK_KIND_BALANCE);
+  ASSERT_EQ(task.left(), planned - 3);
+  EXPECT_FALSE(task.has_left_ms()) << task.left_ms();
+}
+
+// A drain with so many replicas left.
+class PaceTest : public testing::Test {
+ protected:
+  kv::v1::Task After(std::chrono::seconds time, uint64_t left, bool stuck = false) {
+    OpenTask open{.made_of_moves = true};
+    open.task.set_left(left);
+    open.task.set_stuck(stuck);
+    now_ += time;
+    return history_.Note({open}, now_).at(0);
+  }
+
+  MonotonicTime now_{};
+  TaskHistory history_;
+};
+
+TEST_F(PaceTest, OneMoveShowsNoPace) {
+  After(std::chrono::seconds(0), 42);
+  EXPECT_FALSE(After(std::chrono::seconds(60), 41).has_left_ms());
+}
+
+TEST_F(PaceTest, TheTimeThatATaskWasStuckDoesNotCount) {
+  After(std::chrono::seconds(0), 20);
+  After(std::chrono::seconds(1), 16);
+  EXPECT_FALSE(After(std::chrono::seconds(600), 16, /*stuck=*/true).has_left_ms());
+  After(std::chrono::seconds(2), 14);
+  const kv::v1::Task task = After(std::chrono::seconds(4), 10);
+  EXPECT_EQ(task.left_ms(), 10'000);
+  EXPECT_EQ(task.age_ms(), 607'000);
+}
+
+TEST_F(PaceTest, ATaskThatStandsStillHasNoTimeLeft) {
+  After(std::chrono::seconds(0), 20);
+  After(std::chrono::seconds(1), 16);
+  After(std::chrono::seconds(1), 12);
+  const kv::v1::Task task = After(std::chrono::hours(1), 12);
+  EXPECT_TRUE(task.stuck());
+  EXPECT_FALSE(task.has_left_ms());
+}
+
 TEST_F(TasksTest, ASilentNodeIsToBeReplacedUnlessTooManyAre) {
   Begin(5, 2);
   state_.mutable_settings()->set_replace_after_ms(300'000);

@@ -9,19 +9,27 @@
 namespace quorate {
 namespace {
 
+// Sizes arrive late and in steps, so they show no pace at first.
 constexpr Duration kBytesPaceAfter = std::chrono::minutes(1);
+// One slow move, multiplied by all that are left, would be far off.
+constexpr uint64_t kMovesForPaceMin = 3;
 
 uint64_t WholeMilliseconds(Duration duration) {
   return static_cast<uint64_t>(
       std::chrono::duration_cast<std::chrono::milliseconds>(duration).count());
 }
 
-// `advanced` is the work that was done during the task's age.
-void EstimateTimeLeft(uint64_t advanced, kv::v1::Task* task) {
-  if (advanced > 0 && !task->stuck()) {
-    const double pace = static_cast<double>(task->age_ms()) / static_cast<double>(advanced);
-    task->set_left_ms(
-        static_cast<uint64_t>(std::min(pace * static_cast<double>(task->left()), 1e15)));
+// `advanced` is the work that was done in the time `spent`.
+void EstimateTimeLeft(uint64_t advanced, Duration spent, OpenTask* open) {
+  kv::v1::Task& task = open->task;
+  const bool has_pace = open->made_of_moves
+                            ? advanced >= kMovesForPaceMin
+                            : task.unit() == "bytes" && advanced > 0 && spent >= kBytesPaceAfter;
+  if (has_pace) {
+    const double pace =
+        static_cast<double>(WholeMilliseconds(spent)) / static_cast<double>(advanced);
+    task.set_left_ms(
+        static_cast<uint64_t>(std::min(pace * static_cast<double>(task.left()), 1e15)));
   }
 }
 
@@ -29,6 +37,7 @@ void MarkStuckIfIdle(kv::v1::Task* task) {
   const Duration idle_max = task->unit() == "bytes" ? kBytesIdleMax : kStepsIdleMax;
   if (!task->stuck() && task->idle_ms() >= WholeMilliseconds(idle_max)) {
     task->set_stuck(true);
+    task->clear_left_ms();
     task->set_waits_for(fmt::format("{}; no progress was seen for {} minutes: see the nodes' logs",
                                     task->waits_for(), task->idle_ms() / 60'000));
   }
@@ -48,7 +57,8 @@ std::vector<kv::v1::Task> TaskHistory::Note(std::vector<OpenTask> open, Monotoni
                                                 .progressed = now,
                                                 .mark = each.mark,
                                                 .left = task.left(),
-                                                .first_mark = each.mark};
+                                                .pace_since = now,
+                                                .pace_mark = each.mark};
     if (each.made_of_moves) {
       each.mark = entry.mark + entry.left - std::min(entry.left, task.left());
       task.set_done(each.mark);
@@ -60,10 +70,11 @@ std::vector<kv::v1::Task> TaskHistory::Note(std::vector<OpenTask> open, Monotoni
     entry.left = task.left();
     task.set_age_ms(WholeMilliseconds(now - entry.seen));
     task.set_idle_ms(WholeMilliseconds(now - entry.progressed));
-    // Sizes arrive late and in steps, so they show no pace at first.
-    if (each.made_of_moves || (task.unit() == "bytes" && now - entry.seen >= kBytesPaceAfter)) {
-      EstimateTimeLeft(entry.mark - entry.first_mark, &task);
+    if (task.stuck() || each.waits_to_begin) {
+      entry.pace_since = now;
+      entry.pace_mark = entry.mark;
     }
+    EstimateTimeLeft(entry.mark - entry.pace_mark, now - entry.pace_since, &each);
     entries_.emplace(key, entry);
     if (!each.made_of_moves) {
       MarkStuckIfIdle(&task);

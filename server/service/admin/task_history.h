@@ -32,7 +32,9 @@ class TaskHistory {
     MonotonicTime progressed;
     uint64_t mark = 0;  // the maximum seen, because compactions make sizes fluctuate
     uint64_t left = 0;
-    uint64_t first_mark = 0;
+    // The pace counts from here: when the task was first seen, or last seen blocked or waiting.
+    MonotonicTime pace_since;
+    uint64_t pace_mark = 0;
   };
 
   std::map<Key, Entry> entries_;
