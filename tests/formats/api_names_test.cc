@@ -1,6 +1,7 @@
 // Names that programs, scripts and dashboards go by are there as long as api_names.txt has them,
 // and mean what it says: calls, fields and numbers of proto/kv, what kvctl and kvd can be told with
-// its defaults, exit codes, metrics, and the routes and parameters of the HTTP API.
+// its defaults, exit codes, metrics, the routes and parameters of the HTTP API, and the fields of a
+// backup's manifest.
 //
 // Oracle: the parser's own tables, the descriptors that are compiled in, and
 // docs/operating/metrics.md, which another test holds to a live node. Prints what is new; a release
@@ -16,6 +17,7 @@
 #include <utility>
 
 #include "fmt/format.h"
+#include "internal/v1/manifest.pb.h"
 #include "kv/v1/admin.pb.h"
 #include "kv/v1/key_value.pb.h"
 #include "kv/v1/rpc_status.pb.h"
@@ -161,7 +163,9 @@ void AddHttpRoute(const std::string& path, Names* names) {
   constexpr std::string_view kBeforeList = "it takes ";
   for (const std::string& method : SplitAtCommas(HttpMethodsOf(path))) {
     names->insert(fmt::format("http {} {}", method, path));
-    const HttpHead head{.method = method, .target = path + "?unknown", .headers = {}};
+    const HttpHead head{.method = method,
+                        .target = path + "?unknown",
+                        .headers = {{"content-type", "application/json"}}};
     const std::string refusal(TranslateHttpRequest(head).status().message());
     const size_t list = refusal.find(kBeforeList);
     ASSERT_NE(list, std::string::npos) << refusal;
@@ -184,10 +188,12 @@ Names Today() {
   Names names;
   AddProto(*kv::v1::GetRequest::descriptor()->file(), &names);
   AddProto(*kv::v1::InitRequest::descriptor()->file(), &names);
+  AddProto(*internal::v1::Manifest::descriptor()->file(), &names);
   AddMessage(*kv::v1::RpcStatus::descriptor(), &names);
   for (const std::string route : {"keys", "keys/KEY", "watch"}) {
     AddHttpRoute("/v1/keyspaces/NAME/" + route, &names);
   }
+  AddHttpRoute("/v1/transact", &names);
   AddCommand(kvctl::DescribeCommands(), "kvctl", &names);
   AddExitCodes(&names);
   for (const KvdOptionInfo& option : KvdOptionTable()) {
