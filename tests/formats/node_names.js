@@ -1,0 +1,88 @@
+// Prints the public API of the built Node.js package, as in node_names.txt: its declarations, and what it exports
+// when it runs. Each line is one fact that a program may rely on. A compatible change only adds lines, or alternatives
+// to a line with "takes".
+const path = require("node:path");
+
+const PACKAGE = path.join(__dirname, "../../client/node");
+const ts = require(path.join(PACKAGE, "node_modules/typescript"));
+
+const index = path.join(PACKAGE, "dist/index.d.ts");
+const program = ts.createProgram([index], {
+  strict: true,
+  target: ts.ScriptTarget.ES2022,
+  module: ts.ModuleKind.Node16,
+  typeRoots: [path.join(PACKAGE, "node_modules/@types")],
+});
+const checker = program.getTypeChecker();
+const names = new Set();
+
+const text = (type) => checker.typeToString(type, undefined, ts.TypeFormatFlags.NoTruncation);
+const alternatives = (type) => (type.isUnion() ? type.types : [type]);
+const union = (type) => alternatives(type).map(text).sort().join(" | ");
+const isOptional = (symbol) => (symbol.flags & ts.SymbolFlags.Optional) !== 0;
+
+/** An object whose properties are all optional, whether its type has a name or not. */
+function isOptions(type) {
+  const properties = type.getProperties();
+  return (type.flags & ts.TypeFlags.Object) !== 0 && properties.length > 0 && properties.every(isOptional);
+}
+
+function addInput(name, type) {
+  const options = alternatives(type).find(isOptions);
+  if (options) {
+    names.add(`${name} is options`);
+    for (const each of options.getProperties()) addInput(`${name}.${each.name}`, checker.getTypeOfSymbol(each));
+  } else {
+    // A parameter that takes nothing yet may take anything later.
+    if (text(type) !== "undefined") names.add(`${name} takes ${union(type)}`);
+  }
+}
+
+function addCalls(name, signatures) {
+  signatures.forEach((signature, overload) => {
+    const call = overload === 0 ? name : `${name}#${overload + 1}`;
+    const required = signature.declaration.parameters.filter((each) => !checker.isOptionalParameter(each));
+    names.add(`${call} needs ${required.length} and returns ${union(signature.getReturnType())}`);
+    signature.parameters.forEach((each, position) => {
+      addInput(`${call} ${position + 1}`, checker.getTypeOfSymbol(each));
+    });
+  });
+}
+
+function addMembers(name, type) {
+  for (const member of type.getProperties()) {
+    const isOwn = member.declarations.some((each) => each.getSourceFile().fileName.startsWith(`${PACKAGE}/dist/`));
+    if (!isOwn || member.name.startsWith("#")) continue;
+    const full = `${name}.${member.name.replace(/^__@(\w+)@\d+$/, "[Symbol.$1]")}`;
+    const memberType = checker.getTypeOfSymbol(member);
+    if (memberType.getCallSignatures().length > 0) addCalls(full, memberType.getCallSignatures());
+    else names.add(`${full} is ${union(memberType)}`);
+  }
+}
+
+function addValue(name, type) {
+  const isPublic = ({ declaration }) =>
+    declaration && (ts.getCombinedModifierFlags(declaration) & ts.ModifierFlags.Private) === 0;
+  addCalls(name, type.getCallSignatures());
+  addCalls(`new ${name}`, type.getConstructSignatures().filter(isPublic));
+  if (type.getConstructSignatures().length === 0) addMembers(name, type);
+}
+
+for (const exported of checker.getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(index)))) {
+  const symbol = exported.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(exported) : exported;
+  if (symbol.flags & ts.SymbolFlags.Value) addValue(exported.name, checker.getTypeOfSymbol(symbol));
+  if (symbol.flags & ts.SymbolFlags.Type) {
+    const type = checker.getDeclaredTypeOfSymbol(symbol);
+    if (type.isUnion() || isOptions(type)) addInput(`type ${exported.name}`, type);
+    else addMembers(exported.name, type);
+  }
+}
+
+for (const [name, value] of Object.entries(require(PACKAGE))) {
+  names.add(`export ${typeof value} ${name}`);
+  for (let base = Object.getPrototypeOf(value); base?.name; base = Object.getPrototypeOf(base)) {
+    names.add(`class ${name} is a ${base.name}`);
+  }
+}
+
+console.log([...names].sort().join("\n"));
