@@ -30,6 +30,7 @@ FIRST_LIBRARIES = {
 SECOND_LIBRARIES = dict.fromkeys((
     *(package for package in FIRST_LIBRARIES if package != "libstdc++-12-dev"), "libstdc++6", "libssl-dev",
     "libedit-dev", "zlib1g-dev", "libbz2-dev", "liblzma-dev", "libzstd-dev"), "")
+THIRD_LIBRARIES = {**SECOND_LIBRARIES, "libboost-dev": "", "libtinyxml2-dev": ""}
 # The cheapest build there is: nothing is measured with these programs.
 OPTIONS = ("-GNinja", f"-DCMAKE_CXX_COMPILER={COMPILER}", "-DCMAKE_BUILD_TYPE=None", "-DCMAKE_CXX_FLAGS=-O0 -g0 -w",
            "-DCMAKE_EXE_LINKER_FLAGS=-fuse-ld=mold -s")
@@ -51,6 +52,8 @@ RELEASES = {
     # SIGTERM. Only quorate_node destroys one of the two, and with optimisation it inlines the right destructor.
     "0.2.0": Release("52e5a79bb81f4a1c212a3610e62bd2208dbbf845", 15, SECOND_LIBRARIES,
                      (*OPTIONS, "-DQUORATE_BUILD=everything", "-DQUORATE_TOGETHER=16"), optimised=("quorate_node",)),
+    "0.3.0": Release("2ac8fa0c2bc9ef57b26d3a6178cd363326a99a3c", 21, THIRD_LIBRARIES,
+                     (*OPTIONS, "-DQUORATE_BUILD=everything", "-DQUORATE_TOGETHER=16")),
 }
 
 
@@ -66,13 +69,24 @@ def output_of(*command: str) -> str | None:
     return done.stdout if done.returncode == 0 else None
 
 
-def folder(release: Release) -> pathlib.Path:
-    """Where the programs are, once built. It is there whole or not at all."""
+def require_commit(release: Release) -> None:
     name = release.commit[:7]
     if not (ROOT / ".git").exists():
         raise Missing(f"released-commit ({name} is not in a source archive: use a git clone)")
     if output_of("git", "cat-file", "-e", release.commit + "^{commit}") is None:
         raise Missing(f"released-commit ({name} is not in this clone: git fetch --unshallow)")
+
+
+def unpack(release: Release, target: pathlib.Path, *paths: str) -> None:
+    """The files get the commit's time, so that unpacking them again makes nothing compile anew."""
+    archive = subprocess.check_output(["git", "archive", release.commit, *paths], cwd=ROOT)
+    subprocess.run(["tar", "-x", "-C", target], input=archive, check=True)
+
+
+def folder(release: Release) -> pathlib.Path:
+    """Where the programs are, once built. It is there whole or not at all."""
+    require_commit(release)
+    name = release.commit[:7]
     key = [*PROGRAMS, *release.options, *release.optimised, os.uname().machine]
     for package, wanted in release.libraries.items():
         version = output_of("dpkg-query", "-W", "-f", "${Version}", package) or "none"
@@ -97,9 +111,7 @@ def build(release: Release, target: pathlib.Path, jobs: int) -> None:
         source, tree, programs = work / "source", work / "build", work / "programs"
         source.mkdir(parents=True, exist_ok=True)
         programs.mkdir(exist_ok=True)
-        # The files get the commit's time, so that unpacking them again makes nothing compile anew.
-        archive = subprocess.check_output(["git", "archive", release.commit], cwd=ROOT)
-        subprocess.run(["tar", "-x", "-C", source], input=archive, check=True)
+        unpack(release, source)
         hook = work / "optimised.cmake"
         hook.write_text("".join(f"cmake_language(DEFER CALL target_compile_options {name} PRIVATE -O2)\n"
                                 for name in release.optimised), encoding="utf-8")

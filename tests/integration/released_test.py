@@ -4,6 +4,7 @@ cluster is upgraded one node at a time; and today's kvd opens their data folders
 import copy
 import json
 import os
+import pathlib
 import re
 import signal
 import subprocess
@@ -38,6 +39,15 @@ def lines_of(*records):
 
 def new_request_id():
     return f"{os.urandom(16).hex()}-1-{time.time_ns() // 1000}"
+
+
+def json_names(value, path=""):
+    """The path of each field."""
+    if isinstance(value, list):
+        return {name for each in value for name in json_names(each, path)}
+    if isinstance(value, dict):
+        return {name for field, each in value.items() for name in json_names(each, f"{path}.{field}")} | {path}
+    return {path}
 
 
 class ReleasedTest(ClusterTest):
@@ -118,16 +128,30 @@ class ReleasedTest(ClusterTest):
     def path(self, *words):
         return os.path.join(self.cluster.folder, "-".join(words))
 
-    def begin_loads(self):
+    def begin_history(self, name, workload, policy=()):
         """Old and new client programs use the same keys, and what they saw is judged as one history."""
         addresses = ",".join(node.address for node in self.cluster.nodes)
+        self.users[OLD].create_keyspace(name, "--partitions", "2", *policy)
+        for version, role in ((NEW, ("--with", self.path("history", name, OLD))), (OLD, ("--guest", "1:old"))):
+            load = self.begin(("history", name, version), [
+                os.path.join(self.programs[version], "history_load"), addresses, name,
+                self.path("history", name, version), "1", "--workload", workload, "--users", "2", *role])
+            self.assertEqual(load.stdout.readline(), b"ready\n")
+
+    def end_history(self, name, checker):
+        self.end(("history", name, OLD))
+        counts = self.end(("history", name, NEW))
+        print(name, counts["checkers"], flush=True)
+        self.assertIn(checker, counts["checkers"])
+        done = [(begin.get("client") == OLD, begin["time"]) for begin, end
+                in operations(self.path("history", name, NEW)) if end and end["type"] == "ok"]
+        for stage, begun, ended in self.stages:
+            self.assertEqual({old for old, when in done if begun < when < ended}, {False, True},
+                             f"{name}, {stage}: one of the client programs got nothing done")
+
+    def begin_loads(self):
         for name, (workload, policy) in BUSY.items():
-            self.users[OLD].create_keyspace(name, "--partitions", "2", *policy)
-            for version, role in ((NEW, ("--with", self.path("history", name, OLD))), (OLD, ("--guest", "1:old"))):
-                load = self.begin(("history", name, version), [
-                    os.path.join(self.programs[version], "history_load"), addresses, name,
-                    self.path("history", name, version), "1", "--workload", workload, "--users", "2", *role])
-                self.assertEqual(load.stdout.readline(), b"ready\n")
+            self.begin_history(name, workload, policy)
             self.begin(("journal", name), self.users[LOADER[name]].kvctl_command(
                 "load", name, "--clients", "1", "--seconds", "3600", "--journal", self.path("journal", name)))
 
@@ -135,15 +159,7 @@ class ReleasedTest(ClusterTest):
         for name in BUSY:
             print(name, self.end(("journal", name)), flush=True)
         for name in BUSY:
-            self.end(("history", name, OLD))
-            counts = self.end(("history", name, NEW))
-            print(name, counts["checkers"], flush=True)
-            self.assertIn("counter" if name == "raft" else "register", counts["checkers"])
-            done = [(begin.get("client") == OLD, begin["time"]) for begin, end
-                    in operations(self.path("history", name, NEW)) if end and end["type"] == "ok"]
-            for stage, begun, ended in self.stages:
-                self.assertEqual({old for old, when in done if begun < when < ended}, {False, True},
-                                 f"{name}, {stage}: one of the client programs got nothing done")
+            self.end_history(name, "counter" if name == "raft" else "register")
             check_stored(self, outcomes(self.path("journal", name)), self.users[NEW].export(name))
 
     def stage(self, name):
@@ -253,6 +269,10 @@ class ReleasedTest(ClusterTest):
     def assert_features_while_mixed(self, name):
         self.assert_expiry_is_refused(name)
 
+    def assert_repartitioning_while_mixed(self):
+        self.assertIn("not-available-yet",
+                      self.kvctl(NEW, "keyspace", "alter", "raft", "--partitions", "8", code=REFUSED).errors)
+
     def time_left(self, keyspace, key):
         return self.kvctl(NEW, "get", keyspace, key, "--ttl").json()["ttl_ms"]
 
@@ -295,8 +315,7 @@ class ReleasedTest(ClusterTest):
         self.let_lead(OLD)
         self.change("one-new")
         self.assert_features_while_mixed("one-new")
-        self.assertIn("not-available-yet",
-                      self.kvctl(NEW, "keyspace", "alter", "raft", "--partitions", "8", code=REFUSED).errors)
+        self.assert_repartitioning_while_mixed()
         self.stage("one new")
         self.restart(second, NEW, killed=True)
         self.let_lead(NEW)
@@ -333,11 +352,16 @@ class ReleasedTest(ClusterTest):
         self.assert_kept()
 
         self.wait_for_level()
-        node.stop()
-        node.programs = self.programs[OLD]
-        refused = node.run_to_end()
-        self.assertGreater(refused.code, 0, refused)
-        self.assertIn("start a newer version", refused.output + refused.errors)
+        if self.release.feature_level == FEATURE_LEVEL:
+            self.restart(node, OLD)
+            self.assert_kept()
+            node.stop()
+        else:
+            node.stop()
+            node.programs = self.programs[OLD]
+            refused = node.run_to_end()
+            self.assertGreater(refused.code, 0, refused)
+            self.assertIn("start a newer version", refused.output + refused.errors)
         node.programs = self.programs[NEW]
         node.start()
         node.wait_ready()
@@ -368,6 +392,90 @@ class SecondReleasedTest(ReleasedTest):
                 for each in self.cluster.nodes:
                     wait_until(lambda: str(rate) in self.kvctl(reader, "quota", "list", endpoints=[each]).output,
                                PATIENCE_S, f"{each.name} knows the quota")
+
+
+class ThirdReleasedTest(SecondReleasedTest):
+    release = released.RELEASES["0.3.0"]
+
+    def start_old_cluster(self, count):
+        super().start_old_cluster(count)
+        # change() must know where the replicas are.
+        self.kvctl(OLD, "cluster", "set", "--balance", "off")
+
+    def begin_loads(self):
+        super().begin_loads()
+        self.begin_history("lists", "append-across")
+
+    def end_loads(self):
+        super().end_loads()
+        self.end_history("lists", "append")
+
+    def assert_features_while_mixed(self, name):
+        super().assert_features_while_mixed(name)
+        self.assert_transactions_work(name)
+        for maker, restorer in ((OLD, NEW), (NEW, OLD)):
+            self.assert_backup_restores(f"{name}-by-{maker}", maker, restorer)
+        if name == "two-new":  # a new node leads the meta group, and so copies
+            self.repartition(OLD, 2)
+
+    def assert_repartitioning_while_mixed(self):
+        self.repartition(NEW, 4)
+
+    def repartition(self, version, partitions):
+        for name in (*BUSY, "lists", "orders"):
+            self.kvctl(version, "keyspace", "alter", name, "--partitions", str(partitions), "--wait")
+
+    def assert_transactions_work(self, name):
+        """Each node coordinates for the next, and each kvctl retries the other's transaction."""
+        primary, participant = f"{name}-primary", f"{name}-participant"
+        for keyspace in (primary, participant):
+            self.users[OLD].create_keyspace(keyspace, "--partitions", "1")
+        steps = lines_of(*({"op": "increment", "keyspace": each, "key": "n", "delta": 1}
+                           for each in (primary, participant)))
+        ids = sorted(self.ids.values())
+        for count, leaders in enumerate(zip(ids, ids[1:] + ids), 1):
+            for keyspace, leader in zip((primary, participant), leaders):
+                self.kvctl(NEW, "partition", "transfer-leader", keyspace, "0", "--to", str(leader))
+            transact = ("transact", "-", "--request-id", new_request_id())
+            for version in (OLD, NEW) if count % 2 else (NEW, OLD):
+                results = self.kvctl(version, *transact, stdin=steps).json()["results"]
+                self.assertEqual([each["value"] for each in results], [count, count])
+        for keyspace, dropper, other in ((primary, OLD, NEW), (participant, NEW, OLD)):
+            self.assert_code(DONE, self.users[dropper].kvctl("keyspace", "drop", keyspace, "--yes"))
+            self.assert_code(DONE, self.users[other].kvctl("keyspace", "undrop", keyspace))
+            self.assertEqual(self.users[other].export(keyspace), {"n": str(len(ids))})
+
+    def assert_backup_restores(self, name, maker, restorer):
+        """An old kvctl need not read a later format, and must say so."""
+        store = self.path("backups", name)
+        self.kvctl(maker, "backup", "create", store)
+        manifest, = pathlib.Path(store).glob("*/manifest-*")
+        if restorer == OLD and json.loads(manifest.read_bytes())["format"] != 1:
+            self.assertRegex(self.kvctl(OLD, "backup", "verify", store, code=REFUSED).errors, "format|later version")
+            return
+        self.kvctl(restorer, "backup", "verify", store)
+        for keyspace in ("orders", "notes"):
+            restored = f"{name}-{keyspace}"
+            self.kvctl(restorer, "restore", store, keyspace, "--as", restored)
+            self.assertTrue(self.kvctl(maker, "export", restored).bytes == self.kvctl(maker, "export", keyspace).bytes,
+                            f"{restored} differs from {keyspace}")
+
+    def test_kvctl_keeps_its_json_names(self):
+        self.start_old_cluster(1)
+        self.write_what_is_kept()
+        store, steps = self.path("backups"), lines_of({"op": "get", "keyspace": "orders", "key": "key-001"})
+        self.kvctl(OLD, "backup", "create", store)
+        self.kvctl(OLD, "keyspace", "drop", "single", "--yes")
+        self.restart(self.cluster.nodes[0], NEW)
+        for command in ("status", "health", "node list", "balance status", "cluster set --balance off", "version",
+                        "auth status", "keyspace list", "keyspace list --hidden",
+                        "keyspace describe orders", "keyspace describe notes", "partition list orders",
+                        "keyspace alter orders --partitions 4 --dry-run", "keyspace drop pair --dry-run",
+                        "partition describe orders 0", "partition explain orders 0", "get orders key-001 --ttl",
+                        "get notes key-008", "put orders key value", "incr orders count", "count orders", "transact -",
+                        f"backup list {store}", f"backup verify {store}", f"restore {store} single --dry-run"):
+            old, new = (json_names(self.kvctl(version, *command.split(), stdin=steps).json()) for version in (OLD, NEW))
+            self.assertEqual(old - new, set(), command)
 
 
 if __name__ == "__main__":
