@@ -45,23 +45,27 @@ def expect(driver, keyspace, command, expected=None, names=None):
     return answer
 
 
+def play(test, scenarios):
+    test.start_cluster()
+    test.nodes.create_keyspace("shared", "--partitions", "1")
+    runs = itertools.product(scenarios.items(), test.start_drivers())
+    for number, ((name, steps), driver) in enumerate(runs):
+        with test.subTest(name, library=driver.library):
+            test.lose(0)
+            names = {"$keyspace": f"k{number}"}
+            for command, expected in steps:
+                if "lose" in command:
+                    test.lose(command["lose"], "/kv.v1.KeyValue/")
+                else:
+                    expect(driver, f"k{number}", command, expected, names)
+        test.lose(0)
+        driver.ask(f"k{number}", {"do": "drop"})
+
+
 class ScenarioTest(LibraryTest):
 
     def test_every_library_plays_every_scenario(self):
-        self.start_cluster()
-        self.nodes.create_keyspace("shared", "--partitions", "1")
-        runs = itertools.product(SCENARIOS.items(), self.start_drivers())
-        for number, ((name, steps), driver) in enumerate(runs):
-            with self.subTest(name, library=driver.library):
-                self.lose(0)
-                names = {"$keyspace": f"k{number}"}
-                for command, expected in steps:
-                    if "lose" in command:
-                        self.lose(command["lose"], "/kv.v1.KeyValue/")
-                    else:
-                        expect(driver, f"k{number}", command, expected, names)
-            self.lose(0)
-            driver.ask(f"k{number}", {"do": "drop"})
+        play(self, SCENARIOS)
 
     def test_what_they_send(self):
         self.start_cluster(1)
