@@ -27,7 +27,7 @@ static_assert(static_cast<int>(ServedBy::kReplica) == kv::v1::SERVED_BY_REPLICA)
 static_assert(static_cast<int>(QuorumSize::kAll) == kv::v1::QUORUM_SIZE_ALL);
 static_assert(static_cast<int>(OnPartition::kSloppy) == kv::v1::ON_PARTITION_SLOPPY);
 static_assert(static_cast<int>(Conflict::kSiblings) == kv::v1::CONFLICT_SIBLINGS);
-static_assert(static_cast<int>(ClusterTaskKind::kCopy) == kv::v1::TASK_KIND_COPY);
+static_assert(static_cast<int>(ClusterTaskKind::kRestore) == kv::v1::TASK_KIND_RESTORE);
 
 std::optional<LogPosition> PositionOf(const kv::v1::ConsistencyReceipt& receipt) {
   if (receipt.group_id() == 0) {
@@ -175,7 +175,8 @@ NodeStatus NodeStatusOf(const kv::v1::GetNodeStatusResponse& status) {
                          .alive = peer.alive(),
                          .last_heard_ms = peer.last_heard_ms(),
                          .epoch = peer.epoch(),
-                         .other_history = peer.other_history()});
+                         .other_history = peer.other_history(),
+                         .relay_node = peer.relay_node()});
   }
   out.uptime_ms = status.uptime_ms();
   out.requests_total = status.requests_total();
@@ -239,7 +240,7 @@ LostValue LostValueOf(const kv::v1::LostValue& lost) {
 }
 
 ClusterTask TaskOf(const kv::v1::Task& task) {
-  return {.kind = EnumOf(task.kind(), ClusterTaskKind::kCopy),
+  return {.kind = EnumOf(task.kind(), ClusterTaskKind::kRestore),
           .keyspace = task.keyspace(),
           .partition = task.has_partition() ? std::optional(task.partition()) : std::nullopt,
           .from_nodes = {task.from_nodes().begin(), task.from_nodes().end()},

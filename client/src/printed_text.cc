@@ -130,7 +130,7 @@ std::string PrintedText(ReplicaRole role) {
 
 std::string PrintedText(ClusterTaskKind kind) {
   return WordOf(kind, {"unknown", "move", "rebuild", "drain", "policy", "purge", "held-up",
-                       "replace", "balance", "lock", "drop", "copy"});
+                       "replace", "balance", "lock", "drop", "copy", "restore"});
 }
 
 }  // namespace quorate::client

@@ -160,6 +160,7 @@ struct PeerView {
   uint64_t epoch = 0;          // of the cluster state it last announced
   // The two nodes' cluster states have diverged, so neither accepts the other's. `alive` is false.
   bool other_history = false;
+  uint64_t relay_node = 0;  // the direct link is cut, and messages go through this node; 0: none
 };
 
 // A replica of a raft partition whose data differs from its peers' at the same log entry.
@@ -383,6 +384,7 @@ enum class ClusterTaskKind : uint8_t {
   kTransaction,   // transactions in a partition cannot finish, and may keep keys locked
   kDrop,          // a dropped keyspace is erased once its transactions are finished
   kCopy,          // a keyspace is copied into new partitions
+  kRestore,       // a restore or a clone fills a hidden keyspace, or was interrupted
 };
 
 // A long-running change to the cluster. Times count from when the current meta leader first saw it.
