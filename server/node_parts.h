@@ -70,6 +70,7 @@ struct NodeParts {
   std::unique_ptr<CallDeadline> call_time;
   Runtime calls;
   std::unique_ptr<AddressBook> addresses;
+  std::unique_ptr<PeerRoutes> routes;
   std::unique_ptr<PeerMessenger> messenger;
   PublishedView view;
   std::unique_ptr<Guard> guard;

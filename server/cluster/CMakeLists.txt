@@ -1,7 +1,7 @@
 quorate_library(quorate_cluster
   SOURCES peers/address_book.cc startup/join_handler.cc peers/envelope_checksum.cc startup/bootstrap_probe.cc startup/cluster_bootstrap.cc startup/identity.cc
           startup/join_client.cc membership.cc meta_client.cc local_member.cc peers/peer_messenger.cc gossip/quiescence_gossip.cc
-          readiness.cc startup/rollback_probe.cc gossip/cluster_state_gossip.cc controllers/placement_controller.cc meta_recovery.cc peers/peer_states.cc
+          readiness.cc startup/rollback_probe.cc gossip/cluster_state_gossip.cc controllers/placement_controller.cc meta_recovery.cc peers/peer_routes.cc peers/peer_states.cc
           controllers/disk_gauge.cc controllers/known_sizes.cc gossip/authorized_writes.cc controllers/quota_controller.cc controllers/stored_bytes_counter.cc startup/stored_state_check.cc
           controllers/plan_keyspace.cc
   DEPENDS quorate_cluster_state quorate_proto_peer quorate_errors

@@ -14,6 +14,9 @@ struct MembershipTiming {
   // A node that is silent for this long counts as dead. It spans several heartbeats, to tolerate a
   // lost packet or a short pause.
   Duration dead_after = std::chrono::seconds(3);
+  // Messages go through a third node once their receiver has heard no direct heartbeat for this
+  // long. It is below `dead_after`, so that the two never take each other for dead. Zero: never.
+  Duration relay_after = std::chrono::milliseconds(1400);
   // Followers of quiet groups start elections when the leader's node is silent for this long. It is
   // two missed heartbeats, about an election timeout, so quiet groups fail over as fast as busy
   // ones.

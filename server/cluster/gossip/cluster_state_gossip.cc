@@ -29,6 +29,11 @@ void ClusterStateGossip::SendHeartbeats(const ClusterView* view,
   heartbeat->mutable_disk()->set_total_bytes(disk.total_bytes);
   heartbeat->mutable_disk()->set_free_bytes(disk.free_bytes);
   heartbeat->mutable_disk()->set_failed(disk.failed);
+  if (PeerRoutes* const routes = parts_.messenger->routes()) {
+    for (const NodeId heard : routes->Renew(parts_.own->id())) {
+      heartbeat->add_hears(heard.value());
+    }
+  }
   if (view != nullptr) {
     *heartbeat->mutable_mark() = MarkOf(view->state());
     if (parts_.authorized_writes != nullptr) {

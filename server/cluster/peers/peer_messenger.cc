@@ -20,6 +20,7 @@ namespace {
 using internal::v1::Envelope;
 
 constexpr size_t kLoggedSendersMax = 1000;
+constexpr size_t kRelayQueueBytesMax = size_t{16} << 20;
 
 bool IsAboutJoining(const Envelope& envelope) {
   switch (envelope.control_case()) {
@@ -188,14 +189,12 @@ void PeerMessenger::SendSnapshot(NodeId node_id, internal::v1::SnapshotMessage m
 }
 
 PeerNetwork::LinkState PeerMessenger::LinkStateOf(NodeId node_id) const {
-  const std::string address = addresses_->Resolve(node_id);
+  const NodeId relay = routes_ == nullptr ? NodeId() : routes_->RelayTo(node_id);
+  const std::string address = addresses_->Resolve(relay.IsZero() ? node_id : relay);
   return address.empty() ? PeerNetwork::LinkState{.broken = true} : network_->LinkStateOf(address);
 }
 
-void PeerMessenger::SendFilled(NodeId node_id, const std::string& address, Envelope& envelope) {
-  if (address.empty()) {
-    return;
-  }
+std::string PeerMessenger::Seal(NodeId to, Envelope& envelope) const {
   {
     const MutexLock lock(&mutex_);
     envelope.set_cluster_id(self_.cluster_id);
@@ -205,28 +204,90 @@ void PeerMessenger::SendFilled(NodeId node_id, const std::string& address, Envel
     envelope.set_boot(self_.boot);
     envelope.set_nonce(self_.nonce);
   }
-  envelope.set_to_node(node_id.value());
+  envelope.set_to_node(to.value());
   envelope.set_durable_batch(log_->DurableBatch());
-  network_->SendOn(ConnectionFor(envelope), address, EncodeWithChecksum(envelope));
-  if (envelope.has_heartbeat() && !node_id.IsZero()) {
+  return EncodeWithChecksum(envelope);
+}
+
+void PeerMessenger::SendFilled(NodeId node_id, const std::string& address, Envelope& envelope) {
+  if (address.empty()) {
+    return;
+  }
+  std::string bytes = Seal(node_id, envelope);
+  const PeerConnection connection = ConnectionFor(envelope);
+  const bool is_heartbeat = envelope.has_heartbeat() && !node_id.IsZero();
+  const NodeId relay = routes_ == nullptr ? NodeId()
+                       : is_heartbeat
+                           ? routes_->HeartbeatRelayTo(NodeId(envelope.from_node()), node_id)
+                           : routes_->RelayTo(node_id);
+  if (!relay.IsZero()) {
+    internal::v1::Relayed relayed;
+    relayed.set_to_node(node_id.value());
+    relayed.set_envelope(bytes);
+    relayed.set_connection(static_cast<uint32_t>(connection));
+    SendRelayed(relay, std::move(relayed));
+  }
+  // Heartbeats keep trying the direct link, and so find out when it is mended.
+  if (relay.IsZero() || is_heartbeat) {
+    network_->SendOn(connection, address, std::move(bytes));
+  }
+  if (is_heartbeat) {
     envelope.clear_heartbeat();
     network_->KeepConnected(address, /*marker=*/EncodeWithChecksum(envelope));
   }
 }
 
-void PeerMessenger::Receive(const std::string& bytes) {
+void PeerMessenger::SendRelayed(NodeId next, internal::v1::Relayed relayed) {
+  const std::string address = addresses_->Resolve(next);
+  if (address.empty() || relayed.connection() > static_cast<uint32_t>(PeerConnection::kControl)) {
+    return;
+  }
+  const auto connection = static_cast<PeerConnection>(relayed.connection());
+  // The sender does not see the second link, and must not crowd out this node's own messages.
+  if (NodeId(relayed.to_node()) == next && connection != PeerConnection::kControl &&
+      network_->LinkStateOf(address).queued_bytes > kRelayQueueBytesMax) {
+    return;
+  }
+  Envelope envelope;
+  *envelope.mutable_relayed() = std::move(relayed);
+  network_->SendOn(connection, address, Seal(next, envelope));
+}
+
+std::optional<Envelope> PeerMessenger::Open(const std::string& bytes) {
   const std::optional<std::string_view> sealed = VerifyEnvelopeChecksum(bytes);
   if (!sealed) {
     DropDamaged(bytes);
-    return;
+    return std::nullopt;
   }
   Envelope envelope;
   if (!envelope.ParseFromArray(sealed->data(), static_cast<int>(sealed->size()))) {
     Drop(envelope, "it cannot be read");
+    return std::nullopt;
+  }
+  return Admit(envelope) ? std::optional(std::move(envelope)) : std::nullopt;
+}
+
+void PeerMessenger::Receive(const std::string& bytes) {
+  std::optional<Envelope> envelope = Open(bytes);
+  if (!envelope) {
     return;
   }
-  if (!Admit(envelope)) {
-    return;
+  if (!envelope->has_relayed()) {
+    Deliver(*std::move(envelope), /*is_direct=*/true);
+  } else if (const NodeId to(envelope->relayed().to_node()); to != node_id()) {
+    SendRelayed(to, std::move(*envelope->mutable_relayed()));
+  } else if (auto inner = Open(envelope->relayed().envelope()); inner && !inner->has_relayed()) {
+    Deliver(*std::move(inner), /*is_direct=*/false);
+  }
+}
+
+void PeerMessenger::Deliver(Envelope envelope, bool is_direct) {
+  if (envelope.has_heartbeat() && routes_ != nullptr) {
+    std::set<NodeId> hears;
+    for (const uint64_t node : envelope.heartbeat().hears()) {
+      hears.emplace(node);
+    }
+    routes_->OnHeartbeat(node_id(), NodeId(envelope.from_node()), is_direct, std::move(hears));
   }
   if (envelope.raft_size() > 0) {
     auto* raft = envelope.mutable_raft();

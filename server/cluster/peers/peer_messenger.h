@@ -12,6 +12,7 @@
 #include "internal/v1/peer.pb.h"
 #include "raft/types.h"
 #include "server/cluster/peers/address_book.h"
+#include "server/cluster/peers/peer_routes.h"
 #include "server/replication/replica_transport.h"
 #include "server/runtime/runtime.h"
 
@@ -43,6 +44,8 @@ class EnvelopeReceiver {
 // It drops envelopes that are corrupt, are addressed to another node, or come from an earlier boot,
 // a copy of the sender, or another cluster. Probes and join messages do cross clusters, so that
 // both sides learn of the mismatch. Each reason is logged once per sender.
+//
+// An envelope for a peer behind a cut link goes through one other node, which does not read it.
 class PeerMessenger : public ReplicaTransport {
  public:
   // Most receivers also send through this messenger, so they are built later and passed to Start.
@@ -72,9 +75,11 @@ class PeerMessenger : public ReplicaTransport {
   };
 
   // The arguments must outlive this object. Every envelope carries the last durable batch of `log`,
-  // which lets peers detect a later rollback of this node's disk.
-  PeerMessenger(PeerNetwork* network, AddressBook* addresses, const LogWriter* log)
-      : network_(network), addresses_(addresses), log_(log) {}
+  // which lets peers detect a later rollback of this node's disk. Without `routes` it sends only
+  // directly.
+  PeerMessenger(PeerNetwork* network, AddressBook* addresses, const LogWriter* log,
+                PeerRoutes* routes = nullptr)
+      : network_(network), addresses_(addresses), log_(log), routes_(routes) {}
 
   void SetSelf(const PeerSelf& self);
   [[nodiscard]] PeerSelf self() const;
@@ -93,12 +98,15 @@ class PeerMessenger : public ReplicaTransport {
   void Reply(const internal::v1::Envelope& received, internal::v1::Envelope envelope);
   void SendRaft(NodeId node_id, std::vector<internal::v1::RaftMessage> messages) override;
   void SendSnapshot(NodeId node_id, internal::v1::SnapshotMessage message) override;
-  // Reports the link as broken if the node's address is unknown.
+  // Returns the state of the first link on the way. It is broken if the address is unknown.
   [[nodiscard]] PeerNetwork::LinkState LinkStateOf(NodeId node_id) const;
 
   [[nodiscard]] std::optional<std::vector<std::string>> AddressesOf(const std::string& address) {
     return network_->AddressesOf(address);
   }
+
+  // May be null.
+  [[nodiscard]] PeerRoutes* routes() const { return routes_; }
 
   // Handles one encoded envelope from the network. Safe for arbitrary input.
   void Receive(const std::string& bytes);
@@ -109,6 +117,12 @@ class PeerMessenger : public ReplicaTransport {
 
  private:
   void SendFilled(NodeId node_id, const std::string& address, internal::v1::Envelope& envelope);
+  // Fills in the header, and encodes the envelope.
+  [[nodiscard]] std::string Seal(NodeId to, internal::v1::Envelope& envelope) const;
+  // Returns the envelope if it is sound and admitted.
+  [[nodiscard]] std::optional<internal::v1::Envelope> Open(const std::string& bytes);
+  void SendRelayed(NodeId next, internal::v1::Relayed relayed);
+  void Deliver(internal::v1::Envelope envelope, bool is_direct);
   // Returns whether to deliver the envelope. Strips Raft messages that the sender may not send.
   [[nodiscard]] bool Admit(internal::v1::Envelope& envelope);
   [[nodiscard]] bool AdmitNonMember(internal::v1::Envelope& envelope, const PeerSelf& own);
@@ -118,6 +132,7 @@ class PeerMessenger : public ReplicaTransport {
   PeerNetwork* const network_;
   AddressBook* const addresses_;
   const LogWriter* const log_;
+  PeerRoutes* const routes_;
   Receivers receivers_{};  // constant after Start
 
   mutable Mutex mutex_;

@@ -1,0 +1,92 @@
+#include "server/cluster/peers/peer_routes.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace quorate {
+
+void PeerRoutes::OnHeartbeat(NodeId self, NodeId from, bool is_direct, std::set<NodeId> hears) {
+  if (silence_ == Duration::zero()) {
+    return;
+  }
+  const MonotonicTime now = clock_->Now();
+  const MutexLock lock(&mutex_);
+  Peer& peer = peers_[from];
+  peer.heard_directly = is_direct ? now : peer.heard_directly;
+  peer.reported = now;
+  peer.hears = std::move(hears);
+  ChooseRelay(self, &peer, now);
+}
+
+std::vector<NodeId> PeerRoutes::Renew(NodeId self) {
+  const MonotonicTime now = clock_->Now();
+  std::vector<NodeId> heard;
+  const MutexLock lock(&mutex_);
+  ++rounds_;
+  for (auto& [node, peer] : peers_) {
+    ChooseRelay(self, &peer, now);
+    if (peer.heard_directly && IsRecent(*peer.heard_directly, now)) {
+      heard.push_back(node);
+    }
+  }
+  return heard;
+}
+
+bool PeerRoutes::Hears(NodeId listener, NodeId speaker, MonotonicTime now) const {
+  const auto found = peers_.find(listener);
+  return found != peers_.end() && IsRecent(found->second.reported, now) &&
+         found->second.hears.contains(speaker);
+}
+
+void PeerRoutes::ChooseRelay(NodeId self, Peer* peer, MonotonicTime now) {
+  const auto can_relay = [&](NodeId third) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    return peer->hears.contains(third) && Hears(third, self, now);
+  };
+  NodeId relay;
+  if (IsRecent(peer->reported, now) && !peer->hears.contains(self)) {
+    // The present one stays, so that messages keep their order.
+    const auto other = std::ranges::find_if(peer->hears, can_relay);
+    relay = can_relay(peer->relay) ? peer->relay : other != peer->hears.end() ? *other : NodeId();
+  }
+  if (relay.IsZero() != peer->relay.IsZero()) {
+    relay.IsZero() ? --relayed_ : ++relayed_;
+    peer->relayed_since = now;
+  }
+  peer->relay = relay;
+}
+
+NodeId PeerRoutes::RelayTo(NodeId peer) const {
+  if (relayed_.load(std::memory_order_relaxed) == 0) {
+    return {};
+  }
+  const MutexLock lock(&mutex_);
+  const auto found = peers_.find(peer);
+  return found == peers_.end() ? NodeId() : found->second.relay;
+}
+
+NodeId PeerRoutes::HeartbeatRelayTo(NodeId self, NodeId peer) const {
+  const MonotonicTime now = clock_->Now();
+  const MutexLock lock(&mutex_);
+  if (const auto found = peers_.find(peer);
+      found != peers_.end() && IsRecent(found->second.reported, now)) {
+    return found->second.relay;
+  }
+  std::vector<NodeId> thirds;
+  for (const auto& [third, unused] : peers_) {
+    if (Hears(third, self, now) && Hears(third, peer, now)) {
+      thirds.push_back(third);
+    }
+  }
+  // In turn, since that the peer reaches one of them says nothing of the way back.
+  return thirds.empty() ? NodeId() : thirds[rounds_ % thirds.size()];
+}
+
+NodeId PeerRoutes::LastingRelayTo(NodeId peer) const {
+  const MonotonicTime now = clock_->Now();
+  const MutexLock lock(&mutex_);
+  const auto found = peers_.find(peer);
+  return found == peers_.end() || IsRecent(found->second.relayed_since, now) ? NodeId()
+                                                                             : found->second.relay;
+}
+
+}  // namespace quorate
