@@ -122,7 +122,7 @@ void OwnerRound::CheckProgress() {
     // Only hedge the read. Such a short silence does not justify a stand-in.
     AskAll();
     ScheduleCheck(kHedgeDelay - passed);
-  } else {
+  } else if (!FinishWithStandIns()) {
     Escalate();
     // Where others may stand in, somebody may have fallen silent meanwhile.
     ScheduleCheck(partition_.sloppy ? std::min<Duration>(passed, kCheckIntervalMax) : passed);
@@ -143,8 +143,38 @@ bool OwnerRound::IsReached(const QuorumPartition::Owner& owner) const {
   return context_->owners->SeemsAlive(owner.node);
 }
 
+bool OwnerRound::MayStillAnswer(size_t index) const {
+  const OwnerReply& reply = replies_[index];
+  return !reply.answer && IsReached(reply.owner) &&
+         !(reply.unfit && context_->clock->Now() - begun_ >= kStartTime);
+}
+
+bool OwnerRound::IsEnough() const {
+  if (!options_.enough(replies_)) {
+    return false;
+  }
+  const size_t owners = partition_.owners.size();  // they come first
+  bool awaits_owner = false;
+  for (size_t index = 0; index < owners && replies_.size() > owners; ++index) {
+    awaits_owner = awaits_owner || MayStillAnswer(index);
+  }
+  return !options_.request.has_read() || !awaits_owner ||
+         options_.enough({replies_.begin(), replies_.begin() + static_cast<ptrdiff_t>(owners)});
+}
+
+bool OwnerRound::FinishWithStandIns() {
+  {
+    const MutexLock lock(&mutex_);
+    if (finished_ || !options_.request.has_read() || replies_.size() == partition_.owners.size() ||
+        !IsEnough()) {
+      return false;
+    }
+  }
+  Finish(true);
+  return true;
+}
+
 void OwnerRound::AddStandIns() {
-  const bool unfit_too = context_->clock->Now() - begun_ >= kStartTime;
   std::vector<NodeId> free;
   // Owners that seem dead are last in the list, and get stand-ins first.
   for (size_t index = partition_.owners.size(); index-- > 0;) {
@@ -152,7 +182,7 @@ void OwnerRound::AddStandIns() {
         replies_.begin(), replies_.end(),
         [index](const OwnerReply& reply) { return reply.stands_in_for == std::optional(index); });
     const OwnerReply& reply = replies_[index];
-    if (reply.answer || has_one || (IsReached(reply.owner) && !(reply.unfit && unfit_too))) {
+    if (reply.answer || has_one || MayStillAnswer(index)) {
       continue;
     }
     if (free.empty()) {
@@ -333,7 +363,7 @@ void OwnerRound::OnAnswer(size_t index, absl::StatusOr<OwnerAnswer> answer) {
         reply.missed = !reply.answer && !IsReached(reply.owner);
       }
     }
-    enough = served && options_.enough(replies_);
+    enough = served && IsEnough();
     hopeless = !enough && IsHopeless();
   }
   if (served && options_.self_last && enough) {

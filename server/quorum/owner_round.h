@@ -56,7 +56,8 @@ using OwnerReplies = std::vector<OwnerReply>;
 // owner's log, the probe waits there (ServeOwner). So even a slow owner logs a write only once.
 //
 // In sloppy keyspaces, it asks one stand-in for each owner that seems dead
-// (OwnerClient::SeemsAlive) or says that it cannot serve.
+// (OwnerClient::SeemsAlive) or says that it cannot serve. A stand-in has only recent writes, so its
+// answer never ends a read that an owner could still answer.
 //
 // A round keeps itself alive until it is done. Thread-safe.
 class OwnerRound : public std::enable_shared_from_this<OwnerRound> {
@@ -124,6 +125,12 @@ class OwnerRound : public std::enable_shared_from_this<OwnerRound> {
   // Returns whether no request is open, awaiting a retry or about to be sent.
   [[nodiscard]] bool IsIdle() const;
   void EscalateIfIdle();
+  // Returns whether the owner at this index has not answered, and yet may.
+  [[nodiscard]] bool MayStillAnswer(size_t index) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  [[nodiscard]] bool IsEnough() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  // Ends a read that has waited only for an owner which no longer can answer. Returns whether it
+  // did.
+  bool FinishWithStandIns();
   // Returns whether the outstanding answers can no longer be enough.
   [[nodiscard]] bool IsHopeless() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Ends the round if it has not ended.

@@ -16,7 +16,10 @@ void PlacedOwners::AskPage(const QuorumPartition& partition, const QuorumPartiti
   exchange_->AskPage(partition, owner, query, until, std::move(done));
 }
 
-bool PlacedOwners::SeemsAlive(NodeId node) const { return liveness_->SeemsAlive(node); }
+bool PlacedOwners::SeemsAlive(NodeId node) const {
+  // A node whose store has failed refuses everything, so no request need wait to hear that.
+  return liveness_->SeemsAlive(node) && !liveness_->DiskOf(node).failed;
+}
 
 std::optional<QuorumPartition> PlacedOwners::Renewed(const QuorumPartition& partition) const {
   return RenewedIn(*view_->Get(), partition);
