@@ -19,6 +19,7 @@ quorate_library(quorate_replication
     applying/command_keys.cc
     applying/data_checks.cc
     applying/expiry_index.cc
+    applying/clients_ahead.cc
     applying/evicted_times.cc
     applying/key_reads.cc
     applying/key_writes.cc

@@ -47,7 +47,7 @@ bool CameWithExpiry(const internal::v1::Command& command) {
 bool CameWithBackups(const ClusterCommand& command) {
   return command.has_show_keyspaces() || command.has_register_backup() ||
          command.has_count_down() || command.erase_keyspaces().after_transactions() ||
-         command.create_keyspace().keyspace().restoring() ||
+         IsRestoring(command.create_keyspace().keyspace()) ||
          command.drop_keyspace().keep_ms() != 0 || command.change_settings().has_keep_dropped_ms();
 }
 
@@ -109,6 +109,9 @@ uint32_t FeatureLevelOf(const internal::v1::Command& command) {
   const auto& merges = command.merges().merges();
   if (command.has_cluster()) {
     return FeatureLevelOf(command.cluster());
+  }
+  if (command.request_id_is_ahead() || !command.copy().requests().ahead().empty()) {
+    return kClientsAheadFrom;
   }
   if (command.has_copy()) {
     return kCopiesFrom;

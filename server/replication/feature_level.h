@@ -14,7 +14,7 @@
 namespace quorate {
 
 // The level of this build. feature_level.cc maps commands to levels.
-inline constexpr uint32_t kFeatureLevelKnown = 21;
+inline constexpr uint32_t kFeatureLevelKnown = 22;
 // The level assumed for builds that announce none.
 inline constexpr uint32_t kFeatureLevelBase = 4;
 // From this level, applying a drain fails if the other nodes lack the disk space. The command
@@ -47,6 +47,8 @@ inline constexpr uint32_t kBackupsFrom = 19;
 inline constexpr uint32_t kCopiesFrom = 20;
 // From this level, nodes sample requests. An older replica would seem never to get the writes.
 inline constexpr uint32_t kSamplingFrom = 21;
+// From this level, evicted request ids from the future concern only their client (clients_ahead.h).
+inline constexpr uint32_t kClientsAheadFrom = 22;
 
 // Returns the lowest level that can apply the command.
 [[nodiscard]] uint32_t FeatureLevelOf(const internal::v1::Command& command);

@@ -106,7 +106,8 @@ DeduplicationTable::Lookup DeduplicationTable::Find(const kv::v1::RequestId& id,
     return {.verdict = Verdict::kRepeat,
             .first_answer = AnswerOf(rows_[found->second - first_number_])};
   }
-  const bool expired = evicted_.Contains(id.cluster_time_us());
+  const bool expired = evicted_.Contains(id.cluster_time_us()) ||
+                       ahead_.MayHaveEvicted(id.client_id(), id.cluster_time_us());
   return {.verdict = expired ? Verdict::kExpired : Verdict::kNew, .first_answer = {}};
 }
 
@@ -126,9 +127,13 @@ internal::v1::CarriedRequests DeduplicationTable::Newest(size_t bytes_max) const
   }
   std::reverse(carried.mutable_rows()->begin(), carried.mutable_rows()->end());
   EvictedTimes forgotten = evicted_;
+  ClientsAhead ahead = ahead_;
   for (; row != rows_.rend(); ++row) {
-    forgotten.Add(row->cluster_time_us);
+    if (!ahead.Evict(row->key.client_id(), row->cluster_time_us)) {
+      forgotten.Add(row->cluster_time_us);
+    }
   }
+  ahead.Store(carried.mutable_ahead());
   forgotten.Store(carried.mutable_forgotten());
   return carried;
 }
@@ -141,7 +146,9 @@ bool DeduplicationTable::IsTooOld(uint64_t age_us) const {
 
 void DeduplicationTable::EvictOldest() {
   const Row& oldest = rows_.front();
-  evicted_.Add(oldest.cluster_time_us);
+  if (!ahead_.Evict(oldest.key.client_id(), oldest.cluster_time_us)) {
+    evicted_.Add(oldest.cluster_time_us);
+  }
   if (oldest.whole) {
     bytes_ -= AnswerBytes(*oldest.whole);
   }

@@ -11,6 +11,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "internal/v1/command.pb.h"
+#include "server/replication/applying/clients_ahead.h"
 #include "server/replication/applying/evicted_times.h"
 
 namespace quorate {
@@ -24,7 +25,8 @@ namespace quorate {
 // Entries are evicted in log order, each with all its ids.
 //
 // EvictedTimes records the cluster times of evicted ids. A missing id with such a time may or may
-// not have been applied (kExpired). Any other missing id is new (kNew).
+// not have been applied (kExpired). Any other missing id is new (kNew). The times of clients whose
+// ids are from the future are kept apart (ClientsAhead).
 //
 // One ReplicaState owns it and uses it on the apply loop only.
 class DeduplicationTable {
@@ -79,6 +81,10 @@ class DeduplicationTable {
     evicted_.Add(span.first_us(), span.last_us());
   }
 
+  // Call it before the first Remember of an entry, with the partition's time.
+  void Retire(uint64_t now_us) { ahead_.Retire(now_us, &evicted_); }
+
+  [[nodiscard]] ClientsAhead& ahead() { return ahead_; }
   [[nodiscard]] const EvictedTimes& forgotten() const { return evicted_; }
   // These return the amounts that `rows_max` and `bytes_max` limit.
   [[nodiscard]] size_t size() const { return rows_.size(); }
@@ -90,6 +96,7 @@ class DeduplicationTable {
     std::array<char, 16> client{};
     uint64_t sequence = 0;
 
+    [[nodiscard]] std::string_view client_id() const { return {client.data(), client.size()}; }
     friend bool operator==(const Key&, const Key&) = default;
     template <class H>
     friend H AbslHashValue(H hash, const Key& key) {
@@ -130,6 +137,7 @@ class DeduplicationTable {
 
   Bounds bounds_;
   EvictedTimes evicted_;
+  ClientsAhead ahead_;
   // The rows in log order. A row's position is `number - first_number_`.
   std::deque<Row> rows_;
   size_t bytes_ = 0;

@@ -151,6 +151,7 @@ absl::StatusOr<DeduplicationTable> LoadDeduplicationTable(HostContext& context, 
        .age_max =
            std::chrono::duration_cast<std::chrono::microseconds>(context.options.request_age_max)},
       EvictedTimes(meta));
+  deduplication.ahead().Merge(meta.ahead());
   for (const auto& [row, record] : *rows) {
     deduplication.Restore(row, record);
   }

@@ -248,10 +248,28 @@ absl::StatusOr<std::optional<ReplicaState::Outcome>> ReplicaState::MeetLocks(
   return Outcome{.answer = WriteAnswer{}, .blocked_by = std::move(lock)};
 }
 
+bool ReplicaState::AdmitAhead(const Command& command) {
+  const kv::v1::RequestId& id = command.request_id();
+  deduplication_.Retire(StampToMicros(NextStamp(meta_.last_stamp(), command.stamp())));
+  // An id that was applied before feature level 22 has no client there. Its retry gets the answer.
+  const bool has_steps = command.has_batch() && !command.batch().atomic();
+  const auto is_known = [&](uint64_t sequence) {
+    return deduplication_.Find(id, sequence).verdict != DeduplicationTable::Verdict::kNew;
+  };
+  return !DeduplicationTable::IsValid(id) ||
+         deduplication_.ahead().Admit(id.client_id(), id.cluster_time_us()) ||
+         (has_steps ? std::ranges::any_of(command.batch().steps(), is_known,
+                                          &internal::v1::BatchStep::sequence)
+                    : is_known(id.sequence()));
+}
+
 absl::StatusOr<ReplicaState::Outcome> ReplicaState::ApplyBody(const Command& command,
                                                               uint64_t index,
                                                               const ReplicaData& data,
                                                               ClusterApplier* cluster) {
+  if (command.request_id_is_ahead() && !AdmitAhead(command)) {
+    return Outcome{RequestIdIsAhead()};
+  }
   if (command.has_batch() && !command.batch().atomic()) {
     return ApplySteps(command, index, data);
   }
@@ -420,6 +438,7 @@ void ReplicaState::Remember(internal::v1::RequestRow row, uint64_t index, ApplyB
   row.set_index(index);
   row.set_applied_at_age_us(meta_.age_us());
   const uint64_t record = batch->PutRequestRow(replica_, row);
+  deduplication_.Retire(StampToMicros(meta_.last_stamp()));
   for (const uint64_t emptied : deduplication_.Remember(row, record)) {
     batch->DeleteRequestRecord(replica_, emptied);
   }
@@ -427,7 +446,11 @@ void ReplicaState::Remember(internal::v1::RequestRow row, uint64_t index, ApplyB
 
 const internal::v1::ReplicaMeta& ReplicaState::MetaToStore() {
   // Eviction is oldest first, so nothing was evicted if the oldest index is unchanged.
-  if (deduplication_.oldest_index() != meta_.requests_from()) {
+  const bool ahead_changed = deduplication_.ahead().TakeChanged();
+  if (ahead_changed) {
+    deduplication_.ahead().Store(meta_.mutable_ahead());
+  }
+  if (deduplication_.oldest_index() != meta_.requests_from() || ahead_changed) {
     meta_.set_requests_from(deduplication_.oldest_index());
     deduplication_.forgotten().Store(&meta_);
   }

@@ -99,6 +99,7 @@ void ReplicaState::LoadCopy(const CopyCommand& load, uint64_t index, const Repli
                             .value = record.value(),
                             .expiry_us = std::max(due_us, record.expiry_us())});
   }
+  deduplication_.ahead().Merge(load.requests().ahead());
   for (const internal::v1::RequestRow& row : load.requests().rows()) {
     if (deduplication_.Find(row.request_id()).verdict != DeduplicationTable::Verdict::kRepeat) {
       Remember(row, index, data.batch);

@@ -23,12 +23,12 @@ bool IsPlainPut(const internal::v1::Command& command) {
 // Appends a number in protobuf's wire form. A message is the merge of its concatenated parts, so
 // the big part is encoded on the caller's thread and only this on the worker.
 void AppendNumber(int field, uint64_t value, std::string* encoded) {
-  encoded->push_back(static_cast<char>(field << 3));  // wire type 0, varint
-  while (value >= 0x80) {
-    encoded->push_back(static_cast<char>(value | 0x80));
-    value >>= 7;
+  for (uint64_t varint : {static_cast<uint64_t>(field) << 3, value}) {  // wire type 0
+    for (; varint >= 0x80; varint >>= 7) {
+      encoded->push_back(static_cast<char>(varint | 0x80));
+    }
+    encoded->push_back(static_cast<char>(varint));
   }
-  encoded->push_back(static_cast<char>(value));
 }
 
 }  // namespace
@@ -60,6 +60,12 @@ absl::Status RequestIdExpired() {
   return MakeError(kv::v1::REASON_REQUEST_ID_EXPIRED, kv::v1::OUTCOME_UNKNOWN,
                    "the request id is older than what the partition remembers: whether it was "
                    "applied is not known; read the key");
+}
+
+absl::Status RequestIdIsAhead() {
+  return InvalidField("request_id",
+                      "has a time that is ahead of the cluster's, and the partition has too many "
+                      "such clients: correct the client's clock");
 }
 
 bool OpenRequest::Claim() {
@@ -188,6 +194,12 @@ void WriteRequest::RaiseFeatureLevel(uint32_t level) {
   command_.set_feature_level(std::max(level, command_.feature_level()));
   AppendNumber(internal::v1::Command::kFeatureLevelFieldNumber, command_.feature_level(),
                &encoded_);
+}
+
+void WriteRequest::MarkRequestIdAhead() {
+  command_.set_request_id_is_ahead(true);
+  AppendNumber(internal::v1::Command::kRequestIdIsAheadFieldNumber, 1, &encoded_);
+  RaiseFeatureLevel(kClientsAheadFrom);
 }
 
 std::shared_ptr<const std::string> WriteRequest::TakePayload(uint64_t stamp, uint64_t elapsed_us) {

@@ -39,6 +39,7 @@ struct Refusal {
 
 // The answer to a write whose request id may have left the deduplication table.
 [[nodiscard]] absl::Status RequestIdExpired();
+[[nodiscard]] absl::Status RequestIdIsAhead();
 
 // A request that awaits its answer. Several loops may race to answer it, as when the apply loop has
 // the result just as the worker sees the deadline pass. The first to claim it wins.
@@ -110,6 +111,8 @@ class WriteRequest final : public OpenRequest {
   [[nodiscard]] bool Absorb(WriteRequest& next);
   // Makes replicas apply the command at `level` or above. The worker calls it before TakePayload.
   void RaiseFeatureLevel(uint32_t level);
+  // Sets Command.request_id_is_ahead. The worker calls it before TakePayload.
+  void MarkRequestIdAhead();
   // Appends the time fields and returns the entry's payload. The worker calls it once.
   [[nodiscard]] std::shared_ptr<const std::string> TakePayload(uint64_t stamp, uint64_t elapsed_us);
   // Called by the worker. From now on, a failure has an unknown outcome.

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/replication/applying/clients_ahead.h"
 #include "server/replication/applying/expiry_index.h"
 #include "server/replication/feature_level.h"
 #include "server/replication/raft_groups/group.h"
@@ -51,6 +52,13 @@ absl::StatusOr<raft::LogIndex> Group::Propose(WriteRequest& request, MonotonicTi
     request.RaiseFeatureLevel(kOverdueHiddenFrom);
   }
   const uint64_t stamp = times_.Stamp(context_->runtime.clock->WallNow());
+  // Clients learn the cluster's time from the newest stamp of any group.
+  const uint64_t now_us =
+      StampToMicros(std::max(stamp, context_->newest_stamp.load(std::memory_order_relaxed)));
+  if (request.command().request_id().cluster_time_us() > now_us + ClientsAhead::kToleranceUs &&
+      context_->feature_level >= kClientsAheadFrom && !IsGroupOfOwner(spec_.group)) {
+    request.MarkRequestIdAhead();
+  }
   const auto position = node_.Propose(request.TakePayload(stamp, times_.ElapsedMicros(now)), now);
   if (!position.ok()) {
     return position.status();
