@@ -105,6 +105,10 @@ class CopyJob {
   // Gives the records their expiry and version in the target.
   [[nodiscard]] absl::Status Convert(const Sides& sides, const SourceReader& reader,
                                      kv::v1::RecordPage* page, CopyCommand* load) const;
+  // Returns the request ids that the targets of one source partition must know.
+  [[nodiscard]] internal::v1::CarriedRequests RequestsToCarry(const Sides& sides,
+                                                              uint32_t partition,
+                                                              const Answers& fences) const;
 
   const Parts parts_;
   StepSender* const sender_;

@@ -131,9 +131,9 @@ Coroutine<> CopyJob::CopyPage(Sides sides, Stream* stream, const Answers* fences
   *load.mutable_cursor() = stream->reader.cursor();
   load.mutable_cursor()->set_sequence(++sequence_);
   const bool is_last = fences != nullptr && !page.more();
-  if (is_last && !IsQuorum(target)) {
-    load.set_stamp(fence.position().stamp());
-    *load.mutable_requests() = fence.requests();
+  if (is_last) {
+    load.set_stamp(IsQuorum(target) ? 0 : fence.position().stamp());
+    *load.mutable_requests() = RequestsToCarry(sides, partition, *fences);
   }
   const TargetRange range = TargetsOf(partition, source, target);
   const bool has_news =
@@ -160,6 +160,28 @@ Coroutine<> CopyJob::CopyPage(Sides sides, Stream* stream, const Answers* fences
   stream->loaded = stream->reader.cursor();
   stream->caught_up = !page.more();
   co_return absl::OkStatus();
+}
+
+internal::v1::CarriedRequests CopyJob::RequestsToCarry(const Sides& sides, uint32_t partition,
+                                                       const Answers& fences) const {
+  internal::v1::CarriedRequests carried;
+  if (KeepsSiblings(sides.source->policy())) {
+    return carried;  // it has never been raft, and its owners' tables are their own
+  }
+  // Owners pass on what the raft partitions before them had applied, for those that may follow.
+  for (const Member& member : MembersOf(*sides.view, *sides.source, partition, 1)) {
+    if (const auto fence = fences.find(member.group); fence != fences.end()) {
+      carried.MergeFrom(fence->second.requests());
+    }
+  }
+  // An owner that has joined since has none of that, nor has one that an earlier version filled.
+  // So all ids from before this copy count as evicted too.
+  if (IsQuorum(*sides.source) && !IsQuorum(*sides.target) && sides.source->generation() != 0) {
+    const WallMicros began_us = sender_->parts().clock->WallNow() -
+                                (sender_->Now() - began_) / std::chrono::microseconds(1);
+    carried.add_forgotten()->set_last_us(static_cast<uint64_t>(std::max<WallMicros>(began_us, 0)));
+  }
+  return carried;
 }
 
 absl::Status CopyJob::Convert(const Sides& sides, const SourceReader& reader,
@@ -193,7 +215,7 @@ absl::Status CopyJob::Convert(const Sides& sides, const SourceReader& reader,
   if (uses_wall_clock && !is_alone && !parts_.liveness->AnyClockAgrees(kClockSkewMax)) {
     return absl::UnavailableError(
         "ttls are converted by the meta leader's clock, which no other node "
-        "confirms");
+        "confirms: set the nodes' clocks");
   }
   return absl::OkStatus();
 }
