@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "kv/v1/placement.pb.h"
+#include "proto/keyspace_kind.h"  // IWYU pragma: export
 
 namespace quorate {
 
@@ -78,39 +79,6 @@ struct KeyspaceSetting {
 void ClearZeroSettings(kv::v1::KeyspacePolicy* policy);
 // Copies the optional settings that `policy` lacks from `current`.
 void KeepMissingSettings(const kv::v1::KeyspacePolicy& current, kv::v1::KeyspacePolicy* policy);
-
-// All but the first are hidden: they are placed, moved and repaired like any other keyspace, but
-// clients cannot list or use them. The last two are erased once their `keep_ms` is 0.
-enum class KeyspaceKind : uint8_t {
-  kVisible,
-  kRestoring,
-  kCopyTarget,  // it is being filled with the records of another
-  kFormer,      // it has the partitions that another had before its cutover
-  kDropped,
-};
-
-[[nodiscard]] inline KeyspaceKind KindOf(const kv::v1::Keyspace& keyspace) {
-  using enum KeyspaceKind;
-  const bool is_copy = keyspace.copy_of() != 0;
-  if (!keyspace.dropped_name().empty()) {
-    return is_copy ? kFormer : kDropped;
-  }
-  return is_copy ? kCopyTarget : keyspace.restoring() ? kRestoring : kVisible;
-}
-[[nodiscard]] inline bool IsHidden(const kv::v1::Keyspace& keyspace) {
-  return KindOf(keyspace) != KeyspaceKind::kVisible;
-}
-[[nodiscard]] inline bool IsCopyTarget(const kv::v1::Keyspace& keyspace) {
-  return KindOf(keyspace) == KeyspaceKind::kCopyTarget;
-}
-[[nodiscard]] inline bool IsDropped(const kv::v1::Keyspace& keyspace) {
-  return KindOf(keyspace) == KeyspaceKind::kDropped;
-}
-
-// A hidden keyspace is named NAME~ID, which no client can choose. This returns NAME.
-[[nodiscard]] inline std::string_view RealName(std::string_view name) {
-  return name.substr(0, name.find('~'));
-}
 
 }  // namespace quorate
 

@@ -87,8 +87,9 @@ void Node::Compose() {
   parts.calls.clock = parts.call_time.get();
   parts.calls.workers[0] = parts.call_time.get();
   parts.addresses = std::make_unique<AddressBook>(options_.peer_addresses);
-  parts.messenger =
-      std::make_unique<PeerMessenger>(runtime_.network, parts.addresses.get(), parts.writer.get());
+  parts.routes = std::make_unique<PeerRoutes>(runtime_.clock, options_.membership.relay_after);
+  parts.messenger = std::make_unique<PeerMessenger>(runtime_.network, parts.addresses.get(),
+                                                    parts.writer.get(), parts.routes.get());
   parts.liveness = std::make_unique<Liveness>(runtime_.clock, options_.membership.dead_after);
   parts.guard = std::make_unique<Guard>(Guard::Parts{.clock = runtime_.clock,
                                                      .view = &parts.view,
@@ -171,6 +172,7 @@ void Node::ComposeKeyValue() {
                                                          .poll_clock = runtime_.clock,
                                                          .host = parts.host.get(),
                                                          .meta = parts.meta_client.get(),
+                                                         .membership = parts.membership.get(),
                                                          .metrics = runtime_.metrics.get(),
                                                          .nonce = parts.identity.nonce});
   parts.requests->ServeTransactionsBy(parts.transactions.get());
@@ -205,7 +207,6 @@ void Node::ComposeServices() {
                                                            .poll_clock = runtime_.clock,
                                                            .quorum = parts.coordinator.get(),
                                                            .data = parts.data.get(),
-                                                           .membership = parts.membership.get(),
                                                            .seed = parts.identity.nonce});
   parts.requests->ServeRecordsBy(parts.backups->replica_reads());
   parts.copies = std::make_unique<KeyspaceCopies>(

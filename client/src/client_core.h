@@ -8,6 +8,7 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -17,6 +18,7 @@
 
 #include "client/src/transport/transport.h"
 #include "common/executor.h"
+#include "proto/keyspace_kind.h"
 #include "quorate/access.h"
 #include "quorate/batch.h"
 #include "quorate/cluster.h"
@@ -30,6 +32,8 @@ namespace quorate::client {
 class Client;
 struct CoreParts;
 struct OperationSpec;
+
+using HiddenKinds = std::map<std::string /*NAME~ID*/, KeyspaceKind>;
 
 // ClientCore::FindKeyspace, for a call that may outlive the core.
 void StartLookup(std::shared_ptr<CoreParts> parts, OperationSpec spec, Handler<Result> handler);
@@ -111,6 +115,9 @@ class ClientCore {
   void CallAdmin(const std::string& address, Request request, const AdminOptions& options,
                  Handler<R> handler, Fill fill);
   void GetClusterState(const AdminOptions& options, Handler<ClusterStateResult> handler);
+  // The same, with the hidden keyspaces among the others. It fills `hidden` before `handler` runs.
+  void GetWholeState(const AdminOptions& options, HiddenKinds* hidden,
+                     Handler<ClusterStateResult> handler);
   void CreateKeyspace(const std::string& name, const Policy& policy, const AdminOptions& options,
                       Handler<CreateKeyspaceResult> handler);
   void AlterKeyspace(const std::string& name, const Policy& policy, uint64_t policy_epoch,

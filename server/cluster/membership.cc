@@ -238,6 +238,11 @@ void Membership::OnView(std::shared_ptr<const ClusterView> view) {
   }
 }
 
+void Membership::OnUnstoredView(const std::shared_ptr<const ClusterView>& view) {
+  parts_.addresses->SetState(view->state());
+  parts_.view->SetUnstored(view);
+}
+
 // The order matters. Replicas learn the feature level before they apply the state, and apply it
 // before a running node publishes it. Code that acts on a published view therefore finds its
 // replicas present and under its policies (PolicyChanger relies on this).

@@ -103,6 +103,7 @@ class Membership : public EnvelopeReceiver, public ReplicaListener, public ViewL
   void OnEnvelope(internal::v1::Envelope envelope) override;
   // Puts a new state into effect. The StatePublisher calls this on the control loop.
   void OnView(std::shared_ptr<const ClusterView> view) override;
+  void OnUnstoredView(const std::shared_ptr<const ClusterView>& view) override;
 
  private:
   // Control messages are dropped while the loop's queue is longer. Senders tolerate loss.

@@ -44,7 +44,7 @@ NodeReadiness Readiness::Health() const {
 
 NodeReadiness Readiness::Get() const {
   NodeReadiness readiness = Health();
-  const auto view = parts_.view->Served();
+  const auto view = parts_.view->ForRouting();
   if (!view.ok()) {
     readiness.causes.push_back({.what = std::string(view.status().message()), .fix = ""});
     return readiness;

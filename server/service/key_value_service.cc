@@ -6,6 +6,7 @@
 #include "common/routing_key.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
+#include "server/cluster/peers/liveness.h"
 #include "server/cluster/state/cluster_state.h"
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/cluster/state/replica_specs.h"
@@ -138,6 +139,13 @@ absl::StatusOr<NodeKeyValueService::Admitted> NodeKeyValueService::Admit(
   }
   admitted.view = *std::move(view);
   const auto keyspace = KeyspaceOfRequest(*admitted.view, header);
+  if (ReasonOf(keyspace.status()) == kv::v1::REASON_KEYSPACE_NOT_FOUND &&
+      context_->liveness != nullptr && context_->liveness->AnyIsAheadOf(admitted.view->epoch())) {
+    return MakeError(kv::v1::REASON_TOO_STALE, kv::v1::OUTCOME_NOT_DONE,
+                     fmt::format("this node knows no keyspace {}, but its cluster state is not the "
+                                 "newest",
+                                 header.keyspace()));
+  }
   if (!keyspace.ok()) {
     return keyspace.status();
   }

@@ -73,16 +73,16 @@ class Sums:
         for name in report.get("names", []):
             self.found.setdefault(name, []).append(report["seed"])
 
-    def missing(self):
+    def missing(self, demanded=DEMANDED):
         """What is wrong with the batch as a whole, a line each."""
         missing = [f"{name} never happened" for name in sorted(self.counts)
-                   if self.counts[name] == 0 and name in DEMANDED]
-        missing += [f"{name} is not counted" for name in DEMANDED if name not in self.counts]
+                   if self.counts[name] == 0 and name in demanded]
+        missing += [f"{name} is not counted" for name in demanded if name not in self.counts]
         return missing
 
-    def rarest(self):
+    def rarest(self, demanded=DEMANDED):
         """(in how many seeds, event) of what is demanded: the rarest, and all that may be missed."""
-        seeds = sorted((self.seeds_with.get(name, 0), name) for name in DEMANDED)
+        seeds = sorted((self.seeds_with.get(name, 0), name) for name in demanded)
         return [each for at, each in enumerate(seeds) if at < RAREST or each[0] < SEEDS_WITH_EACH]
 
     def lines(self):

@@ -20,20 +20,35 @@ constexpr int kLookupsMax = 3;
 // Give up after this many WRONG_CLUSTER replies.
 constexpr int kWrongClusterRepliesMax = 3;
 
+// The router must not learn of them.
+HiddenKinds TakeHidden(kv::v1::GetClusterStateResponse* state) {
+  HiddenKinds hidden;
+  auto& keyspaces = *state->mutable_keyspaces();
+  for (const kv::v1::Keyspace& keyspace : keyspaces) {
+    if (IsHidden(keyspace)) {
+      hidden.emplace(keyspace.name(), KindOf(keyspace));
+    }
+  }
+  keyspaces.erase(std::remove_if(keyspaces.begin(), keyspaces.end(), IsHidden), keyspaces.end());
+  return hidden;
+}
+
 // Reads the cluster state from one node after another until one is still of this cluster.
 class StateCall final : public std::enable_shared_from_this<StateCall> {
  public:
   StateCall(std::shared_ptr<CoreParts> parts, std::string keyspace, MonotonicTime deadline,
-            Handler<ClusterStateResult> handler)
+            Handler<ClusterStateResult> handler, HiddenKinds* hidden)
       : parts_(std::move(parts)),
         keyspace_(std::move(keyspace)),
         deadline_(deadline),
         handler_(std::move(handler)),
+        hidden_(hidden),
         turn_(parts_->Turn()) {}
 
   void Ask() {
     kv::v1::GetClusterStateRequest request;
     request.set_named_only(!keyspace_.empty());
+    request.set_with_hidden(hidden_ != nullptr);
     if (IsKeyspaceName(keyspace_)) {
       request.add_keyspaces(keyspace_);
     }
@@ -56,6 +71,9 @@ class StateCall final : public std::enable_shared_from_this<StateCall> {
       return;
     }
     result.state = StateOf(response);
+    if (hidden_ != nullptr) {
+      *hidden_ = TakeHidden(&response);
+    }
     Refresher::Query query{.took = took, .deadline = deadline_};
     if (IsKeyspaceName(keyspace_)) {
       query.keyspaces.insert(keyspace_);
@@ -80,6 +98,7 @@ class StateCall final : public std::enable_shared_from_this<StateCall> {
   const std::string keyspace_;
   const MonotonicTime deadline_;
   Handler<ClusterStateResult> handler_;
+  HiddenKinds* const hidden_;
   uint64_t turn_;
   int wrong_cluster_replies_ = 0;
 };
@@ -100,8 +119,10 @@ std::optional<T> WhereNeeded(std::optional<T> wanted, std::optional<T> Policy::*
 }  // namespace
 
 void ReadClusterState(std::shared_ptr<CoreParts> parts, const std::string& keyspace,
-                      MonotonicTime deadline, Handler<ClusterStateResult> handler) {
-  std::make_shared<StateCall>(std::move(parts), keyspace, deadline, std::move(handler))->Ask();
+                      MonotonicTime deadline, Handler<ClusterStateResult> handler,
+                      HiddenKinds* hidden) {
+  std::make_shared<StateCall>(std::move(parts), keyspace, deadline, std::move(handler), hidden)
+      ->Ask();
 }
 
 void SendAlteration(std::shared_ptr<CoreParts> parts, const Alteration& alteration,

@@ -7,13 +7,15 @@
 #include <string>
 
 #include "client/src/calls/operation.h"
+#include "client/src/client_core.h"
 #include "quorate/cluster.h"
 
 namespace quorate::client {
 
 // Fetches the cluster state with only `keyspace`, or with all keyspaces if that is empty.
 void ReadClusterState(std::shared_ptr<CoreParts> parts, const std::string& keyspace,
-                      MonotonicTime deadline, Handler<ClusterStateResult> handler);
+                      MonotonicTime deadline, Handler<ClusterStateResult> handler,
+                      HiddenKinds* hidden = nullptr);
 
 // A request to replace a keyspace's whole policy.
 struct Alteration {

@@ -58,6 +58,12 @@ void ClientCore::GetClusterState(const AdminOptions& options, Handler<ClusterSta
   ReadClusterState(parts_, /*keyspace=*/"", DeadlineAfter(options.timeout), std::move(handler));
 }
 
+void ClientCore::GetWholeState(const AdminOptions& options, HiddenKinds* hidden,
+                               Handler<ClusterStateResult> handler) {
+  ReadClusterState(parts_, /*keyspace=*/"", DeadlineAfter(options.timeout), std::move(handler),
+                   hidden);
+}
+
 void ClientCore::CreateKeyspace(const std::string& name, const Policy& policy,
                                 const AdminOptions& options,
                                 Handler<CreateKeyspaceResult> handler) {

@@ -35,6 +35,10 @@ bool MayMissOne(const kv::v1::KeyspacePolicy& policy) {
 // be restarting: its share would otherwise move there late or never.
 std::vector<PlacementNode> NodesFor(const ClusterView& view, const Liveness& liveness,
                                     const kv::v1::KeyspacePolicy& policy, MonotonicTime now) {
+  // Repair would at once move what is placed on a node that it has replaced.
+  const std::chrono::milliseconds replace_after(view.state().settings().replace_after_ms());
+  const Duration restart_max =
+      replace_after.count() == 0 ? kRestartMax : std::min<Duration>(kRestartMax, replace_after);
   size_t restarting = 0;
   std::vector<PlacementNode> all;
   std::vector<PlacementNode> live;
@@ -52,7 +56,7 @@ std::vector<PlacementNode> NodesFor(const ClusterView& view, const Liveness& liv
     if (liveness.SeemsAlive(node_id)) {
       live.push_back(all.back());
     } else if (const auto heard = liveness.Of(node_id);
-               heard && now - heard->last_heard <= kRestartMax) {
+               heard && now - heard->last_heard <= restart_max) {
       ++restarting;
     }
   }

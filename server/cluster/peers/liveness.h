@@ -63,6 +63,15 @@ class Liveness {
     return known == known_.end() || now - known->second <= dead_after_;
   }
 
+  // Returns whether a live peer has announced a later cluster state than this one.
+  [[nodiscard]] bool AnyIsAheadOf(uint64_t epoch) const {
+    const MonotonicTime now = clock_->Now();
+    const MutexLock lock(&mutex_);
+    return std::ranges::any_of(peers_, [&](const auto& each) {
+      return each.second.epoch > epoch && now - each.second.last_heard <= dead_after_;
+    });
+  }
+
   // Records the peer's report that its replies to this node are queued behind a slow link.
   void HeardSlowLink(NodeId node_id) {
     const MutexLock lock(&mutex_);

@@ -247,7 +247,7 @@ const Keyspace* FindGeneration(const ClusterState& state, const Keyspace& keyspa
     return generation == keyspace.generation() ? &keyspace : nullptr;
   }
   const auto found = std::ranges::find_if(state.keyspaces(), [&](const Keyspace& each) {
-    return each.copy_of() == keyspace.keyspace_id() && each.generation() == generation;
+    return ParentIdOf(each) == keyspace.keyspace_id() && each.generation() == generation;
   });
   return found == state.keyspaces().end() ? nullptr : &*found;
 }

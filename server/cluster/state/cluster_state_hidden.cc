@@ -34,7 +34,7 @@ void HideName(Keyspace* keyspace) {
 // Call it after a keyspace was added or renamed.
 void SettleNames(ClusterState* state) {
   for (Keyspace& keyspace : *state->mutable_keyspaces()) {
-    if (keyspace.keep_ms() != 0 && FindKeyspace(*state, keyspace.dropped_name()) != nullptr) {
+    if (IsKept(keyspace) && FindKeyspace(*state, keyspace.dropped_name()) != nullptr) {
       keyspace.set_name_reused(true);
     }
   }
@@ -43,7 +43,7 @@ void SettleNames(ClusterState* state) {
 }
 
 absl::Status CheckUndrop(const ClusterState& state, const Keyspace& dropped) {
-  if (dropped.keep_ms() == 0) {
+  if (!IsKept(dropped)) {
     return MakeError(kv::v1::REASON_KEYSPACE_NOT_FOUND, kv::v1::OUTCOME_NOT_DONE,
                      fmt::format("the dropped {} is being erased", dropped.dropped_name()));
   }
@@ -84,7 +84,7 @@ bool Register(const internal::v1::RegisterBackup& backup, Keyspace* keyspace) {
 
 const Keyspace* HolderOf(const ClusterState& state, std::string_view name) {
   const auto found = std::ranges::find_if(state.keyspaces(), [name](const Keyspace& each) {
-    return each.dropped_name().empty() && each.copy_of() == 0 && RealName(each.name()) == name;
+    return RulesOf(each).holds_name && RealName(each.name()) == name;
   });
   return found == state.keyspaces().end() ? nullptr : &*found;
 }
@@ -102,18 +102,19 @@ absl::StatusOr<bool> ExistsAlready(const ClusterState& state, const Keyspace& wa
   // A copy makes a quorum keyspace stricter for a while.
   const bool had_it =
       found->has_copy() && !found->copy().cut_over() && SamePolicy(found->copy().from(), policy);
-  if (found->restoring() == wanted.restoring() && (had_it || SamePolicy(found->policy(), policy)) &&
-      (!wanted.restoring() || found->restored_from() == wanted.restored_from())) {
+  if (IsRestoring(*found) == IsRestoring(wanted) &&
+      (had_it || SamePolicy(found->policy(), policy)) &&
+      (!IsRestoring(wanted) || found->restored_from() == wanted.restored_from())) {
     return true;
   }
-  if (found->restoring()) {
+  if (IsRestoring(*found)) {
     return NameTaken(fmt::format(
         "the name {} is reserved by an unfinished restore or clone; the same command continues a "
         "restore, and `kvctl keyspace purge {}` discards either",
         wanted.name(), found->name()));
   }
   return NameTaken(
-      wanted.restoring()
+      IsRestoring(wanted)
           ? fmt::format("keyspace {} exists; drop it first, or choose another name", wanted.name())
           : fmt::format("keyspace {} exists with another policy; kvctl keyspace describe shows it",
                         wanted.name()));
@@ -213,12 +214,12 @@ void ApplyEraseKeyspaces(ClusterState* state, const internal::v1::EraseKeyspaces
     if (found == state->keyspaces().end() || !IsHidden(*found)) {
       continue;
     }
-    if (const Keyspace* const source = FindKeyspaceById(*state, found->copy_of());
+    if (const Keyspace* const source = FindKeyspaceById(*state, ParentIdOf(*found));
         source != nullptr && source->copy().target_id() == id) {
       continue;  // only a CopyStep erases it
     }
     if (erase.after_transactions() && found->decides_for_others()) {
-      changed = changed || found->keep_ms() != 0;
+      changed = changed || IsKept(*found);
       found->clear_keep_ms();
     } else {
       changed = true;
@@ -236,11 +237,11 @@ absl::Status ApplyShowKeyspaces(ClusterState* state, const internal::v1::ShowKey
       return MakeError(kv::v1::REASON_KEYSPACE_NOT_FOUND, kv::v1::OUTCOME_NOT_DONE,
                        "the keyspace has been purged");
     }
-    if (found->copy_of() != 0) {
+    if (ParentIdOf(*found) != 0) {
       return InvalidField("keyspace_ids",
                           fmt::format("{} has partitions of another keyspace", found->name()));
     }
-    if (!found->dropped_name().empty()) {
+    if (IsDropped(*found)) {
       if (absl::Status status = CheckUndrop(*state, *found); !status.ok()) {
         return status;
       }

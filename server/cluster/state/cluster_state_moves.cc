@@ -224,7 +224,7 @@ absl::Status CheckEnoughNodesWithout(const ClusterState& state, const kv::v1::No
         return !record.node().drained() && record.node().node_id() != node.node_id();
       }));
   for (const kv::v1::Keyspace& keyspace : state.keyspaces()) {
-    if (keyspace.keep_ms() != 0) {
+    if (IsKept(keyspace)) {
       continue;  // it is purged early instead
     }
     const uint32_t replicas = keyspace.policy().replicas();

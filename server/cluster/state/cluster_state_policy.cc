@@ -174,7 +174,7 @@ absl::Status ApplyAdvanceAlter(ClusterState* state, const internal::v1::AdvanceA
 absl::Status ApplyBeginPurge(ClusterState* state, const internal::v1::BeginPurge& purge) {
   Keyspace* const keyspace = FindKeyspaceById(state, purge.keyspace_id());
   if (keyspace == nullptr || !IsQuorum(*keyspace) || keyspace->has_change() ||
-      keyspace->has_copy() || keyspace->copy_of() != 0 ||
+      keyspace->has_copy() || ParentIdOf(*keyspace) != 0 ||
       purge.floor() <= keyspace->purge_floor() ||
       purge.policy_epoch() != keyspace->policy_epoch()) {
     return absl::OkStatus();  // it is asked for again where there is still something to purge

@@ -47,8 +47,7 @@ bool ClusterView::HasOwner(uint64_t group_id, uint64_t owner, uint64_t placement
          std::any_of(placement->coming().begin(), placement->coming().end(), is_asked);
 }
 
-absl::StatusOr<std::shared_ptr<const ClusterView>> PublishedView::Served() const {
-  const MutexLock lock(&mutex_);
+absl::Status PublishedView::CheckRunning() const {
   if (stopping_) {
     return MakeError(kv::v1::REASON_SHUTTING_DOWN, kv::v1::OUTCOME_NOT_DONE,
                      "the node is stopping");
@@ -58,7 +57,28 @@ absl::StatusOr<std::shared_ptr<const ClusterView>> PublishedView::Served() const
                      "the node belongs to no cluster yet, or is just joining one: run `kvctl init` "
                      "once, at one node");
   }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::shared_ptr<const ClusterView>> PublishedView::Served() const {
+  const MutexLock lock(&mutex_);
+  if (absl::Status status = CheckRunning(); !status.ok()) {
+    return status;
+  }
+  if (unstored_ != nullptr) {
+    return MakeError(kv::v1::REASON_STORE_POISONED, kv::v1::OUTCOME_NOT_DONE,
+                     "the node's store has failed, and its cluster state is out of date: ask "
+                     "another node");
+  }
   return view_;
+}
+
+absl::StatusOr<std::shared_ptr<const ClusterView>> PublishedView::ForRouting() const {
+  const MutexLock lock(&mutex_);
+  if (absl::Status status = CheckRunning(); !status.ok()) {
+    return status;
+  }
+  return unstored_ != nullptr ? unstored_ : view_;
 }
 
 bool TakesHints(const ClusterView* view, uint64_t group, uint64_t placement_epoch) {

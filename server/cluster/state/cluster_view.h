@@ -62,6 +62,8 @@ class ViewListener {
  public:
   virtual ~ViewListener() = default;
   virtual void OnView(std::shared_ptr<const ClusterView> view) = 0;
+  // The store has failed, so this view must not take effect.
+  virtual void OnUnstoredView(const std::shared_ptr<const ClusterView>& /*view*/) {}
 };
 
 // Holds the newest view, and whether the node still serves requests. A reader keeps its shared
@@ -77,9 +79,17 @@ class PublishedView {
     const MutexLock lock(&mutex_);
     view_ = std::move(view);
   }
-  // Returns the view for a new request. Fails with SHUTTING_DOWN after Stop, and with
-  // NOT_INITIALISED until the node has a cluster state.
+  // Notes a newer view that the node could not store.
+  void SetUnstored(std::shared_ptr<const ClusterView> view) {
+    const MutexLock lock(&mutex_);
+    unstored_ = std::move(view);
+  }
+  // Returns the view for a new request. Fails with SHUTTING_DOWN after Stop, with NOT_INITIALISED
+  // until the node has a cluster state, and with STORE_POISONED once its view is out of date.
   [[nodiscard]] absl::StatusOr<std::shared_ptr<const ClusterView>> Served() const;
+  // The same for a request that only needs to know where others serve it. Instead of failing with
+  // STORE_POISONED, it returns the view that could not be stored.
+  [[nodiscard]] absl::StatusOr<std::shared_ptr<const ClusterView>> ForRouting() const;
   // Rejects new requests. Those in flight can still use Get.
   void Stop() {
     const MutexLock lock(&mutex_);
@@ -87,8 +97,11 @@ class PublishedView {
   }
 
  private:
+  [[nodiscard]] absl::Status CheckRunning() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+
   mutable Mutex mutex_;
   std::shared_ptr<const ClusterView> view_ ABSL_GUARDED_BY(mutex_);
+  std::shared_ptr<const ClusterView> unstored_ ABSL_GUARDED_BY(mutex_);
   bool stopping_ ABSL_GUARDED_BY(mutex_) = false;
 };
 

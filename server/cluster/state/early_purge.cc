@@ -73,13 +73,17 @@ std::string WhyPlacementEndsIt(const ClusterView& view, const NodeConditions& no
       if (crowded.contains(NodeId(node.node_id()))) {
         return fmt::format("node {} needs the disk space", node.node_id());
       }
-      if (node.drained() && !node.removed() && !HasNodeToMoveTo(view, nodes, disks, placement)) {
+      // The replicas of a dead node wait for a new one, as those of any keyspace do.
+      if (node.drained() && nodes.ObservationOf(replica).alive &&
+          !HasNodeToMoveTo(view, nodes, disks, placement)) {
         return fmt::format("no node can take its replica from node {}", node.node_id());
       }
       const bool is_given_up = nodes.IsDrained(replica) && nodes.ObservationOf(replica).IsLost();
       left += node.removed() || is_given_up ? 0 : 1;
     }
-    if (IsQuorum(keyspace) ? left == 0 : 2 * left <= placement.replicas_size()) {
+    // One replica is enough to recover a user's data from.
+    const bool needs_majority = !IsQuorum(keyspace) && !RulesOf(keyspace).has_user_data;
+    if (needs_majority ? 2 * left <= placement.replicas_size() : left == 0) {
       return fmt::format("partition {} has lost too many replicas", placement.partition());
     }
   }
@@ -91,10 +95,10 @@ std::optional<EarlyPurge> FirstInTheWay(const ClusterView& view, const NodeObser
   std::vector<const Keyspace*> kept;
   std::map<std::string_view, std::pair<uint64_t /*bytes*/, int /*keyspaces*/>> by_name;
   for (const Keyspace& keyspace : view.state().keyspaces()) {
-    if (keyspace.keep_ms() != 0) {
+    if (IsKept(keyspace)) {
       kept.push_back(&keyspace);
     }
-    if ((keyspace.keep_ms() != 0 && IsDropped(keyspace)) || !IsHidden(keyspace)) {
+    if (RulesOf(keyspace).has_user_data && !IsBeingErased(keyspace)) {
       auto& [bytes, keyspaces] = by_name[RealName(keyspace.name())];
       bytes += stored_bytes(keyspace.keyspace_id());
       ++keyspaces;

@@ -27,6 +27,7 @@ VoterGoal VoterGoalFor(const ClusterState& state, const Replicas& voters,
   VoterGoal goal;
   goal.nodes.full = disks.FullNodes();
   size_t staying = 0;
+  size_t replaced = 0;
   for (const internal::v1::NodeRecord& record : state.nodes()) {
     const kv::v1::Node& node = record.node();
     const NodeId node_id(node.node_id());
@@ -34,8 +35,8 @@ VoterGoal VoterGoalFor(const ClusterState& state, const Replicas& voters,
     const bool alive = conditions.ObservationOf(node_id).IsAvailable();
     const bool leaves = conditions.IsDrained(node_id);
     const bool votes = ReplicaOn(node_id, voters) != nullptr;
-    // A replaced voter counts, so that repair exchanges voters but never lowers their number.
-    staying += !leaves || (votes && conditions.ObservationOf(node_id).replaced) ? 1 : 0;
+    staying += leaves ? 0 : 1;
+    replaced += leaves && votes && conditions.ObservationOf(node_id).replaced ? 1 : 0;
     if (votes) {
       // Silent ones as well: a voter that is restarted keeps its place.
       (leaves ? goal.nodes.leaving : goal.nodes.voters).push_back(placed);
@@ -46,7 +47,10 @@ VoterGoal VoterGoalFor(const ClusterState& state, const Replicas& voters,
       goal.nodes.candidates.push_back(placed);
     }
   }
-  goal.wanted = MetaVotersWanted(staying);
+  // Three live voters outlast as many more failures as four of five do, so repair may go from five
+  // to three. It never goes to one, which would not outlast any.
+  constexpr size_t kVotersKept = 3;
+  goal.wanted = MetaVotersWanted(std::max(staying, std::min(kVotersKept, staying + replaced)));
   return goal;
 }
 

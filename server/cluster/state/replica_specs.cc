@@ -111,7 +111,7 @@ std::vector<ReplicaSpec> OwnerSpecsOf(const PartitionPlacement& placement, NodeI
 // as long as the former partitions are kept.
 uint64_t ChangesMsOf(const kv::v1::Keyspace& keyspace, bool has_hidden_copy) {
   const bool is_read = IsQuorum(keyspace) ? keyspace.copy().target_id() != 0
-                                          : has_hidden_copy || keyspace.copy_of() != 0 ||
+                                          : has_hidden_copy || ParentIdOf(keyspace) != 0 ||
                                                 !keyspace.backups().empty();
   return std::max(keyspace.policy().changes_ms(), is_read ? kBackupKeepMs : 0);
 }
@@ -163,7 +163,7 @@ std::vector<ReplicaSpec> SpecsOf(const internal::v1::ClusterState& state, NodeId
   }
   std::set<uint64_t> copied;
   for (const kv::v1::Keyspace& keyspace : state.keyspaces()) {
-    copied.insert(keyspace.copy_of());
+    copied.insert(ParentIdOf(keyspace));
   }
   for (const kv::v1::Keyspace& keyspace : state.keyspaces()) {
     for (const PartitionPlacement& placement : keyspace.partitions()) {
@@ -189,7 +189,7 @@ std::vector<ReplicaSpec> SpecsOf(const internal::v1::ClusterState& state, NodeId
         spec.needs_load = !spec.owner && NeedsLoad(keyspace, placement);
         spec.value_bytes_max = keyspace.policy().value_bytes_max();
         spec.buffered =
-            IsBuffered(keyspace.policy()) && !keyspace.restoring() && !IsCopyTarget(keyspace);
+            IsBuffered(keyspace.policy()) && !IsRestoring(keyspace) && !IsCopyTarget(keyspace);
         // Once all have synced what they had, a loss of power costs nothing any more.
         spec.was_buffered =
             IsBuffered(keyspace.change().from()) && !keyspace.change().catching_up();

@@ -121,8 +121,9 @@ void StatePublisher::Write() {
       if (!saved.ok()) {
         LogError("state_keeper/not_stored",
                  {{"epoch", view->epoch()}, {"error", saved.ToString()}});
-      } else if (!stopped_) {
-        adopter_->OnView(std::move(view));
+      }
+      if (!stopped_) {
+        saved.ok() ? adopter_->OnView(std::move(view)) : adopter_->OnUnstoredView(view);
       }
       if (newest_waits_ && !writing_) {
         Write();

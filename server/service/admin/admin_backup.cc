@@ -30,7 +30,7 @@ std::vector<const kv::v1::Keyspace*> KeyspacesToBackUp(
   std::vector<const kv::v1::Keyspace*> keyspaces;
   for (const kv::v1::Keyspace& keyspace : state.keyspaces()) {
     if (request.names().empty() ? !IsHidden(keyspace)
-                                : (!IsHidden(keyspace) || IsDropped(keyspace)) &&
+                                : RulesOf(keyspace).has_user_data &&
                                       std::ranges::count(request.names(), keyspace.name()) != 0) {
       keyspaces.push_back(&keyspace);
     }
@@ -42,6 +42,7 @@ kv::v1::RegisterBackupResponse BackupAnswerOf(const ClusterState& state,
                                               const kv::v1::RegisterBackupRequest& request) {
   kv::v1::RegisterBackupResponse response;
   response.set_era(state.era());
+  response.set_epoch(state.epoch());
   response.set_cluster_id(HexId(state.cluster_id()));
   for (const kv::v1::Keyspace* const keyspace : KeyspacesToBackUp(state, request)) {
     // One that was created after the change has no job yet.
@@ -84,7 +85,7 @@ Planned PlanFinishRestore(const ClusterState& state, const kv::v1::FinishRestore
       return MakeError(kv::v1::REASON_KEYSPACE_NOT_FOUND, kv::v1::OUTCOME_NOT_DONE,
                        fmt::format("the restore of {} was purged", request.names(i)));
     }
-    if (keyspace->restoring()) {
+    if (IsRestoring(*keyspace)) {
       command.mutable_show_keyspaces()->add_keyspace_ids(keyspace->keyspace_id());
     }
   }

@@ -23,10 +23,16 @@ bool LeavesNothing(const absl::StatusOr<std::optional<internal::v1::ClusterComma
 
 }  // namespace
 
+absl::StatusOr<const kv::v1::Keyspace*> RequirePlaced(const ClusterView& view,
+                                                      const std::string& name) {
+  const kv::v1::Keyspace* const found = FindKeyspace(view.state(), name);
+  return found != nullptr ? found : RequireKeyspace(view, name);
+}
+
 absl::StatusOr<kv::v1::PartitionPlacement> RequirePartition(const ClusterView& view,
                                                             const std::string& keyspace_name,
                                                             uint32_t partition) {
-  const auto keyspace = RequireKeyspace(view, keyspace_name);
+  const auto keyspace = RequirePlaced(view, keyspace_name);
   if (!keyspace.ok()) {
     return keyspace.status();
   }

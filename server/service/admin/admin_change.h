@@ -21,6 +21,10 @@ namespace quorate {
 // The time reserved before the deadline for the response to reach the caller.
 inline constexpr Duration kChangeAnswerMargin = std::chrono::milliseconds(50);
 
+// As RequireKeyspace, but also finds a hidden keyspace by its NAME~ID.
+[[nodiscard]] absl::StatusOr<const kv::v1::Keyspace*> RequirePlaced(const ClusterView& view,
+                                                                    const std::string& name);
+
 // Fails with KEYSPACE_NOT_FOUND, or with INVALID_FIELD if the partition is out of range.
 [[nodiscard]] absl::StatusOr<kv::v1::PartitionPlacement> RequirePartition(
     const ClusterView& view, const std::string& keyspace_name, uint32_t partition);

@@ -10,6 +10,7 @@
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/service/admin/admin_service.h"
 #include "server/service/routing.h"
+#include "server/service/transactions/keyspace_eraser.h"
 #include "server/service/validate.h"
 
 namespace quorate {
@@ -54,7 +55,7 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::DropKeyspac
     // Another keyspace may have the name by now.
     const kv::v1::Keyspace* left = view.group(dropped->partitions(0).group_id()).keyspace;
     return left == nullptr ||
-           (IsHidden(*left) && (left->keep_ms() != 0 || context_->clock->Now() >= until));
+           (IsHidden(*left) && (IsKept(*left) || context_->clock->Now() >= until));
   };
   change->done = [dropped, keep_ms, reply = std::move(reply)](
                      const absl::StatusOr<ClusterState>& state, bool /*changed*/) mutable {
@@ -82,7 +83,7 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::UndropKeysp
                   id](const ClusterView& view) -> absl::StatusOr<std::optional<ClusterCommand>> {
     *id = 0;
     for (const kv::v1::Keyspace& keyspace : view.state().keyspaces()) {
-      if (IsDropped(keyspace) && (keyspace.dropped_name() == name || keyspace.name() == name)) {
+      if (IsDropped(keyspace) && (RealName(keyspace.name()) == name || keyspace.name() == name)) {
         *id = std::max(*id, keyspace.keyspace_id());
       }
     }
@@ -119,35 +120,11 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::PurgeKeyspa
   auto response = std::make_shared<kv::v1::PurgeKeyspaceResponse>();
   change->plan = [request, response](
                      const ClusterView& view) -> absl::StatusOr<std::optional<ClusterCommand>> {
-    ClusterCommand command;
-    bool only_waits = !request.accept_loss();
-    for (const kv::v1::Keyspace& keyspace : view.state().keyspaces()) {
-      if (IsCopyTarget(keyspace) && keyspace.name() == request.name()) {
-        return InvalidField("name",
-                            fmt::format("is a copy that is under way: `kvctl keyspace alter "
-                                        "{} --cancel` discards it",
-                                        RealName(keyspace.name())));
-      }
-      if (IsHidden(keyspace) && !IsCopyTarget(keyspace) &&
-          (keyspace.name() == request.name() || RealName(keyspace.name()) == request.name())) {
-        command.mutable_erase_keyspaces()->add_keyspace_ids(keyspace.keyspace_id());
-        only_waits = only_waits && keyspace.keep_ms() == 0 && !keyspace.restoring();
-      }
+    auto planned = PlanPurge(view.state(), request);
+    if (planned.ok() && *planned) {
+      *response->mutable_keyspace_ids() = (*planned)->erase_keyspaces().keyspace_ids();
     }
-    if (!command.has_erase_keyspaces()) {
-      return std::nullopt;
-    }
-    if (only_waits && !request.dry_run()) {
-      return InvalidField(
-          "accept_loss",
-          fmt::format("is needed: not all partitions of {} have confirmed that their transactions "
-                      "are finished, so one may stay half applied in other keyspaces. `kvctl "
-                      "tasks` says what the drop waits for",
-                      request.name()));
-    }
-    command.mutable_erase_keyspaces()->set_after_transactions(!request.accept_loss());
-    *response->mutable_keyspace_ids() = command.erase_keyspaces().keyspace_ids();
-    return command;
+    return planned;
   };
   change->done = [response, reply = std::move(reply)](const absl::StatusOr<ClusterState>& state,
                                                       bool /*changed*/) mutable {

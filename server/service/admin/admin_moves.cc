@@ -113,9 +113,7 @@ absl::StatusOr<std::optional<ClusterCommand>> PlanRecovery(
 // Dropped keyspaces are left out, since one that cannot move is purged.
 auto PlanMovesOfLiveData(ClusterState state, const NodeObservations& observed) {
   auto& keyspaces = *state.mutable_keyspaces();
-  keyspaces.erase(std::remove_if(keyspaces.begin(), keyspaces.end(),
-                                 [](const auto& each) { return each.keep_ms() != 0; }),
-                  keyspaces.end());
+  keyspaces.erase(std::remove_if(keyspaces.begin(), keyspaces.end(), IsKept), keyspaces.end());
   return PlanMoves(state, observed);
 }
 
@@ -306,7 +304,7 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::TransferLea
     reply(placement.status());
     return;
   }
-  if (IsQuorum(*(*view)->keyspace(request.keyspace()))) {
+  if (IsQuorum(*(*view)->group(placement->group_id()).keyspace)) {
     reply(MakeError(kv::v1::REASON_NEEDS_RAFT, kv::v1::OUTCOME_NOT_DONE,
                     fmt::format("keyspace {} has no leaders: it has replication = quorum",
                                 request.keyspace())));

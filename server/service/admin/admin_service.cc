@@ -52,7 +52,8 @@ uint64_t MillisOf(Duration duration) {
 }
 
 void AddPeers(const ClusterView& view, const Liveness& liveness, const MetaClient& meta,
-              MonotonicTime now, kv::v1::GetNodeStatusResponse* response) {
+              const PeerRoutes* routes, MonotonicTime now,
+              kv::v1::GetNodeStatusResponse* response) {
   for (const internal::v1::NodeRecord& record : view.state().nodes()) {
     const NodeId node_id(record.node().node_id());
     if (node_id == view.self()) {
@@ -62,6 +63,7 @@ void AddPeers(const ClusterView& view, const Liveness& liveness, const MetaClien
     peer->set_node_id(node_id.value());
     peer->set_alive(liveness.IsAlive(node_id));
     peer->set_other_history(meta.HasDiverged(node_id));
+    peer->set_relay_node(routes == nullptr ? 0 : routes->LastingRelayTo(node_id).value());
     if (const auto heard = liveness.Of(node_id)) {
       // At least 1: 0 says "never".
       peer->set_last_heard_ms(std::max<uint64_t>(1, MillisOf(now - heard->last_heard)));
@@ -103,7 +105,7 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::InitRequest
 void NodeAdminService::Handle(const CallContext& /*call*/,
                               const kv::v1::GetClusterStateRequest& request,
                               Reply<kv::v1::GetClusterStateResponse> reply) {
-  const auto view = context_->view->Served();
+  const auto view = context_->view->ForRouting();
   if (!view.ok()) {
     reply(view.status());
     return;
@@ -164,7 +166,7 @@ void NodeAdminService::Handle(const CallContext& /*call*/,
     response.set_replicas(static_cast<uint32_t>(
         std::count_if(specs.begin(), specs.end(),
                       [](const ReplicaSpec& spec) { return !IsHintOwner(spec.self); })));
-    AddPeers(*view, *parts_.liveness, *parts_.meta, now, &response);
+    AddPeers(*view, *parts_.liveness, *parts_.meta, parts_.messenger->routes(), now, &response);
   }
   reply(std::move(response));
 }
@@ -226,13 +228,13 @@ void NodeAdminService::Handle(const CallContext& call, const kv::v1::CreateKeysp
 
 void NodeAdminService::Handle(const CallContext& call, const kv::v1::ListReplicasRequest& request,
                               Reply<kv::v1::ListReplicasResponse> reply) {
-  const auto view = context_->view->Served();
+  const auto view = context_->view->ForRouting();  // a failed node still says what it holds
   if (!view.ok()) {
     reply(view.status());
     return;
   }
   if (!request.keyspace().empty()) {
-    if (const auto keyspace = RequireKeyspace(**view, request.keyspace()); !keyspace.ok()) {
+    if (const auto keyspace = RequirePlaced(**view, request.keyspace()); !keyspace.ok()) {
       reply(keyspace.status());
       return;
     }

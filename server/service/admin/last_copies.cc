@@ -29,7 +29,8 @@ void AddLastCopies(const internal::v1::ClusterState& state, const NodeObservatio
         return !given_up.contains(replica.node_id()) && !nodes.IsDamaged(replica) &&
                (rebuilt == nullptr || rebuilt->node_id() != replica.node_id());
       };
-      if (!has_one || IsHidden(keyspace) || std::any_of(copies.begin(), copies.end(), is_left)) {
+      if (!has_one || !RulesOf(keyspace).has_user_data || IsBeingErased(keyspace) ||
+          std::any_of(copies.begin(), copies.end(), is_left)) {
         continue;
       }
       response->set_last_copies_total(response->last_copies_total() + 1);

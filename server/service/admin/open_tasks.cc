@@ -88,6 +88,22 @@ void SurveyQueued(const std::vector<Replacement>& replacements, const NodeCondit
   }
 }
 
+// Returns whether any replica of `absent` could go to a node that has none of its partition.
+bool HasOtherNodeFor(const ClusterState& state, const NodeConditions& nodes, NodeId absent) {
+  const auto can_leave = [&](const PartitionPlacement& placement) {
+    return ReplicaOn(absent, placement.replicas()) != nullptr &&
+           std::ranges::any_of(state.nodes(), [&](const internal::v1::NodeRecord& record) {
+             const NodeId other(record.node().node_id());
+             return !nodes.IsDrained(other) && nodes.ObservationOf(other).IsAvailable() &&
+                    ReplicaOn(other, placement.replicas()) == nullptr;
+           });
+  };
+  return can_leave(*PlacementOf(state, kMetaGroup.value())) ||
+         std::ranges::any_of(state.keyspaces(), [&](const Keyspace& keyspace) {
+           return std::ranges::any_of(keyspace.partitions(), can_leave);
+         });
+}
+
 void SurveyNodesToReplace(const ClusterState& state, const NodeObservations& observed,
                           TaskSurvey* survey) {
   const std::vector<NodeId> awaited = AwaitedNodesOf(state, observed);
@@ -99,6 +115,11 @@ void SurveyNodesToReplace(const ClusterState& state, const NodeObservations& obs
   std::erase_if(survey->to_replace, [&awaited](const auto& each) {
     return !std::ranges::binary_search(awaited, each.first);
   });
+  for (const auto& [node, replicas] : survey->to_replace) {
+    if (!HasOtherNodeFor(state, NodeConditions(state, observed), node)) {
+      survey->irreplaceable.insert(node);
+    }
+  }
 }
 
 // Assumes that each new replica grows to the size of the largest existing one.
@@ -171,7 +192,9 @@ OpenTask TaskOfDrain(NodeId node, const TaskSurvey::Drain& drain, bool replaced)
 }
 
 // It has a round of its own, so that the wait does not count for the pace of the copies.
-OpenTask TaskOfAbsence(const ClusterState& state, NodeId node, uint64_t replicas, bool too_many) {
+OpenTask TaskOfAbsence(const ClusterState& state, NodeId node, uint64_t replicas,
+                       const TaskSurvey& survey) {
+  const bool too_many = survey.too_many_unavailable;
   OpenTask open{.subject = node.value(), .round = 1, .made_of_moves = true, .waits_to_begin = true};
   open.task.set_kind(kv::v1::TASK_KIND_REPLACE);
   open.task.add_from_nodes(node.value());
@@ -181,9 +204,11 @@ OpenTask TaskOfAbsence(const ClusterState& state, NodeId node, uint64_t replicas
   open.task.set_waits_for(
       too_many ? "over a third of the nodes are unavailable, so none is replaced by itself: bring "
                  "them back, or drain those that are gone for good (kvctl node drain)"
-               : fmt::format("its replicas are rebuilt on other nodes once it has been unavailable "
-                             "for {} s",
-                             state.settings().replace_after_ms() / 1000));
+      : survey.irreplaceable.contains(node)
+          ? "no other node can take its replicas: bring it back, or start a new node"
+          : fmt::format("its replicas are rebuilt on other nodes once it has been unavailable "
+                        "for {} s",
+                        state.settings().replace_after_ms() / 1000));
   return open;
 }
 
@@ -244,6 +269,21 @@ OpenTask TaskOfChange(const ClusterState& state, const Keyspace& keyspace,
                         : fmt::format("{} must {}", NamesOf({awaited.begin(), awaited.end()}),
                                       second ? "catch up" : "take it over");
   task.set_waits_for(fmt::format("step {} of 2: {}", second ? 2 : 1, what));
+  return open;
+}
+
+// Only the command that fills it knows how much is left, and whether it still runs.
+OpenTask TaskOfRestore(const Keyspace& keyspace, const NodeConditions& nodes) {
+  OpenTask open{.subject = keyspace.keyspace_id()};
+  for (const PartitionPlacement& placement : keyspace.partitions()) {
+    open.mark += nodes.BytesOf(placement);
+  }
+  open.task.set_kind(kv::v1::TASK_KIND_RESTORE);
+  open.task.set_keyspace(std::string(RealName(keyspace.name())));
+  open.task.set_waits_for(
+      fmt::format("it stays hidden until its restore or clone ends. If none runs, the same restore "
+                  "command continues it, and `kvctl keyspace purge {}` discards it",
+                  keyspace.name()));
   return open;
 }
 
@@ -309,7 +349,7 @@ std::vector<OpenTask> OpenTasks(const ClusterView& view, const NodeObservations&
     tasks.push_back(TaskOfDrain(node, drain, nodes.ObservationOf(node).replaced));
   }
   for (const auto& [node, replicas] : survey.to_replace) {
-    tasks.push_back(TaskOfAbsence(state, node, replicas, survey.too_many_unavailable));
+    tasks.push_back(TaskOfAbsence(state, node, replicas, survey));
   }
   if (survey.balance_moves + survey.balance_leaders > 0) {
     tasks.push_back(TaskOfBalancing(survey));
@@ -317,6 +357,9 @@ std::vector<OpenTask> OpenTasks(const ClusterView& view, const NodeObservations&
   for (const Keyspace& keyspace : state.keyspaces()) {
     if (keyspace.has_change()) {
       tasks.push_back(TaskOfChange(state, keyspace, awaited(keyspace), nodes));
+    }
+    if (IsRestoring(keyspace)) {
+      tasks.push_back(TaskOfRestore(keyspace, nodes));
     }
     if (const auto queued = survey.queued.find(keyspace.keyspace_id());
         queued != survey.queued.end()) {

@@ -44,6 +44,7 @@ struct TaskSurvey {
   uint64_t blocked_unlisted = 0;
   // Unavailable nodes that will be replaced unless they return, with their replica counts.
   std::map<NodeId, uint64_t> to_replace{};
+  std::set<NodeId> irreplaceable{};  // of these, those whose replicas no other node can take
   bool too_many_unavailable = false;
   // What balancing has left to do. Both are 0 if it is off, or other moves come first.
   uint64_t balance_moves = 0;

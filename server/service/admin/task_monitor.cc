@@ -16,7 +16,7 @@ namespace {
 constexpr Duration kTaskPollInterval = std::chrono::seconds(2);
 constexpr size_t kTasksListedMax = 1000;
 
-constexpr std::array<std::pair<kv::v1::TaskKind, const char*>, 11> kTaskLabels = {{
+constexpr std::array<std::pair<kv::v1::TaskKind, const char*>, 12> kTaskLabels = {{
     {kv::v1::TASK_KIND_MOVE, "move"},
     {kv::v1::TASK_KIND_REBUILD, "rebuild"},
     {kv::v1::TASK_KIND_DRAIN, "drain"},
@@ -28,6 +28,7 @@ constexpr std::array<std::pair<kv::v1::TaskKind, const char*>, 11> kTaskLabels =
     {kv::v1::TASK_KIND_TRANSACTION, "lock"},
     {kv::v1::TASK_KIND_DROP, "drop"},
     {kv::v1::TASK_KIND_COPY, "copy"},
+    {kv::v1::TASK_KIND_RESTORE, "restore"},
 }};
 
 }  // namespace

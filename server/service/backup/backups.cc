@@ -78,7 +78,7 @@ Backups::Backups(const Parts& parts)
       sender_(parts.sender),
       random_(parts.seed),
       reads_(sender_, parts.quorum, parts.data),
-      timers_(sender_, parts.membership),
+      timers_(sender_),
       scope_(sender_->parts().control) {}
 
 void Backups::Start() {
@@ -164,6 +164,10 @@ Coroutine<kv::v1::TakeSnapshotResponse> Backups::Serve(SharedView view,
   if (request.names_size() != request.keyspace_ids_size()) {
     co_return InvalidField("keyspace_ids", "must be as many as the names");
   }
+  // It would leave out a keyspace that has become raft, or stop the partitions that one had before.
+  if (view->epoch() < request.known_epoch()) {
+    co_return NotKnownYet("the cluster state");
+  }
   std::map<uint64_t, const kv::v1::Keyspace*> keyspaces;
   for (int i = 0; i < request.names_size(); ++i) {
     const auto keyspace = KeyspaceOfBackup(*view, request.names(i), request.keyspace_ids(i));
@@ -201,7 +205,7 @@ Coroutine<kv::v1::LoadRecordsResponse> Backups::Serve(SharedView view,
                                                       kv::v1::LoadRecordsRequest request,
                                                       MonotonicTime deadline) {
   const auto keyspace = KeyspaceOfJob(*view, request.keyspace(), request.keyspace_id());
-  if (keyspace.ok() && (*keyspace == nullptr || !(*keyspace)->restoring())) {
+  if (keyspace.ok() && (*keyspace == nullptr || RulesOf(**keyspace).writer != Writer::kRestore)) {
     co_return InvalidField("keyspace_id", fmt::format("the restore of {} was purged or finished",
                                                       RealName(request.keyspace())));
   }

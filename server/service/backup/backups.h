@@ -23,7 +23,6 @@ class Backups {
     const Clock* poll_clock;
     Coordinator* quorum;
     const DataStore* data;
-    const Membership* membership;
     uint64_t seed;
   };
 

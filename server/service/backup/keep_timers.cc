@@ -4,8 +4,6 @@
 #include <chrono>
 
 #include "server/cluster/state/cluster_state_hidden.h"
-#include "server/cluster/state/early_purge.h"
-#include "server/runtime/log.h"
 
 namespace quorate {
 
@@ -27,49 +25,21 @@ void KeepTimers::Poll(const ClusterView& view) {
     }
   };
   for (const kv::v1::Keyspace& keyspace : view.state().keyspaces()) {
-    if (keyspace.keep_ms() != 0) {
+    if (IsKept(keyspace)) {
       time({keyspace.keyspace_id(), 0}, keyspace.keep_ms());
     }
     for (const kv::v1::BackupJob& job : keyspace.backups()) {
       time({keyspace.keyspace_id(), job.job_id()}, job.keep_ms());
     }
   }
-  const auto report = membership_->LatestReport();  // only the meta leader has one
-  if (!scope_.empty()) {
-    return;
+  if (!due.empty() && scope_.empty() && sender_->meta().IsLedHere()) {
+    scope_.Spawn(Propose(std::move(due)));
   }
-  const auto awaited = std::exchange(awaited_, std::nullopt);
-  if (timers_.empty() || report == nullptr) {
-    return;
-  }
-  auto early = NextEarlyPurge(view, report->observed, [this](uint64_t keyspace_id) {
-    return membership_->quotas().StoredBytes(keyspace_id).value_or(0);
-  });
-  if (early && early->rests_on_silence) {
-    const uint64_t after_ms = view.state().settings().replace_after_ms();
-    const uint64_t id = early->keyspace->keyspace_id();
-    const MonotonicTime since = awaited && awaited->first == id ? awaited->second : now;
-    awaited_ = {id, since};
-    if (now - since < (after_ms == 0 ? kSilenceAwaited : std::chrono::milliseconds(after_ms))) {
-      early.reset();
-    }
-  }
-  if (early) {
-    LogWarning("keyspace/purged_early",
-               {{"keyspace", early->keyspace->name()}, {"why", early->why}});
-    internal::v1::EraseKeyspaces& erase = *due.emplace_back().mutable_erase_keyspaces();
-    erase.add_keyspace_ids(early->keyspace->keyspace_id());
-    erase.set_after_transactions(true);
-  }
-  scope_.Spawn(Propose(std::move(due), early.has_value()));
 }
 
-Coroutine<> KeepTimers::Propose(std::vector<internal::v1::ClusterCommand> commands, bool purges) {
+Coroutine<> KeepTimers::Propose(std::vector<internal::v1::ClusterCommand> commands) {
   for (internal::v1::ClusterCommand& command : commands) {
     CO_TRY(sender_->Propose(std::move(command)));
-  }
-  if (purges) {
-    co_await SleepUntil(sender_->Now() + kEarlyPurgePause);
   }
   co_return absl::OkStatus();
 }

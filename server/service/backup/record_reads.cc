@@ -64,9 +64,11 @@ Coroutine<RecordPage> RecordReads::ReadReplicas(GroupPlace place, ReplicaRecords
   const GroupId group(place.placement->group_id());
   std::vector<kv::v1::ReplicaRef> replicas(place.placement->replicas().begin(),
                                            place.placement->replicas().end());
-  // A copy must catch up with the leader, and this node's replica may be far behind.
-  const NodeId first =
-      request.for_copy() ? sender_->host().LeaderOf(group) : sender_->parts().view->Get()->self();
+  // This node's replica may be far behind. A copy must catch up with the leader, and a backup must
+  // not begin at a position that is older than the other replicas' changes.
+  const NodeId first = request.for_copy() || request.cursor().stamp() == 0
+                           ? sender_->host().LeaderOf(group)
+                           : sender_->parts().view->Get()->self();
   std::rotate(replicas.begin(),
               std::ranges::find(replicas, first.value(), &kv::v1::ReplicaRef::node_id),
               replicas.end());
@@ -136,6 +138,12 @@ Coroutine<RecordPage> RecordReads::ReadOwners(QuorumPartition partition, ReadRec
 
 void RecordReads::Serve(const PassedRequest& request, MonotonicTime /*deadline*/,
                         Callback<PassedAnswer> done) {
+  // Its replicas have stopped, and would be taken for idle ones.
+  if (const absl::Status health = sender_->host().StoreHealth(); !health.ok()) {
+    done(MakeError(kv::v1::REASON_STORE_POISONED, kv::v1::OUTCOME_NOT_DONE,
+                   "its store has failed: " + std::string(health.message())));
+    return;
+  }
   const bool for_copy = request.records().for_copy();
   std::atomic<size_t>* const reading = for_copy ? &copy_reads_ : &backup_reads_;
   if (reading->fetch_add(1) >= (for_copy ? kCopyReadsMax : kReadingMax)) {

@@ -64,14 +64,6 @@ std::optional<ClusterCommand> KeyspaceCopies::NextCommand(const ClusterView& vie
     if (IsHidden(keyspace) && keyspace.copy().target_id() != 0) {
       return CopyStepOf(internal::v1::CopyStep::KIND_CANCEL, keyspace);
     }
-    if ((IsCopyTarget(keyspace) ||
-         (KindOf(keyspace) == KeyspaceKind::kFormer && keyspace.keep_ms() != 0)) &&
-        FindKeyspaceById(view.state(), keyspace.copy_of()) == nullptr) {
-      ClusterCommand command;
-      command.mutable_erase_keyspaces()->add_keyspace_ids(keyspace.keyspace_id());
-      command.mutable_erase_keyspaces()->set_after_transactions(true);
-      return command;
-    }
     if (may_split && !IsHidden(keyspace) && keyspace.policy().split_above_bytes() != 0 &&
         next_split_.try_emplace(keyspace.keyspace_id(), now + kSplitCheckInterval).second) {
       if (auto command = PlanSplit(view, keyspace)) {

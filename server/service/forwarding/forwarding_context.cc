@@ -31,7 +31,7 @@ std::vector<NodeId> NodesThatMayLead(const kv::v1::PartitionPlacement& placement
 
 std::optional<Destination> ForwardingContext::Find(std::string_view keyspace,
                                                    std::string_view key) const {
-  auto view = parts_.view->Served();
+  auto view = parts_.view->ForRouting();
   if (!view.ok()) {
     return std::nullopt;
   }
@@ -47,7 +47,7 @@ std::optional<Destination> ForwardingContext::Find(std::string_view keyspace,
 }
 
 std::optional<Destination> ForwardingContext::Find(GroupId group) const {
-  auto view = parts_.view->Served();
+  auto view = parts_.view->ForRouting();
   const GroupPlace place = view.ok() ? (*view)->group(group.value()) : GroupPlace();
   if (place.keyspace == nullptr) {
     return std::nullopt;
@@ -92,7 +92,7 @@ absl::Status ForwardingContext::NotFound(const Destination& destination,
 }
 
 absl::Status ForwardingContext::Aborted() const {
-  const auto view = parts_.view->Served();
+  const auto view = parts_.view->ForRouting();
   return view.ok()
              ? MakeError(kv::v1::REASON_NO_LEADER, kv::v1::OUTCOME_NOT_DONE,
                          "the keyspace was dropped, or the request cancelled, during forwarding")

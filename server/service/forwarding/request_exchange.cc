@@ -137,7 +137,7 @@ absl::Status RequestExchange::WhyUnanswered(const Forwarded& call) const {
                      fmt::format("the request was forwarded to node {}, and {} before it answered",
                                  call.node_id.value(), what));
   };
-  if (!parts_.view->Served().ok()) {
+  if (!parts_.view->ForRouting().ok()) {
     return error(kv::v1::REASON_SHUTTING_DOWN, "this node began to stop");
   }
   if (parts_.clock->Now() >= call.deadline) {

@@ -95,11 +95,8 @@ std::string StepSender::NameOf(GroupId group) const {
   if (place.keyspace == nullptr) {
     return fmt::format("group {}", group.value());
   }
-  return fmt::format(
-      "partition {} of {}", place.placement->partition(),
-      IsCopyTarget(*place.keyspace) ? "the copy of " + std::string(RealName(place.keyspace->name()))
-      : place.keyspace->dropped_name().empty() ? std::string(RealName(place.keyspace->name()))
-                                               : "the dropped " + place.keyspace->dropped_name());
+  return fmt::format("partition {} of {}{}", place.placement->partition(),
+                     RulesOf(*place.keyspace).subject, RealName(place.keyspace->name()));
 }
 
 }  // namespace quorate

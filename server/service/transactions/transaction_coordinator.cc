@@ -194,7 +194,7 @@ Coroutine<> TransactionCoordinator::AwaitKeyspaces(const Call* call) {
     const auto view = sender_->parts().view->Get();
     for (const TransactionPlan::Part& part : call->plan.parts) {
       const kv::v1::Keyspace* const keyspace = view->group(part.group.value()).keyspace;
-      if (keyspace != nullptr && keyspace->copy_of() != 0) {
+      if (keyspace != nullptr && ParentIdOf(*keyspace) != 0) {
         co_return MakeError(kv::v1::REASON_NO_LEADER, kv::v1::OUTCOME_NOT_DONE,
                             "a keyspace of the transaction has got new partitions");
       }

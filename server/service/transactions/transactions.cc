@@ -21,7 +21,7 @@ Transactions::Transactions(const Parts& parts)
       sender_(parts.forwarding, parts.host, parts.meta),
       coordinator_(&sender_, parts.metrics, parts.nonce),
       recovery_(&sender_, parts.metrics),
-      eraser_(&sender_) {}
+      eraser_(&sender_, parts.membership) {}
 
 void Transactions::Start() {
   const ForwardingContext::Parts& parts = sender_.parts();

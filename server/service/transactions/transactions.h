@@ -26,6 +26,7 @@ class Transactions final : public NodeRequestServer {
     const Clock* poll_clock;
     ReplicaHost* host;
     const MetaClient* meta;
+    const Membership* membership;
     MetricsRegistry* metrics;
     uint64_t nonce;
   };

@@ -37,7 +37,8 @@ absl::Status AdviceFollower::LookAndAct() {
     }
     std::string left = all.empty() ? "" : all.front().text;
     for (const client::ClusterTask& task : nodes_.tasks) {
-      if (task.stuck) {
+      // This operator knows that no restore runs any more.
+      if (task.stuck || task.kind == client::ClusterTaskKind::kRestore) {
         all.push_back({task.waits_for, task.keyspace, task.partition.value_or(0)});
       }
       // Tombstones are purged for ever.
@@ -115,7 +116,7 @@ absl::Status AdviceFollower::RecoverAll(kvctl::ClusterLink& link, const Advice& 
   if (std::ranges::any_of(done.losses, &kvctl::Loss::stays_down)) {
     return Remove(link, {});
   }
-  return done.has_changed ? absl::OkStatus() : absl::AlreadyExistsError("nothing is lost");
+  return done.may_have_changed ? absl::OkStatus() : absl::AlreadyExistsError("nothing is lost");
 }
 
 absl::Status AdviceFollower::RecoverState(kvctl::ClusterLink& link, const Advice& advice) {
@@ -192,8 +193,8 @@ absl::Status AdviceFollower::Purge(kvctl::ClusterLink& link, const Advice& advic
   kv::v1::PurgeKeyspaceRequest request;
   request.set_name(ArgumentOf("keyspace purge ", advice.text));
   request.set_accept_loss(advice.text.find("--accept-loss") != std::string::npos);
-  if (request.accept_loss() && kvctl::FindKeyspace(nodes_.state, request.name()) != nullptr) {
-    violations_.push_back("the advice is to purge a keyspace that is in use: " + advice.text);
+  if (!nodes_.hidden.contains(request.name())) {
+    violations_.push_back("the advice is to purge a keyspace that is not hidden: " + advice.text);
   }
   return link.Call(request).status();
 }

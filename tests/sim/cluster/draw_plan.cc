@@ -63,6 +63,7 @@ Knobs DrawKnobs(uint64_t seed, SeededRandom random) {
     knobs.cache_bytes = Chance(random, 0.5) ? 1 : 32 << 10;
     knobs.read_delay_us = UniformBelow(random, 2000);
   }
+  knobs.relay = Chance(random, 0.8) ? 1 : 0;
   return knobs;
 }
 

@@ -406,6 +406,7 @@ Trouble SimCluster::trouble() {
       }
     }
   }
+  now.slow = now.slow || (!now.cut.empty() && membership_.relay_after == Duration::zero());
   return now;
 }
 

@@ -5,9 +5,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "client/src/convert.h"
-#include "tests/sim/cluster/meta_call.h"
-
 namespace quorate::sim {
 namespace {
 
@@ -132,11 +129,10 @@ void NodeRepair::FindLostIds(uint32_t node) {
                                     scheduler_->RandomFor(kName).Next());
   }
   asking_ = true;
-  kv::v1::GetClusterStateRequest request;
-  request.set_with_hidden(true);  // their replicas have to be rebuilt too
-  CallMetaLeader(client_.get(), request, Quick().timeout, [this, node](const auto& result) {
+  // The replicas of hidden keyspaces have to be rebuilt too.
+  client_->core().GetWholeState(Quick(), &hidden_, [this, node](const auto& result) {
     asking_ = false;
-    const client::ClusterState state = client::StateOf(result.response);
+    const client::ClusterState& state = result.state;
     if (!result.ok()) {
       waits_for_ = "the cluster's state: " + result.status.ToString();
     }

@@ -65,6 +65,7 @@ class NodeRepair {
   // Of the present damage.
   std::optional<MonotonicTime> up_since_;
   bool asking_ = false;
+  client::HiddenKinds hidden_;
   bool found_quarantined_ = false;
   bool tried_start_ = false;
   std::string waits_for_ = "the node to be started";

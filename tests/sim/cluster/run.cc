@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "tests/sim/checkers/positions.h"
+#include "tests/sim/cluster/advice_follower.h"
 #include "tests/sim/cluster/agreement.h"
 #include "tests/sim/cluster/disaster.h"
 #include "tests/sim/cluster/node_repair.h"
@@ -147,6 +148,9 @@ class Runner {
     replication.quiet_after = milliseconds(knobs.quiet_after_ms);
     if (knobs.open_writes_max > 0) {
       replication.pending_writes_max = knobs.open_writes_max;
+    }
+    if (knobs.relay == 0) {
+      cluster_.membership().relay_after = Duration::zero();
     }
     if (knobs.request_rows_max > 0) {
       replication.request_rows_max = knobs.request_rows_max;
@@ -318,7 +322,13 @@ class Runner {
       workload->Settle();
     }
     // All nodes are up again, so every move and drain under way comes to its end.
-    if (!RunUntil([&] { return AllIdle(); }, seconds(60)) && Fine()) {
+    AdviceFollower follower(&terminal_, &cluster_,
+                            {.trace = [this](const std::string& line) { trace_.Note(line); }});
+    const auto is_idle = [this] { return AllIdle(); };
+    while (!RunUntil(is_idle, seconds(10)) && Fine() && scheduler_.Now() < idle_at + seconds(60)) {
+      follower.LookAndAct().IgnoreError();  // a copy may wait for the clocks to be set
+    }
+    if (!AllIdle() && Fine()) {
       Fail("moves were still under way 60 s after the faults");
     }
     // What had to be moved first has its own time to agree.

@@ -43,6 +43,7 @@ constexpr std::array kKnobNames = {
     KnobName{"changes_ms", &Knobs::changes_ms, 0, uint64_t{1} << 40},
     KnobName{"watch_feed_bytes", &Knobs::watch_feed_bytes, 0, uint64_t{1} << 30},
     KnobName{"watch_page_bytes", &Knobs::watch_page_bytes, 0, uint64_t{1} << 20},
+    KnobName{"relay", &Knobs::relay, 0, 1},
     KnobName{"request_rows_max", &Knobs::request_rows_max, 0, 1'000'000},
     KnobName{"advice", &Knobs::advice, 0, 1},
     KnobName{"machines_lost", &Knobs::machines_lost, 0, 8},

@@ -80,6 +80,8 @@ struct Knobs {
   // a state or of changes. 0: as nodes do by default.
   uint64_t watch_feed_bytes = 0;
   uint64_t watch_page_bytes = 0;
+  // Messages go around a cut link. 0: then the protocols meet partial partitions for longer.
+  uint64_t relay = 1;
   // Request ids that a partition remembers; 0: as nodes do by default.
   uint64_t request_rows_max = 0;
   // After the last reads an operator follows the advice of `health` and `tasks` (disaster.h).

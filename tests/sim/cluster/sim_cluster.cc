@@ -70,6 +70,7 @@ absl::Status SimCluster::Start(uint32_t node) {
   options.data_checks = {.interval = std::chrono::seconds(15),
                          .poll_interval = std::chrono::seconds(1)};
   options.replication = replication_;
+  options.membership = membership_;
   options.watches = watch_limits_;
   // Tiny, so that reads take the disk. But the filter of a large file must fit, or each read loads
   // it.

@@ -84,7 +84,8 @@ struct Trouble {
   std::set<uint32_t> failed{};  // running with a disk that takes no writes
   // Pairs of the other nodes between which one direction or both are cut.
   std::set<std::pair<uint32_t, uint32_t>> cut{};
-  // Links or disks are slow or unreliable, or a disk has lost data. Then no time is promised.
+  // Links or disks are slow or unreliable, a disk has lost data, or a link is cut and relays are
+  // off. Then no time is promised.
   bool slow = false;
   // Grows with each fault, also with one that leaves the rest as it is.
   uint64_t changes = 0;
@@ -163,6 +164,7 @@ class SimCluster {
   [[nodiscard]] uint64_t holes() const;
   // What nodes that start from now on are given.
   ReplicaHost::Options& replication() { return replication_; }
+  MembershipTiming& membership() { return membership_; }
   WatchLimits& watch_limits() { return watch_limits_; }
   // The same: of each of a node's stores. Small by default: more flushes and compactions to crash
   // in, and less to search; where much is written that is most of the work.
@@ -275,6 +277,7 @@ class SimCluster {
                       .keep = std::chrono::seconds(1),
                       .poll_interval = std::chrono::milliseconds(500)};
   ReplicaHost::Options replication_ = NodeOptions().replication;
+  MembershipTiming membership_;
   WatchLimits watch_limits_;
   size_t write_buffer_bytes_ = size_t{256} << 10;
   size_t cache_bytes_ = 0;

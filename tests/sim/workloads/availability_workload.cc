@@ -33,6 +33,12 @@ absl::Status ServedStatus(const client::Result& result) {
   return result.reason == client::Reason::kKeyNotFound ? absl::OkStatus() : result.status;
 }
 
+bool SaysHealthy(kvctl::ClusterLink& link) {
+  kvctl::NodeStatuses answers;
+  return kvctl::AskForHealth(link, &answers).ok() &&
+         kvctl::HealthOf(kvctl::FindingsOf(answers)) == kvctl::Health::kHealthy;
+}
+
 std::string TroubleName(const Trouble& trouble) {
   return !trouble.down.empty()     ? "dead_node"
          : !trouble.failed.empty() ? "failed_store"
@@ -67,7 +73,12 @@ const std::vector<AvailabilityWorkload::Kind>& AvailabilityWorkload::Kinds() {
       {"quorum-put", 15, &Self::Put, /*writes=*/true, /*needs_clocks=*/true},
       {.name = "sloppy-get", .weight = 30, .attempt = &Self::GetStoredKey},
       {.name = "tasks", .weight = 10, .attempt = &Self::ListTasks},
-      {.name = "watch", .weight = 10, .attempt = &Self::PutWatched, .writes = true},
+      // The library leaves a node that has fallen silent after 12 s (docs/using/watch.md).
+      {.name = "watch",
+       .weight = 10,
+       .attempt = &Self::PutWatched,
+       .writes = true,
+       .settles_within = std::chrono::seconds(12)},
       {.name = "backup", .weight = 4, .attempt = &Self::BackUp},
       {.name = "flood", .weight = 1, .attempt = &Self::Flood, .writes = true}};
   return kinds;
@@ -100,6 +111,10 @@ absl::Status PrepareAvailability(const WorkloadContext& context, kvctl::ClusterL
         .write_quorum = client::QuorumSize::kAll,
         .on_partition = client::OnPartition::kSloppy}}};
   absl::Status status;
+  // A new cluster tolerates no fault until its meta group has grown.
+  for (int looks = 0; looks < 100 && !SaysHealthy(link); ++looks) {
+    link.SleepUntil(link.Now() + 2 * kProbePause);
+  }
   for (const auto& [name, policy] : keyspaces) {
     status.Update(CreateReplicated(link, *context.cluster, name, policy));
   }
@@ -282,9 +297,7 @@ void AvailabilityWorkload::AskForHealth(const SharedProbe& probe) {
   }
   ++open_;
   context_.terminal->Queue([this, probe](kvctl::ClusterLink& link) {
-    kvctl::NodeStatuses answers;
-    probe->called_healthy = kvctl::AskForHealth(link, &answers).ok() &&
-                            kvctl::HealthOf(kvctl::FindingsOf(answers)) == kvctl::Health::kHealthy;
+    probe->called_healthy = SaysHealthy(link);
     --open_;
   });
 }
@@ -298,7 +311,7 @@ void AvailabilityWorkload::End(const SharedProbe& probe, const absl::Status& sta
   } else {
     CountRead(status.ok());
   }
-  const bool is_settled = NoteTrouble() + kSettlesWithin <= probe->began;
+  const bool is_settled = NoteTrouble() + probe->kind->settles_within <= probe->began;
   if (!is_settled || trouble_.slow ||
       (probe->kind->needs_clocks && context_.cluster->counts().clock_changes > 0)) {
     return;

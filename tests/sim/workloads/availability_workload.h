@@ -55,6 +55,7 @@ class AvailabilityWorkload final : public Workload {
     bool writes = false;
     // Owners refuse versions from a clock that is far off.
     bool needs_clocks = false;
+    std::chrono::seconds settles_within = kSettlesWithin;
   };
   [[nodiscard]] static const std::vector<Kind>& Kinds();
 

@@ -43,7 +43,7 @@ class ExpiryDraw {
   void Fill() {
     const uint64_t pick = UniformBelow(random_, 100);
     present_.words = {pick < 55 ? "plain" : pick < 80 ? "timed" : "owned", "one"};
-    prefix_ = fmt::format("{{{}}}{}/", Chance(random_, 0.5) ? "a" : "b", present_.at / kKeysLast);
+    prefix_ = fmt::format("{{{}}}e{}/", Chance(random_, 0.5) ? "a" : "b", present_.at / kKeysLast);
     const uint64_t kind = UniformBelow(random_, 100);
     if (kind < 6) {
       present_.words = {present_.words[0], "scan", prefix_};

@@ -379,7 +379,7 @@ void ExpiryWorkload::Settle() { settled_at_ = Now() + kExpiryTtlMax + std::chron
 
 void ExpiryWorkload::ReadEverything() {
   for (const std::string& space : created_) {
-    for (const char* tag : {"{a}", "{b}"}) {
+    for (const char* tag : {"{a}e", "{b}e"}) {
       Scan(&clients_.front()->core(), space, tag, std::chrono::seconds(20));
     }
   }

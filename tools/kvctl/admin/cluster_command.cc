@@ -135,6 +135,12 @@ void ExplainRecovery(Context& context, const NodeStatuses& nodes, const Recovery
                                dry_run ? "To be removed" : "Removed",
                                fmt::join(recovery.to_remove, ", ")));
   }
+  for (const auto& [name, kind] : nodes.hidden) {
+    if (std::ranges::count(recovery.losses, name, &Loss::keyspace) > 0) {
+      context.Remark(fmt::format("{} is {}{}: {}.", name, RulesOf(kind).subject, RealName(name),
+                                 RulesOf(kind).after_recovery));
+    }
+  }
   if (!Acts(recovery) && recovery.losses.empty()) {
     context.Remark("Nothing has lost its majority.");
   } else if (Acts(recovery) && !dry_run) {
@@ -149,6 +155,9 @@ void ExplainRecovery(Context& context, const NodeStatuses& nodes, const Recovery
 int ReportRecovery(Context& context, const NodeStatuses& nodes, const Recovery& recovery,
                    bool dry_run) {
   if (const auto& failure = recovery.failure) {
+    if (recovery.may_have_changed) {
+      context.NoteApplied("the recovery has begun, and the same command continues it");
+    }
     return failure->call ? context.Fail(*failure->call)
                          : context.FailAs(failure->code, failure->reason, failure->message);
   }

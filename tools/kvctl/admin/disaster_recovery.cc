@@ -61,13 +61,15 @@ class DisasterRecovery {
   template <class R, class Ask>
   bool Apply(const Ask& ask) {
     const MonotonicTime end = link_.Now() + kStepTimeMax;
-    R result = link_.Wait<R>(ask);
-    while (!result.ok() && IsTransient(result.reason) && link_.Now() < end) {
+    while (true) {
+      const R result = link_.Wait<R>(ask);
+      plan_.may_have_changed =
+          plan_.may_have_changed || result.outcome != client::Outcome::kNotDone;
+      if (result.ok() || !IsTransient(result.reason) || link_.Now() >= end) {
+        return Succeeded(result);
+      }
       link_.SleepUntil(link_.Now() + kPollInterval);
-      result = link_.Wait<R>(ask);
     }
-    plan_.has_changed = plan_.has_changed || result.ok();
-    return Succeeded(result);
   }
 
   bool CheckSilentNodes() {
@@ -244,10 +246,11 @@ class DisasterRecovery {
 
   void GiveUpWhatIsLost() {
     if (plan_.state_from != 0) {
-      if (!Succeeded(RecoverClusterAt(link_, nodes_, plan_.state_from, /*dry_run=*/false))) {
+      const auto recovered = RecoverClusterAt(link_, nodes_, plan_.state_from, /*dry_run=*/false);
+      plan_.may_have_changed = recovered.outcome != client::Outcome::kNotDone;
+      if (!Succeeded(recovered)) {
         return;
       }
-      plan_.has_changed = true;
     }
     client::ClientCore& client = link_.client();
     const client::AdminOptions options = link_.admin_options();
@@ -258,6 +261,8 @@ class DisasterRecovery {
       }
     }
     for (const Loss& loss : plan_.losses) {
+      // A hidden keyspace may be erased meanwhile, or replaced by a copy that begins again.
+      const bool may_go = nodes_.hidden.contains(loss.keyspace);
       const client::PartitionRecovery recovery{.keyspace = loss.keyspace,
                                                .partition = loss.partition,
                                                .from_node = loss.survivor.node_id,
@@ -266,7 +271,10 @@ class DisasterRecovery {
       if (loss.survivor.node_id != 0 && !Apply<client::RecoverPartitionResult>([&](auto done) {
             client.RecoverPartition(recovery, options, std::move(done));
           })) {
-        return;
+        if (!may_go || plan_.failure->call->reason != client::Reason::kKeyspaceNotFound) {
+          return;
+        }
+        plan_.failure.reset();
       }
     }
   }

@@ -23,6 +23,8 @@ constexpr size_t kTasksNamed = 3;
 // A disk with less than a tenth free is reported, as by the alert QuorateDiskNearlyFull. A large
 // one may last long even so, and degrades the cluster only below this.
 constexpr uint64_t kDiskFreeBytesMin = uint64_t{1} << 30;
+// Two nodes that have run for so long have had each other's heartbeats.
+constexpr uint64_t kHeardWithinMs = 5000;
 // As the alert QuorateClockOff.
 constexpr std::chrono::milliseconds kClockOffsetMax{1000};
 
@@ -110,18 +112,56 @@ std::string LackText(Lack lack, size_t count) {
 
 void AddPartitionFindings(const NodeStatuses& answers, std::vector<Finding>* findings) {
   const Holdings holdings(answers);
-  std::map<Lack, std::vector<std::string>> lacking;
+  std::map<std::pair<bool /*hidden*/, Lack>, std::vector<std::string>> lacking;
   for (const auto& keyspace : answers.state.keyspaces) {
+    const bool is_hidden = answers.hidden.contains(keyspace.name);
     for (const auto& partition : keyspace.partitions) {
-      if (const Lack lack = LackOf(keyspace.policy, partition, holdings); lack != Lack::kNothing) {
-        lacking[lack].push_back(fmt::format("{}/{}", keyspace.name, partition.partition));
+      // Each copy and each restore begins with partitions that have no leader yet.
+      if (const Lack lack = LackOf(keyspace.policy, partition, holdings);
+          lack != Lack::kNothing && (lack != Lack::kLeader || !is_hidden)) {
+        lacking[{is_hidden, lack}].push_back(
+            fmt::format("{}/{}", keyspace.name, partition.partition));
       }
     }
   }
-  for (const auto& [lack, names] : lacking) {
-    findings->push_back({lack == Lack::kSome ? Health::kDegraded : Health::kUnavailable,
-                         fmt::format("{}: {}", LackText(lack, names.size()),
-                                     FirstOf(names, kPartitionsNamed, names.size()))});
+  for (const auto& [kind, names] : lacking) {
+    const auto [is_hidden, lack] = kind;  // no client misses a hidden one
+    findings->push_back(
+        {lack == Lack::kSome || is_hidden ? Health::kDegraded : Health::kUnavailable,
+         fmt::format("{}{}: {}", is_hidden ? "in hidden keyspaces, " : "",
+                     LackText(lack, names.size()),
+                     FirstOf(names, kPartitionsNamed, names.size()))});
+  }
+}
+
+// Finds links that are cut between nodes that kvctl reaches.
+void AddLinkFindings(const NodeStatuses& answers, std::vector<Finding>* findings) {
+  std::vector<std::string> relayed;
+  std::vector<std::string> unheard;
+  for (const client::NodeStatusResult& answer : answers.statuses) {
+    const client::NodeStatus& own = answer.node;
+    for (const client::PeerView& peer : answer.ok() ? own.peers : std::vector<client::PeerView>()) {
+      const client::NodeStatus* const other = answers.StatusOf(peer.node_id);
+      if (other == nullptr || peer.other_history) {
+        continue;
+      }
+      if (peer.relay_node != 0) {
+        relayed.push_back(
+            fmt::format("{} to {} (through {})", own.node_id, peer.node_id, peer.relay_node));
+      } else if (!peer.alive && std::min(own.uptime_ms, other->uptime_ms) > kHeardWithinMs &&
+                 other->epoch != 0) {
+        unheard.push_back(fmt::format("{} to {}", peer.node_id, own.node_id));
+      }
+    }
+  }
+  for (const auto& [links, what] :
+       {std::pair(&unheard, "NO MESSAGES arrive from node"),
+        std::pair(&relayed, "a link is cut, and messages take a detour from node")}) {
+    if (!links->empty()) {
+      findings->push_back(
+          {Health::kDegraded,
+           fmt::format("{} {}", what, FirstOf(*links, kPartitionsNamed, links->size()))});
+    }
   }
 }
 
@@ -196,6 +236,9 @@ void AddTaskFindings(const NodeStatuses& answers, std::vector<Finding>* findings
   for (const client::ClusterTask& task : answers.tasks) {
     if (task.stuck) {
       stuck.push_back(TaskName(task));
+    } else if (task.kind == client::ClusterTaskKind::kRestore) {
+      findings->push_back({Health::kHealthy, fmt::format("the restore of {} is not finished",
+                                                         Printable(task.keyspace))});
     } else if (task.unit == "replicas" || task.unit == "leaders" ||
                (task.kind == client::ClusterTaskKind::kCopy && !task.unit.empty())) {
       findings->push_back({Health::kHealthy, TaskProgress(task)});
@@ -248,6 +291,7 @@ std::vector<Finding> FindingsOf(const NodeStatuses& answers) {
     AddNodeFindings(answers, i, &findings);
     hints += answers.statuses[i].node.hints;
   }
+  AddLinkFindings(answers, &findings);
   AddTaskFindings(answers, &findings);
   if (const std::string behind = NodesBehind(answers.state.nodes); !behind.empty()) {
     findings.push_back(
@@ -313,7 +357,7 @@ std::vector<Finding> StatusFindings(const NodeStatuses& answers) {
 
 Json StatusJson(const NodeStatuses& answers, const NodeStatuses* before) {
   Json keyspaces = Json::array();
-  for (const auto& keyspace : answers.state.keyspaces) {
+  for (const auto& keyspace : answers.VisibleKeyspaces()) {
     keyspaces.push_back(KeyspaceJson(keyspace));
   }
   Json json = {{"cluster_id", answers.state.cluster_id},

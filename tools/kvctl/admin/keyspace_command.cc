@@ -46,20 +46,9 @@ constexpr size_t kValueWidth = 60;
 constexpr std::string_view kReplacedChange = "another keyspace alter replaced this change";
 constexpr char kAcceptedChange[] = "the change was accepted, and kvctl tasks shows how far it is";
 
-const char* StateNameOf(const kv::v1::Keyspace& keyspace) {
-  switch (KindOf(keyspace)) {
-    case KeyspaceKind::kVisible:
-      return "visible";
-    case KeyspaceKind::kRestoring:
-      return "restoring";
-    case KeyspaceKind::kCopyTarget:
-      return "copying";
-    case KeyspaceKind::kFormer:
-      return "former";
-    case KeyspaceKind::kDropped:
-      break;
-  }
-  return keyspace.keep_ms() == 0 ? "erasing" : "dropped";
+std::string StateNameOf(const kv::v1::Keyspace& keyspace) {
+  return IsDropped(keyspace) && IsBeingErased(keyspace) ? "erasing"
+                                                        : std::string(RulesOf(keyspace).state);
 }
 
 // The policy with what it means, one property a row.
@@ -330,7 +319,7 @@ int ListHiddenKeyspaces(Context& context, client::Client* client) {
   for (const kv::v1::Keyspace& keyspace : state.response.keyspaces()) {
     if (IsHidden(keyspace)) {
       table.Add({keyspace.name(), StateNameOf(keyspace),
-                 keyspace.keep_ms() == 0 ? "-" : DurationText(keyspace.keep_ms())});
+                 IsKept(keyspace) ? DurationText(keyspace.keep_ms()) : "-"});
       all.push_back({{"name", keyspace.name()},
                      {"state", StateNameOf(keyspace)},
                      {"keep_ms", keyspace.keep_ms()}});
@@ -421,6 +410,7 @@ int RunKeyspaceStats(Context& context, const KeyspaceFlags& flags) {
   if (!sizes.empty() && std::all_of(sizes.begin(), sizes.end(), failed)) {
     return context.Fail(sizes.front());
   }
+  answers.state.keyspaces = answers.VisibleKeyspaces();
   std::erase_if(answers.state.keyspaces, [&flags](const client::KeyspaceInfo& keyspace) {
     return !flags.name.empty() && keyspace.name != flags.name;
   });

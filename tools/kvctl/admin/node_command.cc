@@ -217,12 +217,12 @@ bool MetaLeaderNamesLastCopies(Context& context, client::Client* client) {
 // Waits until the node can be stopped. Returns the exit code.
 int AwaitDrain(Context& context, client::Client* client, uint64_t node) {
   int silent = 0;
+  ClusterLink link = LinkOf(context);
   const auto look = [&] {
-    auto state = client->GetClusterState(context.admin_options());
-    if (!state.ok()) {
-      return WaitState::Unseen(state);
+    NodeStatuses answers;
+    if (const client::Result asked = AskNodes(link, &answers); !asked.ok()) {
+      return WaitState::Unseen(asked);
     }
-    const NodeStatuses answers = AskNodesOf(context, client, std::move(state.state));
     const std::string left = LeftAt(answers, node);
     silent = left == kSilentNode ? silent + 1 : 0;
     // If no node answers, all may have paused just now. The next look would then fail as a whole.

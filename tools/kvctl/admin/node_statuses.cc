@@ -178,6 +178,12 @@ size_t ReplicasAt(const client::ClusterState& state, uint64_t node_id) {
   return count;
 }
 
+std::vector<client::KeyspaceInfo> NodeStatuses::VisibleKeyspaces() const {
+  std::vector<client::KeyspaceInfo> visible = state.keyspaces;
+  std::erase_if(visible, [this](const auto& keyspace) { return hidden.contains(keyspace.name); });
+  return visible;
+}
+
 const client::NodeStatus* NodeStatuses::StatusOf(uint64_t node_id) const {
   for (size_t i = 0; i < statuses.size(); ++i) {
     if (state.nodes[i].id == node_id && statuses[i].ok()) {
@@ -214,13 +220,13 @@ bool AskNodes(Context& context, NodeStatuses* answers, int* code,
 }
 
 client::Result AskNodes(ClusterLink& link, NodeStatuses* answers) {
-  auto read = link.Wait<client::ClusterStateResult>(
-      [&link](auto done) { link.client().GetClusterState(link.admin_options(), std::move(done)); });
+  WholeState read = AskWholeState(link);
   if (!read.ok()) {
     return read;
   }
   *answers = {};
   answers->state = std::move(read.state);
+  answers->hidden = std::move(read.hidden);
   const auto& nodes = answers->state.nodes;
   answers->statuses =
       link.WaitForAll<client::NodeStatusResult>(nodes.size(), [&](size_t i, auto handler) {
@@ -341,7 +347,7 @@ bool Holds(const std::vector<client::ReplicaRef>& replicas, uint64_t node_id) {
 
 std::string LeftAt(const NodeStatuses& answers, uint64_t node_id) {
   const client::NodeStatus* status = answers.StatusOf(node_id);
-  // Only the node's own count includes hidden keyspaces.
+  // The node may know of a replica that this state does not have yet.
   const size_t replicas = std::max<size_t>(ReplicasAt(answers.state, node_id),
                                            status == nullptr ? 0 : status->replicas);
   if (replicas > 0) {

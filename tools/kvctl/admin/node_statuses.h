@@ -17,14 +17,16 @@
 namespace quorate::kvctl {
 
 struct NodeStatuses {
-  client::ClusterState state;
+  client::ClusterState state;                      // with the hidden keyspaces
   std::vector<client::NodeStatusResult> statuses;  // parallel to state.nodes
   MonotonicTime when;
   // AskForHealth fills these two.
   ReplicaStatuses replicas;
   std::vector<client::ClusterTask> tasks;
   std::vector<std::string> advice{};
+  client::HiddenKinds hidden{};
 
+  [[nodiscard]] std::vector<client::KeyspaceInfo> VisibleKeyspaces() const;
   // Returns null if the node did not answer.
   [[nodiscard]] const client::NodeStatus* StatusOf(uint64_t node_id) const;
 };

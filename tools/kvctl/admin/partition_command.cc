@@ -132,8 +132,8 @@ std::string_view VoteOf(const client::ReplicaStatus* leader, uint64_t incarnatio
   return in(leader->learners) ? "learner" : "none";
 }
 
-int RunPartitionList(Context& context, client::Client* client, const PartitionFlags& flags) {
-  const auto state = client->GetClusterState(context.admin_options());
+int RunPartitionList(Context& context, client::Client* /*client*/, const PartitionFlags& flags) {
+  const auto state = AskWholeState(context);
   if (!state.ok()) {
     return context.Fail(state);
   }
@@ -170,8 +170,9 @@ int RunPartitionList(Context& context, client::Client* client, const PartitionFl
   return kExitDone;
 }
 
-int RunPartitionDescribe(Context& context, client::Client* client, const PartitionFlags& flags) {
-  const auto state = client->GetClusterState(context.admin_options());
+int RunPartitionDescribe(Context& context, client::Client* /*client*/,
+                         const PartitionFlags& flags) {
+  const auto state = AskWholeState(context);
   if (!state.ok()) {
     return context.Fail(state);
   }

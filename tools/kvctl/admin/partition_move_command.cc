@@ -37,7 +37,7 @@ int AwaitMove(Context& context, client::Client* client, const MoveFlags& flags,
                        }));
   });
   return WaitUntilEnded(context, moving, [&] {
-    const auto state = client->GetClusterState(context.admin_options());
+    const auto state = AskWholeState(context);
     if (!state.ok()) {
       return WaitState::Unseen(state);
     }
@@ -58,7 +58,7 @@ int CheckMoveToCancel(Context& context, client::Client* client, const MoveFlags&
   if (!flags.cancel || (flags.from == 0 && flags.to == 0)) {
     return kExitDone;
   }
-  const auto state = client->GetClusterState(context.admin_options());
+  const auto state = AskWholeState(context);
   if (!state.ok()) {
     return context.Fail(state);
   }
@@ -171,7 +171,7 @@ int RunPartitionMove(Context& context, client::Client* client, const MoveFlags& 
 }
 
 int RunTransferLeader(Context& context, client::Client* client, const MoveFlags& flags) {
-  const auto state = client->GetClusterState(context.admin_options());
+  const auto state = AskWholeState(context);
   if (!state.ok()) {
     return context.Fail(state);
   }

@@ -31,6 +31,33 @@ std::string SomeKeyOf(uint32_t partition, uint32_t partitions) {
   return fmt::to_string(number);
 }
 
+// Makes the partition's leader ask its followers: by a read or, since a hidden keyspace serves
+// none, by a transfer of the leadership to one of them.
+void Wake(ClusterLink& link, const std::vector<client::Node>& nodes,
+          const client::KeyspaceInfo& keyspace, const client::Partition& partition,
+          const ReplicaStatuses& answers, client::Handler<client::Result> handler) {
+  constexpr std::chrono::seconds kWakeTimeout(2);
+  auto done = [handler = std::move(handler)](const client::Result& result) mutable {
+    handler(result);
+  };
+  if (RealName(keyspace.name) == keyspace.name) {
+    link.client().Get(
+        keyspace.name,
+        SomeKeyOf(partition.partition, static_cast<uint32_t>(keyspace.partitions.size())),
+        {.timeout = kWakeTimeout, .read = client::ReadMode::kLinearizable}, std::move(done));
+    return;
+  }
+  const std::vector<Contender> contenders = ContendersOf(partition, answers);
+  const uint64_t leader = std::ranges::find_if(contenders, Leads)->ref.node_id;
+  const uint64_t other =
+      (contenders.front().ref.node_id != leader ? contenders.front() : contenders.back())
+          .ref.node_id;
+  link.client().TransferLeader(
+      std::ranges::find(nodes, leader, &client::Node::id)->address,
+      {.keyspace = keyspace.name, .partition = partition.partition, .to_node = other},
+      {.timeout = kWakeTimeout}, std::move(done));
+}
+
 }  // namespace
 
 std::vector<Contender> ContendersOf(const client::Partition& partition,
@@ -96,27 +123,23 @@ ReplicaStatuses AskReplicasAwake(ClusterLink& link, const std::vector<client::No
                                  const client::KeyspaceInfo& keyspace,
                                  std::span<const client::Partition> partitions) {
   constexpr int kRoundsMax = 5;
-  constexpr std::chrono::seconds kReadTimeout(2);
   for (int round = 0;; ++round) {
     ReplicaStatuses answers = AskReplicas(link, nodes, keyspace.name, /*checksum=*/false);
-    std::vector<std::string> keys;
+    std::vector<const client::Partition*> idle;
     for (const client::Partition& partition : partitions) {
       const std::vector<Contender> contenders = ContendersOf(partition, answers);
       if (std::ranges::any_of(contenders, Leads) && !HasMajority(partition, contenders)) {
-        keys.push_back(
-            SomeKeyOf(partition.partition, static_cast<uint32_t>(keyspace.partitions.size())));
+        idle.push_back(&partition);
       }
     }
     if (round == kRoundsMax) {
       return answers;
     }
-    const auto reads = link.WaitForAll<client::GetResult>(keys.size(), [&](size_t i, auto handler) {
-      link.client().Get(keyspace.name, keys[i],
-                        {.timeout = kReadTimeout, .read = client::ReadMode::kLinearizable},
-                        std::move(handler));
+    const auto woken = link.WaitForAll<client::Result>(idle.size(), [&](size_t i, auto handler) {
+      Wake(link, nodes, keyspace, *idle[i], answers, std::move(handler));
     });
-    if (std::ranges::all_of(reads, [](const client::GetResult& read) {
-          return read.ok() || read.reason == client::Reason::kKeyNotFound;
+    if (std::ranges::all_of(woken, [](const client::Result& each) {
+          return each.ok() || each.reason == client::Reason::kKeyNotFound;
         })) {
       return answers;
     }

@@ -5,6 +5,19 @@
 
 namespace quorate::kvctl {
 
+WholeState AskWholeState(ClusterLink& link) {
+  client::HiddenKinds hidden;
+  auto read = link.Wait<client::ClusterStateResult>([&](auto done) {
+    link.client().GetWholeState(link.admin_options(), &hidden, std::move(done));
+  });
+  return {std::move(read), std::move(hidden)};
+}
+
+WholeState AskWholeState(Context& context) {
+  ClusterLink link = LinkOf(context);
+  return AskWholeState(link);
+}
+
 ReplicaStatuses AskReplicas(ClusterLink& link, const std::vector<client::Node>& nodes,
                             const std::string& keyspace, bool checksum) {
   auto answered =

@@ -16,6 +16,14 @@ namespace quorate::kvctl {
 // Replies by node id. A node that did not answer has a failed result.
 using ReplicaStatuses = std::map<uint64_t, client::ListReplicasResult>;
 
+// The cluster state as an operator needs it: its keyspaces include the hidden ones, as NAME~ID.
+struct WholeState : client::ClusterStateResult {
+  client::HiddenKinds hidden{};
+};
+WholeState AskWholeState(ClusterLink& link);
+// Context::Connect must have succeeded.
+WholeState AskWholeState(Context& context);
+
 // Queries all nodes in parallel. With `checksum` they read all their data.
 ReplicaStatuses AskReplicas(ClusterLink& link, const std::vector<client::Node>& nodes,
                             const std::string& keyspace, bool checksum);

@@ -34,7 +34,7 @@ std::string StatusText(const Context& context, const NodeStatuses& answers,
       HealthLine(answers, HealthOf(findings)),
       NodeTableForTerminal(answers, before, /*with_removed=*/false).Aligned(context.colour()),
       FindingsText(findings), findings.empty() ? "" : "\n",
-      KeyspaceTable(answers.state.keyspaces)
+      KeyspaceTable(answers.VisibleKeyspaces())
           .Fitted({"lease", "durability", "ttl", "read", "partitions", "replication"})
           .Aligned(false));
 }

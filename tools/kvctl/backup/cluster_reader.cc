@@ -40,6 +40,7 @@ absl::Status ClusterReader::Reconcile(bool adds) {
   }
   state_->set_cluster_id(now->cluster_id());
   state_->set_era(now->era());
+  epoch_ = now->epoch();
   for (const SavedKeyspace& saved : state_->keyspaces()) {
     const auto found =
         std::ranges::find(now->keyspaces(), saved.keyspace_id(), &kv::v1::Keyspace::keyspace_id);
@@ -117,6 +118,7 @@ absl::Status ClusterReader::CopyKeys() {
 absl::StatusOr<kv::v1::TakeSnapshotResponse> ClusterReader::TakeSnapshot() {
   // No read is running now, so no cursor can pass the snapshot.
   kv::v1::TakeSnapshotRequest request;
+  request.set_known_epoch(epoch_);
   for (const SavedKeyspace& keyspace : state_->keyspaces()) {
     request.add_names(keyspace.name());
     request.add_keyspace_ids(keyspace.keyspace_id());

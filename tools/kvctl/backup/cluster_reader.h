@@ -56,6 +56,7 @@ class ClusterReader {
   absl::Status Take(SavedKeyspace* keyspace, int partition, kv::v1::RecordPage page);
   void RemoveGone();
 
+  uint64_t epoch_ = 0;  // of the cluster state from which the keyspaces are known
   ClusterLink* const link_;
   Manifest* const state_;
   const uint64_t job_id_;

@@ -46,7 +46,7 @@ std::optional<absl::Time> UnfinishedSnapshot(const kv::v1::GetClusterStateRespon
                                              const RestoreOptions& options) {
   std::set<std::string> sources;
   for (const kv::v1::Keyspace& keyspace : cluster.keyspaces()) {
-    sources.insert(keyspace.restoring() ? keyspace.restored_from() : "");
+    sources.insert(IsRestoring(keyspace) ? keyspace.restored_from() : "");
   }
   for (const Backup& backup : backups) {
     for (const std::string& manifest : backup.manifests) {

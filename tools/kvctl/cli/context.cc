@@ -8,6 +8,8 @@
 #include <iostream>
 #include <utility>
 
+#include "client/src/client_core.h"
+#include "client/src/wait.h"
 #include "common/text_parsing.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
@@ -26,13 +28,28 @@ std::string Dump(const Json& json, int indent) {
 
 // Advice to append to the error that the keyspace `typed` does not exist.
 std::string OtherKeyspaces(std::string_view typed, client::Client* client) {
-  const auto state = client->GetClusterState({.timeout = std::chrono::milliseconds(300)});
+  client::HiddenKinds hidden;
+  const auto state = client::Wait<client::ClusterStateResult>([&](auto done) {
+    client::ClientCore::Of(*client).GetWholeState({.timeout = std::chrono::milliseconds(300)},
+                                                  &hidden, std::move(done));
+  });
   std::vector<std::string> names;
   for (const client::KeyspaceInfo& keyspace : state.state.keyspaces) {
-    names.push_back(keyspace.name);
+    if (!hidden.contains(keyspace.name)) {
+      names.push_back(keyspace.name);
+    }
   }
   if (!state.ok() || typed.empty() || std::find(names.begin(), names.end(), typed) != names.end()) {
     return "";
+  }
+  for (const auto& [name, kind] : hidden) {
+    if (RealName(name) == typed && kind == KeyspaceKind::kDropped) {
+      return fmt::format(
+          "; it was dropped, and while it is kept kvctl keyspace undrop {} brings it back", typed);
+    }
+    if (RealName(name) == typed && kind == KeyspaceKind::kRestoring) {
+      return "; its restore is not finished, see kvctl tasks";
+    }
   }
   if (const std::string nearest = NearestWord(typed, names); !nearest.empty()) {
     return fmt::format("; did you mean {}?", nearest);

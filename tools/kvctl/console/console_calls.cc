@@ -64,8 +64,9 @@ Json ConsoleStatusJson(const NodeStatuses& answers, const NodeStatuses& before) 
       }
     }
   }
-  for (size_t i = 0; i < answers.state.keyspaces.size(); ++i) {
-    const client::KeyspaceInfo& keyspace = answers.state.keyspaces[i];
+  const std::vector<client::KeyspaceInfo> keyspaces = answers.VisibleKeyspaces();
+  for (size_t i = 0; i < keyspaces.size(); ++i) {
+    const client::KeyspaceInfo& keyspace = keyspaces[i];
     json["keyspaces"][i].update(GuaranteesJson(keyspace));
     json["keyspaces"][i]["backups"] = keyspace.backups;
     json["keyspaces"][i]["changing"] = keyspace.change.has_value();
