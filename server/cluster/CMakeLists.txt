@@ -11,7 +11,7 @@ quorate_library(quorate_cluster
 quorate_test(cluster_test ONE_THREAD
   SOURCES peers/address_book_test.cc startup/join_handler_test.cc startup/bootstrap_probe_test.cc startup/cluster_bootstrap_test.cc startup/identity_test.cc
           startup/join_client_test.cc peers/liveness_test.cc membership_test.cc meta_client_test.cc local_member_test.cc
-          peers/peer_messenger_test.cc gossip/quiescence_gossip_test.cc readiness_test.cc startup/rollback_probe_test.cc
+          peers/peer_messenger_test.cc peers/peer_routes_test.cc gossip/quiescence_gossip_test.cc readiness_test.cc startup/rollback_probe_test.cc
           gossip/state_exchange_test.cc gossip/cluster_state_gossip_test.cc controllers/placement_controller_test.cc state/drawn_changes.cc
           controllers/placement_controller_disks_test.cc
   DEPENDS quorate_cluster quorate_runtime_testing)

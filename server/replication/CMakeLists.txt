@@ -84,6 +84,7 @@ quorate_test(replication_test ONE_THREAD
     applying/batch_writes_test.cc
     applying/change_history_test.cc
     applying/expiry_index_test.cc
+    applying/clients_ahead_test.cc
     applying/evicted_times_test.cc
     applying/key_writes_test.cc
     applying/owner_records_test.cc

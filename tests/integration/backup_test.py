@@ -208,7 +208,8 @@ class BackupTest(ClusterTest):
         self.kvctl("put", "orders", "k", "v")
         told = self.kvctl("keyspace", "drop", "orders", "--yes", output="plain").errors
         self.assertRegex(" ".join(told.split()), "stays for 24h.*keyspace purge orders")
-        self.kvctl("get", "orders", "k", code=NOT_FOUND)
+        told = self.kvctl("get", "orders", "k", code=NOT_FOUND, output="plain").errors
+        self.assertIn("kvctl keyspace undrop orders", " ".join(told.split()))
         self.assertIn("quorate_keyspaces 0", self.cluster.nodes[0].get("/metrics")[1].splitlines())
         self.kvctl("keyspace", "undrop", *self.hidden())
         self.kvctl("keyspace", "clone", "orders", "copy", "--partitions", "1")

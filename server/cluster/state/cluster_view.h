@@ -79,6 +79,11 @@ class PublishedView {
     const MutexLock lock(&mutex_);
     view_ = std::move(view);
   }
+  // The same, or a newer one that the node could not store. Access is decided by this one.
+  [[nodiscard]] std::shared_ptr<const ClusterView> Newest() const {
+    const MutexLock lock(&mutex_);
+    return unstored_ != nullptr ? unstored_ : view_;
+  }
   // Notes a newer view that the node could not store.
   void SetUnstored(std::shared_ptr<const ClusterView> view) {
     const MutexLock lock(&mutex_);

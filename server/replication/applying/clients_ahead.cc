@@ -46,19 +46,31 @@ void ClientsAhead::Store(Stored* stored) const {
   }
 }
 
-bool ClientsAhead::Admit(std::string_view client, uint64_t time_us) {
+ClientsAhead::Clients::iterator ClientsAhead::Forget(Clients::iterator client, EvictedTimes* all) {
+  if (const ClientAhead& known = client->second; known.has_forgotten()) {
+    all->Add(known.forgotten().first_us(), known.forgotten().last_us());
+  }
+  changed_ = true;
+  return clients_.erase(client);
+}
+
+void ClientsAhead::Add(std::string_view client, uint64_t time_us, EvictedTimes* all) {
   if (clients_.size() >= kClientsMax && !clients_.contains(client)) {
-    return false;
+    const auto farthest = std::ranges::max_element(
+        clients_, {}, [](const auto& each) { return each.second.newest_us(); });
+    if (farthest->second.newest_us() <= time_us) {
+      return;
+    }
+    Forget(farthest, all);
   }
   ClientAhead& known = clients_[std::string(client)];
   known.set_client_id(std::string(client));
   known.set_newest_us(std::max(known.newest_us(), time_us));
   NoteChange(known);
-  return true;
 }
 
 bool ClientsAhead::Evict(std::string_view client, uint64_t time_us) {
-  const auto found = clients_.find(client);
+  const auto found = time_us > now_us_ ? clients_.find(client) : clients_.end();
   if (found != clients_.end()) {
     WidenForgotten(time_us, time_us, &found->second);
     NoteChange(found->second);
@@ -74,22 +86,15 @@ bool ClientsAhead::MayHaveEvicted(std::string_view client, uint64_t time_us) con
 }
 
 void ClientsAhead::Retire(uint64_t now_us, EvictedTimes* all) {
+  now_us_ = now_us;
   if (now_us <= next_due_us_) {
     return;
   }
   next_due_us_ = UINT64_MAX;
   for (auto each = clients_.begin(); each != clients_.end();) {
-    const ClientAhead& client = each->second;
-    if (now_us <= RetiredAtUs(client)) {
-      next_due_us_ = std::min(next_due_us_, RetiredAtUs(client));
-      ++each;
-      continue;
-    }
-    if (client.has_forgotten()) {
-      all->Add(client.forgotten().first_us(), client.forgotten().last_us());
-    }
-    each = clients_.erase(each);
-    changed_ = true;
+    const uint64_t due_us = RetiredAtUs(each->second);
+    next_due_us_ = now_us <= due_us ? std::min(next_due_us_, due_us) : next_due_us_;
+    each = now_us <= due_us ? std::next(each) : Forget(each, all);
   }
 }
 

@@ -19,6 +19,9 @@ namespace quorate {
 // EvictedTimes, which is for all clients, such a time would make everyone's new ids look evicted.
 // A client is forgotten, and its times move there, once they are well in the past.
 //
+// It keeps the kClientsMax clients whose times come soonest. The others are not refused: after one
+// node's clock has jumped, all clients are ahead, and they do not get in each other's way.
+//
 // This is replicated state: it depends only on the sequence of calls, not on any clock.
 class ClientsAhead {
  public:
@@ -35,18 +38,23 @@ class ClientsAhead {
   // Returns whether anything has changed since the last call.
   [[nodiscard]] bool TakeChanged() { return std::exchange(changed_, false); }
 
-  // Notes an id from the future. Returns false if there is no room for its client.
-  [[nodiscard]] bool Admit(std::string_view client, uint64_t time_us);
-  // Notes an evicted id. Returns false if its client is not among these.
+  // Notes an id from the future.
+  void Add(std::string_view client, uint64_t time_us, EvictedTimes* all);
+  // Notes an evicted id. Returns false if its client is not among these, or its time has come.
   [[nodiscard]] bool Evict(std::string_view client, uint64_t time_us);
   [[nodiscard]] bool MayHaveEvicted(std::string_view client, uint64_t time_us) const;
-  // Forgets the clients that are no longer ahead at the partition's time `now_us`.
+  // Sets the partition's time, and forgets the clients that are no longer ahead. Each entry that
+  // calls Evict must call this first.
   void Retire(uint64_t now_us, EvictedTimes* all);
 
  private:
-  void NoteChange(const internal::v1::ClientAhead& client);
+  using Clients = std::map<std::string, internal::v1::ClientAhead, std::less<>>;
 
-  std::map<std::string, internal::v1::ClientAhead, std::less<>> clients_;
+  void NoteChange(const internal::v1::ClientAhead& client);
+  Clients::iterator Forget(Clients::iterator client, EvictedTimes* all);
+
+  Clients clients_;
+  uint64_t now_us_ = 0;
   uint64_t next_due_us_ = UINT64_MAX;  // no client is retired before this
   bool changed_ = false;
 };

@@ -84,6 +84,11 @@ class DeduplicationTable {
   // Call it before the first Remember of an entry, with the partition's time.
   void Retire(uint64_t now_us) { ahead_.Retire(now_us, &evicted_); }
 
+  // Call it for a valid id that its leader has marked as from the future.
+  void NoteAhead(const kv::v1::RequestId& id) {
+    ahead_.Add(id.client_id(), id.cluster_time_us(), &evicted_);
+  }
+
   [[nodiscard]] ClientsAhead& ahead() { return ahead_; }
   [[nodiscard]] const EvictedTimes& forgotten() const { return evicted_; }
   // These return the amounts that `rows_max` and `bytes_max` limit.

@@ -248,27 +248,12 @@ absl::StatusOr<std::optional<ReplicaState::Outcome>> ReplicaState::MeetLocks(
   return Outcome{.answer = WriteAnswer{}, .blocked_by = std::move(lock)};
 }
 
-bool ReplicaState::AdmitAhead(const Command& command) {
-  const kv::v1::RequestId& id = command.request_id();
-  deduplication_.Retire(StampToMicros(NextStamp(meta_.last_stamp(), command.stamp())));
-  // An id that was applied before feature level 22 has no client there. Its retry gets the answer.
-  const bool has_steps = command.has_batch() && !command.batch().atomic();
-  const auto is_known = [&](uint64_t sequence) {
-    return deduplication_.Find(id, sequence).verdict != DeduplicationTable::Verdict::kNew;
-  };
-  return !DeduplicationTable::IsValid(id) ||
-         deduplication_.ahead().Admit(id.client_id(), id.cluster_time_us()) ||
-         (has_steps ? std::ranges::any_of(command.batch().steps(), is_known,
-                                          &internal::v1::BatchStep::sequence)
-                    : is_known(id.sequence()));
-}
-
 absl::StatusOr<ReplicaState::Outcome> ReplicaState::ApplyBody(const Command& command,
                                                               uint64_t index,
                                                               const ReplicaData& data,
                                                               ClusterApplier* cluster) {
-  if (command.request_id_is_ahead() && !AdmitAhead(command)) {
-    return Outcome{RequestIdIsAhead()};
+  if (command.request_id_is_ahead() && DeduplicationTable::IsValid(command.request_id())) {
+    deduplication_.NoteAhead(command.request_id());
   }
   if (command.has_batch() && !command.batch().atomic()) {
     return ApplySteps(command, index, data);
@@ -404,6 +389,7 @@ AppliedResult ReplicaState::PositionAfter(uint64_t index, uint64_t stamp) const 
 absl::StatusOr<AppliedResult> ReplicaState::ApplyOwnerCommand(const Command& command,
                                                               uint64_t stamp,
                                                               const ReplicaData& data) {
+  deduplication_.Retire(StampToMicros(stamp));  // what a copy has carried over
   OwnerRecords::Marks marks{.fence_epoch = meta_.fence_epoch(), .deletions = meta_.deletions()};
   auto result = owner_.Apply(command, stamp, data, &marks);
   meta_.set_fence_epoch(marks.fence_epoch);

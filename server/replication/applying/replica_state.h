@@ -145,8 +145,6 @@ class ReplicaState {
   // The rest of ApplyCommand, once none of the command's keys has a hidden record.
   absl::StatusOr<Outcome> ApplyBody(const internal::v1::Command& command, uint64_t index,
                                     const ReplicaData& data, ClusterApplier* cluster);
-  // Returns false if the command, whose request id is from the future, must be refused.
-  [[nodiscard]] bool AdmitAhead(const internal::v1::Command& command);
   absl::StatusOr<Outcome> ApplyTransaction(const internal::v1::Command& command, uint64_t index,
                                            uint64_t stamp, const ReplicaData& data);
   // Takes the stamp, and remembers the result for retries.

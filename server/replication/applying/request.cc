@@ -62,12 +62,6 @@ absl::Status RequestIdExpired() {
                    "applied is not known; read the key");
 }
 
-absl::Status RequestIdIsAhead() {
-  return InvalidField("request_id",
-                      "has a time that is ahead of the cluster's, and the partition has too many "
-                      "such clients: correct the client's clock");
-}
-
 bool OpenRequest::Claim() {
   if (claimed_.exchange(true, std::memory_order_acq_rel)) {
     return false;

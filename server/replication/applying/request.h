@@ -39,7 +39,6 @@ struct Refusal {
 
 // The answer to a write whose request id may have left the deduplication table.
 [[nodiscard]] absl::Status RequestIdExpired();
-[[nodiscard]] absl::Status RequestIdIsAhead();
 
 // A request that awaits its answer. Several loops may race to answer it, as when the apply loop has
 // the result just as the worker sees the deadline pass. The first to claim it wins.

@@ -37,7 +37,7 @@ Guard::Guard(const Parts& parts)
       trail_(parts.clock, parts.audit, parts.timers) {}
 
 bool Guard::IsIdle() const {
-  const auto view = parts_.view->Get();
+  const auto view = parts_.view->Newest();
   return !parts_.closed && !parts_.requires_tls && view != nullptr && !view->state().has_access();
 }
 
@@ -77,7 +77,7 @@ absl::Status Guard::CheckCaller(CallState* state, const google::protobuf::Messag
 
 absl::Status Guard::Enter(CallState* state, const google::protobuf::Message* request) {
   const CallDescription& call = state->call_;
-  state->view_ = parts_.view->Get();
+  state->view_ = parts_.view->Newest();
   // Otherwise the call would be authorized without a state, and served by one that arrives later.
   if (state->view_ == nullptr && call.needs_cluster()) {
     auto served = parts_.view->Served();
@@ -151,13 +151,13 @@ absl::Status Guard::CountAnswer(CallState* state, const google::protobuf::Messag
 }
 
 absl::Status Guard::Precheck(CallState* state, const google::protobuf::Message* request) {
-  state->view_ = parts_.view->Get();
+  state->view_ = parts_.view->Newest();
   return state->view_ != nullptr && IsEnforced(*state) ? CheckCaller(state, request)
                                                        : absl::OkStatus();
 }
 
 absl::Status Guard::CheckAgainstLatest(CallState* state) {
-  auto view = parts_.view->Get();
+  auto view = parts_.view->Newest();
   if (view == state->view_) {
     return absl::OkStatus();
   }

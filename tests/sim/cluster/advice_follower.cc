@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "proto/keyspace_settings.h"
+#include "tests/sim/cluster/node_repair.h"
 #include "tools/kvctl/admin/cluster_survivor.h"
 #include "tools/kvctl/admin/disaster_recovery.h"
 #include "tools/kvctl/admin/health.h"
@@ -28,6 +29,11 @@ absl::Status AdviceFollower::LookAndAct() {
   terminal_->Run([&](kvctl::ClusterLink& link) {
     if (status = kvctl::AskForHealth(link, &nodes_).status; !status.ok()) {
       return;
+    }
+    for (const client::Node& node : nodes_.state.nodes) {
+      if (IsReplaced(nodes_.state, node)) {
+        options_.gone.insert(node.id);
+      }
     }
     std::vector<Advice> all;
     for (const kvctl::Finding& finding : kvctl::FindingsOf(nodes_)) {

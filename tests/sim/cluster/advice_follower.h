@@ -23,7 +23,7 @@ namespace quorate::sim {
 class AdviceFollower {
  public:
   struct Options {
-    // The ids of the nodes that are gone for good.
+    // The ids of the nodes that are gone for good, beside those whose address a newer node has.
     std::set<uint64_t> gone{};
     // A lost majority is recovered with `cluster recover --all`, and else step by step.
     bool recover_all = true;
@@ -73,7 +73,7 @@ class AdviceFollower {
 
   SimTerminal* const terminal_;
   SimCluster* const cluster_;
-  const Options options_;
+  Options options_;
   kvctl::NodeStatuses nodes_;
   std::string last_refusal_;
   std::vector<std::string> violations_;

@@ -73,7 +73,7 @@ const std::vector<AvailabilityWorkload::Kind>& AvailabilityWorkload::Kinds() {
       {"quorum-put", 15, &Self::Put, /*writes=*/true, /*needs_clocks=*/true},
       {.name = "sloppy-get", .weight = 30, .attempt = &Self::GetStoredKey},
       {.name = "tasks", .weight = 10, .attempt = &Self::ListTasks},
-      // The library leaves a node that has fallen silent after 12 s (docs/using/watch.md).
+      // The library leaves a node that has fallen silent after 12 s (docs/using/library.md).
       {.name = "watch",
        .weight = 10,
        .attempt = &Self::PutWatched,

@@ -99,7 +99,7 @@ void ChurnWorkload::Turn(User* user, const std::string& keyspace, Duration timeo
   policy.partitions = 1;
   user->client->core().CreateKeyspace(
       keyspace, policy, options,
-      [this, user, keyspace, &turned](const client::CreateKeyspaceResult& result) {
+      [this, user, keyspace, timeout, &turned](const client::CreateKeyspaceResult& result) {
         EndCall(user);
         CountWrite(result.outcome);
         Trace(fmt::format("create {}: {}", keyspace, result.status.ToString()));
@@ -108,6 +108,7 @@ void ChurnWorkload::Turn(User* user, const std::string& keyspace, Duration timeo
         }
         turned.exists = true;
         ++created_;
+        Read(user, keyspace, timeout);  // now is when its predecessor could show
       });
 }
 

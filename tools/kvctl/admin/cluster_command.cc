@@ -141,6 +141,11 @@ void ExplainRecovery(Context& context, const NodeStatuses& nodes, const Recovery
                                  RulesOf(kind).after_recovery));
     }
   }
+  if (!recovery.unexamined.empty()) {
+    context.Remark(fmt::format(
+        "Not examined, and possibly lost: {}. Nodes up to 0.3.0 recover no hidden keyspace.",
+        fmt::join(recovery.unexamined, ", ")));
+  }
   if (!Acts(recovery) && recovery.losses.empty()) {
     context.Remark("Nothing has lost its majority.");
   } else if (Acts(recovery) && !dry_run) {

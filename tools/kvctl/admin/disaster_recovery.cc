@@ -101,6 +101,11 @@ class DisasterRecovery {
            std::ranges::find(nodes_.state.nodes, node, &client::Node::id)->removed;
   }
 
+  [[nodiscard]] bool HasUserData(const client::KeyspaceInfo& keyspace) const {
+    const auto hidden = nodes_.hidden.find(keyspace.name);
+    return hidden == nodes_.hidden.end() || RulesOf(hidden->second).has_user_data;
+  }
+
   // Call it only where the removal brings something back: the nodes may just be rebooting.
   void MarkForRemoval(const client::Partition& lost) {
     for (const uint64_t node : SilentNodesOf(lost)) {
@@ -143,7 +148,8 @@ class DisasterRecovery {
     }
     for (const client::Partition& partition : keyspace.partitions) {
       const size_t silent = SilentOwnersOf(partition);
-      if (2 * silent >= partition.replicas.size() && silent < partition.replicas.size()) {
+      if (2 * silent >= partition.replicas.size() && silent < partition.replicas.size() &&
+          HasUserData(keyspace)) {
         MarkForRemoval(partition);
       }
     }
@@ -153,6 +159,13 @@ class DisasterRecovery {
   bool FindLostGroups(const client::KeyspaceInfo& keyspace) {
     const std::vector<client::Node> answering = NodesThatAnswer(nodes_);
     ReplicaStatuses answers = AskReplicasAwake(link_, answering, keyspace, keyspace.partitions);
+    // It was erased meanwhile, or a node runs a version that lists no hidden keyspace.
+    if (nodes_.hidden.contains(keyspace.name) && std::ranges::any_of(answers, [](const auto& each) {
+          return each.second.reason == client::Reason::kKeyspaceNotFound;
+        })) {
+      plan_.unexamined.push_back(keyspace.name);
+      return true;
+    }
     const auto is_lost = [&](const client::Partition& partition) {
       const std::vector<Contender> contenders = ContendersOf(partition, answers);
       // A sole replica does not lead while it is being recovered.
@@ -182,7 +195,7 @@ class DisasterRecovery {
         if (best == nullptr) {  // a replica of an unfinished move is better than none
           best = BestOf({.replicas = AllReplicas(partition), .coming = {}}, contenders, /*from=*/0);
         }
-        if (best != nullptr) {
+        if (best != nullptr && HasUserData(keyspace)) {
           MarkForRemoval(partition);
         }
         plan_.losses.push_back(

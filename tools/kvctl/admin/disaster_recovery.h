@@ -39,7 +39,8 @@ struct Recovery {
   uint64_t state_from = 0;  // 0: the cluster state needs no recovery
   std::set<uint64_t> to_remove;
   std::vector<Loss> losses;
-  bool may_have_changed = false;  // a step was applied, or may have been
+  std::vector<std::string> unexamined;  // hidden keyspaces of which a node listed no replicas
+  bool may_have_changed = false;        // a step was applied, or may have been
   std::optional<Failure> failure;
 };
 

@@ -132,13 +132,15 @@ ReplicaStatuses AskReplicasAwake(ClusterLink& link, const std::vector<client::No
         idle.push_back(&partition);
       }
     }
-    if (round == kRoundsMax) {
+    if (round == kRoundsMax || idle.empty()) {
       return answers;
     }
     const auto woken = link.WaitForAll<client::Result>(idle.size(), [&](size_t i, auto handler) {
       Wake(link, nodes, keyspace, *idle[i], answers, std::move(handler));
     });
-    if (std::ranges::all_of(woken, [](const client::Result& each) {
+    // A transfer also succeeds if the leader just steps down, so only a read confirms it.
+    if (RealName(keyspace.name) == keyspace.name &&
+        std::ranges::all_of(woken, [](const client::Result& each) {
           return each.ok() || each.reason == client::Reason::kKeyNotFound;
         })) {
       return answers;

@@ -1,0 +1,74 @@
+// Simulated nodes with an operator's terminal, for tests of features that meet.
+#ifndef TESTS_SIM_CLUSTER_OPERATED_NODES_H_
+#define TESTS_SIM_CLUSTER_OPERATED_NODES_H_
+
+#include <gtest/gtest.h>
+
+#include <string>
+#include <vector>
+
+#include "tests/sim/cluster/repartitioning_nodes.h"
+#include "tests/sim/workloads/sim_terminal.h"
+#include "tools/kvctl/admin/health.h"
+
+namespace quorate::sim {
+
+// A second base of fixtures. The first keyspace is that of RepartitioningNodes.
+class OperatedNodes : protected RepartitioningNodes {
+ protected:
+  using RepartitioningNodes::RepartitioningNodes;
+
+  // Returns the first line of `kvctl health`, and its findings.
+  std::string HealthText() {
+    std::string text;
+    terminal_.Run([&text](kvctl::ClusterLink& link) {
+      kvctl::NodeStatuses answers;
+      EXPECT_TRUE(kvctl::AskForHealth(link, &answers).ok());
+      const std::vector<kvctl::Finding> findings = kvctl::FindingsOf(answers);
+      text = kvctl::HealthLine(answers, kvctl::HealthOf(findings));
+      for (const kvctl::Finding& finding : findings) {
+        text += "\n" + finding.text;
+      }
+    });
+    return text;
+  }
+  std::vector<client::ClusterTask> Tasks() {
+    const auto listed = Await<client::ListTasksResult>(
+        [&](auto done) { client_.core().ListTasks({.timeout = kTimeout}, done); });
+    EXPECT_TRUE(listed.ok()) << listed.status;
+    return listed.tasks;
+  }
+  // Sends it once to that machine, or with 0 to whichever node serves it.
+  template <class Request>
+  client::AdminResult<Request> Send(const Request& request, uint32_t machine = 0) {
+    return Await<client::AdminResult<Request>>([&](auto done) {
+      client_.core().CallAdmin(
+          machine == 0 ? "" : SimCluster::AddressOf(machine), request, {.timeout = kTimeout},
+          client::Handler<client::AdminResult<Request>>(done),
+          [](auto response, auto& result) { result.response = std::move(response); });
+    });
+  }
+  void ReplaceNodesAfter(Duration silence) {
+    kv::v1::ChangeSettingsRequest request;
+    request.mutable_settings()->set_replace_after_ms(
+        static_cast<uint64_t>(silence / std::chrono::milliseconds(1)));
+    ASSERT_TRUE(Send(request).ok());
+  }
+  // Adds 1 to `key` in the first keyspace, and to `other_key` in `other`.
+  client::TransactionResult AddToBoth(const std::string& key, const std::string& other,
+                                      const std::string& other_key,
+                                      const client::TransactionOptions& options) {
+    constexpr auto kIncrement = client::BatchOperation::Kind::kIncrement;
+    return Await<client::TransactionResult>([&](auto done) {
+      client_.core().Transact({{kExpiring, {.kind = kIncrement, .key = key, .delta = 1}},
+                               {other, {.kind = kIncrement, .key = other_key, .delta = 1}}},
+                              options, done);
+    });
+  }
+
+  SimTerminal terminal_{&scheduler_, &network_, &cluster_};
+};
+
+}  // namespace quorate::sim
+
+#endif  // TESTS_SIM_CLUSTER_OPERATED_NODES_H_
