@@ -3,5 +3,5 @@ quorate_library(quorate_exchange
   DEPENDS quorate_cluster)
 
 quorate_test(exchange_test ONE_THREAD
-  SOURCES peer_rpc_test.cc pending_rpcs_test.cc replica_reader_test.cc
+  SOURCES peer_rpc_test.cc pending_rpcs_test.cc replay_window_test.cc replica_reader_test.cc
   DEPENDS quorate_exchange quorate_runtime_testing)

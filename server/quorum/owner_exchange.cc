@@ -76,8 +76,8 @@ void OwnerExchange::AskPage(const QuorumPartition& partition, const QuorumPartit
 
 void OwnerExchange::OnEnvelope(Envelope envelope) {
   rpc_.Receive(std::move(envelope), [this](OwnerRequest&& request, auto&& reply) {
-    if (request.has_sibling_write() &&
-        IsDuplicate(NodeId(reply.received.from_node()), reply.number)) {
+    if ((request.has_merge() || request.has_sibling_write()) &&
+        IsDuplicate(reply.received, reply.number)) {
       return;
     }
     const MonotonicTime deadline = rpc_.DeadlineOf(request);
@@ -85,17 +85,14 @@ void OwnerExchange::OnEnvelope(Envelope envelope) {
   });
 }
 
-bool OwnerExchange::IsDuplicate(NodeId from_node, uint64_t number) {
+bool OwnerExchange::IsDuplicate(const Envelope& received, uint64_t number) {
   const MutexLock lock(&mutex_);
-  if (!seen_.emplace(from_node, number).second) {
-    return true;
+  Sender& sender = senders_[NodeId(received.from_node())];
+  // The sender has restarted. The messenger drops what its earlier processes have sent.
+  if (std::exchange(sender.nonce, received.nonce()) != received.nonce()) {
+    sender.seen = {};
   }
-  seen_in_order_.emplace_back(from_node, number);
-  if (seen_in_order_.size() > kSeenMax) {
-    seen_.erase(seen_in_order_.front());
-    seen_in_order_.pop_front();
-  }
-  return false;
+  return !sender.seen.IsNew(number - sender.nonce);
 }
 
 bool OwnerExchange::IsPlacedHere(const Target& target) const {

@@ -3,9 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <deque>
-#include <set>
-#include <utility>
+#include <map>
 
 #include "common/mutex.h"
 #include "internal/v1/peer.pb.h"
@@ -13,6 +11,7 @@
 #include "server/exchange/note_exchange.h"
 #include "server/exchange/page_exchange.h"
 #include "server/exchange/peer_rpc.h"
+#include "server/exchange/replay_window.h"
 #include "server/quorum/conflict_log.h"
 #include "server/quorum/hint_store.h"
 #include "server/quorum/quorum_partition.h"
@@ -58,9 +57,9 @@ class OwnerExchange : public EnvelopeReceiver {
 
   void Serve(internal::v1::OwnerRequest request, MonotonicTime deadline,
              absl::AnyInvocable<void(internal::v1::OwnerAnswer)> done);
-  // Detects a duplicated message. Only sibling writes need this: one that was refused here has gone
-  // to another owner, so its duplicate must not be accepted.
-  [[nodiscard]] bool IsDuplicate(NodeId from_node, uint64_t number);
+  // Detects a duplicated message. Writes need this: one that was refused here may have ended as not
+  // done, or gone to another owner, so its duplicate must not be accepted later.
+  [[nodiscard]] bool IsDuplicate(const internal::v1::Envelope& received, uint64_t number);
   // The fields of a request that the placement check needs.
   struct Target {
     uint64_t group = 0;
@@ -88,12 +87,12 @@ class OwnerExchange : public EnvelopeReceiver {
   // Incoming requests that wait for a write to be stored. The write continues after they time out.
   PendingRpcs<internal::v1::OwnerAnswer> waiting_;
 
-  // Duplicate detection remembers this many sibling writes.
-  static constexpr size_t kSeenMax = 10'000;
-  using CallId = std::pair<NodeId, uint64_t /*number*/>;
+  struct Sender {
+    uint64_t nonce = 0;
+    ReplayWindow seen;
+  };
   Mutex mutex_;
-  std::set<CallId> seen_ ABSL_GUARDED_BY(mutex_);
-  std::deque<CallId> seen_in_order_ ABSL_GUARDED_BY(mutex_);
+  std::map<NodeId, Sender> senders_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace quorate

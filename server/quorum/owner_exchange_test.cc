@@ -161,5 +161,18 @@ TEST_F(OwnerExchangeTest, WhatNobodyWaitsForTakesNoPlaceFromOthers) {
   EXPECT_THAT(network_.sent, SizeIs(1)) << "who asks in time is told";
 }
 
+// The coordinator has told its client that the write was not done.
+TEST_F(OwnerExchangeTest, ADuplicateOfARefusedWriteIsNotStoredLater) {
+  OwnerRequest ahead = Merge(StampFromMicros(clock_.WallNow() + 5'000'000));
+  ahead.set_fresh_stamp(true);
+  AskAsNode2(ahead, 1);
+  ASSERT_THAT(network_.sent, SizeIs(1));
+  clock_.RunFor(seconds(5));
+  AskAsNode2(ahead, 1);
+  EXPECT_THAT(host_.written, IsEmpty());
+  AskAsNode2(ahead, 2);
+  EXPECT_THAT(host_.written, SizeIs(1)) << "a new request is served";
+}
+
 }  // namespace
 }  // namespace quorate

@@ -212,7 +212,7 @@ bool PageRead::AreEnough(const std::vector<Answered>& answers, size_t needed) {
   };
   // A stand-in has only recent writes, so its answer cannot replace that of a reachable owner.
   const bool owner_is_open = std::any_of(answers.begin(), answers.end(), [](const Answered& each) {
-    return (!each.silent || each.is_late) && !each.page && !each.owner.stands_in;
+    return (!each.silent || each.may_answer_later) && !each.page && !each.owner.stands_in;
   });
   return count(owner_is_open) >= needed;
 }
@@ -231,8 +231,7 @@ void PageRead::OnPage(uint64_t round, size_t owner, absl::StatusOr<PageAnswer> p
       answers_[owner].page = *std::move(page);
     } else {
       answers_[owner].silent = true;
-      answers_[owner].is_late = absl::IsDeadlineExceeded(page.status()) &&
-                                context_->owners->SeemsAlive(answers_[owner].owner.node);
+      answers_[owner].may_answer_later = context_->owners->SeemsAlive(answers_[owner].owner.node);
     }
     if (AreEnough(answers_, partition_.read_quorum)) {
       ++round_;  // later answers are too late

@@ -42,7 +42,7 @@ class PageRead : public std::enable_shared_from_this<PageRead> {
   struct Answered {
     QuorumPartition::Owner owner;  // or its stand-in
     bool silent = false;
-    bool is_late = false;  // it has not answered in time, though its node seems alive
+    bool may_answer_later = false;  // it has refused or timed out, but its node seems alive
     std::optional<PageAnswer> page{};
   };
 

@@ -179,6 +179,22 @@ TEST_F(PageReadTest, WhoStandsInSparesNoOwnerThatIsThere) {
   EXPECT_EQ(page->entries.size(), 1U);
 }
 
+TEST_F(PageReadTest, StandInsDoNotReplaceAnOwnerThatIsBusy) {
+  partition_.sloppy = true;
+  stand_ins_ = {NodeId(4), NodeId(5)};
+  down_ = {NodeId(1), NodeId(2)};
+  pages_[NodeId(3)] = Page({{"a", "1", "x"}});
+  int refusals = 3;
+  context_.ask_page = [&](const QuorumPartition&, const QuorumPartition::Owner& owner,
+                          const PageQuery&, MonotonicTime, Callback<PageAnswer> done) {
+    !owner.stands_in&& refusals-- > 0 ? done(absl::UnavailableError("busy"))
+                                      : done(pages_[owner.node]);
+  };
+  const auto page = Read();
+  ASSERT_TRUE(page.ok()) << page.status();
+  EXPECT_EQ(page->entries.size(), 1U);
+}
+
 // A get of the key says that, too.
 TEST_F(PageReadTest, ARecordOfSiblingsThatCannotBeReadIsNoMissingKey) {
   partition_.siblings = true;

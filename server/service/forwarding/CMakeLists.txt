@@ -4,5 +4,5 @@ quorate_library(quorate_forwarding
   DEPENDS quorate_service)
 
 quorate_test(forwarding_test ONE_THREAD
-  SOURCES forwarding_service_test.cc leader_search_test.cc replay_window_test.cc
+  SOURCES forwarding_service_test.cc leader_search_test.cc
   DEPENDS quorate_forwarding quorate_runtime_testing)

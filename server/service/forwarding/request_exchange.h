@@ -15,10 +15,10 @@
 #include "server/cluster/peers/liveness.h"
 #include "server/cluster/state/cluster_view.h"
 #include "server/exchange/peer_rpc.h"
+#include "server/exchange/replay_window.h"
 #include "server/runtime/metrics.h"
 #include "server/service/admission.h"
 #include "server/service/forwarding/forwarding_client.h"
-#include "server/service/forwarding/replay_window.h"
 
 namespace quorate {
 

@@ -1,4 +1,4 @@
-#include "server/service/forwarding/replay_window.h"
+#include "server/exchange/replay_window.h"
 
 #include <cstdint>
 #include <set>

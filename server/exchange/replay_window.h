@@ -1,5 +1,5 @@
-#ifndef SERVER_SERVICE_FORWARDING_REPLAY_WINDOW_H_
-#define SERVER_SERVICE_FORWARDING_REPLAY_WINDOW_H_
+#ifndef SERVER_EXCHANGE_REPLAY_WINDOW_H_
+#define SERVER_EXCHANGE_REPLAY_WINDOW_H_
 
 #include <algorithm>
 #include <bitset>
@@ -35,4 +35,4 @@ class ReplayWindow {
 
 }  // namespace quorate
 
-#endif  // SERVER_SERVICE_FORWARDING_REPLAY_WINDOW_H_
+#endif  // SERVER_EXCHANGE_REPLAY_WINDOW_H_
