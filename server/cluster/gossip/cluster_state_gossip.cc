@@ -29,7 +29,8 @@ void ClusterStateGossip::SendHeartbeats(const ClusterView* view,
   heartbeat->mutable_disk()->set_total_bytes(disk.total_bytes);
   heartbeat->mutable_disk()->set_free_bytes(disk.free_bytes);
   heartbeat->mutable_disk()->set_failed(disk.failed);
-  if (PeerRoutes* const routes = parts_.messenger->routes()) {
+  PeerRoutes* const routes = parts_.messenger->routes();
+  if (routes != nullptr) {
     for (const NodeId heard : routes->Renew(parts_.own->id())) {
       heartbeat->add_hears(heard.value());
     }
@@ -47,12 +48,15 @@ void ClusterStateGossip::SendHeartbeats(const ClusterView* view,
         heartbeat->mutable_quiet()->set_groups(led.groups);
         heartbeat->mutable_quiet()->set_sum(led.sum);
         heartbeat->set_link_is_slow(parts_.messenger->LinkStateOf(node_id).slow);
+        heartbeat->mutable_padding()->resize(
+            routes == nullptr ? 0 : routes->PaddingFor(parts_.own->id(), node_id));
         parts_.messenger->Send(node_id, envelope);
       }
     }
   }
   heartbeat->clear_quiet();
   heartbeat->clear_link_is_slow();
+  heartbeat->clear_padding();
   for (const std::string& address : addresses) {
     parts_.messenger->SendTo(address, envelope);
   }

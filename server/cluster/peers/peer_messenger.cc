@@ -20,7 +20,8 @@ namespace {
 using internal::v1::Envelope;
 
 constexpr size_t kLoggedSendersMax = 1000;
-constexpr size_t kRelayQueueBytesMax = size_t{16} << 20;
+// Half of the queue at which a node refuses to forward its own requests (request_exchange.h).
+constexpr size_t kRelayQueueBytesMax = size_t{8} << 20;
 
 bool IsAboutJoining(const Envelope& envelope) {
   switch (envelope.control_case()) {

@@ -28,7 +28,11 @@ class FakeNetwork final : public PeerNetwork {
     Send(address, std::move(bytes));
   }
   void SetReceiver(Receiver receiver) override { receive = std::move(receiver); }
+  [[nodiscard]] LinkState LinkStateOf(const std::string& /*address*/) const override {
+    return link;
+  }
 
+  LinkState link;
   std::vector<std::pair<std::string, std::string>> sent;
   std::vector<PeerConnection> connections;
   Receiver receive;
@@ -268,6 +272,25 @@ TEST_F(PeerMessengerTest, AnyBytesAreSafe) {
   }
   EXPECT_GT(messenger_.dropped(), 1000u);
   EXPECT_EQ(messenger_.damaged(), 20000u) << "those without a checksum of their own";
+}
+
+TEST_F(PeerMessengerTest, ARelayWithALongQueuePassesOnOnlyControlMessages) {
+  Receive(FromPeer());
+  const auto passes_on = [this](PeerConnection connection) {
+    Envelope envelope = FromPeer();
+    envelope.set_from_node(3);
+    envelope.set_from_address("third");
+    envelope.mutable_relayed()->set_to_node(2);
+    envelope.mutable_relayed()->set_connection(static_cast<uint32_t>(connection));
+    network_.sent.clear();
+    Receive(envelope);
+    return network_.sent.size() == 1 && network_.sent[0].first == "peer";
+  };
+  network_.link.queued_bytes = size_t{8} << 20;
+  EXPECT_TRUE(passes_on(PeerConnection::kMain));
+  ++network_.link.queued_bytes;
+  EXPECT_FALSE(passes_on(PeerConnection::kMain));
+  EXPECT_TRUE(passes_on(PeerConnection::kControl));
 }
 
 }  // namespace

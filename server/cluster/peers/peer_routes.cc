@@ -89,4 +89,13 @@ NodeId PeerRoutes::LastingRelayTo(NodeId peer) const {
                                                                              : found->second.relay;
 }
 
+size_t PeerRoutes::PaddingFor(NodeId self, NodeId peer) const {
+  constexpr size_t kEthernetMtuBytes = 1500;
+  constexpr uint64_t kPaddedEveryRounds = 8;
+  const MonotonicTime now = clock_->Now();
+  const MutexLock lock(&mutex_);
+  const bool is_due = rounds_ % kPaddedEveryRounds == 0 || !Hears(peer, self, now);
+  return is_due && silence_ != Duration::zero() ? kEthernetMtuBytes : 0;
+}
+
 }  // namespace quorate

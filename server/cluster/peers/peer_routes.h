@@ -37,6 +37,9 @@ class PeerRoutes {
   [[nodiscard]] NodeId HeartbeatRelayTo(NodeId self, NodeId peer) const;
   // As RelayTo, but zero until the route has lasted. Each start of a node makes one for a moment.
   [[nodiscard]] NodeId LastingRelayTo(NodeId peer) const;
+  // Returns the bytes to add to this round's heartbeat. A link with a wrong MTU passes heartbeats
+  // but no data, so some fill a packet. That stalls their connection too, and from then on all do.
+  [[nodiscard]] size_t PaddingFor(NodeId self, NodeId peer) const;
 
  private:
   struct Peer {

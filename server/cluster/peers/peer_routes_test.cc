@@ -71,5 +71,20 @@ TEST_F(PeerRoutesTest, HeartbeatsForASilentPeerTryEachNodeThatHearsIt) {
   EXPECT_EQ(routes_.RelayTo(kPeer), NodeId());
 }
 
+TEST_F(PeerRoutesTest, FewHeartbeatsFillAPacketUntilThePeerMissesThem) {
+  const auto padded_of_sixteen = [this] {
+    int padded = 0;
+    for (int round = 0; round < 16; ++round) {
+      EXPECT_EQ(routes_.Renew(kSelf).size(), 1);
+      padded += routes_.PaddingFor(kSelf, kPeer) >= 1500 ? 1 : 0;
+    }
+    return padded;
+  };
+  Report(kPeer, {kSelf});
+  EXPECT_EQ(padded_of_sixteen(), 2);
+  Report(kPeer, {kThird});
+  EXPECT_EQ(padded_of_sixteen(), 16);
+}
+
 }  // namespace
 }  // namespace quorate
