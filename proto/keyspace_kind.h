@@ -1,6 +1,7 @@
 // The kinds of keyspaces, and the rules of each: who sees it, who writes it, what a recovery does
 // with it and when it is erased. Other code asks this file, and does not test the fields of
-// kv.v1.Keyspace that tell the kinds apart. KeyspaceEraser proposes every erasure.
+// kv.v1.Keyspace that tell the kinds apart. KeyspaceEraser proposes the erasures, except those
+// that are part of a step of a copy.
 //
 // All kinds are placed, moved, repaired and recovered alike, and `kvctl health` counts them all.
 // All but the first are hidden under the name NAME~ID. Clients can neither list nor use them. An

@@ -16,8 +16,10 @@ namespace {
 
 using kv::v1::Keyspace;
 
-// Purging is no help to a disk unless it adds a tenth to the free space.
+// Purging is no help to a disk unless it adds a tenth to the free space, and frees a thousandth of
+// the disk. On a full disk, a single key would pass the first test.
 constexpr uint64_t kFreeBytesPerKeptByteMax = 10;
+constexpr uint64_t kDiskBytesPerKeptByteMax = 1000;
 
 bool HasNodeToMoveTo(const ClusterView& view, const NodeConditions& nodes,
                      const DiskCapacities& disks, const kv::v1::PartitionPlacement& placement) {
@@ -55,7 +57,9 @@ std::set<NodeId> CrowdedNodes(const ClusterView& view, const NodeConditions& nod
   for (const auto& [node, bytes] : kept_bytes) {
     const ReportedDisk& disk = nodes.ObservationOf(node).disk;
     const bool is_full = disk.free_bytes < disk.total_bytes / 100 * (100 - kDiskPercentMax);
-    if ((is_full || drain_lacks_space) && disk.total_bytes != 0 &&
+    // A store that has failed erases nothing.
+    if ((is_full || drain_lacks_space) && disk.total_bytes != 0 && !disk.failed &&
+        bytes * kDiskBytesPerKeptByteMax > disk.total_bytes &&
         bytes * kFreeBytesPerKeptByteMax > disk.free_bytes) {
       crowded.insert(node);
     }
@@ -63,27 +67,38 @@ std::set<NodeId> CrowdedNodes(const ClusterView& view, const NodeConditions& nod
   return crowded;
 }
 
+// Returns whether a keyspace that is not kept needs at least as many nodes.
+bool AnotherNeedsAsManyNodes(const ClusterView& view, const Keyspace& kept) {
+  return std::ranges::any_of(view.state().keyspaces(), [&kept](const Keyspace& other) {
+    return !IsKept(other) && other.policy().replicas() >= kept.policy().replicas();
+  });
+}
+
 std::string WhyPlacementEndsIt(const ClusterView& view, const NodeConditions& nodes,
                                const DiskCapacities& disks, const Keyspace& keyspace,
                                const std::set<NodeId>& crowded) {
+  const bool has_user_data = RulesOf(keyspace).has_user_data;
   for (const kv::v1::PartitionPlacement& placement : keyspace.partitions()) {
     int left = 0;
+    bool holds_up_a_node = false;
     for (const kv::v1::ReplicaRef& replica : placement.replicas()) {
       const kv::v1::Node& node = view.node(NodeId(replica.node_id()))->node();
       if (crowded.contains(NodeId(node.node_id()))) {
         return fmt::format("node {} needs the disk space", node.node_id());
       }
-      // The replicas of a dead node wait for a new one, as those of any keyspace do.
-      if (node.drained() && nodes.ObservationOf(replica).alive &&
-          !HasNodeToMoveTo(view, nodes, disks, placement)) {
+      // The replicas of a dead node wait for a new one if the cluster needs that anyway.
+      if (node.drained() && !node.removed() && !HasNodeToMoveTo(view, nodes, disks, placement) &&
+          (nodes.ObservationOf(replica).alive || !AnotherNeedsAsManyNodes(view, keyspace))) {
         return fmt::format("no node can take its replica from node {}", node.node_id());
       }
       const bool is_given_up = nodes.IsDrained(replica) && nodes.ObservationOf(replica).IsLost();
       left += node.removed() || is_given_up ? 0 : 1;
+      holds_up_a_node = holds_up_a_node || (is_given_up && !node.removed());
     }
-    // One replica is enough to recover a user's data from.
-    const bool needs_majority = !IsQuorum(keyspace) && !RulesOf(keyspace).has_user_data;
-    if (needs_majority ? 2 * left <= placement.replicas_size() : left == 0) {
+    // A user's data can be recovered from one replica. If a partition has none, its nodes are
+    // removed and it begins empty, which saves the other partitions.
+    const bool is_lost = IsQuorum(keyspace) ? left == 0 : 2 * left <= placement.replicas_size();
+    if (has_user_data ? left == 0 && holds_up_a_node : is_lost) {
       return fmt::format("partition {} has lost too many replicas", placement.partition());
     }
   }
@@ -134,7 +149,8 @@ std::optional<EarlyPurge> NextEarlyPurge(const ClusterView& view, const NodeObse
   }
   NodeObservations all_back = observed;
   for (auto& [node, seen] : all_back) {
-    seen.gone = seen.replaced = seen.disk.failed = false;
+    seen.gone = seen.replaced = false;
+    seen.disk = seen.disk.failed ? ReportedDisk() : seen.disk;
   }
   purge->rests_on_silence = true;
   return FirstInTheWay(view, all_back, stored_bytes).value_or(*purge);

@@ -48,6 +48,15 @@ TEST_F(EarlyPurgeTest, OnlyForAFullDiskThatWouldGain) {
   EXPECT_EQ(Why(), "node 1 needs the disk space");
 }
 
+TEST_F(EarlyPurgeTest, NotForAFewBytesNorForAStoreThatHasFailed) {
+  SetSizes(/*free_gigabytes=*/0, /*kept_gigabytes=*/1);
+  EXPECT_EQ(Why(), "node 1 needs the disk space");
+  Sight(1).disk.failed = true;
+  EXPECT_EQ(Why(), "");
+  Sight(1).disk = {.total_bytes = 1000 * kGigabyte};
+  EXPECT_EQ(Why(), "");
+}
+
 TEST_F(EarlyPurgeTest, ForADrainThatLacksSpace) {
   SetSizes(/*free_gigabytes=*/25, /*kept_gigabytes=*/50);
   Drain(3);
@@ -56,11 +65,30 @@ TEST_F(EarlyPurgeTest, ForADrainThatLacksSpace) {
   EXPECT_EQ(Why(), "node 1 needs the disk space");
 }
 
-TEST_F(EarlyPurgeTest, WhenItHasLostAMajority) {
+TEST_F(EarlyPurgeTest, FormerPartitionsThatHaveLostAMajority) {
+  state_.mutable_keyspaces(0)->set_copy_of(7);
   Drain(2, /*remove=*/true);
   EXPECT_EQ(Why(), "");
   Drain(3, /*remove=*/true);
   EXPECT_EQ(Why(), "partition 0 has lost too many replicas");
+}
+
+TEST_F(EarlyPurgeTest, NeverAUsersDataBecauseItsNodesWereRemoved) {
+  for (const uint64_t node : {2, 3, 1}) {
+    Lose(node);
+    Drain(node, /*remove=*/true);
+    EXPECT_EQ(Why(), "") << node;
+  }
+}
+
+TEST_F(EarlyPurgeTest, ForTheDrainOfADeadNodeUnlessANewNodeIsNeededAnyway) {
+  Lose(3);
+  Drain(3);
+  Drain(4);
+  Drain(5);
+  EXPECT_EQ(Why(), "no node can take its replica from node 3");
+  state_.add_keyspaces()->mutable_policy()->set_replicas(3);
+  EXPECT_EQ(Why(), "");
 }
 
 TEST_F(EarlyPurgeTest, WhenItHoldsUpTheReplacementOfDeadNodes) {
@@ -70,6 +98,8 @@ TEST_F(EarlyPurgeTest, WhenItHoldsUpTheReplacementOfDeadNodes) {
   Sight(2).replaced = true;
   EXPECT_EQ(Why(), "");
   Drain(3);
+  EXPECT_EQ(Why(), "") << "it can be recovered from node 1";
+  Sight(1) = Sight(2);
   EXPECT_EQ(Why(), "partition 0 has lost too many replicas, if they stay away");
   Sight(3) = {.alive = true};
   EXPECT_EQ(Why(), "");

@@ -1,4 +1,4 @@
-// Every proposal to erase a hidden keyspace comes from here. proto/keyspace_kind.h has the rules.
+// Every EraseKeyspaces command comes from here. proto/keyspace_kind.h has the rules.
 #ifndef SERVER_SERVICE_TRANSACTIONS_KEYSPACE_ERASER_H_
 #define SERVER_SERVICE_TRANSACTIONS_KEYSPACE_ERASER_H_
 

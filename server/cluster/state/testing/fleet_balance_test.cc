@@ -280,14 +280,26 @@ TEST_F(SixNodesTest, AFailedStoreIsReplacedToo) {
   EXPECT_EQ(HeldBy(3), 0);
 }
 
-TEST_F(SixNodesTest, RepairNeverLowersTheNumberOfVoters) {
+TEST_F(SixNodesTest, RepairLowersTheNumberOfVotersOnlyFromFiveToThree) {
   SetLife(1, NodeLife::kGone);
   Settle();
+  EXPECT_EQ(fleet.state().meta_replicas_size(), 5);
   SetLife(2, NodeLife::kGone);
   Settle();
   EXPECT_EQ(HeldBy(1) + HeldBy(2), 0);
-  EXPECT_EQ(fleet.state().meta_replicas_size(), 5);
+  EXPECT_EQ(fleet.state().meta_replicas_size(), 3);
   EXPECT_EQ(ReplicaOn(NodeId(1), fleet.state().meta_replicas()), nullptr);
+  EXPECT_EQ(ReplicaOn(NodeId(2), fleet.state().meta_replicas()), nullptr);
+}
+
+TEST(FleetBalanceTest, RepairLeavesThreeNodesTheirThreeVoters) {
+  TimedFleet timed;
+  timed.Join(3);
+  timed.Set(true, minutes(5));
+  timed.Settle();
+  timed.SetLife(3, NodeLife::kGone);
+  timed.Pass(minutes(20));
+  EXPECT_EQ(timed.fleet.state().meta_replicas_size(), 3);
 }
 
 TEST_F(SixNodesTest, WithOverAThirdSilentAnOperatorDecides) {
