@@ -56,6 +56,9 @@ NodeReadiness Readiness::Get() const {
          .fix = "wipe its data directory and start it: it joins as a new node"});
     return readiness;
   }
+  if (!readiness.ready()) {
+    return readiness;  // its replicas lack leaders because of the store, not the network
+  }
   const auto diverged = parts_.meta == nullptr ? std::nullopt : parts_.meta->Divergence();
   for (const auto& cause : {diverged, WaitingFor(**view), LostContact()}) {
     if (cause) {

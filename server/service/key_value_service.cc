@@ -6,7 +6,6 @@
 #include "common/routing_key.h"
 #include "fmt/format.h"
 #include "proto/error_detail.h"
-#include "server/cluster/peers/liveness.h"
 #include "server/cluster/state/cluster_state.h"
 #include "server/cluster/state/keyspace_policy.h"
 #include "server/cluster/state/replica_specs.h"
@@ -139,15 +138,8 @@ absl::StatusOr<NodeKeyValueService::Admitted> NodeKeyValueService::Admit(
   }
   admitted.view = *std::move(view);
   const auto keyspace = KeyspaceOfRequest(*admitted.view, header);
-  if (ReasonOf(keyspace.status()) == kv::v1::REASON_KEYSPACE_NOT_FOUND &&
-      context_->liveness != nullptr && context_->liveness->AnyIsAheadOf(admitted.view->epoch())) {
-    return MakeError(kv::v1::REASON_TOO_STALE, kv::v1::OUTCOME_NOT_DONE,
-                     fmt::format("this node knows no keyspace {}, but its cluster state is not the "
-                                 "newest",
-                                 header.keyspace()));
-  }
   if (!keyspace.ok()) {
-    return keyspace.status();
+    return context_->UnlessStale(keyspace.status(), *admitted.view);
   }
   admitted.keyspace = *keyspace;
   if (absl::Status status = CheckEras(header.session_token(), **keyspace); !status.ok()) {
@@ -403,7 +395,7 @@ void NodeKeyValueService::Handle(const CallContext& call, const kv::v1::Transact
   const absl::Status known = FirstError({CheckAllKnown(request), view.status()});
   auto plan = known.ok() ? PlanTransaction(**view, request) : known;
   if (!plan.ok()) {
-    reply(plan.status());
+    reply(known.ok() ? context_->UnlessStale(plan.status(), **view) : known);
     return;
   }
   kv::v1::RequestHeader header = request.header();

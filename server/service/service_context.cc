@@ -1,8 +1,11 @@
 #include "server/service/service_context.h"
 
 #include <algorithm>
+#include <string>
 #include <utility>
 
+#include "proto/error_detail.h"
+#include "server/cluster/peers/liveness.h"
 #include "server/exchange/request_sampler.h"
 
 namespace quorate {
@@ -14,6 +17,16 @@ void ServiceContext::Write(const kv::v1::Keyspace& keyspace, GroupId group,
     sampler->DrawEntry(keyspace.name(), group, &options, &done);
   }
   host->Write(group, std::move(command), options, std::move(done));
+}
+
+absl::Status ServiceContext::UnlessStale(absl::Status error, const ClusterView& used) const {
+  if (ReasonOf(error) != kv::v1::REASON_KEYSPACE_NOT_FOUND || liveness == nullptr ||
+      !liveness->AnyIsAheadOf(used.epoch())) {
+    return error;
+  }
+  return MakeError(
+      kv::v1::REASON_TOO_STALE, kv::v1::OUTCOME_NOT_DONE,
+      std::string(error.message()) + " on this node, whose cluster state is not the newest");
 }
 
 uint64_t ServiceContext::ClusterTimeMicros() const {

@@ -47,6 +47,8 @@ struct ServiceContext {
   // Calls ReplicaHost::Write with a client's write, which may be sampled.
   void Write(const kv::v1::Keyspace& keyspace, GroupId group, internal::v1::Command command,
              CallOptions options, Callback<WriteAnswer> done) const;
+  // Returns `error`, but TOO_STALE in place of a KEYSPACE_NOT_FOUND that rests on an outdated view.
+  [[nodiscard]] absl::Status UnlessStale(absl::Status error, const ClusterView& used) const;
   // Returns the time for request ids. It is never 0, which would make an id look infinitely old.
   [[nodiscard]] uint64_t ClusterTimeMicros() const;
 };

@@ -76,7 +76,7 @@ absl::StatusOr<uint64_t> NodeWatchService::Open(const kv::v1::WatchRequest& requ
   const ClusterView& view = **served;
   const auto keyspace = KeyspaceOfRequest(view, request.header());
   if (!keyspace.ok()) {
-    return keyspace.status();
+    return context_->UnlessStale(keyspace.status(), view);
   }
   if (absl::Status status = RequireWatches(view, **keyspace); !status.ok()) {
     return status;

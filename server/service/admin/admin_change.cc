@@ -5,6 +5,7 @@
 
 #include "fmt/format.h"
 #include "proto/error_detail.h"
+#include "server/cluster/peers/liveness.h"
 #include "server/cluster/state/cluster_state.h"
 #include "server/cluster/state/state_lookup.h"
 #include "server/service/routing.h"
@@ -173,8 +174,10 @@ absl::StatusOr<AdminChanges::View> AdminChanges::ViewOfLeader() const {
   const NodeId leader = meta_->leader();
   kv::v1::ErrorDetail detail;
   detail.set_outcome(kv::v1::OUTCOME_NOT_DONE);
-  // An isolated former leader still has itself as its leader hint.
-  if (leader.IsZero() || leader == (*view)->self()) {
+  // An isolated former leader still has itself as its leader hint, and the hint outlives a leader
+  // that has no successor.
+  if (leader.IsZero() || leader == (*view)->self() ||
+      (context_->liveness != nullptr && !context_->liveness->SeemsAlive(leader))) {
     detail.set_reason(kv::v1::REASON_NO_LEADER);
     return MakeError(detail, "the meta group has no leader that this node knows of");
   }

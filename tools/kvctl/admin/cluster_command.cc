@@ -119,6 +119,7 @@ void PrintLosses(Context& context, const Recovery& recovery, bool dry_run) {
                 {{"changed", Acts(recovery) && !dry_run},
                  {"state_from_node", recovery.state_from == 0 ? Json() : Json(recovery.state_from)},
                  {"removed_nodes", recovery.to_remove},
+                 {"unexamined_keyspaces", recovery.unexamined},
                  {"partitions", std::move(partitions)}});
 }
 

@@ -24,19 +24,20 @@ uint64_t NodeThatLeadsMeta(const NodeStatuses& answers) {
   return 0;
 }
 
-// Those that do not answer, if the others are no majority.
-std::vector<uint64_t> LostVoters(const NodeStatuses& answers) {
+// Returns the nodes that do not answer or whose stores have failed, if the others are no majority.
+std::vector<uint64_t> LostVoters(const NodeStatuses& answers, const client::Partition& group) {
   // While voters change the group may need a majority of both.
-  for (const auto* voters : {&answers.state.meta.replicas, &answers.state.meta.coming}) {
-    std::vector<uint64_t> silent;
+  for (const auto* voters : {&group.replicas, &group.coming}) {
+    std::vector<uint64_t> lost;
     for (const client::ReplicaRef& voter : *voters) {
-      if (answers.StatusOf(voter.node_id) == nullptr) {
-        silent.push_back(voter.node_id);
+      const client::NodeStatus* const status = answers.StatusOf(voter.node_id);
+      if (status == nullptr || status->store_failed) {
+        lost.push_back(voter.node_id);
       }
     }
-    if (!silent.empty() && 2 * silent.size() >= voters->size()) {
-      std::sort(silent.begin(), silent.end());
-      return silent;
+    if (!lost.empty() && 2 * lost.size() >= voters->size()) {
+      std::sort(lost.begin(), lost.end());
+      return lost;
     }
   }
   return {};
@@ -88,7 +89,7 @@ std::string WhoHoldsWhat(const NodeStatuses& answers) {
 }  // namespace
 
 std::string WhyNoMetaMajority(const NodeStatuses& answers) {
-  const std::vector<uint64_t> lost = LostVoters(answers);
+  const std::vector<uint64_t> lost = LostVoters(answers, answers.state.meta);
   if (lost.empty() || NodeThatLeadsMeta(answers) != 0) {
     return "";
   }
@@ -96,6 +97,18 @@ std::string WhyNoMetaMajority(const NodeStatuses& answers) {
       "the cluster state cannot be changed: its voters have no majority without node {}. Bring "
       "them back, or where they are gone for good see kvctl cluster recover",
       fmt::join(lost, ", "));
+}
+
+std::string WhyAFailedStoreComesFirst(const NodeStatuses& answers, const client::Partition& group) {
+  for (const uint64_t node : LostVoters(answers, group)) {
+    if (answers.StatusOf(node) != nullptr) {
+      return fmt::format(
+          "the store of node {} has failed, and a majority needs it: fix its disk and restart it. "
+          "If its data is lost for good, stop it and repeat this a few seconds later",
+          node);
+    }
+  }
+  return "";
 }
 
 std::vector<std::string> ClusterStateNotes(const NodeStatuses& answers) {
@@ -132,7 +145,10 @@ Survivor ChooseSurvivor(const NodeStatuses& answers, uint64_t requested) {
                 "history to recover from" +
                 WhoHoldsWhat(answers)};
   }
-  if (LostVoters(answers).empty()) {
+  if (std::string why = WhyAFailedStoreComesFirst(answers, answers.state.meta); !why.empty()) {
+    return {.code = kExitRefused, .reason = "STORE_FAILED", .why_not = std::move(why)};
+  }
+  if (LostVoters(answers, answers.state.meta).empty()) {
     return {.code = kExitRefused,
             .reason = "NOT_LOST",
             .why_not =

@@ -13,6 +13,9 @@ namespace quorate::kvctl {
 // Explains why the cluster state cannot be changed, and what to do. Returns "" if a node claims to
 // lead the meta group or a majority of its voters answers.
 [[nodiscard]] std::string WhyNoMetaMajority(const NodeStatuses& answers);
+// Returns why the group must not be recovered yet, or "". A running node with a failed store does
+// not vote, but may hold writes that no other node has.
+std::string WhyAFailedStoreComesFirst(const NodeStatuses& answers, const client::Partition& group);
 
 // Returns that explanation, and a note on nodes whose cluster state has diverged.
 [[nodiscard]] std::vector<std::string> ClusterStateNotes(const NodeStatuses& answers);

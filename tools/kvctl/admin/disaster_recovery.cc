@@ -143,6 +143,11 @@ class DisasterRecovery {
   }
 
   bool FindLostMajorities(const client::KeyspaceInfo& keyspace) {
+    for (const client::Partition& partition : keyspace.partitions) {
+      if (std::string why = WhyAFailedStoreComesFirst(nodes_, partition); !why.empty()) {
+        return Refuse(kExitRefused, "STORE_FAILED", std::move(why));
+      }
+    }
     if (keyspace.policy.replication != client::Replication::kQuorum) {
       return FindLostGroups(keyspace);
     }
