@@ -10,6 +10,13 @@
 #include <cstdlib>
 #include <cstring>
 
+#include "google/protobuf/io/coded_stream.h"
+
+// Protobuf declares this function, and leaves its definition to test programs.
+void google::protobuf::internal::MapTestForceDeterministic() {
+  io::CodedOutputStream::SetDefaultSerializationDeterministic();
+}
+
 namespace quorate::sim {
 namespace {
 
@@ -26,6 +33,9 @@ bool AddressesAreFixed() {
 bool AddressesAreDeterministic() { return AddressesAreFixed(); }
 
 bool EnsureDeterministicAddresses(char** argv) {
+  // Protobuf orders a map by its address and the processor's cycle counter. Stored maps would then
+  // compress to other sizes in each run.
+  google::protobuf::internal::MapTestForceDeterministic();
   if (AddressesAreFixed()) {
     return true;
   }

@@ -199,7 +199,7 @@ absl::Status AdviceFollower::Purge(kvctl::ClusterLink& link, const Advice& advic
   kv::v1::PurgeKeyspaceRequest request;
   request.set_name(ArgumentOf("keyspace purge ", advice.text));
   request.set_accept_loss(advice.text.find("--accept-loss") != std::string::npos);
-  if (!nodes_.hidden.contains(request.name())) {
+  if (RealName(request.name()) == request.name()) {
     violations_.push_back("the advice is to purge a keyspace that is not hidden: " + advice.text);
   }
   return link.Call(request).status();

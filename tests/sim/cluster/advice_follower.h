@@ -16,7 +16,7 @@
 
 namespace quorate::sim {
 
-// An operator who reads `kvctl health` and `kvctl tasks` once a second, and runs the commands that
+// An operator who reads `kvctl health` and `kvctl tasks`, and runs the commands that
 // their texts name. Where a text names none, it does what docs/operating/recovery.md says. It
 // accepts a loss only if nodes are gone for good, and notes what the commands said may be lost.
 // It is used between events only.

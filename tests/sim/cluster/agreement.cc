@@ -173,8 +173,11 @@ Agreement FindAgreement(
     }
   }
   for (const uint32_t node : running) {
-    if (cluster->IsRunning(node) && !cluster->node(node)->replica_host()->Transactions().empty()) {
-      agreement.missing = fmt::format("node {} has unfinished transactions", node);
+    if (agreement.missing.empty() && cluster->IsRunning(node)) {
+      for (const auto& [group, records] : cluster->node(node)->replica_host()->Transactions()) {
+        agreement.missing = fmt::format("node {} has {} unfinished transactions in group {}", node,
+                                        records.size(), group.value());
+      }
     }
   }
   if (agreement.missing.empty()) {

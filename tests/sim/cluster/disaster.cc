@@ -158,6 +158,7 @@ class Disaster {
 
   void LoseMachines() {
     SimCluster& cluster = *context_.cluster;
+    cluster.SetFounders(cluster.size());  // so that the --join of new machines names a survivor
     std::vector<uint32_t> left(cluster.size());
     std::iota(left.begin(), left.end(), 1);
     while (left.size() > 1 && lost_.size() < knobs_.machines_lost) {

@@ -123,6 +123,8 @@ absl::Status SetKnobs(const Kinds& kinds, const PlanOptions& options, SeededRand
     }
   }
   if (options.workloads.empty()) {
+    // The slowest disks serve about three workloads. With more, their queues would only grow.
+    knobs->read_delay_us = knobs->read_delay_us * 3 / std::max<size_t>(kinds.size(), 3);
     knobs->advice = 1;
     knobs->machines_lost = Chance(random, 0.25) ? 1 + UniformBelow(random, knobs->nodes - 1) : 0;
     knobs->recover_all = Chance(random, 0.6) ? 1 : 0;

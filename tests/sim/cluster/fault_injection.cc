@@ -227,7 +227,8 @@ bool SimCluster::InjectLinks(const Fault& fault) {
   const bool harms = fault.number > 0 || fault.delay_ms > 0;
   const std::string name = fmt::format("{} {} {}", NameOf(fault.kind), fault.node, fault.other);
   slow_links_.erase(name);
-  if (harms) {
+  if (harms && (fault.kind != FaultKind::kLink || fault.number > 0 ||
+                fault.delay_ms > Trouble::kDistantMsMax)) {
     slow_links_.insert(name);
   }
   switch (fault.kind) {
@@ -384,6 +385,7 @@ bool SimCluster::InjectClock(const Fault& fault, uint32_t node) {
 
 Trouble SimCluster::trouble() {
   Trouble now{.slow = !slow_links_.empty() || !unreadable_disks_.empty() || damage_.node != 0,
+              .distant = links_.delay_max > LinkRule().delay_max,
               .changes = lives_ + counts_.Total() + stalls()};
   const auto passes = [this](uint32_t from, uint32_t to) {
     return network_->CanPass(AddressOf(from), AddressOf(to));
@@ -434,6 +436,7 @@ absl::Status SimCluster::HealAll(const std::set<uint32_t>& dead) {
     machine.Disarm();
     machine.disk().SetExtraLogSync(Duration(0));
     machine.disk().SetSlowness(1);
+    machine.disk().SetReadDelay(Duration(0));
     if (dead.contains(node)) {
       continue;
     }

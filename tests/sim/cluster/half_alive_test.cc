@@ -9,6 +9,7 @@
 #include "proto/error_detail.h"
 #include "tests/sim/cluster/operated_nodes.h"
 #include "tests/sim/cluster/sim_backup.h"
+#include "tools/kvctl/admin/disaster_recovery.h"
 #include "tools/kvctl/backup/backup_writer.h"
 
 namespace quorate::sim {
@@ -65,7 +66,7 @@ TEST_P(CutLinkTest, HealthNamesTheLinkUntilItIsMended) {
 }
 
 TEST_P(CutLinkTest, HealthNamesALinkThatNothingGoesAround) {
-  cluster_.membership().relay_after = Duration::zero();
+  cluster_.SetRelays(false);
   FoundAndCut();
   EXPECT_THAT(HealthText(), AllOf(Not(StartsWith("healthy")), HasSubstr("NO MESSAGES")));
 }
@@ -81,6 +82,7 @@ class FailedStoreTest : public ::testing::Test, protected OperatedNodes {
 
   FailedStoreTest() : OperatedNodes(/*seed=*/70, /*nodes=*/3) {
     FoundWith({.replicas = 3, .partitions = 4});
+    EXPECT_TRUE(Within(30 * kSecond, [this] { return View()->state().meta_replicas_size() == 3; }));
     WriteKeys(kExpiring, 16, "old");
     EXPECT_TRUE(cluster_.Inject({.kind = FaultKind::kIoError, .node = kFailed}).ok());
     WriteKeys(kExpiring, 16, "new");
@@ -133,6 +135,54 @@ TEST_F(FailedStoreTest, NoNodeTakesASnapshotByAnOlderStateThanTheBackups) {
   EXPECT_THAT(std::string(Send(request).status.message()), HasSubstr("has not heard"));
 }
 
+TEST_F(FailedStoreTest, WithASecondNodeDownItsRestartComesBeforeAnyRecovery) {
+  ASSERT_EQ(MachineLeading(kMetaGroup.value()), 1);
+  cluster_.Crash(1, CrashKind::kPowerLoss);
+  scheduler_.RunFor(20 * kSecond);
+  EXPECT_THAT(HealthText(), HasSubstr("the cluster state cannot be changed"));
+  EXPECT_EQ(cluster_.node(kFailed)->readiness().causes.size(), 1) << "the network is not blamed";
+  kv::v1::DropKeyspaceRequest drop;
+  drop.set_name("later");
+  EXPECT_THAT(std::string(Send(drop, 2).status.message()), HasSubstr("has no leader"));
+  terminal_.Run([this](kvctl::ClusterLink& link) {
+    kvctl::NodeStatuses nodes;
+    ASSERT_TRUE(kvctl::AskNodes(link, &nodes).ok());
+    for (const uint64_t from : {uint64_t{0}, cluster_.node(2)->identity().node_id.value()}) {
+      const auto failure = kvctl::RecoverAll(link, nodes, from, /*dry_run=*/false).failure;
+      EXPECT_EQ(failure ? failure->reason : "", "STORE_FAILED") << from;
+    }
+  });
+  ASSERT_TRUE(cluster_.HealAll(/*dead=*/{1}).ok());
+  scheduler_.RunFor(5 * kSecond);
+  ExpectKeys(kExpiring, 16, "new");
+}
+
+class LaggingNodeTest : public ::testing::Test, protected OperatedNodes {
+ protected:
+  LaggingNodeTest() : OperatedNodes(/*seed=*/73, /*nodes=*/3) {}
+};
+
+// Machine 3 has heard of a newer cluster state, and its disk takes long to store it.
+TEST_F(LaggingNodeTest, ItDoesNotDenyAKeyspaceThatItMayHaveMissed) {
+  FoundWith({.replicas = 3, .partitions = 1});
+  scheduler_.RunFor(5 * kSecond);
+  kv::v1::GetRequest get;
+  get.mutable_header()->set_keyspace("later");
+  get.set_key("k");
+  EXPECT_EQ(ReasonOf(Send(get, 3).status), kv::v1::REASON_KEYSPACE_NOT_FOUND);
+
+  cluster_.machine(3).disk().SetSlowness(1e6);
+  kv::v1::CreateKeyspaceRequest create;
+  create.set_name("later");
+  ASSERT_TRUE(Send(create, 1).ok());
+  scheduler_.RunFor(kSecond);
+  EXPECT_EQ(ReasonOf(Send(get, 3).status), kv::v1::REASON_TOO_STALE);
+  kv::v1::TransactRequest transact;
+  *transact.mutable_header() = get.header();
+  transact.add_operations()->mutable_put()->set_key("k");
+  EXPECT_EQ(ReasonOf(Send(transact, 3).status), kv::v1::REASON_TOO_STALE);
+}
+
 class DeadNodeTest : public ::testing::Test, protected OperatedNodes {
  protected:
   DeadNodeTest() : OperatedNodes(/*seed=*/71, /*nodes=*/5) {}
@@ -155,6 +205,7 @@ TEST_F(DeadNodeTest, AStandInHidesNoKeyThatAnOwnerCouldShow) {
   FoundWith({.replication = client::Replication::kQuorum,
              .replicas = 3,
              .partitions = 1,
+             .read_quorum = client::QuorumSize::kOne,
              .on_partition = client::OnPartition::kSloppy});
   WriteKeys(kExpiring, 4, "v");
   scheduler_.RunFor(kSecond);
@@ -173,7 +224,6 @@ TEST_F(DeadNodeTest, AStandInHidesNoKeyThatAnOwnerCouldShow) {
   kv::v1::GetRequest get;
   get.mutable_header()->set_keyspace(kExpiring);
   get.set_key(KeyOf(0));
-  get.mutable_header()->set_quorum(kv::v1::QUORUM_SIZE_ONE);
   const auto read = Send(get, other);
   EXPECT_EQ(read.response.value(), ValueOf("v", 0)) << read.status;
 

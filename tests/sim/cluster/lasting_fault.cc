@@ -1,6 +1,7 @@
 #include "tests/sim/cluster/lasting_fault.h"
 
 #include "tests/sim/cluster/by_time.h"
+#include "tests/sim/cluster/sim_cluster.h"
 
 namespace quorate::sim {
 namespace {
@@ -17,6 +18,11 @@ LastingFault DrawLasting(std::string_view kind, const FaultMixOptions& options,
   const Fault crash{.kind = FaultKind::kCrash, .node = node, .crash = CrashKind::kProcess};
   const Fault restart{.kind = FaultKind::kRestart, .node = node};
   if (kind == "lasting-crash") {
+    // With distant owners, the nodes that stand in for the dead one may answer first.
+    if (options.nodes > 3 && Chance(*random, 0.6)) {
+      return {{crash, {.kind = FaultKind::kLink, .delay_ms = Trouble::kDistantMsMax}},
+              {restart, {.kind = FaultKind::kLink}}};
+    }
     return {{crash}, {restart}};
   }
   if (kind == "lasting-failure") {

@@ -16,7 +16,9 @@ namespace quorate::sim {
 // A second base of fixtures. The first keyspace is that of RepartitioningNodes.
 class OperatedNodes : protected RepartitioningNodes {
  protected:
-  using RepartitioningNodes::RepartitioningNodes;
+  OperatedNodes(uint64_t seed, uint32_t nodes) : RepartitioningNodes(seed, nodes) {
+    cluster_.SetRelays(true);
+  }
 
   // Returns the first line of `kvctl health`, and its findings.
   std::string HealthText() {

@@ -353,7 +353,9 @@ void RaftObserver::CheckBounds(uint32_t machine) {
   for (const ReplicaStats& replica : figures.replicas) {
     check("writes open in a group", replica.open_writes,
           bounds.pending_writes_max + (has_transactions_ ? TransactionTable::kRecordsMax : 0));
-    check("request rows in a group", replica.request_rows, bounds.request_rows_max);
+    // The newest entry keeps all its rows, which can be more than a lowered limit allows.
+    check("request rows in a group", replica.request_rows,
+          std::max(bounds.request_rows_max, ReplicaHost::Options().request_rows_max));
   }
 }
 

@@ -149,9 +149,7 @@ class Runner {
     if (knobs.open_writes_max > 0) {
       replication.pending_writes_max = knobs.open_writes_max;
     }
-    if (knobs.relay == 0) {
-      cluster_.membership().relay_after = Duration::zero();
-    }
+    cluster_.SetRelays(knobs.relay != 0);
     if (knobs.request_rows_max > 0) {
       replication.request_rows_max = knobs.request_rows_max;
     }

@@ -80,6 +80,8 @@ struct Trouble {
     return !slow && down.size() + failed.size() + cut.size() <= 1;
   }
 
+  static constexpr double kDistantMsMax = 100;
+
   std::set<uint32_t> down{};    // not running, paused, stopping or cut from all others
   std::set<uint32_t> failed{};  // running with a disk that takes no writes
   // Pairs of the other nodes between which one direction or both are cut.
@@ -87,6 +89,8 @@ struct Trouble {
   // Links or disks are slow or unreliable, a disk has lost data, or a link is cut and relays are
   // off. Then no time is promised.
   bool slow = false;
+  // All links delay messages a little, and lose none. No time is promised, but no node seems dead.
+  bool distant = false;
   // Grows with each fault, also with one that leaves the rest as it is.
   uint64_t changes = 0;
 
@@ -164,7 +168,9 @@ class SimCluster {
   [[nodiscard]] uint64_t holes() const;
   // What nodes that start from now on are given.
   ReplicaHost::Options& replication() { return replication_; }
-  MembershipTiming& membership() { return membership_; }
+  void SetRelays(bool on) {
+    membership_.relay_after = on ? MembershipTiming().relay_after : Duration::zero();
+  }
   WatchLimits& watch_limits() { return watch_limits_; }
   // The same: of each of a node's stores. Small by default: more flushes and compactions to crash
   // in, and less to search; where much is written that is most of the work.
@@ -277,7 +283,8 @@ class SimCluster {
                       .keep = std::chrono::seconds(1),
                       .poll_interval = std::chrono::milliseconds(500)};
   ReplicaHost::Options replication_ = NodeOptions().replication;
-  MembershipTiming membership_;
+  // A script cuts links to keep nodes apart, so relays are off unless a test asks for them.
+  MembershipTiming membership_{.relay_after = Duration::zero()};
   WatchLimits watch_limits_;
   size_t write_buffer_bytes_ = size_t{256} << 10;
   size_t cache_bytes_ = 0;

@@ -331,9 +331,9 @@ TEST_F(TransactionTest, ADroppedPrimaryIsKeptUntilItsTransactionsAreFinished) {
               client_.core().GetClusterState({}, done);
             }).state.keyspaces.size(),
             3U);
-  EXPECT_THAT(Tasks(), testing::Contains(
-                           testing::Field(&client::ClusterTask::waits_for,
-                                          HasSubstr("`kvctl keyspace purge a --accept-loss`"))));
+  EXPECT_THAT(Tasks(), testing::Contains(testing::Field(
+                           &client::ClusterTask::waits_for,
+                           HasSubstr("`kvctl keyspace purge " + hidden + " --accept-loss`"))));
   Create("a", {.replicas = 1, .partitions = 1});
   ASSERT_TRUE(cluster_.Start(participant).ok());
   Until([&] { return node->cluster_view()->group(dropped.value()).keyspace == nullptr; });

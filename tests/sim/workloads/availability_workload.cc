@@ -213,16 +213,27 @@ void AvailabilityWorkload::Scan(const SharedProbe& probe) {
 }
 
 void AvailabilityWorkload::GetStoredKey(const SharedProbe& probe) {
-  clients_[probe->user]->core().Get(
-      kServedSloppy, ProbedKey(probe->key), {.timeout = TimeLeft(*probe)},
-      [this, probe](const client::GetResult& result) {
-        if (result.reason == client::Reason::kKeyNotFound &&
-            NoteTrouble() + kSettlesWithin <= probe->began && trouble_.IsTolerated()) {
-          Violate(fmt::format("a key that all owners hold was called absent, with stand-ins {}",
-                              result.receipt.stand_ins));
-        }
-        EndAttempt(probe, ServedStatus(result));
-      });
+  const auto judge = [this, probe](const client::Result& result) {
+    if (result.reason == client::Reason::kKeyNotFound &&
+        NoteTrouble() + kSettlesWithin <= probe->began && trouble_.IsTolerated()) {
+      Violate("a key that all owners hold was called absent");
+    }
+    EndAttempt(probe, ServedStatus(result));
+  };
+  client::ClientCore& core = clients_[probe->user]->core();
+  // The library asks an owner, which needs no other node. Plain gRPC and HTTP ask any node.
+  // Such a client goes to the next node after a failure.
+  const auto machine = static_cast<uint32_t>(1 + probe->value++ % context_.cluster->size());
+  if (probe->key % 2 == 0 || trouble_.down.contains(machine)) {
+    return core.Get(kServedSloppy, ProbedKey(probe->key), {.timeout = TimeLeft(*probe)}, judge);
+  }
+  kv::v1::GetRequest request;
+  request.mutable_header()->set_keyspace(kServedSloppy);
+  request.set_key(ProbedKey(probe->key));
+  core.CallAdmin(SimCluster::AddressOf(machine), request,
+                 {.timeout = std::min<Duration>(TimeLeft(*probe), std::chrono::seconds(1))},
+                 client::Handler<client::Result>(judge),
+                 [](const auto& /*response*/, auto& /*result*/) {});
 }
 
 void AvailabilityWorkload::ListTasks(const SharedProbe& probe) {
@@ -312,7 +323,7 @@ void AvailabilityWorkload::End(const SharedProbe& probe, const absl::Status& sta
     CountRead(status.ok());
   }
   const bool is_settled = NoteTrouble() + probe->kind->settles_within <= probe->began;
-  if (!is_settled || trouble_.slow ||
+  if (!is_settled || trouble_.slow || trouble_.distant ||
       (probe->kind->needs_clocks && context_.cluster->counts().clock_changes > 0)) {
     return;
   }

@@ -164,6 +164,11 @@ void CounterWorkload::OnEnd(User* user, Increment increment,
     OnAnswer(increment, result);
   } else if (result.outcome == client::Outcome::kNotDone) {
     OnRefusal(increment, result);
+  } else if (result.reason == client::Reason::kRequestIdExpired &&
+             context_.cluster->replication().request_rows_max <
+                 ReplicaHost::Options().request_rows_max) {
+    // Only a run with a small deduplication table writes enough to evict an id.
+    history_.Info(increment.operation, Now(), std::string(client::ReasonName(result.reason)));
   } else {
     increment.request_id = result.request_id;
     if (stopped()) {

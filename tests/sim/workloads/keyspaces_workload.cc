@@ -243,7 +243,6 @@ absl::Status KeyspacesWorkload::Cancel(kvctl::ClusterLink& link, Shop* shop) {
 absl::Status KeyspacesWorkload::Drop(kvctl::ClusterLink& link, Shop* shop) {
   auto request = Naming<kv::v1::DropKeyspaceRequest>(shop->name);
   request.set_keep(true);
-  ++shop->drops;
   shop->may_be_dropped = true;
   const absl::Status dropped = link.Call(request).status();
   // An operator who has dropped all that there is needs a new shop too.
@@ -271,7 +270,6 @@ absl::Status KeyspacesWorkload::Purge(kvctl::ClusterLink& link, Shop* shop) {
 
 absl::Status KeyspacesWorkload::Erase(kvctl::ClusterLink& link, Shop* shop) {
   shop->may_be_gone = shop->may_be_dropped = true;
-  ++shop->drops;
   const absl::Status dropped = link.Call(Naming<kv::v1::DropKeyspaceRequest>(shop->name)).status();
   shop->is_gone = dropped.ok();
   return dropped;
@@ -345,8 +343,7 @@ std::optional<std::map<std::string, std::string>> KeyspacesWorkload::ReadShop(
   const absl::Status undropped = Undrop(link, shop);
   const auto view = context_.cluster->NewestView();
   if (view->keyspace(shop->name) == nullptr) {
-    // What is dropped is kept only until its space is needed.
-    if (!shop->may_be_gone && (shop->drops == 0 || context_.cluster->counts().full_disks == 0)) {
+    if (!shop->may_be_gone) {
       Violate(
           fmt::format("{} is gone, and nobody purged it: {}", shop->name, undropped.ToString()));
     }

@@ -50,8 +50,7 @@ class KeyspacesWorkload final : public Workload {
     // A purge may have been applied, or the shop may never have been created.
     bool may_be_gone = false;
     bool is_gone = false;
-    // Counts the drops, and whether the last one may still be in force.
-    uint64_t drops = 0;
+    // The last drop may still be in force.
     bool may_be_dropped = false;
     // Its last backup, and how many keys that must have.
     std::shared_ptr<MemoryStore> backup{};
