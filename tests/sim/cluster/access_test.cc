@@ -105,6 +105,16 @@ TEST_F(NamesTest, WhenAChangeReturnsItHoldsAtEveryNode) {
   EXPECT_GT(cluster_.Sum("quorate_requests_passed_total"), 0u);
 }
 
+TEST_F(NamesTest, ANodeWithAFailedStoreDecidesByGrantsThatItCouldNotStore) {
+  const uint32_t failed = Bystander();
+  ASSERT_TRUE(cluster_.Inject({.kind = FaultKind::kIoError, .node = failed}).ok());
+  Change(Grant(client::Right::kNone));
+  scheduler_.RunFor(std::chrono::seconds(2));
+  const auto put = BeginPut(failed);
+  EXPECT_TRUE(put->has_value()) << "it has let the write in";
+  EXPECT_EQ(EndOf(put), kv::v1::REASON_NO_GRANT);
+}
+
 TEST_F(NamesTest, ARevocationWaitsForAWriteThatIsUnderWay) {
   client::Policy policy;
   policy.replicas = policy.partitions = 1;

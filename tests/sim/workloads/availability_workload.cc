@@ -24,7 +24,6 @@ constexpr Duration kProbePause = std::chrono::milliseconds(50);
 constexpr Duration kHealthAskedAfter = std::chrono::seconds(3);
 // More than the knob request_rows_max of a run with this workload.
 constexpr uint64_t kFloodPuts = 300;
-constexpr size_t kUnservedTold = 5;
 
 std::string ProbedKey(uint64_t number) { return fmt::format("k{}", number % kProbedKeys); }
 
@@ -349,13 +348,6 @@ MonotonicTime AvailabilityWorkload::NoteTrouble() {
     trouble_since_ = context_.scheduler->Now();
   }
   return trouble_since_;
-}
-
-void AvailabilityWorkload::Violate(std::string what) {
-  Trace("VIOLATED: " + what);
-  if (violations_.size() < kUnservedTold) {
-    violations_.push_back(std::move(what));
-  }
 }
 
 void AvailabilityWorkload::Count(std::map<std::string, uint64_t>* counts) const {

@@ -60,8 +60,6 @@ class AvailabilityWorkload final : public Workload {
   [[nodiscard]] static const std::vector<Kind>& Kinds();
 
  private:
-  [[nodiscard]] std::vector<std::string> Judge() const override { return violations_; }
-
   void Get(const SharedProbe& probe);
   void Put(const SharedProbe& probe);
   void Transact(const SharedProbe& probe);
@@ -79,14 +77,12 @@ class AvailabilityWorkload final : public Workload {
   void End(const SharedProbe& probe, const absl::Status& status);
   // Returns when the trouble last changed.
   MonotonicTime NoteTrouble();
-  void Violate(std::string what);
 
   Trouble trouble_;
   MonotonicTime trouble_since_;
   uint64_t open_ = 0;
   uint64_t values_ = 0;
   uint64_t watched_ = 0;  // the highest value that the watch has told of
-  std::vector<std::string> violations_;
   std::map<std::string, uint64_t> counts_;
   std::vector<bool> busy_;
   // Last, so that their calls end while the rest is there.

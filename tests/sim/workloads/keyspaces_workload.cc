@@ -21,7 +21,6 @@ constexpr size_t kShopsMax = 4;
 constexpr Duration kCommandGap = std::chrono::seconds(2);
 // A leader whose clock is too slow for its lease may miss what is younger.
 constexpr Duration kKeyReadAfter = std::chrono::seconds(5);
-constexpr size_t kShopViolationsTold = 5;
 
 std::string ShopName(size_t index) { return fmt::format("shop{}", index + 1); }
 std::string OrderKey(size_t payment) { return fmt::format("order/{}", payment); }
@@ -383,13 +382,6 @@ void KeyspacesWorkload::ReadEverything() {
     }
     --under_way_;
   });
-}
-
-void KeyspacesWorkload::Violate(std::string what) {
-  Trace("VIOLATED: " + what);
-  if (violations_.size() < kShopViolationsTold) {
-    violations_.push_back(std::move(what));
-  }
 }
 
 void KeyspacesWorkload::Count(std::map<std::string, uint64_t>* counts) const {

@@ -72,7 +72,6 @@ class KeyspacesWorkload final : public Workload {
   };
 
   void ReadEverything() override;
-  [[nodiscard]] std::vector<std::string> Judge() const override { return violations_; }
 
   [[nodiscard]] std::vector<Shop*> OpenShops();
   void Put(Shop* shop, Duration timeout);
@@ -99,7 +98,6 @@ class KeyspacesWorkload final : public Workload {
                        const std::function<absl::Status(const std::string& name)>& make);
   // Returns its records; unset if it is gone.
   std::optional<std::map<std::string, std::string>> ReadShop(kvctl::ClusterLink& link, Shop* shop);
-  void Violate(std::string what);
 
   SeededRandom random_;
   std::deque<Shop> shops_;
@@ -107,7 +105,6 @@ class KeyspacesWorkload final : public Workload {
   uint64_t keys_ = 0;
   uint64_t under_way_ = 0;
   bool operating_ = false;
-  std::vector<std::string> violations_;
   std::map<std::string, uint64_t> counts_;
   // Last, so that its calls end while the rest is there.
   std::unique_ptr<SimClient> client_;

@@ -34,7 +34,7 @@ namespace quorate::sim {
 using std::chrono::milliseconds;
 
 std::vector<std::string> Workload::Violations() const {
-  std::vector<std::string> violations = lies_;
+  std::vector<std::string> violations = noted_;
   const std::vector<std::string> judged = Judge();
   violations.insert(violations.end(), judged.begin(), judged.end());
   if (last_reads_unserved_ > 0) {
@@ -42,6 +42,13 @@ std::vector<std::string> Workload::Violations() const {
                                      last_reads_unserved_));
   }
   return violations;
+}
+
+void Workload::Violate(std::string what) {
+  Trace("VIOLATED: " + what);
+  if (noted_.size() < kNotedMax) {
+    noted_.push_back(std::move(what));
+  }
 }
 
 std::unique_ptr<SimClient> Workload::MakeClient(const std::string& name) const {
@@ -112,11 +119,11 @@ bool Workload::EndRead(size_t operation, const client::ReadOptions& options,
     return false;
   }
   const auto told = result.receipt.age_max_ms;
-  if (options.read == client::ReadMode::kBounded && lies_.size() < kLiesMax &&
+  if (options.read == client::ReadMode::kBounded &&
       (!told || milliseconds(*told) > options.staleness_bound)) {
-    lies_.push_back(fmt::format(
-        "a read asked for at most {} ms and got {}: {}", options.staleness_bound.count(),
-        told ? std::to_string(*told) : "no bound", Describe(history_.entries()[operation])));
+    Violate(fmt::format("a read asked for at most {} ms and got {}: {}",
+                        options.staleness_bound.count(), told ? std::to_string(*told) : "no bound",
+                        Describe(history_.entries()[operation])));
   }
   std::optional<std::chrono::nanoseconds> age;
   if (told) {

@@ -132,7 +132,9 @@ class Workload {
   [[nodiscard]] bool traced() const { return context_.trace != nullptr; }
 
   virtual void ReadEverything() {}
-  [[nodiscard]] virtual std::vector<std::string> Judge() const = 0;
+  // Notes what is wrong as soon as it is seen. Judge returns what only the end shows.
+  void Violate(std::string what);
+  [[nodiscard]] virtual std::vector<std::string> Judge() const { return {}; }
 
   const WorkloadContext context_;
   Tally tally_;
@@ -140,12 +142,12 @@ class Workload {
 
  private:
   // Told of a run.
-  static constexpr size_t kLiesMax = 10;
+  static constexpr size_t kNotedMax = 10;
   // How much longer a time may truly be than a node's clock says.
   [[nodiscard]] double Stretch() const;
 
   const MonotonicTime began_;
-  std::vector<std::string> lies_;
+  std::vector<std::string> noted_;
   uint64_t processes_ = 0;
   bool stopped_ = false;
   bool last_reads_ = false;
