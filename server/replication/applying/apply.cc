@@ -68,6 +68,18 @@ void Block(std::span<const std::shared_ptr<WriteRequest>> writes, const KeyLock&
   }
 }
 
+MonotonicTime TimeZeroOf(const ApplyWork& work) {
+  return *work.time_runs_from - std::chrono::microseconds(work.replica->meta().age_us());
+}
+
+// An entry can be read before the rest of its work is applied. If the published group time were
+// behind that entry's, a read would report a longer ttl than was written.
+void CatchUpTime(const ApplyWork& work, GroupSlot* slot) {
+  if (work.time_runs_from && TimeZeroOf(work) < slot->time_zero.load(std::memory_order_relaxed)) {
+    slot->time_zero.store(TimeZeroOf(work), std::memory_order_relaxed);
+  }
+}
+
 }  // namespace
 
 void Applier::Submit(std::vector<ApplyWork> work) {
@@ -145,9 +157,7 @@ void Applier::Turn(std::vector<ApplyWork> work, raft::LogIndex prefetched) {
     }
     if (share.time_runs_from) {
       context_->directory.FindOrMake(share.replica->group())
-          ->time_zero.store(
-              *share.time_runs_from - std::chrono::microseconds(share.replica->meta().age_us()),
-              std::memory_order_relaxed);
+          ->time_zero.store(TimeZeroOf(share), std::memory_order_relaxed);
     }
   }
   std::erase_if(work, [](const ApplyWork& share) { return share.replica == nullptr; });
@@ -301,6 +311,7 @@ void Applier::ApplyEntries(ApplyWork& work, raft::LogIndex prefetched, ChangeFee
       // Listing a replica twice does no harm.
       in_batch_.emplace_back(&replica, context_->directory.FindOrMake(replica.group()));
     }
+    CatchUpTime(work, in_batch_.back().second);
     const bool checks = command != nullptr && command->has_check();
     const auto next = std::find_if(write, work.writes.end(), [&entry](const auto& each) {
       return each->index() != entry.index;

@@ -117,6 +117,23 @@ TEST_F(ColdDataTest, AReadThatItsReplicaDoesNotOutliveIsNotAbsent) {
   EXPECT_TRUE(Release(get).found);
 }
 
+// The first put is applied after the second was proposed, so the published group time lags.
+TEST_F(ColdDataTest, AWriteBeforeAColdOneShowsNoLongerTtlThanItHas) {
+  Load(1);
+  node_.log_loop->Pause();
+  ASSERT_TRUE(Waits(cluster_.Put(1, {.key = "first", .value = "v"})));
+  node_.log_loop->Resume();
+  Command second;
+  second.mutable_put()->set_key("second");
+  second.mutable_put()->set_ttl_ms(1000);
+  const auto put = cluster_.Write(1, second);
+  const auto cold = cluster_.Write(1, DeleteOf(1));
+  ASSERT_TRUE(cluster_.Await(put).ok());
+  const auto read = node_.host->TryLeaseGet(GroupId(TestCluster::kGroup), "second");
+  EXPECT_EQ(read.value_or(ReadAnswer()).ttl_ms, 1000);
+  EXPECT_TRUE(Waits(cold));
+}
+
 TEST_F(ColdDataTest, NothingIsReadForACallerThatHasGone) {
   Load(1);
   EXPECT_EQ(ReasonOf(cluster_.Await(cluster_.Get(1, Key(1))).status()), kv::v1::REASON_DEADLINE);
