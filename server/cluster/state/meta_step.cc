@@ -89,8 +89,8 @@ std::optional<BeginMove> MetaStep(const ClusterState& state, const NodeObservati
     const VoterGoal goal = VoterGoalFor(state, meta.replicas(), nodes, disks);
     return Due(meta, meta.replicas(), NextMetaChange(goal.nodes, goal.wanted), nodes);
   }
-  const ReplicaRef* const newcomer = Retractable(meta);
-  if (newcomer == nullptr || nodes.IsFit(*newcomer) || !nodes.IsDrained(*newcomer)) {
+  const ReplicaRef* const newcomer = IncomingToReplace(nullptr, meta, nodes);
+  if (newcomer == nullptr) {
     return std::nullopt;
   }
   // Only that one may leave now, for another one, or for none where there are enough without it.

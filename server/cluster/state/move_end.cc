@@ -166,4 +166,19 @@ std::string WhyMoveCannotEnd(const Keyspace* keyspace, const PartitionPlacement&
   return why;
 }
 
+const ReplicaRef* IncomingToReplace(const Keyspace* keyspace, const PartitionPlacement& moving,
+                                    const NodeConditions& nodes) {
+  const ReplicaRef* const incoming = Retractable(moving);
+  if (incoming == nullptr || nodes.IsFit(*incoming) || !nodes.IsDrained(*incoming)) {
+    return nullptr;
+  }
+  // The group may have switched its voters already, without having reported it.
+  const auto others = std::ranges::count_if(moving.coming(), [&](const ReplicaRef& replica) {
+    return &replica != incoming && nodes.Votes(replica);
+  });
+  const bool may_be_needed = (keyspace == nullptr || !IsQuorum(*keyspace)) &&
+                             !nodes.IsRemoved(*incoming) && 2 * others <= moving.coming_size();
+  return may_be_needed ? nullptr : incoming;
+}
+
 }  // namespace quorate

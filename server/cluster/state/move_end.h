@@ -29,6 +29,12 @@ namespace quorate {
 // Formats sorted, distinct ids: "node 3", "nodes 3 and 5", "nodes 3, 5 and 7".
 [[nodiscard]] std::string NamesOf(std::vector<NodeId> nodes);
 
+// Returns the incoming replica of `moving` if it is unfit, its node is drained, and another may
+// take its place; else null. That deletes it, so it stays while a Raft majority may need its vote.
+[[nodiscard]] const kv::v1::ReplicaRef* IncomingToReplace(const kv::v1::Keyspace* keyspace,
+                                                          const kv::v1::PartitionPlacement& moving,
+                                                          const NodeConditions& nodes);
+
 }  // namespace quorate
 
 #endif  // SERVER_CLUSTER_STATE_MOVE_END_H_

@@ -274,6 +274,23 @@ TEST_F(ReconcilerTest, AReplicaThatIsLostWhileItComesGivesWayToAnother) {
   EXPECT_EQ(state_.meta_coming(2).node_id(), 5u);
 }
 
+// The replica on node 4 may be a voter by now. Without it and node 2 there would be no majority.
+TEST_F(ReconcilerTest, AnIncomingReplicaStaysWhileAMajorityMayNeedIt) {
+  Begin(5, 1);
+  Sight(5).alive = false;
+  Drain(3);
+  Step();
+  ASSERT_EQ(Partitions()[0].coming(2).node_id(), 4u);
+  Sight(5).alive = true;
+  Sight(4).alive = Sight(2).alive = false;
+  Drain(4);
+  Step();
+  EXPECT_EQ(Partitions()[0].coming(2).node_id(), 4u);
+  Sight(2).alive = true;
+  Step();
+  EXPECT_EQ(Partitions()[0].coming(2).node_id(), 5u);
+}
+
 TEST_F(ReconcilerTest, DrainEmptiesTheNodeTwoMovesAtATime) {
   Begin(5, 8);
   Run();

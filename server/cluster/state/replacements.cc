@@ -108,8 +108,9 @@ class MoveChooser {
 
   // Replaces an incoming replica that is lost and whose node is drained.
   void ReplaceIncoming(const Need& need) {
-    const ReplicaRef* const newcomer = Retractable(*result_.placement);
-    if (newcomer == nullptr || nodes_.IsFit(*newcomer) || !nodes_.IsDrained(*newcomer)) {
+    const ReplicaRef* const newcomer =
+        IncomingToReplace(result_.keyspace, *result_.placement, nodes_);
+    if (newcomer == nullptr) {
       return;
     }
     // The successor of a sole replica may already be the only voter and hold unique data, so it
