@@ -13,6 +13,16 @@ class ReplayWindow {
   // This far exceeds the reordering that a sender's threads can cause.
   static constexpr uint64_t kWidth = 65536;
 
+  // Call it first for each message. A later boot of the sender empties the window. Returns false
+  // for an earlier one, whose numbers are forgotten.
+  [[nodiscard]] bool FollowBoot(uint64_t boot) {
+    if (boot > boot_) {
+      *this = {};
+      boot_ = boot;
+    }
+    return boot == boot_;
+  }
+
   // Returns true at most once per number, and never for one kWidth or more behind the highest.
   [[nodiscard]] bool IsNew(uint64_t number) {
     if (number > highest_) {
@@ -29,6 +39,7 @@ class ReplayWindow {
   }
 
  private:
+  uint64_t boot_ = 0;
   uint64_t highest_ = 0;
   std::bitset<kWidth> seen_;
 };

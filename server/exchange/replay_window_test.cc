@@ -25,5 +25,14 @@ TEST(SeenWindowTest, ANumberIsNewOnceAndOnlyWithinTheWidth) {
   }
 }
 
+TEST(SeenWindowTest, OnlyALaterBootEmptiesIt) {
+  ReplayWindow window;
+  EXPECT_TRUE(window.FollowBoot(1) && window.IsNew(7));
+  EXPECT_TRUE(window.FollowBoot(2) && window.IsNew(7));
+  EXPECT_FALSE(window.FollowBoot(1));
+  EXPECT_TRUE(window.FollowBoot(2));
+  EXPECT_FALSE(window.IsNew(7));
+}
+
 }  // namespace
 }  // namespace quorate

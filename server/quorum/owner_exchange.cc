@@ -87,12 +87,8 @@ void OwnerExchange::OnEnvelope(Envelope envelope) {
 
 bool OwnerExchange::IsDuplicate(const Envelope& received, uint64_t number) {
   const MutexLock lock(&mutex_);
-  Sender& sender = senders_[NodeId(received.from_node())];
-  // The sender has restarted. The messenger drops what its earlier processes have sent.
-  if (std::exchange(sender.nonce, received.nonce()) != received.nonce()) {
-    sender.seen = {};
-  }
-  return !sender.seen.IsNew(number - sender.nonce);
+  ReplayWindow& seen = seen_[NodeId(received.from_node())];
+  return !seen.FollowBoot(received.boot()) || !seen.IsNew(number - received.nonce());
 }
 
 bool OwnerExchange::IsPlacedHere(const Target& target) const {

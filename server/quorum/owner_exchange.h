@@ -87,12 +87,8 @@ class OwnerExchange : public EnvelopeReceiver {
   // Incoming requests that wait for a write to be stored. The write continues after they time out.
   PendingRpcs<internal::v1::OwnerAnswer> waiting_;
 
-  struct Sender {
-    uint64_t nonce = 0;
-    ReplayWindow seen;
-  };
   Mutex mutex_;
-  std::map<NodeId, Sender> senders_ ABSL_GUARDED_BY(mutex_);
+  std::map<NodeId, ReplayWindow> seen_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace quorate

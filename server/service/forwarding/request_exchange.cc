@@ -197,10 +197,7 @@ RequestExchange::Arrival RequestExchange::Arrive(const Envelope& envelope,
   const uint64_t number = request.question();
   const MutexLock lock(&mutex_);
   Sender& sender = senders_[NodeId(envelope.from_node())];
-  if (envelope.boot() > sender.boot) {
-    sender = {.boot = envelope.boot(), .seen = {}, .serving = {}};
-  }
-  if (envelope.boot() != sender.boot) {
+  if (!sender.seen.FollowBoot(envelope.boot())) {
     return Arrival::kOfAnotherRun;
   }
   if (!sender.seen.IsNew(number - envelope.nonce())) {

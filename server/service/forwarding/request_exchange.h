@@ -82,9 +82,8 @@ class RequestExchange final : public ForwardingClient, public EnvelopeReceiver {
     Callback<internal::v1::PassedAnswer> done;
     void operator()(absl::StatusOr<internal::v1::PassedAnswer> answer);
   };
-  // The requests received from the latest run of another node.
+  // The requests received from another node.
   struct Sender {
-    uint64_t boot = 0;
     ReplayWindow seen;
     std::set<uint64_t> serving;  // limited by admission control
   };
