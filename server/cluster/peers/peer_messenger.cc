@@ -283,7 +283,9 @@ void PeerMessenger::Receive(const std::string& bytes) {
 }
 
 void PeerMessenger::Deliver(Envelope envelope, bool is_direct) {
-  if (envelope.has_heartbeat() && routes_ != nullptr) {
+  // One that names no receiver came by another spelling of its address in --join. That connection
+  // carries nothing else, and may work while the link is cut.
+  if (envelope.has_heartbeat() && envelope.to_node() != 0 && routes_ != nullptr) {
     std::set<NodeId> hears;
     for (const uint64_t node : envelope.heartbeat().hears()) {
       hears.emplace(node);

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "common/random.h"
+#include "common/testing/manual_loops.h"
 #include "google/protobuf/stubs/logging.h"
 #include "gtest/gtest.h"
 #include "server/cluster/peers/envelope_checksum.h"
@@ -96,7 +97,9 @@ class PeerMessengerTest : public ::testing::Test {
   FakeNetwork network_;
   AddressBook addresses_{{}};
   fakes::FakeLogWriter log_;
-  PeerMessenger messenger_{&network_, &addresses_, &log_};
+  ManualScheduler clock_;
+  PeerRoutes routes_{&clock_, std::chrono::seconds(1)};
+  PeerMessenger messenger_{&network_, &addresses_, &log_, &routes_};
   NodeId raft_from_;
   size_t raft_ = 0;
   NodeId snapshot_from_;
@@ -272,6 +275,16 @@ TEST_F(PeerMessengerTest, AnyBytesAreSafe) {
   }
   EXPECT_GT(messenger_.dropped(), 1000u);
   EXPECT_EQ(messenger_.damaged(), 20000u) << "those without a checksum of their own";
+}
+
+TEST_F(PeerMessengerTest, AHeartbeatForAnAliasDoesNotShowThatTheLinkWorks) {
+  Envelope envelope = FromPeer();
+  envelope.mutable_heartbeat();
+  Receive(envelope);
+  EXPECT_EQ(routes_.Renew(NodeId(1)).size(), 0);
+  envelope.set_to_node(1);
+  Receive(envelope);
+  EXPECT_EQ(routes_.Renew(NodeId(1)).size(), 1);
 }
 
 TEST_F(PeerMessengerTest, ARelayWithALongQueuePassesOnOnlyControlMessages) {

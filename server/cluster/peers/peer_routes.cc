@@ -4,6 +4,15 @@
 #include <utility>
 
 namespace quorate {
+namespace {
+
+// Both are in percent of the silence that counts as a cut. By default, a gap of 0.63 s between two
+// heartbeats is late, as after one retransmission timeout of TCP, and 5.6 s without one mend a
+// link.
+constexpr int kLateAfterPercent = 45;
+constexpr int kMendedAfterPercent = 400;
+
+}  // namespace
 
 void PeerRoutes::OnHeartbeat(NodeId self, NodeId from, bool is_direct, std::set<NodeId> hears) {
   if (silence_ == Duration::zero()) {
@@ -12,7 +21,15 @@ void PeerRoutes::OnHeartbeat(NodeId self, NodeId from, bool is_direct, std::set<
   const MonotonicTime now = clock_->Now();
   const MutexLock lock(&mutex_);
   Peer& peer = peers_[from];
-  peer.heard_directly = is_direct ? now : peer.heard_directly;
+  const Duration gap = now - peer.heard_directly.value_or(now);
+  if (is_direct) {
+    peer.heard_directly = now;
+    peer.on_time_since = gap > silence_ * kLateAfterPercent / 100 ? now : peer.on_time_since;
+  } else {
+    // Silence alone proves nothing about the link: either node may have been paused.
+    peer.heard_relayed = now;
+    peer.was_cut = peer.was_cut || gap > silence_;
+  }
   peer.reported = now;
   peer.hears = std::move(hears);
   ChooseRelay(self, &peer, now);
@@ -25,7 +42,12 @@ std::vector<NodeId> PeerRoutes::Renew(NodeId self) {
   ++rounds_;
   for (auto& [node, peer] : peers_) {
     ChooseRelay(self, &peer, now);
-    if (peer.heard_directly && IsRecent(*peer.heard_directly, now)) {
+    if (!peer.heard_directly || !IsRecent(*peer.heard_directly, now)) {
+      continue;
+    }
+    peer.was_cut = peer.was_cut && IsRecent(peer.heard_relayed, now) &&
+                   *peer.heard_directly - peer.on_time_since < silence_ * kMendedAfterPercent / 100;
+    if (!peer.was_cut) {
       heard.push_back(node);
     }
   }
@@ -91,11 +113,18 @@ NodeId PeerRoutes::LastingRelayTo(NodeId peer) const {
 
 size_t PeerRoutes::PaddingFor(NodeId self, NodeId peer) const {
   constexpr size_t kEthernetMtuBytes = 1500;
-  constexpr uint64_t kPaddedEveryRounds = 8;
+  constexpr uint64_t kEthernetEveryRounds = 8;
+  constexpr size_t kJumboMtuBytes = 9216;
+  constexpr uint64_t kJumboEveryRounds = 64;
+  if (silence_ == Duration::zero()) {
+    return 0;
+  }
   const MonotonicTime now = clock_->Now();
   const MutexLock lock(&mutex_);
-  const bool is_due = rounds_ % kPaddedEveryRounds == 0 || !Hears(peer, self, now);
-  return is_due && silence_ != Duration::zero() ? kEthernetMtuBytes : 0;
+  if (rounds_ % kJumboEveryRounds == 0 || !Hears(peer, self, now)) {
+    return kJumboMtuBytes;
+  }
+  return rounds_ % kEthernetEveryRounds == 0 ? kEthernetMtuBytes : 0;
 }
 
 }  // namespace quorate

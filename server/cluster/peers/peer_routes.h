@@ -27,7 +27,8 @@ class PeerRoutes {
 
   void OnHeartbeat(NodeId self, NodeId from, bool is_direct, std::set<NodeId> hears);
   // Call it before each round of heartbeats. It drops the routes that rest on old reports, and
-  // returns the nodes that this one hears directly.
+  // returns the nodes that this one hears directly. While a detour works, a link that was cut is
+  // left out until its heartbeats come on time, which they never do if it loses many packets.
   [[nodiscard]] std::vector<NodeId> Renew(NodeId self);
 
   // Returns the node through which to send, or zero to send directly.
@@ -44,6 +45,9 @@ class PeerRoutes {
  private:
   struct Peer {
     std::optional<MonotonicTime> heard_directly{};
+    MonotonicTime on_time_since{};  // no direct heartbeat was late after this
+    MonotonicTime heard_relayed{};
+    bool was_cut = false;
     MonotonicTime reported{};
     std::set<NodeId> hears{};
     NodeId relay{};

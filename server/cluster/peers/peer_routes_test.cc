@@ -15,11 +15,27 @@ class PeerRoutesTest : public ::testing::Test, public Clock {
   static constexpr NodeId kPeer{2};
   static constexpr NodeId kThird{3};
   static constexpr NodeId kFourth{4};
+  static constexpr std::chrono::milliseconds kOnTime{400};
+  static constexpr std::chrono::milliseconds kLate{600};
 
   [[nodiscard]] MonotonicTime Now() const override { return now_; }
   [[nodiscard]] WallMicros WallNow() const override { return 0; }
   void Report(NodeId from, std::set<NodeId> hears, bool is_direct = true) {
     routes_.OnHeartbeat(kSelf, from, is_direct, std::move(hears));
+  }
+  void CutLinkFromPeer() {
+    Report(kPeer, {kSelf});
+    now_ += std::chrono::seconds(2);
+    Report(kPeer, {kSelf}, /*is_direct=*/false);
+  }
+  // Delivers the peer's next heartbeat, and returns whether this node then reports hearing it.
+  bool IsHeardAfter(Duration gap, bool has_detour) {
+    now_ += gap;
+    Report(kPeer, {kSelf});
+    if (has_detour) {
+      Report(kPeer, {kSelf}, /*is_direct=*/false);
+    }
+    return !routes_.Renew(kSelf).empty();
   }
 
   MonotonicTime now_{};
@@ -71,19 +87,42 @@ TEST_F(PeerRoutesTest, HeartbeatsForASilentPeerTryEachNodeThatHearsIt) {
   EXPECT_EQ(routes_.RelayTo(kPeer), NodeId());
 }
 
+TEST_F(PeerRoutesTest, ALinkThatWasCutIsMendedOnlyOnceItsHeartbeatsComeOnTime) {
+  CutLinkFromPeer();
+  for (int beat = 0; beat < 40; ++beat) {
+    EXPECT_FALSE(IsHeardAfter(beat % 4 == 3 ? kLate : kOnTime, /*has_detour=*/true)) << beat;
+  }
+  for (int beat = 1; beat < 12; ++beat) {
+    EXPECT_EQ(IsHeardAfter(kOnTime, /*has_detour=*/true), beat >= 10) << beat;
+  }
+  EXPECT_TRUE(IsHeardAfter(kLate, /*has_detour=*/true));
+}
+
+TEST_F(PeerRoutesTest, ALossyLinkIsUsedAgainWhenItsDetourFails) {
+  CutLinkFromPeer();
+  EXPECT_FALSE(IsHeardAfter(kLate, /*has_detour=*/false));
+  EXPECT_TRUE(IsHeardAfter(kLate, /*has_detour=*/false));
+}
+
+TEST_F(PeerRoutesTest, APeerThatWasPausedIsHeardAtOnce) {
+  Report(kPeer, {kSelf});
+  EXPECT_TRUE(IsHeardAfter(std::chrono::seconds(10), /*has_detour=*/true));
+}
+
 TEST_F(PeerRoutesTest, FewHeartbeatsFillAPacketUntilThePeerMissesThem) {
-  const auto padded_of_sixteen = [this] {
-    int padded = 0;
-    for (int round = 0; round < 16; ++round) {
+  const auto filled_of_64 = [this](size_t mtu_bytes) {
+    int filled = 0;
+    for (int round = 0; round < 64; ++round) {
       EXPECT_EQ(routes_.Renew(kSelf).size(), 1);
-      padded += routes_.PaddingFor(kSelf, kPeer) >= 1500 ? 1 : 0;
+      filled += routes_.PaddingFor(kSelf, kPeer) >= mtu_bytes ? 1 : 0;
     }
-    return padded;
+    return filled;
   };
   Report(kPeer, {kSelf});
-  EXPECT_EQ(padded_of_sixteen(), 2);
+  EXPECT_EQ(filled_of_64(1500), 8);
+  EXPECT_EQ(filled_of_64(9000), 1);
   Report(kPeer, {kThird});
-  EXPECT_EQ(padded_of_sixteen(), 16);
+  EXPECT_EQ(filled_of_64(9000), 64);
 }
 
 }  // namespace

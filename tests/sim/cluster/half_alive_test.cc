@@ -61,7 +61,9 @@ TEST_P(CutLinkTest, HealthNamesTheLinkUntilItIsMended) {
   FoundAndCut();
   EXPECT_THAT(HealthText(), AllOf(StartsWith("degraded"), HasSubstr("a link is cut")));
   network_.HealAll();
-  scheduler_.RunFor(2 * kSecond);
+  scheduler_.RunFor(4 * kSecond);
+  EXPECT_THAT(HealthText(), StartsWith("degraded")) << "it may still lose packets";
+  scheduler_.RunFor(4 * kSecond);
   EXPECT_THAT(HealthText(), StartsWith("healthy"));
 }
 
