@@ -28,6 +28,7 @@ ReadPageResponse AnswerOf(absl::StatusOr<PageAnswer> page) {
     if (const auto detail = DetailOf(page.status()); detail && detail->has_leader()) {
       response.set_leader_node(detail->leader().node_id());
     }
+    response.set_unfit(MeansUnfit(page.status().code()));
     return response;
   }
   response.set_served(true);

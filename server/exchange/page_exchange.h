@@ -15,6 +15,11 @@
 
 namespace quorate {
 
+// Returns whether an owner that refuses with this code is damaged or still starting.
+[[nodiscard]] inline bool MeansUnfit(absl::StatusCode code) {
+  return code == absl::StatusCode::kUnavailable || code == absl::StatusCode::kDataLoss;
+}
+
 class ReplicaReader;
 
 [[nodiscard]] internal::v1::ReadPageRequest PageRequestOf(GroupId group, const PageQuery& query);

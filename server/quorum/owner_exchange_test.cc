@@ -102,15 +102,31 @@ class OwnerExchangeTest : public ::testing::Test {
   fakes::FakeLogWriter log_;
   PeerMessenger messenger_{&network_, &addresses_, &log_};
   std::vector<OwnerAnswer> answers_;
-  OwnerExchange exchange_{{.clock = &clock_, .workers = {&loop_}, .boot_id = ""},
+  Runtime runtime_{.clock = &clock_, .workers = {&loop_}, .boot_id = ""};
+  PageExchange pages_{runtime_, &messenger_, &host_, /*replicas=*/nullptr, &view_, /*nonce=*/7};
+  OwnerExchange exchange_{runtime_,
                           &messenger_,
-                          /*pages=*/nullptr,
+                          &pages_,
                           &host_,
                           &view_,
                           /*conflicts=*/nullptr,
                           /*hints=*/nullptr,
                           /*nonce=*/7};
 };
+
+TEST_F(OwnerExchangeTest, ARefusedPageTellsADamagedOwnerFromABusyOne) {
+  QuorumPartition partition;
+  partition.group = kOwnedGroup;
+  partition.placement_epoch = 1;
+  host_.errors = {absl::DataLossError("damaged"), absl::ResourceExhaustedError("busy")};
+  for (const auto code : {absl::StatusCode::kDataLoss, absl::StatusCode::kUnavailable}) {
+    absl::Status status;
+    exchange_.AskPage(partition, {.replica = ReplicaId(kOwnerHere), .node = NodeId(1)}, {},
+                      clock_.Now() + seconds(2),
+                      [&](const absl::StatusOr<PageAnswer>& page) { status = page.status(); });
+    EXPECT_EQ(status.code(), code);
+  }
+}
 
 // Method: this node asks itself to store something, and then whether it has it, while its disk
 // stands still. Oracle: both are answered by their deadline, once, and nobody takes it for refused.

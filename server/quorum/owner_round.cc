@@ -5,6 +5,7 @@
 #include <chrono>
 #include <utility>
 
+#include "server/exchange/page_exchange.h"
 #include "server/exchange/request_sampler.h"
 
 namespace quorate {
@@ -322,8 +323,7 @@ std::optional<Duration> OwnerRound::RecordAnswer(size_t index, absl::StatusOr<Ow
     // refusal, probe first.
     asked.refused += asked_whole && !answer->unknown() ? 1 : 0;
     asked.whole = !merge || (asked_whole && !answer->unknown());
-    reply.unfit = answer->code() == static_cast<int>(absl::StatusCode::kUnavailable) ||
-                  answer->code() == static_cast<int>(absl::StatusCode::kDataLoss);
+    reply.unfit = MeansUnfit(static_cast<absl::StatusCode>(answer->code()));
     reply.refusal = std::move(*answer->mutable_message());
     reply.out = answer->out();
     return reply.out ? std::nullopt : std::optional(pause);

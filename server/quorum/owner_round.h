@@ -62,6 +62,9 @@ using OwnerReplies = std::vector<OwnerReply>;
 // A round keeps itself alive until it is done. Thread-safe.
 class OwnerRound : public std::enable_shared_from_this<OwnerRound> {
  public:
+  // An owner that cannot serve yet gets this long before a stand-in replaces it.
+  static constexpr Duration kStartTime = std::chrono::seconds(1);
+
   struct Options {
     internal::v1::OwnerRequest request;
     // The fewest answers that can be enough.
@@ -93,8 +96,6 @@ class OwnerRound : public std::enable_shared_from_this<OwnerRound> {
   static constexpr Duration kProbeIntervalMax = std::chrono::seconds(2);
   static constexpr Duration kPauseMax = std::chrono::seconds(1);
   static constexpr Duration kCheckIntervalMax = std::chrono::milliseconds(500);
-  // An owner that cannot serve yet gets this long before a stand-in replaces it.
-  static constexpr Duration kStartTime = std::chrono::seconds(1);
 
   OwnerRound(const QuorumContext* context, const QuorumPartition& partition, Options options,
              Done done);

@@ -10,6 +10,7 @@
 
 #include "server/quorum/operation_parts.h"
 #include "server/quorum/owner_client.h"
+#include "server/quorum/owner_round.h"
 #include "server/quorum/verdict.h"
 #include "server/replication/applying/sibling_set.h"
 #include "server/replication/expiry_time.h"
@@ -128,6 +129,7 @@ void PageRead::Run(const QuorumContext* context, QuorumPartition partition, Page
 PageRead::PageRead(const QuorumContext* context, QuorumPartition partition, PageQuery query,
                    MonotonicTime deadline, Callback<PageAnswer> done)
     : context_(context),
+      begun_(context->clock->Now()),
       deadline_(deadline),
       siblings_(partition.siblings),
       keys_only_(query.keys_only),
@@ -144,19 +146,22 @@ void PageRead::GiveUp() {
   Finish(std::move(status));
 }
 
-std::vector<PageRead::Answered> PageRead::TargetsOf(const QuorumPartition& partition) const {
+std::vector<PageRead::Answered> PageRead::TargetsOf(const QuorumPartition& partition,
+                                                    const std::set<NodeId>& unfit) const {
   std::vector<Answered> row;
   for (const QuorumPartition::Owner& owner : partition.owners) {
     row.push_back({.owner = owner, .silent = !context_->owners->SeemsAlive(owner.node)});
   }
-  const auto is_alive = [](const Answered& each) { return !each.silent; };
-  if (!partition.sloppy || QuorumPartition::CountLeast(row, is_alive) >= partition.read_quorum) {
+  const auto can_serve = [&unfit](const Answered& each) {
+    return !each.silent && !unfit.contains(each.owner.node);
+  };
+  if (!partition.sloppy || QuorumPartition::CountLeast(row, can_serve) >= partition.read_quorum) {
     return row;
   }
   const std::vector<NodeId> free = context_->owners->StandIns(partition);
   size_t taken = 0;
   for (Answered& each : row) {
-    if (each.silent && taken < free.size()) {
+    if (!can_serve(each) && taken < free.size()) {
       each.owner.node = free[taken++];
       each.owner.stands_in = true;
       each.silent = false;
@@ -180,7 +185,7 @@ void PageRead::Ask() {
     }
     partition = partition_;
     round = ++round_;
-    row = TargetsOf(partition);
+    row = TargetsOf(partition, unfit_);
     answers_ = row;
   }
   if (partition.gone || (query_.given_up && query_.given_up->load())) {
@@ -230,8 +235,14 @@ void PageRead::OnPage(uint64_t round, size_t owner, absl::StatusOr<PageAnswer> p
     if (sound) {
       answers_[owner].page = *std::move(page);
     } else {
+      const NodeId node = answers_[owner].owner.node;
+      if (absl::IsDataLoss(page.status()) &&
+          context_->clock->Now() - begun_ >= OwnerRound::kStartTime) {
+        unfit_.insert(node);
+      }
       answers_[owner].silent = true;
-      answers_[owner].may_answer_later = context_->owners->SeemsAlive(answers_[owner].owner.node);
+      answers_[owner].may_answer_later =
+          context_->owners->SeemsAlive(node) && !unfit_.contains(node);
     }
     if (AreEnough(answers_, partition_.read_quorum)) {
       ++round_;  // later answers are too late

@@ -3,6 +3,7 @@
 
 #include <memory>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -42,13 +43,14 @@ class PageRead : public std::enable_shared_from_this<PageRead> {
   struct Answered {
     QuorumPartition::Owner owner;  // or its stand-in
     bool silent = false;
-    bool may_answer_later = false;  // it has refused or timed out, but its node seems alive
+    bool may_answer_later = false;  // it has refused or timed out, but seems alive and fit
     std::optional<PageAnswer> page{};
   };
 
   void Ask();
   // Chooses the node to ask for each owner.
-  [[nodiscard]] std::vector<Answered> TargetsOf(const QuorumPartition& partition) const;
+  [[nodiscard]] std::vector<Answered> TargetsOf(const QuorumPartition& partition,
+                                                const std::set<NodeId>& unfit) const;
   [[nodiscard]] static bool AreEnough(const std::vector<Answered>& answers, size_t needed);
   void GiveUp();
   void OnPage(uint64_t round, size_t owner, absl::StatusOr<PageAnswer> page);
@@ -57,6 +59,7 @@ class PageRead : public std::enable_shared_from_this<PageRead> {
   void Finish(absl::StatusOr<PageAnswer> page);
 
   const QuorumContext* const context_;
+  const MonotonicTime begun_;
   const MonotonicTime deadline_;
   const bool siblings_;
   const bool keys_only_;
@@ -66,6 +69,8 @@ class PageRead : public std::enable_shared_from_this<PageRead> {
   QuorumPartition partition_ ABSL_GUARDED_BY(mutex_);
   uint64_t round_ ABSL_GUARDED_BY(mutex_) = 0;  // answers to earlier rounds are dropped
   std::vector<Answered> answers_ ABSL_GUARDED_BY(mutex_);
+  // Owners that were damaged or starting when their time to start was over.
+  std::set<NodeId> unfit_ ABSL_GUARDED_BY(mutex_);
   TimerId timer_ ABSL_GUARDED_BY(mutex_) = 0;  // for the deadline; cancelled by Finish
   std::optional<Callback<PageAnswer>> done_ ABSL_GUARDED_BY(mutex_);
 };

@@ -195,6 +195,23 @@ TEST_F(PageReadTest, StandInsDoNotReplaceAnOwnerThatIsBusy) {
   EXPECT_EQ(page->entries.size(), 1U);
 }
 
+TEST_F(PageReadTest, StandInsReplaceADamagedOwnerAfterASecond) {
+  partition_.sloppy = true;
+  stand_ins_ = {NodeId(4), NodeId(5)};
+  context_.ask_page = [&](const QuorumPartition&, const QuorumPartition::Owner& owner,
+                          const PageQuery&, MonotonicTime, Callback<PageAnswer> done) {
+    owner.node == NodeId(3) ? done(absl::DataLossError("damaged")) : done(PageAnswer());
+  };
+  for (const uint64_t dead : {1, 2}) {
+    down_.emplace(dead);
+    const MonotonicTime begun = time_.Now();
+    const auto page = Read();
+    ASSERT_TRUE(page.ok()) << page.status();
+    EXPECT_EQ(page->owners.size(), 2 - dead);
+    EXPECT_GE(time_.Now() - begun, std::chrono::seconds(1));
+  }
+}
+
 // A get of the key says that, too.
 TEST_F(PageReadTest, ARecordOfSiblingsThatCannotBeReadIsNoMissingKey) {
   partition_.siblings = true;
