@@ -21,12 +21,18 @@ using kv::v1::Keyspace;
 constexpr uint64_t kFreeBytesPerKeptByteMax = 10;
 constexpr uint64_t kDiskBytesPerKeptByteMax = 1000;
 
+// Returns whether the node could take a replica of the partition, given enough space.
+bool IsSpare(NodeId node, const NodeConditions& nodes,
+             const kv::v1::PartitionPlacement& placement) {
+  return !nodes.IsDrained(node) && ReplicaOn(node, placement.replicas()) == nullptr;
+}
+
 bool HasNodeToMoveTo(const ClusterView& view, const NodeConditions& nodes,
                      const DiskCapacities& disks, const kv::v1::PartitionPlacement& placement) {
   return !placement.coming().empty() ||
          std::ranges::any_of(view.state().nodes(), [&](const auto& record) {
            const NodeId node(record.node().node_id());
-           return !nodes.IsDrained(node) && ReplicaOn(node, placement.replicas()) == nullptr &&
+           return IsSpare(node, nodes, placement) &&
                   disks.FitOn(node, placement.group_id()) != DiskFit::kNone;
          });
 }
@@ -44,21 +50,26 @@ std::set<NodeId> CrowdedNodes(const ClusterView& view, const NodeConditions& nod
       }
     }
   }
-  const auto cannot_leave = [&](const kv::v1::PartitionPlacement& placement) {
+  const auto lacks_space = [&](const kv::v1::PartitionPlacement& placement) {
+    const auto is_spare = [&](const auto& record) {
+      return IsSpare(NodeId(record.node().node_id()), nodes, placement);
+    };
     return std::ranges::any_of(placement.replicas(),
                                [&](const auto& each) { return nodes.IsDrained(each); }) &&
+           std::ranges::any_of(view.state().nodes(), is_spare) &&
            !HasNodeToMoveTo(view, nodes, disks, placement);
   };
   const bool drain_lacks_space =
       disks.IsTight() && std::ranges::any_of(view.state().keyspaces(), [&](const Keyspace& each) {
-        return std::ranges::any_of(each.partitions(), cannot_leave);
+        return std::ranges::any_of(each.partitions(), lacks_space);
       });
   std::set<NodeId> crowded;
   for (const auto& [node, bytes] : kept_bytes) {
     const ReportedDisk& disk = nodes.ObservationOf(node).disk;
     const bool is_full = disk.free_bytes < disk.total_bytes / 100 * (100 - kDiskPercentMax);
-    // A store that has failed erases nothing.
-    if ((is_full || drain_lacks_space) && disk.total_bytes != 0 && !disk.failed &&
+    // A node that is dead, or whose store has failed, erases nothing.
+    if ((is_full || drain_lacks_space) && disk.total_bytes != 0 &&
+        nodes.ObservationOf(node).IsAvailable() &&
         bytes * kDiskBytesPerKeptByteMax > disk.total_bytes &&
         bytes * kFreeBytesPerKeptByteMax > disk.free_bytes) {
       crowded.insert(node);

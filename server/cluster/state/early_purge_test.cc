@@ -57,6 +57,20 @@ TEST_F(EarlyPurgeTest, NotForAFewBytesNorForAStoreThatHasFailed) {
   EXPECT_EQ(Why(), "");
 }
 
+TEST_F(EarlyPurgeTest, NotForTheFullDiskOfADeadNode) {
+  SetSizes(/*free_gigabytes=*/15, /*kept_gigabytes=*/2);
+  Sight(1).alive = false;
+  EXPECT_EQ(Why(), "");
+}
+
+TEST_F(EarlyPurgeTest, NotForReplicasThatLackANodeRatherThanSpace) {
+  SetSizes(/*free_gigabytes=*/25, /*kept_gigabytes=*/50);
+  for (const uint64_t node : {3, 4, 5}) {
+    Drain(node, /*remove=*/true);
+  }
+  EXPECT_EQ(Why(), "");
+}
+
 TEST_F(EarlyPurgeTest, ForADrainThatLacksSpace) {
   SetSizes(/*free_gigabytes=*/25, /*kept_gigabytes=*/50);
   Drain(3);
