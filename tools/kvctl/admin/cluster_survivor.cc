@@ -86,6 +86,18 @@ std::string WhoHoldsWhat(const NodeStatuses& answers) {
   return text;
 }
 
+// Refuses a node that could not store the recovered state.
+Survivor UnlessFailed(const client::NodeStatus& node) {
+  if (!node.store_failed) {
+    return {.node_id = node.node_id};
+  }
+  return {.code = kExitRefused,
+          .reason = "STORE_FAILED",
+          .why_not = fmt::format("the store of node {} has failed: fix its disk and restart it, or "
+                                 "name another node to recover from with --node",
+                                 node.node_id)};
+}
+
 }  // namespace
 
 std::string WhyNoMetaMajority(const NodeStatuses& answers) {
@@ -134,7 +146,7 @@ Survivor ChooseSurvivor(const NodeStatuses& answers, uint64_t requested) {
                 fmt::format("node {} does not answer, was removed, or does not exist", requested)};
   }
   if (requested != 0) {
-    return {.node_id = requested};
+    return UnlessFailed(*answers.StatusOf(requested));
   }
   // Epochs of two histories say nothing of which is the better one.
   if (!RefusedBy(answers).empty()) {
@@ -156,7 +168,7 @@ Survivor ChooseSurvivor(const NodeStatuses& answers, uint64_t requested) {
                 "if they never do, --node names the node to recover from"};
   }
   const auto rank = [](const client::NodeStatus& status) {
-    return std::tuple(status.line, status.epoch, status.ready);
+    return std::tuple(status.line, status.epoch, !status.store_failed, status.ready);
   };
   const client::NodeStatus* best = nullptr;
   for (const client::NodeStatusResult& answer : answers.statuses) {
@@ -169,7 +181,7 @@ Survivor ChooseSurvivor(const NodeStatuses& answers, uint64_t requested) {
             .reason = "unreachable",
             .why_not = "no node answers at the address that it announces"};
   }
-  return {.node_id = best->node_id};
+  return UnlessFailed(*best);
 }
 
 client::RecoverClusterResult RecoverClusterAt(ClusterLink& link, const NodeStatuses& answers,

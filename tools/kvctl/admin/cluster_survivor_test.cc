@@ -43,6 +43,15 @@ TEST_F(ClusterSurvivorTest, TheNewestStateGoesOn) {
   EXPECT_EQ(Chosen(4).code, kExitUnreachable);
 }
 
+TEST_F(ClusterSurvivorTest, ANodeWhoseStoreHasFailedIsNeverChosen) {
+  Node(3).store_failed = true;
+  EXPECT_EQ(Chosen().node_id, 1);
+  EXPECT_EQ(Chosen(3).reason, "STORE_FAILED");
+  Node(3).epoch = 11;
+  EXPECT_EQ(Chosen().reason, "STORE_FAILED") << "only it has the newest state";
+  EXPECT_EQ(Chosen(1).node_id, 1);
+}
+
 TEST_F(ClusterSurvivorTest, NothingIsGivenUpWhileTheMetaGroupHasAMajority) {
   EXPECT_THAT(WhyNoMetaMajority(answers_), HasSubstr("node 4, 5, 6"));
   EXPECT_THAT(ClusterStateNotes(answers_), testing::Contains(HasSubstr("state cannot be changed")));

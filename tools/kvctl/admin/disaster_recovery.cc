@@ -246,7 +246,9 @@ class DisasterRecovery {
   // A partition without any replica serves again, empty, once all its nodes are given up. A quorum
   // partition does so by itself.
   void PlanEmptyRestarts() {
-    const std::vector<client::Node> answering = NodesThatAnswer(nodes_);
+    std::vector<client::Node> answering = NodesThatAnswer(nodes_);
+    std::erase_if(answering,
+                  [this](const auto& node) { return nodes_.StatusOf(node.id)->store_failed; });
     for (Loss& loss : plan_.losses) {
       if (loss.extent != Loss::Extent::kEverything) {
         continue;
