@@ -1,6 +1,7 @@
 #include "server/service/scan.h"
 
 #include <algorithm>
+#include <cmath>
 #include <optional>
 #include <utility>
 
@@ -22,6 +23,20 @@ using internal::v1::ReadPageResponse;
 size_t ShareBytes(const ScanPlan& plan, size_t bytes_min) {
   const size_t even = 2 * plan.page_bytes / std::max<size_t>(1, plan.partitions.size());
   return std::min(plan.page_bytes, std::max(bytes_min, even));
+}
+
+// Keys are placed by hash, so the number that one partition adds to a page varies by about the root
+// of its mean. Three times that on top is rarely too few. It takes two keys to show that a page
+// holds only one.
+uint64_t ShareEntries(const ScanPlan& plan) {
+  // Longer pages usually end at their byte limit, which ShareBytes divides.
+  constexpr uint64_t kShortScanEntriesMax = 1024;
+  if (plan.limit > kShortScanEntriesMax) {
+    return plan.limit;
+  }
+  const double mean = static_cast<double>(plan.limit) / static_cast<double>(plan.partitions.size());
+  return std::min(plan.limit,
+                  static_cast<uint64_t>(std::max(2.0, std::ceil(mean + 3 * std::sqrt(mean)))));
 }
 
 // An unavailable partition gives the same reason as for a get. Anything else is a timeout.
@@ -57,50 +72,75 @@ ScanOperation::ScanOperation(const ServiceContext* context, ScanPlan plan,
     : context_(context),
       plan_(std::move(plan)),
       share_bytes_(ShareBytes(plan_, kShareBytesMin)),
-      search_until_(context->clock->Now() +
-                    std::min(kSearchTime, (plan_.deadline - context->clock->Now()) / 2)),
+      begun_(context->clock->Now()),
       given_up_(plan_.given_up ? plan_.given_up : std::make_shared<std::atomic<bool>>(false)),
+      search_until_(begun_ + std::min(kSearchTime, (plan_.deadline - begun_) / 2)),
       merger_({.entries_max = plan_.limit, .bytes_max = plan_.page_bytes}, plan_.order),
       done_(std::move(done)) {}
 
+std::optional<ScanOperation::Share> ScanOperation::NextShare() {
+  if (next_ < plan_.partitions.size()) {
+    const size_t partition = next_++;
+    return Share{.partition = partition,
+                 .limit = ShareEntries(plan_),
+                 .search_until = SearchTimeBefore(plan_.partitions.size() - next_)};
+  }
+  if (inflight_ == 0 && to_read_again_.empty()) {
+    const MonotonicTime now = context_->clock->Now();
+    // Half of the time that is left must suffice, at the pace so far.
+    const Duration spare = std::max(Duration::zero(), plan_.deadline - now) / 2;
+    const Duration round =
+        std::max<Duration>((now - begun_) / RoundsOf(next_), std::chrono::microseconds(1));
+    to_read_again_ = merger_.RemoveShortPages(static_cast<size_t>(spare / round) * kParallelMax);
+    search_until_ = now + std::min(kSearchTime / 2, spare);
+  }
+  if (to_read_again_.empty()) {
+    return std::nullopt;
+  }
+  const size_t partition = to_read_again_.extract(to_read_again_.begin()).value();
+  return Share{.partition = partition,
+               .limit = plan_.limit,
+               .search_until = SearchTimeBefore(to_read_again_.size())};
+}
+
+PageAnswer ScanOperation::TakePage() {
+  PageAnswer page = merger_.Take();
+  page.age = age_;
+  if (plan_.partitions.size() == 1 && plan_.quorum.empty()) {
+    page.applied_index = position_.index;
+    page.group = GroupId(plan_.partitions.front()->group_id());
+    page.era = position_.era;
+  }
+  page.owners = std::move(owners_);
+  page.stand_ins = std::move(stand_ins_);
+  return page;
+}
+
 void ScanOperation::Pump() {
   while (true) {
-    Share share;
-    std::optional<PageAnswer> page;
+    std::optional<Share> share;
+    PageAnswer page;
     {
       const MutexLock lock(&mutex_);
-      if (pumping_ || merger_.taken() || finished_) {
+      if (pumping_ || merger_.taken() || finished_ || inflight_ == kParallelMax) {
         return;
       }
-      if (next_ == plan_.partitions.size()) {
-        if (inflight_ > 0) {
-          return;
-        }
-        // Several threads may see the end of the last share; one takes the page.
-        page = merger_.Take();
-        page->age = age_;
-        if (plan_.partitions.size() == 1 && plan_.quorum.empty()) {
-          page->applied_index = position_.index;
-          page->group = GroupId(plan_.partitions.front()->group_id());
-          page->era = position_.era;
-        }
-        page->owners = std::move(owners_);
-        page->stand_ins = std::move(stand_ins_);
-      } else if (inflight_ == kParallelMax) {
+      share = NextShare();
+      if (share) {
+        pumping_ = true;
+        ++inflight_;
+      } else if (inflight_ > 0) {
         return;
       } else {
-        pumping_ = true;
-        share.partition = next_++;
-        ++inflight_;
+        page = TakePage();  // several threads may see the end of the last share; one gets here
       }
     }
-    if (page) {
-      Finish(*std::move(page));
+    if (!share) {
+      Finish(std::move(page));
       return;
     }
-    share.node = FirstNodeOf(share.partition);
-    share.search_until = SearchTimeOf(share.partition);
-    Fetch(share);
+    share->node = FirstNodeOf(share->partition);
+    Fetch(*share);
     // Loop again, because answers that arrived meanwhile left their follow-up work to this call.
     const MutexLock lock(&mutex_);
     pumping_ = false;
@@ -133,23 +173,18 @@ NodeId ScanOperation::OwnerFrom(const kv::v1::PartitionPlacement& placement, int
   return owners == 0 ? NodeId() : NodeId(placement.replicas(first % owners).node_id());
 }
 
-MonotonicTime ScanOperation::SearchTimeOf(size_t partition) const {
+MonotonicTime ScanOperation::SearchTimeBefore(size_t later_shares) const {
   const MonotonicTime now = context_->clock->Now();
-  const size_t left = plan_.partitions.size() - partition;
-  const auto rounds = static_cast<int64_t>((left + kParallelMax - 1) / kParallelMax);
-  return now + std::max(Duration::zero(), search_until_ - now) / rounds;
+  return now + std::max(Duration::zero(), search_until_ - now) / RoundsOf(1 + later_shares);
 }
 
 PageQuery ScanOperation::QueryOf(const Share& share) {
   // Allow some time even if none is left, so that every page makes progress.
   const Duration reading =
       std::max<Duration>(share.search_until - context_->clock->Now(), std::chrono::milliseconds(1));
-  // Owners count values that have expired, so a small limit would get past a few at a time.
-  constexpr uint64_t kLimitOfSearch = 1024;
-  const bool searches = !plan_.quorum.empty() && !share.after.empty();
   PageQuery query{.begin = plan_.begin,
                   .end = plan_.end,
-                  .limit = searches ? std::max(plan_.limit, kLimitOfSearch) : plan_.limit,
+                  .limit = share.limit,
                   .bytes_max = share_bytes_,
                   .keys_only = plan_.keys_only,
                   .reading_max = reading,
@@ -260,12 +295,18 @@ void ScanOperation::OnPage(Share share, absl::StatusOr<PageAnswer> page) {
     if (goes_on) {
       share.after = std::move(page->through);
     } else {
-      sound = merger_.Add(*std::move(page));
+      // An owner's page may have reached its limit with expired values, which are not shown.
+      const bool is_provisional = share.limit < plan_.limit &&
+                                  (!plan_.quorum.empty() || page->entries.size() >= share.limit);
+      sound = merger_.Add(share.partition, *std::move(page), is_provisional);
       // A share that is asked for again keeps its place.
       inflight_ -= sound ? 1 : 0;
     }
   }
   if (goes_on) {
+    // Owners count values that have expired, so a small limit would get past a few at a time.
+    constexpr uint64_t kLimitOfSearch = 1024;
+    share.limit = share.limit < plan_.limit ? plan_.limit : std::max(plan_.limit, kLimitOfSearch);
     share.attempts = 0;
     // Through the loop: there may be many such pages.
     context_->control->Post([self = shared_from_this(), share] { self->Fetch(share); });

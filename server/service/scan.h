@@ -43,6 +43,9 @@ struct ScanPlan {
 // owner until the deadline. A share reads only what the page can still hold, and the page is as
 // stale as its oldest share. Reading stops when the scan fails or its caller is gone.
 //
+// A short scan first asks each partition for a little more than its even part of the limit. Those
+// that hold more of the page are read once more, with the whole limit, if time remains.
+//
 // A share skips deleted keys for a limited time. The page then ends, possibly empty, so that the
 // caller learns in time where to resume.
 //
@@ -59,7 +62,7 @@ class ScanOperation : public std::enable_shared_from_this<ScanOperation> {
   static constexpr Duration kAttemptTimeout = std::chrono::seconds(1);
   static constexpr Duration kRetryDelay = std::chrono::milliseconds(30);
   // The total time for skipping deleted keys, capped at half the timeout. Clients try another node
-  // after a second.
+  // after a second. Shares that are read again get half as much on top.
   static constexpr Duration kSearchTime = std::chrono::milliseconds(500);
   static constexpr size_t kShareBytesMin = 4096;
 
@@ -67,14 +70,23 @@ class ScanOperation : public std::enable_shared_from_this<ScanOperation> {
     size_t partition = 0;
     NodeId node{};  // to ask next
     uint32_t attempts = 0;
+    uint64_t limit = 0;
     std::string after{};  // if not empty, all keys up to this one are deleted
     MonotonicTime search_until{};
   };
 
   ScanOperation(const ServiceContext* context, ScanPlan plan, Callback<PageAnswer> done);
 
+  // Returns how many round trips these shares take in a row, and at least one.
+  [[nodiscard]] static int64_t RoundsOf(size_t shares) {
+    return shares == 0 ? 1 : static_cast<int64_t>(1 + (shares - 1) / kParallelMax);
+  }
+
   // Starts shares up to the limit. An inline answer continues the running call without recursing.
   void Pump();
+  // Returns nullopt if no partition is left to ask for now.
+  [[nodiscard]] std::optional<Share> NextShare() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  [[nodiscard]] PageAnswer TakePage() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Fetch(const Share& share);
   void FetchFromReplica(const Share& share, PageQuery query, MonotonicTime until);
   void FetchFromNode(const Share& share, internal::v1::ReadPageRequest request,
@@ -84,8 +96,9 @@ class ScanOperation : public std::enable_shared_from_this<ScanOperation> {
   // Returns the first owner from index `first` on that seems alive, or else the one at `first`.
   [[nodiscard]] NodeId OwnerFrom(const kv::v1::PartitionPlacement& placement, int first) const;
   [[nodiscard]] PageQuery QueryOf(const Share& share);
-  // Returns when this share must stop skipping deleted keys, to leave time for later shares.
-  [[nodiscard]] MonotonicTime SearchTimeOf(size_t partition) const;
+  // Returns when a share must stop skipping deleted keys, to leave time for the later ones.
+  [[nodiscard]] MonotonicTime SearchTimeBefore(size_t later_shares) const
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void OnPage(Share share, absl::StatusOr<PageAnswer> page);
   // Returns true if more keys may follow and time remains. It is false in raft keyspaces, where a
   // partition's page reads one snapshot and uses the whole search time itself.
@@ -98,12 +111,14 @@ class ScanOperation : public std::enable_shared_from_this<ScanOperation> {
   const ServiceContext* const context_;
   const ScanPlan plan_;
   const size_t share_bytes_;
-  const MonotonicTime search_until_;
+  const MonotonicTime begun_;
   const std::shared_ptr<std::atomic<bool>> given_up_;
 
   Mutex mutex_;
+  MonotonicTime search_until_ ABSL_GUARDED_BY(mutex_);
   ScanMerger merger_ ABSL_GUARDED_BY(mutex_);
   size_t next_ ABSL_GUARDED_BY(mutex_) = 0;
+  std::set<size_t> to_read_again_ ABSL_GUARDED_BY(mutex_);
   size_t inflight_ ABSL_GUARDED_BY(mutex_) = 0;
   bool pumping_ ABSL_GUARDED_BY(mutex_) = false;
   bool finished_ ABSL_GUARDED_BY(mutex_) = false;

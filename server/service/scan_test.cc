@@ -9,6 +9,7 @@
 #include <future>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <thread>
 #include <vector>
@@ -19,6 +20,7 @@
 #include "gtest/gtest.h"
 #include "proto/error_detail.h"
 #include "server/cluster/peers/liveness.h"
+#include "server/exchange/page_exchange.h"
 #include "server/quorum/coordinator.h"
 #include "server/quorum/test_owner_client.h"
 #include "server/service/test_service_context.h"
@@ -266,6 +268,136 @@ TEST_F(ScanTest, TooFewOwnersOfAQuorumKeyspaceAreToldAtOnce) {
                      [&page](absl::StatusOr<PageAnswer> answer) { page = std::move(answer); });
   ASSERT_TRUE(page.has_value());
   EXPECT_EQ(ReasonOf(page->status()), kv::v1::REASON_TOO_FEW_OWNERS) << page->status();
+}
+
+// Scans for 50 keys, of partitions that answer after `delay_`.
+class ShortScanTest : public ScanTest {
+ protected:
+  static constexpr size_t kLimit = 50;
+
+  ShortScanTest() {
+    context_.coordinator = &coordinator_;
+    context_.ask_page = [this](NodeId /*node*/, const internal::v1::ReadPageRequest& request,
+                               MonotonicTime /*until*/, Answerers::Done done) {
+      loop_.PostAt(clock_.Now() + delay_,
+                   [this, request, done = std::move(done)]() mutable { done(Read(request)); });
+    };
+    quorum_.seems_alive = [](NodeId /*node*/) { return true; };
+    quorum_.ask_page = [this](const QuorumPartition& partition, const QuorumPartition::Owner&,
+                              const PageQuery& query, MonotonicTime, Callback<PageAnswer> done) {
+      PageAnswer page = PageAnswerOf(Read(PageRequestOf(GroupId(partition.group), query)));
+      for (uint32_t i = 0; i < page.entries.size(); ++i) {
+        if (page.entries[i].key() == hidden_key_) {
+          page.deleted.push_back(i);
+        }
+      }
+      done(std::move(page));
+    };
+  }
+
+  // Stores the keys 0000 to 1599. Each run of that many neighbours shares a partition.
+  void Fill(int run) {
+    keys_.clear();
+    for (int i = 0; i < 1600; ++i) {
+      keys_[i / run % kPartitions].insert(fmt::format("{:04}", i));
+    }
+  }
+  // Returns the page's first key, last key and size.
+  std::string Scan(KeyOrder order = {}) {
+    ScanPlan plan;
+    plan.view = std::make_shared<const ClusterView>(State(), NodeId(1));
+    for (const auto& placement : plan.view->keyspace("k")->partitions()) {
+      plan.partitions.push_back(&placement);
+      if (!hidden_key_.empty()) {
+        plan.quorum.emplace_back().group = placement.group_id();
+        plan.quorum.back().owners.push_back({.replica = ReplicaId(12), .node = NodeId(2)});
+      }
+    }
+    plan.limit = kLimit;
+    plan.page_bytes = 1 << 20;
+    plan.order = order;
+    plan.deadline = clock_.Now() + std::chrono::seconds(3);
+    PageAnswer page;
+    ScanOperation::Run(&context_, std::move(plan), [&page](absl::StatusOr<PageAnswer> answer) {
+      page = std::move(answer).value_or(PageAnswer());
+    });
+    clock_.RunFor(std::chrono::seconds(3));
+    if (page.entries.empty()) {
+      return "";
+    }
+    EXPECT_TRUE(page.more);
+    EXPECT_EQ(page.through, page.entries.back().key());
+    return fmt::format("{}..{}: {}", page.entries[0].key(), page.through, page.entries.size());
+  }
+
+  std::map<uint64_t, std::set<std::string>> keys_;  // by partition
+  std::string hidden_key_;  // if set: a quorum keyspace, whose owner counts this key
+  Duration delay_ = std::chrono::milliseconds(10);
+  int requests_ = 0;
+  size_t entries_sent_ = 0;
+
+ private:
+  internal::v1::ReadPageResponse Read(const internal::v1::ReadPageRequest& request) {
+    const std::set<std::string>& all = keys_[request.group_id()];
+    std::vector<std::string> keys(
+        all.lower_bound(request.begin()),
+        request.end().empty() ? all.end() : all.lower_bound(request.end()));
+    if (request.reverse()) {
+      std::ranges::reverse(keys);
+    }
+    internal::v1::ReadPageResponse page;
+    page.set_served(true);
+    page.set_more(keys.size() > request.limit());
+    keys.resize(std::min<size_t>(keys.size(), request.limit()));
+    for (const std::string& key : keys) {
+      page.add_entries()->set_key(key);
+    }
+    ++requests_;
+    entries_sent_ += keys.size();
+    return page;
+  }
+
+  fakes::FakeQuorumContext quorum_{&clock_, &loop_};
+  Coordinator coordinator_{&quorum_, /*boot=*/1};
+};
+
+TEST_F(ShortScanTest, EachPartitionSendsLittleMoreThanItsShare) {
+  Fill(/*run=*/1);
+  EXPECT_EQ(Scan(), "0000..0049: 50");
+  EXPECT_EQ(requests_, kPartitions);
+  EXPECT_LE(entries_sent_, 3 * kLimit);
+}
+
+TEST_F(ShortScanTest, ThePageIsFullHoweverUnevenlyItsKeysAreSpread) {
+  for (const int run : {4, 9, 10, 30, 100, 1600}) {
+    Fill(run);
+    EXPECT_EQ(Scan(), "0000..0049: 50") << run;
+    EXPECT_EQ(Scan({.reverse = true}), "1599..1550: 50") << run;
+  }
+}
+
+// One atomic batch moves a key between the two reads of its partition.
+TEST_F(ShortScanTest, APartitionThatIsReadAgainShowsOnlyItsLaterState) {
+  Fill(/*run=*/100);
+  loop_.PostAt(clock_.Now() + delay_ * 3 / 2, [this] {
+    keys_[0].erase("0000");
+    keys_[0].insert("0030 moved");
+  });
+  EXPECT_EQ(Scan(), "0001..0049: 50");
+}
+
+TEST_F(ShortScanTest, ThePageEndsEarlyOnlyWithoutTimeToReadAgainAndSkipsNoKey) {
+  Fill(/*run=*/100);
+  delay_ = std::chrono::milliseconds(900);
+  EXPECT_EQ(Scan(), "0000..0049: 50");
+  delay_ = std::chrono::milliseconds(1100);
+  EXPECT_EQ(Scan(), "0000..0008: 9");
+}
+
+TEST_F(ShortScanTest, AHiddenRecordInAnOwnersShareDoesNotEndThePage) {
+  Fill(/*run=*/30);
+  hidden_key_ = "0003";
+  EXPECT_EQ(Scan(), "0000..0050: 50");
 }
 
 // Partitions of which each answer looks at three keys at most, and takes 5 ms.
