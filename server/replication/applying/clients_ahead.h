@@ -10,6 +10,7 @@
 #include <string_view>
 #include <utility>
 
+#include "absl/functional/function_ref.h"
 #include "internal/v1/command.pb.h"
 #include "server/replication/applying/evicted_times.h"
 
@@ -19,8 +20,10 @@ namespace quorate {
 // EvictedTimes, which is for all clients, such a time would make everyone's new ids look evicted.
 // A client is forgotten, and its times move there, once they are well in the past.
 //
-// It keeps the kClientsMax clients whose times come soonest. The others are not refused: after one
-// node's clock has jumped, all clients are ahead, and they do not get in each other's way.
+// The first kClientsMax clients have an entry each. Others must be served too: after a node's clock
+// has jumped, all running clients stay ahead, by the same amount. Those that are about equally far
+// ahead share an entry, which lists their hashes. Ids in a wrong unit need no such list, since
+// their time never comes.
 //
 // This is replicated state: it depends only on the sequence of calls, not on any clock.
 class ClientsAhead {
@@ -31,26 +34,34 @@ class ClientsAhead {
   static constexpr uint64_t kToleranceUs =
       std::chrono::microseconds(std::chrono::milliseconds(100)).count();
   static constexpr size_t kClientsMax = 512;
+  // With this many hashes, further clients are refused. Ids not yet evicted may still add theirs.
+  static constexpr int kMembersMax = 8192;
 
-  // Adds what was stored, or carried over by a copy. Only this can exceed kClientsMax.
+  // Adds what was stored, or carried over by a copy. This may exceed the limits.
   void Merge(const Stored& stored);
   void Store(Stored* stored) const;
   // Returns whether anything has changed since the last call.
   [[nodiscard]] bool TakeChanged() { return std::exchange(changed_, false); }
 
-  // Notes an id from the future.
-  void Add(std::string_view client, uint64_t time_us, EvictedTimes* all);
-  // Notes an evicted id. Returns false if its client is not among these, or its time has come.
+  // Notes an id from the future. Returns false if there is no room, and it must not be applied.
+  [[nodiscard]] bool Add(std::string_view client, uint64_t time_us);
+  // Notes an evicted id. Returns false if no entry takes it, or its time has come.
   [[nodiscard]] bool Evict(std::string_view client, uint64_t time_us);
   [[nodiscard]] bool MayHaveEvicted(std::string_view client, uint64_t time_us) const;
   // Sets the partition's time, and forgets the clients that are no longer ahead. Each entry that
-  // calls Evict must call this first.
+  // calls Add or Evict must call this first.
   void Retire(uint64_t now_us, EvictedTimes* all);
 
  private:
   using Clients = std::map<std::string, internal::v1::ClientAhead, std::less<>>;
 
   void NoteChange(const internal::v1::ClientAhead& client);
+  internal::v1::ClientAhead& Note(std::string_view name, uint64_t time_us);
+  [[nodiscard]] std::string SharedEntryFor(uint64_t time_us) const;
+  [[nodiscard]] bool AnyShared(
+      absl::FunctionRef<bool(const internal::v1::ClientAhead&)> holds) const;
+  // Returns whether the entry can take the client, if all entries may list `members_max` together.
+  [[nodiscard]] bool HasRoom(std::string_view name, std::string_view client, int members_max) const;
   Clients::iterator Forget(Clients::iterator client, EvictedTimes* all);
 
   Clients clients_;

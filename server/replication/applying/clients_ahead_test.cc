@@ -12,7 +12,7 @@ constexpr uint64_t kAheadUs = 1'000'000'000'000;
 TEST(ClientsAheadTest, EvictedTimesConcernOneClientUntilTheyAreWellInThePast) {
   ClientsAhead ahead;
   EvictedTimes all;
-  ahead.Add("early", kAheadUs, &all);
+  ASSERT_TRUE(ahead.Add("early", kAheadUs));
   EXPECT_FALSE(ahead.MayHaveEvicted("early", kAheadUs));
   EXPECT_TRUE(ahead.Evict("early", kAheadUs));
   EXPECT_FALSE(ahead.Evict("other", kAheadUs));
@@ -28,27 +28,54 @@ TEST(ClientsAheadTest, EvictedTimesConcernOneClientUntilTheyAreWellInThePast) {
 TEST(ClientsAheadTest, AClientThatHasCorrectedItsClockIsServed) {
   ClientsAhead ahead;
   EvictedTimes all;
-  ahead.Add("early", 2 * kAheadUs, &all);
+  ASSERT_TRUE(ahead.Add("early", 2 * kAheadUs));
   ahead.Retire(kAheadUs, &all);
   EXPECT_TRUE(ahead.Evict("early", 2 * kAheadUs));
   EXPECT_FALSE(ahead.Evict("early", kAheadUs));
   EXPECT_FALSE(ahead.MayHaveEvicted("early", kAheadUs + 1));
 }
 
-TEST(ClientsAheadTest, TheFarthestClientMakesRoomAndItsEvictedIdsStayEvicted) {
-  ClientsAhead ahead;
-  EvictedTimes all;
-  for (size_t i = 0; i < ClientsAhead::kClientsMax; ++i) {
-    ahead.Add(std::to_string(i), UINT64_MAX - 1 - i, &all);
+// Each client sends one id, which is evicted. Returns how many were served.
+int SendFromMany(int clients, uint64_t time_us, ClientsAhead* ahead) {
+  int served = 0;
+  for (int i = 0; i < clients; ++i) {
+    const std::string client = std::to_string(i);
+    served += ahead->Add(client, time_us + i) && ahead->Evict(client, time_us + i) ? 1 : 0;
   }
-  ASSERT_TRUE(ahead.Evict("0", UINT64_MAX - 1));
-  ahead.Add("farther", UINT64_MAX, &all);
-  EXPECT_FALSE(ahead.Evict("farther", UINT64_MAX) || all.Contains(UINT64_MAX - 1));
-  ahead.Add("near", kAheadUs, &all);
-  EXPECT_TRUE(ahead.Evict("near", kAheadUs) && all.Contains(UINT64_MAX - 1));
+  return served;
+}
+
+TEST(ClientsAheadTest, NoNumberOfClientsBlocksAnotherAndNoneIsForgotten) {
+  constexpr int kServed = ClientsAhead::kClientsMax + ClientsAhead::kMembersMax;
+  ClientsAhead first;
+  EXPECT_EQ(SendFromMany(kServed + 10, kAheadUs, &first), kServed);
+  ClientsAhead::Stored stored;
+  first.Store(&stored);
+  ClientsAhead ahead;
+  ahead.Merge(stored);
+  for (int i = 0; i < kServed; ++i) {
+    ASSERT_TRUE(ahead.MayHaveEvicted(std::to_string(i), kAheadUs + i)) << i;
+    ASSERT_FALSE(ahead.MayHaveEvicted("on time", kAheadUs + i)) << i;
+  }
+  EXPECT_TRUE(ahead.Add("1000", kAheadUs)) << "it has its place";
+  EXPECT_FALSE(ahead.Add("new", 2 * kAheadUs));
+  EvictedTimes all;
+  ahead.Retire(3 * kAheadUs + EvictedTimes::kJoinsWithinUs, &all);
+  EXPECT_TRUE(all.Contains(kAheadUs + kServed - 1));
+  EXPECT_TRUE(ahead.Add("new", 100 * kAheadUs));
+}
+
+TEST(ClientsAheadTest, ClientsWithAWrongUnitDisturbNobodyAndAreNeverRefused) {
+  constexpr uint64_t kNanoseconds = uint64_t{1} << 60;
+  ClientsAhead ahead;
+  EXPECT_EQ(SendFromMany(20'000, kNanoseconds, &ahead), 20'000);
+  ASSERT_TRUE(ahead.Add("near", kAheadUs) && ahead.Evict("near", kAheadUs));
+  ASSERT_TRUE(ahead.Add("nearer", kAheadUs / 2) && ahead.Evict("nearer", kAheadUs / 2));
+  EXPECT_FALSE(ahead.MayHaveEvicted("nearer", kAheadUs));
+  EXPECT_TRUE(ahead.MayHaveEvicted("511", kNanoseconds + 511));
   ClientsAhead::Stored stored;
   ahead.Store(&stored);
-  EXPECT_EQ(stored.size(), ClientsAhead::kClientsMax);
+  EXPECT_EQ(stored.size(), ClientsAhead::kClientsMax + 3);
 }
 
 }  // namespace

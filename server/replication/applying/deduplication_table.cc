@@ -111,7 +111,7 @@ DeduplicationTable::Lookup DeduplicationTable::Find(const kv::v1::RequestId& id,
   return {.verdict = expired ? Verdict::kExpired : Verdict::kNew, .first_answer = {}};
 }
 
-internal::v1::CarriedRequests DeduplicationTable::Newest(size_t bytes_max) const {
+internal::v1::CarriedRequests DeduplicationTable::Newest(size_t bytes_max, uint64_t now_us) const {
   internal::v1::CarriedRequests carried;
   auto row = rows_.rbegin();
   for (size_t bytes = 0; row != rows_.rend(); ++row) {
@@ -128,6 +128,7 @@ internal::v1::CarriedRequests DeduplicationTable::Newest(size_t bytes_max) const
   std::reverse(carried.mutable_rows()->begin(), carried.mutable_rows()->end());
   EvictedTimes forgotten = evicted_;
   ClientsAhead ahead = ahead_;
+  ahead.Retire(now_us, &forgotten);
   for (; row != rows_.rend(); ++row) {
     if (!ahead.Evict(row->key.client_id(), row->cluster_time_us)) {
       forgotten.Add(row->cluster_time_us);

@@ -75,7 +75,7 @@ class DeduplicationTable {
   [[nodiscard]] uint64_t oldest_index() const { return rows_.empty() ? 0 : rows_.front().index; }
 
   // Returns the newest rows that fit into `bytes_max`. All other ids count as evicted there.
-  [[nodiscard]] internal::v1::CarriedRequests Newest(size_t bytes_max) const;
+  [[nodiscard]] internal::v1::CarriedRequests Newest(size_t bytes_max, uint64_t now_us) const;
   // Makes unknown ids of these times count as evicted.
   void Forget(const internal::v1::ForgottenSpan& span) {
     evicted_.Add(span.first_us(), span.last_us());
@@ -84,9 +84,11 @@ class DeduplicationTable {
   // Call it before the first Remember of an entry, with the partition's time.
   void Retire(uint64_t now_us) { ahead_.Retire(now_us, &evicted_); }
 
-  // Call it for a valid id that its leader has marked as from the future.
-  void NoteAhead(const kv::v1::RequestId& id) {
-    ahead_.Add(id.client_id(), id.cluster_time_us(), &evicted_);
+  // Call it for a valid id that its leader has marked as from the future. Returns false if too
+  // many clients are ahead, so that the id must not be applied.
+  [[nodiscard]] bool NoteAhead(const kv::v1::RequestId& id, uint64_t now_us) {
+    Retire(now_us);
+    return ahead_.Add(id.client_id(), id.cluster_time_us());
   }
 
   [[nodiscard]] ClientsAhead& ahead() { return ahead_; }

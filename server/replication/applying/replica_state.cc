@@ -103,6 +103,13 @@ std::optional<absl::StatusOr<WriteAnswer>> DeduplicatedAnswer(
   return RequestIdExpired();
 }
 
+// The outcome is unknown, because an earlier attempt may have found room.
+absl::Status TooManyClientsAhead() {
+  return MakeError(kv::v1::REASON_REQUEST_ID_EXPIRED, kv::v1::OUTCOME_UNKNOWN,
+                   "the request id's time is in the future, and too many clients send such ids; "
+                   "use the cluster time of a response, or restart the client");
+}
+
 }  // namespace
 
 ReplicaState::ReplicaState(const ReplicaSpec& spec, internal::v1::ReplicaMeta meta,
@@ -252,8 +259,10 @@ absl::StatusOr<ReplicaState::Outcome> ReplicaState::ApplyBody(const Command& com
                                                               uint64_t index,
                                                               const ReplicaData& data,
                                                               ClusterApplier* cluster) {
-  if (command.request_id_is_ahead() && DeduplicationTable::IsValid(command.request_id())) {
-    deduplication_.NoteAhead(command.request_id());
+  const uint64_t stamp = NextStamp(meta_.last_stamp(), ProposedStamp(command));
+  if (command.request_id_is_ahead() && DeduplicationTable::IsValid(command.request_id()) &&
+      !deduplication_.NoteAhead(command.request_id(), StampToMicros(stamp))) {
+    return Outcome{TooManyClientsAhead()};
   }
   if (command.has_batch() && !command.batch().atomic()) {
     return ApplySteps(command, index, data);
@@ -261,7 +270,6 @@ absl::StatusOr<ReplicaState::Outcome> ReplicaState::ApplyBody(const Command& com
   if (auto remembered = DeduplicatedAnswer(deduplication_, command)) {
     return Outcome{*std::move(remembered)};
   }
-  const uint64_t stamp = NextStamp(meta_.last_stamp(), ProposedStamp(command));
   if (command.has_transaction()) {
     return ApplyTransaction(command, index, stamp, data);
   }

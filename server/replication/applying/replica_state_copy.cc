@@ -53,7 +53,8 @@ absl::StatusOr<WriteAnswer> ReplicaState::ApplyCopy(const Command& command, uint
   }
   if (copy.kind() == CopyCommand::KIND_FENCE) {
     meta_.set_fenced_era(meta_.era());
-    *answer.result.mutable_requests() = deduplication_.Newest(copy.request_bytes_max());
+    *answer.result.mutable_requests() =
+        deduplication_.Newest(copy.request_bytes_max(), StampToMicros(meta_.last_stamp()));
   } else if (copy.kind() == CopyCommand::KIND_INQUIRE && meta_.loaded() != kAllLoaded) {
     meta_.set_unopened_era(meta_.era());
     *answer.result.mutable_copied() = meta_.copied();
