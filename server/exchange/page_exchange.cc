@@ -28,7 +28,7 @@ ReadPageResponse AnswerOf(absl::StatusOr<PageAnswer> page) {
     if (const auto detail = DetailOf(page.status()); detail && detail->has_leader()) {
       response.set_leader_node(detail->leader().node_id());
     }
-    response.set_unfit(MeansUnfit(page.status().code()));
+    response.set_damaged(IsOutOfService(page.status()));
     return response;
   }
   response.set_served(true);
@@ -48,6 +48,12 @@ ReadPageResponse AnswerOf(absl::StatusOr<PageAnswer> page) {
 }
 
 }  // namespace
+
+bool IsOutOfService(const absl::Status& refusal) {
+  const kv::v1::Reason reason = ReasonOf(refusal);
+  return absl::IsDataLoss(refusal) || reason == kv::v1::REASON_STORE_POISONED ||
+         reason == kv::v1::REASON_TOO_FEW_OWNERS;
+}
 
 ReadPageRequest PageRequestOf(GroupId group, const PageQuery& query) {
   ReadPageRequest request;

@@ -15,12 +15,10 @@
 
 namespace quorate {
 
-// Returns whether an owner that refuses with this code is damaged or still starting.
-[[nodiscard]] inline bool MeansUnfit(absl::StatusCode code) {
-  return code == absl::StatusCode::kUnavailable || code == absl::StatusCode::kDataLoss;
-}
-
 class ReplicaReader;
+
+// Returns whether an owner's refusal will last: it is damaged, or cannot start without dead owners.
+[[nodiscard]] bool IsOutOfService(const absl::Status& refusal);
 
 [[nodiscard]] internal::v1::ReadPageRequest PageRequestOf(GroupId group, const PageQuery& query);
 [[nodiscard]] PageAnswer PageAnswerOf(internal::v1::ReadPageResponse response);

@@ -25,7 +25,8 @@ class CoordinatorTest : public ::testing::Test {
     bool deaf_ear = false;  // does what it is asked, and its answer is lost
     bool alive = true;      // as far as liveness knows
     WallMicros clock_ahead = 0;
-    bool refuses = false;  // for the time being
+    bool refuses = false;   // for the time being
+    bool starting = false;  // the reason that it gives
     int merges = 0;
     Duration way = std::chrono::milliseconds(1);  // there, and back
     Duration wire{0};                             // what a merge takes longer to get there
@@ -97,6 +98,7 @@ class CoordinatorTest : public ::testing::Test {
     if (owner.refuses) {
       internal::v1::OwnerAnswer refusal;
       refusal.set_code(static_cast<int>(absl::StatusCode::kUnavailable));
+      refusal.set_starting(owner.starting);
       return refusal;
     }
     internal::v1::OwnerAnswer& stored = owner.values[key];

@@ -9,6 +9,7 @@
 
 #include "fmt/format.h"
 #include "proto/error_detail.h"
+#include "server/exchange/page_exchange.h"
 #include "server/quorum/hybrid_clock.h"
 #include "server/quorum/recent_merges.h"
 #include "server/quorum/record_range.h"
@@ -40,6 +41,7 @@ OwnerAnswer RefusalOf(const absl::Status& status) {
   const auto detail = DetailOf(status);
   // An error without an outcome may have come after the write was logged.
   answer.set_unknown(!detail || detail->outcome() != kv::v1::OUTCOME_NOT_DONE);
+  answer.set_starting(detail && absl::IsUnavailable(status) && !IsOutOfService(status));
   return answer;
 }
 

@@ -22,7 +22,7 @@ class OwnerClient {
   virtual void Ask(NodeId node, internal::v1::OwnerRequest request, MonotonicTime until,
                    Callback<internal::v1::OwnerAnswer> done) = 0;
   // Like Ask, but reads a page of an owner's records or a stand-in's hints. A refusal is an error,
-  // and kDataLoss if the owner is damaged or still starting.
+  // and kDataLoss if the owner is damaged.
   virtual void AskPage(const QuorumPartition& partition, const QuorumPartition::Owner& owner,
                        const PageQuery& query, MonotonicTime until, Callback<PageAnswer> done) = 0;
 

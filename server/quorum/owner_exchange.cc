@@ -65,8 +65,8 @@ void OwnerExchange::AskPage(const QuorumPartition& partition, const QuorumPartit
               [stands_in, done = std::move(done)](absl::StatusOr<ReadPageResponse> page) mutable {
                 if (!page.ok()) {
                   done(page.status());
-                } else if (page->unfit()) {
-                  done(absl::DataLossError("it is damaged or still starting"));
+                } else if (page->damaged()) {
+                  done(absl::DataLossError("it is damaged"));
                 } else if (!page->served()) {
                   done(absl::UnavailableError("it is not an owner in the requested placement"));
                 } else {

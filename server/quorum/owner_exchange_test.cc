@@ -114,11 +114,11 @@ class OwnerExchangeTest : public ::testing::Test {
                           /*nonce=*/7};
 };
 
-TEST_F(OwnerExchangeTest, ARefusedPageTellsADamagedOwnerFromABusyOne) {
+TEST_F(OwnerExchangeTest, ARefusedPageTellsADamagedOwnerFromAStartingOne) {
   QuorumPartition partition;
   partition.group = kOwnedGroup;
   partition.placement_epoch = 1;
-  host_.errors = {absl::DataLossError("damaged"), absl::ResourceExhaustedError("busy")};
+  host_.errors = {absl::DataLossError("damaged"), absl::UnavailableError("starting")};
   for (const auto code : {absl::StatusCode::kDataLoss, absl::StatusCode::kUnavailable}) {
     absl::Status status;
     exchange_.AskPage(partition, {.replica = ReplicaId(kOwnerHere), .node = NodeId(1)}, {},

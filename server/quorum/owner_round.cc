@@ -5,7 +5,6 @@
 #include <chrono>
 #include <utility>
 
-#include "server/exchange/page_exchange.h"
 #include "server/exchange/request_sampler.h"
 
 namespace quorate {
@@ -27,6 +26,13 @@ internal::v1::OwnerRequest ProbeFor(const internal::v1::MergeCommand& merge) {
 bool HasIt(const OwnerAnswer& answer, const internal::v1::MergeCommand& merge) {
   return merge.siblings() ? answer.version() == merge.version()
                           : answer.version() >= merge.version();
+}
+
+// A read of a value waits for a starting owner, which has records that a stand-in lacks.
+bool IsUnfit(const OwnerAnswer& refusal, const internal::v1::OwnerRequest& request) {
+  const auto code = static_cast<absl::StatusCode>(refusal.code());
+  return (code == absl::StatusCode::kUnavailable || code == absl::StatusCode::kDataLoss) &&
+         !(refusal.starting() && request.has_read() && !request.read().version_only());
 }
 
 }  // namespace
@@ -323,7 +329,7 @@ std::optional<Duration> OwnerRound::RecordAnswer(size_t index, absl::StatusOr<Ow
     // refusal, probe first.
     asked.refused += asked_whole && !answer->unknown() ? 1 : 0;
     asked.whole = !merge || (asked_whole && !answer->unknown());
-    reply.unfit = MeansUnfit(static_cast<absl::StatusCode>(answer->code()));
+    reply.unfit = IsUnfit(*answer, options_.request);
     reply.refusal = std::move(*answer->mutable_message());
     reply.out = answer->out();
     return reply.out ? std::nullopt : std::optional(pause);

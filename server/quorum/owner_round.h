@@ -28,7 +28,7 @@ struct OwnerReply {
   bool maybe_stored = false;
   // It has refused permanently, so retrying is useless.
   bool out = false;
-  // It is reachable but cannot serve, because it is damaged or still starting.
+  // It is reachable but cannot serve, because it is damaged or, for a write, still starting.
   bool unfit = false;
   // It has not answered and its node seems dead. Set only for writes that need one answer.
   bool missed = false;

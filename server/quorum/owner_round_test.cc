@@ -69,6 +69,19 @@ TEST_F(LoneOwnerTest, WaitsForNoOwnerThatCannotServe) {
   EXPECT_TRUE(Write("v1").ok());
 }
 
+TEST_F(LoneOwnerTest, AReadWaitsForAStartingOwnerButNotForADamagedOne) {
+  ASSERT_TRUE(Write("v1").ok());
+  partition_.sloppy = true;
+  context_.stand_ins = [](const QuorumPartition&) { return std::vector{NodeId(4), NodeId(5)}; };
+  Lose(2);
+  Lose(3);
+  OwnerOn(1).refuses = OwnerOn(1).starting = true;
+  EXPECT_FALSE(Read(std::chrono::seconds(3)).ok());
+  EXPECT_TRUE(Write("v2", std::chrono::seconds(3)).ok());
+  OwnerOn(1).starting = false;
+  EXPECT_TRUE(Read(std::chrono::seconds(3)).ok());
+}
+
 // Method: the owner that has refused the stamp is missed afterwards.
 TEST_F(LoneOwnerTest, StoresNothingThatAnotherOwnerHasRefusedForItsClock) {
   Lose(2);

@@ -10,7 +10,6 @@
 
 #include "server/quorum/operation_parts.h"
 #include "server/quorum/owner_client.h"
-#include "server/quorum/owner_round.h"
 #include "server/quorum/verdict.h"
 #include "server/replication/applying/sibling_set.h"
 #include "server/replication/expiry_time.h"
@@ -129,7 +128,6 @@ void PageRead::Run(const QuorumContext* context, QuorumPartition partition, Page
 PageRead::PageRead(const QuorumContext* context, QuorumPartition partition, PageQuery query,
                    MonotonicTime deadline, Callback<PageAnswer> done)
     : context_(context),
-      begun_(context->clock->Now()),
       deadline_(deadline),
       siblings_(partition.siblings),
       keys_only_(query.keys_only),
@@ -236,8 +234,7 @@ void PageRead::OnPage(uint64_t round, size_t owner, absl::StatusOr<PageAnswer> p
       answers_[owner].page = *std::move(page);
     } else {
       const NodeId node = answers_[owner].owner.node;
-      if (absl::IsDataLoss(page.status()) &&
-          context_->clock->Now() - begun_ >= OwnerRound::kStartTime) {
+      if (absl::IsDataLoss(page.status())) {
         unfit_.insert(node);
       }
       answers_[owner].silent = true;

@@ -59,7 +59,6 @@ class PageRead : public std::enable_shared_from_this<PageRead> {
   void Finish(absl::StatusOr<PageAnswer> page);
 
   const QuorumContext* const context_;
-  const MonotonicTime begun_;
   const MonotonicTime deadline_;
   const bool siblings_;
   const bool keys_only_;
@@ -69,7 +68,7 @@ class PageRead : public std::enable_shared_from_this<PageRead> {
   QuorumPartition partition_ ABSL_GUARDED_BY(mutex_);
   uint64_t round_ ABSL_GUARDED_BY(mutex_) = 0;  // answers to earlier rounds are dropped
   std::vector<Answered> answers_ ABSL_GUARDED_BY(mutex_);
-  // Owners that were damaged or starting when their time to start was over.
+  // Owners that have said that they are damaged.
   std::set<NodeId> unfit_ ABSL_GUARDED_BY(mutex_);
   TimerId timer_ ABSL_GUARDED_BY(mutex_) = 0;  // for the deadline; cancelled by Finish
   std::optional<Callback<PageAnswer>> done_ ABSL_GUARDED_BY(mutex_);

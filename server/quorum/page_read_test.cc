@@ -195,7 +195,7 @@ TEST_F(PageReadTest, StandInsDoNotReplaceAnOwnerThatIsBusy) {
   EXPECT_EQ(page->entries.size(), 1U);
 }
 
-TEST_F(PageReadTest, StandInsReplaceADamagedOwnerAfterASecond) {
+TEST_F(PageReadTest, StandInsReplaceADamagedOwnerAtOnce) {
   partition_.sloppy = true;
   stand_ins_ = {NodeId(4), NodeId(5)};
   context_.ask_page = [&](const QuorumPartition&, const QuorumPartition::Owner& owner,
@@ -208,7 +208,7 @@ TEST_F(PageReadTest, StandInsReplaceADamagedOwnerAfterASecond) {
     const auto page = Read();
     ASSERT_TRUE(page.ok()) << page.status();
     EXPECT_EQ(page->owners.size(), 2 - dead);
-    EXPECT_GE(time_.Now() - begun, std::chrono::seconds(1));
+    EXPECT_LT(time_.Now() - begun, std::chrono::seconds(1));
   }
 }
 

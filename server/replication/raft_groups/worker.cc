@@ -30,6 +30,8 @@ constexpr size_t kInflightBytesMax = size_t{8} << 20;
 // At most this many blocked groups resume in one turn.
 constexpr int kHeldBackFlushesMax = 256;
 
+// An owner that the rollback check holds for longer is not about to start, so stand-ins replace it.
+constexpr Duration kPeersAnswerWithin = std::chrono::seconds(3);
 constexpr std::string_view kWentBack =
     "the node's disk went back in time: a peer remembers more than it holds";
 
@@ -346,6 +348,12 @@ Group* Worker::Admit(OpenRequest& request) {
   }
   if (const auto broken = broken_.find(request.group()); broken != broken_.end()) {
     request.Refuse(Quarantined(broken->second.fault));
+    return nullptr;
+  }
+  if (IsGroupOfOwner(request.group()) && held_.contains(request.group()) &&
+      now_ - started_ > kPeersAnswerWithin) {
+    request.Refuse({.reason = kv::v1::REASON_TOO_FEW_OWNERS,
+                    .message = "after a start, it waits for a majority of the owners to answer"});
     return nullptr;
   }
   const GroupSlot* const slot = context_->directory.Find(request.group());
