@@ -196,6 +196,11 @@ class OneNodeTest(Secured):
         self.assertEqual([each["kind"] for each in added], ["user", "grant", "grant"])
         self.assert_code(DONE, self.kvctl("owner", "put", "k", "a", "1"))
 
+        self.admin("user", "drop", "owner")
+        self.add_user("owner", *[("read", f"filler{number}") for number in range(63)])
+        partial = self.kvctl("admin", "restore", store, "--users")
+        self.assertIn("what is listed was added", partial.errors, "the second grant is one too many")
+
     def test_each_call_is_refused_without_its_grant_and_with_one_on_something_else(self):
         table = table_of_calls()
         self.assertEqual({call for call in table if "." in call}, set(calls_of_protos()), "each call has its line")

@@ -121,7 +121,11 @@ size_t PeerRoutes::PaddingFor(NodeId self, NodeId peer) const {
   }
   const MonotonicTime now = clock_->Now();
   const MutexLock lock(&mutex_);
-  if (rounds_ % kJumboEveryRounds == 0 || !Hears(peer, self, now)) {
+  // A node that is dead, or too old to name anybody, cannot be reached through another.
+  const auto found = peers_.find(peer);
+  const bool is_missed = found != peers_.end() && IsRecent(found->second.reported, now) &&
+                         !found->second.hears.empty() && !found->second.hears.contains(self);
+  if (rounds_ % kJumboEveryRounds == 0 || is_missed) {
     return kJumboMtuBytes;
   }
   return rounds_ % kEthernetEveryRounds == 0 ? kEthernetMtuBytes : 0;

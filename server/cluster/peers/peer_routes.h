@@ -28,7 +28,7 @@ class PeerRoutes {
   void OnHeartbeat(NodeId self, NodeId from, bool is_direct, std::set<NodeId> hears);
   // Call it before each round of heartbeats. It drops the routes that rest on old reports, and
   // returns the nodes that this one hears directly. While a detour works, a link that was cut is
-  // left out until its heartbeats come on time, which they never do if it loses many packets.
+  // left out until its heartbeats come on time, which they seldom do if it loses many packets.
   [[nodiscard]] std::vector<NodeId> Renew(NodeId self);
 
   // Returns the node through which to send, or zero to send directly.

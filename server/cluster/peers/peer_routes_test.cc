@@ -123,6 +123,8 @@ TEST_F(PeerRoutesTest, FewHeartbeatsFillAPacketUntilThePeerMissesThem) {
   EXPECT_EQ(filled_of_64(9000), 1);
   Report(kPeer, {kThird});
   EXPECT_EQ(filled_of_64(9000), 64);
+  Report(kPeer, {});
+  EXPECT_EQ(filled_of_64(9000), 1) << "an older version names nobody";
 }
 
 }  // namespace

@@ -159,6 +159,35 @@ TEST_F(FailedStoreTest, WithASecondNodeDownItsRestartComesBeforeAnyRecovery) {
   ExpectKeys(kExpiring, 16, "new");
 }
 
+class FailedAndLostTest : public ::testing::Test, protected OperatedNodes {
+ protected:
+  FailedAndLostTest() : OperatedNodes(/*seed=*/74, /*nodes=*/5) {}
+};
+
+TEST_F(FailedAndLostTest, NoLostPartitionRestartsOnAFailedStore) {
+  FoundWith({.replicas = 1, .partitions = 2});
+  ASSERT_TRUE(Within(60 * kSecond, [this] { return View()->state().meta_replicas_size() == 5; }));
+  const uint32_t lost = MachineLeading(View()->state().keyspaces(0).partitions(0).group_id());
+  kv::v1::DrainNodeRequest remove;
+  remove.set_node_id(cluster_.node(lost)->identity().node_id.value());
+  remove.set_remove(true);
+  cluster_.Crash(lost, CrashKind::kPowerLoss);
+  scheduler_.RunFor(20 * kSecond);
+  ASSERT_TRUE(Send(remove).ok());
+  terminal_.Run([](kvctl::ClusterLink& link) {
+    kvctl::NodeStatuses nodes;
+    ASSERT_TRUE(kvctl::AskNodes(link, &nodes).ok());
+    const auto restarts_on = [&] {
+      return kvctl::RecoverAll(link, nodes, 0, /*dry_run=*/true).losses.at(0).survivor.node_id;
+    };
+    const uint64_t first = restarts_on();
+    for (auto& status : nodes.statuses) {
+      status.node.store_failed = status.node.node_id == first;
+    }
+    EXPECT_THAT(restarts_on(), ::testing::AllOf(Not(first), Not(0)));
+  });
+}
+
 class LaggingNodeTest : public ::testing::Test, protected OperatedNodes {
  protected:
   LaggingNodeTest() : OperatedNodes(/*seed=*/73, /*nodes=*/3) {}
@@ -232,6 +261,11 @@ TEST_F(DeadNodeTest, AStandInHidesNoKeyThatAnOwnerCouldShow) {
   // When the owners that it waits for die too, the stand-in's answer is all that there is.
   cluster_.Crash(owners[1], CrashKind::kPowerLoss);
   cluster_.Crash(owners[2], CrashKind::kPowerLoss);
+  EXPECT_EQ(ReasonOf(Send(get, other).status), kv::v1::REASON_KEY_NOT_FOUND);
+
+  // One owner alone cannot pass its rollback check, and must not hold up reads for good.
+  ASSERT_TRUE(cluster_.Start(owners[0]).ok());
+  scheduler_.RunFor(5 * kSecond);
   EXPECT_EQ(ReasonOf(Send(get, other).status), kv::v1::REASON_KEY_NOT_FOUND);
 }
 

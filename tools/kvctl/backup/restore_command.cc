@@ -101,7 +101,9 @@ int RestoreUsers(Context& context, BackupRun& run, ClusterLink* link, FileStore*
     if (!options.dry_run && !(status = link->Call(std::move(request)).status()).ok()) {
       break;
     }
-    context.NoteApplied("what is listed was added, and the same command adds the rest");
+    if (!options.dry_run) {
+      context.NoteApplied("what is listed was added, and the same command adds the rest");
+    }
     const std::vector<std::string> row = AddedBy(change);
     table.Add({row[0], Printable(row[1]), Printable(row[2])});
     added.push_back({{"kind", row[0]}, {"of", row[1]}, {"what", row[2]}});
