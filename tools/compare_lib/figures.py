@@ -122,3 +122,9 @@ def with_range(values: Sequence[float], digits: int = 0) -> str:
 def row(name: str, first: Sequence[float], second: Sequence[float], ratios_of_both: Sequence[float]) -> str:
     """Of a table: two figures and their ratio, each with its range over the rounds."""
     return f"| {name} | {with_range(first)} | {with_range(second)} | {with_range(ratios_of_both, 2)} |"
+
+
+def svg(parts: Sequence[str]) -> str:
+    """A chart of the manual, from its elements."""
+    return "\n".join(['<svg xmlns="http://www.w3.org/2000/svg" width="640" height="250" font-family="sans-serif" '
+                      'font-size="13">', *parts, "</svg>\n"])

@@ -17,6 +17,7 @@ import figures
 import growth
 import imports
 import libraries
+import overload
 import redis_server
 import servers
 import slow_disk
@@ -65,6 +66,8 @@ def parse(arguments):
                         help="the Python and Node.js libraries beside those of etcd")
     others.add_argument("--slow-disk", action="store_true",
                         help="beside db_bench: one node with data ten times its cache, where a read takes 1 ms")
+    others.add_argument("--overload", action="store_true",
+                        help="beside etcd alone: the puts answered in time, up to three times capacity")
     others.add_argument("--cores", type=int, metavar="N",
                         help="one node with the threads of so many cores: its busiest threads and locks")
     others.add_argument("--against", metavar="COMMIT",
@@ -104,9 +107,10 @@ def check_together(parser: argparse.ArgumentParser, options: argparse.Namespace)
         parser.error("--peers needs --against or --against-programs, and goes with no other comparison")
     if options.modes and options.expiry:
         parser.error("--modes and --expiry are two comparisons; run one after the other")
-    alone = beside_etcd(options) or options.libraries or options.slow_disk or options.cores
+    alone = beside_etcd(options) or options.libraries or options.slow_disk or options.overload or options.cores
     if alone and (options.expiry or watching_series(options)):
-        parser.error("--ceiling, --ycsb, --transactions, --libraries, --slow-disk and --cores go with no other one")
+        parser.error("--ceiling, --ycsb, --transactions, --libraries, --slow-disk, --overload and --cores go with no "
+                     "other one")
     if options.cores is not None and options.cores < 1:
         parser.error("--cores must be above 0")
     if watching_series(options) and (options.modes or options.expiry or options.against or options.against_programs):
@@ -195,7 +199,7 @@ class Comparison:
         self.quorate = self.before = self.expiring = self.echo = self.etcd = self.redis = None
         self.versions = {"quorate": output_of([os.path.join(BINARIES, "kvd"), "--version"]),
                          "commit": output_of(["git", "describe", "--always", "--dirty"])}
-        if options.growth or options.backup or options.slow_disk or options.cores or options.libraries:
+        if any((options.growth, options.backup, options.slow_disk, options.overload, options.cores, options.libraries)):
             return
         if options.against:
             commit = builds.commit_of(options.against)
@@ -359,6 +363,9 @@ def own_tables(comparison: Comparison, options: argparse.Namespace, folder: str)
     if options.slow_disk:
         chart = os.path.join("build", "compare", "slow-disk.svg")
         return slow_disk.compare(BINARIES, options.rounds, options.seconds, folder, chart)
+    if options.overload:
+        chart = os.path.join("build", "compare", "overload.svg")
+        return overload.compare(BINARIES, options.rounds, options.seconds, folder, chart)
     return cores.measure(BINARIES, options.cores, options.rounds, options.seconds, folder) if options.cores else None
 
 

@@ -91,8 +91,7 @@ def chart(found: Figures) -> str:
             y, width = top + 21 * line, 370 * rates[name, clients] / max(rates.values())
             parts += [f'<rect x="100" y="{y}" width="{width:.0f}" height="19" fill="{colour}"/>',
                       f'<text x="{width + 106:.0f}" y="{y + 14}">{round(rates[name, clients], -1):,.0f} {label}</text>']
-    return "\n".join(['<svg xmlns="http://www.w3.org/2000/svg" width="640" height="250" font-family="sans-serif" '
-                      'font-size="13">', *parts, "</svg>\n"])
+    return figures.svg(parts)
 
 
 def compare(programs: str, rounds: int, seconds: float, folder: str, chart_path: str) -> str:

@@ -96,6 +96,8 @@ class RequestLoop {
   void SetWatchers(Watchers* watchers) { watchers_ = watchers; }
   // It is told of every request that has ended.
   void SetWorkload(Workload* workload) { workload_ = workload; }
+  // See Options::deadline.
+  void SetDeadline(std::optional<std::chrono::milliseconds> deadline) { deadline_ = deadline; }
   // Forgets what was counted.
   void Reset() { measured_ = Measurements(); }
   [[nodiscard]] Measurements& measured() { return measured_; }
@@ -126,6 +128,7 @@ class RequestLoop {
   std::vector<Slot> slots_;
   std::deque<Slot*> idle_;  // used in turns, and so are their connections
   bool ended_ = false;      // no more requests come
+  std::optional<std::chrono::milliseconds> deadline_;
   std::optional<Timetable> timetable_;
   Metronome metronome_{&queue_, [this] { StartDue(Clock::now()); }};
   Measurements measured_;
@@ -159,6 +162,11 @@ void RequestLoop::StartDue(TimePoint now) {
       measured_.first_error = "the servers are a minute behind --rate";
       return;
     }
+    // A generator that has fallen behind would otherwise send only requests without any time left.
+    if (deadline_ && now - *due > *deadline_ / 4) {
+      ++measured_.failures;
+      continue;
+    }
     Slot* const slot = idle_.front();
     idle_.pop_front();
     slot->begin = *due;
@@ -171,10 +179,16 @@ void RequestLoop::OnAnswer(Slot* slot, TimePoint now) {
   if (outcome != Outcome::kDone && measured_.first_error.empty()) {
     measured_.first_error = slot->operation->error();
   }
+  const auto pause = outcome == Outcome::kTryAgain
+                         ? std::max(kPauseBeforeNextAttempt, slot->operation->retry_delay())
+                         : std::chrono::milliseconds(0);
+  if (deadline_ && now + pause - slot->begin > *deadline_) {
+    outcome = Outcome::kFailed;
+  }
   if (outcome == Outcome::kTryAgain && now - slot->begin < kAttemptsEnd) {
     ++measured_.attempts_again;
     slot->pausing = true;
-    slot->pause.Set(&queue_, std::chrono::system_clock::now() + kPauseBeforeNextAttempt,
+    slot->pause.Set(&queue_, std::chrono::system_clock::now() + pause,
                     static_cast<GrpcEvent*>(slot));
     return;
   }
@@ -261,6 +275,7 @@ Measurements Run(const Options& options, Target* target, Watchers* watchers) {
   counted_to = counted_from + options.duration;
   loop.SetWorkload(&workload);
   loop.SetWatchers(watchers);
+  loop.SetDeadline(options.deadline);
   if (options.rate > 0) {
     loop.SetRate(options.rate);
   }

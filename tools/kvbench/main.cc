@@ -54,7 +54,8 @@ int Measure(const Options& options) {
                                     ? Load(options, target->get())
                                     : Run(options, target->get(), watchers->get());
   fmt::print("{}", options.json ? ToJson(options, measured) : ToText(options, measured));
-  if (measured.failures != 0 || measured.latencies.count() == 0) {
+  // With a deadline, the failures are what is measured.
+  if (!options.deadline && (measured.failures != 0 || measured.latencies.count() == 0)) {
     fmt::print(stderr, "kvbench: {} operations failed, {} done; first error: {}\n",
                measured.failures, measured.latencies.count(),
                measured.first_error.empty() ? "none; no request ended within --seconds"

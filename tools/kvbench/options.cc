@@ -101,6 +101,10 @@ void AddRun(CLI::App* app, Options* options, Seconds* seconds) {
                   "open loop: requests per second, at most --clients in flight; latency counts "
                   "from when each was due")
       ->check(CLI::Range(1.0, 1e8));
+  app->add_option_function<uint32_t>(
+      "--deadline-ms",
+      [options](uint32_t ms) { options->deadline = std::chrono::milliseconds(ms); },
+      "count an operation that takes longer as failed, and do not retry it");
   app->add_option("--server-pids", options->server_pids,
                   "local processes whose CPU time and memory are reported")
       ->delimiter(',');

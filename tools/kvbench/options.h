@@ -60,6 +60,8 @@ struct Options {
   std::chrono::nanoseconds warm_up = std::chrono::seconds(1);
   std::chrono::nanoseconds duration = std::chrono::seconds(5);
   double rate = 0;  // operations per second in an open loop; 0 means a closed loop
+  // An operation that is not answered this long after it was due has failed, and is not retried.
+  std::optional<std::chrono::milliseconds> deadline;
   std::vector<int64_t> server_pids;
   size_t watchers = 0;         // Quorate: how many watches observe the puts
   bool watch_own_key = false;  // each watches one key, instead of all

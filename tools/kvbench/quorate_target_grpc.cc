@@ -340,6 +340,9 @@ QuorateTarget::QuorateTarget(const Options& options, const kv::v1::GetClusterSta
 void QuorateTarget::NoteRefusal(uint32_t number, const grpc::Status& status) {
   Partition& partition = partitions_[number];
   const auto detail = DetailOf(FromGrpc(status));
+  if (detail && detail->reason() == kv::v1::REASON_QUEUE_FULL) {
+    return;  // it is busy, but still the right one
+  }
   if (detail && !detail->leader().address().empty()) {
     for (size_t i = 0; i < servers_.size(); ++i) {
       if (servers_[i].address == detail->leader().address()) {

@@ -2,6 +2,8 @@
 
 #include "common/tls/grpc_dial.h"
 #include "fmt/format.h"
+#include "proto/error_detail.h"
+#include "proto/grpc_status.h"
 
 namespace quorate::kvbench {
 
@@ -36,6 +38,11 @@ std::vector<std::shared_ptr<grpc::Channel>> OpenChannels(const Options& options,
 
 void SetDeadline(grpc::ClientContext* context, std::chrono::seconds timeout) {
   context->set_deadline(std::chrono::system_clock::now() + timeout);
+}
+
+std::chrono::milliseconds RetryDelayIn(const grpc::Status& status) {
+  const auto detail = DetailOf(FromGrpc(status));
+  return std::chrono::milliseconds(detail ? detail->retry_delay_ms() : 0);
 }
 
 bool IsTransient(const grpc::Status& status) {

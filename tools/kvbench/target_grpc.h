@@ -58,6 +58,8 @@ class Operation {
   virtual Outcome End() = 0;
   // Why the last attempt was not done.
   [[nodiscard]] virtual std::string error() const = 0;
+  // Returns how long the server has asked to wait before the next attempt.
+  [[nodiscard]] virtual std::chrono::milliseconds retry_delay() const { return {}; }
   // Returns the version that was read or written; empty if the operation has none.
   [[nodiscard]] virtual std::string version() const { return {}; }
 };
@@ -99,6 +101,7 @@ void SetDeadline(grpc::ClientContext* context, std::chrono::seconds timeout);
 // Returns whether the server was temporarily unavailable or too slow. A retry is safe, since a
 // write carries a request id or the same value.
 [[nodiscard]] bool IsTransient(const grpc::Status& status);
+[[nodiscard]] std::chrono::milliseconds RetryDelayIn(const grpc::Status& status);
 
 // All targets share this client code, so that only the server differs.
 template <class Stub, class Message, class Response>
@@ -111,6 +114,9 @@ class UnaryOperation : public Operation {
   explicit UnaryOperation(Method method) : method_(method) {}
 
   [[nodiscard]] std::string error() const override { return status_.error_message(); }
+  [[nodiscard]] std::chrono::milliseconds retry_delay() const override {
+    return RetryDelayIn(status_);
+  }
 
  protected:
   void Send(Stub* stub, const Message& request, grpc::CompletionQueue* queue, GrpcEvent* answered) {
