@@ -28,6 +28,8 @@ export interface CallSpec {
   ids?: number;
   size?: number;
   featureLevel?: number;
+  /** It may renew or release a lock, so the retry budget does not delay it. */
+  isUrgent?: boolean;
 }
 
 /** An attempt without time could only turn "not done" into "unknown". */
@@ -102,6 +104,7 @@ export class Call {
         }
         const result = await attempt(this.#header(patience, looksUp));
         if (this.#failures > 0 && this.keyspace && !this.isCancelled) this.cluster.current = this.node;
+        this.cluster.retryBudget.noteSuccess(this.keyspace, this.spec.size ?? 0);
         return result;
       } catch (failure) {
         if (!(failure instanceof Failure)) throw failure;
@@ -200,9 +203,17 @@ export class Call {
     // The first round over the nodes has no pauses.
     const isEarly = failure.anotherNodeMayServe && this.#misses === 0 && this.#failures < this.cluster.size;
     const round = Math.max(this.#failures - this.cluster.size, this.#misses);
-    const pause = Math.max(failure.delayMs, isEarly ? 0 : backoff(round));
+    let pause = Math.max(failure.delayMs, isEarly ? 0 : backoff(round));
     if (isFinal || this.#misses > MISSING_KEYSPACE_RETRIES || this.#renewals > ID_RENEWALS_MAX) return undefined;
+    if (failure.is("QUEUE_FULL", "MEMORY_PRESSURE")) pause = this.#pauseForOverload(pause);
     return isWorthTrying(pause, this.deadline) ? pause : undefined;
+  }
+
+  /** Neither the node's advice nor the budget ends a call that still has time for an attempt. */
+  #pauseForOverload(advised: number): number {
+    const owed = this.spec.isUrgent ? 0 : this.cluster.retryBudget.take(this.keyspace, this.spec.size ?? 0);
+    const longest = this.deadline - now() - 3 * ANSWER_MARGIN_MS;
+    return longest > backoff(0) ? Math.min(Math.max(advised, owed), longest) : advised;
   }
 
   /** A call that stays unknown ends here, so it will not find a better node for the next. */

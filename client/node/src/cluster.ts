@@ -4,6 +4,7 @@ import type { Credentials } from "./credentials";
 import { Code, Failure } from "./failure";
 import { type ClusterState, type KeyspaceState, type Long, METHODS, toLong, toNumber } from "./messages";
 import { IDLE_MS, Pipeline } from "./pipeline";
+import { RetryBudget } from "./retry_budget";
 import { now, Signal } from "./waiting";
 
 const REFRESH_MS = 60_000;
@@ -57,6 +58,7 @@ export class Cluster {
   id: Long | undefined;
   isClosed = false;
   openWatches = 0;
+  readonly retryBudget = new RetryBudget();
   /** Those that it writes. */
   readonly keyspaces = new Map<string, KeyspaceInfo>();
   readonly onClose = new Set<() => void>();

@@ -247,6 +247,7 @@ export class Keyspace {
     const call = new Call(this.#cluster, this.timeoutMs, {
       keyspace: this.name,
       writes,
+      isUrgent: kind === "touch" || kind === "delete",
       requestId,
       size,
       featureLevel,

@@ -5,9 +5,19 @@ const { once } = require("node:events");
 const { test } = require("node:test");
 const { setImmediate } = require("node:timers/promises");
 const { BatchError, ConditionFalseError, LockLostError, LockTimeoutError, Session, connect, op } = require("..");
+const { RetryBudget } = require("../dist/retry_budget");
 
 const NODE = process.env.QUORATE_NODE;
 const PATIENCE_MS = 60_000;
+
+test("the retry budget delays a flood of one keyspace until its calls succeed", () => {
+  const [budget, size] = [new RetryBudget(), 16 << 20];
+  const delays = Array.from({ length: 20 }, () => budget.take("flood", size));
+  assert.ok(delays[0] <= 0 && Math.max(...delays) > 3000 && Math.max(...delays) <= 4001);
+  assert.ok(budget.take("other", size) <= 0);
+  for (let success = 0; success < 9; success++) budget.noteSuccess("flood", size);
+  assert.ok(budget.take("flood", size) <= 0);
+});
 
 /** Each test has a client and a keyspace of its own. */
 function testKeys(title, body) {

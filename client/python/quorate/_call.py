@@ -61,6 +61,7 @@ class Call:
         self.request_id = None if request_id is None else _parse_request_id(request_id)
         self.may_be_applied = writes and request_id is not None
         self.is_repeatable = True  # after an attempt that may be applied
+        self.is_urgent = False  # it may renew or release a lock, so the retry budget does not delay it
         self.needs_keyspace = writes and keyspace != ""
         self.keyspace_info: KeyspaceInfo | None = None
         self.seconds = 0.0  # for the current attempt
@@ -76,6 +77,7 @@ class Call:
                 result = await attempt(await self._prepare())
                 if self._failures and self.keyspace and not self._is_cancelled:
                     self.cluster.current = self.node
+                self.cluster.retry_budget.note_success(self.keyspace, self._size)
                 return result
             except Failure as failure:
                 pause = self._pause_after(failure)
@@ -170,7 +172,15 @@ class Call:
         pause = max(failure.delay, 0 if is_early else backoff(max(self._failures - self.cluster.size, self._misses)))
         if is_final or self._misses > _MISSING_KEYSPACE_RETRIES or self._renewals > _ID_RENEWALS_MAX:
             return None
+        if failure.reason in ("QUEUE_FULL", "MEMORY_PRESSURE"):
+            pause = self._pause_for_overload(pause)
         return pause if is_worth_trying(pause, self.deadline) else None
+
+    def _pause_for_overload(self, advised: float) -> float:
+        """Neither the node's advice nor the budget ends a call that still has time for an attempt."""
+        owed = 0 if self.is_urgent else self.cluster.retry_budget.take(self.keyspace, self._size)
+        longest = self.deadline - now() - 3 * _ANSWER_MARGIN_SECONDS
+        return min(max(advised, owed), longest) if longest > _BACKOFF_SECONDS else advised
 
     def _leave_node(self, failure: Failure, stays_unknown: bool) -> None:
         """A call that stays unknown ends here, so it will not find a better node for the next."""

@@ -14,6 +14,7 @@ from ._connection import Connection
 from ._credentials import Credentials
 from ._failure import DEADLINE_EXCEEDED, FAILED_PRECONDITION, Failure
 from ._pipeline import Pipeline
+from ._retry_budget import RetryBudget
 from ._runtime import Runtime, Signal, now
 
 _REFRESH_SECONDS = 60
@@ -97,6 +98,7 @@ class Cluster:
         self._nodes = {address: Node(self.runtime, address, self._credentials)
                        for address in jitter.sample(self._endpoints, len(self._endpoints))}
         self.current = next(iter(self._nodes.values()))
+        self.retry_budget = RetryBudget()
         self.keyspaces: dict[str, KeyspaceInfo] = {}
         self.open_calls: set[object] = set()  # of single operations
         self.open_watches: set[object] = set()

@@ -191,6 +191,7 @@ class Keyspace:
             raise ValueError("a check belongs in an atomic batch or a transaction")
         call = Call(self._cluster, self._timeout, self.name, writes=operation.writes, request_id=request_id,
                     size=operation.size, feature_level=operation.feature_level)
+        call.is_urgent = operation.kind in ("touch", "delete")
         open_calls = self._cluster.open_calls
         open_calls.add(call)
         try:

@@ -18,7 +18,9 @@ import grpc
 import quorate
 import quorate.asyncio
 from quorate import op
+from quorate._call import Call
 from quorate._failure import Failure
+from quorate._retry_budget import RetryBudget
 from quorate._runtime import finish
 
 NODE = os.environ["QUORATE_NODE"]
@@ -42,6 +44,17 @@ class LibraryTest(unittest.TestCase):
         self.client.create_keyspace(self.name, replicas=1, partitions=2)
         self.addCleanup(self.client.drop_keyspace, self.name)
         self.keys = self.client.keyspace(self.name)
+
+    def test_the_retry_budget_delays_a_flood_but_ends_no_call(self):
+        def pause(keyspace, timeout, is_urgent=False):
+            call = Call(cluster, timeout, keyspace, size=16 << 20)
+            call.is_urgent = is_urgent
+            return call._pause_after(Failure(8, "busy", reason="QUEUE_FULL"))
+        cluster = unittest.mock.Mock(size=1, retry_budget=RetryBudget())
+        with unittest.mock.patch("quorate._call.now", int), unittest.mock.patch("quorate._retry_budget.now", int):
+            self.assertEqual([round(pause("flood", 60)) for _ in range(12)][1::2], [0, 1, 2, 3, 4, 4])
+            self.assertAlmostEqual(pause("flood", 1), 0.7)
+            self.assertLess(max(pause("other", 60), pause("flood", 60, is_urgent=True)), 0.1)
 
     def test_keys_and_values_are_bytes_text_or_numbers(self):
         binary = bytes(range(256))
